@@ -398,3 +398,32 @@ async def test_an_output_that_is_deleted_during_an_event_does_not_repeat_it(
     async with background(subscription.consume(handle, output=output)):
         await finished(subscription)
     assert (calls, await content(output)) == ([1, 2, 3], [2, 3])
+
+
+async def test_inherited_results_are_skipped_without_a_warning(
+    url: str, bucket: str, caplog: pytest.LogCaptureFixture
+) -> None:
+    entry = {"incarnation": "a", "min_offset": f"{0:020}", "end_offset": f"{2:020}", "shift": 0}
+
+    async def add_lineage(request: httpx.Request, forward: Forward) -> httpx.Response:
+        response = await forward(request)
+        if response.is_error or not request.url.path.endswith("/claim"):
+            return response
+        claim = response.json()
+        claim["streams"][0]["lineage"] = [entry]
+        return httpx.Response(200, json=claim)
+
+    async def echo(event: AsyncEvent[int]) -> int:
+        return event.message
+
+    proxy = Proxy(add_lineage)
+    async with AsyncUrsula(url, transport=proxy) as client:
+        subscription = await subscribe(client, bucket, {"a": [1, 2]})
+        output = client.stream(f"{bucket}/out")
+        await output.create()
+        headers = {"stream-input": f"/v1/stream/{bucket}/in/a -1 {2:020}~a"}
+        await proxy.forward(httpx.Request("POST", f"{url}/{output.name}", headers=headers))
+        async with background(subscription.consume(echo, output=output)):
+            await eventually(lambda: content(output))
+        assert await content(output) == [2]
+    assert "its own output" not in caplog.text

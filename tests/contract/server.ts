@@ -109,6 +109,17 @@ export class Server {
     return (await this.#send("HEAD", stream)).headers.get("stream-incarnation");
   }
 
+  /** Returns the position that an output has stored for an input. */
+  async position(output: string, input: string): Promise<string | null> {
+    const { headers } = await this.#send("HEAD", `${output}?input=/v1/stream/${input}`);
+    return headers.get("stream-input");
+  }
+
+  /** Stores a position, without results, in an output that has none for this input. */
+  async setFirstPosition(output: string, input: string, position: string): Promise<void> {
+    await this.#send("POST", output, { "stream-input": `/v1/stream/${input} -1 ${position}` });
+  }
+
   async subscription(id: string): Promise<Progress> {
     return JSON.parse((await this.#send("GET", `v1/stream/__ds/subscriptions/${id}`)).text);
   }

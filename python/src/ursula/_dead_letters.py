@@ -8,7 +8,7 @@ from ._answers import Resolve
 from ._connection import Connection, json_of
 from ._content import JSON_HEADERS, to_json
 from ._errors import DELETED, ignoring
-from ._event_page import event_id
+from ._lineage import event_id
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -96,7 +96,7 @@ class DeadLetters:
         async for letter in stream.read(start=start, live=False, on_snapshot=lambda _: None):
             # Several subscriptions can have the same stream for this.
             if letter["subscription"] == subscription["id"]:
-                id = event_id(letter["incarnation"], int(letter["offset"]))
+                id = letter.get("id") or event_id(letter["incarnation"], int(letter["offset"]))
                 yield letter | {"id": id, "status": "open"}
 
     async def _message_of(self, letter: Any) -> Any:

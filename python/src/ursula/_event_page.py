@@ -4,28 +4,14 @@ Ids and acknowledgements depend on these offsets, so they are never guessed.
 """
 
 import json
-import string
 from dataclasses import dataclass, field, replace
 from typing import Any
 
 from ._connection import Fields, offset_of
 from ._content import to_offset
 from ._errors import UrsulaError, altered
+from ._lineage import Lineage, original_id
 from ._reader import RECOVERY_STEP, Reader, Snapshot, messages_in
-
-DIGITS = string.digits + string.ascii_lowercase
-
-
-def event_id(incarnation: str | None, start: int) -> str:
-    """Programs store this as an idempotency key, so all clients and releases must agree on it.
-
-    A recovery can change where an event ends, but not where it starts.
-    """
-    digits = ""
-    while start:
-        start, digit = divmod(start, len(DIGITS))
-        digits = DIGITS[digit] + digits
-    return f"{incarnation or ''}.{digits or '0'}"
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -37,13 +23,14 @@ class EventPage:
     offset: str
     """The position after the last message."""
     incarnation: str | None
+    lineage: Lineage = ()
     snapshot: Snapshot | None = None
     skipped: bool = False
     """Whether this only moves past events that retention has deleted."""
 
     @property
     def ids(self) -> list[str]:
-        return [event_id(self.incarnation, start) for start in self.starts]
+        return [original_id(self.lineage, self.incarnation, start) for start in self.starts]
 
     @property
     def has_bytes(self) -> bool:
@@ -56,6 +43,7 @@ class EventPage:
             starts=self.starts[first:end],
             offset=to_offset(self.starts[end]) if end < len(self.starts) else self.offset,
             incarnation=self.incarnation,
+            lineage=self.lineage,
             snapshot=self.snapshot,
         )
 

@@ -3,6 +3,7 @@
 import asyncio
 import time
 from collections.abc import Awaitable
+from dataclasses import replace
 
 from ._answers import Answers, Target
 from ._cancellation import Cancellation
@@ -12,6 +13,7 @@ from ._errors import DELETED, UrsulaError, ignoring
 from ._event_page import EventPage, PageReader
 from ._handler_call import HandlerCall
 from ._lease import Lease, Pending
+from ._lineage import inherited_offset
 from ._pacing import Pacing
 from ._processor import CallContext
 from ._reports import log, report
@@ -128,13 +130,18 @@ class Job:
         path = Paths.of(f"{name}/{self._pending.start}" if self._pending.is_retry else name).flat
         self._target = await Target.find(stream, path, self._cancellation)
         answered, _, incarnation = self._target.position.partition("~")
+        is_own = incarnation == self._cancellation.incarnation
+        if not is_own:
+            answered = inherited_offset(self._pending.lineage, incarnation, answered)
         # The acknowledged offset can be higher, because an event that was given up has no answer.
-        if incarnation != self._cancellation.incarnation or answered <= self._offset:
+        if answered <= self._offset:
             return False
         if self._pending.is_replay:
             self._answered_to = answered
             return False
-        if self._pending.attempt == 1 and not (self._pending.is_retry or self._pending.last_error):
+        has_run = self._pending.is_retry or self._pending.last_error
+        # The copy of an output can be newer than that of the subscription.
+        if is_own and self._pending.attempt == 1 and not has_run:
             log.warning(
                 "skipped events of %s, because the output has their results already: "
                 "if several subscriptions read this stream, give each its own output",
@@ -169,7 +176,7 @@ class Job:
             max_bytes=1 if is_single else self._pacing.max_bytes,
         )
         try:
-            return await reader.page()
+            return replace(await reader.page(), lineage=self._pending.lineage)
         except UrsulaError as error:
             # Otherwise, one such message would end all workers.
             if error.code != "unreadable_message" or not self._is_fault(error):

@@ -8,6 +8,7 @@ from typing import Any
 from ._connection import SILENCE, Connection, json_of
 from ._content import JSON_HEADERS, to_json
 from ._errors import UrsulaError
+from ._lineage import Lineage
 
 RETRY_MIN = 30.0
 """Even a short lease may still exist while the server doesn't respond, because it is busy."""
@@ -28,6 +29,7 @@ class Pending:
     start: str
     end: str
     incarnation: str | None
+    lineage: Lineage
     attempt: int | None
     """None if the subscription has no `concurrency`, so that events can't fail one by one."""
     is_retry: bool
@@ -71,6 +73,7 @@ class Lease:
                 start=stream["acked_offset"],
                 end=stream["tail_offset"],
                 incarnation=stream.get("incarnation"),
+                lineage=stream.get("lineage") or (),
                 attempt=stream.get("attempt"),
                 is_retry=stream.get("retry", False),
                 is_replay=stream.get("replay", False),

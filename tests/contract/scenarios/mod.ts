@@ -8,6 +8,7 @@ import type { Scenario } from "../scenario.ts";
 import { CALLERS } from "./callers.ts";
 import { DEAD_LETTERS } from "./dead_letters.ts";
 import { GAPS } from "./gaps.ts";
+import { LINEAGE } from "./lineage.ts";
 import { LOST_JOBS } from "./lost_jobs.ts";
 import { MALFORMED } from "./malformed.ts";
 import { MALFORMED_EVENTS } from "./malformed_events.ts";
@@ -27,6 +28,7 @@ const GROUPS = {
   "multi-writes": MULTI_WRITES,
   writes: WRITES,
   "dead letters": DEAD_LETTERS,
+  lineage: LINEAGE,
   gaps: GAPS,
   reads: READS,
   callers: CALLERS,

@@ -1,0 +1,120 @@
+/** In a restored or copied stream, events keep their ids, and those with results don't run again. */
+
+import assert from "node:assert/strict";
+import { editBody } from "../faults.ts";
+import { allDone, createJobs, startWorker } from "../jobs.ts";
+import { acknowledgements, claims } from "../network.ts";
+import { type Context, forEach, numbered, type Scenario } from "../scenario.ts";
+import { Payments } from "../services.ts";
+
+/** Each is stored in 10 bytes, so they start at 0, 10, … 50. */
+const ORDERS = numbered("order-", 6);
+/** Stands for the stream's own incarnation. */
+const OWN = "own";
+
+type Entry = readonly [incarnation: string, min: number, end: number, shift: number];
+
+function offsetOf(position: number): string {
+  return String(position).padStart(20, "0");
+}
+
+/** Adds a lineage to each claim, also within an acknowledgement. */
+function injectLineage({ network }: Context, own: string, entries: readonly Entry[]): void {
+  const lineage = entries.map(([incarnation, min, end, shift]) => ({
+    incarnation: incarnation.replace(OWN, own),
+    min_offset: offsetOf(min),
+    end_offset: offsetOf(end),
+    shift,
+  }));
+  network.inject(
+    (request) => claims(request) || acknowledgements(request),
+    editBody((text) => {
+      const body = JSON.parse(text);
+      for (const stream of (body.next ?? body).streams ?? []) stream.lineage = lineage;
+      return JSON.stringify(body);
+    }),
+  );
+}
+
+const METHODS = { "consume()": {}, "work()": { batches: true, batchSize: 4 } };
+
+const IDS = forEach(METHODS, (method, handler) => ({
+  name: `${method} passes the ids that events had in their source`,
+  async run(context) {
+    await createJobs(context, ORDERS);
+    const own = await context.server.incarnation(context.stream) ?? "";
+    injectLineage(context, own, [
+      ["empty", 0, 0, 7],
+      ["a", 0, 20, 2 ** 40],
+      [OWN, 20, 30, 1],
+      ["empty", 30, 30, 7],
+      ["a", 30, 40, -30],
+      // Only positions depend on `min_offset`.
+      ["b", 50, 50, 0],
+    ]);
+    const payments = new Payments(context.resources);
+    await allDone(context, startWorker(context, payments, handler));
+    const expected = ["a.e13wu1og", "a.e13wu1oq", `${own}.l`, "a.0", "b.14", `${own}.1e`];
+    assert.deepEqual([...payments.ids], expected);
+  },
+}));
+
+/** The output's position, the input's lineage, and how many events have results. */
+const POSITIONS: Record<string, readonly [number, string, readonly Entry[], number]> = {
+  "within an entry": [120, "a", [["a", 0, 40, 100]], 2],
+  "with a negative shift": [10, "a", [["b", 0, 20, 0], ["a", 20, 40, -20]], 3],
+  "beyond an entry": [900, "a", [["a", 0, 40, 100]], 4],
+  "before an entry": [110, "a", [["b", 0, 20, 0], ["a", 20, 40, 100]], 0],
+  "before the stream": [10, "a", [["a", 0, 40, 100]], 0],
+  "at an empty entry": [120, "a", [["b", 0, 20, 0], ["a", 20, 20, 100]], 2],
+  "with several entries": [130, "a", [["a", 0, 10, 0], ["a", 10, 40, 100], ["a", 0, 50, 110]], 3],
+  "of an unknown incarnation": [20, "b", [["a", 0, 40, 0]], 0],
+  "of the stream itself": [30, OWN, [[OWN, 0, 10, 0]], 3],
+};
+
+const OUTPUTS = forEach(POSITIONS, (what, [offset, incarnation, entries, answered]) => ({
+  name: `an output's position ${what} skips ${answered} events`,
+  async run(context) {
+    const { client, server, bucket, stream } = context, output = `${bucket}/output`;
+    await createJobs(context, ORDERS);
+    const own = await server.incarnation(stream) ?? "";
+    injectLineage(context, own, entries);
+    await server.create(output);
+    const position = `${offsetOf(offset)}~${incarnation.replace(OWN, own)}`;
+    await server.setFirstPosition(output, stream, position);
+    await allDone(context, client.start({ op: "work", subscription: bucket, output }));
+    assert.deepEqual(await server.messages(output), ORDERS.slice(answered));
+    assert.equal(await server.position(output, stream), `${offsetOf(60)}~${own}`);
+  },
+}));
+
+const STORED_LETTERS: Scenario = {
+  name: "a stored dead letter keeps its id",
+  async run(context) {
+    const { client, server, network, bucket: subscription, stream } = context;
+    const deadLetterStream = `${subscription}/failed`;
+    const [id] = await createJobs(context, ORDERS, { deadLetterStream });
+    const letter = {
+      subscription,
+      stream,
+      incarnation: await server.incarnation(stream),
+      offset: offsetOf(0),
+      end_offset: offsetOf(10),
+      attempts: 1,
+      error: "broken",
+    };
+    await server.create(deadLetterStream, [{ ...letter, id: "a.7" }, letter]);
+    // Without this field, a client reads the letters itself.
+    const asOlder = editBody((text) =>
+      JSON.stringify({ ...JSON.parse(text), messages_lost: undefined })
+    );
+    network.inject(({ path }) => path.endsWith(`/subscriptions/${subscription}`), asOlder);
+    assert.deepEqual(
+      await client.run({ op: "failed", subscription }),
+      ["a.7", id].map((id) => ({ id, status: "open", message: ORDERS[0] })),
+    );
+  },
+};
+
+export const LINEAGE: Scenario[] = [...IDS, ...OUTPUTS, STORED_LETTERS]
+  .map((scenario) => ({ ...scenario, needs: ["workers"] }));
