@@ -18,6 +18,7 @@ import {
   type Ended,
   type Ending,
   readChat,
+  withVerdict,
 } from "./log.ts";
 import type { ModelCall } from "./model_call.ts";
 import { pause } from "../pause.ts";
@@ -154,7 +155,8 @@ export class AttemptStream {
       const result: Ended = isTooLarge
         ? { message: settle(start), ending: TOO_LARGE }
         : await endedOf(start, items);
-      const ended = { ...result, message: withUniqueId(chat, result.message) };
+      const ending = result.ending && withVerdict(result.ending, false);
+      const ended = { ...result, ending, message: withUniqueId(chat, result.message) };
       const event: ChatEvent = { type: "end", ...ended, attempt };
       try {
         const isStored = await appendAt(this.#ursula.stream(this.#chat), offset, event);

@@ -16,6 +16,7 @@
 import { hasCode, type Stream, type Ursula } from "@ursula/client";
 import type { FinishReason, UIMessage } from "ai";
 import { isGone } from "../errors.ts";
+import { hasContent } from "./chunks.ts";
 
 /** Why an answer is incomplete. */
 export interface Ending {
@@ -25,8 +26,11 @@ export interface Ending {
   readonly text: string;
   /** Set if the model has failed for a reason other than the question, such as an outage. */
   readonly isTemporary?: true | undefined;
-  /** Set if the provider has rejected a question or a tool's output. Later prompts leave that out. */
-  readonly isRejected?: true | undefined;
+  /**
+   * True if the provider has rejected a question or a tool's output. Later prompts leave that out.
+   * False if the cause of a failure is unknown.
+   */
+  readonly isRejected?: boolean | undefined;
 }
 
 /** One call of the app's `answer()`, which writes or continues the last message. */
@@ -133,7 +137,9 @@ export function applyAll(chat: Conversation, events: readonly ChatEvent[]): Conv
   for (const event of events) {
     if (event?.type === "end") {
       messages.splice(-1, 1, event.message);
-      if (event.ending) endings.set(event.message.id, event.ending);
+      // Releases that didn't repeat the attempt stored outages and rejections alike.
+      const wasRejected = !!event.attempt && !hasContent(event.message);
+      if (event.ending) endings.set(event.message.id, withVerdict(event.ending, wasRejected));
       for (const id of event.rejected ?? []) {
         const ending = endings.get(id);
         if (ending) endings.set(id, { ...ending, isRejected: true });
@@ -171,7 +177,23 @@ function splice(messages: UIMessage[], endings: Map<string, Ending>, change: Spl
     if (id === change.from) break;
   }
   for (const message of change.messages) messages.push(message);
-  for (const [id, ending] of change.endings ?? []) endings.set(id, ending);
+  const empty = new Set(
+    change.messages.filter((message) => !hasContent(message)).map(({ id }) => id),
+  );
+  for (const [id, ending] of change.endings ?? []) {
+    const wasRejected = endings.get(id)?.isRejected ?? empty.has(id);
+    endings.set(id, withVerdict(ending, wasRejected));
+  }
+}
+
+/**
+ * Sets `isRejected` for a failure that has neither that nor `isTemporary`. Older releases stored a
+ * rejection as such a failure of an empty answer, so an unknown cause has to be stored as `false`.
+ */
+export function withVerdict(ending: Ending, isRejected: boolean): Ending {
+  const isOpen = ending.reason === "failed" && !ending.isTemporary &&
+    ending.isRejected === undefined;
+  return isOpen ? { ...ending, isRejected } : ending;
 }
 
 /**

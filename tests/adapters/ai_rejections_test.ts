@@ -1,8 +1,9 @@
 /** What the model gets after it has failed: nothing that it rejects, and all the rest. */
 
 import assert from "node:assert/strict";
-import { APICallError, type UIMessageChunk } from "ai";
+import { APICallError, type UIMessage, type UIMessageChunk } from "ai";
 import type { Answer } from "../../adapters/ai.ts";
+import type { ChatEvent, Ending } from "../../adapters/ai/log.ts";
 import { App, approve, messageOf, TEA } from "./ai_app.ts";
 
 const STATUS: UIMessageChunk = { type: "data-status", data: "thinking" };
@@ -21,7 +22,7 @@ const FORMS: [string, boolean, (status: number) => Answer | Promise<Answer>][] =
 
 for (const [form, hasStatus, fail] of FORMS) {
   /** The provider rejects `X`, and is down while `O` is the newest question. */
-  const promptsFor = async (questions: string): Promise<string[]> => {
+  const promptsFor = async (questions: string, outageStatus = 503): Promise<string[]> => {
     const prompts: string[] = [];
     await using app = new App({
       answer({ messages }) {
@@ -29,7 +30,7 @@ for (const [form, hasStatus, fail] of FORMS) {
           "",
         );
         prompts.push(prompt);
-        if (prompt.endsWith("O")) return fail(503);
+        if (prompt.endsWith("O")) return fail(outageStatus);
         return prompt.includes("X")
           ? fail(400)
           : ReadableStream.from([STATUS, { type: "start-step" }, ...TEA]);
@@ -64,6 +65,11 @@ for (const [form, hasStatus, fail] of FORMS) {
 
   Deno.test(`after an outage through ${form}, its questions stay in the prompt`, async () => {
     assert.deepEqual((await promptsFor("OOAB")).slice(-2), ["OOA", "OOAB"]);
+  });
+
+  if (!hasStatus) continue;
+  Deno.test(`after 429 through ${form}, its questions stay in the prompt`, async () => {
+    assert.deepEqual(await promptsFor("OOA", 429), ["O", "OO", "OOA"]);
   });
 }
 
@@ -125,3 +131,48 @@ Deno.test("a route that writes its own texts gets past a rejection", async () =>
   for (const text of "X/AB") await page.sendMessage(messageOf("user", text));
   await app.shows("X | Tea (failed) | / | Tea | A | Tea Tea | B | Tea Tea | ready", page);
 });
+
+const FAILED: Ending = { reason: "failed", text: "No" };
+const NO_ANSWER: UIMessage = { id: "a0", role: "assistant", parts: [] };
+const ASKED: ChatEvent = {
+  type: "change",
+  id: "0",
+  messages: [messageOf("user", "Q0"), NO_ANSWER],
+};
+const ENDED: ChatEvent & { type: "end" } = {
+  type: "end",
+  message: NO_ANSWER,
+  ending: FAILED,
+  attempt: { id: "0", key: "0", beatMs: 1_000 },
+};
+const REPEATED: ChatEvent = { ...ASKED, id: "again", from: "Q0", endings: [["a0", FAILED]] };
+
+function answerOf(id: string): UIMessage {
+  return { id, role: "assistant", parts: [{ type: "step-start" }, { type: "text", text: "Tea" }] };
+}
+
+/** What releases without `isRejected` have stored, and whether their prompts kept the question. */
+const OLDER_LOGS: [string, boolean, ChatEvent[]][] = [
+  ["rejection", false, [ASKED, ENDED]],
+  ["repeated rejection", false, [ASKED, ENDED, REPEATED]],
+  ["repeated rejection whose end has expired", false, [REPEATED]],
+  ["outage", true, [ASKED, { ...ENDED, ending: { ...FAILED, isTemporary: true } }]],
+  ["failure within an answer", true, [ASKED, { ...ENDED, message: answerOf("a0") }]],
+  ["unclassified failure", true, [ASKED, { ...ENDED, attempt: undefined }]],
+  ["repeated unclassified failure", true, [ASKED, { ...ENDED, attempt: undefined }, REPEATED]],
+];
+
+for (const [what, isKept, events] of OLDER_LOGS) {
+  Deno.test(`an older release's ${what} ${isKept ? "keeps" : "hides"} its question`, async () => {
+    await using app = new App();
+    const log = app.ursula.stream<ChatEvent>(app.stream);
+    await log.create();
+    await log.appendBatch([
+      ...events,
+      { type: "change", id: "1", messages: [messageOf("user", "Q1"), answerOf("a1")] },
+    ]);
+    (await app.open()).sendMessage({ text: "Q2" });
+    const { prompt } = await app.call(1);
+    assert.deepEqual(prompt.match(/Q\d/g), [...isKept ? ["Q0"] : [], "Q1", "Q2"]);
+  });
+}
