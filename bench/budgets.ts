@@ -66,6 +66,11 @@ export const BUDGETS = {
   snapshotsFsync: atMost("p99 of appends, fsync, while 128 MiB are published : alone", 2, 1.2),
   backupsRate: atLeast("appends/s, fsync, while backups are made : alone", 0.95, 0.98),
   backupsPause: atMost("ms that backups add to the longest append, fsync", 50, 10),
+  followIdle: atMost(
+    "CPU of copy --follow and both servers, 100,000 idle streams : 10,000",
+    1.5,
+    1.1,
+  ),
   sseCpuToOfficial: atMost("SSE 1,000 readers, CPU per delivery : official Rust", 1.5, 1),
   sseP99ToOfficial: atMost("SSE 1,000 readers, p99 : official Rust", 1.5, 1),
   sseCpuToUrsula: atMost("SSE 1,000 readers, CPU per delivery : Ursula in Rust", 0.8, 0.5),

@@ -22,6 +22,7 @@ import { cursorMoves } from "./scenarios/cursors.ts";
 import { emptyStreams } from "./scenarios/empty_streams.ts";
 import { foldedStreams } from "./scenarios/folded_streams.ts";
 import { folds } from "./scenarios/folds.ts";
+import { follow } from "./scenarios/follow.ts";
 import { later } from "./scenarios/later.ts";
 import { fsyncAppend } from "./scenarios/fsync_append.ts";
 import { greedy, limits } from "./scenarios/greedy.ts";
@@ -64,6 +65,7 @@ const SCENARIOS: Scenario[] = [
   proxy,
   backups,
   copy,
+  follow,
   restore,
   sseFanOut,
   liveSpread,

@@ -37,6 +37,10 @@ export interface ServerProcess {
   endSignal?: Deno.Signal;
   /** Whether it is ready; by default, whether it answers HTTP requests. */
   answers?: (port: number) => Promise<boolean>;
+  /** For a program without a port: what it prints when it is ready. */
+  readyText?: string;
+  /** How long it may take to get ready. @default 30_000 */
+  patienceMs?: number;
 }
 
 /** Starts one. @throws {Error} with what it printed, when it ends or stays silent */
@@ -68,8 +72,9 @@ export async function startProcess(server: ServerProcess): Promise<Running> {
 
   const started: Running = { pid: child.pid, port: server.port, prefix: server.prefix, stop };
   running.add(started);
-  const deadline = performance.now() + START_PATIENCE_MS;
-  const isReady = server.answers ?? answers;
+  const deadline = performance.now() + (server.patienceMs ?? START_PATIENCE_MS);
+  const { readyText } = server;
+  const isReady = readyText ? () => said.text.includes(readyText) : server.answers ?? answers;
   while (!(await isReady(server.port))) {
     if (ended.value || performance.now() > deadline) {
       await stop();
