@@ -30,6 +30,12 @@ const COLUMNS = 80;
 const PART_BYTES = 1 << 20;
 
 /**
+ * Signals within this time count as one. Under `npx`, a signal for the process group, such as Ctrl-C,
+ * arrives twice: directly, and from npm or `endWithNpm()`.
+ */
+const SAME_INTERRUPT_MS = 500;
+
+/**
  * Has `fetch` use the proxies and the authorities that the environment names, but reach nodes on this
  * machine directly. To be called before the first request.
  */
@@ -127,11 +133,17 @@ export const ownMachine: Machine = {
     });
   },
   onInterrupt(listener) {
-    process.on("SIGINT", listener);
-    process.on("SIGTERM", listener);
+    let lastMs = -Infinity;
+    const onSignal = (signal: "SIGINT" | "SIGTERM"): void => {
+      if (performance.now() - lastMs < SAME_INTERRUPT_MS) return;
+      lastMs = performance.now();
+      listener(signal);
+    };
+    process.on("SIGINT", onSignal);
+    process.on("SIGTERM", onSignal);
     return () => {
-      process.off("SIGINT", listener);
-      process.off("SIGTERM", listener);
+      process.off("SIGINT", onSignal);
+      process.off("SIGTERM", onSignal);
     };
   },
   exit: (code) => process.exit(code),
