@@ -1,17 +1,14 @@
+import { toText } from "../client/encoding/content.ts";
 import {
   ADMIN_PATHS,
-  type AdminError,
   type BackupDeleted,
   type BackupList,
   type BackupObjects,
   type BusyStreamList,
   type ColdFlushed,
   type DeadLetterList,
-  type ErrorCode,
-  ERRORS,
   type EventsRetried,
   type FoldList,
-  type FormationProblem,
   type GroupMembers,
   type LeaderTransferred,
   type LifeForgotten,
@@ -31,73 +28,20 @@ import {
   type WebhooksResumed,
 } from "../protocol/mod.ts";
 import { CliError, messageOf } from "./errors.ts";
-import { failureOf, type FetchFailure } from "./fetch_errors.ts";
+import { bytesOf, CallError, open, parseJson } from "./http.ts";
 import type { NodeAddress } from "./manifest.ts";
-import { pause } from "./time.ts";
+import { retrying } from "./retry.ts";
+
+export { CallError };
 
 /** Time limit for reading the state of a node. */
 const READ_MS_MAX = 5_000;
 /** Time limit for a change. The node has shorter ones for a transfer or a catch-up. */
 const CHANGE_MS_MAX = 60_000;
-/** Time limit for the next bytes of a file. */
-const BYTES_MS_MAX = 30_000;
-/** Pause before the only retry. */
-const REPEAT_MS = 100;
-
-/** Which requests are repeated: none, those without a response, or also those with a 503. */
-type Repeats = "nothing" | "lost" | "refused";
-
-/** What an error response contains besides its message. */
-export interface Refusal {
-  readonly code?: ErrorCode;
-  /** With `not_leader`: the leader that the node knows. */
-  readonly leaderId?: number;
-  /** With `not_ready`: why the cluster has not formed. */
-  readonly formation?: FormationProblem | undefined;
-  /** With `producer_epoch_stale`: the current epoch. */
-  readonly epoch?: number;
-}
-
-/** A node refused a request, or did not respond. */
-export class CallError extends CliError {
-  /** Status of the response; 0 if there was none. */
-  readonly status: number;
-  readonly code: ErrorCode | undefined;
-  readonly refusal: Refusal;
-  /** Why there is no response; undefined with a response. */
-  readonly #failure: FetchFailure | undefined;
-
-  constructor(message: string, status: number, refusal: Refusal = {}, failure?: FetchFailure) {
-    super(message);
-    this.#failure = failure;
-    this.status = status;
-    this.code = refusal.code;
-    this.refusal = refusal;
-  }
-
-  /** There is no response because the node's certificate could not be verified. */
-  get isUntrusted(): boolean {
-    return this.#failure?.isUntrusted === true;
-  }
-
-  /** Whether the node may have executed the request. */
-  get mayBeDone(): boolean {
-    if (this.status === 0) return this.#failure?.isUnsent !== true;
-    if (this.code !== undefined) return ERRORS[this.code]?.nothingApplied !== true;
-    // A proxy without a node behind it responds with 503.
-    return this.status >= 500 && this.status !== 503;
-  }
-
-  /** Whether the same request may succeed in a moment. */
-  get isTransient(): boolean {
-    if (this.status === 0 || this.status === 503) return true;
-    return this.code !== undefined && ERRORS[this.code]?.retryable === true;
-  }
-}
 
 /**
- * Sends requests to one node. All but {@linkcode NodeClient.beginBackup} are safe to repeat, so each is
- * retried once if the connection fails or the node responds with 503.
+ * Sends requests to one node. Those that are safe to repeat are retried once if the connection fails
+ * or the node responds with 503.
  */
 export class NodeClient {
   readonly id: number;
@@ -117,12 +61,12 @@ export class NodeClient {
 
   /** Those of another node, which this one asks. */
   metricsOf(node: number): Promise<NodeMetrics> {
-    return this.#act("GET", ADMIN_PATHS.onNode(node, ADMIN_PATHS.metrics), READ_MS_MAX, "nothing");
+    return this.#act("GET", ADMIN_PATHS.onNode(node, ADMIN_PATHS.metrics), READ_MS_MAX, []);
   }
 
   async whyNotReady(): Promise<string | undefined> {
     try {
-      await call(`${this.address.httpUrl}/readyz`, "GET", this.#token, READ_MS_MAX, "lost");
+      await call(`${this.address.httpUrl}/readyz`, "GET", this.#token, READ_MS_MAX, [0]);
     } catch (error) {
       return messageOf(error);
     }
@@ -178,7 +122,7 @@ export class NodeClient {
    */
   beginBackup(isTemporary = false, request = ""): Promise<Operation> {
     const path = `${ADMIN_PATHS.backups}?temporary=${isTemporary}&request=${request}`;
-    return this.#unlessOld(this.#act("POST", path, READ_MS_MAX, "nothing"));
+    return this.#unlessOld(this.#act("POST", path, READ_MS_MAX, []));
   }
 
   /** Renews or ends a hold on a backup. */
@@ -230,7 +174,7 @@ export class NodeClient {
     from: string,
     isReplay: boolean,
   ): Promise<EventsRetried> {
-    return this.#unlessOld(this.#act("POST", ADMIN_PATHS.retryEvents(bucket, id, from, isReplay)));
+    return this.#atMostOnce(ADMIN_PATHS.retryEvents(bucket, id, from, isReplay));
   }
 
   discardEvent(
@@ -278,42 +222,27 @@ export class NodeClient {
   }
 
   rotateWebhookKey(): Promise<WebhookKeyRotated> {
-    return this.#unlessOld(this.#act("POST", ADMIN_PATHS.webhookKey));
+    return this.#atMostOnce(ADMIN_PATHS.webhookKey);
   }
 
   /** Returns the data of a file in the node's store. This isn't repeated. */
-  async *file(key: string): AsyncGenerator<Uint8Array<ArrayBuffer>> {
-    const url = this.address.adminUrl + ADMIN_PATHS.file(key);
-    const stop = new AbortController();
-    const soon = async <T>(response: Promise<T>): Promise<T> => {
-      const timer = setTimeout(() => stop.abort(), BYTES_MS_MAX);
-      return await response.finally(() => clearTimeout(timer));
-    };
-    try {
-      const init = { headers: headersWith(this.#token), signal: stop.signal } as const;
-      const response = await soon(fetch(url, { ...init, redirect: "manual" }));
-      if (response.status >= 300) throw refusal(response.status, await soon(response.text()));
-      // An empty file has no body.
-      const reader = (response.body ?? new Blob().stream()).getReader();
-      for (;;) {
-        const { done, value } = await soon(reader.read());
-        if (done) return;
-        yield value;
-      }
-    } catch (error) {
-      if (error instanceof CallError) throw error;
-      throw noResponseError(url, error, stop.signal.aborted ? BYTES_MS_MAX : undefined);
-    } finally {
-      // Whoever needs no more bytes ends the connection.
-      stop.abort();
-    }
+  async *file(key: string): AsyncGenerator<Uint8Array> {
+    yield* (await open(this.address.adminUrl + ADMIN_PATHS.file(key), this.#token)).body;
+  }
+
+  /** If the outcome is unknown, its error is no `CallError`, so that nobody asks another node. */
+  #atMostOnce<T>(path: string): Promise<T> {
+    return this.#unlessOld(this.#act<T>("POST", path, CHANGE_MS_MAX, [])).catch((error) => {
+      if (!(error instanceof CallError) || !error.isTransient || !error.mayBeDone) throw error;
+      throw new CliError(`${error.message}; it may have been done, so it was not repeated`);
+    });
   }
 
   async #act<T>(
     method: string,
     path: string,
     msMax = CHANGE_MS_MAX,
-    repeats?: Repeats,
+    repeats?: readonly number[],
   ): Promise<T> {
     const { adminUrl } = this.address;
     return JSON.parse(await call(adminUrl + path, method, this.#token, msMax, repeats)) as T;
@@ -337,74 +266,25 @@ export async function metricsAt(
   token: string | undefined,
 ): Promise<NodeMetrics> {
   const text = await call(adminUrl + ADMIN_PATHS.metrics, "GET", token, READ_MS_MAX);
-  const metrics = parseObject(text) as Partial<NodeMetrics> | undefined;
+  const metrics = parseJson<Partial<NodeMetrics> | null>(text);
   if (typeof metrics?.node_id !== "number" || !Array.isArray(metrics.raft_groups)) {
     throw new CallError(`${adminUrl} is not the admin address of a node`, 0);
   }
   return metrics as NodeMetrics;
 }
 
-async function call(
+/** @param repeats the statuses after which it is retried; 0 is a failed connection */
+function call(
   url: string,
   method: string,
   token: string | undefined,
-  msMax: number,
-  repeats: Repeats = "refused",
+  silentMs: number,
+  repeats: readonly number[] = [0, 503],
 ): Promise<string> {
-  for (let isLast = repeats === "nothing";; isLast = true) {
-    let status: number;
-    let text: string;
-    try {
-      const init = { method, headers: headersWith(token), redirect: "manual" } as const;
-      const response = await fetch(url, { ...init, signal: AbortSignal.timeout(msMax) });
-      status = response.status;
-      text = await response.text();
-    } catch (error) {
-      const isLate = error instanceof DOMException && error.name === "TimeoutError";
-      if (isLast || isLate) throw noResponseError(url, error, isLate ? msMax : undefined);
-      await pause(REPEAT_MS);
-      continue;
-    }
-    if (status < 300) return text;
-    if (status !== 503 || isLast || repeats !== "refused") throw refusal(status, text);
-    await pause(REPEAT_MS);
-  }
-}
-
-function headersWith(token: string | undefined): Record<string, string> {
-  return token === undefined ? {} : { authorization: `Bearer ${token}` };
-}
-
-/** @param lateMs the time limit, if it is over */
-function noResponseError(url: string, error: unknown, lateMs: number | undefined): CallError {
-  const failure = failureOf(error);
-  const why = lateMs === undefined ? failure.reason : `no response within ${lateMs / 1000} s`;
-  return new CallError(`${new URL(url).origin}: ${why}`, 0, {}, failure);
-}
-
-/** The error in a response. @param epoch of the header `Producer-Epoch` */
-export function refusal(status: number, text: string, epoch?: number): CallError {
-  const error = (parseObject(text) as Partial<AdminError> | undefined)?.error;
-  if (error === undefined) return new CallError(`the node responded with status ${status}`, status);
-  const { code, message, leader_id, formation } = error;
-  return new CallError(message, status, {
-    code,
-    leaderId: leader_id ?? undefined,
-    formation,
-    epoch,
-  });
-}
-
-/** The innermost cause of a failed request, such as `connection refused (os error 111)`. */
-export function reasonOf(error: unknown): string {
-  return failureOf(error).reason;
-}
-
-function parseObject(text: string): unknown {
-  try {
-    const value: unknown = JSON.parse(text);
-    return typeof value === "object" && value !== null ? value : undefined;
-  } catch {
-    return undefined;
-  }
+  return retrying(
+    async () => toText(await bytesOf(await open(url, token, { method, silentMs }))),
+    (error, failures) =>
+      failures === 1 && error instanceof CallError && !error.isLate &&
+      repeats.includes(error.status),
+  );
 }

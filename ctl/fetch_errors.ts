@@ -16,6 +16,8 @@ export interface FetchFailure {
   readonly isUntrusted: boolean;
   /** Whether there was no connection, so that nothing was sent. */
   readonly isUnsent: boolean;
+  /** Whether its time limit has ended it. */
+  readonly isLate?: boolean;
 }
 
 /** The fields of Node's errors that are used here. */

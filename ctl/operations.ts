@@ -8,6 +8,7 @@ import type { NamedBackup, Operation } from "../protocol/mod.ts";
 import { CallError, type NodeClient } from "./client.ts";
 import type { Cluster } from "./cluster.ts";
 import { CliError, messageOf } from "./errors.ts";
+import { retrying } from "./retry.ts";
 import { pause } from "./time.ts";
 import { askInTurn } from "./turns.ts";
 
@@ -69,19 +70,14 @@ async function follow(
   }, isUndone);
   const { node } = begun;
   let { operation } = begun;
-  let respondedMs = performance.now();
   while (operation.state === "running") {
     onProgress(operation);
     await pause(POLL_MS);
-    try {
-      operation = await node.operation(operation.id);
-      respondedMs = performance.now();
-    } catch (error) {
-      if (!(error instanceof CallError)) throw error;
-      if (!error.isTransient || performance.now() - respondedMs > SILENT_MS_MAX) {
-        throw lost(node, error);
-      }
-    }
+    operation = await retrying(
+      () => node.operation(operation.id),
+      (error, _, ms) =>
+        error instanceof CallError && error.isTransient && !error.isLate && ms <= SILENT_MS_MAX,
+    ).catch((error) => Promise.reject(error instanceof CallError ? lost(node, error) : error));
   }
   if (operation.state === "failed") {
     throw new CliError(operation.error ?? "the node gave no reason");

@@ -1,6 +1,6 @@
 import { Ursula, UrsulaError } from "../client/mod.ts";
-import { reasonOf } from "./client.ts";
 import { messageOf, UsageError } from "./errors.ts";
+import { noResponse, refusal, request } from "./http.ts";
 
 /**
  * A client for the streams of these nodes.
@@ -16,11 +16,11 @@ export function connect(
     token,
     async fetch(input, init) {
       try {
-        const response = await fetch(input, init);
-        if (response.status >= 500) onTrouble(`the node responded with status ${response.status}`);
+        const response = await request(`${input}`, token, { redirect: "follow", ...init });
+        if (response.status >= 500) onTrouble(refusal(response.status).message);
         return response;
       } catch (reason) {
-        if (init?.signal?.aborted !== true) onTrouble(noResponseText(`${input}`, reason));
+        if (init?.signal?.aborted !== true) onTrouble(noResponse(`${input}`, reason).message);
         throw reason;
       }
     },
@@ -31,14 +31,10 @@ export function connect(
 export function whyFailed(error: unknown): string {
   if (!(error instanceof UrsulaError)) return messageOf(error);
   const { code, status, url, cause } = error;
-  if (code === "unreachable" && url !== undefined) return noResponseText(url, cause);
+  if (code === "unreachable" && url !== undefined) return noResponse(url, cause).message;
   return code === "unexpected_response" && status >= 400
-    ? `the node responded with status ${status}`
+    ? refusal(status).message
     : messageOf(error);
-}
-
-function noResponseText(url: string, reason: unknown): string {
-  return `${new URL(url).origin}: ${reason === undefined ? "no response" : reasonOf(reason)}`;
 }
 
 /** A stream as named on the command line: `/{bucket}/{stream}`, not percent-encoded. */

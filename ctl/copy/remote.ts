@@ -1,24 +1,7 @@
-import { joinBytes } from "../../client/encoding/content.ts";
-import { CallError, reasonOf, refusal } from "../client.ts";
+import { bytesOf, type Call, CallError, open, parseJson, type Reply } from "../http.ts";
+import { retrying } from "../retry.ts";
 
-/** Time limit for a response, and for its next bytes. */
-const SILENT_MS_MAX = 30_000;
-/** A request gets more time for its body, so that it can be sent at 100 kB/s. */
-const BYTES_PER_MS = 100;
-
-/** A request. */
-export interface Call {
-  readonly method?: string;
-  /** Those without a value are left out. */
-  readonly headers?: Readonly<Record<string, string | number | undefined>>;
-  readonly body?: Uint8Array | string | undefined;
-}
-
-/** A successful response. The caller must read its body, or stop iterating over it. */
-export interface Reply {
-  readonly headers: Headers;
-  readonly body: AsyncGenerator<Uint8Array>;
-}
+export type { Call, Reply };
 
 /**
  * Sends requests to a server, or to the nodes of a cluster. It repeats none, but goes on with another
@@ -50,77 +33,34 @@ export class Remote {
   }
 
   /** Repeats requests until a node responds, once for each node. */
-  async atAnyNode<T>(send: () => Promise<T>): Promise<T> {
-    for (let left = this.#urls.length;; left--) {
-      try {
-        return await send();
-      } catch (error) {
-        if (left === 1 || !isOutage(error)) throw error;
-      }
-    }
+  atAnyNode<T>(send: () => Promise<T>): Promise<T> {
+    const { length } = this.#urls;
+    return retrying(send, (error, failures) => isOutage(error) && failures < length, length);
   }
 
-  async open(path: string, { method = "GET", headers = {}, body }: Call = {}): Promise<Reply> {
+  async open(path: string, call?: Call): Promise<Reply> {
     const at = this.#at;
-    const url = new URL(this.url + path);
-    const stop = new AbortController();
-    const soon = async <T>(pending: Promise<T>, ms = SILENT_MS_MAX): Promise<T> => {
-      const timer = setTimeout(() => stop.abort(), ms);
-      try {
-        return await pending;
-      } catch (error) {
-        this.#at = at + 1;
-        const why = stop.signal.aborted ? "no response" : reasonOf(error);
-        throw new CallError(`${url.origin}: ${why}`, 0);
-      } finally {
-        clearTimeout(timer);
-      }
-    };
-    const sent = new Headers();
-    if (this.#token !== undefined) sent.set("authorization", `Bearer ${this.#token}`);
-    for (const [name, value] of Object.entries(headers)) {
-      if (value !== undefined) sent.set(name, `${value}`);
-    }
-    const init = { method, headers: sent, body: body as BodyInit | undefined, signal: stop.signal };
-    const response = await soon(
-      fetch(url, init),
-      SILENT_MS_MAX + (body?.length ?? 0) / BYTES_PER_MS,
-    );
-    if (!response.ok) {
-      if (response.status >= 500) this.#at = at + 1;
-      const { message, status, refusal: details } = refusal(
-        response.status,
-        await soon(response.text()),
-      );
-      const why = details.code === undefined ? `it responded with status ${status}` : message;
+    const { href, origin } = new URL(this.url + path);
+    return await open(href, this.#token, { redirect: "follow", ...call }, (error) => {
+      const { status, code, message, refusal } = error;
+      if (status === 0 || status >= 500) this.#at = at + 1;
+      if (status === 0) return error;
+      const why = code === undefined ? `it responded with status ${status}` : message;
       const advice = status === 401 ? `; its token goes into ${this.#variable}` : "";
-      throw new CallError(`${url.origin}: ${why}${advice}`, status, details);
-    }
-    const chunks = async function* () {
-      const reader = response.body?.getReader();
-      if (reader === undefined) return;
-      try {
-        for (let next; (next = await soon(reader.read())).value !== undefined;) yield next.value;
-      } finally {
-        await reader.cancel().catch(() => {});
-      }
-    };
-    return { headers: response.headers, body: chunks() };
+      return new CallError(`${origin}: ${why}${advice}`, status, refusal);
+    });
   }
 
   /** Returns the whole response. */
   async send(path: string, call?: Call): Promise<{ headers: Headers; bytes: Uint8Array }> {
-    const { headers, body } = await this.open(path, call);
-    return { headers, bytes: joinBytes(await Array.fromAsync(body)) };
+    const reply = await this.open(path, call);
+    return { headers: reply.headers, bytes: await bytesOf(reply) };
   }
 
   async json<T>(path: string, call?: Call): Promise<T> {
-    const { bytes } = await this.send(path, call);
-    try {
-      return JSON.parse(new TextDecoder().decode(bytes));
-    } catch {
-      throw new CallError(`${this.url}${path}: the response is not JSON`, 200);
-    }
+    const value = parseJson<T>((await this.send(path, call)).bytes);
+    if (value !== undefined) return value;
+    throw new CallError(`${this.url}${path}: the response is not JSON`, 200);
   }
 }
 

@@ -1,7 +1,8 @@
 import { CLIENT_ADDRESS_PATH, type ClientAddress } from "../../protocol/mod.ts";
-import { reasonOf } from "../client.ts";
 import type { Context } from "../context.ts";
 import { CliError } from "../errors.ts";
+import { failureOf } from "../fetch_errors.ts";
+import { request } from "../http.ts";
 import { LongCommand } from "../long_command.ts";
 import { duration, plural } from "../output.ts";
 import { isFromProxy, type ProxyProblem, remedyFor } from "../proxies.ts";
@@ -104,20 +105,12 @@ function prefixOf(parent: string): string {
 }
 
 function sender(stream: string, token: string | undefined): Send {
-  const authorization: Record<string, string> = token === undefined
-    ? {}
-    : { authorization: `Bearer ${token}` };
-  return async (method, { query = "", headers, body, signal } = {}) => {
+  return async (method, { query = "", signal, ...parts } = {}) => {
+    signal ??= AbortSignal.timeout(RESPONSE_MS_MAX);
     try {
-      return await fetch(stream + query, {
-        method,
-        headers: { ...authorization, ...headers },
-        ...body !== undefined && { body },
-        redirect: "manual",
-        signal: signal ?? AbortSignal.timeout(RESPONSE_MS_MAX),
-      });
+      return await request(stream + query, token, { method, signal, ...parts });
     } catch (reason) {
-      throw new CliError(`${method} ${stream}${query}: ${reasonOf(reason)}`);
+      throw new CliError(`${method} ${stream}${query}: ${failureOf(reason).reason}`);
     }
   };
 }

@@ -1,20 +1,16 @@
 import type { ColdFlushed } from "../../protocol/mod.ts";
-import { CallError } from "../client.ts";
 import type { Cluster } from "../cluster.ts";
 import type { Context } from "../context.ts";
 import { CliError, UsageError } from "../errors.ts";
-import { pause } from "../time.ts";
 import { plural } from "../output.ts";
 import { parseStreamName } from "../streams.ts";
+import { askInTurn } from "../turns.ts";
 
 /** Options of {@linkcode flushCold}. */
 export interface FlushColdOptions {
   readonly all?: boolean;
   readonly dryRun?: boolean;
 }
-
-const LEADER_MS_MAX = 15_000;
-const RETRY_MS = 200;
 
 /** Moves stream data from memory to cold storage. */
 export async function flushCold(
@@ -49,25 +45,16 @@ export async function flushCold(
 }
 
 /** Flushes one stream. A node that does not lead its group names the leader. */
-async function flushOne(cluster: Cluster, bucket: string, stream: string): Promise<ColdFlushed> {
-  const deadlineMs = performance.now() + LEADER_MS_MAX;
-  let at = 0;
+function flushOne(cluster: Cluster, bucket: string, stream: string): Promise<ColdFlushed> {
   let hint: number | undefined;
-  for (;;) {
-    const node = hint === undefined
-      ? cluster.nodes[at++ % cluster.nodes.length]
-      : cluster.node(hint);
-    hint = undefined;
-    if (node === undefined) throw new CliError("the manifest lists no nodes");
-    try {
-      return await node.flushCold(bucket, stream);
-    } catch (error) {
-      if (!(error instanceof CallError) || !error.isTransient) throw error;
-      if (performance.now() > deadlineMs) throw error;
-      hint = error.refusal.leaderId;
-      if (hint === undefined) await pause(RETRY_MS);
-    }
-  }
+  return askInTurn(
+    cluster.nodes,
+    (node) => (hint === undefined ? node : cluster.node(hint)).flushCold(bucket, stream),
+    ({ refusal, isTransient }) => {
+      hint = refusal.leaderId;
+      return isTransient;
+    },
+  );
 }
 
 /** `store forget LIFE`: objects that only a copy of the cluster needed may be deleted. */
