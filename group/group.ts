@@ -13,8 +13,10 @@ import {
 import type { ReadableLog } from "../storage/types.ts";
 import {
   type Command,
+  finalKeyOf,
   type GroupSize,
   type GroupState,
+  isDraft,
   needsSpare,
   type Outcome,
   SPARE_VERSION,
@@ -458,8 +460,9 @@ export class Group {
             this.bootstraps.areTrimmedBy(command, this.state)
           ? this.bootstraps.trim(this.state, command, entry.index, payload.stampMs)
           : this.state.apply(command, entry.index, payload.stampMs);
-        if (command.type === "create" && "ok" in outcome && outcome.ok === "created") {
-          this.watches.created(command.key);
+        if ("ok" in outcome && outcome.ok === "created" && "key" in command) {
+          const isPublic = command.type === "copy_step" || !isDraft(command.key);
+          if (isPublic) this.watches.created(finalKeyOf(command.key));
         }
       }
       this.proposals.applied(entry.index, entry.term, outcome, leader);

@@ -1,6 +1,7 @@
 import type { FoldExecutor } from "../folds/mod.ts";
 import type { Clock, LogLine, Random, Tracer } from "../io/mod.ts";
 import type { OpenShard } from "../shard/mod.ts";
+import type { Copies } from "./copies/copies.ts";
 import { FoldDriver } from "./folds/driver.ts";
 import type { Folds } from "./folds/folds.ts";
 import { DeliveryDriver } from "./later/driver.ts";
@@ -23,6 +24,7 @@ export interface DriversOptions {
     readonly streams: Streams;
     readonly buckets: Buckets;
     readonly folds: Folds;
+    readonly copies: Copies;
     readonly subscriptions: Subscriptions;
     readonly keys: KeyStore;
     readonly webhooks: Webhooks;
@@ -70,6 +72,7 @@ export class Drivers {
       access: cluster,
       subscriptions,
       streams,
+      copies: features.copies,
       keys,
       webhooks: webhooks.client,
       publicUrl: webhooks.publicUrl,

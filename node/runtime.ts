@@ -36,6 +36,7 @@ import { ColdError, type ColdIo } from "../storage/cold/mod.ts";
 import { memberOf, nodeOf } from "../storage/member.ts";
 import { SINCE } from "../stream/mod.ts";
 import { type Backups, backupsOf } from "./backups/backups.ts";
+import { copyFactsOf } from "./copies/facts.ts";
 import { Drivers } from "./drivers.ts";
 import { Folds } from "./folds/folds.ts";
 import type { PeerConnections, PeerReceiver } from "./formation/cluster_member.ts";
@@ -161,7 +162,13 @@ export class ShardRuntime implements PeerReceiver, RunningShard {
     this.signals = new Signals({ shard: setup.index, streams, mailboxes, peers, clock, log });
     this.listings = new Listings(access);
     this.snapshots = new StreamSnapshots(access, clock, tier);
-    this.copies = new Copies(access, clock, this.streams, tier);
+    this.copies = new Copies(
+      access,
+      clock,
+      this.streams,
+      tier,
+      () => hasPeerBefore(peers, SINCE.drafts),
+    );
     this.backups = backupsOf(setup, io, open, access, local, log);
     this.#placement = setup.placement && new Placement({ setup, shard, access, peers, io, log });
     this.webhooks = io.webhooks ?? NO_WEBHOOKS;
@@ -298,6 +305,7 @@ export class ShardRuntime implements PeerReceiver, RunningShard {
       subscriptions: this.#drivers.subscriptions.facts(),
       folds: this.#drivers.folds.facts(),
       later: this.#drivers.later.facts(),
+      copies: copyFactsOf(Array.from(shard.groups, (id) => shard.group(id))),
       backups: shard.backups && {
         storedBytes: shard.backups.storedBytes,
         rounds: this.backups?.facts(),

@@ -18,6 +18,7 @@ export * from "./admin/backup_manifest.ts";
 export * from "./batch.ts";
 export * from "./client_address.ts";
 export * from "./copy.ts";
+export * from "./copy_state.ts";
 export * from "./decimal.ts";
 export * from "./admin/duration.ts";
 export * from "./errors.ts";

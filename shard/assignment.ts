@@ -4,7 +4,7 @@
  * @module
  */
 
-import type { StreamKey } from "../stream/mod.ts";
+import { finalKeyOf, type StreamKey } from "../stream/mod.ts";
 
 /** FNV-1a with 32 bits: the standard offset basis and prime. */
 const FNV_BASIS = 0x811c9dc5;
@@ -14,9 +14,11 @@ const encoder = new TextEncoder();
 
 /**
  * The group of a stream's path or a bucket's id: FNV-1a over its UTF-8 bytes, then the last step of
- * MurmurHash3 to mix the bits, modulo the group count. This must never change.
+ * MurmurHash3 to mix the bits, modulo the group count. This must never change. A draft is in the
+ * group of its final path.
  */
 export function groupOf(key: StreamKey, groupCount: number): number {
+  key = finalKeyOf(key);
   let hash = FNV_BASIS;
   for (let i = 0; i < key.length; i++) {
     const code = key.charCodeAt(i);

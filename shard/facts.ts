@@ -1,6 +1,6 @@
 import type { Group } from "../group/mod.ts";
 import type { PeerProblem, PeerReport } from "../peer/mod.ts";
-import type { BusyStreamList, Health, LimitName } from "../protocol/mod.ts";
+import type { BusyStreamList, Health, LimitName, Transfer } from "../protocol/mod.ts";
 import type { HaltReason } from "../raft/mod.ts";
 import type { Journal } from "../storage/journal/mod.ts";
 import type { GroupSize } from "../stream/mod.ts";
@@ -160,6 +160,13 @@ export interface SubscriptionFacts {
   readonly failed: number;
 }
 
+/** What restores and copies have left in the groups that a shard leads. */
+export interface CopyFacts {
+  readonly heldStreams: number;
+  readonly heldSubscriptions: number;
+  readonly transfers: readonly Transfer[];
+}
+
 /** Status of the messages for later in the groups that a shard leads. */
 export interface LaterFacts {
   readonly waiting: number;
@@ -309,6 +316,7 @@ export interface ShardFacts extends ShardOwnFacts {
   readonly folds?: FoldFacts | undefined;
   /** Undefined while the shard starts. */
   readonly later?: LaterFacts | undefined;
+  readonly copies?: CopyFacts | undefined;
   /** Undefined if the node makes no backups. */
   readonly backups: BackupFacts | undefined;
   /** What the shard's connections know about the other nodes. */

@@ -42,6 +42,7 @@ export type {
   BackupFacts,
   BackupRounds,
   BoundFacts,
+  CopyFacts,
   DeliveryFacts,
   FoldFacts,
   GroupFacts,

@@ -8,6 +8,7 @@ import { SINCE } from "./codec/codec.ts";
 import { COLD_HANDLERS } from "./cold/apply.ts";
 import type { Command, COMMANDS, Handlers } from "./commands.ts";
 import { COPY_HANDLERS } from "./copies/apply.ts";
+import { noteChanges } from "./copies/changes.ts";
 import { FOLD_HANDLERS } from "./folds/apply.ts";
 import type { GroupData } from "./group_data.ts";
 import { LATER_HANDLERS } from "./later/apply.ts";
@@ -45,5 +46,6 @@ export function applyCommand(state: GroupData, command: Command): Outcome {
   const outcome = handler(state, command);
   const stream = "key" in command ? state.streams.get(command.key) : undefined;
   if (stream !== undefined) state.recount(stream);
+  if ("ok" in outcome) noteChanges(state, command);
   return outcome;
 }

@@ -58,6 +58,7 @@ const LINK_BYTES = 200;
 const LEASE_BYTES = 400;
 const TROUBLE_BYTES = 700;
 const FOLDER_BYTES = 300;
+const TRANSFER_BYTES = 400;
 const OBJECT_BYTES = 180;
 const RANGE_BYTES = 72;
 const BUCKET_FOLD_BYTES = 400;
@@ -70,7 +71,7 @@ export function footprintOf(state: GroupData): Footprint {
   const { buckets, paths, subscriptions, cursorSets, folds, retention, cold } = state;
   return {
     streams: state.streamBytes + paths.count() * PATH_BYTES + paths.keyLength() +
-      retention.checkCount() * (PART_BYTES + ENTRY_BYTES),
+      state.transfers.size * TRANSFER_BYTES + retention.checkCount() * (PART_BYTES + ENTRY_BYTES),
     producers: state.producerBytes,
     subscriptions: subscriptions.footprint() + cursorSets.footprint() +
       cursorSets.goneCount() * TOMBSTONE_BYTES,
@@ -128,6 +129,10 @@ function weighRare(rare: RareParts): number {
   if (producers !== undefined) bytes += MAP_BYTES;
   if (inputs !== undefined) bytes += MAP_BYTES;
   if (closedBy !== undefined) bytes += PART_BYTES + textBytes(closedBy.id);
+  if (rare.copy !== undefined) {
+    bytes += PART_BYTES + textBytes(rare.copy.note);
+    for (const { incarnation } of rare.copy.lineage) bytes += ENTRY_BYTES + textBytes(incarnation);
+  }
   if (fork !== undefined) bytes += FORK_BYTES;
   if (retention !== undefined) bytes += PART_BYTES;
   if (snapshot !== undefined) {
@@ -163,8 +168,9 @@ export function weighCursorSet({ id, pattern, wakeStream, links, queue, loss }: 
 }
 
 /** The positions of a subscription in a group, with what it knows about failed events. */
-export function weighPositions({ cursors, deleted, atRisk, queue }: CursorSet): number {
-  let bytes = cursors.size * POSITION_BYTES + (deleted?.size ?? 0) * ENTRY_BYTES;
+export function weighPositions({ cursors, held, deleted, atRisk, queue }: CursorSet): number {
+  let bytes = (cursors.size + (held?.size ?? 0)) * POSITION_BYTES +
+    (deleted?.size ?? 0) * ENTRY_BYTES;
   for (const risks of atRisk?.values() ?? []) bytes += MAP_BYTES + risks.size * RISK_BYTES;
   if (queue === undefined) return bytes;
   return bytes + 2 * cursors.size * ENTRY_BYTES + queue.free.folderCount * FOLDER_BYTES +

@@ -7,6 +7,9 @@
 import { COMMAND_VERSION_FIRST, SINCE } from "./codec/codec.ts";
 import { ColdState } from "./cold/state.ts";
 import type { FoldSettings, ProducerStamp } from "./commands.ts";
+import { RecentChanges } from "./copies/change_log.ts";
+import { COPY_INPUT } from "./copies/commands.ts";
+import { finalKeyOf, isDraft } from "./copies/drafts.ts";
 import { Recoveries } from "./export/recoveries.ts";
 import { FoldTable } from "./folds/folds.ts";
 import { changeFold } from "./folds/spare_states.ts";
@@ -22,7 +25,7 @@ import { SubscriptionTable } from "./subscriptions/subscriptions.ts";
 import type { Slice, StreamKey } from "./types.ts";
 import { type Bucket, BucketTable } from "./write/buckets.ts";
 import { DeadlineQueue } from "./write/deadlines.ts";
-import { inputBytes } from "./write/inputs.ts";
+import { inputBytes, setPosition } from "./write/inputs.ts";
 import { Paths } from "./write/paths.ts";
 import { Producers } from "./write/producers.ts";
 import { RetentionQueue } from "./write/retention_queue.ts";
@@ -54,6 +57,9 @@ export class GroupData {
   placement: Placement = NO_PLACEMENT;
   /** How many members the group should have; undefined until they first change. */
   intendedSize: GroupSize | undefined = undefined;
+  /** In group 0: unfinished restores and the sources of copies, as JSON. The latest comes last. */
+  readonly transfers: Map<string, string> = new Map();
+  readonly changes: RecentChanges = new RecentChanges();
   /** Data in objects, or on the way there. */
   readonly cold: ColdState;
   /** Command version whose rules apply to the next entries. */
@@ -134,7 +140,7 @@ export class GroupData {
     updateSize(stream);
     this.hotBytes += length;
     if (log.chunks === 1) {
-      log.setKey(stream.key);
+      log.setKey(finalKeyOf(stream.key));
       this.cold.hot.add(stream, this.stampMs);
     }
     this.hotFootprint += length + overheadOf(1, ends?.length ?? 1) + log.keyBytes();
@@ -154,6 +160,17 @@ export class GroupData {
     const before = producers.bytes;
     producers.accept(producer, this.stampMs, this.commandVersion);
     this.countProducerBytes(producers.bytes - before);
+  }
+
+  /** Stores a position in an input. Both texts must have their own memory. */
+  setInput(stream: Stream, input: StreamKey, position: string): void {
+    this.countProducerBytes(setPosition(stream, input, position));
+    if (input !== COPY_INPUT) this.changes.inputs.note(`${stream.index} ${input}`, this.index);
+  }
+
+  /** Notes that copies of a stream are out of date. */
+  noteChange(stream: Stream | undefined): void {
+    if (stream && !isDraft(stream.key)) this.changes.streams.note(stream.key, this.index);
   }
 
   /** Updates the memory for producers and inputs. */
@@ -192,6 +209,7 @@ export class GroupData {
     this.waiting.removeAll(stream);
     this.changed.add(stream.key);
     this.onReset?.(stream.key);
+    this.noteChange(stream);
     stream.softDeleted = true;
     stream.bucket.softDeleted++;
     updateSize(stream);
@@ -206,6 +224,7 @@ export class GroupData {
       next = undefined;
       if (!stream.softDeleted) this.changed.add(stream.key);
       this.onReset?.(stream.key);
+      this.noteChange(stream);
       this.#drop(stream);
       const { key, rare } = stream;
       if (rare?.link !== undefined) this.paths.addErrand({ key, ...rare.link });

@@ -86,7 +86,7 @@
  * | `subscriptions/` | settings and leases in the home group, cursors in the groups of streams | `subscriptions/subscriptions.ts`, `subscriptions/cursor_table.ts` |
  * | `folds/` | which stream has which fold, and its stored states | `folds/folds.ts` |
  * | `later/` | messages that wait for their time | `later/table.ts` |
- * | `copies/` | how a stream begins that is copied from elsewhere | `copies/apply.ts` |
+ * | `copies/` | drafts, and what a restore or a copy brings along | `copies/step.ts` |
  * | `codec/` | commands as bytes, and command versions | `codec/codec.ts` |
  * | `export/` | the state as bytes, for RaftSnapshots, hashes and recoveries | `export/records.ts` |
  * | `testing/`, `testdata/` | scripts, random histories, and the exports of older releases | `testing/script_test.ts` |
@@ -175,9 +175,14 @@ export {
   type UnsettledFold,
 } from "./folds/folds.ts";
 export { needsSpare, SPARE_VERSION } from "./folds/spare_states.ts";
+export { SUBSCRIPTIONS_CHANGE } from "./copies/change_log.ts";
+export { cursorsOf } from "./copies/cursors.ts";
+export { DRAFT_TTL_SECONDS, draftKeyOf, finalKeyOf, isDraft } from "./copies/drafts.ts";
+export { historyOf, inheritedId, inheritedPosition, ownSegments } from "./copies/lineage.ts";
+export { isManifest, type Manifest, packStep } from "./copies/manifest.ts";
 export { replacedBy } from "./later/apply.ts";
 export { messageId } from "./later/commands.ts";
-export { bytesOf, type WaitingMessage } from "./later/message.ts";
+export { bytesOf, packBody, type WaitingMessage } from "./later/message.ts";
 export type { WaitingTable } from "./later/table.ts";
 export { coarseIntervalMs } from "./write/deadlines.ts";
 export type { StreamSeek } from "./write/retention_queue.ts";

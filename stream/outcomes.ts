@@ -5,6 +5,7 @@
  */
 
 import type { BucketPhase, CommandOf, Loss, MessageId, ObjectName, Retention } from "./commands.ts";
+import type { Ancestor } from "./copies/lineage.ts";
 import type { Gaps } from "./gaps.ts";
 import type { LetterState } from "./subscriptions/letter_commands.ts";
 import type { Refusal, StreamKey } from "./types.ts";
@@ -184,6 +185,8 @@ export interface OfferedStream {
   readonly retry?: boolean | undefined;
   /** Whether its dead letter was resolved before. */
   readonly replay?: boolean | undefined;
+  /** If some of its events were copied from elsewhere. */
+  readonly lineage?: readonly Ancestor[] | undefined;
   /** Why its next event has failed. */
   readonly error?: string | undefined;
 }
@@ -197,7 +200,10 @@ export interface StreamSnapshot extends ObjectName {
 }
 
 /** The settings of a subscription. */
-export type SubscriptionSettings = Omit<CommandOf<"subscribe">, "type" | "id" | "links">;
+export type SubscriptionSettings = Omit<
+  CommandOf<"subscribe">,
+  "type" | "id" | "links" | "copy" | "adopts"
+>;
 
 /** Who works for a subscription: nobody, anyone who takes the wake, or one worker. */
 export type LeasePhase = "idle" | "waking" | "held";
@@ -221,6 +227,8 @@ export interface SubscriptionView {
   readonly failingMs?: number | undefined;
   /** What all groups have lost, if anything. The time is a date. */
   readonly loss?: Loss | undefined;
+  /** Set while it is held: identifies the subscription that it is a copy of. */
+  readonly copyOf?: string | undefined;
   /** Groups with new events. */
   readonly work: readonly number[];
   /** Groups that know of the subscription; undefined if all may. */

@@ -5,6 +5,8 @@
  */
 
 import type { FoldSettings, ObjectName, ProducerStamp, Retention } from "./commands.ts";
+import { isDraft } from "./copies/drafts.ts";
+import type { CopyMark } from "./copies/lineage.ts";
 import type { Gaps } from "./gaps.ts";
 import type { StreamLog } from "./hot/log.ts";
 import type { Outcome, StreamFacts, StreamSnapshot } from "./outcomes.ts";
@@ -102,6 +104,7 @@ export class RareParts {
   folded: FoldProgress | undefined = undefined;
   /** The last state of an earlier fold, which may be the only copy of deleted messages. */
   spare: SpareState | undefined = undefined;
+  copy: CopyMark | undefined = undefined;
 }
 
 /**
@@ -200,8 +203,9 @@ export function updateSize(stream: Stream): void {
 }
 
 /** Returns the limits of a stream, or undefined without any. */
-export function retentionOf({ rare, bucket }: Stream): Retention | undefined {
+export function retentionOf({ key, rare, bucket }: Stream): Retention | undefined {
   const own = rare?.retention, all = bucket.retention;
+  if (all !== undefined && isDraft(key)) return undefined;
   if (own === undefined || all === undefined) return own ?? all;
   return {
     maxAgeSeconds: own.maxAgeSeconds ?? all.maxAgeSeconds,

@@ -26,7 +26,7 @@ import { type AdminRoute, type OnNode, type Segments, withParameters } from "./r
 /** Formats of path segments. They can be loose, since they are only compared with what exists. */
 const KEY = /^(?:[a-z0-9_-]+\/)+[a-z0-9_-]+\.[a-z0-9]+$/;
 const OPERATION = /^[0-9a-f]{1,64}$/;
-const READER = /^[0-9a-f]{1,32}$/;
+const READER = /^(restore)?[0-9a-f]{1,32}$/;
 const BACKUP = /^[0-9a-z-]{1,64}$/;
 const NO_BACKUP = "there is no backup with this id in the store of this cluster";
 const NO_OPERATION =

@@ -1,7 +1,11 @@
 import type { Copies } from "../../node/copies/copies.ts";
+import type { Subscriptions } from "../../node/subscriptions/subscriptions.ts";
+import type { GroupAccess } from "../../shard/mod.ts";
 import type { SnapshotsContext } from "../streams/context.ts";
 
 /** What the routes for copies use. */
 export interface CopiesContext extends SnapshotsContext {
   readonly copies: Copies;
+  readonly subscriptions: Subscriptions;
+  readonly access: GroupAccess;
 }

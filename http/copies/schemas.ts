@@ -34,6 +34,7 @@ import {
   TRUNCATED_OFFSET,
   UP_TO_DATE,
 } from "../openapi/terms.ts";
+import { DRAFT, STATE_SCHEMAS } from "./state_schemas.ts";
 
 const STREAM = named(
   "StreamDescription",
@@ -101,6 +102,7 @@ export const COPY_SCHEMAS: Feature = {
         required(header("Stream-Copy-Start", integer("The position of the first message."))),
         header("Stream-Copy-Base", text("What the body is: `snapshot`, or `state POSITION FOLD`.")),
         PROGRESS,
+        DRAFT,
         ...IF_INCARNATION,
       ],
       body: BODY,
@@ -170,5 +172,6 @@ export const COPY_SCHEMAS: Feature = {
       },
       errors: [...NO_STREAM, "snapshot_not_found"],
     },
+    ...STATE_SCHEMAS,
   },
 };

@@ -52,6 +52,7 @@ import {
   storedInSlices,
 } from "../streams/write_request.ts";
 import type { CopiesContext } from "./context.ts";
+import { keyOrDraft } from "./drafts.ts";
 
 /** Each copied stream keeps its progress in memory. */
 const PROGRESS = /^(?!-1$)[ -~]{1,1024}$/;
@@ -61,7 +62,7 @@ const BASE = /^(?:snapshot|state (\d{1,15}) ([!-~]{1,128}))$/;
 /** Leaves room for recoveries, see `stream/gaps.ts`. */
 const START_MAX = 10 ** 15;
 
-/** `POST …/copy`: appends messages together with the progress of the copy. */
+/** `POST …/copy`: appends messages with the progress of the copy, for `ursulactl` of older releases. */
 export async function appendCopied(
   context: CopiesContext,
   { fields, request, credentials }: Exchange,
@@ -85,18 +86,11 @@ export async function appendCopied(
   const missing = missingWritePermission(credentials, key, true, closed);
   if (missing !== undefined) return respondForbidden(missing);
   if (!admission.admitsTo(key)) return respondError("overloaded");
-  const bytesMax = Math.max(settings.batchBytesMax, settings.appendBytesMax + BATCH_LENGTH_BYTES);
+  const bytesMax = copiedBytesMax(context);
   const bytes = await bodies.read(request, bytesMax);
   if (typeof bytes === "string") return respondBodyError(bytes, bytesMax);
-  bodies.bytesInFlight += bytes.length;
-  const entered = admission.enter();
-  let isDecided = false;
-  try {
-    const body = bytes.length === 0
-      ? undefined
-      : isJson(contentType)
-      ? await storedInSlices(context.clock, bytes)
-      : batchBody(bytes);
+  return await whileAdmitted(context, bytes.length, async () => {
+    const body = await messagesIn(context, contentType, bytes);
     if (body !== undefined && "error" in body) return respondError(body.error, {}, body);
     const result = await context.streams.append({
       type: "append",
@@ -110,15 +104,40 @@ export async function appendCopied(
       input: { input: COPY_INPUT, from: from ?? NO_POSITION, to },
       isQuiet: !isTrue(request.headers.get(COPY_WAKE) ?? undefined),
     });
-    isDecided = !("unavailable" in result);
     return respondTail(result);
+  });
+}
+
+/** The maximum size of the messages in a request. */
+export function copiedBytesMax({ settings }: CopiesContext): number {
+  return Math.max(settings.batchBytesMax, settings.appendBytesMax + BATCH_LENGTH_BYTES);
+}
+
+/** Counts a write and the bytes of its body as in progress. */
+export async function whileAdmitted(
+  { admission, bodies }: CopiesContext,
+  bytes: number,
+  write: () => Promise<Reply>,
+): Promise<Reply> {
+  bodies.bytesInFlight += bytes;
+  const entered = admission.enter();
+  let reply: Reply | undefined;
+  try {
+    return reply = await write();
   } finally {
-    bodies.bytesInFlight -= bytes.length;
-    admission.leave(entered, isDecided);
+    bodies.bytesInFlight -= bytes;
+    admission.leave(entered, reply?.status === 204);
   }
 }
 
-function batchBody(bytes: Uint8Array): Body | RequestProblem | undefined {
+/** Parses a JSON array, or for other types, a batch. */
+export async function messagesIn(
+  { clock }: CopiesContext,
+  contentType: string,
+  bytes: Uint8Array,
+): Promise<Body | RequestProblem | undefined> {
+  if (bytes.length === 0) return undefined;
+  if (isJson(contentType)) return await storedInSlices(clock, bytes);
   const lengths = parseBatch(bytes, COPY_BATCH_MESSAGES_MAX);
   return typeof lengths === "string"
     ? { error: lengths }
@@ -131,10 +150,11 @@ function batchBody(bytes: Uint8Array): Body | RequestProblem | undefined {
  */
 export async function beginCopy(
   context: CopiesContext,
-  { fields, request, credentials }: Exchange,
+  exchange: Exchange,
   { key }: Route,
   query: Query,
 ): Promise<Reply> {
+  const { fields, request, credentials } = exchange;
   const { bodies, settings } = context, { headers } = request;
   const { contentType = DEFAULT_CONTENT_TYPE } = fields;
   const position = parseDecimal(headers.get(COPY_START) ?? "") ?? Infinity;
@@ -174,7 +194,13 @@ export async function beginCopy(
   bodies.bytesInFlight += length;
   try {
     if (progress === null) return await publishAt(context, key, incarnation, position, base);
-    const command = { type: "begin_copy", key, incarnation, position, progress } as const;
+    const command = {
+      type: "begin_copy",
+      key: keyOrDraft(exchange, key),
+      incarnation,
+      position,
+      progress,
+    } as const;
     return respondTail(await context.copies.begin(command, kind === null ? undefined : base));
   } finally {
     bodies.bytesInFlight -= length;
@@ -198,7 +224,8 @@ async function publishAt(
   );
 }
 
-function respondTail(result: CommandResult): Reply {
+/** Responds to a write of a copy. */
+export function respondTail(result: CommandResult): Reply {
   if (!("ok" in result)) return respondFailure(result);
   // Otherwise, a fork has taken the path since its group was looked up.
   return "facts" in result

@@ -41,6 +41,7 @@ import {
   offsetAt,
   type Refusal,
 } from "../../stream/mod.ts";
+import { keyOrDraft } from "../copies/drafts.ts";
 import { matchesEtag } from "../etag.ts";
 import type { Exchange } from "../exchange.ts";
 import { parseObject } from "../json_object.ts";
@@ -92,7 +93,11 @@ export async function putFold(
   if ("status" in wanted) return wanted;
   const result = key === ""
     ? await context.folds.changeBucket(bucket, wanted)
-    : await context.folds.change(key, incarnationOf(query, exchange.request.headers), wanted);
+    : await context.folds.change(
+      keyOrDraft(exchange, key),
+      incarnationOf(query, exchange.request.headers),
+      wanted,
+    );
   if (!("ok" in result)) return respondRefusal(result);
   return respondJson(result.created ? 201 : 200, settingsJson(settingsOf(wanted)));
 }

@@ -5,6 +5,7 @@
  */
 
 import { BUILTIN_FOLDS } from "../../folds/mod.ts";
+import { DRAFT } from "../copies/state_schemas.ts";
 import {
   type Description,
   type Feature,
@@ -117,7 +118,7 @@ export const FOLD_SCHEMAS: Feature = {
     "PUT /{bucket}/{stream}/fold": {
       id: "setFold",
       ...PUT,
-      parameters: [...PUT.parameters ?? [], ...IF_INCARNATION],
+      parameters: [...PUT.parameters ?? [], ...IF_INCARNATION, DRAFT],
       errors: [...PUT.errors ?? [], ...NO_STREAM],
     },
     "GET /{bucket}/{stream}/fold": {

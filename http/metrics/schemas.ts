@@ -6,6 +6,7 @@
 
 import { CLIENT_ADDRESS_PATH, type ClientAddress } from "../../protocol/client_address.ts";
 import { type Health, HEALTH_CODES } from "../../protocol/mod.ts";
+import { TRANSFER } from "../copies/state_schemas.ts";
 import { type Feature, inPath, json, type Outcome } from "../openapi/description.ts";
 import {
   choice,
@@ -59,6 +60,12 @@ const METRICS = named(
       stopping: flag("Whether it is shutting down."),
       erased_within_ms: nullable(
         integer("How long it keeps deleted data, with `--erase-interval`."),
+      ),
+      transfers: optional(
+        list(
+          TRANSFER,
+          "Unfinished restores, and copies into the cluster, if the node leads group 0.",
+        ),
       ),
       warnings: list(
         object({

@@ -25,6 +25,7 @@ export function warningsOf(facts: NodeFacts): NodeWarning[] {
     ...unfinishedUpgradeOf(facts),
     ...subscriptionProblemsOf(facts.shards),
     ...laterProblemsOf(facts.shards),
+    ...heldJobsOf(facts.shards),
     ...failedFoldsOf(facts.shards),
   ];
   return [
@@ -196,7 +197,7 @@ function laterProblemsOf(shards: readonly ShardFacts[]): Warning[] {
     warnings.push([
       "messages_held",
       `holds back ${countOf(held, "message")} for later, which another cluster may have ` +
-      `delivered; if that is no problem, run: ursulactl subscriptions resume${only}`,
+      `delivered; unless this is a standby, and if that is no problem, run: ursulactl subscriptions resume${only}`,
     ]);
   }
   if (facts.some(({ overdueMs }) => overdueMs > OVERDUE_MS_MAX)) {
@@ -207,6 +208,22 @@ function laterProblemsOf(shards: readonly ShardFacts[]): Warning[] {
     ]);
   }
   return warnings;
+}
+
+function heldJobsOf(shards: readonly ShardFacts[]): Warning[] {
+  const facts = shards.flatMap(({ copies }) => copies ?? []);
+  const subscriptions = facts.reduce((sum, { heldSubscriptions }) => sum + heldSubscriptions, 0);
+  const streams = facts.reduce((sum, { heldStreams }) => sum + heldStreams, 0);
+  const held = [
+    ...subscriptions > 0 ? [countOf(subscriptions, "subscription")] : [],
+    ...streams > 0 ? [`the jobs of ${countOf(streams, "stream")}`] : [],
+  ];
+  if (held.length === 0) return [];
+  return [[
+    "jobs_held",
+    `holds ${held.join(" and ")} after a restore or a copy; unless this is a standby, run: ` +
+    "ursulactl subscriptions resume",
+  ]];
 }
 
 function subscriptionProblemsOf(shards: readonly ShardFacts[]): Warning[] {

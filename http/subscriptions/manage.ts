@@ -8,7 +8,14 @@
 import { callbackRoot, describeStream } from "../../node/subscriptions/delivery.ts";
 import { describeLoss } from "../../node/subscriptions/losses.ts";
 import { STREAMS_PER_WAKE_MAX } from "../../node/subscriptions/subscriptions.ts";
-import { DEFAULT_BUCKET, type Query, type Route, streamKeyOf } from "../../protocol/mod.ts";
+import {
+  COPY_OF,
+  DEFAULT_BUCKET,
+  type Query,
+  type Route,
+  streamKeyOf,
+} from "../../protocol/mod.ts";
+import type { CommandOf } from "../../stream/commands.ts";
 import {
   DELIVERIES,
   isJson,
@@ -63,6 +70,8 @@ export async function putSubscription(
     (command.wakeStream && missingWritePermission(credentials, command.wakeStream, true, false)) ??
     (failures && missingWritePermission(credentials, failures, true, false));
   if (missing !== undefined) return respondForbidden(missing);
+  const copied = await asCopy(context, exchange, route);
+  if (copied !== undefined && "status" in copied) return copied;
   if (command.url !== undefined) {
     const problem = await context.webhooks.check(command.url);
     if (problem?.failure === "refused") return refuse("webhook_url_rejected", problem.detail);
@@ -70,10 +79,12 @@ export async function putSubscription(
   const create = async (creator: string | undefined): Promise<Reply> => {
     const unready = failures && await createForFailures(context, exchange, bucket, failures);
     if (unready) return unready;
-    let result = await context.subscriptions.change({ ...command, creator });
+    let result = await context.subscriptions.change({ ...command, ...copied, creator });
     if ("refused" in result && result.refused === "subscription_exists") {
       const known = await context.subscriptions.find(id, true);
-      const settings = "subscription" in known ? known.subscription?.settings : undefined;
+      const { settings, copyOf, version } = "subscription" in known && known.subscription || {};
+      // Scripts create their subscriptions again after a copy, perhaps with a new webhook URL.
+      const adopts = copyOf === undefined ? undefined : version;
       if (settings === undefined) return respondRefusal(result);
       // Clients that don't know `concurrency` leave it out.
       const values = { ...body.values, ...(!command.parallel && parallelOf(bucket, settings)) };
@@ -81,9 +92,11 @@ export async function putSubscription(
       if ("status" in whole) return respondRefusal(result);
       if (whole.digest !== settings.digest) {
         const maySee = await refusalFor(context, credentials, bucket, id) === undefined;
-        return refuse(result.refused, maySee ? describeConflict(settings, whole) : undefined);
+        if (!maySee || adopts === undefined) {
+          return refuse(result.refused, maySee ? describeConflict(settings, whole) : undefined);
+        }
       }
-      result = await context.subscriptions.change({ ...whole, creator });
+      result = await context.subscriptions.change({ ...whole, creator, adopts });
     }
     if (!("created" in result)) return respondRefusal(result);
     // Others may have added streams to one that exists.
@@ -95,6 +108,22 @@ export async function putSubscription(
   return await (limiter && usage
     ? limiter.subscribe(exchange, usage, id, name ?? "", create)
     : create(name));
+}
+
+const COPY = /^(\d{1,15}) ([\da-f]{64}) ([!-~]{1,128})$/;
+
+/** Returns what `Stream-Copy-Of` adds to the command, or why it is refused. */
+async function asCopy(
+  context: SubscriptionsContext,
+  { request, credentials }: Exchange,
+  { bucket, key: id }: Route,
+): Promise<Pick<CommandOf<"subscribe">, "copy" | "digest"> | Reply | undefined> {
+  const header = request.headers.get(COPY_OF);
+  if (header === null) return undefined;
+  const [, generation, digest, of] = COPY.exec(header) ?? [];
+  if (!digest || !of) return NOT_VALID("Stream-Copy-Of must be GENERATION DIGEST SOURCE");
+  return await refusalFor(context, credentials, bucket, id) ??
+    { digest, copy: { of, generation: Number(generation) } };
 }
 
 /** PATCH: changes settings. Events that wait stay. */

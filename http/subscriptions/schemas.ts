@@ -118,6 +118,15 @@ const STREAMS = {
       attempt: optional(integer("Counts the attempts at its next event.")),
       retry: optional(flag("These events were given up before. Read only up to `tail_offset`.")),
       replay: optional(flag("Their dead letter was resolved, and a replay runs them again.")),
+      lineage: optional(list(
+        object({
+          incarnation: text("The stream that the events were first appended to."),
+          shift: integer("Their offsets there, minus those here.", { minimum: undefined }),
+          min_offset: text("The first offset here for which `shift` holds."),
+          end_offset: text("Where the events end here."),
+        }),
+        "After a restore or a copy, an event has its id from the first entry that ends after its start.",
+      )),
       lost_bytes: optional(
         integer("The size of events that were deleted before they were processed."),
       ),
@@ -315,7 +324,7 @@ export const SUBSCRIPTION_SCHEMAS: Feature = {
     },
     "PUT /__ds/subscriptions/{id}": {
       id: "createSubscription",
-      parameters: [ID],
+      parameters: [ID, header("Stream-Copy-Of", text("For `ursulactl`: creates a held copy."))],
       body: jsonBody(SETTINGS),
       responses: {
         201: json("The subscription is new.", SUBSCRIPTION),

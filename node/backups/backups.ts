@@ -182,7 +182,7 @@ export class Backups {
     const { store, setup: { formation }, clock } = this.#options;
     const nowMs = clock.wallMs() - SKEW_MS_MAX;
     return store !== undefined &&
-      (await heldBackups(store, formation, nowMs, this.#task.signal)).has(id);
+      (await heldBackups(store, formation, nowMs, this.#task.signal, false)).has(id);
   }
 
   /**

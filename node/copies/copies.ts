@@ -1,10 +1,13 @@
 import type { CommandResult, Unavailable } from "../../group/mod.ts";
 import type { Clock } from "../../io/mod.ts";
+import type { CapturedPath, CopyHolds, Transfer } from "../../protocol/mod.ts";
+import type { CaptureOptions } from "../../shard/copies/capture.ts";
 import { type ColdTier, createObject, type GroupAccess, groupOf } from "../../shard/mod.ts";
 import type { DescribedPath } from "../../shard/copies/questions.ts";
 import { ColdError } from "../../storage/cold/mod.ts";
 import type { CommandOf, ObjectName, StreamKey } from "../../stream/mod.ts";
-import { submitUntilKnown } from "../routing/retry.ts";
+import { askAll } from "../routing/cluster.ts";
+import { submitToGroups, submitUntilKnown } from "../routing/retry.ts";
 import { SnapshotGroup } from "../streams/stream_snapshots.ts";
 import type { Streams } from "../streams/streams.ts";
 
@@ -19,6 +22,8 @@ export interface NewBase extends Omit<NonNullable<BeginCopy["base"]>, "object"> 
 
 /** Describes the streams that are copied from this cluster, and begins those that are copied into it. */
 export class Copies {
+  /** Whether a node runs a release without drafts, which would not understand the questions. */
+  readonly hasOlderNodes: () => boolean;
   readonly #access: GroupAccess;
   readonly #clock: Clock;
   readonly #streams: Pick<Streams, "findGroup">;
@@ -30,7 +35,9 @@ export class Copies {
     clock: Clock,
     streams: Pick<Streams, "findGroup">,
     tier: ColdTier | undefined,
+    hasOlderNodes: () => boolean,
   ) {
+    this.hasOlderNodes = hasOlderNodes;
     this.#access = access;
     this.#clock = clock;
     this.#streams = streams;
@@ -46,6 +53,54 @@ export class Copies {
     if (typeof group !== "number") return group;
     const found = await this.#access.ask(group, "describe", { key, withModule });
     return "unavailable" in found ? found : { ...found, group };
+  }
+
+  /** Like {@linkcode Copies.describe}, with the stream's state. */
+  async capture(key: StreamKey, options: CaptureOptions): Promise<CapturedPath | Unavailable> {
+    const group = await this.#groupOf(key);
+    if (typeof group !== "number") return group;
+    const found = await this.#access.ask(group, "capture", { key, ...options });
+    return "unavailable" in found ? found : JSON.parse(found.json);
+  }
+
+  /** The records of restores and copies, the latest first. */
+  async transfers(): Promise<{ cluster: string; transfers: Transfer[] } | Unavailable> {
+    const found = await this.#access.ask(0, "transfers", {});
+    if ("unavailable" in found) return found;
+    return { ...found, transfers: found.transfers.map((json) => JSON.parse(json)).reverse() };
+  }
+
+  /** Stores the record for a prefix, or removes it. */
+  record(
+    kind: Transfer["kind"],
+    to: string,
+    transfer: Transfer | undefined,
+  ): Promise<CommandResult> {
+    const json = transfer && JSON.stringify(transfer);
+    return this.#access.submit(0, { type: "record_transfer", id: `${kind} ${to}`, json });
+  }
+
+  /** Releases some subscriptions, and what the copies with a prefix hold. Can be repeated. */
+  async resume(
+    prefix: string,
+    ids: readonly string[],
+    isDry: boolean,
+  ): Promise<CopyHolds | Unavailable> {
+    const access = this.#access, holds = await askAll(access, "holds", { prefix });
+    if (!Array.isArray(holds)) return holds;
+    const byHome = Map.groupBy(ids, (id) => groupOf(id, access.groupCount));
+    const commands = holds.flatMap(({ streams, messages }, group) => {
+      const subscriptions = byHome.get(group) ?? [];
+      if (isDry || streams + messages + subscriptions.length === 0) return [];
+      return [[group, { type: "resume_copies", prefix, subscriptions }] as const];
+    });
+    const results = await submitToGroups(access, this.#clock, commands);
+    if (!Array.isArray(results)) return results;
+    return {
+      subscriptions: ids.length,
+      streams: holds.reduce((sum, { streams }) => sum + streams, 0),
+      messages: holds.reduce((sum, { messages }) => sum + messages, 0),
+    };
   }
 
   /** Bytes of the base of a stream that was just described, at most 1 MiB. */

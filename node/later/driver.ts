@@ -90,13 +90,15 @@ export class DeliveryDriver {
     return { ...facts, heldIn: this.#heldIn() };
   }
 
-  /** What a restore or a copy brings has a key, and the rest of the cluster isn't affected. */
+  /** What a restore or a copy brings can be released without affecting other buckets. */
   #heldIn(): string | undefined {
     let bucket: string | undefined;
     for (const { group: { leads, state } } of this.#turns) {
       const { first } = state.waiting.held;
       if (!leads || first === undefined) continue;
-      if (first.key === undefined || isPaused(state, undefined)) return undefined;
+      if ((first.key ?? first.stream.rare?.copy) === undefined || isPaused(state, undefined)) {
+        return undefined;
+      }
       bucket ??= bucketOf(first.stream.key);
     }
     return bucket;

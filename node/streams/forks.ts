@@ -8,6 +8,7 @@ import {
 } from "../../group/mod.ts";
 import type { Clock } from "../../io/mod.ts";
 import { type GroupAccess, groupOf } from "../../shard/mod.ts";
+import type { CommandOf } from "../../stream/commands.ts";
 import type {
   AppendStream,
   CancelMessage,
@@ -82,7 +83,7 @@ export class Forks {
   /** Sends a command on if its path has a link. `result` is what the home group said. */
   async submit(
     result: CommandResult,
-    command: AppendStream | CancelMessage | RetainStream,
+    command: AppendStream | CancelMessage | RetainStream | CommandOf<"copy_step">,
   ): Promise<CommandResult> {
     const moved = await this.#linked(result, command.key);
     return isMoved(moved) ? await this.#access.submit(moved.target, command) : moved;

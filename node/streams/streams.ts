@@ -22,6 +22,7 @@ import {
   type MaybePromise,
 } from "../../shard/mod.ts";
 import type { WaitingPage, WaitingQuestion } from "../../shard/later/questions.ts";
+import type { CommandOf } from "../../stream/commands.ts";
 import type {
   CancelMessage,
   CreateStream,
@@ -138,8 +139,10 @@ export class Streams {
     return "unavailable" in found ? found : found.page ?? NOT_FOUND;
   }
 
-  /** Changes the limits of a stream, or cancels one of its messages for later. */
-  async change(command: RetainStream | CancelMessage): Promise<CommandResult> {
+  /** Changes the limits of a stream, cancels one of its messages for later, or extends a copy. */
+  async change(
+    command: RetainStream | CancelMessage | CommandOf<"copy_step">,
+  ): Promise<CommandResult> {
     const result = await this.#access.submit(this.homeOf(command.key), command);
     return isElsewhere(result) ? await this.#forks.submit(result, command) : result;
   }

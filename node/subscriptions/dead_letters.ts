@@ -1,10 +1,12 @@
 import type { Group } from "../../group/mod.ts";
 import { type Clock, type LogLine, pause } from "../../io/mod.ts";
-import { bucketOf, ERRORS, formatOffset } from "../../protocol/mod.ts";
+import { bucketOf, ERRORS, formatOffset, type LineageSegment } from "../../protocol/mod.ts";
 import { type GroupAccess, TimeSlices } from "../../shard/mod.ts";
 import {
   type CursorSet,
   cutBefore,
+  inheritedId,
+  inheritedPosition,
   type LetterEvent,
   type LetterPlace,
   offsetAt,
@@ -15,7 +17,9 @@ import {
   SINCE,
   sliceOf,
   type Stream,
+  type StreamKey,
 } from "../../stream/mod.ts";
+import type { Copies } from "../copies/copies.ts";
 import { isUnavailable } from "../routing/cluster.ts";
 import { submitUntilKnown } from "../routing/retry.ts";
 import type { Streams } from "../streams/streams.ts";
@@ -43,6 +47,7 @@ interface LostEvent {
 export interface DeadLettersOptions {
   readonly access: GroupAccess;
   readonly streams: Pick<Streams, "append" | "read">;
+  readonly copies: Pick<Copies, "capture" | "hasOlderNodes">;
   readonly clock: Clock;
   readonly signal: AbortSignal;
   readonly log: LogLine;
@@ -100,7 +105,7 @@ export class DeadLetters {
 
   /**
    * Nobody can retry or discard an event without its letter, so it would count for ever. Forgets those
-   * whose letters were deleted, and writes the letters again that a recovery has lost.
+   * whose letters were deleted, and writes the letters again that a recovery or a copy lacks.
    */
   async #audit(group: Group, cursorSet: CursorSet, queue: Queue): Promise<void> {
     const { access, clock, streams } = this.#options, { id, version, deadLetters } = cursorSet;
@@ -115,16 +120,31 @@ export class DeadLetters {
     const place = { incarnation, offset: 0 };
     const command = { type: "change_letters", id, version, action: "forget", place } as const;
     const forget = () => access.submit(group.id, { ...command, events: deleted.splice(0) });
+    let lineage: readonly LineageSegment[] | undefined;
     for (const [stream, letters] of queue.letters.open) {
       for (const letter of letters.values()) {
         if (slices.isOver) await slices.rest();
-        if (letter.isRetried || letter.sinceMs >= askedMs) continue;
-        const isSame = letter.place.incarnation === incarnation, { offset } = letter.place;
-        if (isSame && cutBefore(gaps, offset) !== undefined) {
-          const error = "unknown: a recovery has lost the first dead letter";
+        if (letter.isRetried || letter.sinceMs >= askedMs || cursorSet.held?.has(stream)) continue;
+        const { incarnation: named, offset } = letter.place;
+        let position: number | undefined = positionAt(gaps, offset);
+        let isMissing = cutBefore(gaps, offset) !== undefined;
+        if (named !== incarnation) {
+          lineage ??= facts ? await this.#lineageOf(deadLetters, incarnation) : [];
+          if (lineage === undefined) return;
+          position = inheritedPosition(lineage, named, offset);
+          // The event or the dead-letter stream was copied, but not this letter.
+          isMissing = facts !== undefined && position === undefined &&
+            (inheritedId(stream, letter.from) !== undefined ||
+              lineage.some((one) => one.incarnation === named));
+        }
+        if (isMissing) {
+          const cause = named === incarnation
+            ? "a recovery has lost"
+            : "a restore or a copy has left out";
+          const error = `unknown: ${cause} the first dead letter`;
           const event = { ...letter, attempts: 1, error, isRewritten: true };
           if (await this.#record(group, cursorSet, stream, event) !== undefined) return;
-        } else if (!isSame || positionAt(gaps, offset) <= earliest) {
+        } else if ((position ?? 0) <= earliest) {
           // mark: an open dead letter was deleted
           deleted.push(eventOf(stream, letter));
         }
@@ -132,6 +152,19 @@ export class DeadLetters {
       }
     }
     if (deleted.length > 0) await forget();
+  }
+
+  /** The lineage of the dead-letter stream; undefined if it can't be read, or was just replaced. */
+  async #lineageOf(
+    key: StreamKey,
+    incarnation: string,
+  ): Promise<readonly LineageSegment[] | undefined> {
+    const { copies } = this.#options;
+    if (copies.hasOlderNodes()) return [];
+    const found = await copies.capture(key, { mayManage: false });
+    return "stream" in found && found.stream?.incarnation === incarnation
+      ? found.stream.history
+      : undefined;
   }
 
   async #giveUpAll(group: Group, cursorSet: CursorSet, queue: Queue): Promise<void> {
@@ -198,11 +231,12 @@ export class DeadLetters {
   async #writeLetter(
     { state: { recoveries } }: Group,
     { id, version, deadLetters }: CursorSet,
-    { key, incarnation, gaps }: Stream,
+    stream: Stream,
     { from, to, attempts, error, isRewritten }: LostEvent,
     isTracked: boolean,
   ): Promise<LetterPlace | string | undefined> {
     if (deadLetters === undefined) return undefined;
+    const { key, incarnation, gaps } = stream;
     // A recovery can set the cursor back, and the epochs of earlier letters would then refuse new ones.
     const recovery = isTracked && recoveries.number > 0 ? `~${recoveries.number}` : "";
     const producerId = `${id}#${version} ${incarnation}${recovery}${isRewritten ? ` ${to}` : ""}`;
@@ -216,6 +250,7 @@ export class DeadLetters {
       error,
       subscription: id.slice(bucket.length + 1),
       ...(isTracked && { tracked: true }),
+      id: inheritedId(stream, from),
     };
     const result = await this.#options.streams.append({
       type: "append",

@@ -177,6 +177,16 @@ export function describeStream(bucket: string, stream: OfferedStream) {
     ...(retry && { retry }),
     ...(stream.replay && { replay: true }),
     ...(error && { last_error: error }),
+    ...(stream.lineage && {
+      lineage: stream.lineage.map(({ incarnation, shift, minOffset, endOffset }) => (
+        {
+          incarnation,
+          shift,
+          min_offset: formatOffset(minOffset),
+          end_offset: formatOffset(endOffset),
+        }
+      )),
+    }),
   };
 }
 

@@ -2,6 +2,7 @@ import type { Group } from "../../group/mod.ts";
 import { BackgroundTask, logFailure, type LogLine } from "../../io/mod.ts";
 import type { GroupAccess, SubscriptionFacts } from "../../shard/mod.ts";
 import { type Backlog, isPaused } from "../../stream/mod.ts";
+import type { Copies } from "../copies/copies.ts";
 import { isUnavailable } from "../routing/cluster.ts";
 import { submitUntilKnown } from "../routing/retry.ts";
 import type { Streams } from "../streams/streams.ts";
@@ -26,6 +27,7 @@ export interface SubscriptionDriverOptions extends DeliveryOptions {
   readonly groups: readonly Group[];
   readonly access: GroupAccess;
   readonly streams: Pick<Streams, "append" | "read">;
+  readonly copies: Pick<Copies, "capture" | "hasOlderNodes">;
   /** The life of an older cluster that has the same data; undefined without one. */
   readonly otherLife: Pick<OtherLife, "id" | "isKnown">;
   readonly log: LogLine;

@@ -59,6 +59,8 @@ export interface GroupLetters {
   readonly group: number;
   readonly letters: readonly Letter[];
   readonly states: readonly LetterState[];
+  /** As their streams name them now, which differs after a restore or a copy. */
+  readonly events: readonly LetterEvent[];
   /** False until the upgrade to command version 14 is finished. */
   readonly isTracking: boolean;
 }
@@ -84,13 +86,22 @@ export async function listLetters(
   if (!("letters" in page)) return page;
   const groups = await askGroups(context, id, page.letters);
   if (!Array.isArray(groups)) return groups;
-  const stateOf = new Map(
-    groups.flatMap(({ letters, states }) => letters.map((letter, at) => [letter, states[at]])),
+  const found = new Map(
+    groups.flatMap(({ letters, states, events }) =>
+      letters.map((letter, at) => [letter, { state: states[at], event: events[at] }] as const)
+    ),
   );
   const letters = page.letters.map((letter): DeadLetter => {
-    const state = stateOf.get(letter) ?? "gone";
+    const { state = "gone", event: { incarnation, from, until } = letter.event } =
+      found.get(letter) ?? {};
+    const place = { incarnation, offset: formatOffset(from), end_offset: formatOffset(until) };
     const status = state === "resolved" || state === "gone" ? "resolved" : "open";
-    return { ...letter.json, status, retryable: state === "open" || state === "resolved" };
+    return {
+      ...letter.json,
+      ...place,
+      status,
+      retryable: state === "open" || state === "resolved",
+    };
   });
   return { letters, next_offset: formatOffset(page.end.offset), more: page.more };
 }
@@ -169,7 +180,7 @@ async function askGroup(
   // A leader with an older release ignores the letters.
   const { states = letters.map((): LetterState => "open"), isTracking = false } = result.letters ??
     {};
-  return { group, letters, states, isTracking };
+  return { group, letters, states, events: result.letters?.events ?? question.letters, isTracking };
 }
 
 /** The letters of a subscription. Anybody can write to the dead-letter stream. */
@@ -185,7 +196,7 @@ function lettersIn(id: string, messages: readonly unknown[]): Letter[] {
     if (key === undefined || typeof from !== "number" || typeof until !== "number") return [];
     const json = {
       // Clients make the same id for the handlers of their workers.
-      id: `${incarnation}.${from.toString(36)}`,
+      id: typeof rest.id === "string" ? rest.id : `${incarnation}.${from.toString(36)}`,
       ...{ stream, incarnation, offset: formatOffset(from), end_offset: formatOffset(until) },
       attempts: Number.isSafeInteger(rest.attempts) ? Math.max(0, rest.attempts) : 0,
       error: typeof rest.error === "string" ? rest.error : "",

@@ -47,13 +47,18 @@ export async function listSubscriptions(
   return { subscriptions, ...heldIn(homes) };
 }
 
-function heldIn(homes: readonly Homed[]): Pick<SubscriptionList, "held_messages"> {
-  const count = homes.reduce((sum, { heldMessages = 0 }) => sum + heldMessages, 0);
-  return count === 0 ? {} : { held_messages: count };
+function heldIn(homes: readonly Homed[]): Pick<SubscriptionList, "held_messages" | "held_streams"> {
+  const held_messages = homes.reduce((sum, { heldMessages = 0 }) => sum + heldMessages, 0);
+  const held_streams = homes.reduce((sum, { heldStreams = 0 }) => sum + heldStreams, 0);
+  return { ...held_messages > 0 && { held_messages }, ...held_streams > 0 && { held_streams } };
+}
+
+function heldSubscriptions({ subscriptions, isPaused }: Homed): number {
+  return subscriptions.filter((view) => isHeld(view, isPaused)).length;
 }
 
 /**
- * Allows webhooks and messages for later that are held back because another cluster may have sent them.
+ * Releases the webhooks, jobs and scheduled messages that another cluster may have handled already.
  *
  * @param otherLife of an older cluster that has the same data
  */
@@ -66,14 +71,14 @@ export async function resumeWebhooks(
   if (!Array.isArray(homes)) return homes;
   const command = { type: "resume", beside: otherLife ?? "" } as const;
   const paused = Array.from(homes.keys()).filter((group) => homes[group]?.isPaused);
-  const holding = Array.from(homes.keys())
-    .filter((group) => homes[group]?.isPaused || homes[group]?.heldMessages);
+  const holding = homes.flatMap((home, group) =>
+    home.isPaused || home.heldMessages || home.heldStreams || heldSubscriptions(home) ? group : []
+  );
   const results = await submitToGroups(access, clock, holding.map((group) => [group, command]));
   if (!Array.isArray(results)) return results;
   if (results.some((result) => "refused" in result)) return { refused: "upgrade_unfinished" };
   return {
-    subscriptions: paused.flatMap((group) => homes[group]?.subscriptions ?? []).filter(canPause)
-      .length,
+    subscriptions: homes.reduce((sum, home) => sum + heldSubscriptions(home), 0),
     ...heldIn(homes),
     recovered: homes.some(({ isRecovered }) => isRecovered),
     beside: paused.length > 0 ? otherLife ?? null : null,
@@ -91,7 +96,7 @@ function statusOf(
   const { parallel } = settings;
   const phase = workers > 0 ? "held" : view.phase;
   const bucket = bucketOf(id);
-  const isHeldBack = isPaused && canPause(view);
+  const isHeldBack = isHeld(view, isPaused);
   const isFailing = failures > 0 || failing > 0;
   return {
     bucket: bucket === "" ? null : bucket,
@@ -121,8 +126,8 @@ function statusOf(
 
 const STATES = { idle: "idle", waking: "waking", held: "working" } as const;
 
-function canPause({ settings }: SubscriptionView): boolean {
-  return DELIVERIES[settings.delivery].leavesCluster;
+function isHeld({ settings, copyOf }: SubscriptionView, isPaused: boolean): boolean {
+  return copyOf !== undefined || isPaused && DELIVERIES[settings.delivery].leavesCluster;
 }
 
 function dateText(ms: number): string {

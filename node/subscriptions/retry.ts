@@ -62,10 +62,9 @@ async function change(
   const isRecorded = groups.every(({ isTracking }) => isTracking);
   if (action === "discard" && !isRecorded) return { refused: "upgrade_unfinished" };
   let changed = 0, resolved = 0;
-  for (const { group, letters, states, isTracking } of groups) {
+  for (const { group, letters, events: named, states, isTracking } of groups) {
     // Most letters of a long history are resolved, and need no log entry.
-    const events = letters.filter((_, at) => action === "replay" || states[at] !== "resolved")
-      .map(({ event }) => event);
+    const events = named.filter((_, at) => action === "replay" || states[at] !== "resolved");
     resolved += letters.length - events.length;
     if (events.length === 0) continue;
     const command = isTracking

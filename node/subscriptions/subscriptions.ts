@@ -154,6 +154,7 @@ export class Subscriptions {
     if (isUnavailable(known)) return known;
     const { subscription } = known;
     if (subscription === undefined) return { refused: "subscription_not_found" };
+    if (subscription.copyOf !== undefined) return { refused: "subscription_idle" };
     if (subscription.settings.parallel !== undefined) {
       const isPulled = !DELIVERIES[subscription.settings.delivery].pushesWork;
       return isPulled ? await this.#acquireLease(id, worker) : { refused: "invalid_subscription" };

@@ -4,6 +4,7 @@
  * @module
  */
 
+import type { Transfer } from "../copy_state.ts";
 import type { ErrorCode } from "../errors.ts";
 import type { MemoryMetrics } from "./memory.ts";
 
@@ -257,6 +258,8 @@ export interface NodeMetrics {
   readonly stopping: boolean;
   /** Older nodes leave it out. */
   readonly warnings?: readonly NodeWarning[];
+  /** Restores and copies, if it leads group 0. Older nodes leave it out. */
+  readonly transfers?: readonly Transfer[];
   /** How long it keeps deleted data; null without `--erase-interval`. Older nodes leave it out. */
   readonly erased_within_ms?: number | null;
   /** By purpose. Older nodes leave it out. */
@@ -537,6 +540,8 @@ export interface SubscriptionList {
   readonly subscriptions: readonly SubscriptionStatus[];
   /** Messages for later that wait for `resume`, if there are any. */
   readonly held_messages?: number;
+  /** Streams with jobs that a restore or a copy has held, if any. */
+  readonly held_streams?: number;
 }
 
 /** An event that was given up. */
@@ -577,6 +582,8 @@ export interface WebhooksResumed {
   readonly subscriptions: number;
   /** Number of messages for later that did, if there were any. */
   readonly held_messages?: number;
+  /** Streams with jobs that a restore or a copy has held, if any. */
+  readonly held_streams?: number;
   /** Whether they waited because the cluster was recovered from a backup. */
   readonly recovered: boolean;
   /** If they waited for another cluster with the same data, its id in the store (see `life()`). */

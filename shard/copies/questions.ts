@@ -1,7 +1,9 @@
+import type { CapturedPath } from "../../protocol/mod.ts";
 import {
   byteString,
   flag,
   key,
+  list,
   type ObjectOf,
   optional,
   record,
@@ -9,7 +11,9 @@ import {
   uint,
 } from "../../stream/codec/fields.ts";
 import { objectName } from "../../stream/cold/commands.ts";
+import { draftKeyOf, isDraft, messageId } from "../../stream/mod.ts";
 import { toLeader } from "../rpc/question.ts";
+import { captureStream } from "./capture.ts";
 import { describeStream } from "./description.ts";
 
 const description = record({
@@ -69,5 +73,72 @@ export const COPY_QUESTIONS = {
       },
     ),
     since: 11,
+  },
+  /** A `CapturedPath` as JSON. */
+  capture: {
+    ...toLeader(
+      { key, mayManage: flag, since: optional(text), after: optional(record(messageId)) },
+      record({ json: text }),
+      ({ state }, { key, ...options }) => {
+        const stream = state.streams.get(key);
+        const path: CapturedPath = {
+          cluster: state.formation,
+          group: state.group,
+          stream: stream?.softDeleted === false ? captureStream(state, stream, options) : null,
+          has_draft: state.streams.has(draftKeyOf(key)),
+        };
+        return { json: JSON.stringify(path) };
+      },
+    ),
+    since: 13,
+  },
+  /** What has changed after a log index. A list is missing if the leader doesn't remember that much. */
+  changes: {
+    ...toLeader(
+      { prefix: text, after: optional(uint) },
+      record({
+        cluster: text,
+        index: uint,
+        nowMs: uint,
+        streams: optional(list(text)),
+        copies: optional(list(text)),
+        settings: optional(list(text)),
+      }),
+      ({ state: { formation, index, changes }, nowMs }, { prefix, after = Infinity }) => ({
+        cluster: formation,
+        index,
+        nowMs: Math.floor(nowMs),
+        ...after <= index && {
+          streams: changes.streams.after(after, prefix),
+          copies: changes.copies.after(after, prefix),
+          settings: changes.settings.after(after, ""),
+        },
+      }),
+    ),
+    since: 13,
+  },
+  /** How many streams and scheduled messages `resume_copies` would release. */
+  holds: {
+    ...toLeader(
+      { prefix: text },
+      record({ streams: uint, messages: uint }),
+      ({ state: { cursorSets, waiting } }, { prefix }) => ({
+        streams: cursorSets.holdCount(prefix),
+        messages:
+          waiting.held.all().filter(({ stream: { key, rare } }) =>
+            rare?.copy !== undefined && key.startsWith(prefix) && !isDraft(key)
+          ).length,
+      }),
+    ),
+    since: 13,
+  },
+  /** In group 0: each `Transfer` as JSON, the latest last. */
+  transfers: {
+    ...toLeader(
+      {},
+      record({ cluster: text, transfers: list(text) }),
+      ({ state }) => ({ cluster: state.formation, transfers: [...state.transfers.values()] }),
+    ),
+    since: 13,
   },
 } as const;

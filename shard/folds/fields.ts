@@ -13,7 +13,7 @@ import {
   text,
   uint,
 } from "../../stream/codec/fields.ts";
-import { foldedTo, foldSettings, type FoldTable, offsetAt } from "../../stream/mod.ts";
+import { foldedTo, foldSettings, type FoldTable, isDraft, offsetAt } from "../../stream/mod.ts";
 import { streamFacts } from "../streams/fields.ts";
 
 /** Asks for the state of a stream. */
@@ -83,7 +83,9 @@ export function foldedBuckets({ buckets }: FoldTable, isHome: (bucket: string) =
  * first, then those whose state should be stored.
  */
 export function foldedStreams(folds: FoldTable, limit: number) {
-  const streams = [...new Set([...folds.failed, ...folds.due, ...folds.own])].slice(0, limit);
+  const streams = [...new Set([...folds.failed, ...folds.due, ...folds.own])].filter(({ key }) =>
+    !isDraft(key)
+  ).slice(0, limit);
   return streams.flatMap((stream) => {
     const settings = folds.of(stream)?.settings;
     if (settings === undefined) return [];

@@ -60,6 +60,7 @@ export function addsBytes(command: Command): boolean {
   switch (command.type) {
     case "create":
     case "deliver":
+    case "copy_step":
       return true;
     case "append":
     case "stage":

@@ -7,6 +7,7 @@
 import {
   type Command,
   type GroupState,
+  isDraft,
   POSITION_BYTES,
   replacedBy,
   storedAppend,
@@ -58,6 +59,10 @@ export function refusedFrom(state: GroupState, command: Command): number {
     case "backfill":
     case "begin_copy":
       return FULLNESS.fuller;
+    case "copy_step": {
+      const isFollowing = !isDraft(command.key) && state.streams.get(command.key)?.rare?.copy;
+      return isFollowing ? FULLNESS.fullest : FULLNESS.fuller;
+    }
     case "store_state":
       return state.streams.get(command.key)?.rare?.folded ? Infinity : FULLNESS.fullest;
     default:

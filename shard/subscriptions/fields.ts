@@ -63,6 +63,7 @@ export const subscription: Field<SubscriptionView> = record({
   workers: optional(uint),
   group: optional(uint),
   loss: optional(record(loss)),
+  copyOf: optional(text),
   failingMs: optional(integer),
 });
 
@@ -77,6 +78,9 @@ export const offeredStream: Field<OfferedStream> = record({
   lost: optional(uint),
   retry: optional(flag),
   replay: optional(flag),
+  lineage: optional(
+    list(record({ incarnation: text, shift: integer, minOffset: uint, endOffset: uint })),
+  ),
   error: optional(text),
 });
 

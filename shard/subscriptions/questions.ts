@@ -61,11 +61,13 @@ export const SUBSCRIPTION_QUESTIONS = {
       isRecovered: flag,
       subscriptions: list(subscription),
       heldMessages: optional(uint),
+      heldStreams: optional(uint),
     }),
     ({ state, time }, { beside }) => ({
       isPaused: isPaused(state, beside),
       isRecovered: isPaused(state, undefined),
       heldMessages: state.waiting.held.size,
+      heldStreams: state.cursorSets.holdCount(),
       subscriptions: Array.from(state.subscriptions.all()).filter(({ isDeleted }) => !isDeleted)
         .map((found) => {
           const { untilMs, retryMs } = found;
@@ -135,7 +137,13 @@ export const SUBSCRIPTION_QUESTIONS = {
       streams: list(offeredStream),
       run: optional(uint),
       folders: optional(list(record({ folder: text, streams: uint }))),
-      letters: optional(record({ states: list(letterState), isTracking: flag })),
+      letters: optional(
+        record({
+          states: list(letterState),
+          events: optional(list(record(letterEvent))),
+          isTracking: flag,
+        }),
+      ),
       ...progress,
     }),
     ({ state, time }, { id, limit, prefix, folders, letters }) => ({

@@ -3,24 +3,24 @@
  *
  * A hold is an empty object, `FORMATION/backups/holds/ID-READER.hold`, because any node can be the
  * next one that removes old backups. Its reader stores it again and again, so a hold whose reader was
- * killed ends by itself.
+ * killed ends by itself. That of an unfinished restore lasts a day, and only stops the automatic removal.
  *
  * @module
  */
 
-import { BACKUP_HOLD_MS } from "../../protocol/mod.ts";
+import { BACKUP_HOLD_MS, RESTORE_HOLD_MS } from "../../protocol/mod.ts";
 import { checkedKey } from "../cold/keys.ts";
 import type { ColdStore } from "../cold/mod.ts";
 import { backupsPrefix } from "./keys.ts";
 
-const HOLD = /\/([^/]+)-[0-9a-f]+\.hold$/;
+const HOLD = /\/([^/]+)-(restore)?[0-9a-f]+\.hold$/;
 
 /** One reader's hold on a backup. */
 export interface Hold {
   readonly formation: string;
   /** Id of the backup. */
   readonly id: string;
-  /** Hex digits that the reader has chosen. */
+  /** Hex digits that the reader has chosen, after `restore` for an unfinished restore. */
   readonly reader: string;
 }
 
@@ -45,14 +45,16 @@ export async function heldBackups(
   formation: string,
   nowMs: number,
   signal?: AbortSignal,
+  withRestores: boolean = true,
 ): Promise<Set<string>> {
   const held = new Set<string>();
   for await (const key of store.list(holdsPrefix(formation), signal)) {
-    const [, id] = HOLD.exec(key) ?? [];
+    const [, id, isRestore] = HOLD.exec(key) ?? [];
     const stat = await store.stat(key, signal);
     if (id === undefined || stat === undefined) continue;
-    if (nowMs - (stat.modifiedMs ?? Infinity) <= BACKUP_HOLD_MS) held.add(id);
-    else await store.delete(key, signal);
+    const ageMs = nowMs - (stat.modifiedMs ?? Infinity);
+    if (ageMs > (isRestore ? RESTORE_HOLD_MS : BACKUP_HOLD_MS)) await store.delete(key, signal);
+    else if (withRestores || !isRestore) held.add(id);
   }
   return held;
 }

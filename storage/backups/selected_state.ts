@@ -1,6 +1,7 @@
 import { Buffer } from "node:buffer";
 import { crc32 } from "node:zlib";
 import type { BackupFile, BackupGroup } from "../../protocol/mod.ts";
+import { LABELS } from "../../stream/export/units.ts";
 import { indexIn, Selection } from "../../stream/mod.ts";
 import { ColdError, type ColdStore } from "../cold/mod.ts";
 import { readFile, readState } from "./backups.ts";
@@ -12,7 +13,7 @@ const REQUESTS_MAX = 8;
 
 /**
  * Reads the state of a group as far as some streams need it, and checks all that it reads. The result is
- * only good for reading these streams and the settings of their bucket. A state without an index is read
+ * only good for reading these streams, their bucket and the subscriptions. A state without an index is read
  * whole.
  *
  * @param name of a stream, or a prefix that ends with a slash
@@ -33,6 +34,13 @@ export async function* readSelectedState(
     return yield last;
   }
   const selection = new Selection(name), read = new Set<Section>();
+  // An older index doesn't say where the subscriptions are, but they come before all streams.
+  const isOlder = index.sectionsWith(LABELS.subscriptions)[0]?.start !== 0;
+  while (isOlder && !selection.isPastSubscriptions && read.size < index.sections.length) {
+    const sections = index.sections.slice(read.size, 2 * read.size + 1);
+    for (const section of sections) read.add(section);
+    for (const run of runsOf(sections)) selection.add(run.start, await readRun(store, files, run));
+  }
   for (let labels; (labels = selection.takeLabels()).length > 0;) {
     const wanted = new Set(labels.flatMap((label) => index.sectionsWith(label))).difference(read);
     for (const section of wanted) read.add(section);

@@ -99,6 +99,8 @@ export class IndexWriter {
 
 /** Finds the sections of a state by their labels. */
 export class StateIndex {
+  /** In order. */
+  readonly sections: Section[] = [];
   readonly #byHash = new Map<number, Section[]>();
 
   /** Returns undefined if it is from a release with other labels. @throws RangeError if it is cut off */
@@ -109,6 +111,7 @@ export class StateIndex {
       const end = start + entries.readUIntLE(at, 6);
       const section = { start, end, crc: entries.readUInt32LE(at + 6) };
       const count = entries.readUInt16LE(at + 10);
+      index.sections.push(section);
       at += HEAD_BYTES;
       for (let i = 0; i < count; i++, at += HASH_BYTES) {
         const hash = entries.readUIntLE(at, HASH_BYTES), sections = index.#byHash.get(hash);

@@ -32,11 +32,13 @@
  * | 13 | The failure of an event that a limit has deleted meanwhile doesn't count for the next event. |
  * | 14 | A claim can prefer groups and a folder. A lease doesn't go on in its group after a stream that it hasn't finished. A dead letter is open or resolved. Subscriptions count the events that are deleted unprocessed. |
  * | 15 | An open dead letter is also lost with its dead-letter stream, or if a snapshot replaces its event. The pause of a retry ends if the retry is discarded or its event deleted. |
+ * | 16 | A copy is built as a draft, and gets the times, writers, scheduled messages, cursors and lineage of its source. Copied jobs and subscriptions are held. Group 0 records restores and copies. |
  *
  * @module
  */
 
 import { type AppendStream, type Command, type CommandKind, COMMANDS } from "../commands.ts";
+import { isDraft } from "../copies/drafts.ts";
 import { COMPACTING_FOLD } from "../folds/folds.ts";
 import { rowBytesOf, writeLengths } from "../hot/message_ends.ts";
 import type { Body, Slab } from "../types.ts";
@@ -44,7 +46,7 @@ import { CborWriter } from "./cbor.ts";
 import { HeaderReader, malformed } from "./fields.ts";
 
 /** Newest command version that this release supports. */
-export const COMMAND_VERSION = 15;
+export const COMMAND_VERSION = 16;
 
 /** Oldest supported command version. All commands except `use_version` are encoded with it. */
 export const COMMAND_VERSION_FIRST = 1;
@@ -81,6 +83,7 @@ export const SINCE = {
   countingLosses: 14,
   countingLostLetters: 15,
   endingRetryPauses: 15,
+  drafts: 16,
 } as const;
 
 /** Commands that do something else since command version 6. */
@@ -103,6 +106,11 @@ function isNewIn9(command: Command): boolean {
     command.settings?.fold === COMPACTING_FOLD;
 }
 
+function isNewIn16(command: Command): boolean {
+  return (command.type === "create" && isDraft(command.key)) ||
+    (command.type === "subscribe" && (command.copy ?? command.adopts) !== undefined);
+}
+
 /** Commands about streams that workers get, and events that fail. They do something else since then. */
 function changedIn8(command: Command): boolean {
   return ["give_up", "retry"].includes(command.type) || isNewIn8(command) ||
@@ -122,6 +130,7 @@ const CHANGED_IN_10 = new Set<Command["type"]>([
 
 /** Returns the lowest command version whose rules support everything in a command. */
 export function versionFor(command: Command): number {
+  if (isNewIn16(command)) return SINCE.drafts;
   if (command.type === "subscribe") return SINCE.subscriptionReserve;
   if (command.type === "open_cursors" || command.type === "relink_cursors") {
     return SINCE.countingLostLetters;
@@ -151,6 +160,7 @@ export function versionFor(command: Command): number {
 
 /** Returns the command version before which a log must not contain a command. */
 export function sinceOf(command: Command): number {
+  if (isNewIn16(command)) return SINCE.drafts;
   if (command.type === "append" && command.later !== undefined) return SINCE.waitingMessages;
   if (command.type === "append" && command.isQuiet !== undefined) return SINCE.copies;
   if (isNewIn9(command)) return 9;

@@ -8,6 +8,7 @@ import { type Fields, inline, type InlineField, type ObjectOf } from "./fields.t
 
 /** Command versions after 2, each with the number of its first command. */
 const FIRST_OF_VERSION = [
+  [16, 55],
   [14, 53],
   [12, 50],
   [11, 48],

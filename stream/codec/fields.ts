@@ -102,8 +102,8 @@ function numberField(accepts: Accepts): Field<number> {
   };
 }
 
-/** Maximum length of a key in UTF-16 code units, like the bytes in `protocol/names.ts`. */
-const KEY_LENGTH_MAX = 1024;
+/** Maximum length of a key in UTF-16 code units, like the bytes in `protocol/names.ts`, and a draft's mark. */
+const KEY_LENGTH_MAX = 1024 + 1;
 
 export const text: Field<string> = textField((value) => typeof value === "string");
 export const integer: Field<number> = numberField(Number.isSafeInteger);

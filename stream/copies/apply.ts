@@ -11,12 +11,32 @@ import { StreamLog } from "../hot/log.ts";
 import type { Outcome } from "../outcomes.ts";
 import { factsOf, rareOf, refuse, Stream } from "../stream.ts";
 import { copyText } from "../text.ts";
-import { positionIn, setPosition } from "../write/inputs.ts";
+import { positionIn } from "../write/inputs.ts";
 import { adoptObject, publishSnapshot } from "../write/snapshot_commands.ts";
 import { type COPY_COMMANDS, COPY_INPUT } from "./commands.ts";
+import { applyCopyStep } from "./step.ts";
+
+/** Above this number of records, the one that was updated longest ago is removed. */
+const TRANSFERS_MAX = 1_000;
 
 /** What the commands for copies do. */
-export const COPY_HANDLERS: Handlers<typeof COPY_COMMANDS> = { begin_copy: applyBeginCopy };
+export const COPY_HANDLERS: Handlers<typeof COPY_COMMANDS> = {
+  begin_copy: applyBeginCopy,
+  copy_step: applyCopyStep,
+  resume_copies(state, { prefix, subscriptions }) {
+    state.waiting.release(({ key, rare }) => rare?.copy !== undefined && key.startsWith(prefix));
+    state.cursorSets.releaseAll(prefix, state.index, state.stampMs);
+    for (const id of subscriptions) state.subscriptions.release(id);
+    return { ok: "done" };
+  },
+  record_transfer({ transfers }, { id, json }) {
+    transfers.delete(id);
+    if (json !== undefined) transfers.set(copyText(id), copyText(json));
+    const [oldest = ""] = transfers.keys();
+    if (transfers.size > TRANSFERS_MAX) transfers.delete(oldest);
+    return { ok: "done" };
+  },
+};
 
 /**
  * A stored state comes before the messages, so that no fold ever begins without it. It is ahead of the
@@ -36,7 +56,7 @@ function applyBeginCopy(state: GroupData, command: CommandOf<"begin_copy">): Out
   }
   if (base !== undefined && !adoptObject(state, base.object)) return { ok: "condemned" };
   state.exportHook?.preserve(stream);
-  state.countProducerBytes(setPosition(stream, COPY_INPUT, copyText(progress)));
+  state.setInput(stream, COPY_INPUT, copyText(progress));
   if (position > 0) {
     stream.log = StreamLog.from(position);
     stream.tail = rareOf(stream).earliest = position;

@@ -1,12 +1,12 @@
 /**
- * The commands for streams that are copied from a backup or another server. Their messages are appends
- * with {@linkcode COPY_INPUT} as their input, and with the field `isQuiet`.
+ * The commands for streams that are copied from a backup or another server. `ursulactl` of older
+ * releases sends appends with {@linkcode COPY_INPUT} and `isQuiet` instead of `copy_step`.
  *
  * @module
  */
 
 import { command } from "../codec/command_kind.ts";
-import { inline, key, optional, record, text, uint } from "../codec/fields.ts";
+import { inline, key, messages, optional, record, rest, text, uint } from "../codec/fields.ts";
 import { objectName } from "../cold/commands.ts";
 
 /** The input whose position says how far a copy is. No stream can have this key. */
@@ -30,4 +30,10 @@ export const COPY_COMMANDS = {
       state: optional(record({ fold: text, position: uint })),
     })),
   }),
+  /** Extends a copy or its draft, and can publish the draft. For the body, see `manifest.ts`. */
+  copy_step: command(55, { key, contentType: text, body: messages }),
+  /** Releases these subscriptions, and the jobs and scheduled messages of copies with a prefix. */
+  resume_copies: command(56, { prefix: text }, { subscriptions: rest(key) }),
+  /** In group 0: stores what `ursulactl` remembers of a restore or a copy, or removes it. */
+  record_transfer: command(57, { id: text, json: optional(text) }),
 };

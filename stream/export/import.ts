@@ -199,6 +199,7 @@ class Builder {
         // A recovered cluster has other nodes.
         if (options.recoveredFrom === undefined) state.placement = placement;
       },
+      transfer: ({ id, json }) => void state.transfers.set(id, json),
       intendedSize(size) {
         if (options.recoveredFrom === undefined) state.intendedSize = size;
       },
@@ -260,6 +261,7 @@ class Builder {
     }
     const state = this.#state;
     Object.assign(state, { index, stampMs, commandVersion });
+    state.changes.beginAt(index);
     for (const recovery of rows) state.recoveries.add(recovery);
     if (recoveredFrom === undefined) return;
     // The log begins after this entry, and index 0 would mean an empty log.

@@ -49,6 +49,7 @@ export function tableItems(state: GroupData): Item[] {
   // There can be more of these than a call can have arguments.
   for (const item of subscriptionItems(state)) items.push(item);
   for (const item of foldItems(state.folds)) items.push(item);
+  for (const [id, json] of state.transfers) items.push(recordOf("transfer", { id, json }));
   if (placement.version > 0) items.push(recordOf("placement", placement));
   if (intendedSize !== undefined) items.push(recordOf("intendedSize", intendedSize));
   return items;

@@ -85,8 +85,11 @@ function arrayOf(item: unknown): unknown[] {
 }
 
 /** Any number of values. */
-export function list<T>({ read }: Type<T>): Type<readonly T[]> {
-  return { read: (item) => arrayOf(item).map(read) };
+export function list<T extends NonNullable<unknown>>({ write, read }: Type<T>): Type<readonly T[]> {
+  return {
+    ...write && { write: (values: readonly T[]) => values.map(write) },
+    read: (item) => arrayOf(item).map(read),
+  };
 }
 
 /** An object, as an array of its fields. */

@@ -197,6 +197,7 @@ export const RECORDS = {
     past: since(6, optional(number)),
     failingMs: since(8, optional(number)),
     loss: since(14, optional(group(loss))),
+    copyOf: since(16, optional(text)),
   }),
   /** Streams that the last subscription names. */
   subscriptionLinks: record(16, { rows: values(1500, text) }),
@@ -356,6 +357,11 @@ export const RECORDS = {
   }),
   /** What each group has lost of the last subscription. */
   groupLosses: record(44, { rows: rows(1000, { group: number, messages: number }) }),
+
+  // Since command version 16.
+  /** Streams whose jobs the last cursor set holds. */
+  holds: record(45, { rows: rows(300, { key: text, position: number, endsAtAppend: flag }) }),
+  transfer: record(46, { id: text, json: text }),
 };
 
 type Records = typeof RECORDS;

@@ -26,9 +26,17 @@ export class Selection {
   readonly #spare = new Map<string, Unit[]>();
   readonly #chosen = new Set<Unit>();
 
+  /** Whether a record was added that comes after all subscriptions. */
+  isPastSubscriptions = false;
+
   /** @param name of a stream, or a prefix that ends with a slash */
   constructor(name: string) {
-    this.#want([LABELS.head, LABELS.bucket(bucketOf(name)), LABELS.streams(name)]);
+    this.#want([
+      LABELS.head,
+      LABELS.subscriptions,
+      LABELS.bucket(bucketOf(name)),
+      LABELS.streams(name),
+    ]);
   }
 
   /** Returns the labels that have become necessary since the last call. */
@@ -48,6 +56,7 @@ export class Selection {
     let following: PlacedRecord[] = [], end = bytes.length;
     for (const first of recordsIn(bytes).reverse()) {
       const labels = labelsOf(first);
+      this.isPastSubscriptions ||= ["module", "pinned", "stream"].includes(first.name);
       following.push(first);
       if (labels === undefined) continue;
       this.#addUnit(labels, {

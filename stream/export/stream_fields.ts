@@ -11,6 +11,7 @@
  */
 
 import type { ObjectName } from "../commands.ts";
+import type { CopyMark } from "../copies/lineage.ts";
 import { type Gaps, gapsAfter } from "../gaps.ts";
 import type { GroupData } from "../group_data.ts";
 import type { StreamSnapshot } from "../outcomes.ts";
@@ -90,6 +91,12 @@ const storedState = { number, length: number, position: number, digest: text } s
   WithoutTerm<StoredState>
 >;
 const spareState = { ...storedState, fold: text } satisfies TypesOf<WithoutTerm<SpareState>>;
+const copyMark = {
+  revision: number,
+  writtenMs: number,
+  note: text,
+  lineage: list(group({ incarnation: text, shift: number, to: number })),
+} satisfies TypesOf<CopyMark>;
 const failure = { position: number, reason: text, detail: text } satisfies TypesOf<FoldFailure>;
 
 /** The fields of a stream. */
@@ -154,6 +161,7 @@ export const RARE_FIELDS: Description<RareParts, ImportedStream> = {
     (_, spare, { state, stream }) => state.cold.setSpare(stream, spare && withTerm(state, spare)),
   ),
 
+  copy: stored(since(16, optional(group(copyMark)))),
   producers: following(({ producers }, commandVersion) =>
     producers && recordsOf("producers", {}, producers.inOrder(commandVersion))
   ),

@@ -18,7 +18,7 @@ import type { WaitingTable } from "../later/table.ts";
 import type { SubscriptionSettings } from "../outcomes.ts";
 import type { Placement } from "../placement.ts";
 import type { FoldProgress } from "../stream.ts";
-import type { Cursor, CursorSet, Past, Risk } from "../subscriptions/cursor_set.ts";
+import type { Cursor, CursorSet, Hold, Past, Risk } from "../subscriptions/cursor_set.ts";
 import type { CursorTable } from "../subscriptions/cursor_table.ts";
 import type { Letters, OpenLetter } from "../subscriptions/letters.ts";
 import type { Queue, Retry, Trouble } from "../subscriptions/queue.ts";
@@ -53,6 +53,8 @@ export const TABLE_FIELDS: Readonly<Record<string, Readonly<Record<string, Unsto
     intendedSize: inRecords("intendedSize"),
     cold: inRecords("objects", "condemned"),
     recoveries: inRecords("head"),
+    transfers: inRecords("transfer"),
+    changes: notReplicated("an import begins without any, so copies look at all streams"),
     deadlines: INDEX,
     retention: notReplicated("tells the leader which streams to check; filled from their limits"),
     hotBytes: COUNTED,
@@ -79,6 +81,7 @@ export const TABLE_FIELDS: Readonly<Record<string, Readonly<Record<string, Unsto
     intent: inRecords("bucket"),
     streams: COUNTED,
     softDeleted: COUNTED,
+    drafts: COUNTED,
     bytes: COUNTED,
     inputBytes: COUNTED,
   } satisfies Rest<Bucket, RecordOf<"bucket">>,
@@ -159,6 +162,7 @@ export const TABLE_FIELDS: Readonly<Record<string, Readonly<Record<string, Unsto
     links: inRecords("cursorSetLinks"),
     cursors: inRecords("cursors"),
     deleted: inRecords("deletedEvents"),
+    held: inRecords("holds"),
     atRisk: inRecords("risks"),
     open: derived("the cursors before the tail of their stream"),
     bucket: GETTER,
@@ -166,6 +170,7 @@ export const TABLE_FIELDS: Readonly<Record<string, Readonly<Record<string, Unsto
     deadLetters: GETTER,
   } satisfies Rest<CursorSet, RecordOf<"cursorSet">>,
   Cursor: {} satisfies Rest<Cursor, RowOf<"cursors">>,
+  Hold: {} satisfies Rest<Hold, RowOf<"holds">>,
   Past: {} satisfies Rest<Past, PartOfCursorSet<"past">>,
   Queue: {
     settings: inRecords("cursorSet"),

@@ -3,7 +3,7 @@
  *
  * A _unit_ is a record with the items that belong to it, such as a stream with its data. It has _labels_,
  * by which it is found, and it _needs_ the units with certain other labels. What no stream needs, such as
- * a subscription, has no label. Backups store hashes of the labels (`storage/backups/state_index.ts`), so
+ * a lease, has no label. Backups store hashes of the labels (`storage/backups/state_index.ts`), so
  * a change of labels needs a new {@linkcode LABELS_VERSION}.
  *
  * @module
@@ -29,6 +29,8 @@ const OBJECTS_PER_LABEL = 64;
 /** All kinds of labels. */
 export const LABELS = {
   head: "head",
+  /** With their cursors and open letters. Older indexes lack this label, which the head then shows. */
+  subscriptions: "subscriptions",
   /** @param name of a stream, or a prefix that ends with a slash */
   streams: (name: string): string => `/${name}`,
   bucket: (id: string): string => `bucket ${id}`,
@@ -49,13 +51,14 @@ interface Role<R> {
 
 const FOLLOWS: Role<unknown> = {};
 const UNNEEDED: Role<unknown> = { labels: () => [] };
+const SUBSCRIPTIONS: Role<unknown> = { labels: () => [LABELS.subscriptions] };
 const RANGES: Role<RecordOf<"cold">> = {
   needs: ({ rows }) =>
     rows.flatMap(({ number, at }) => [LABELS.object(number), LABELS.pinnedRange(number, at)]),
 };
 
 const ROLES: { readonly [N in RecordName]: Role<RecordOf<N>> } = {
-  head: { labels: () => [LABELS.head] },
+  head: { labels: () => [LABELS.head, LABELS.subscriptions] },
   bucket: { labels: ({ id }) => [LABELS.bucket(id)] },
   bucketFold: {
     labels: ({ bucket }) => [LABELS.bucket(bucket)],
@@ -86,12 +89,12 @@ const ROLES: { readonly [N in RecordName]: Role<RecordOf<N>> } = {
   placement: UNNEEDED,
   intendedSize: UNNEEDED,
   keys: UNNEEDED,
-  subscription: UNNEEDED,
-  subscriptionLinks: UNNEEDED,
+  subscription: SUBSCRIPTIONS,
+  subscriptionLinks: SUBSCRIPTIONS,
   leases: UNNEEDED,
-  cursorSet: UNNEEDED,
-  cursorSetLinks: UNNEEDED,
-  cursors: UNNEEDED,
+  cursorSet: SUBSCRIPTIONS,
+  cursorSetLinks: SUBSCRIPTIONS,
+  cursors: SUBSCRIPTIONS,
   closedCursorSet: UNNEEDED,
   retries: UNNEEDED,
   troubles: UNNEEDED,
@@ -99,10 +102,12 @@ const ROLES: { readonly [N in RecordName]: Role<RecordOf<N>> } = {
   failedEvents: UNNEEDED,
   turns: UNNEEDED,
   decisions: UNNEEDED,
-  openLetters: UNNEEDED,
-  adoptedLetters: UNNEEDED,
+  openLetters: SUBSCRIPTIONS,
+  adoptedLetters: SUBSCRIPTIONS,
   risks: UNNEEDED,
   groupLosses: UNNEEDED,
+  holds: SUBSCRIPTIONS,
+  transfer: UNNEEDED,
 };
 
 /** A record in some bytes of an export. */

@@ -15,6 +15,7 @@
  */
 
 import type { FoldSettings } from "../commands.ts";
+import { isDraft } from "../copies/drafts.ts";
 import { earliestOf, rareOf, type Stream, type StreamFold } from "../stream.ts";
 import { copyText } from "../text.ts";
 import type { Body } from "../types.ts";
@@ -85,6 +86,7 @@ export class FoldTable {
     if (own !== undefined) return own;
     const found = this.buckets.get(stream.bucket.id);
     if (found?.settings === undefined || !supports(found.settings, stream)) return undefined;
+    if (isDraft(stream.key)) return undefined;
     // Folds of streams have even versions.
     return { version: 2 * found.version + 1, settings: found.settings };
   }
@@ -101,7 +103,7 @@ export class FoldTable {
     const progress = stream.rare?.folded;
     const from = foldedTo(stream);
     const isDue = fold !== undefined && progress?.failure === undefined && !stream.softDeleted &&
-      stream.tail - from >= storeAfter(stream, fold);
+      stream.tail - from >= storeAfter(stream, fold) && !isDraft(stream.key);
     if (isDue) this.due.add(stream);
     else this.due.delete(stream);
     // Nobody can repair the fold of a deleted stream, which stays as long as its forks do.

@@ -41,7 +41,11 @@ export function schedule(
   body: Body,
   delivery: Delivery,
 ): MessageId {
-  const { ms: atMs, messageKey, sender, isHeld } = delivery, { index } = state;
+  const { ms: atMs, messageKey, sender, isHeld } = delivery;
+  // Copied messages have the indexes of another log.
+  const index = stream.rare?.copy
+    ? state.waiting.nextIndex(stream, atMs, state.index)
+    : state.index;
   const replaced = replacedBy(state, stream, delivery);
   if (replaced !== undefined) state.waiting.remove(replaced);
   const { data, lengthsBytes } = packBody(body);
@@ -84,8 +88,11 @@ function applyDeliver(state: GroupData, command: CommandOf<"deliver">): Outcome 
   for (const id of command.messages) {
     const message = state.waiting.get(id);
     if (message === undefined) continue;
-    take(state, message);
-    due.push(message);
+    // The id may be meant for a copy in another stream, so this one can have earlier messages.
+    for (const one of state.waiting.upTo(message)) {
+      take(state, one);
+      due.push(one);
+    }
   }
   const slab = newSlab(due.reduce((bytes, { data }) => bytes + data.length, 0));
   let at = 0;
@@ -96,6 +103,7 @@ function applyDeliver(state: GroupData, command: CommandOf<"deliver">): Outcome 
     state.addBytes(stream, data, messageEnds(lengths));
     state.cursorSets.appended(stream, tail, state.index, state.stampMs);
     state.changed.add(stream.key);
+    state.noteChange(stream);
     stream.lastWriteAtMs = state.stampMs;
   }
   return { ok: "done" };

@@ -1,3 +1,4 @@
+import { isDraft } from "../copies/drafts.ts";
 import { type Stream, updateSize } from "../stream.ts";
 import type { MessageId } from "./commands.ts";
 import { compareIds, type WaitingMessage, weighMessage } from "./message.ts";
@@ -12,9 +13,9 @@ const BULK_PART = 1 / 32;
  */
 export class WaitingTable {
   /** Those that only wait for their time, in the order of delivery. */
-  readonly scheduled: SortedList<WaitingMessage> = new SortedList<WaitingMessage>(compareIds);
+  readonly scheduled: SortedList<WaitingMessage> = new SortedList<WaitingMessage>(compareAll);
   /** The others, which also wait for an operator. */
-  readonly held: SortedList<WaitingMessage> = new SortedList<WaitingMessage>(compareIds);
+  readonly held: SortedList<WaitingMessage> = new SortedList<WaitingMessage>(compareAll);
   /** The scheduled ones by the key of their stream, so that those of a folder are together. */
   readonly byPath: SortedList<WaitingMessage> = new SortedList(comparePaths, ({ atMs }) => atMs);
   /** All, by stream and then in the order of delivery. */
@@ -58,12 +59,16 @@ export class WaitingTable {
     this.#count(stream, -stream.waitingBytes);
   }
 
-  /** From now on, the messages that are held only wait for their time. */
-  release(): void {
-    if (this.held.size === 0) return;
-    this.scheduled.reset(this.scheduled.all().concat(this.held.all()).sort(compareIds));
-    this.held.reset([]);
-    this.byPath.reset(this.byStream.all().sort(comparePaths));
+  /** From now on, the held messages of these streams only wait for their time. */
+  release(isWanted: (stream: Stream) => boolean = () => true): void {
+    const { released = [], held = [] } = Object.groupBy(
+      this.held.all(),
+      ({ stream }) => isWanted(stream) && !isDraft(stream.key) ? "released" : "held",
+    );
+    if (released.length === 0) return;
+    this.scheduled.reset(this.scheduled.all().concat(released).sort(compareAll));
+    this.held.reset(held);
+    this.byPath.reset(this.scheduled.all().sort(comparePaths));
   }
 
   /**
@@ -94,9 +99,30 @@ export class WaitingTable {
     return found !== undefined && compareIds(found, id) === 0 ? found : undefined;
   }
 
+  /** Returns a message. If its id isn't unique, the scheduled ones before it in its stream come first. */
+  upTo(message: WaitingMessage): WaitingMessage[] {
+    const next = this.scheduled.find((one) => compareAll(one, message) <= 0);
+    if (next === undefined || compareIds(next, message) !== 0) return [message];
+    const found: WaitingMessage[] = [];
+    for (const one of this.of(message.stream)) {
+      if (!this.held.has(one)) found.push(one);
+      if (one === message) break;
+    }
+    return found;
+  }
+
   withId(stream: Stream, id: MessageId): WaitingMessage | undefined {
     const found = this.byStream.find(placeIn(stream, (message) => compareIds(message, id) < 0));
     return found?.stream === stream && compareIds(found, id) === 0 ? found : undefined;
+  }
+
+  /** Returns the first index from `index` on that is after all of a stream's messages for a time. */
+  nextIndex(stream: Stream, atMs: number, index: number): number {
+    for (const message of this.of(stream, { atMs, index: index - 1 })) {
+      if (message.atMs > atMs) break;
+      index = message.index + 1;
+    }
+    return index;
   }
 
   withKey(stream: Stream, key: string): WaitingMessage | undefined {
@@ -129,6 +155,11 @@ export class WaitingTable {
 function placeIn(stream: Stream, isBefore: IsBefore<WaitingMessage>): IsBefore<WaitingMessage> {
   return (message) =>
     message.stream === stream ? isBefore(message) : message.stream.index < stream.index;
+}
+
+/** Copies keep the ids of their messages, so two streams can have the same one. */
+function compareAll(one: WaitingMessage, other: WaitingMessage): number {
+  return compareIds(one, other) || one.stream.index - other.stream.index;
 }
 
 function comparePaths(one: WaitingMessage, other: WaitingMessage): number {

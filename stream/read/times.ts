@@ -42,6 +42,15 @@ export function olderThan({ log }: Stream, ms: number): number {
   return typeof found === "number" ? found : found.range.from;
 }
 
+/** Returns a time before which no remaining message was appended; undefined if none has a time. */
+export function oldestMsOf(stream: Stream): number | undefined {
+  const { log, tail } = stream, found = log && firstSince(log, 1, earliestOf(stream));
+  if (typeof found === "object") return found.range.firstMs || found.range.lastMs;
+  if (log === undefined || found === undefined || found >= tail) return undefined;
+  const { part = log } = partsOf(log, found)[0] ?? {};
+  return part.timeOf(part.chunkAt(found));
+}
+
 /**
  * Plans a read from a time on. If the plan has a `cold.seek`, continue with {@linkcode seekIn}.
  * Otherwise like {@linkcode planRead}.

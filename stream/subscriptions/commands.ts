@@ -102,6 +102,10 @@ export const SUBSCRIPTION_COMMANDS = {
     parallel: optional(record(parallel)),
     /** Includes existing messages since this group time, all with 0. Needs command version 6. */
     past: optional(uint),
+    /** From a restore or a copy, see `copies/subscriptions.ts`. Needs command version 16. */
+    copy: optional(record({ of: text, generation: uint })),
+    /** Replaces the settings of the held copy that has this version. Needs command version 16. */
+    adopts: optional(uint),
   }, { links: rest(key) }),
 
   /** In the home group: adds or removes streams by name. */

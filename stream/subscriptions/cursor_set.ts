@@ -5,6 +5,7 @@
  */
 
 import type { Loss, ParallelSettings } from "../commands.ts";
+import { isDraft } from "../copies/drafts.ts";
 import { offsetAt } from "../gaps.ts";
 import type { Stream } from "../stream.ts";
 import type { StreamKey } from "../types.ts";
@@ -47,6 +48,14 @@ export interface Risk {
   readonly messages: number;
 }
 
+/** Copied jobs that wait for an operator, see `copies/cursors.ts`. */
+export interface Hold {
+  /** Where they begin. */
+  readonly position: number;
+  /** Whether an append releases them, too, because it shows that the app has switched to the copy. */
+  readonly endsAtAppend: boolean;
+}
+
 /** The cursors of one subscription in the streams of one group. */
 export class CursorSet {
   readonly id: string;
@@ -59,6 +68,8 @@ export class CursorSet {
   /** Streams that were added by name. Before command version 6, also those of other groups. */
   links: Set<StreamKey> = new Set();
   readonly cursors = new Map<Stream, Cursor>();
+  /** Streams with a hold. They have no cursor. */
+  held: Map<Stream, Hold> | undefined = undefined;
   /** How many bytes of events were deleted since the last acknowledgement, if any. */
   deleted: Map<Stream, number> | undefined = undefined;
   /** What was deleted unprocessed, with a group time. Only since command version 14. */
@@ -133,7 +144,7 @@ export class CursorSet {
       return false;
     }
     const path = pathIn(this.bucket, key);
-    return path !== undefined && this.pattern.matches(path);
+    return path !== undefined && !isDraft(key) && this.pattern.matches(path);
   }
 }
 

@@ -160,6 +160,7 @@ export class CursorTable {
     // Streams refer to it until their next append, which may never come.
     cursorSet.cursors.clear();
     cursorSet.deleted = undefined;
+    cursorSet.held = undefined;
     cursorSet.atRisk = undefined;
     cursorSet.queue &&= new Queue(cursorSet.queue.settings);
   }
@@ -248,6 +249,11 @@ export class CursorTable {
     isQuiet = false,
   ): void {
     for (const cursorSet of this.of(stream)) {
+      const hold = cursorSet.held?.get(stream);
+      if (hold !== undefined) {
+        if (hold.endsAtAppend && !isQuiet) this.release(cursorSet, stream, index, stampMs);
+        continue;
+      }
       const cursor = cursorSet.cursors.get(stream);
       if (cursor === undefined ? isQuiet : cursor.position < position) continue;
       const from = cursor === undefined ? beginningFor(cursorSet, stream) : undefined;
@@ -255,7 +261,7 @@ export class CursorTable {
     }
   }
 
-  /** Lets a subscription begin at a position of a stream, unless it has a cursor there. */
+  /** Lets a subscription begin at a position of a stream, unless it has a cursor or a hold there. */
   beginAt(
     cursorSet: CursorSet,
     stream: Stream,
@@ -263,9 +269,44 @@ export class CursorTable {
     index: number,
     stampMs: number,
   ): void {
-    if (!cursorSet.cursors.has(stream) && position < stream.tail) {
+    if (!cursorSet.cursors.has(stream) && !cursorSet.held?.has(stream) && position < stream.tail) {
       this.#open(cursorSet, stream, position, index, stampMs);
     }
+  }
+
+  /** Ends the hold on a stream, so that workers get its open jobs and its queued retries. */
+  release(cursorSet: CursorSet, stream: Stream, index: number, stampMs: number): void {
+    const { tail } = stream, { queue, cursors } = cursorSet;
+    const position = beginningFor(cursorSet, stream) ?? tail;
+    if (!dropHold(cursorSet, stream)) return;
+    this.touch(cursorSet);
+    for (const { from, to, isRetried } of queue?.letters.of(stream) ?? []) {
+      if (isRetried) queue?.addRetry(stream, { from, to, claimedBy: 0, expiries: 0 });
+    }
+    if (position < tail) return this.#open(cursorSet, stream, position, index, stampMs);
+    const cursor = { position: tail, claimedBy: 0, offered: 0, sinceMs: stampMs };
+    if (queue !== undefined) enqueue(cursorSet, queue, stream, cursor);
+    else if (isAhead(cursorSet, stream)) cursors.set(stream, cursor);
+    if (queue?.retries.has(stream)) this.begin(cursorSet, index);
+  }
+
+  /** Ends the holds on all streams whose keys have a prefix. */
+  releaseAll(prefix: string, index: number, stampMs: number): void {
+    for (const cursorSet of this.all()) {
+      for (const stream of cursorSet.held?.keys() ?? []) {
+        if (stream.key.startsWith(prefix)) this.release(cursorSet, stream, index, stampMs);
+      }
+    }
+  }
+
+  /** Number of holds, on all streams or on those whose keys have a prefix. */
+  holdCount(prefix: string = ""): number {
+    let count = 0;
+    for (const { held } of this.all()) {
+      if (prefix === "") count += held?.size ?? 0;
+      else for (const { key } of held?.keys() ?? []) if (key.startsWith(prefix)) count++;
+    }
+    return count;
   }
 
   /** A stream has its first new event, at this position. */
@@ -337,8 +378,15 @@ function isWaiting({ open, queue }: CursorSet): boolean {
   return open > 0 || (queue !== undefined && queue.retries.size > 0 && queue.troubles.size > 0);
 }
 
+function dropHold(cursorSet: CursorSet, stream: Stream): boolean {
+  const wasHeld = cursorSet.held?.delete(stream) ?? false;
+  if (cursorSet.held?.size === 0) cursorSet.held = undefined;
+  return wasHeld;
+}
+
 /** Removes the cursor of a stream that has ended, or no longer belongs to the subscription. */
 export function dropCursor(cursorSet: CursorSet, stream: Stream): void {
+  dropHold(cursorSet, stream);
   cursorSet.deleted?.delete(stream);
   cursorSet.queue?.forget(stream);
   cursorSet.queue?.letters.forget(stream, Infinity);
@@ -350,10 +398,12 @@ export function dropCursor(cursorSet: CursorSet, stream: Stream): void {
 }
 
 /**
- * Returns where a subscription begins in a stream that the group still has to get to, or undefined
- * for others. With a time, this can be a little earlier in objects, which aren't read.
+ * Returns where a subscription begins in a stream that is held, or that the group still has to get to;
+ * otherwise undefined. With a time, this can be a little earlier in objects, which aren't read.
  */
 export function beginningFor(cursorSet: CursorSet, stream: Stream): number | undefined {
+  const hold = cursorSet.held?.get(stream);
+  if (hold !== undefined) return Math.max(earliestOf(stream), hold.position);
   if (cursorSet.past === undefined || !isAhead(cursorSet, stream)) return undefined;
   return Math.max(earliestOf(stream), olderThan(stream, cursorSet.past.sinceMs));
 }

@@ -12,10 +12,11 @@ import {
   recordOf,
   type RecordReaders,
   recordsOf,
+  type RowOf,
 } from "../export/records.ts";
 import type { GroupData } from "../group_data.ts";
 import type { StreamKey } from "../types.ts";
-import { addRisk, type Cursor, CursorSet } from "./cursor_set.ts";
+import { addRisk, type Cursor, CursorSet, type Hold } from "./cursor_set.ts";
 import type { OpenLetter } from "./letters.ts";
 import { Pattern } from "./pattern.ts";
 import { type Decision, Queue, type Retry, type Trouble } from "./queue.ts";
@@ -50,6 +51,7 @@ export function* subscriptionItems(
     yield* recordsOf("openLetters", {}, openLettersOf(cursorSet));
     yield* recordsOf("adoptedLetters", {}, adoptedLettersOf(cursorSet));
     yield* recordsOf("risks", {}, risksOf(cursorSet));
+    yield* recordsOf("holds", {}, holdsOf(cursorSet));
   }
   for (const [id, { revision, stampMs }] of cursorSets.gone()) {
     yield recordOf("closedCursorSet", { id, revision, stampMs });
@@ -76,6 +78,10 @@ function stored({ concurrency, maxAttempts, deadLetters }: ParallelSettings) {
 
 function* cursorsOf({ cursors }: CursorSet) {
   for (const [{ key }, cursor] of cursors) yield { key, ...cursor };
+}
+
+function* holdsOf({ held }: CursorSet): Iterable<RowOf<"holds">> {
+  for (const [{ key }, hold] of held ?? []) yield { key, ...hold };
 }
 
 function* troublesOf({ queue }: CursorSet) {
@@ -149,6 +155,7 @@ type OfCursorSet =
   | "openLetters"
   | "adoptedLetters"
   | "risks"
+  | "holds"
   | "closedCursorSet";
 
 /** Reads the records. */
@@ -156,6 +163,7 @@ export class SubscriptionReader {
   readonly readers: Pick<RecordReaders, OfSubscription | OfCursorSet>;
   readonly #state: GroupData;
   readonly #cursors: [CursorSet, StreamKey, Cursor][] = [];
+  readonly #holds: [CursorSet, StreamKey, Hold][] = [];
   readonly #troubles: [Queue | undefined, StreamKey, Trouble][] = [];
   readonly #decisions: [Queue | undefined, StreamKey, Decision][] = [];
   readonly #deleted: [CursorSet, StreamKey, number][] = [];
@@ -191,6 +199,11 @@ export class SubscriptionReader {
         for (const { key, position, claimedBy, offered, sinceMs } of rows) {
           const cursor = { position, claimedBy, offered, sinceMs };
           if (cursorSet !== undefined) this.#cursors.push([cursorSet, key, cursor]);
+        }
+      },
+      holds: ({ rows }) => {
+        for (const { key, ...hold } of rows) {
+          if (cursorSet) this.#holds.push([cursorSet, key, hold]);
         }
       },
       troubles: ({ rows }) => {
@@ -280,6 +293,10 @@ export class SubscriptionReader {
     for (const [cursorSet, key, bytes] of this.#deleted) {
       const stream = streams.get(key);
       if (stream !== undefined) (cursorSet.deleted ??= new Map()).set(stream, bytes);
+    }
+    for (const [cursorSet, key, hold] of this.#holds) {
+      const stream = streams.get(key);
+      if (stream !== undefined) (cursorSet.held ??= new Map()).set(stream, hold);
     }
     cursorSets.restored();
   }

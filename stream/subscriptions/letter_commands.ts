@@ -7,7 +7,8 @@
 
 import { SINCE } from "../codec/codec.ts";
 import type { CommandOf, LetterEvent } from "../commands.ts";
-import { positionAt } from "../gaps.ts";
+import { inheritedPosition } from "../copies/lineage.ts";
+import { offsetAt, positionAt } from "../gaps.ts";
 import type { GroupData } from "../group_data.ts";
 import type { Outcome } from "../outcomes.ts";
 import { earliestOf, type Stream } from "../stream.ts";
@@ -43,17 +44,34 @@ export type LetterState = typeof LETTER_STATES[number];
 /** Where the retries of streams end, so that many letters needn't each search a long list. */
 type RetryEnds = Map<Stream, Set<number>>;
 
-/** Returns the state of each letter. */
+/** Returns the state of each letter, and its event as the stream names it now. */
 export function letterStates(
   state: GroupData,
   id: string,
-  events: readonly LetterEvent[],
-): { readonly states: LetterState[]; readonly isTracking: boolean } {
+  named: readonly LetterEvent[],
+): {
+  readonly states: LetterState[];
+  readonly events: LetterEvent[];
+  readonly isTracking: boolean;
+} {
+  const events = named.map((event) => inCopy(state.streams.get(event.key), event));
   const cursorSet = state.cursorSets.get(id), ends: RetryEnds = new Map();
   return {
     states: events.map((event) => cursorSet ? stateOf(state, cursorSet, event, ends) : "gone"),
+    events,
     isTracking: cursorSet === undefined || state.commandVersion >= SINCE.letterStatus,
   };
+}
+
+/** Translates an event of a stream's ancestor. */
+function inCopy(stream: Stream | undefined, event: LetterEvent): LetterEvent {
+  const lineage = stream?.rare?.copy?.lineage;
+  if (!stream || !lineage || event.incarnation === stream.incarnation) return event;
+  const from = inheritedPosition(lineage, event.incarnation, event.from);
+  const to = inheritedPosition(lineage, event.incarnation, event.until);
+  if (from === undefined || to === undefined) return event;
+  const { incarnation, gaps } = stream;
+  return { ...event, incarnation, from: offsetAt(gaps, from), until: offsetAt(gaps, to) };
 }
 
 function stateOf(

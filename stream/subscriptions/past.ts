@@ -46,6 +46,7 @@ export function applyBackfill(
     ) {
       state.cursorSets.beginAt(cursorSet, stream, from, state.index, state.stampMs);
       dropIdleCursor(state, cursorSet, stream);
+      state.noteChange(stream);
     }
     past.mark = stream.index;
   }

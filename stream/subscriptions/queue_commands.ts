@@ -7,6 +7,7 @@
 
 import { SINCE } from "../codec/codec.ts";
 import type { CommandOf, StreamReturn } from "../commands.ts";
+import { lineageFrom } from "../copies/lineage.ts";
 import { offsetAt, positionAt } from "../gaps.ts";
 import type { GroupData } from "../group_data.ts";
 import type { OfferedStream, Outcome } from "../outcomes.ts";
@@ -70,12 +71,23 @@ function offeredOne(
     const acked = offsetAt(gaps, retry.from), end = offsetAt(gaps, retry.to);
     const attempt = retry.expiries + 1;
     const replay = queue.letters.get(stream, retry.to)?.isReplay && { replay: true };
-    return { key, explicit, acked, tail: end, incarnation, attempt, retry: true, ...replay };
+    return {
+      key,
+      explicit,
+      acked,
+      tail: end,
+      incarnation,
+      attempt,
+      retry: true,
+      ...replay,
+      ...lineageFrom(stream, retry.from),
+    };
   }
   // After a pause that doesn't count, only this tells the worker to try the events singly.
   const error = queue.troubles.get(stream)?.error;
   return {
     ...(error && { error }),
+    ...lineageFrom(stream, cursorSet.cursors.get(stream)?.position ?? tail),
     key,
     explicit,
     acked: offsetAt(gaps, cursorSet.cursors.get(stream)?.position ?? tail),
@@ -245,10 +257,11 @@ export function applyGiveUp(
   const queue = cursorSet?.version === version ? cursorSet.queue : undefined;
   const cursor = stream && cursorSet?.cursors.get(stream);
   const open = stream?.incarnation === incarnation ? queue?.letters.get(stream, to) : undefined;
-  // A letter that a recovery has lost is written again.
-  if (open && open.place.incarnation === place?.incarnation && open.place.offset < place.offset) {
-    open.place = place;
-  }
+  // A letter that a recovery or a restore has lost is written again.
+  const isLater = open?.place.incarnation === place?.incarnation
+    ? open && place && open.place.offset < place.offset
+    : state.commandVersion >= SINCE.drafts;
+  if (open && place && isLater) open.place = place;
   const isSame = stream?.incarnation === incarnation && cursor?.position === from;
   if (cursorSet === undefined || !isSame || queue?.lost.delete(stream) !== true) {
     return { ok: "done" };

@@ -68,6 +68,12 @@ export function queueRetry(
   stream: Stream,
   { from, to }: Pick<Retry, "from" | "to">,
 ): void {
+  const hold = cursorSet.held?.get(stream);
+  if (hold !== undefined) {
+    // A release queues the retry. Behind held jobs, it waits with them.
+    if (hold.position < stream.tail) return;
+    return state.cursorSets.release(cursorSet, stream, state.index, state.stampMs);
+  }
   queue.addRetry(stream, { from, to, claimedBy: 0, expiries: 0 });
   // A cursor at the tail would say that the existing messages are processed.
   const beginning = beginningFor(cursorSet, stream);

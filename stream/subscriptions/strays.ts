@@ -26,9 +26,14 @@ export function unlessLinked(
 /** Call this after a change that can have taken any stream from a cursor set. */
 export function dropStrays(state: GroupData, cursorSet: CursorSet): void {
   const { cursors, deleted, queue } = cursorSet;
-  const tables = state.commandVersion < SINCE.droppingStrays
-    ? [cursors]
-    : [cursors, deleted, queue?.failed, queue?.letters.open, queue?.letters.adopted];
+  const tables = state.commandVersion < SINCE.droppingStrays ? [cursors] : [
+    cursors,
+    cursorSet.held,
+    deleted,
+    queue?.failed,
+    queue?.letters.open,
+    queue?.letters.adopted,
+  ];
   for (const table of tables) {
     for (const stream of table?.keys() ?? []) unlessLinked(state, cursorSet, stream);
   }

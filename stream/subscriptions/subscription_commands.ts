@@ -7,6 +7,7 @@
 
 import { SINCE } from "../codec/codec.ts";
 import type { CommandOf } from "../commands.ts";
+import { outrank, updateCopy } from "../copies/subscriptions.ts";
 import type { GroupData } from "../group_data.ts";
 import type { LeasePhase, Outcome } from "../outcomes.ts";
 import { DELIVERIES } from "./deliveries.ts";
@@ -23,14 +24,16 @@ import {
   viewOf,
 } from "./subscriptions.ts";
 
-/** Allows webhooks again, and the delivery of messages for later that are held. */
+/** Allows webhooks again, and releases all subscriptions, jobs and scheduled messages that are held. */
 export function applyResume(
-  { subscriptions, waiting, index }: GroupData,
+  { subscriptions, cursorSets, waiting, index, stampMs }: GroupData,
   { beside }: CommandOf<"resume">,
 ): Outcome {
   subscriptions.resumedAt = index;
   subscriptions.resumedBeside = beside;
   waiting.release();
+  cursorSets.releaseAll("", index, stampMs);
+  for (const { id } of subscriptions.all()) subscriptions.release(id);
   return { ok: "done" };
 }
 
@@ -67,10 +70,17 @@ const FENCED: Outcome = { refused: "subscription_fenced" };
 /** Creates a subscription, or confirms that it already exists with the same settings. */
 export function applySubscribe(
   { subscriptions, recoveries, commandVersion, index, stampMs }: GroupData,
-  { type: _, id, links, ...settings }: CommandOf<"subscribe">,
+  command: CommandOf<"subscribe">,
 ): Outcome {
+  const { type: _, id, links, copy, adopts, ...settings } = command;
   const known = subscriptions.record(id);
   if (known?.isDeleted) return { refused: "subscription_busy" };
+  const isAdopted = known?.copyOf !== undefined &&
+    (adopts === known.version || known.settings.digest === settings.digest);
+  if (known !== undefined && (copy !== undefined || isAdopted)) {
+    subscriptions.news.add(known);
+    return updateCopy(known, command, index);
+  }
   if (known !== undefined) {
     if (known.settings.digest !== settings.digest) return { refused: "subscription_exists" };
     // The server may have a new address. The client has just used it.
@@ -88,6 +98,10 @@ export function applySubscribe(
   // Higher than for any earlier subscription with this id, because generations are also producer
   // epochs.
   subscription.generation = index + recoveries.number * GENERATIONS_PER_RECOVERY;
+  if (copy !== undefined) {
+    subscription.copyOf = copy.of;
+    outrank(subscription, copy.generation);
+  }
   if (commandVersion >= SINCE.localLinks && settings.pattern === undefined) {
     subscription.groups = new Set();
     subscription.change = { since: 0, links: links.map((key) => ({ key, linked: true })) };

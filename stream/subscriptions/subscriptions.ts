@@ -81,6 +81,8 @@ export class Subscription {
    */
   change: LinksChange | undefined = undefined;
   isDeleted = false;
+  /** Set while it is held, and gives workers nothing: identifies its source. */
+  copyOf: string | undefined = undefined;
   /** Those that know of the subscription; undefined if all may. */
   groups: Set<number> | undefined = undefined;
   generation = 0;
@@ -133,7 +135,7 @@ export class Subscription {
       return isWakeDue(this, nowMs);
     }
     if (this.phase !== "idle") return this.untilMs <= nowMs;
-    return this.work.size > 0 && this.retryMs <= nowMs;
+    return this.work.size > 0 && this.copyOf === undefined && this.retryMs <= nowMs;
   }
 
   /** A group has new events since this backlog. Returns whether that is news. */
@@ -160,8 +162,9 @@ export function isWakeDue(subscription: Subscription, nowMs: number): boolean {
 }
 
 /** Whether another worker can get a stream. */
-export function canLend({ leases, settings, work }: Subscription): boolean {
-  return work.size > 0 && leases.size < (settings.parallel?.concurrency ?? 0);
+export function canLend({ leases, settings, work, copyOf }: Subscription): boolean {
+  return work.size > 0 && copyOf === undefined &&
+    leases.size < (settings.parallel?.concurrency ?? 0);
 }
 
 /** Returns a copy of a subscription. With `concurrency`, it can show one of the leases. */
@@ -174,6 +177,7 @@ export function viewOf(subscription: Subscription, lease?: Lease): SubscriptionV
     ...{ id, version, revision, settings, createdAtMs, generation, wakeId, phase, worker, untilMs },
     ...{ failures, retryMs, problem, failingMs },
     ...(subscription.loss !== undefined && { loss: subscription.loss }),
+    ...(subscription.copyOf !== undefined && { copyOf: subscription.copyOf }),
     work: [...work.keys()],
     groups: subscription.groups && [...subscription.groups],
     ...(settings.parallel !== undefined && { workers: leases.size, group: lease?.group }),
@@ -234,6 +238,12 @@ export class SubscriptionTable {
     this.news.add(subscription);
     this.#footprint.touch(subscription);
     this.#byId.set(subscription.id, subscription);
+  }
+
+  /** Ends the hold on a copied subscription, if it has one. */
+  release(id: string): void {
+    const found = this.change(id);
+    if (found !== undefined) found.copyOf = undefined;
   }
 
   remove(id: string): void {

@@ -15,7 +15,7 @@ import type { Outcome } from "../outcomes.ts";
 import { factsOf, rareOf, refuse, sameMediaType, type Stream } from "../stream.ts";
 import { compareUtf8, copyText } from "../text.ts";
 import type { Body } from "../types.ts";
-import { isAnswered, refuseInput, setPosition } from "./inputs.ts";
+import { isAnswered, refuseInput } from "./inputs.ts";
 import { Producers } from "./producers.ts";
 
 /** Checks an append, and changes the stream only if there is no error. */
@@ -54,9 +54,8 @@ export function applyAppend(state: GroupData, command: AppendStream): Outcome {
   state.exportHook?.preserve(stream);
   const weighsMore = input !== undefined || command.streamSeq !== undefined ||
     (producer !== undefined && (command.closed || stream.rare?.producers === undefined));
-  if (input !== undefined) {
-    state.countProducerBytes(setPosition(stream, copyText(input.input), copyText(input.to)));
-  }
+  state.noteChange(stream);
+  if (input !== undefined) state.setInput(stream, copyText(input.input), copyText(input.to));
   if (producer !== undefined) {
     state.acceptProducer(stream, producer);
     if (command.closed) rareOf(stream).closedBy = { ...producer };
@@ -87,7 +86,7 @@ export function applyAppend(state: GroupData, command: AppendStream): Outcome {
 }
 
 /** Nothing follows the end of a stream, so messages for later go, and no longer hold up its TTL. */
-function close(state: GroupData, stream: Stream): void {
+export function close(state: GroupData, stream: Stream): void {
   stream.closed = true;
   state.changed.add(stream.key);
   state.waiting.removeAll(stream);

@@ -6,6 +6,7 @@
 
 import { SINCE } from "../codec/codec.ts";
 import type { CommandOf } from "../commands.ts";
+import { isDraft } from "../copies/drafts.ts";
 import { forgetBucketFold } from "../folds/apply.ts";
 import type { GroupData } from "../group_data.ts";
 import type { Outcome } from "../outcomes.ts";
@@ -67,6 +68,10 @@ export function applySet(state: GroupData, command: CommandOf<"set_bucket">): Ou
     return { ok: "bucket", phase: "closed", version, existed, streams: 0 };
   }
   const bucket = buckets.obtain(command.bucket);
+  if (command.phase === "closed" && bucket.drafts > 0) {
+    // Nobody can list drafts, so they must not keep a bucket from being deleted.
+    for (const stream of bucket.all()) if (isDraft(stream.key)) state.endStream(stream);
+  }
   bucket.phase = command.phase;
   bucket.version = command.version;
   if (command.phase === "open") retainBucket(state, bucket, command.retention);

@@ -27,6 +27,7 @@
  */
 
 import type { BucketPhase, Retention } from "../commands.ts";
+import { isDraft } from "../copies/drafts.ts";
 import type { Stream } from "../stream.ts";
 import { compareUtf8, copyText } from "../text.ts";
 
@@ -60,7 +61,7 @@ export interface BucketView {
   readonly version: number;
   /** Number of streams in this group, including soft-deleted ones. */
   readonly streams: number;
-  /** Number of streams in this group without soft-deleted ones. */
+  /** Number of streams in this group without soft-deleted ones and drafts. */
   readonly listed: number;
   /** Size of its streams in this group. Older releases don't tell. */
   readonly bytes?: number | undefined;
@@ -84,6 +85,7 @@ export class Bucket {
   retention: Retention | undefined = undefined;
   streams = 0;
   softDeleted = 0;
+  drafts = 0;
   /** Size of its streams in this group. */
   bytes = 0;
   /** Memory for the inputs of these streams. */
@@ -99,6 +101,7 @@ export class Bucket {
 
   add(stream: Stream): void {
     this.streams++;
+    if (isDraft(stream.key)) this.drafts++;
     const last = this.#members[this.#members.length - 1];
     const inOrder = this.#sorted === this.#members.length &&
       (last === undefined || compareUtf8(last.key, stream.key) < 0);
@@ -111,6 +114,7 @@ export class Bucket {
   /** Removes a stream that has just ended. */
   remove(stream: Stream): void {
     this.streams--;
+    if (isDraft(stream.key)) this.drafts--;
     if (stream.softDeleted) this.softDeleted--;
     this.#ended++;
     // Ended streams take memory as long as they are in the list.
@@ -125,7 +129,7 @@ export class Bucket {
     const listed: Stream[] = [];
     for (const stream of this.inOrder(prefix, after)) {
       if (listed.length >= limit) break;
-      if (!stream.softDeleted) listed.push(stream);
+      if (!stream.softDeleted && !isDraft(stream.key)) listed.push(stream);
     }
     return listed;
   }
@@ -154,7 +158,7 @@ export class Bucket {
       phase: this.phase,
       version: this.version,
       streams: this.streams,
-      listed: this.streams - this.softDeleted,
+      listed: this.streams - this.softDeleted - this.drafts,
       bytes: this.bytes,
       intent: this.intent,
       groups: this.groups,

@@ -4,6 +4,7 @@
  * @module
  */
 
+import { isDraft } from "../copies/drafts.ts";
 import { Heap } from "../heap.ts";
 import { rareOf, type RareParts, type Stream } from "../stream.ts";
 
@@ -28,8 +29,8 @@ export function deadlineOf(rare: RareParts | undefined): number {
 }
 
 /** Whether the TTL of a stream doesn't run, because messages wait for it. */
-export function isKept({ waitingBytes, rare }: Stream): boolean {
-  return waitingBytes > 0 && rare?.ttlSeconds !== undefined;
+export function isKept({ key, waitingBytes, rare }: Stream): boolean {
+  return waitingBytes > 0 && rare?.ttlSeconds !== undefined && !isDraft(key);
 }
 
 /** `queuedMs` of a stream that has left the queue because it is kept. */

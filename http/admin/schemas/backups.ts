@@ -32,7 +32,10 @@ const HEX = { pattern: "^[0-9a-f]{1,64}$" };
 const BACKUP = inPath("backup", text("The id of a backup.", { pattern: "^[0-9a-z-]{1,64}$" }));
 const READER = inPath(
   "reader",
-  text("Random hex digits that identify your hold.", { pattern: "^[0-9a-f]{1,32}$" }),
+  text(
+    "Random hex digits that identify your hold. With `restore` before them, it lasts a day, but only stops the automatic removal.",
+    { pattern: "^(restore)?[0-9a-f]{1,32}$" },
+  ),
 );
 const KEPT = flag("Whether it stays until an operator deletes it.");
 

@@ -72,6 +72,7 @@ const STATUS = named(
   }),
 );
 
+const HELD_STREAMS = optional(integer("Streams with jobs that a restore or a copy has held."));
 const HELD = optional(integer("Messages for later that are held, if there are any."));
 
 /** The subscriptions of all buckets. */
@@ -83,7 +84,7 @@ export const SUBSCRIPTION_ADMIN_SCHEMAS: Feature = {
       responses: {
         200: json(
           "All subscriptions.",
-          object({ subscriptions: list(STATUS), held_messages: HELD }),
+          object({ subscriptions: list(STATUS), held_messages: HELD, held_streams: HELD_STREAMS }),
         ),
       },
     },
@@ -94,6 +95,7 @@ export const SUBSCRIPTION_ADMIN_SCHEMAS: Feature = {
           "Webhooks are sent again.",
           object<WebhooksResumed>({
             subscriptions: integer("Subscriptions that waited for this."),
+            held_streams: HELD_STREAMS,
             held_messages: optional(
               integer("Messages for later that were held, if there were any."),
             ),

@@ -121,6 +121,9 @@ export function nodeReport(facts: NodeFacts, shown: (text: string) => string): J
     health: facts.health === undefined ? null : Object.fromEntries(
       Object.keys(HEALTH_CODES).map((code) => [code, code === facts.health?.code]),
     ),
+    transfers: facts.shards.flatMap(({ copies }) => copies?.transfers ?? []).filter(({ to }) =>
+      shown(`/${to}`) === `/${to}`
+    ),
     warnings: warningsOf(facts).map((warning) => ({ ...warning, message: shown(warning.message) })),
   };
 }

@@ -1,0 +1,58 @@
+/**
+ * Drafts: hidden streams in which copies are built, see `stream/copies/drafts.ts`. They have the rights
+ * and the quota of their path.
+ *
+ * @module
+ */
+
+import { COPY_DRAFT, type Query, type Route } from "../../protocol/mod.ts";
+import {
+  DEFAULT_CONTENT_TYPE,
+  DRAFT_TTL_SECONDS,
+  draftKeyOf,
+  type StreamKey,
+} from "../../stream/mod.ts";
+import { respondForbidden } from "../auth/mod.ts";
+import type { Exchange } from "../exchange.ts";
+import { type Reply, respond, respondError, respondFailure, tailHeaders } from "../reply.ts";
+import { incarnationOf } from "../streams/read_request.ts";
+import { contentTypeProblem, isMediaType, isTrue } from "../streams/write_request.ts";
+import type { CopiesContext } from "./context.ts";
+
+/** Returns the key of the path's draft if the request asks for that, otherwise its own. */
+export function keyOrDraft({ request }: Exchange, key: StreamKey): StreamKey {
+  return isTrue(request.headers.get(COPY_DRAFT) ?? undefined) ? draftKeyOf(key) : key;
+}
+
+/** `PUT …/copy-draft`: creates an empty draft, unless there is one. */
+export async function createDraft(
+  { streams, copies }: CopiesContext,
+  { fields: { contentType = DEFAULT_CONTENT_TYPE }, credentials }: Exchange,
+  { key }: Route,
+): Promise<Reply> {
+  if (credentials?.streams?.allow("create", key) === false) {
+    return respondForbidden("lacks the right create for this stream");
+  }
+  if (!isMediaType(contentType)) {
+    return respondError("invalid_content_type", {}, contentTypeProblem(contentType));
+  }
+  if (copies.hasOlderNodes()) return respondError("upgrade_unfinished");
+  const draft = { key: draftKeyOf(key), contentType, closed: false, ttlSeconds: DRAFT_TTL_SECONDS };
+  const result = await streams.create({ type: "create", ...draft }, "make");
+  if (!("ok" in result)) return respondFailure(result);
+  return "facts" in result
+    ? respond(204, tailHeaders(result.facts))
+    : respondError("stream_exists");
+}
+
+/** `DELETE …/copy-draft` */
+export async function deleteDraft(
+  { streams }: CopiesContext,
+  { request }: Exchange,
+  { key }: Route,
+  query: Query,
+): Promise<Reply> {
+  const incarnation = incarnationOf(query, request.headers);
+  const result = await streams.delete({ type: "delete", key: draftKeyOf(key), incarnation });
+  return "ok" in result ? respond(204, {}) : respondFailure(result);
+}

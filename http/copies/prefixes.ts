@@ -1,0 +1,174 @@
+/**
+ * The routes of copies that concern all streams with a prefix: changes, subscriptions, holds and records.
+ *
+ * @module
+ */
+
+import type { Unavailable } from "../../group/mod.ts";
+import { changesSince } from "../../node/copies/changes.ts";
+import { askAll } from "../../node/routing/cluster.ts";
+import {
+  bucketOf,
+  type CopiedSubscription,
+  type CopiedSubscriptions,
+  type CopyChanges,
+  isInPrefix,
+  type Query,
+  type Route,
+  STREAM_KEY_BYTES_MAX,
+  subscribesIn,
+  type Transfer,
+} from "../../protocol/mod.ts";
+import { captureSubscription } from "../../shard/copies/capture.ts";
+import { TimeSlices } from "../../shard/time_slices.ts";
+import { flag, oneOf, optional, record, text, uint } from "../../stream/codec/fields.ts";
+import { type Credentials, respondForbidden } from "../auth/mod.ts";
+import type { Exchange } from "../exchange.ts";
+import { parseObject } from "../json_object.ts";
+import {
+  type Reply,
+  respond,
+  respondBodyError,
+  respondError,
+  respondFailure,
+  respondJson,
+} from "../reply.ts";
+import { missingPermissionToUse } from "../subscriptions/rights.ts";
+import type { CopiesContext } from "./context.ts";
+import { coversPrefix, hasRight, mayManage } from "./rights.ts";
+
+const TRANSFER_BYTES_MAX = 4_096;
+const TRANSFER = record({
+  kind: oneOf("restore", "copy"),
+  from: text,
+  source: text,
+  run: optional(text),
+  before: optional(text),
+  synced_ms: optional(uint),
+  following: optional(flag),
+});
+
+type Handler<Subject> = (
+  context: CopiesContext,
+  exchange: Exchange,
+  subject: Subject,
+  query: Query,
+) => Promise<Reply>;
+
+/** Passes the prefix to a handler. With `manage`, the token must have that right for all of it. */
+export function forPrefix(needs: "nothing" | "manage", handle: Handler<string>): Handler<Route> {
+  return async (context, exchange, _route, query) => {
+    const { prefix = "" } = query, { credentials } = exchange;
+    if (prefix.length > STREAM_KEY_BYTES_MAX || prefix !== "" && prefix.indexOf("/") < 1) {
+      return respondError("invalid_query", {}, { message: "prefix must begin with BUCKET/" });
+    }
+    if (
+      needs === "manage" && !(coversPrefix(credentials, prefix) && mayManage(credentials, prefix))
+    ) {
+      return respondForbidden("lacks the right manage for all these streams");
+    }
+    if (context.copies.hasOlderNodes()) return respondError("upgrade_unfinished");
+    return await handle(context, exchange, prefix, query);
+  };
+}
+
+/** `GET …/changes`: leaves out what the token can't read. */
+export const listChanges: Handler<string> = async ({ access }, { credentials }, prefix, query) => {
+  const found = await changesSince(access, prefix, query.after ?? "");
+  if ("unavailable" in found) return respondFailure(found);
+  const isShown = (key: string): boolean => isInPrefix(prefix, key) && mayRead(credentials, key);
+  const changes: CopyChanges = {
+    ...found,
+    streams: found.streams.filter(isShown),
+    copies: found.copies.filter(isShown),
+    buckets: found.buckets.filter((id) =>
+      prefix === ""
+        ? mayRead(credentials, `${id}/`)
+        : id === bucketOf(prefix) && mayRead(credentials, prefix)
+    ),
+  };
+  return respondJson(200, changes);
+};
+
+function mayRead(credentials: Credentials | undefined, prefix: string): boolean {
+  return coversPrefix(credentials, prefix) && hasRight(credentials, "read", prefix);
+}
+
+/** `GET …/subscriptions` */
+export const listSubscriptions: Handler<string> = async (context, { credentials }, prefix) => {
+  const subscriptions = await subscriptionsIn(context, credentials, prefix);
+  if ("unavailable" in subscriptions) return respondFailure(subscriptions);
+  const found = await context.copies.transfers();
+  if ("unavailable" in found) return respondFailure(found);
+  const { cluster } = found, with_cursors = mayManage(credentials, prefix);
+  return respondJson(200, { cluster, with_cursors, subscriptions } satisfies CopiedSubscriptions);
+};
+
+async function subscriptionsIn(
+  { access, clock, subscriptions }: CopiesContext,
+  credentials: Credentials | undefined,
+  prefix: string,
+): Promise<CopiedSubscription[] | Unavailable> {
+  const homes = await askAll(access, "subscriptions", {});
+  if (!Array.isArray(homes)) return homes;
+  const covered: CopiedSubscription[] = [], slices = new TimeSlices(clock);
+  for (const { id } of homes.flatMap(({ subscriptions }) => subscriptions)) {
+    if (slices.isOver) await slices.rest();
+    const bucket = bucketOf(id);
+    const isElsewhere = !coversPrefix(credentials, id) ||
+      prefix !== "" && bucket !== bucketOf(prefix);
+    if (bucket !== "" && isElsewhere) continue;
+    const found = await subscriptions.find(id);
+    if ("unavailable" in found) return found;
+    const { subscription: view, links } = found;
+    if (!view || missingPermissionToUse(credentials, bucket, view.settings, links)) continue;
+    covered.push(captureSubscription(view, links));
+  }
+  return covered.filter((one) => subscribesIn(prefix, one));
+}
+
+/** `POST …/resume` releases what copies hold, and `GET` only counts it. */
+export const resume: Handler<string> = async (context, { credentials, method }, prefix) => {
+  const subscriptions = await subscriptionsIn(context, credentials, prefix);
+  if ("unavailable" in subscriptions) return respondFailure(subscriptions);
+  // A stream's name would also stand for the longer ones that begin with it.
+  if (!/(^|\/)$/.test(prefix)) {
+    return respondError("invalid_query", {}, { message: "prefix must end with a slash" });
+  }
+  const ids = subscriptions.filter(({ copy_of }) => copy_of !== undefined).map(({ id }) => id);
+  const holds = await context.copies.resume(prefix, ids, method !== "POST");
+  return "unavailable" in holds ? respondFailure(holds) : respondJson(200, holds);
+};
+
+/** `GET …/transfers`: the records that overlap the prefix, the latest first. */
+export const listTransfers: Handler<string> = async ({ copies }, { credentials }, prefix) => {
+  const found = await copies.transfers();
+  if ("unavailable" in found) return respondFailure(found);
+  const transfers = found.transfers.filter(({ to }) =>
+    isInPrefix(to, prefix)
+      ? mayRead(credentials, prefix)
+      : isInPrefix(prefix, to) && mayRead(credentials, to)
+  );
+  return respondJson(200, { cluster: found.cluster, transfers });
+};
+
+/** `PUT …/transfers`: replaces the record of this kind for the prefix. */
+export const putTransfer: Handler<string> = async ({ copies, bodies, clock }, { request }, to) => {
+  const bytes = await bodies.read(request, TRANSFER_BYTES_MAX);
+  if (typeof bytes === "string") return respondBodyError(bytes, TRANSFER_BYTES_MAX);
+  const sent: unknown = parseObject(bytes);
+  if (!TRANSFER.accepts(sent)) {
+    return respondError("invalid_json", {}, { message: "the body is not a record of a transfer" });
+  }
+  const { kind, from, source, run, before, synced_ms, following } = sent as Transfer; // just checked
+  const updated_ms = Math.floor(clock.wallMs());
+  const transfer = { kind, to, from, source, updated_ms, run, before, synced_ms, following };
+  const result = await copies.record(kind, to, transfer);
+  return "ok" in result ? respond(204, {}) : respondFailure(result);
+};
+
+/** `DELETE …/transfers`: forgets the restore of the prefix. */
+export const deleteTransfer: Handler<string> = async ({ copies }, _exchange, to) => {
+  const result = await copies.record("restore", to, undefined);
+  return "ok" in result ? respond(204, {}) : respondFailure(result);
+};

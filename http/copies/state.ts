@@ -1,0 +1,152 @@
+/**
+ * `…/copy-state`: reads a stream's state in a source, and stores it in a target together with messages.
+ *
+ * @module
+ */
+
+import { Buffer } from "node:buffer";
+import {
+  COPY_BATCH_MESSAGES_MAX,
+  type CopyStep,
+  type Query,
+  type Route,
+} from "../../protocol/mod.ts";
+import {
+  DEFAULT_CONTENT_TYPE,
+  isJson,
+  isManifest,
+  type Manifest,
+  packBody,
+  packStep,
+  type StreamKey,
+} from "../../stream/mod.ts";
+import { type Credentials, missingWritePermission, respondForbidden } from "../auth/mod.ts";
+import type { Exchange } from "../exchange.ts";
+import { parseObject } from "../json_object.ts";
+import { LATER_BYTES_MAX, parseId } from "../later/request.ts";
+import {
+  type Reply,
+  respondBodyError,
+  respondError,
+  respondFailure,
+  respondJson,
+} from "../reply.ts";
+import { contentTypeProblem, isMediaType } from "../streams/write_request.ts";
+import type { CopiesContext } from "./context.ts";
+import { keyOrDraft } from "./drafts.ts";
+import { mayManage } from "./rights.ts";
+import { copiedBytesMax, messagesIn, respondTail, whileAdmitted } from "./writing.ts";
+
+const MANIFEST_BYTES_MAX = 16 << 20;
+/** Ids, keys and positions stay in memory. */
+const TEXT_LENGTH_MAX = 2_048;
+/** The latest time that a `Date` can have. */
+const TIME_MS_MAX = 8.64e15;
+const LINE_FEED = 0x0a;
+/** What a header can contain. */
+const HEADER_TEXT = /^[\t -~\x80-\xff]*$/;
+const SHOWN_IN_HEADERS = new Set(["seq", "position", "incarnation"]);
+
+/** `GET …/copy-state` */
+export async function readState(
+  { copies }: CopiesContext,
+  exchange: Exchange,
+  { key }: Route,
+  query: Query,
+): Promise<Reply> {
+  const after = query.after === undefined ? undefined : parseId(query.after);
+  if (query.after !== undefined && after === undefined) return respondError("invalid_query");
+  if (copies.hasOlderNodes()) return respondError("upgrade_unfinished");
+  const options = { mayManage: mayManage(exchange.credentials, key), since: query.since, after };
+  const found = await copies.capture(keyOrDraft(exchange, key), options);
+  return "unavailable" in found ? respondFailure(found) : respondJson(200, found);
+}
+
+/** `POST …/copy-state`: applies a step with one log entry. */
+export async function writeStep(
+  context: CopiesContext,
+  exchange: Exchange,
+  { key }: Route,
+): Promise<Reply> {
+  const { fields: { contentType = DEFAULT_CONTENT_TYPE }, request, credentials } = exchange;
+  if (!isMediaType(contentType)) {
+    return respondError("invalid_content_type", {}, contentTypeProblem(contentType));
+  }
+  if (context.copies.hasOlderNodes()) return respondError("upgrade_unfinished");
+  if (!context.admission.admitsTo(key)) return respondError("overloaded");
+  const bytesMax = copiedBytesMax(context);
+  const bytes = await context.bodies.read(request, bytesMax + MANIFEST_BYTES_MAX);
+  if (typeof bytes === "string") return respondBodyError(bytes, bytesMax);
+  return await whileAdmitted(context, bytes.length, async () => {
+    const end = bytes.indexOf(LINE_FEED) + 1 || bytes.length;
+    if (end > MANIFEST_BYTES_MAX || bytes.length - end > bytesMax) {
+      return respondBodyError("payload_too_large", bytesMax);
+    }
+    const manifest = await parseManifest(context, contentType, bytes.subarray(0, end));
+    if (manifest === undefined) {
+      return respondError("invalid_json", {}, {
+        message: "the first line is not a step of a copy",
+      });
+    }
+    const missing = missingPermissionFor(credentials, key, manifest);
+    if (missing !== undefined) return respondForbidden(missing);
+    const messages = await messagesIn(context, contentType, bytes.subarray(end));
+    if (messages && "error" in messages) return respondError(messages.error, {}, messages);
+    if ((messages?.lengths?.length ?? 0) > COPY_BATCH_MESSAGES_MAX) {
+      return respondError("too_many_messages");
+    }
+    const step = {
+      key: keyOrDraft(exchange, key),
+      contentType,
+      body: packStep(manifest, messages),
+    };
+    return respondTail(await context.streams.change({ type: "copy_step", ...step }));
+  });
+}
+
+/** Also turns the bodies of scheduled messages into their stored form. */
+async function parseManifest(
+  context: CopiesContext,
+  contentType: string,
+  bytes: Uint8Array,
+): Promise<Manifest | undefined> {
+  const manifest = parseObject(bytes, checkValue);
+  if (!isManifest(manifest)) return undefined;
+  const scheduled = [];
+  for (const { at_ms, index, key, sender, body: text } of manifest.scheduled ?? []) {
+    const sent = Buffer.from(text, "base64");
+    // A single JSON value comes with two more brackets.
+    if (sent.length === 0 || sent.length > LATER_BYTES_MAX + 2) return undefined;
+    const stored = isJson(contentType)
+      ? await messagesIn(context, contentType, sent)
+      : { data: { slab: { bytes: sent }, start: 0, end: sent.length } };
+    if (stored === undefined || "error" in stored) return undefined;
+    const { data: body, lengthsBytes: lengths_bytes } = packBody(stored);
+    scheduled.push({ at_ms, index, key, sender, body, lengths_bytes });
+  }
+  return { ...manifest satisfies CopyStep, scheduled };
+}
+
+/** @throws RangeError for a value that can't be stored, or shown later */
+function checkValue(name: string, value: unknown): unknown {
+  const isValid = typeof value === "string"
+    ? name === "body" || value.length <= TEXT_LENGTH_MAX && value.isWellFormed() &&
+        (!SHOWN_IN_HEADERS.has(name) || HEADER_TEXT.test(value))
+    : !(name.endsWith("_ms") || name === "index") || Math.abs(Number(value)) <= TIME_MS_MAX;
+  if (!isValid) throw new RangeError(name);
+  return value;
+}
+
+function missingPermissionFor(
+  credentials: Credentials | undefined,
+  key: StreamKey,
+  { closed = false, publish, cancelled, scheduled, cursors, lineage }: Manifest,
+): string | undefined {
+  const steersWorkers = cursors?.length || lineage?.length;
+  if (steersWorkers && credentials?.streams?.allow("subscribe", key) === false) {
+    return "lacks the right subscribe for this stream";
+  }
+  // A scheduled message replaces the one with its key, whoever has sent that.
+  const deletes = Boolean(publish?.replaces || cancelled?.length || scheduled?.length);
+  return missingWritePermission(credentials, key, true, closed, deletes);
+}

@@ -1,0 +1,40 @@
+import type { Unavailable } from "../../group/mod.ts";
+import type { CopyChanges } from "../../protocol/mod.ts";
+import type { GroupAccess } from "../../shard/mod.ts";
+import { SUBSCRIPTIONS_CHANGE } from "../../stream/mod.ts";
+import { allGroups, isUnavailable } from "../routing/cluster.ts";
+
+/**
+ * Asks all leaders what has changed. The result has all that was acknowledged before the call.
+ *
+ * @param cursor the cluster's id, and the log index of each group
+ */
+export async function changesSince(
+  access: GroupAccess,
+  prefix: string,
+  cursor: string,
+): Promise<CopyChanges | Unavailable> {
+  const [known, ...indexes] = cursor.split("~");
+  const results = await Promise.all(
+    allGroups(access).map((group) => {
+      const text = indexes[group] ?? "";
+      const after = /^[\da-z]{1,10}$/.test(text) ? parseInt(text, 36) : undefined;
+      return access.ask(group, "changes", { prefix, after });
+    }),
+  );
+  const failure = results.find(isUnavailable);
+  if (failure !== undefined) return failure;
+  const groups = results.filter((result) => "index" in result), cluster = groups[0]?.cluster ?? "";
+  const settings = new Set(groups.flatMap(({ settings = [] }) => settings));
+  const subscriptions = settings.delete(SUBSCRIPTIONS_CHANGE);
+  return {
+    cluster,
+    cursor: [cluster, ...groups.map(({ index }) => index.toString(36))].join("~"),
+    times: groups.map(({ nowMs }) => nowMs),
+    complete: known === cluster && groups.every((one) => one.streams && one.copies && one.settings),
+    streams: groups.flatMap(({ streams = [] }) => streams),
+    copies: groups.flatMap(({ copies = [] }) => copies),
+    buckets: Array.from(settings, (name) => name.slice(0, -1)),
+    subscriptions,
+  };
+}

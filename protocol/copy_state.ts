@@ -1,0 +1,265 @@
+/**
+ * What travels with the messages of a restore or a copy, and what the target remembers of it.
+ *
+ * @module
+ */
+
+import type { StreamDescription } from "./copy.ts";
+import { DEFAULT_BUCKET } from "./names.ts";
+
+/** `true` if a request is for the draft of a stream: the hidden copy that is still being built. */
+export const COPY_DRAFT = "stream-copy-draft";
+/** Creates a subscription as a held copy: `GENERATION DIGEST SOURCE`. */
+export const COPY_OF = "stream-copy-of";
+/** How long an unfinished restore keeps its backup, and can be continued without naming it. */
+export const RESTORE_HOLD_MS: number = 24 * 3_600_000;
+
+/** Routes for many streams. Each takes `prefix`: nothing, a stream's key, or a text that ends with `/`. */
+export const COPY_PATHS = {
+  changes: "/__ursula/copy/changes",
+  subscriptions: "/__ursula/copy/subscriptions",
+  transfers: "/__ursula/copy/transfers",
+  resume: "/__ursula/copy/resume",
+} as const;
+
+/** The messages up to the position `to` were appended to this incarnation, at their position plus `shift`. */
+export interface LineageSegment {
+  readonly incarnation: string;
+  readonly shift: number;
+  readonly to: number;
+}
+
+/** The last accepted request of a producer. */
+export interface CopiedProducer {
+  readonly id: string;
+  readonly epoch: number;
+  readonly seq: number;
+}
+
+/** Identifies a scheduled message in its stream. */
+export interface ScheduledId {
+  readonly at_ms: number;
+  readonly index: number;
+}
+
+/** A scheduled message. */
+export interface CopiedMessage extends ScheduledId {
+  readonly key?: string | undefined;
+  readonly sender?: string | undefined;
+  readonly held?: boolean | undefined;
+  /** As in an append, in base64. */
+  readonly body: string;
+}
+
+/** An open dead letter: the positions of its event, and its place in the dead-letter stream. */
+export interface CopiedLetter {
+  readonly from: number;
+  readonly to: number;
+  readonly retried: boolean;
+  readonly replay: boolean;
+  readonly incarnation: string;
+  readonly offset: number;
+}
+
+/** How far a subscription is in a stream. */
+export interface CopiedCursor {
+  /** `bucket/id`. The bucket is empty for a subscription of all buckets. */
+  readonly subscription: string;
+  /** In a source: that of the subscription, as far as the stream's group knows. */
+  readonly revision?: number | undefined;
+  readonly position: number;
+  readonly letters: readonly CopiedLetter[];
+  /** Where the events of untracked letters end that were retried or discarded. */
+  readonly adopted: readonly number[];
+  /** In a step: the subscription is a held copy, so it must exist and has no progress of its own. */
+  readonly exact?: boolean | undefined;
+}
+
+/** What writers and workers have stored in a stream, besides messages. */
+export interface WorkState {
+  readonly producers: readonly CopiedProducer[];
+  readonly closed_by?: CopiedProducer | undefined;
+  readonly inputs: readonly { readonly input: string; readonly position: string }[];
+  readonly cursors: readonly CopiedCursor[];
+}
+
+/** A stream as of one log entry. Times are those of its group. */
+export interface CapturedStream extends StreamDescription {
+  /** Pass this as `since` to get only the producers and inputs that change afterwards. */
+  readonly as_of: string;
+  readonly created_ms: number;
+  readonly written_ms: number;
+  /** Equals `written_ms` if it is a copy that only has what its source has. */
+  readonly copied_ms?: number | undefined;
+  /** With a TTL: when it was last used. */
+  readonly touched_ms?: number | undefined;
+  /** No message is older. */
+  readonly oldest_ms?: number | undefined;
+  readonly has_own_max_age: boolean;
+  readonly has_own_max_bytes: boolean;
+  readonly is_fork: boolean;
+  /** Whether it is the wake stream of a subscription. */
+  readonly has_wakes: boolean;
+  /** The lineage that a copy gets. */
+  readonly history: readonly LineageSegment[];
+  /** Its own offsets. */
+  readonly offsets: readonly LineageSegment[];
+  /** If it is a copy: the number of its steps, and the note of the last one. */
+  readonly revision: number;
+  readonly note?: string | undefined;
+  /** A page in the order of delivery. */
+  readonly scheduled: readonly CopiedMessage[];
+  /** Only if the request has `since`, and its token may manage the stream. */
+  readonly work?: WorkState | undefined;
+}
+
+/** The response to `GET …/copy-state`. */
+export interface CapturedPath {
+  readonly cluster: string;
+  readonly group: number;
+  readonly stream: CapturedStream | null;
+  readonly has_draft: boolean;
+}
+
+/** The first line of `POST …/copy-state`. The messages follow it. */
+export interface CopyStep extends Partial<WorkState> {
+  /** What the stream or the draft must have. `tail` is a position. */
+  readonly incarnation: string;
+  readonly revision: number;
+  readonly tail: number;
+  /** Opaque texts that are stored with the messages. */
+  readonly progress: string;
+  readonly note: string;
+  /** Pairs of a number of messages and their time. Further messages count as appended now. */
+  readonly times?: readonly number[] | undefined;
+  readonly lineage?: readonly LineageSegment[] | undefined;
+  readonly seq?: string | undefined;
+  readonly closed?: boolean | undefined;
+  readonly cancelled?: readonly ScheduledId[] | undefined;
+  readonly scheduled?: readonly CopiedMessage[] | undefined;
+  /** Whether the stream keeps data that the source lacks. */
+  readonly shared?: boolean | undefined;
+  /** Whether the source is a running server. An append to the copy then releases its held jobs. */
+  readonly live?: boolean | undefined;
+  /** Whether subscriptions without a cursor get the messages. */
+  readonly wakes?: boolean | undefined;
+  /** Turns the draft into a stream with these settings. */
+  readonly publish?: CopyPublication | undefined;
+}
+
+/** How a draft becomes a stream. */
+export interface CopyPublication {
+  /** What the path must have. By default, nothing. */
+  readonly replaces?:
+    | { readonly incarnation: string; readonly tail: number; readonly written_ms: number }
+    | undefined;
+  readonly ttl?: number | undefined;
+  readonly expires_ms?: number | undefined;
+  readonly max_age?: number | undefined;
+  readonly max_bytes?: number | undefined;
+}
+
+/** What has changed since a cursor. */
+export interface CopyChanges {
+  readonly cluster: string;
+  /** Pass this as `after`. */
+  readonly cursor: string;
+  /** The time of each group. */
+  readonly times: readonly number[];
+  /** False without a cursor, or if some changes since are forgotten. */
+  readonly complete: boolean;
+  readonly streams: readonly string[];
+  /** Streams that a restore or a copy has written to. */
+  readonly copies: readonly string[];
+  readonly buckets: readonly string[];
+  readonly subscriptions: boolean;
+}
+
+/** A subscription, with all that a copy needs. Streams are keys. */
+export interface CopiedSubscription {
+  /** `bucket/id`. */
+  readonly id: string;
+  readonly version: number;
+  readonly revision: number;
+  readonly generation: number;
+  readonly digest: string;
+  /** Set while it is a held copy. */
+  readonly copy_of?: string | undefined;
+  readonly type: string;
+  readonly pattern?: string | undefined;
+  readonly streams: readonly string[];
+  readonly url?: string | undefined;
+  readonly wake_stream?: string | undefined;
+  readonly lease_ttl_ms: number;
+  readonly description?: string | undefined;
+  readonly concurrency?: number | undefined;
+  readonly max_attempts?: number | undefined;
+  readonly dead_letter_stream?: string | undefined;
+}
+
+/** The subscriptions that can have streams with a prefix, as far as the token covers them. */
+export interface CopiedSubscriptions {
+  readonly cluster: string;
+  /** Whether the token also gets their cursors. */
+  readonly with_cursors: boolean;
+  readonly subscriptions: readonly CopiedSubscription[];
+}
+
+/** What a cluster remembers of an unfinished restore, or of the last copy into a prefix. */
+export interface Transfer {
+  readonly kind: "restore" | "copy";
+  /** The prefixes in this cluster, and in the source. */
+  readonly to: string;
+  readonly from: string;
+  /** The name of the backup, or the id of the source's cluster. */
+  readonly source: string;
+  /** The server sets this. */
+  readonly updated_ms?: number | undefined;
+  /** Of a restore: marks the streams that it has published. */
+  readonly run?: string | undefined;
+  /** Of a restore: its `--before`. */
+  readonly before?: string | undefined;
+  /** Of a copy: it has had all streams that the source had at this time. */
+  readonly synced_ms?: number | undefined;
+  /** Of a copy: `--follow` hasn't ended with a switch. */
+  readonly following?: boolean | undefined;
+}
+
+/** What restores and copies hold below a prefix, or what was released. */
+export interface CopyHolds {
+  readonly subscriptions: number;
+  /** Streams with open jobs or dead letters, once for each subscription. */
+  readonly streams: number;
+  readonly messages: number;
+}
+
+/** Whether a key is the stream with this name, or below this prefix. */
+export function isInPrefix(prefix: string, key: string): boolean {
+  return prefix === "" || prefix.endsWith("/") ? key.startsWith(prefix) : key === prefix;
+}
+
+/** Whether a subscription can have streams in a prefix. */
+export function subscribesIn(
+  prefix: string,
+  { id, pattern, streams }: CopiedSubscription,
+): boolean {
+  const scope = id.slice(0, id.indexOf("/") + 1).replace(/^\//, "");
+  if (prefix === "" || prefix === scope || streams.some((key) => isInPrefix(prefix, key))) {
+    return true;
+  }
+  if (pattern === undefined || !prefix.startsWith(scope)) return false;
+  const parts = pattern.split("/"), names = prefix.slice(scope.length).split("/");
+  if (canMatch(parts, names)) return true;
+  // A path with one segment is a stream of the default bucket.
+  return scope === "" && names[0] === DEFAULT_BUCKET && names.length === 2 &&
+    parts.filter((part) => part !== "**").length <= 1 && canMatch(parts, names.slice(1));
+}
+
+/** @param names end with an empty text if any others can follow */
+function canMatch(parts: readonly string[], names: readonly string[]): boolean {
+  for (const [at, part] of parts.entries()) {
+    if (part === "**" || names[at] === "") return true;
+    if (part !== "*" && part !== names[at]) return false;
+  }
+  return parts.length === names.length;
+}

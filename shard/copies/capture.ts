@@ -1,0 +1,140 @@
+/**
+ * Captures a stream's state at the same log index as its tail. A producer that is ahead of its data
+ * would acknowledge writes that were never stored. A leader does this for a running cluster, and
+ * `ursulactl` for a backup.
+ *
+ * @module
+ */
+
+import { Buffer } from "node:buffer";
+import type {
+  CapturedStream,
+  CopiedMessage,
+  CopiedSubscription,
+  WorkState,
+} from "../../protocol/mod.ts";
+import { COPY_INPUT } from "../../stream/copies/commands.ts";
+import {
+  cursorsOf,
+  type GroupState,
+  historyOf,
+  type MessageId,
+  ownSegments,
+  type StreamKey,
+  type SubscriptionView,
+} from "../../stream/mod.ts";
+import { oldestMsOf } from "../../stream/read/times.ts";
+import type { Stream } from "../../stream/stream.ts";
+import { describeStream } from "./description.ts";
+
+/** A page of scheduled messages ends at one of these. */
+const PAGE_MESSAGES = 2_000;
+const PAGE_BYTES = 1 << 20;
+
+/** What to capture. */
+export interface CaptureOptions {
+  /** Whether to show the senders of scheduled messages, and the work state. */
+  readonly mayManage: boolean;
+  /** An earlier `as_of`, or any other text for all of the work state. Without it, there is none. */
+  readonly since?: string | undefined;
+  /** Where the page of scheduled messages begins. */
+  readonly after?: MessageId | undefined;
+}
+
+/** Captures a stream that isn't deleted. */
+export function captureStream(
+  state: GroupState,
+  stream: Stream,
+  options: CaptureOptions,
+): CapturedStream {
+  const { key, rare } = stream, { mayManage, since } = options;
+  return {
+    ...describeStream(state, stream).description,
+    as_of: [state.index, state.stampMs, stream.index, state.recoveries.number]
+      .map((number) => number.toString(36)).join("-"),
+    created_ms: stream.createdAtMs,
+    written_ms: stream.lastWriteAtMs,
+    copied_ms: rare?.copy?.writtenMs,
+    touched_ms: rare?.ttlSeconds === undefined ? undefined : rare.touchedMs,
+    oldest_ms: oldestMsOf(stream),
+    has_own_max_age: rare?.retention?.maxAgeSeconds !== undefined,
+    has_own_max_bytes: rare?.retention?.maxBytes !== undefined,
+    is_fork: rare?.fork !== undefined,
+    has_wakes: state.cursorSets.naming(key).some(({ wakeStream }) => wakeStream === key),
+    history: historyOf(stream),
+    offsets: ownSegments(stream),
+    revision: rare?.copy?.revision ?? 0,
+    note: rare?.copy?.note,
+    scheduled: pageOf(scheduledOf(state, stream, options)),
+    work: mayManage && since !== undefined ? workOf(state, stream, since) : undefined,
+  };
+}
+
+/** Yields the scheduled messages of a stream in the order of delivery. */
+export function* scheduledOf(
+  { waiting }: GroupState,
+  stream: Stream,
+  { mayManage, after }: CaptureOptions,
+): Generator<CopiedMessage, void, void> {
+  for (const message of waiting.of(stream, after)) {
+    const { atMs, index, key, sender } = message, data = message.data.slice(message.lengthsBytes);
+    const body = Buffer.from(stream.type.json ? `[${data.slice(0, -1)}]` : data, "latin1");
+    yield {
+      at_ms: atMs,
+      index,
+      key,
+      sender: mayManage ? sender : undefined,
+      held: waiting.held.has(message),
+      body: body.toString("base64"),
+    };
+  }
+}
+
+function pageOf(messages: Iterable<CopiedMessage>): CopiedMessage[] {
+  const page: CopiedMessage[] = [];
+  let bytes = 0;
+  for (const message of messages) {
+    if (page.push(message) === PAGE_MESSAGES || (bytes += message.body.length) >= PAGE_BYTES) break;
+  }
+  return page;
+}
+
+function workOf(state: GroupState, stream: Stream, since: string): WorkState {
+  const { producers, inputs = new Map<string, string>(), closedBy } = stream.rare ?? {};
+  const [index = 0, stampMs = 0, created, recovery] = since.split("-").map((n) => parseInt(n, 36));
+  const isSame = created === stream.index && recovery === state.recoveries.number;
+  const prefix = `${stream.index} `;
+  const changed = isSame && inputs.size > 1 ? state.changes.inputs.after(index, prefix) : undefined;
+  return {
+    producers: (producers?.inOrder(state.commandVersion) ?? [])
+      .filter(({ usedMs }) => !isSame || usedMs >= stampMs)
+      .map(({ id, epoch, seq }) => ({ id, epoch, seq })),
+    closed_by: closedBy,
+    inputs: (changed?.map((name) => name.slice(prefix.length)) ?? [...inputs.keys()])
+      .filter((input) => input !== COPY_INPUT)
+      .map((input) => ({ input, position: inputs.get(input) ?? "" })),
+    cursors: cursorsOf(state, stream),
+  };
+}
+
+/** Describes a subscription that names these streams. */
+export function captureSubscription(
+  { id, version, revision, generation, copyOf, settings }: Pick<
+    SubscriptionView,
+    "id" | "version" | "revision" | "generation" | "copyOf" | "settings"
+  >,
+  links: Iterable<StreamKey>,
+): CopiedSubscription {
+  const { digest, delivery, pattern, url, wakeStream, leaseMs, description, parallel } = settings;
+  return {
+    ...{ id, version, revision, generation, digest, pattern, url, description },
+    copy_of: copyOf,
+    type: delivery,
+    streams: [...links].sort(),
+    wake_stream: wakeStream,
+    lease_ttl_ms: leaseMs,
+    concurrency: parallel?.concurrency,
+    max_attempts: parallel?.maxAttempts,
+    dead_letter_stream: parallel?.deadLetters,
+  };
+}

@@ -1,0 +1,104 @@
+/**
+ * Copies how far subscriptions are in a stream. Open jobs may have run elsewhere since, so they are
+ * _held_: the cursor set remembers where they begin, and only opens a cursor when they are released.
+ *
+ * @module
+ */
+
+import type { GroupData } from "../group_data.ts";
+import { earliestOf, type Stream } from "../stream.ts";
+import type { CursorSet } from "../subscriptions/cursor_set.ts";
+import { beginningFor, dropCursor } from "../subscriptions/cursor_table.ts";
+import type { OpenLetter } from "../subscriptions/letters.ts";
+import type { StreamKey } from "../types.ts";
+import type { CopiedCursor, Manifest } from "./manifest.ts";
+
+/** Returns the open jobs and dead letters of each subscription of a stream. */
+export function cursorsOf(
+  { cursorSets }: GroupData,
+  stream: Stream,
+): (CopiedCursor & { readonly revision: number })[] {
+  return cursorSets.of(stream).map((cursorSet) => ({
+    subscription: cursorSet.id,
+    revision: cursorSet.revision,
+    position: positionOf(cursorSet, stream) ?? stream.tail,
+    letters: Array.from(
+      cursorSet.queue?.letters.of(stream) ?? [],
+      ({ from, to, isRetried: retried, isReplay: replay, place: { incarnation, offset } }) => (
+        { from, to, retried, replay, incarnation, offset }
+      ),
+    ),
+    adopted: [...cursorSet.queue?.letters.adopted.get(stream) ?? []],
+  })).sort((one, other) => one.subscription < other.subscription ? -1 : 1);
+}
+
+function positionOf(cursorSet: CursorSet, stream: Stream): number | undefined {
+  return cursorSet.cursors.get(stream)?.position ?? beginningFor(cursorSet, stream);
+}
+
+/** Whether jobs would be lost, because the group doesn't know a copied subscription yet. */
+export function lacksSubscription(
+  { cursorSets }: GroupData,
+  key: StreamKey,
+  cursors: readonly CopiedCursor[],
+): boolean {
+  return cursors.some(({ subscription, exact }) =>
+    exact && !cursorSets.get(subscription)?.concerns(key)
+  );
+}
+
+/**
+ * Call this after a step. Subscriptions that it doesn't name skip its messages, unless it `wakes` them.
+ *
+ * @param from where the messages begin that subscriptions haven't seen
+ */
+export function installCursors(
+  state: GroupData,
+  stream: Stream,
+  from: number,
+  { cursors = [], wakes = false, live = false }: Manifest,
+): void {
+  const { cursorSets, index, stampMs } = state;
+  if (stream.tail > from) cursorSets.appended(stream, from, index, stampMs, !wakes);
+  const byId = new Map(cursors.map((cursor) => [cursor.subscription, cursor]));
+  for (const cursorSet of cursorSets.of(stream)) {
+    const copied = byId.get(cursorSet.id);
+    if (copied !== undefined) install(state, cursorSet, stream, from, copied, live);
+  }
+}
+
+function install(
+  { cursorSets, stampMs }: GroupData,
+  cursorSet: CursorSet,
+  stream: Stream,
+  from: number,
+  copied: CopiedCursor,
+  isLive: boolean,
+): void {
+  const first = earliestOf(stream), { tail } = stream;
+  // Workers of the target may be ahead of the source's, and a cursor never moves back.
+  const own = copied.exact ? 0 : positionOf(cursorSet, stream) ?? from;
+  if (cursorSet.cursors.get(stream)?.claimedBy && own >= copied.position) return;
+  const position = Math.min(tail, Math.max(first, own, copied.position));
+  const table = cursorSet.queue?.letters;
+  const letters: OpenLetter[] = [
+    ...copied.letters.map(({ from, to, retried, replay, incarnation, offset }) => ({
+      from: Math.max(from, first),
+      to,
+      sinceMs: table?.get(stream, to)?.sinceMs ?? stampMs,
+      place: { incarnation, offset },
+      isRetried: retried,
+      isReplay: replay,
+    })),
+    ...Array.from(table?.of(stream) ?? [], (letter) => ({ ...letter }))
+      .filter(({ to }) => to > copied.position),
+  ].filter(({ from, to }) => table !== undefined && from < to && to <= position);
+  dropCursor(cursorSet, stream);
+  cursorSets.touch(cursorSet);
+  for (const letter of letters) table?.add(stream, letter);
+  for (const to of copied.adopted) if (to > first && to <= tail) table?.adopt(stream, to);
+  const hasJobs = position < tail || letters.some(({ isRetried }) => isRetried);
+  // Without a hold, the leader would miss letters whose dead-letter stream isn't copied yet.
+  if (!hasJobs && letters.length === 0 && beginningFor(cursorSet, stream) === undefined) return;
+  (cursorSet.held ??= new Map()).set(stream, { position, endsAtAppend: isLive || !hasJobs });
+}

@@ -1,0 +1,111 @@
+/**
+ * Which streams the messages of a copy were first appended to.
+ *
+ * A copy has a new incarnation, but event ids, dead letters and the inputs of other streams name the old
+ * one. The _lineage_ translates them, only up to the copied tail: later positions are reused.
+ *
+ * @module
+ */
+
+import { GAP_BYTES, type Gaps, offsetAt } from "../gaps.ts";
+
+/** The messages from the end of the previous segment up to the position `to`. It can be empty. */
+export interface Segment {
+  readonly incarnation: string;
+  /** Their offsets in that incarnation, minus their positions. */
+  readonly shift: number;
+  readonly to: number;
+}
+
+/** What a copy remembers besides its progress. */
+export interface CopyMark {
+  /** Number of steps so far. */
+  readonly revision: number;
+  /** The stream's `lastWriteAtMs` after the last step; 0 if it had data of its own then. */
+  readonly writtenMs: number;
+  /** Opaque text of `ursulactl`. */
+  readonly note: string;
+  readonly lineage: readonly Segment[];
+}
+
+/** The fields of a stream that its lineage depends on. */
+interface Descendant {
+  readonly incarnation: string;
+  readonly gaps: Gaps;
+  readonly tail: number;
+  readonly rare: { readonly copy: CopyMark | undefined } | undefined;
+}
+
+/** A segment for workers, in the offsets of the copy. */
+export interface Ancestor {
+  readonly incarnation: string;
+  /** The ancestor's offsets minus those of the copy. Valid from `minOffset` to `endOffset`. */
+  readonly shift: number;
+  readonly minOffset: number;
+  readonly endOffset: number;
+}
+
+/** Returns a stream's own offsets: one segment, and another for each recovery. */
+export function ownSegments({ incarnation, gaps = [], tail }: Descendant): Segment[] {
+  const segments: Segment[] = [];
+  let shift = 0;
+  for (let i = 0; i < gaps.length; i += 2) {
+    const [at = 0, recovery = 0] = gaps.slice(i, i + 2);
+    if (at > tail) break;
+    if (at > 0) segments.push({ incarnation, shift, to: Math.ceil(at) });
+    shift = recovery * GAP_BYTES;
+  }
+  return [...segments, { incarnation, shift, to: tail }];
+}
+
+/** Returns the lineage that a copy of this stream gets. */
+export function historyOf(stream: Descendant): Segment[] {
+  const lineage = stream.rare?.copy?.lineage ?? [], copiedTo = lineage.at(-1)?.to ?? 0;
+  const all = [...lineage, ...ownSegments(stream).filter(({ to }) => to >= copiedTo)];
+  // An empty segment only says that its incarnation has had all earlier messages.
+  const needed = all.filter((one, i) =>
+    one.to !== all[i - 1]?.to || i === all.findLastIndex((other) => isAlike(one, other))
+  );
+  return needed.filter((one, i) => !isAlike(one, needed[i + 1]));
+}
+
+function isAlike(one: Segment, other: Segment | undefined): boolean {
+  return one.incarnation === other?.incarnation && one.shift === other.shift;
+}
+
+/** Returns the position of an ancestor's offset; undefined if the copy lacks the messages before it. */
+export function inheritedPosition(
+  lineage: readonly Segment[],
+  incarnation: string,
+  offset: number,
+): number | undefined {
+  const found = lineage.find((one) =>
+    one.incarnation === incarnation && offset >= one.shift && offset - one.shift <= one.to
+  );
+  return found && offset - found.shift;
+}
+
+/** Returns the id that a copied event had in its source; undefined for other events. */
+export function inheritedId({ rare }: Descendant, position: number): string | undefined {
+  const found = rare?.copy?.lineage.find(({ to }) => position < to);
+  return found && `${found.incarnation}.${(position + found.shift).toString(36)}`;
+}
+
+/** Returns the lineage that a worker needs for the events from a position on, if it needs any. */
+export function lineageFrom(
+  stream: Descendant,
+  position: number,
+): { readonly lineage: Ancestor[] } | undefined {
+  const lineage = stream.rare?.copy?.lineage.filter(({ to }) => to > position);
+  if (!lineage?.length) return undefined;
+  const own = ownSegments(stream);
+  const ancestors = lineage.flatMap(({ incarnation, shift, to }) =>
+    own.flatMap((run, i) => {
+      const from = own[i - 1]?.to ?? 0;
+      if (from >= to) return [];
+      const endOffset = offsetAt(stream.gaps, Math.min(to, run.to));
+      return { incarnation, shift: shift - run.shift, minOffset: from + run.shift, endOffset };
+    })
+  );
+  return { lineage: ancestors };
+}

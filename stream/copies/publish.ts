@@ -1,0 +1,64 @@
+/**
+ * Turns a draft into a stream, in place of the one that has its name.
+ *
+ * @module
+ */
+
+import { changeFold } from "../folds/spare_states.ts";
+import type { GroupData } from "../group_data.ts";
+import type { Outcome } from "../outcomes.ts";
+import { rareOf, RareParts, refuse, type Stream, updateSize } from "../stream.ts";
+import { copyText } from "../text.ts";
+import { deadlineOf } from "../write/deadlines.ts";
+import { setRetention } from "../write/retention.ts";
+import { finalKeyOf } from "./drafts.ts";
+import type { Publication } from "./manifest.ts";
+
+/** Returns why the path doesn't have what the sender means to replace, or can't be replaced. */
+export function refusePublication(
+  { streams, paths }: GroupData,
+  draft: Stream,
+  { replaces }: Publication,
+): Outcome | undefined {
+  const key = finalKeyOf(draft.key), old = streams.get(key);
+  // The path of a fork can belong to another group, and forks need the data of their source.
+  if (paths.get(key) || old?.rare?.fork || old?.rare?.forks) return { refused: "stream_exists" };
+  if (old === undefined) return replaces && { refused: "stream_not_found" };
+  if (old.incarnation !== replaces?.incarnation) return refuse("incarnation_mismatch", old);
+  const isSame = old.tail === replaces.tail && old.lastWriteAtMs === replaces.written_ms;
+  return isSame ? undefined : refuse("offset_mismatch", old);
+}
+
+/** Moves the data into a new stream, because the order of streams must stay that of their indexes. */
+export function publish(state: GroupData, draft: Stream, publication: Publication): Stream {
+  const { ttl, expires_ms, max_age: maxAgeSeconds, max_bytes: maxBytes } = publication;
+  const key = copyText(finalKeyOf(draft.key)), old = state.streams.get(key);
+  if (old !== undefined) state.endStream(old);
+  const stream = state.addStream(key, draft.bucket, state.index, draft.type.text, state.stampMs);
+  const rare = stream.rare = rareOf(draft), { ttlSeconds, queuedMs } = rare;
+  // The queue of deadlines still compares the draft with others.
+  draft.rare = Object.assign(new RareParts(), { ttlSeconds, queuedMs });
+  moveMessages(state, draft, stream);
+  if (state.folds.own.delete(draft)) state.folds.own.add(stream);
+  state.endStream(draft);
+
+  rare.ttlSeconds = ttl;
+  rare.expiresAtMs = expires_ms;
+  rare.touchedMs = ttl === undefined ? 0 : state.stampMs;
+  if (deadlineOf(rare) < Infinity) state.deadlines.add(stream);
+  if (maxAgeSeconds || maxBytes) setRetention(state, stream, { maxAgeSeconds, maxBytes });
+  changeFold(state, stream, rare.fold?.settings);
+  return stream;
+}
+
+function moveMessages(state: GroupData, draft: Stream, stream: Stream): void {
+  const log = stream.log = draft.log;
+  draft.log = undefined;
+  stream.tail = draft.tail;
+  updateSize(stream);
+  state.cold.hot.remove(draft);
+  if (log?.chunks) state.cold.hot.add(stream, state.stampMs);
+  for (const message of [...state.waiting.of(draft)]) {
+    state.waiting.add({ ...message, stream }, true);
+  }
+}

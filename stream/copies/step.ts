@@ -1,0 +1,151 @@
+/**
+ * Applies a `copy_step`: messages of the source, together with its state after them.
+ *
+ * @module
+ */
+
+import type { CommandOf } from "../commands.ts";
+import type { GroupData } from "../group_data.ts";
+import { messageEnds } from "../hot/message_ends.ts";
+import type { Outcome } from "../outcomes.ts";
+import { earliestOf, factsOf, rareOf, refuse, sameMediaType, Stream } from "../stream.ts";
+import type { Body } from "../types.ts";
+import { close } from "../write/append.ts";
+import { INPUTS_PER_STREAM_MAX } from "../write/inputs.ts";
+import { COPY_INPUT } from "./commands.ts";
+import { installCursors, lacksSubscription } from "./cursors.ts";
+import { finalKeyOf, isDraft } from "./drafts.ts";
+import { type Manifest, unpackStep } from "./manifest.ts";
+import { publish, refusePublication } from "./publish.ts";
+
+/** Changes nothing unless the stream is exactly as the sender has last seen it. */
+export function applyCopyStep(state: GroupData, command: CommandOf<"copy_step">): Outcome {
+  if (command.body === undefined) return { ok: "done" };
+  const [manifest, messages] = unpackStep(command.body);
+  const found = state.streamFor(command.key, manifest.incarnation);
+  if (!(found instanceof Stream)) return found;
+  if (!sameMediaType(found.type, command.contentType)) {
+    return refuse("content_type_mismatch", found);
+  }
+  const publication = isDraft(found.key) ? manifest.publish : undefined;
+  const refusal = refuseStep(state, found, manifest, messages) ??
+    (publication && refusePublication(state, found, publication));
+  if (refusal !== undefined) return refusal;
+
+  state.exportHook?.preserve(found);
+  const stream = publication ? publish(state, found, publication) : found;
+  const from = publication ? earliestOf(stream) : stream.tail;
+  if (messages.lengths.length > 0) {
+    addMessages(state, stream, messages, manifest.times ?? []);
+    state.hotFootprint += stream.log?.countTexts(messages.data.start - command.body.data.start) ??
+      0;
+  }
+  installWriters(state, stream, manifest);
+  installScheduled(state, stream, manifest);
+  if (manifest.closed) close(state, stream);
+  markCopy(state, stream, manifest);
+  if (!isDraft(stream.key)) {
+    installCursors(state, stream, from, manifest);
+    state.changes.copies.note(stream.key, state.index);
+    state.changed.add(stream.key);
+  }
+  state.recount(stream);
+  return { ok: publication ? "created" : "appended", facts: factsOf(stream) };
+}
+
+function refuseStep(
+  state: GroupData,
+  stream: Stream,
+  { revision, tail, scheduled = [], inputs = [], cursors = [] }: Manifest,
+  { lengths }: Required<Body>,
+): Outcome | undefined {
+  const { copy, inputs: known } = stream.rare ?? {};
+  if (tail !== stream.tail || revision !== (copy?.revision ?? 0)) {
+    return refuse("offset_mismatch", stream);
+  }
+  if (stream.closed && lengths.length + scheduled.length > 0) {
+    return refuse("stream_closed", stream);
+  }
+  const added = inputs.filter(({ input }) => !known?.has(input)).length;
+  // The progress is an input, too.
+  if ((known?.size ?? 0) + added > INPUTS_PER_STREAM_MAX + 1) return refuse("input_limit", stream);
+  return lacksSubscription(state, finalKeyOf(stream.key), cursors)
+    ? { refused: "subscription_not_found" }
+    : undefined;
+}
+
+/** Times are stored as unsigned steps, so they are clamped between the previous message and now. */
+function addMessages(
+  state: GroupData,
+  stream: Stream,
+  { data: { slab, start }, lengths }: Required<Body>,
+  times: readonly number[],
+): void {
+  let timeMs = lastTimeOf(stream);
+  for (let first = 0, run = 0; first < lengths.length; run += 2) {
+    const some = Array.from(lengths.slice(first, first += times[run] || lengths.length));
+    const end = some.reduce((sum, length) => sum + length, start);
+    timeMs = Math.max(timeMs, Math.min(times[run + 1] ?? Infinity, state.stampMs));
+    state.addBytes(stream, { slab, start, end }, messageEnds(some), timeMs);
+    start = end;
+  }
+}
+
+function lastTimeOf({ log, createdAtMs }: Stream): number {
+  if (log?.chunks) return log.timeOf(log.chunks - 1);
+  if (log?.cold?.count) return log.cold.lastMsOf(log.cold.count - 1);
+  return log?.origin === undefined ? 0 : createdAtMs;
+}
+
+function installWriters(state: GroupData, stream: Stream, manifest: Manifest): void {
+  const rare = rareOf(stream);
+  for (const producer of manifest.producers ?? []) {
+    const { epoch = -1, seq = 0 } = rare.producers?.get(producer.id) ?? {};
+    if ((producer.epoch - epoch || producer.seq - seq) > 0) state.acceptProducer(stream, producer);
+  }
+  for (const { input, position } of manifest.inputs ?? []) state.setInput(stream, input, position);
+  rare.lastStreamSeq = manifest.seq ?? rare.lastStreamSeq;
+  if (manifest.closed_by === undefined) return;
+  const { id, epoch, seq } = manifest.closed_by;
+  rare.closedBy = { id, epoch, seq };
+}
+
+/** The messages keep their ids, and are held. */
+function installScheduled(
+  { waiting, deadlines }: GroupData,
+  stream: Stream,
+  { cancelled = [], scheduled = [] }: Manifest,
+): void {
+  const remove = (atMs: number, index: number): void => {
+    const message = waiting.withId(stream, { atMs, index });
+    if (message !== undefined) waiting.remove(message);
+  };
+  for (const { at_ms, index } of cancelled) remove(at_ms, index);
+  for (const { at_ms: atMs, index, key, sender, body: data, lengths_bytes = 0 } of scheduled) {
+    remove(atMs, index);
+    const replaced = key === undefined ? undefined : waiting.withKey(stream, key);
+    if (replaced !== undefined) waiting.remove(replaced);
+    waiting.add({ stream, atMs, index, key, sender, data, lengthsBytes: lengths_bytes }, true);
+  }
+  deadlines.restore(stream);
+}
+
+function markCopy(state: GroupData, stream: Stream, manifest: Manifest): void {
+  const rare = rareOf(stream), { revision, note, tail, producers, inputs, scheduled } = manifest;
+  let end = 0;
+  const lineage = manifest.lineage?.map(({ incarnation, shift, to }) => {
+    end = Math.max(end, Math.min(to, stream.tail));
+    return { incarnation, shift, to: end };
+  });
+  state.setInput(stream, COPY_INPUT, manifest.progress);
+  if (rare.ttlSeconds !== undefined) rare.touchedMs = state.stampMs;
+  const isWrite = stream.tail > tail || [producers, inputs, scheduled].some((rows) => rows?.length);
+  if (isWrite) stream.lastWriteAtMs = state.stampMs;
+  const writtenMs = manifest.shared ? 0 : stream.lastWriteAtMs;
+  rare.copy = {
+    revision: revision + 1,
+    writtenMs,
+    note,
+    lineage: lineage ?? rare.copy?.lineage ?? [],
+  };
+}

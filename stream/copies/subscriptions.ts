@@ -1,0 +1,53 @@
+/**
+ * Copied subscriptions, in their home group. A copy is _held_, and follows the settings of its source,
+ * until an operator resumes it or the app _adopts_ it by creating it again.
+ *
+ * @module
+ */
+
+import type { CommandOf } from "../commands.ts";
+import type { Outcome } from "../outcomes.ts";
+import {
+  GENERATIONS_PER_RECOVERY,
+  LINKS_MAX,
+  NO_LEASES,
+  type Subscription,
+  toIdle,
+  viewOf,
+} from "../subscriptions/subscriptions.ts";
+
+/**
+ * Generations are producer epochs, and those of the source travel with its streams. So the copy's
+ * must be higher than the source's will get. 0 changes nothing.
+ */
+export function outrank(subscription: Subscription, generation: number): void {
+  const least = Math.ceil(generation / GENERATIONS_PER_RECOVERY) * GENERATIONS_PER_RECOVERY;
+  if (subscription.generation > least) return;
+  subscription.generation = least + 1;
+  toIdle(subscription);
+}
+
+/** Applies a `subscribe` that copies or adopts. A subscription that isn't held only gets more links. */
+export function updateCopy(
+  subscription: Subscription,
+  { type: _, id: _id, links, copy, adopts: _adopts, ...settings }: CommandOf<"subscribe">,
+  index: number,
+): Outcome {
+  if (!subscription.isSettled) return { refused: "subscription_busy" };
+  const isHeld = subscription.copyOf !== undefined;
+  const { wakeStream, parallel } = isHeld ? settings : subscription.settings;
+  const linked = new Set([...isHeld && copy ? [] : subscription.links, ...links]);
+  for (const own of [wakeStream, parallel?.deadLetters]) linked.delete(own ?? "");
+  if (linked.size > LINKS_MAX) return { refused: "subscription_limit" };
+  subscription.links.clear();
+  for (const key of linked) subscription.links.add(key);
+  if (isHeld) {
+    // The copied cursors say which existing messages count.
+    subscription.settings = { ...settings, past: undefined };
+    subscription.leases = parallel === undefined ? NO_LEASES : new Map();
+    subscription.copyOf = copy?.of;
+  }
+  if (copy !== undefined) outrank(subscription, copy.generation);
+  Object.assign(subscription, { revision: index, isSettled: false, groups: undefined });
+  return { ok: "subscribed", created: copy === undefined, subscription: viewOf(subscription) };
+}
