@@ -294,6 +294,10 @@ export function buildProgram(
       ),
       flag("--as <place>", "restore under another name, such as /users/kim-restored/"),
       flag("--yes", "restore them; without this, only show what would be restored"),
+      flag(
+        "--retention <choice>",
+        "if retention would delete restored messages: keep it anyway, or drop that of the backup",
+      ).choices(["keep", "drop"]),
       ...COPY_FLAGS,
       flag("--cold-s3-bucket <name>", "read the backups in this bucket"),
       ...BUCKET_FLAGS,
@@ -318,7 +322,7 @@ export function buildProgram(
   verb("subscriptions", "show all subscriptions and what their workers do", [
     new Argument(
       "[action]",
-      "resume: let go of the webhooks and messages for later that a recovery holds back; " +
+      "resume: release what a recovery, a restore or a copy holds; " +
         "failed: show events that were given up; retry: process the open ones again; " +
         "discard: resolve one without processing it",
     ).choices(SUBSCRIPTION_ACTIONS),
@@ -327,7 +331,7 @@ export function buildProgram(
     flag(
       "--bucket <bucket>",
       "with failed, retry and discard: the bucket of the subscription, if it has one; " +
-        "with resume: only let go of the messages for later in this bucket",
+        "with resume: only release what is held in this bucket",
     ),
     flag(
       "--from <offset>",
@@ -440,7 +444,7 @@ const BUCKET_FLAGS: readonly Option[] = [
   ),
 ];
 const COPY_FLAGS: readonly Option[] = [
-  flag("--overwrite", "delete streams that are in the way"),
+  flag("--overwrite", "replace streams that are in the way, unless somebody writes to them"),
   flag("--wake-workers", "let subscriptions process the messages as new ones"),
   PROGRESS_TIMEOUT(60),
 ];

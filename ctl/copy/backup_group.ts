@@ -1,17 +1,17 @@
 import { inParallel } from "../../client/parallel.ts";
-import { formatId } from "../../http/later/request.ts";
 import { FORMATION_LETTERS } from "../../node/recovery/recover.ts";
 import { type BackupManifest, formatOffset } from "../../protocol/mod.ts";
 import { fillFrom, pinnedRange } from "../../shard/cold/object_bytes.ts";
+import { captureStream, scheduledOf } from "../../shard/copies/capture.ts";
 import { describeStream } from "../../shard/copies/description.ts";
 import { readSelectedState } from "../../storage/backups/mod.ts";
 import { ColdError, ColdReader, type ColdStore, ColdStoreWrapper } from "../../storage/cold/mod.ts";
 import {
-  bytesOf,
   type ColdMessages,
   copySlices,
   cutBefore,
   decodeRow,
+  decodeTimes,
   endsWithin,
   GroupState,
   type HotMessages,
@@ -21,11 +21,12 @@ import {
   positionAt,
   sliceOf,
   type Stream,
+  timesWithin,
 } from "../../stream/mod.ts";
 import { CliError } from "../errors.ts";
-import { bodyOf, Gatherer, type Piece, PIECE_BYTES } from "./pieces.ts";
+import { Gatherer, type Piece, PIECE_BYTES } from "./pieces.ts";
 import type { Place } from "./place.ts";
-import { lostMessages, type SourceStream, type WaitingMessage } from "./source.ts";
+import { lostMessages, type SourceStream } from "./source.ts";
 
 /** Small streams share blocks, and the comparison at the end reads everything again. */
 const CACHE_BYTES = 64 << 20;
@@ -75,7 +76,8 @@ export class BackupGroupReader {
     const { state } = this;
     const stream = state.streams.get(name);
     if (stream?.softDeleted !== false) return undefined;
-    const { description, object } = describeStream(state, stream);
+    const { object } = describeStream(state, stream);
+    const description = captureStream(state, stream, { mayManage: true, since: "all" });
     const module = state.folds.modules.get(description.fold?.module ?? "")?.bytes;
     return {
       description,
@@ -83,25 +85,12 @@ export class BackupGroupReader {
       base: () =>
         object ? this.#bytes(object, 0, object.length) : Promise.resolve(new Uint8Array(0)),
       module: () => Promise.resolve(module ?? new Uint8Array(0)),
-      waiting: () => Promise.resolve(this.#waiting(stream)),
+      scheduled: () => Promise.resolve([...scheduledOf(state, stream, { mayManage: true })]),
     };
   }
 
   close(): void {
     this.#reader.close();
-  }
-
-  #waiting(stream: Stream): WaitingMessage[] {
-    return Array.from(this.state.waiting.of(stream), (message) => {
-      const bytes = bytesOf(message.data.slice(message.lengthsBytes));
-      return {
-        id: formatId(message),
-        key: message.key,
-        deliverAt: new Date(message.atMs).toISOString(),
-        isHeld: true,
-        body: stream.type.json ? bodyOf({ bytes, lengths: [] }, true) : bytes,
-      };
-    });
   }
 
   async *#pieces({ key, gaps, tail }: Stream, offset: number): AsyncGenerator<Piece> {
@@ -111,16 +100,17 @@ export class BackupGroupReader {
     do {
       const plan = this.state.readMessages(key, from, from + PIECE_BYTES);
       if (!("pieces" in plan)) throw new CliError("the backup lacks some of its messages");
-      const parts: Pick<HotMessages, "ends" | "slices">[] = [];
+      const parts: Pick<HotMessages, "ends" | "slices" | "times">[] = [];
       await inParallel(plan.pieces.entries(), PARTS_AT_A_TIME, async ([at, piece]) => {
         parts[at] = "cold" in piece ? await this.#fetch(piece) : piece;
       });
-      for (const { slices, ends } of parts) {
+      for (const { slices, ends, times } of parts) {
         const bytes = copySlices(slices);
-        let start = 0;
+        let start = 0, run = 0;
         for (const end of ends) {
           gatherer.add(bytes.subarray(start, start = end));
-          gatherer.endMessage();
+          while ((times[run] ?? end) < end) run += 2;
+          gatherer.endMessageAt(times[run + 1] ?? 0);
           complete = from + end;
         }
         gatherer.add(bytes.subarray(start));
@@ -130,17 +120,18 @@ export class BackupGroupReader {
     } while (from < tail);
   }
 
-  async #fetch(piece: ColdMessages): Promise<Pick<HotMessages, "ends" | "slices">> {
+  async #fetch(piece: ColdMessages): Promise<Pick<HotMessages, "ends" | "slices" | "times">> {
     const { number, term, objectBytes: length, at, rowBytes, rangeFrom, rangeTo } = piece.cold;
     const object = { number, term, length };
-    const ends = decodeRow(await this.#bytes(object, at, rowBytes), rangeTo - rangeFrom);
+    const row = await this.#bytes(object, at, rowBytes), ends = decodeRow(row, rangeTo - rangeFrom);
     if (ends === undefined) throw new CliError(`object ${number} of the backup is damaged`);
     const bytes = await this.#bytes(
       object,
       at + rowBytes + piece.from - rangeFrom,
       piece.to - piece.from,
     );
-    return { ends: endsWithin(piece, ends), slices: [sliceOf(bytes)] };
+    const times = timesWithin(piece, ends, decodeTimes(row, ends.length, piece.cold.firstMs));
+    return { ends: endsWithin(piece, ends), times, slices: [sliceOf(bytes)] };
   }
 
   async #bytes(name: ObjectName, at: number, length: number): Promise<Uint8Array> {

@@ -8,8 +8,14 @@
  * @module
  */
 
-import type { BackupManifest } from "../../protocol/mod.ts";
+import {
+  type BackupManifest,
+  type CopiedSubscription,
+  type CopiedSubscriptions,
+  subscribesIn,
+} from "../../protocol/mod.ts";
 import { groupOf } from "../../shard/assignment.ts";
+import { captureSubscription } from "../../shard/copies/capture.ts";
 import { foldJsonOf } from "../../shard/copies/description.ts";
 import type { ColdStore } from "../../storage/cold/mod.ts";
 import { BackupGroupReader } from "./backup_group.ts";
@@ -31,6 +37,7 @@ export class BackupSource implements Source, Disposable {
   readonly #place: Place;
   readonly #bucket: string;
   #group: BackupGroupReader | undefined;
+  #subscriptions: CopiedSubscriptions | undefined;
   /** Null until the home group was read. */
   #home: HomeBucket | undefined | null = null;
 
@@ -58,6 +65,22 @@ export class BackupSource implements Source, Disposable {
       fold: settings && foldJsonOf(state, settings),
       module: () => Promise.resolve(module),
     };
+  }
+
+  /** The first call must come before the batches, because it loads other groups. */
+  async subscriptions(): Promise<CopiedSubscriptions> {
+    if (this.#subscriptions !== undefined) return this.#subscriptions;
+    // The home of a bucket knows all subscriptions that can have its streams.
+    const { state: { formation, cursorSets } } = await this.#load(this.#homeOf(this.#bucket));
+    const found: CopiedSubscription[] = [];
+    for (const [home, known] of Map.groupBy(cursorSets.all(), ({ home }) => home)) {
+      const { state } = await this.#load(home);
+      for (const one of known.flatMap(({ id }) => state.subscriptions.get(id) ?? [])) {
+        found.push(captureSubscription(one, one.links));
+      }
+    }
+    const subscriptions = found.filter((one) => subscribesIn(this.#place.text, one));
+    return this.#subscriptions = { cluster: formation, with_cursors: true, subscriptions };
   }
 
   async *batches(): AsyncGenerator<readonly Listed[]> {

@@ -12,6 +12,7 @@ import {
   type BackupSummary,
   backupSummary,
   parseSince,
+  type Transfer,
 } from "../../protocol/mod.ts";
 import { BackupFolder } from "../backup_folder.ts";
 import { BackupHold } from "../backup_hold.ts";
@@ -39,6 +40,9 @@ export class ChosenBackup implements AsyncDisposable {
   readonly #context: Context;
   /** What to do at the end, the last one first. */
   readonly #ends: (() => unknown)[] = [];
+
+  /** Set if the backup is one of the cluster. */
+  #admin: Remote | undefined;
 
   constructor(context: Context) {
     this.#context = context;
@@ -83,6 +87,11 @@ export class ChosenBackup implements AsyncDisposable {
     return { summary, manifest, store };
   }
 
+  /** Begins, renews or ends the hold that keeps the backup of a restore for a day, even if it is killed. */
+  async changeLongHold(method: "POST" | "DELETE", { source, run }: Transfer): Promise<void> {
+    await this.#admin?.send(ADMIN_PATHS.backupHold(source, `restore${run}`), { method });
+  }
+
   async [Symbol.asyncDispose](): Promise<void> {
     for (let end; (end = this.#ends.pop()) !== undefined;) await end();
   }
@@ -113,6 +122,7 @@ export class ChosenBackup implements AsyncDisposable {
       throw error;
     });
     this.#ends.push(() => hold.end());
+    this.#admin = admin;
     return held;
   }
 }

@@ -1,6 +1,41 @@
 import { createHash } from "node:crypto";
+import type { CopiedSettings } from "../../protocol/mod.ts";
 import { skipping } from "./pieces.ts";
-import type { SourceStream } from "./source.ts";
+import { isCopyOf, sharedLength } from "./plan.ts";
+import { progressOf } from "./progress.ts";
+import { Conflict, type SourceStream } from "./source.ts";
+import type { Target } from "./target.ts";
+import { ursulaStream } from "./ursula_reader.ts";
+
+/** Changes nothing. Returns what the operator should know. @throws {Conflict} if the messages differ */
+export async function compareCopy(
+  source: SourceStream,
+  isExact: boolean,
+  target: Target,
+  name: string,
+): Promise<string | undefined> {
+  const { stream: present } = await target.describe(name), original = source.description;
+  const progress = present && isCopyOf(present, original) ? progressOf(present) : undefined;
+  const copied = progress?.tail ?? (present ? sharedLength(original, present) : undefined);
+  if (!present || copied === undefined) {
+    return "it was not compared, because it was created or deleted after the copy";
+  }
+  // Another command may have copied more since the source was described.
+  const tail = Math.min(copied, original.tail_position ?? Infinity);
+  const isSame = present.tail_position >= tail &&
+    await hasSameMessages(source, ursulaStream(target.remote, name, present), tail, isExact);
+  if (!isSame) throw new Conflict("its messages differ from those in the source");
+  const isBehind = original.tail_position === undefined
+    ? (progress?.offset ?? "") < original.tail_offset
+    : tail < original.tail_position;
+  if (isBehind && !original.has_wakes) return "the source has got more messages since the copy";
+  const keepsAsMuch = (["max_age", "max_bytes"] as const)
+    .every((name) => (present[name] ?? Infinity) >= (original[name] ?? Infinity));
+  const foldOf = ({ fold }: CopiedSettings): string => `${[fold?.builtin, fold?.trim]}`;
+  return keepsAsMuch && foldOf(present) === foldOf(original)
+    ? undefined
+    : "its limits or its fold differ from those in the source, for example because of its bucket";
+}
 
 /**
  * Reads both streams again, and returns whether they have the same messages up to a position. Limits
@@ -8,7 +43,7 @@ import type { SourceStream } from "./source.ts";
  *
  * @param withEnds whether the messages must also end at the same positions
  */
-export async function hasSameMessages(
+async function hasSameMessages(
   one: SourceStream,
   other: SourceStream,
   to: number,
@@ -26,7 +61,7 @@ export async function hasSameMessages(
 }
 
 /** A checksum of the messages between two positions, as far as the stream has them. */
-export async function digestOf(
+async function digestOf(
   stream: SourceStream,
   from: number,
   to: number,

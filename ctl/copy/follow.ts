@@ -1,20 +1,22 @@
 import { inParallel } from "../../client/parallel.ts";
+import type { CopyChanges } from "../../protocol/mod.ts";
 import { CallError } from "../client.ts";
-import { messageOf } from "../errors.ts";
+import { CliError, messageOf } from "../errors.ts";
 import { duration, plural, type Screen } from "../output.ts";
 import { pause } from "../time.ts";
+import { ChangeFeed } from "./changes.ts";
 import { type CopyJob, OutOfReach, STREAMS_AT_A_TIME } from "./job.ts";
-import { streamsIn } from "./listing.ts";
 import { isOutage } from "./remote.ts";
-import type { Outcome } from "./report.ts";
+import type { ServerSource } from "./server_source.ts";
 import { Hopeless, type Listed } from "./source.ts";
-import type { Rules } from "./stream_copy.ts";
 
 const PAUSE_MS = 500;
-/** Lists don't show all changes of settings, so each round also looks at a few other streams. */
+/** Lists don't show all changes of settings, so a round without a feed also visits a few idle streams. */
 const REVISITS = 8;
-/** The version of a stream that only the target has. */
-const NOT_IN_SOURCE = "";
+/** After the last round, one of so many checks must find nothing new. */
+const CHECKS_MAX = 3;
+/** How often the target learns how far the copy is, if no stream was created. */
+const RECORD_MS = 30_000;
 
 /** How far a copy is behind its source. */
 export interface Lag {
@@ -26,21 +28,40 @@ export interface Lag {
   readonly stuck: number;
 }
 
-/** Keeps a copy up to date, in rounds that compare the lists of both sides with the last ones. */
+/**
+ * Keeps a copy up to date. Each round asks both sides what has changed. A _sweep_ visits all streams:
+ * at the start, and if a side has forgotten changes. A source without a feed is listed in each round.
+ */
 export class Follower {
   readonly #job: CopyJob;
+  readonly #source: ServerSource;
   readonly #screen: Screen;
-  /** By name in the source: the version that was dealt with, the longest ago first. */
+  readonly #targetFeed: ChangeFeed;
+  /** What still needs a visit. Names are those in the source. */
+  readonly #changed = new Set<string>();
+  readonly #buckets = new Set<string>();
+  #hasSubscriptions = false;
+  #needsSweep = false;
+  /** During a sweep: the streams that it has visited, so that it continues after an outage. */
+  #swept: Set<string> | undefined;
+  /** Without a feed: the version of each stream that was dealt with, the longest ago first. */
   readonly #versions = new Map<string, string>();
-  /** By name in the source: what was last printed about it. */
+  /** What was last printed about a stream. */
   readonly #problems = new Map<string, { readonly text: string; readonly isStuck: boolean }>();
+  readonly #failed = new Map<string, Listed>();
+  #overwrites = false;
   #pending = 0;
   /** When the last complete round began. */
   #completeMs: number | undefined;
+  #recordedMs = 0;
+  /** `Report.created` at the beginning of the round that was last recorded. */
+  #created = 0;
 
-  constructor(job: CopyJob, screen: Screen) {
+  constructor(job: CopyJob, source: ServerSource, screen: Screen) {
     this.#job = job;
+    this.#source = source;
     this.#screen = screen;
+    this.#targetFeed = new ChangeFeed(job.options.target.remote, job.options.renaming.to);
   }
 
   get lag(): Lag {
@@ -62,15 +83,24 @@ export class Follower {
     ].join(", ");
   }
 
-  /** Follows until `isOver()`, and then for a last round. Once it has caught up, it outlasts any error. */
-  async run(rules: Rules, isOver: () => boolean): Promise<void> {
-    let trouble: string | undefined;
+  /**
+   * Follows until `isOver()`, and then until a check finds nothing new. Once it has caught up, it
+   * outlasts any error.
+   *
+   * @param begin runs until it has succeeded once
+   */
+  async run(overwrites: boolean, begin: () => Promise<void>, isOver: () => boolean): Promise<void> {
+    let trouble: string | undefined, hasBegun = false;
+    this.#overwrites = overwrites;
     for (;; await pause(isOver() ? 0 : PAUSE_MS)) {
       const isLast = isOver(), isFirst = this.#completeMs === undefined;
       try {
-        // Later, the target's streams may be in use, because somebody has switched to it.
-        await this.#round({ ...rules, overwrites: rules.overwrites && isFirst });
-        if (isLast) return;
+        if (!hasBegun) await begin();
+        hasBegun = true;
+        await this.#round();
+        // From now on, the target's streams may be in use, because somebody has switched to it.
+        this.#overwrites = false;
+        if (isLast) return await this.#check();
         if (isFirst) await this.#screen.line("caught up; following until you press Ctrl-C");
         else if (trouble !== undefined) await this.#screen.note("following again");
         trouble = undefined;
@@ -85,60 +115,111 @@ export class Follower {
     }
   }
 
-  async #round(rules: Rules): Promise<void> {
-    const job = this.#job, { source } = job.options;
-    const beganMs = performance.now();
-    const versions = this.#versions;
-    for (const name of versions.keys().take(REVISITS).toArray()) versions.delete(name);
-    await job.prepareBuckets();
-    let copies: Set<string> | undefined;
-    const listed = new Set<string>();
-    let hasList = true;
-    for await (const batch of source.batches()) {
-      for (const { name } of batch) listed.add(name);
-      hasList &&= batch.every(({ version }) => version !== undefined);
-      if (hasList) copies ??= await this.#copies();
-      // A copy can be missing because its own TTL has ended.
-      const changed = batch.filter(({ name, version }) =>
-        version === undefined || version !== versions.get(name) || !copies?.has(name)
-      );
-      await this.#visit(changed, (stream) => job.copy(stream, rules));
+  /** No cache answers the requests of a round, so one without news proves that nothing is missing. */
+  async #check(): Promise<void> {
+    for (let left = CHECKS_MAX;; left--) {
+      const { news } = this.#job;
+      await this.#round();
+      if (this.#job.news === news && (this.#failed.size === 0 || left === 1)) return;
+      if (left === 1) throw new CliError("somebody still writes to the source");
     }
-    copies ??= hasList ? await this.#copies() : new Set();
-    const suspects = [...copies].filter((name) =>
-      !listed.has(name) && versions.get(name) !== NOT_IN_SOURCE
-    )
-      .map((name) => ({ name, version: NOT_IN_SOURCE }));
-    await this.#visit(suspects, ({ name }) => job.deleteIfGone(name));
-    for (const known of [versions, this.#problems]) {
-      for (const name of known.keys()) {
-        if (!listed.has(name) && !copies.has(name)) known.delete(name);
+  }
+
+  async #round(): Promise<void> {
+    const job = this.#job, { history, options: { report } } = job;
+    const beganMs = performance.now(), created = report.created;
+    const changes = await this.#poll();
+    await this.#visit([...this.#failed.values()]);
+    await this.#visitChanged();
+    while (this.#needsSweep || this.#swept) await this.#sweep();
+    if (changes === undefined) await this.#list();
+    this.#completeMs = beganMs;
+    if (this.#source.isNamed) return;
+    if (changes) history?.advance(changes.cluster, changes.times, this.#failed.size > 0);
+    if (report.created !== this.#created || beganMs - this.#recordedMs >= RECORD_MS) {
+      await job.retrying(async () => await history?.store(true));
+      [this.#created, this.#recordedMs] = [created, beganMs];
+    }
+  }
+
+  /** Notes what has changed on both sides. Returns the changes of the source, if it has a feed. */
+  async #poll(): Promise<CopyChanges | undefined> {
+    const job = this.#job, { target, renaming } = job.options;
+    const note = ({ complete, subscriptions }: CopyChanges, names: readonly string[]): void => {
+      this.#needsSweep ||= !complete;
+      this.#hasSubscriptions ||= subscriptions;
+      for (const name of names) if (this.#source.includes(name)) this.#changed.add(name);
+    };
+    const from = await job.retrying(() => this.#source.changes());
+    if (from !== undefined) note(from, [...from.streams, ...from.copies]);
+    for (const id of from?.buckets ?? []) this.#buckets.add(id);
+    const to = await job.retrying(() => target.supported(this.#targetFeed.next()));
+    note(
+      to,
+      to.streams.map((name) => renaming.sourceOf(name)).filter((name) => name.includes("/")),
+    );
+    for (const id of to.buckets) target.forgetBucket(id);
+    return from;
+  }
+
+  async #visitChanged(): Promise<void> {
+    const job = this.#job, { subscriptions } = job;
+    for (const id of this.#buckets) {
+      if (await job.retrying(() => job.updateBucket(id))) this.#needsSweep = true;
+      this.#buckets.delete(id);
+    }
+    if (this.#hasSubscriptions) await job.retrying(() => subscriptions.sync());
+    this.#hasSubscriptions = false;
+    await this.#visit(Array.from(this.#changed, (name) => ({ name, version: "" })));
+    this.#needsSweep ||= subscriptions.hasMissedStreams;
+    subscriptions.hasMissedStreams = false;
+  }
+
+  async #sweep(): Promise<void> {
+    const job = this.#job, source = this.#source;
+    if (this.#swept === undefined) this.#needsSweep = false;
+    const swept = this.#swept ??= new Set();
+    await job.prepare();
+    for (const id of await source.buckets()) this.#buckets.add(id);
+    for (const batches of [source.batches(), source.isNamed ? [] : job.targetBatches()]) {
+      for await (const batch of batches) {
+        const left = batch.filter(({ name }) => !swept.has(name));
+        if (left.length === 0) continue;
+        await this.#visit(left);
+        for (const { name } of left) swept.add(name);
+        // Live streams must not fall behind, and the feeds must not forget changes.
+        await this.#poll();
+        await this.#visitChanged();
       }
     }
-    this.#completeMs = beganMs;
+    this.#swept = undefined;
   }
 
-  /** The streams that the target has, by the names that they would have in the source. */
-  async #copies(): Promise<Set<string>> {
-    const { target, renaming } = this.#job.options;
-    const names = new Set<string>();
-    for await (const page of streamsIn(target.remote, renaming.to)) {
-      for (const { name } of page) names.add(renaming.sourceOf(name));
+  /** Visits the streams that a list shows as changed or gone. */
+  async #list(): Promise<void> {
+    const versions = this.#versions, gone = new Set(versions.keys());
+    for (const name of versions.keys().take(REVISITS)) versions.set(name, "");
+    await this.#job.prepare();
+    for await (const batch of this.#source.batches()) {
+      for (const { name } of batch) gone.delete(name);
+      await this.#visit(
+        batch.filter(({ name, version }) => !version || version !== versions.get(name)),
+      );
     }
-    return names;
+    await this.#visit(Array.from(gone, (name) => ({ name, version: "" })));
   }
 
-  async #visit(
-    streams: readonly Listed[],
-    act: (stream: Listed) => Promise<Outcome>,
-  ): Promise<void> {
+  async #visit(streams: readonly Listed[]): Promise<void> {
     this.#pending = streams.length;
     await inParallel(streams, STREAMS_AT_A_TIME, async (stream) => {
       const { name, version } = stream;
-      const { is, why, remark } = await act(stream);
+      const { is, why, remark } = await this.#job.copy(stream, this.#overwrites);
       this.#pending--;
-      this.#versions.delete(name);
-      if (is !== "failed" && version !== undefined) this.#versions.set(name, version);
+      for (const known of [this.#changed, this.#versions, this.#failed]) known.delete(name);
+      if (is === "failed") this.#failed.set(name, stream);
+      else if (version || is !== "absent" && is !== "deleted") {
+        this.#versions.set(name, version ?? "");
+      }
       const text = why ?? remark;
       const isNews = text !== this.#problems.get(name)?.text;
       if (text === undefined) return void this.#problems.delete(name);

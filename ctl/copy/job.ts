@@ -3,43 +3,39 @@
  *
  * | file | job |
  * | --- | --- |
- * | `job.ts` | goes through the streams, and repeats what fails |
- * | `stream_copy.ts` | decides what to do with one stream, and does it |
- * | `progress.ts` | what lets a copy go on after an interruption |
+ * | `job.ts` | goes through the streams, and retries what fails |
+ * | `visit.ts`, `plan.ts` | decide what to do with one stream |
+ * | `stream_copy.ts` | builds it as a draft and publishes it, or extends it |
+ * | `progress.ts`, `transfers.ts` | what lets a command go on after an interruption |
+ * | `subscriptions.ts` | copies subscriptions |
  * | `follow.ts` | repeats the job for streams that change |
  * | `server_source.ts`, `backup_source.ts` | the two kinds of `source.ts` |
- * | `target.ts` | the requests that write |
+ * | `target.ts`, `target_stream.ts` | the requests that write |
  *
  * @module
  */
 
 import { inParallel } from "../../client/parallel.ts";
-import { bucketOf, type StreamDescription } from "../../protocol/mod.ts";
+import { bucketOf } from "../../protocol/mod.ts";
 import { CallError } from "../client.ts";
 import { messageOf } from "../errors.ts";
-import { pause } from "../time.ts";
+import { retrying } from "../retry.ts";
+import { compareCopy } from "./compare.ts";
+import { streamsIn } from "./listing.ts";
 import type { Renaming } from "./place.ts";
-import { isUntouched, originOf, progressOf } from "./progress.ts";
 import { isOutage, unless } from "./remote.ts";
 import type { Outcome, Report } from "./report.ts";
-import {
-  Changed,
-  Conflict,
-  Hopeless,
-  type Listed,
-  type Source,
-  type SourceStream,
-} from "./source.ts";
-import { type Plan, type Rules, StreamCopy } from "./stream_copy.ts";
+import type { RetentionRule } from "./retention.ts";
+import { Changed, Conflict, Hopeless, type Listed, type Source } from "./source.ts";
+import { SubscriptionCopy } from "./subscriptions.ts";
 import type { Target } from "./target.ts";
+import type { CopyHistory } from "./transfers.ts";
+import { Visit } from "./visit.ts";
 
 /** Each has a few pieces in memory. */
 export const STREAMS_AT_A_TIME = 16;
 /** Attempts without progress for a stream that changes meanwhile, or for which a server fails. */
 const ATTEMPTS_MAX = 5;
-const PAUSE_MS = { min: 50, max: 2_000 };
-
-const ONLY_COMPARING: Rules = { overwrites: false, mirrors: false, compares: true, wakes: false };
 
 /** Options of a {@linkcode CopyJob}. */
 export interface JobOptions {
@@ -53,45 +49,80 @@ export interface JobOptions {
   readonly isLive: boolean;
   /** How long a server may be out of reach. */
   readonly patienceMs: number;
+  /** Whether a copy follows its source when that is deleted or replaced. It is compared later then. */
+  readonly mirrors: boolean;
+  /** Whether events keep their ids, and subscriptions are copied. */
+  readonly keepsIds: boolean;
+  /** Whether workers get all messages as new ones. */
+  readonly wakes: boolean;
+  readonly retention: RetentionRule;
+  /** Marks the streams that the command publishes. A restore keeps it until it is finished. */
+  readonly run: string;
 }
 
 /** See the top of this file. All methods throw if a server stays out of reach. */
 export class CopyJob {
   readonly options: JobOptions;
-  /** By their ids in the target. */
-  readonly #buckets = new Map<string, Promise<void>>();
+  readonly subscriptions: SubscriptionCopy;
+  /** The time of each group of the target when the command began. Without it, nothing is overwritten. */
+  beganMs: readonly number[] = [];
+  /** Only for a source that is a server. */
+  history: CopyHistory | undefined;
+  /** Whether a stream of the source has turned out to be a copy from the target. */
+  isFailback = false;
+  /** How often a stream was found that somebody had written to in the source. */
+  news = 0;
+  /** By their ids in the source: their settings there, once the target is prepared. */
+  readonly #buckets = new Map<string, Promise<string | undefined>>();
 
   constructor(options: JobOptions) {
     this.options = options;
+    const prepareBucket = (id: string): Promise<void> => this.prepareBucket(`${id}/`);
+    this.subscriptions = new SubscriptionCopy({
+      ...options,
+      place: options.renaming.from,
+      prepareBucket,
+    });
   }
 
   /** Copies all streams once. */
-  async run(rules: Rules): Promise<void> {
-    await this.prepareBuckets();
-    await this.#forEach((listed) => this.copy(listed, rules));
+  async run(overwrites: boolean): Promise<void> {
+    await this.prepare();
+    await this.forEach((listed) => this.copy(listed, overwrites));
+  }
+
+  /** Creates the buckets that are copied as a whole, even without streams, and the subscriptions. */
+  async prepare(): Promise<void> {
+    await this.retrying(async () => {
+      for (const id of await this.options.source.buckets()) await this.prepareBucket(`${id}/`);
+      await this.subscriptions.sync();
+    });
   }
 
   /** Compares the streams that were copied, and writes nothing, since the target may be in use by now. */
   async compare(): Promise<void> {
     const { source, target, renaming, report } = this.options;
-    await this.#forEach(async ({ name }) => {
+    await this.forEach(async ({ name }) => {
       const to = renaming.targetOf(name), before = report.outcomeOf(to);
       if (before?.why !== undefined) return;
       await this.#reported(name, async () => {
-        const [from, { stream: present }] = await both(source.open(name), target.describe(to));
-        const { stream } = from;
-        if (stream === undefined || before?.is === "absent") return before ?? { is: "absent" };
-        const copy = new StreamCopy({ ...from, name, stream }, target, to, ONLY_COMPARING);
-        const remark = await copy.compare(present);
+        const { stream, isExact } = await source.open(name);
+        const isSkipped = before ? before.is === "absent" : stream?.description.has_wakes;
+        if (stream === undefined || isSkipped) return before ?? { is: "absent" };
+        const remark = await compareCopy(stream, isExact, target, to);
         return { is: "absent", ...before, remark: remark ?? before?.remark };
       });
     });
   }
 
-  async #forEach(act: (stream: Listed) => Promise<unknown>): Promise<void> {
+  /** Calls `act` once for each stream of some batches, by default those of the source. */
+  async forEach(
+    act: (stream: Listed) => Promise<unknown>,
+    batches: () => AsyncIterable<readonly Listed[]> = () => this.options.source.batches(),
+  ): Promise<void> {
     const done = new Set<string>();
-    await this.#repeating(async (onProgress) => {
-      for await (const batch of this.options.source.batches()) {
+    await this.retrying(async (onProgress) => {
+      for await (const batch of batches()) {
         // A list that breaks off begins again.
         const left = batch.filter(({ name }) => !done.has(name));
         await inParallel(left, STREAMS_AT_A_TIME, async (listed) => {
@@ -103,132 +134,70 @@ export class CopyJob {
     });
   }
 
-  /** Creates the buckets that are copied as a whole, even if they have no streams. */
-  async prepareBuckets(): Promise<void> {
-    const { source, renaming, isDry } = this.options;
-    if (
-      isDry || renaming.to.prefix !== "" || renaming.from.bucket === undefined && renaming.to.bucket
-    ) return;
-    await this.#repeating(async () => {
-      for (const id of await source.buckets()) await this.#prepareBucket(`${id}/`, true);
+  /** The streams of the target, by the names that they would have in the source. */
+  async *targetBatches(): AsyncGenerator<readonly Listed[]> {
+    const { target, renaming } = this.options;
+    for await (const page of streamsIn(target.remote, renaming.to)) {
+      yield page.map(({ name }) => ({ name: renaming.sourceOf(name), version: "" }))
+        .filter(({ name }) => name.includes("/"));
+    }
+  }
+
+  /** Brings one name up to date, and adds the outcome to the report. */
+  async copy(listed: Listed, overwrites: boolean): Promise<Outcome> {
+    const { target, renaming, isDry } = this.options;
+    // An abandoned draft would take room from the app until it expires.
+    const discard = (): Promise<void> =>
+      target.discardDraft(renaming.targetOf(listed.name)).catch(() => {});
+    const outcome = await this.#reported(
+      listed.name,
+      (onProgress) => new Visit(this, listed, overwrites, onProgress).run(),
+    ).catch(async (error) => {
+      const isFull = error instanceof OutOfReach && error.cause instanceof CallError &&
+        error.cause.code === "overloaded";
+      if (isFull && !isDry && !this.options.mirrors) await discard();
+      throw error;
     });
+    if (outcome.why !== undefined && !isDry) await discard();
+    return outcome;
   }
 
-  /** Copies a stream, and adds the outcome to the report. */
-  copy({ name, version }: Listed, rules: Rules): Promise<Outcome> {
-    return this.#reported(name, async (onProgress) => {
-      const { source, target, renaming, report, isDry, isLive } = this.options;
-      const to = renaming.targetOf(name);
-      const [from, { cluster, stream: present }] = await both(
-        source.open(name),
-        target.describe(to),
-      );
-      const { stream } = from;
-      if (isLive && from.cluster === cluster && renaming.from.includes(to)) {
-        throw new Hopeless(`/${to} is among the streams that are copied; choose another target`);
-      }
-      if (stream === undefined) {
-        if (rules.mirrors && from.isExact) return await this.#deleteCopy(name);
-        // It can have been deleted since the list was made.
-        return version !== undefined
-          ? { is: "absent" }
-          : { is: "failed", why: "the source has no such stream" };
-      }
-      const { expires_at, first_position, tail_offset, messages_for_later } = stream.description;
-      if (Date.parse(expires_at ?? "") <= Date.now()) {
-        return { is: "absent", remark: `it was left out, because it expired at ${expires_at}` };
-      }
-      const copy = new StreamCopy({ ...from, name, stream }, target, to, rules);
-      const attempt = async (plan: Plan, before: typeof present): Promise<Outcome> => {
-        if (plan === "keep") {
-          if (!isLive) return { is: "kept" };
-          throw new Conflict(
-            "the target has it from a recovery or a disk, so it can't be continued",
-          );
-        }
-        const hasAll = before !== null && progressOf(before)?.offset === tail_offset;
-        const is = plan === "replace"
-          ? "replaced"
-          : plan !== "create" && hasAll
-          ? "unchanged"
-          : "copied";
-        if (isDry) {
-          const { tail_position = first_position } = stream.description;
-          if (is !== "unchanged") report.add(0, tail_position - first_position);
-          const loss = plan === "replace" && before !== null
-            ? lossOf(before, stream.description)
-            : undefined;
-          return { is, held: messages_for_later, remark: stream.omission, loss };
-        }
-        if (plan === "create") await this.#prepareBucket(name, false);
-        const copied = await copy.run(plan, before, ({ bytes, lengths }) => {
-          report.add(lengths.length, bytes.length);
-          onProgress();
-        });
-        // A message that has stopped waiting meanwhile would be missing from both lists.
-        const now = messages_for_later > 0 && rules.compares ? await source.open(name) : from;
-        if ((now.stream?.description.messages_for_later ?? 0) < messages_for_later) {
-          onProgress();
-          throw new Changed("its messages for later keep changing");
-        }
-        return { is, ...copied };
-      };
-      try {
-        return await attempt(copy.plan(present), present);
-      } catch (error) {
-        if (!(error instanceof Conflict) || !rules.overwrites) throw error;
-        return await attempt("replace", (await target.describe(to)).stream);
-      }
-    });
-  }
-
-  /** Deletes the copy of a stream if the source says that it has none, and nobody else has written to it. */
-  deleteIfGone(name: string): Promise<Outcome> {
-    return this.#reported(name, () => this.#deleteCopy(name));
-  }
-
-  async #deleteCopy(name: string): Promise<Outcome> {
-    const { source, target, renaming } = this.options;
-    const to = renaming.targetOf(name);
-    const { stream: present } = await target.describe(to);
-    const progress = present && progressOf(present);
-    if (!present || !progress) return { is: "absent" };
-    const { cluster, isExact, stream } = await source.open(name);
-    if (stream !== undefined || !isExact) return { is: "absent" };
-    // An empty cluster at the address of a lost one must not erase the standby.
-    if (progress.origin !== originOf(cluster, name)) {
-      return { is: "absent", remark: "it stays, because it was copied from another source" };
+  /** Creates the bucket for a stream of the source, with the settings that it has there. */
+  async prepareBucket(name: string): Promise<void> {
+    if (name.includes("/")) {
+      await (this.#buckets.get(bucketOf(name)) ?? this.#prepare(bucketOf(name)));
     }
-    if (!isUntouched(present, progress)) {
-      return {
-        is: "absent",
-        remark: "it stays although the source has deleted it, because somebody has written to it",
-      };
-    }
-    await target.delete(to, present, false);
-    return { is: "deleted" };
   }
 
-  /** @param name of a stream in the source */
-  #prepareBucket(name: string, isWhole: boolean): Promise<void> {
-    const { source, target, renaming } = this.options;
-    // If all buckets go into one, each stream gets its own settings.
-    if (renaming.from.bucket === undefined && renaming.to.bucket !== undefined) {
-      return Promise.resolve();
-    }
-    if (!name.includes("/")) return Promise.resolve();
-    const id = bucketOf(renaming.targetOf(name));
-    const prepare = async () => {
-      try {
-        const settings = await source.bucket(bucketOf(name));
-        // A token for some streams may not see their bucket.
-        if (settings) await target.prepareBucket(id, settings, isWhole).catch(unless(403));
-      } catch (error) {
-        this.#buckets.delete(id);
-        throw error;
-      }
+  /** Follows a bucket of the source that may have changed. Returns whether it has other settings. */
+  async updateBucket(id: string): Promise<boolean> {
+    const before = await this.#buckets.get(id), now = await this.#prepare(id, before);
+    return before !== undefined && now !== undefined && now !== before;
+  }
+
+  #prepare(id: string, before?: string): Promise<string | undefined> {
+    const { source, target, renaming: { from, to }, renaming, retention, isDry } = this.options;
+    const prepare = async (): Promise<string | undefined> => {
+      const found = await source.bucket(id);
+      const text = found && JSON.stringify([found.max_age, found.max_bytes, found.fold]);
+      // If all buckets go into one, each stream gets its own settings.
+      if (!found || text === before || isDry || !from.bucket && to.bucket) return text;
+      const limits = retention === "drop" && { max_age: undefined, max_bytes: undefined };
+      const when = from.prefix + to.prefix !== "" ? "new" : before ? "always" : "empty";
+      // A token for some streams may not see their bucket.
+      await target.prepareBucket(
+        bucketOf(renaming.targetOf(`${id}/`)),
+        { ...found, ...limits },
+        when,
+      )
+        .catch(unless(403));
+      return text;
     };
-    const prepared = this.#buckets.get(id) ?? prepare();
+    const prepared = prepare().catch((error) => {
+      if (before === undefined) this.#buckets.delete(id);
+      else this.#buckets.set(id, Promise.resolve(before));
+      throw error;
+    });
     this.#buckets.set(id, prepared);
     return prepared;
   }
@@ -237,62 +206,40 @@ export class CopyJob {
     name: string,
     work: (onProgress: () => void) => Promise<Outcome>,
   ): Promise<Outcome> {
-    const outcome = await this.#repeating(work).catch((error): Outcome => {
+    const outcome = await this.retrying(work).catch((error): Outcome => {
       const isForAll = error instanceof Hopeless || error instanceof CallError &&
           (error.status === 401 || error.code === "upgrade_unfinished");
       if (isForAll) throw error;
-      return { is: error instanceof Conflict ? "conflict" : "failed", why: messageOf(error) };
+      const why = messageOf(error);
+      return error instanceof Conflict
+        ? { is: "conflict", kind: error.kind, why }
+        : { is: "failed", why };
     });
     this.options.report.set(this.options.renaming.targetOf(name), outcome);
     return outcome;
   }
 
-  /** Repeats work from its beginning. @throws {OutOfReach} or its last error */
-  async #repeating<T>(work: (onProgress: () => void) => Promise<T>): Promise<T> {
-    let failures = 0, sinceMs: number | undefined;
-    const onProgress = () => {
-      failures = 0;
-      sinceMs = undefined;
-    };
-    for (;;) {
-      try {
-        return await work(onProgress);
-      } catch (error) {
-        failures++;
-        if (isOutage(error)) {
-          sinceMs ??= performance.now();
-          const why = this.options.report.trouble = messageOf(error);
-          if (performance.now() - sinceMs >= this.options.patienceMs) throw new OutOfReach(why);
-        } else {
-          const mayPass = error instanceof Changed ||
-            error instanceof CallError && (error.status >= 500 || error.isTransient);
-          if (!mayPass || failures >= ATTEMPTS_MAX) throw error;
-        }
-        await pause(Math.min(PAUSE_MS.max, PAUSE_MS.min * 2 ** (failures - 1)));
-      }
-    }
+  /** See {@linkcode patiently}. */
+  retrying<T>(work: (onProgress: () => void) => Promise<T>): Promise<T> {
+    return patiently(this.options, work);
   }
+}
+
+/** Retries work from its beginning. @throws {OutOfReach} or its last error */
+export function patiently<T>(
+  { report, patienceMs }: Pick<JobOptions, "report" | "patienceMs">,
+  work: (onProgress: () => void) => Promise<T>,
+): Promise<T> {
+  return retrying(work, (error, failures, ms) => {
+    if (!isOutage(error)) {
+      return failures < ATTEMPTS_MAX && (error instanceof Changed ||
+        error instanceof CallError && (error.status >= 500 || error.isTransient));
+    }
+    const why = report.trouble = messageOf(error);
+    if (ms >= patienceMs) throw new OutOfReach(why, { cause: error });
+    return true;
+  });
 }
 
 /** A server has not responded for too long. */
 export class OutOfReach extends Hopeless {}
-
-/** What a stream of the target has that the source doesn't give back. */
-function lossOf(present: StreamDescription, source: SourceStream["description"]): Outcome["loss"] {
-  const { incarnation, first_position, tail_position } = present;
-  // A copy only has the messages of its source up to where somebody else began to write.
-  const progress = progressOf(present);
-  const sharedUntil = incarnation === source.incarnation
-    ? source.tail_position
-    : progress?.incarnation === source.incarnation
-    ? Math.min(progress.tail, source.tail_position ?? Infinity)
-    : undefined;
-  const bytes = tail_position - Math.max(first_position, sharedUntil ?? 0);
-  return { bytes, isAll: sharedUntil === undefined };
-}
-
-/** Like `Promise.all()`, but leaves nothing running after a failure. */
-async function both<A, B>(one: Promise<A>, other: Promise<B>): Promise<[A, B]> {
-  await Promise.allSettled([one, other]);
-  return [await one, await other];
-}

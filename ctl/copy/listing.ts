@@ -1,5 +1,6 @@
 import { CallError } from "../client.ts";
 import type { Place } from "./place.ts";
+import { uncached } from "./protocol_reader.ts";
 import { type Remote, unless } from "./remote.ts";
 import type { Listed } from "./source.ts";
 
@@ -45,11 +46,8 @@ async function* pagesOf(
   prefix: string,
 ): AsyncGenerator<Page> {
   for (let after: string | null | undefined = ""; typeof after === "string";) {
-    const query: URLSearchParams = new URLSearchParams({
-      ...prefix && { prefix },
-      ...after && { after },
-    });
-    const page: Page | null | undefined = await remote.json<Page | null>(`${path}?${query}`)
+    const query: Record<string, string> = { ...prefix && { prefix }, ...after && { after } };
+    const page: Page | null | undefined = await remote.json<Page | null>(uncached(path, query))
       .catch(unless("bucket_not_found"));
     if (page === undefined) return;
     if (!Array.isArray(page?.[list])) throw new CallError(`${remote.url}${path} is no list`, 200);

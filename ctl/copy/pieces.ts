@@ -15,6 +15,8 @@ export interface Piece {
   readonly bytes: Uint8Array;
   /** Of its messages. They add up to the length of `bytes`. */
   readonly lengths: readonly number[];
+  /** When each message was appended, if the source says so. */
+  readonly times?: readonly number[] | undefined;
   /** The offset after it in the source; undefined in the middle of a response. */
   readonly offset?: string | undefined;
 }
@@ -34,6 +36,7 @@ export class Gatherer {
   /** Where the message begins that isn't complete yet. */
   protected start = 0;
   #lengths: number[] = [];
+  #times: number[] | undefined;
 
   get isFull(): boolean {
     return this.start >= PIECE_BYTES;
@@ -57,6 +60,12 @@ export class Gatherer {
     this.start = end;
   }
 
+  /** Ends a message that was appended at a time. 0 stands for one that is older than all times. */
+  endMessageAt(timeMs: number): void {
+    if (this.isWithinMessage) (this.#times ??= []).push(timeMs);
+    this.endMessage();
+  }
+
   /** Called at the end of a response. Returns false if more must have followed. */
   endResponse(): boolean {
     this.endMessage();
@@ -65,7 +74,13 @@ export class Gatherer {
 
   /** Removes the complete messages and returns them. */
   take(offset?: string): Piece {
-    const piece = { bytes: this.bytes.subarray(0, this.start), lengths: this.#lengths, offset };
+    const piece = {
+      bytes: this.bytes.subarray(0, this.start),
+      lengths: this.#lengths,
+      offset,
+      ...this.#times && { times: this.#times },
+    };
+    this.#times = undefined;
     this.bytes = this.bytes.slice(this.start, this.length);
     this.length = this.bytes.length;
     this.start = 0;
@@ -162,7 +177,7 @@ export async function* skipping(
     else if (count >= piece.bytes.length) {
       count -= piece.bytes.length;
       // Its offset is that of the first byte that is wanted.
-      if (count === 0) yield { ...piece, bytes: new Uint8Array(0), lengths: [] };
+      if (count === 0) yield { ...piece, bytes: new Uint8Array(0), lengths: [], times: undefined };
     } else {
       const bytes = piece.bytes.subarray(count);
       const lengths = piece.lengths.map((length) => {
@@ -170,21 +185,61 @@ export async function* skipping(
         count -= skipped;
         return length - skipped;
       });
-      yield { ...piece, bytes, lengths: lengths.filter((length) => length > 0) };
+      const left = lengths.filter((length) => length > 0);
+      yield { ...piece, bytes, lengths: left, times: piece.times?.slice(-left.length) };
     }
   }
 }
 
+/** Ends after a number of bytes, which is the end of a message at this offset. */
+export async function* upTo(
+  pieces: AsyncIterable<Piece>,
+  count: number,
+  offset: string,
+): AsyncGenerator<Piece> {
+  for await (const piece of pieces) {
+    if (piece.bytes.length >= count) {
+      let end = 0;
+      const lengths = piece.lengths.filter((length) => (end += length) <= count);
+      const times = piece.times?.slice(0, lengths.length);
+      return yield { bytes: piece.bytes.subarray(0, Math.max(0, count)), lengths, times, offset };
+    }
+    count -= piece.bytes.length;
+    yield piece;
+  }
+}
+
+/** Returns pairs of a number of messages and their time. */
+export function timeRunsOf({ times = [] }: Piece): number[] {
+  const runs: number[] = [];
+  let start = 0;
+  for (const [at, timeMs] of times.entries()) {
+    if (timeMs === times[at + 1]) continue;
+    runs.push(at + 1 - start, timeMs);
+    start = at + 1;
+  }
+  return runs;
+}
+
 /** Splits pieces with more messages than a batch can have. */
 export async function* inBatches(pieces: AsyncIterable<Piece>): AsyncGenerator<Piece> {
-  for await (const { bytes, lengths, offset } of pieces) {
+  for await (const { bytes, lengths, times, offset } of pieces) {
     let from = 0, at = 0;
     for (; lengths.length - at > COPY_BATCH_MESSAGES_MAX; at += COPY_BATCH_MESSAGES_MAX) {
       const some = lengths.slice(at, at + COPY_BATCH_MESSAGES_MAX);
       const length = some.reduce((sum, one) => sum + one);
-      yield { bytes: bytes.subarray(from, from += length), lengths: some };
+      yield {
+        bytes: bytes.subarray(from, from += length),
+        lengths: some,
+        times: times?.slice(at, at + some.length),
+      };
     }
-    yield { bytes: bytes.subarray(from), lengths: lengths.slice(at), offset };
+    yield {
+      bytes: bytes.subarray(from),
+      lengths: lengths.slice(at),
+      times: times?.slice(at),
+      offset,
+    };
   }
 }
 

@@ -37,7 +37,9 @@ export function formatProgress(
 }
 
 /** Undefined if the stream is no copy. */
-export function progressOf({ progress = "" }: StreamDescription): Progress | undefined {
+export function progressOf(
+  { progress = "" }: Pick<StreamDescription, "progress">,
+): Progress | undefined {
   const [, origin, incarnation = "", offset = "", skip, tail, end] = TEXT.exec(progress) ?? [];
   if (origin === undefined) return undefined;
   return {
@@ -53,4 +55,30 @@ export function progressOf({ progress = "" }: StreamDescription): Progress | und
 /** Whether nobody else has appended to a copy, or closed it. */
 export function isUntouched(stream: StreamDescription, { tail, closed }: Progress): boolean {
   return stream.tail_position === tail && stream.closed === closed;
+}
+
+/** What a copy stores besides its progress, which older releases must be able to read. */
+export interface Note {
+  /** The command that has published it. */
+  readonly run?: string | undefined;
+  /** Of the source's state, if the copy has all of it. */
+  readonly digest?: string | undefined;
+  /** The source's `as_of` and `written_ms` when it last had all. */
+  readonly asOf?: string | undefined;
+  readonly writtenMs?: number | undefined;
+}
+
+export function formatNote({ run, digest, asOf, writtenMs }: Note): string {
+  return [run, digest, asOf, writtenMs?.toString(36)].join(" ");
+}
+
+/** All fields are undefined if the stream has no note. */
+export function noteOf({ note = "" }: { readonly note?: string | undefined }): Note {
+  const [run, digest, asOf, written] = note.split(" ").map((field) => field || undefined);
+  return {
+    run,
+    digest,
+    asOf,
+    writtenMs: written === undefined ? undefined : parseInt(written, 36),
+  };
 }

@@ -49,7 +49,8 @@ export async function openProtocolStream(
   path: string,
   beginning: string = "-1",
 ): Promise<SourceStream | undefined> {
-  const { headers } = await remote.send(path, { method: "HEAD" }).catch(unless(404, 410)) ?? {};
+  const { headers } =
+    await remote.send(uncached(path), { method: "HEAD" }).catch(unless(404, 410)) ?? {};
   if (headers === undefined) return undefined;
   const tail = headers.get(STREAM_NEXT_OFFSET);
   if (tail === null) throw new CliError(`${remote.url}${path} is not a stream`);
@@ -96,12 +97,24 @@ export async function openProtocolStream(
       readPieces(
         description,
         offset,
-        (next) => remote.open(`${path}?offset=${encodeURIComponent(next)}`),
+        (next) => remote.open(uncached(path, { offset: next })),
       ),
     base: async () => (await remote.send(snapshotPath).catch(asChange)).bytes,
     module: () => Promise.reject(new CliError("only an upgraded source gives out its module")),
-    waiting: () => Promise.resolve([]),
+    scheduled: () => Promise.resolve([]),
   };
+}
+
+/**
+ * Returns a URL that no cache has seen. Caches ignore a request's `Cache-Control`, and some answer HEAD
+ * from a stored GET, but the protocol makes `cursor` a part of their key.
+ */
+export function uncached(path: string, query: Readonly<Record<string, string>> = {}): string {
+  const cursor = `${parseInt(crypto.randomUUID().slice(-12), 16)}`;
+  const pairs = Object.entries({ ...query, cursor });
+  return `${path}?${
+    pairs.map(([name, value]) => `${name}=${encodeURIComponent(value)}`).join("&")
+  }`;
 }
 
 type Readable = Pick<SourceStream["description"], "incarnation" | "content_type" | "tail_offset">;
@@ -129,6 +142,8 @@ export async function* readPieces(
       ? new Changed("the source has replaced it")
       : next === null || next === offset && !isUpToDate
       ? new CliError("the source doesn't say where to continue")
+      : isUpToDate && next < tail_offset
+      ? new Changed("the source has sent less than it has, perhaps from a cache")
       : undefined;
     if (problem !== undefined || next === null) {
       await body.next().finally(() => body.return(undefined));

@@ -1,14 +1,17 @@
 /**
- * Lets go of the held messages for later of one bucket. The cluster's `resume` can only do that for all
- * buckets, and with their webhooks. So each message is sent again with its key, which replaces it.
+ * Releases what is held in one bucket. The cluster does that for copies. The scheduled messages of a
+ * recovery, or of a copy by an older release, are sent again with their keys, which replaces them.
  *
  * @module
  */
 
+import { Buffer } from "node:buffer";
 import { inParallel } from "../../client/parallel.ts";
 import { pathsOf } from "../../client/encoding/path.ts";
 import {
   CONTENT_TYPE,
+  COPY_PATHS,
+  type CopyHolds,
   STREAM_DELIVER_AT,
   STREAM_INCARNATION,
   STREAM_MESSAGE_KEY,
@@ -17,13 +20,15 @@ import {
 import { STREAMS_AT_A_TIME } from "./job.ts";
 import { streamsIn } from "./listing.ts";
 import type { Place } from "./place.ts";
-import type { Remote } from "./remote.ts";
-import { describePath, ursulaStream, waitingPage } from "./ursula_reader.ts";
+import { type Remote, unless } from "./remote.ts";
+import { idOf } from "./state.ts";
+import { capturePath, describePath, listScheduled } from "./ursula_reader.ts";
 
-/** Numbers of held messages. */
-export interface Released {
+/** What was held. */
+export interface Released extends Omit<CopyHolds, "messages"> {
+  /** Scheduled messages. */
   released: number;
-  /** These stay held. All that were restored or copied have a key, but not all after a recovery. */
+  /** These stay held. */
   withoutKey: number;
 }
 
@@ -33,19 +38,27 @@ export interface Released {
  * @param isDry only counts them
  * @throws {CallError | Changed}
  */
-export async function releaseMessages(
+export async function releaseBucket(
   remote: Remote,
   bucket: Place,
   isDry: boolean,
   onProgress: (counts: Released) => void,
 ): Promise<Released> {
-  const counts = { released: 0, withoutKey: 0 };
+  const path = `${COPY_PATHS.resume}?prefix=${encodeURIComponent(bucket.text)}`;
+  const holds = await remote.atAnyNode(() =>
+    remote.json<CopyHolds>(path, { method: isDry ? "GET" : "POST" })
+  )
+    .catch(unless("not_found", "upgrade_unfinished"));
+  const { subscriptions = 0, streams = 0, messages: released = 0 } = holds ?? {};
+  const counts = { subscriptions, streams, released, withoutKey: 0 };
   const releaseAll = async (name: string) => {
+    if (holds && (await capturePath(remote, name, {})).stream?.revision) return;
     const { stream } = await describePath(remote, name);
     if (stream === null) return;
     // One after another, which keeps the order of those with the same time.
-    for (const { id, key, isHeld } of await ursulaStream(remote, name, stream).waiting()) {
-      if (!isHeld) continue;
+    for (const message of await listScheduled(remote, name, { incarnation: stream.incarnation })) {
+      const { key, held } = message, id = idOf(message);
+      if (!held) continue;
       if (key === undefined) counts.withoutKey++;
       else if (isDry || await release(remote, name, stream, { id, key })) counts.released++;
       onProgress(counts);
@@ -67,15 +80,15 @@ async function release(
   { incarnation, content_type }: StreamDescription,
   { id, key }: { readonly id: string; readonly key: string },
 ): Promise<boolean> {
-  const { messages: [message] } = await waitingPage(remote, name, { incarnation, key });
-  if (message?.id !== id) return false;
+  const [message] = await listScheduled(remote, name, { incarnation, key });
+  if (message === undefined || idOf(message) !== id) return false;
   const headers = {
     [CONTENT_TYPE]: content_type,
     [STREAM_INCARNATION]: incarnation,
-    [STREAM_DELIVER_AT]: message.deliverAt,
+    [STREAM_DELIVER_AT]: new Date(message.at_ms).toISOString(),
     [STREAM_MESSAGE_KEY]: key,
   };
-  const call = { method: "POST", headers, body: message.body };
+  const call = { method: "POST", headers, body: Buffer.from(message.body, "base64") };
   await remote.send(`${pathsOf(name).bucketed}/later`, call);
   return true;
 }

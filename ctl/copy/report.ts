@@ -1,6 +1,7 @@
 import { bucketOf } from "../../protocol/mod.ts";
 import { CliError } from "../errors.ts";
 import { plural, type Screen, sizeText } from "../output.ts";
+import type { ConflictKind } from "./source.ts";
 
 /** How many names to show of streams that need no attention. */
 const NAMES_SHOWN = 5;
@@ -19,13 +20,30 @@ export interface Outcome {
     | "failed";
   /** For a conflict or a failure. */
   readonly why?: string;
+  readonly kind?: ConflictKind;
   readonly remark?: string | undefined;
   readonly hasOtherOffsets?: boolean;
   /** Number of messages for later. */
   readonly held?: number;
+  readonly hasHeldJobs?: boolean;
   /** What a dry run would delete: all bytes of the target's stream, or those after the source's end. */
   readonly loss?: { readonly bytes: number; readonly isAll: boolean } | undefined;
 }
+
+/** What has become of a subscription. `kept`: the target has it, and it is in use. */
+export interface SubscriptionOutcome {
+  readonly is: "held" | "kept" | "omitted" | "failed";
+  readonly why?: string | undefined;
+}
+
+/** What to do about each kind of conflict. A standby may have the only good data. */
+const ADVICE: Readonly<Record<ConflictKind, string | undefined>> = {
+  other: "to replace what the target has, add --overwrite, or choose other names",
+  diverged: "the target may have the only copy of some messages, so see docs/copy.md#conflicts",
+  written: "stop the writers of these streams, and run this again",
+  deleted: undefined,
+  erased: "delete the streams in the target that the source has deleted, with ursulactl rm",
+};
 
 /** How to word a report. */
 export interface Wording {
@@ -34,6 +52,7 @@ export interface Wording {
   readonly isDry: boolean;
   /** Whether workers get the messages. */
   readonly wakes: boolean;
+  readonly keepsIds: boolean;
   /** More fields for the JSON. */
   readonly fields?: object;
 }
@@ -43,10 +62,22 @@ export class Report {
   messages = 0;
   bytes = 0;
   deleted = 0;
+  /** Increases with each stream that the target gets. */
+  created = 0;
+  /** By `bucket/id`. */
+  readonly subscriptions: Map<string, SubscriptionOutcome> = new Map();
+  /** What the source doesn't give out. */
+  readonly omissions: Set<string> = new Set();
   /** Why nothing advances at the moment. */
   trouble: string | undefined;
   /** By the names in the target. */
   readonly #outcomes = new Map<string, Outcome>();
+  readonly #bucket: string | undefined;
+
+  /** @param bucket of the target, unless there can be several */
+  constructor(bucket: string | undefined) {
+    this.#bucket = bucket;
+  }
 
   /** Number of streams so far. */
   get streams(): number {
@@ -75,6 +106,9 @@ export class Report {
       return void this.#outcomes.delete(name);
     }
     const { is: before } = this.#outcomes.get(name) ?? {};
+    if (before === undefined && outcome.why === undefined || outcome.is === "replaced") {
+      this.created++;
+    }
     const hasChanged = outcome.is === "unchanged" && (before === "copied" || before === "replaced");
     this.#outcomes.set(name, hasChanged ? { ...outcome, is: before } : outcome);
   }
@@ -88,7 +122,7 @@ export class Report {
     return this.#where(({ is }) => kinds.includes(is));
   }
 
-  async print(screen: Screen, { verb, isDry, wakes, fields }: Wording): Promise<void> {
+  async print(screen: Screen, { verb, isDry, wakes, keepsIds, fields }: Wording): Promise<void> {
     const written = this.named("copied", "replaced"), replaced = this.named("replaced");
     const [unchanged, kept] = [this.named("unchanged").length, this.named("kept").length];
     const otherOffsets = this.#where(({ hasOtherOffsets }) => hasOtherOffsets);
@@ -101,6 +135,10 @@ export class Report {
       texts(this.named("failed"), "why"),
     ];
     const { messages, bytes, deleted } = this;
+    const subscriptions = Array.from(
+      this.subscriptions,
+      ([id, { is, why }]) => ({ subscription: id.replace(/^\//, ""), result: is, message: why }),
+    );
     await screen.result({
       ...fields,
       dry_run: isDry || undefined,
@@ -111,6 +149,9 @@ export class Report {
       kept,
       deleted,
       held,
+      held_streams: this.#where(({ hasHeldJobs }) => hasHeldJobs).length,
+      subscriptions,
+      omitted: [...this.omissions],
       replaced,
       offsets_changed: isDry ? undefined : otherOffsets,
       remarks,
@@ -129,6 +170,16 @@ export class Report {
     for (const { stream, message } of [...remarks, ...conflicts, ...failures]) {
       await screen.line(`${stream}: ${message}`);
     }
+    for (const { subscription, result, message } of subscriptions) {
+      const text = {
+        held: `${isDry ? "would be " : ""}${verb}`,
+        kept: message,
+        omitted: `left out, because ${message}`,
+        failed: message,
+      }[result];
+      if (text !== undefined) await screen.line(`subscription ${subscription}: ${text}`);
+    }
+    for (const what of this.omissions) await screen.line(`left out: ${what}`);
     const areAllOther = otherOffsets.length > 1 &&
       otherOffsets.length === written.length + unchanged;
     for (const name of areAllOther ? [] : otherOffsets) {
@@ -148,17 +199,8 @@ export class Report {
         plural(kept, "stream")
       } still there and left alone; to go back to the backup, add --overwrite`,
     );
-    const buckets = new Set(
-      this.#where(({ held = 0 }) => held > 0).map((path) => bucketOf(path.slice(1))),
-    );
-    const resume = `ursulactl subscriptions resume${
-      buckets.size === 1 ? ` --bucket ${[...buckets]}` : ""
-    }`;
-    await line(
-      held,
-      `${plural(held, "message")} for later held until you run: ${resume}`,
-    );
-    if (!wakes && written.length > 0) {
+    const lacksCursors = this.omissions.size > 0 || !keepsIds;
+    if (!wakes && written.length > 0 && lacksCursors) {
       await screen.note(
         "workers don't get these messages, even those that they hadn't processed yet; " +
           "with --wake-workers, they get all of them",
@@ -169,7 +211,6 @@ export class Report {
           "delete those whose jobs should run, and run this again",
       );
     }
-    if (isDry || written.length + unchanged === 0) return;
     const offsets = areAllOther
       ? "; all offsets have changed"
       : otherOffsets.length === 0
@@ -178,24 +219,57 @@ export class Report {
     const which = conflicts.length + failures.length + remarks.length > 0
       ? "compared the others"
       : "compared";
-    await screen.line(`${which}: all these messages are in the target${offsets}`);
+    const compared = isDry ? 0 : written.length + unchanged;
+    await line(compared, `${which}: all these messages are in the target${offsets}`);
+    const holds = this.#holdsText(held, isDry);
+    if (holds !== undefined) await screen.line(holds);
   }
 
-  /** @throws {CliError} if a stream is not as in the source */
-  check(verb: Wording["verb"], isDry: boolean): void {
-    const conflicts = this.named("conflict").length, failures = this.named("failed").length;
-    if (conflicts + failures === 0) return;
-    const advice = [
-      ...conflicts > 0
-        ? ["to replace what the target has, add --overwrite, or choose other names"]
-        : [],
-      ...failures > 0 ? ["once the cause is gone, run this again"] : [],
+  #holdsText(messages: number, isDry: boolean): string | undefined {
+    const subscriptions = this.#subscriptionsThatAre("held");
+    const streams = this.#where(({ hasHeldJobs }) => hasHeldJobs).length;
+    const held = [
+      ...subscriptions > 0 ? [plural(subscriptions, "subscription")] : [],
+      ...streams > 0 ? [`the jobs of ${plural(streams, "stream")}`] : [],
+      ...messages > 0 ? [`${plural(messages, "message")} for later`] : [],
     ];
-    throw new CliError(
-      `${plural(conflicts + failures, "stream")} ${isDry ? "would not be" : "not"} ${verb}; ${
-        advice.join("; ")
-      }`,
-    );
+    if (held.length === 0) return undefined;
+    const paths = this.#where(({ held = 0, hasHeldJobs }) => held > 0 || hasHeldJobs);
+    const buckets = new Set(subscriptions > 0 ? [] : paths.map((path) => bucketOf(path.slice(1))));
+    const bucket = this.#bucket ?? (buckets.size === 1 ? `${[...buckets]}` : undefined);
+    const resume = `ursulactl subscriptions resume${bucket ? ` --bucket ${bucket}` : ""}`;
+    return `${held.join(" and ")} ${isDry ? "would be " : ""}held until you run: ${resume}`;
+  }
+
+  #subscriptionsThatAre(is: SubscriptionOutcome["is"]): number {
+    return [...this.subscriptions.values()].filter((outcome) => outcome.is === is).length;
+  }
+
+  /** Whether all streams and subscriptions are as in the source. */
+  get isComplete(): boolean {
+    return this.named("conflict", "failed").length + this.#subscriptionsThatAre("failed") === 0;
+  }
+
+  /**
+   * @param isPair whether the two sides have been a primary and its standby
+   * @throws {CliError} unless the report is complete
+   */
+  check(verb: Wording["verb"], isDry: boolean, isPair: boolean = false): void {
+    if (this.isComplete) return;
+    const streams = this.named("conflict", "failed").length;
+    const subscriptions = this.#subscriptionsThatAre("failed");
+    const kinds = new Set(this.#outcomes.values().flatMap(({ kind }) => kind ? [kind] : []));
+    // `--overwrite` would apply to all streams.
+    if ((isPair || kinds.has("diverged")) && kinds.delete("other")) kinds.add("diverged");
+    const advice = [...kinds].sort().flatMap((kind) => ADVICE[kind] ?? []);
+    if (this.named("failed").length + subscriptions > 0) {
+      advice.push("once the cause is gone, run this again");
+    }
+    const what = [
+      ...streams > 0 ? [plural(streams, "stream")] : [],
+      ...subscriptions > 0 ? [plural(subscriptions, "subscription")] : [],
+    ].join(" and ");
+    throw new CliError([`${what} ${isDry ? "would not be" : "not"} ${verb}`, ...advice].join("; "));
   }
 
   #where(test: (outcome: Outcome) => boolean | undefined): string[] {

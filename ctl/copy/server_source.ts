@@ -1,7 +1,14 @@
 import { pathsOf } from "../../client/encoding/path.ts";
-import { type FoldJson, formatOffset } from "../../protocol/mod.ts";
+import {
+  type CopiedMessage,
+  type CopiedSubscriptions,
+  type CopyChanges,
+  type FoldJson,
+  formatOffset,
+} from "../../protocol/mod.ts";
 import { CallError } from "../client.ts";
 import { CliError } from "../errors.ts";
+import { ChangeFeed } from "./changes.ts";
 import { bucketsIn, streamsIn } from "./listing.ts";
 import type { Place } from "./place.ts";
 import { openProtocolStream } from "./protocol_reader.ts";
@@ -11,15 +18,32 @@ import {
   type Listed,
   type Source,
   type SourceBucket,
+  type SourceDescription,
   type SourcePath,
   type SourceStream,
 } from "./source.ts";
-import { describePath, ursulaBucket, ursulaStream } from "./ursula_reader.ts";
+import { without } from "./state.ts";
+import { type Transfers, transfersIn } from "./transfers.ts";
+import {
+  capturePath,
+  describePath,
+  listScheduled,
+  scheduleChanged,
+  subscriptionsIn,
+  ursulaBucket,
+  ursulaStream,
+} from "./ursula_reader.ts";
 
 /** Named streams in one batch. */
 const BATCH_NAMES = 1_000;
 
-/** What a server turns out to be: this release or a later one, an older one, or anything else. */
+const STATE = "producers, inputs, subscriptions and their open jobs";
+const WITHOUT_RIGHT =
+  `${STATE}, because the source's token lacks the scope write or the right manage`;
+const WITHOUT_UPGRADE = `${STATE}, because the source runs an older release`;
+const WITHOUT_ROUTES = `the times of messages, ${STATE}, because the source doesn't show them`;
+
+/** What a server turns out to be: an Ursula with routes for copies, an older one, or anything else. */
 type Kind = "ursula" | "older" | "other";
 
 /** Options of a {@linkcode ServerSource}. */
@@ -28,8 +52,10 @@ export interface ServerSourceOptions {
   readonly place: Place;
   /** The streams, if the operator has named them. */
   readonly names: readonly string[] | undefined;
-  /** The path of a stream, in case the server is no Ursula. */
-  readonly pathOf: (name: string) => string;
+  /** How the path of a stream can be spelled, in case the server is no Ursula. */
+  readonly pathsOf: (name: string) => readonly string[];
+  /** Called with what the source doesn't give out. */
+  readonly omit: (what: string) => void;
   /** Tells the operator something. */
   readonly note: (text: string) => Promise<void>;
 }
@@ -37,10 +63,46 @@ export interface ServerSourceOptions {
 /** A running server of the protocol. */
 export class ServerSource implements Source {
   readonly #options: ServerSourceOptions;
+  readonly #names: ReadonlySet<string> | undefined;
+  readonly #feed: ChangeFeed;
   #kind: Promise<Kind> | undefined;
 
   constructor(options: ServerSourceOptions) {
     this.#options = options;
+    this.#names = options.names && new Set(options.names);
+    this.#feed = new ChangeFeed(options.remote, options.place);
+  }
+
+  /** Whether the operator has named the streams. */
+  get isNamed(): boolean {
+    return this.#names !== undefined || this.#options.place.isStream;
+  }
+
+  includes(name: string): boolean {
+    return this.#names?.has(name) ?? this.#options.place.includes(name);
+  }
+
+  /** What has changed since the last call; undefined if the server doesn't say. */
+  changes(): Promise<CopyChanges | undefined> {
+    return this.#ifSupported(() => this.#feed.next());
+  }
+
+  /** Undefined if the server keeps no records. */
+  transfers(): Promise<Transfers | undefined> {
+    return this.#ifSupported(() => transfersIn(this.#options.remote, this.#options.place));
+  }
+
+  async subscriptions(): Promise<CopiedSubscriptions | undefined> {
+    const { remote, place } = this.#options;
+    return await this.#ifSupported(() => subscriptionsIn(remote, place.text));
+  }
+
+  /** Another server can respond in any way, but an Ursula's error must not be taken for its age. */
+  async #ifSupported<T>(request: () => Promise<T>): Promise<T | undefined> {
+    const kind = await this.#kind;
+    if (kind === "other" || kind === "older") return undefined;
+    const others = kind === undefined ? [200, 400, 403, 404, 405] : [];
+    return await request().catch(unless("not_found", "upgrade_unfinished", ...others));
   }
 
   async buckets(): Promise<readonly string[]> {
@@ -71,22 +133,27 @@ export class ServerSource implements Source {
     }
   }
 
-  async open(name: string): Promise<SourcePath> {
-    const { remote, pathOf } = this.#options;
+  async open(name: string, since: string = "all"): Promise<SourcePath> {
+    const { remote, omit } = this.#options;
     const kind = await this.#kindAt(name);
     if (kind === "ursula") {
-      const { cluster, stream } = await describePath(remote, name);
+      const captured = await this.#ifSupported(() => capturePath(remote, name, { since }));
+      const { cluster, stream } = captured ?? await describeOlder(remote, name);
+      if (stream && !stream.work) omit(captured ? WITHOUT_RIGHT : WITHOUT_UPGRADE);
       return {
         cluster,
         isExact: true,
         stream: stream ? ursulaStream(remote, name, stream) : undefined,
       };
     }
-    const stream = kind === "older"
-      ? await this.#openOlder(name)
-      : await openProtocolStream(remote, pathOf(name));
-    const path = kind === "older" ? pathsOf(name).flat : pathOf(name);
-    return { cluster: remote.url + path, isExact: false, stream };
+    omit(WITHOUT_ROUTES);
+    const paths = kind === "older" ? [pathsOf(name).flat] : this.#options.pathsOf(name);
+    let stream: SourceStream | undefined;
+    for (const path of new Set(paths)) {
+      stream ??=
+        await (kind === "older" ? this.#openOlder(name) : openProtocolStream(remote, path));
+    }
+    return { cluster: remote.url + paths.at(-1), isExact: false, stream };
   }
 
   async #openOlder(name: string): Promise<SourceStream | undefined> {
@@ -136,6 +203,30 @@ export class ServerSource implements Source {
       return "older";
     }
   }
+}
+
+/** Without a route for both, scheduled messages only fit a tail if they are the same before and after. */
+async function describeOlder(
+  remote: Remote,
+  name: string,
+): Promise<{ readonly cluster: string; readonly stream: SourceDescription | null }> {
+  let { cluster, stream } = await describePath(remote, name);
+  let scheduled: CopiedMessage[] = [];
+  if (stream?.messages_for_later) {
+    const query = { incarnation: stream.incarnation };
+    const before = await listScheduled(remote, name, query);
+    ({ cluster, stream } = await describePath(remote, name));
+    scheduled = without(before, without(before, await listScheduled(remote, name, query)));
+    if (scheduled.length !== stream?.messages_for_later) throw scheduleChanged();
+  }
+  if (stream === null) return { cluster, stream };
+  const { incarnation, first_offset, first_position, tail_offset, tail_position: to } = stream;
+  const shift = Number(tail_offset) - to;
+  // It doesn't say where a recovery has left a gap.
+  const offsets = Number(first_offset) - first_position === shift
+    ? [{ incarnation, shift, to }]
+    : undefined;
+  return { cluster, stream: { ...stream, scheduled, offsets, history: offsets } };
 }
 
 function withoutList(error: unknown): never {

@@ -4,16 +4,24 @@
  * @module
  */
 
-import type { CopiedSettings, StreamDescription } from "../../protocol/mod.ts";
+import type {
+  CapturedStream,
+  CopiedMessage,
+  CopiedSettings,
+  CopiedSubscriptions,
+  StreamDescription,
+} from "../../protocol/mod.ts";
 import { CliError } from "../errors.ts";
 import type { Piece } from "./pieces.ts";
 
+/** Older releases say less. Other servers have an empty incarnation, and no `tail_position`. */
+export type SourceDescription =
+  & Omit<StreamDescription, "tail_position" | "has_own_fold" | "has_forks">
+  & Partial<CapturedStream>;
+
 /** A stream in a source. Its data can be read as long as the source is at the batch with its name. */
 export interface SourceStream {
-  /** Other servers have an empty incarnation, and no `tail_position`. */
-  readonly description: Omit<StreamDescription, "tail_position" | "has_own_fold" | "has_forks"> & {
-    readonly tail_position?: number;
-  };
+  readonly description: SourceDescription;
   /** What of it can't be copied. */
   readonly omission?: string | undefined;
   /** Returns the messages from an offset on, at least up to the end in the description. */
@@ -22,19 +30,8 @@ export interface SourceStream {
   base(): Promise<Uint8Array>;
   /** The module of its fold. */
   module(): Promise<Uint8Array>;
-  /** Its messages for later. */
-  waiting(): Promise<WaitingMessage[]>;
-}
-
-/** A message for later. */
-export interface WaitingMessage {
-  readonly id: string;
-  readonly key: string | undefined;
-  /** As an RFC 3339 time. */
-  readonly deliverAt: string;
-  readonly isHeld: boolean;
-  /** As in an append. */
-  readonly body: Uint8Array;
+  /** Its scheduled messages, exactly those that aren't before the end in the description. */
+  scheduled(): Promise<CopiedMessage[]>;
 }
 
 /** What a source has at a path. */
@@ -73,14 +70,32 @@ export interface Source {
   bucket(id: string): Promise<SourceBucket | undefined>;
   /** The streams. A caller must be done with one batch before it asks for the next. */
   batches(): AsyncIterable<readonly Listed[]>;
-  open(name: string): Promise<SourcePath>;
+  /** @param since an earlier `as_of`, if only newer producers and inputs are needed */
+  open(name: string, since?: string): Promise<SourcePath>;
+  /** Those of the wanted streams; undefined if the source doesn't say. */
+  subscriptions(): Promise<CopiedSubscriptions | undefined>;
 }
 
 /** A stream has changed since it was described, so the work has to be planned again. */
 export class Changed extends CliError {}
 
 /** The target has something that only `--overwrite` may delete. The message says what. */
-export class Conflict extends CliError {}
+export class Conflict extends CliError {
+  readonly kind: ConflictKind;
+
+  constructor(message: string, kind: ConflictKind = "diverged") {
+    super(message);
+    this.kind = kind;
+  }
+}
+
+/**
+ * - `other`: the target has an unrelated stream
+ * - `diverged`: its stream may have the only copy of some messages
+ * - `written`: somebody is writing to it
+ * - `deleted`, `erased`: the target, or the source of a failback, has deleted its copy
+ */
+export type ConflictKind = "other" | "diverged" | "written" | "deleted" | "erased";
 
 /** No other stream would fare better. */
 export class Hopeless extends CliError {}

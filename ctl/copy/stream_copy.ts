@@ -5,243 +5,287 @@
  * @module
  */
 
-import { type CopiedSettings, parseOffset, type StreamDescription } from "../../protocol/mod.ts";
-import { digestOf, hasSameMessages } from "./compare.ts";
-import { inBatches, isJsonType, type Piece, skipping } from "./pieces.ts";
-import { formatProgress, isUntouched, originOf, type Progress, progressOf } from "./progress.ts";
-import { Changed, Conflict, lostMessages, type SourcePath, type SourceStream } from "./source.ts";
-import { type Target, TargetStream } from "./target.ts";
-import { ursulaStream } from "./ursula_reader.ts";
+import {
+  type CapturedPath,
+  type CapturedStream,
+  type CopiedMessage,
+  type CopyPublication,
+  type CopyStep,
+  parseOffset,
+} from "../../protocol/mod.ts";
+import { CliError } from "../errors.ts";
+import { inBatches, type Piece, skipping, upTo } from "./pieces.ts";
+import { isCopyOf, type Original, planFor } from "./plan.ts";
+import {
+  formatNote,
+  formatProgress,
+  type Note,
+  noteOf,
+  type Progress,
+  progressOf,
+} from "./progress.ts";
+import { ownLimitsOf, type RetentionRule } from "./retention.ts";
+import { Changed, Conflict, lostMessages, type SourceStream } from "./source.ts";
+import {
+  digestOf,
+  hasWork,
+  partsOf,
+  type ScheduleChange,
+  storedBytesOf,
+  without,
+} from "./state.ts";
+import type { TargetCursor } from "./subscriptions.ts";
+import type { Target } from "./target.ts";
+import { TargetStream } from "./target_stream.ts";
 
 const NO_MESSAGES: Piece = { bytes: new Uint8Array(0), lengths: [] };
 
-/** What to do with the stream that the target has. */
-export type Plan =
-  /** There is none, or an empty one that can be used. */
-  | "create"
-  /** It is a copy of the source, which may have more. */
-  | "continue"
-  /** It is a complete copy that others have written to since. */
-  | "leave"
-  /** It is the very stream that is in the backup. */
-  | "keep"
-  | "replace";
-
-/** How a stream is copied. */
-export interface Rules {
-  /** Whether to replace whatever differs. */
-  readonly overwrites: boolean;
-  /** Whether a copy follows its source when that is deleted or replaced. */
-  readonly mirrors: boolean;
-  readonly compares: boolean;
+/** Options of a {@linkcode StreamCopy}. */
+export interface StreamCopyOptions {
+  readonly source: SourceStream & Original;
+  readonly scheduled: readonly CopiedMessage[];
+  readonly cursors: readonly TargetCursor[];
+  readonly target: Target;
+  /** In the target. */
+  readonly name: string;
+  /** Marks the streams that this command publishes. */
+  readonly run: string;
+  readonly keepsIds: boolean;
+  readonly isLive: boolean;
   readonly wakes: boolean;
+  readonly retention: RetentionRule;
+  /** Called when the target has stored a step. */
+  readonly onPiece: (piece: Piece) => void;
 }
 
 /** What an attempt has found out. */
 export interface Copied {
   /** Whether offsets of the source don't work in the target. */
   readonly hasOtherOffsets: boolean;
-  readonly held: number;
-  /** What the operator should know. */
-  readonly remark: string | undefined;
+  /** Whether somebody had written to the source. A scheduled message that has appeared doesn't count. */
+  readonly hasNews: boolean;
 }
 
-/** See the top of this file. */
+/** See the top of this file. All methods can throw {@linkcode Changed} and {@linkcode Conflict}. */
 export class StreamCopy {
-  readonly #source: SourceStream;
-  readonly #isExact: boolean;
-  readonly #origin: string;
-  readonly #target: Target;
-  readonly #name: string;
-  readonly #rules: Rules;
+  readonly #options: StreamCopyOptions;
+  /** What the last step stores. */
+  readonly #note: Note;
 
-  constructor(
-    from: SourcePath & { readonly name: string; readonly stream: SourceStream },
-    target: Target,
-    name: string,
-    rules: Rules,
-  ) {
-    this.#source = from.stream;
-    this.#isExact = from.isExact;
-    // The name of another server's stream depends on how the command line refers to it.
-    this.#origin = originOf(from.cluster, from.isExact ? from.name : "");
-    this.#target = target;
-    this.#name = name;
-    this.#rules = rules;
+  constructor(options: StreamCopyOptions) {
+    const { source: { description }, scheduled, cursors, run } = this.#options = options;
+    const open = cursors.filter((cursor) =>
+      hasWork(cursor, description) || cursor.adopted.length > 0
+    );
+    this.#note = {
+      run,
+      digest: digestOf(description, scheduled, open.map((one) => ({ ...one, exact: undefined }))),
+      asOf: description.work && description.as_of,
+      writtenMs: description.written_ms,
+    };
   }
 
-  /** Changes nothing. @throws {Conflict} */
-  plan(present: StreamDescription | null): Plan {
-    if (present === null) return "create";
-    const source = this.#source.description;
-    if (present.incarnation === source.incarnation) {
-      return this.#rules.overwrites ? "replace" : "keep";
+  /** Builds a draft, and publishes it in place of what the path has, unless that has changed. */
+  async build({ stream: old, has_draft }: CapturedPath): Promise<Copied> {
+    const { source, scheduled, target, name, retention } = this.#options;
+    const { ttl, expires_at } = source.description;
+    if (old?.has_forks) {
+      throw new CliError(
+        "it can't be replaced while it has forks; delete them, or use another name",
+      );
     }
-    const progress = progressOf(present);
-    if (progress === undefined) {
-      if (isBlank(present, source)) return "create";
-      throw new Conflict("another stream has this name");
+    if (old?.is_fork) {
+      throw new CliError("a fork can't be replaced; delete it, or use another name");
     }
-    const isOwn = progress.origin === this.#origin;
-    if (progress.incarnation !== source.incarnation || !(isOwn || this.#isExact)) {
-      if (!isOwn) throw new Conflict("it is a copy of another stream, or from another cluster");
-      if (this.#rules.mirrors && isUntouched(present, progress)) return "replace";
-      throw new Conflict("the source has replaced the stream that it is a copy of");
-    }
-    // A recovery raises the offset of the end.
-    const hasAll = progress.offset === source.tail_offset || progress.tail === source.tail_position;
-    if (!isUntouched(present, progress)) {
-      if (hasAll && !this.#rules.overwrites) return "leave";
-      throw new Conflict("somebody has written to the copy, and the source has more, too");
-    }
-    const isAhead = progress.offset !== source.first_offset && progress.offset > source.tail_offset;
-    if (isAhead || progress.closed && !(source.closed && hasAll)) throw lostMessages();
-    // The source has deleted messages that the copy lacks, and a stream can't have a hole.
-    return source.first_position > progress.tail ? "replace" : "continue";
+    const known = has_draft ? await this.#usableDraft() : undefined;
+    const draft = known
+      ? new TargetStream(target, name, known, true)
+      : await TargetStream.createDraft(target, name, source.description.content_type);
+    const progress = known && progressOf(known) || await draft.begin(source, this.#start);
+    const present = known ? await target.scheduledOf(name, known, true) : [];
+    const change = {
+      cancelled: without(present, scheduled),
+      scheduled: without(scheduled, present),
+    };
+    const publish: CopyPublication = {
+      ...ownLimitsOf(source.description, await target.bucketOf(name), retention),
+      ttl,
+      expires_ms: expires_at === undefined ? undefined : Date.parse(expires_at),
+      replaces: old
+        ? { incarnation: old.incarnation, tail: old.tail_position, written_ms: old.written_ms }
+        : undefined,
+    };
+    const notes = { before: { ...this.#note, digest: undefined }, after: this.#note };
+    const end = await this.#write(draft, progress, change, notes, publish).catch(async (error) => {
+      if (!(error instanceof Conflict) || !known) throw error;
+      await target.discardDraft(name);
+      throw new Changed("the source has lost messages of an earlier attempt");
+    });
+    return { hasOtherOffsets: this.#hasOtherOffsets(end, draft.shift), hasNews: true };
   }
 
-  /**
-   * @param present what the target had when the plan was made
-   * @param onPiece called when the target has stored some messages
-   * @throws {Changed | Conflict}
-   */
-  async run(
-    plan: Exclude<Plan, "keep">,
-    present: StreamDescription | null,
-    onPiece: (piece: Piece) => void,
-  ): Promise<Copied> {
-    const source = this.#source, { description: original } = source;
-    if (plan === "replace" && present !== null) {
-      // A damaged source must not cost the stream that is there.
-      await digestOf(source, original.first_position, Infinity, false);
-      if (original.base !== undefined) await source.base();
-      await this.#target.delete(this.#name, present, true);
-      present = null;
-    }
-    if (present === null) {
-      await this.#target.create(this.#name, original);
-      present = await this.#describe();
-      if (!isBlank(present, original)) throw new Changed("somebody else has created it");
-    }
-    const copy = new TargetStream(this.#target, this.#name, present);
-    let progress = progressOf(present);
-    let held = 0;
-    if (plan !== "leave" || progress === undefined) {
-      await copy.adoptSettings(source);
-      const isNew = progress === undefined;
-      progress = await this.#append(copy, progress, onPiece);
-      if (!isNew && lacksSnapshot(present, original)) await copy.publish(source);
-      const waiting = await source.waiting();
-      if (!progress.closed) await copy.adoptWaiting(waiting);
-      held = waiting.length;
-    }
-    const remark = this.#rules.compares ? await this.compare(await this.#describe()) : undefined;
-    const shift = Number(present.tail_offset) - present.tail_position;
-    // If both sides were recovered, only the offsets from before that differ.
-    const beginsElsewhere = this.#isExact &&
-      parseOffset(original.first_offset) !== original.first_position + shift;
-    const hasOtherOffsets = progress.tail > 0 &&
-      (beginsElsewhere || parseOffset(progress.offset) !== progress.tail + shift);
-    return { hasOtherOffsets, held, remark: source.omission ?? remark };
+  /** Appends what the source has got since. */
+  async extend(present: CapturedStream, from: Progress): Promise<Copied> {
+    const { source, scheduled, target, name, retention } = this.#options, { description } = source;
+    const copy = new TargetStream(target, name, present, false), before = noteOf(present);
+    const isCurrent = before.digest === this.#note.digest && from.origin === source.origin;
+    const known = isCurrent ? [] : await target.scheduledOf(name, present, false);
+    const change = this.#scheduleChange(present, known);
+    const limits = ownLimitsOf(description, await target.bucketOf(name), retention);
+    await copy.adoptSettings(source, present, limits);
+    const isSameSource = isCopyOf(present, description);
+    const notes = {
+      before: { ...isSameSource && before, run: before.run, digest: undefined },
+      after: { ...this.#note, run: before.run },
+    };
+    const end = isCurrent ? from : await this.#write(copy, from, change, notes);
+    await copy.adoptSnapshot(source, present);
+    const delivered = storedBytesOf(change.cancelled, description.content_type);
+    const hasNews = !isCurrent && (end.tail - from.tail !== delivered ||
+      end.closed !== from.closed || without(scheduled, known).length > 0);
+    return { hasOtherOffsets: this.#hasOtherOffsets(end, copy.shift), hasNews };
   }
 
-  async #append(
-    copy: TargetStream,
-    before: Progress | undefined,
-    onPiece: (piece: Piece) => void,
-  ): Promise<Progress> {
-    const source = this.#source;
-    const {
-      incarnation,
-      first_offset,
-      first_position,
-      tail_offset,
-      base,
-      closed,
-      seq,
-      content_type,
-    } = source.description;
-    const start = {
+  /** For a stream that has more than its source. In a failback, it learns which jobs are finished. */
+  async leave(present: CapturedStream): Promise<Copied> {
+    const { source, scheduled, cursors, target, name, isLive } = this.#options;
+    const { description } = source, before = noteOf(present);
+    const copy = new TargetStream(target, name, present, false);
+    const isFailback = isLive && isCopyOf(description, present);
+    const isWritten = (before.writtenMs ?? description.written_ms) !== description.written_ms;
+    const { tail_offset: offset, tail_position: tail = progressOf(present)?.tail ?? 0 } =
+      description;
+    const end = { ...this.#start, offset, tail, closed: description.closed };
+    if (isFailback ? before.digest !== this.#note.digest : isWritten) {
+      const known = await target.scheduledOf(name, present, false);
+      if (without(scheduled, known).length > 0 || isFailback && known.length > scheduled.length) {
+        throw scheduleConflict();
+      }
+      const note = formatNote({ ...this.#note, run: before.run, asOf: undefined });
+      const step = { progress: formatProgress(end), note, cursors, live: true, shared: true };
+      if (isFailback) await copy.step(NO_MESSAGES, step);
+    }
+    return { hasOtherOffsets: this.#hasOtherOffsets(end, copy.shift), hasNews: false };
+  }
+
+  /** The progress before the first message. */
+  get #start(): Progress {
+    const { origin, description: { incarnation, first_offset, first_position } } =
+      this.#options.source;
+    return {
+      origin,
       incarnation,
       offset: first_offset,
       skip: 0,
       tail: first_position,
       closed: false,
     };
-    let progress: Progress = { ...before ?? start, origin: this.#origin };
-    let stored = before && formatProgress(before);
-    if (before === undefined && (first_position > 0 || base !== undefined)) {
-      await copy.begin(source, progress);
-      stored = formatProgress(progress);
-    }
-    const store = async (piece: Piece, next: Progress) => {
-      progress = next;
-      if (formatProgress(next) === stored) return;
-      await copy.append(piece, next, seq, this.#rules.wakes);
-      stored = formatProgress(next);
-      onPiece(piece);
+  }
+
+  /** Returns the draft of an earlier attempt, or discards it if the source has changed too much. */
+  async #usableDraft(): Promise<CapturedStream | undefined> {
+    const { source, target, name } = this.#options, { description } = source;
+    const { stream: draft } = await target.describe(name, true);
+    if (draft === null) return undefined;
+    const isSameSnapshot = description.base?.content_type === undefined ||
+      description.base.position === draft.base?.position;
+    // The producers of a newer backup could be ahead of this one's scheduled messages.
+    const isUsable = (noteOf(draft).writtenMs ?? 0) <= (description.written_ms ?? 0) &&
+      (draft.progress === undefined && !draft.fold ||
+        await target.hasFoldFor(name, draft, source)) &&
+      (draft.progress === undefined || isSameSnapshot) &&
+      draft.first_position <= description.first_position && continues(source, draft);
+    if (isUsable) return draft;
+    await target.discardDraft(name, draft.incarnation);
+  }
+
+  /** Messages that aren't held belong to the target's own users, unless the source has seen them. */
+  #scheduleChange(present: CapturedStream, known: readonly CopiedMessage[]): ScheduleChange {
+    const { source: { description }, scheduled } = this.#options;
+    const isFailback = isCopyOf(description, present), surplus = without(known, scheduled);
+    const isSeen = present.written_ms === present.copied_ms ||
+      isFailback && noteOf(description).writtenMs === present.written_ms;
+    if (isFailback && !isSeen && surplus.some(({ held }) => !held)) throw scheduleConflict();
+    const own = new Set(isSeen ? [] : surplus.filter(({ held }) => !held).map(({ key }) => key));
+    return {
+      cancelled: surplus.filter(({ held }) => held || isSeen),
+      scheduled: without(scheduled, known.filter(({ held }) => held))
+        .filter(({ key }) => key === undefined || !own.has(key)),
+      keepsOwn: own.size > 0,
     };
-    if (progress.closed) return progress;
-    const pieces = skipping(source.read(progress.offset), progress.skip);
-    for await (const piece of isJsonType(content_type) ? pieces : inBatches(pieces)) {
+  }
+
+  /** Writes the messages up to the described tail, and the state together with the last of them. */
+  async #write(
+    copy: TargetStream,
+    from: Progress,
+    change: ScheduleChange,
+    notes: { readonly before: Note; readonly after: Note },
+    publish?: CopyPublication,
+  ): Promise<Progress> {
+    const { source, cursors, keepsIds, isLive: live, wakes, onPiece } = this.#options;
+    const { history, closed, seq, work, tail_position = Infinity, tail_offset } =
+      source.description;
+    let progress = { ...from, origin: source.origin };
+    const store = async (piece: Piece, more: Partial<CopyStep> = {}): Promise<void> => {
       const { bytes: { length }, offset } = piece;
-      await store(piece, {
+      progress = {
         ...progress,
         offset: offset ?? progress.offset,
         skip: offset === undefined ? progress.skip + length : 0,
         tail: progress.tail + length,
-        closed: closed && offset === tail_offset,
+        closed: more.closed ?? progress.closed,
+      };
+      await copy.step(piece, {
+        progress: formatProgress(progress),
+        note: formatNote(notes.before),
+        lineage: keepsIds ? history : undefined,
+        cursors: publish && !more.publish ? undefined : cursors,
+        shared: change.keepsOwn,
+        ...{ live, wakes, ...more },
+      });
+      onPiece(piece);
+    };
+    let last = NO_MESSAGES;
+    const pieces = skipping(source.read(from.offset), from.skip);
+    for await (const piece of inBatches(upTo(pieces, tail_position - from.tail, tail_offset))) {
+      if (last !== NO_MESSAGES) await store(last);
+      last = piece;
+    }
+    const isShort = tail_position < Infinity && progress.tail + last.bytes.length !== tail_position;
+    if (isShort || last.offset === undefined && progress.skip + last.bytes.length > 0) {
+      throw lostMessages();
+    }
+    const parts = partsOf(work, change);
+    const end = { note: formatNote(notes.after), closed, closed_by: work?.closed_by, publish };
+    for (const [at, part] of parts.entries()) {
+      await store(at === 0 ? last : NO_MESSAGES, {
+        seq,
+        ...part,
+        ...at === parts.length - 1 && end,
       });
     }
-    if (progress.skip > 0) throw lostMessages();
-    await store(NO_MESSAGES, { ...progress, closed });
     return progress;
   }
 
-  /** Changes nothing. Returns what the operator should know. @throws {Conflict} if the messages differ */
-  async compare(present: StreamDescription | null): Promise<string | undefined> {
-    const original = this.#source.description, progress = present && progressOf(present);
-    if (!present || progress?.incarnation !== original.incarnation) {
-      return "it was not compared, because it was created or deleted after the copy";
-    }
-    const { tail } = progress;
-    const copy = ursulaStream(this.#target.remote, this.#name, present);
-    const isSame = present.tail_position >= tail &&
-      await hasSameMessages(this.#source, copy, tail, this.#isExact);
-    if (!isSame) throw new Conflict("its messages differ from those in the source");
-    const isBehind = original.tail_position === undefined
-      ? progress.offset < original.tail_offset
-      : tail < original.tail_position;
-    if (isBehind) return "the source has got more messages since the copy";
-    const settingsOf = ({ max_age, max_bytes, fold }: CopiedSettings) =>
-      `${[max_age, max_bytes, fold?.builtin, fold?.trim]}`;
-    return settingsOf(present) === settingsOf(original)
-      ? undefined
-      : "its limits or its fold differ from those in the source, for example because of its bucket";
-  }
-
-  async #describe(): Promise<StreamDescription> {
-    const { stream } = await this.#target.describe(this.#name);
-    if (stream === null) throw new Changed("it has ended in the target");
-    return stream;
+  #hasOtherOffsets({ offset, tail }: Progress, shift: number): boolean {
+    const { isExact, description: { first_offset, first_position } } = this.#options.source;
+    // If both sides were recovered, only the offsets from before that differ.
+    const beginsElsewhere = isExact && parseOffset(first_offset) !== first_position + shift;
+    return tail > 0 && (beginsElsewhere || parseOffset(offset) !== tail + shift);
   }
 }
 
-/** Whether a stream is as a copy creates it. An attempt can be interrupted right after that. */
-function isBlank(present: StreamDescription, source: SourceStream["description"]): boolean {
-  const endOf = (time: string | undefined) => time && Date.parse(time);
-  return present.progress === undefined && present.tail_position === 0 && !present.closed &&
-    present.base === undefined && present.messages_for_later === 0 &&
-    present.content_type === source.content_type && present.ttl === source.ttl &&
-    endOf(present.expires_at) === endOf(source.expires_at);
+function continues(source: Original, draft: CapturedStream): boolean {
+  if (draft.progress !== undefined && !isCopyOf(draft, source.description)) return false;
+  try {
+    return ["create", "continue"].includes(planFor(source, draft, false).is);
+  } catch (error) {
+    if (error instanceof Conflict) return false;
+    throw error;
+  }
 }
 
-/** Whether the source has got a snapshot since the copy began. A fold that trims makes its own. */
-function lacksSnapshot(
-  present: StreamDescription,
-  { base, fold }: SourceStream["description"],
-): boolean {
-  if (base?.content_type === undefined || fold?.trim === true || present.fold?.trim) return false;
-  const own = present.base?.content_type === undefined ? undefined : present.base;
-  return base.position >= present.first_position && base.position !== own?.position;
+function scheduleConflict(): Conflict {
+  return new Conflict("both sides have changed it, and their scheduled messages differ");
 }

@@ -8,91 +8,142 @@ import { Buffer } from "node:buffer";
 import type { WaitingPage } from "../../client/writing/scheduled.ts";
 import { readMultipart } from "../../client/encoding/multipart.ts";
 import { pathsOf } from "../../client/encoding/path.ts";
-import type {
-  CopiedSettings,
-  FoldJson,
-  PathDescription,
-  StreamDescription,
+import {
+  type CapturedPath,
+  type CopiedMessage,
+  type CopiedSettings,
+  type CopiedSubscriptions,
+  COPY_DRAFT,
+  COPY_PATHS,
+  type FoldJson,
+  type PathDescription,
 } from "../../protocol/mod.ts";
 import { CallError } from "../client.ts";
 import { type Gatherer, isJsonType, PIECE_BYTES } from "./pieces.ts";
-import { asChange, readPieces } from "./protocol_reader.ts";
-import { type Remote, type Reply, unless } from "./remote.ts";
-import type { SourceBucket, SourceStream, WaitingMessage } from "./source.ts";
+import { asChange, readPieces, uncached } from "./protocol_reader.ts";
+import { type Call, type Remote, type Reply, unless } from "./remote.ts";
+import { Changed, type SourceBucket, type SourceDescription, type SourceStream } from "./source.ts";
+import { idOf, without } from "./state.ts";
 
 const AS_MODULE = { headers: { accept: "application/wasm" } };
 
-/** @throws {CallError} with `not_found` if the node runs an older release */
-export async function describePath(remote: Remote, name: string): Promise<PathDescription> {
-  const found = await remote.json<PathDescription | null>(`${pathsOf(name).bucketed}/copy`);
-  if (typeof found?.cluster === "string" && found.stream !== undefined) return found;
+const COMMA = Uint8Array.of(0x2c);
+
+/** Gets JSON from a route for copies, past any cache. @throws {CallError} also if it is no Ursula's */
+export async function jsonFor<T extends { readonly cluster: string }>(
+  remote: Remote,
+  path: string,
+  query?: Readonly<Record<string, string>>,
+  call?: Call,
+): Promise<T> {
+  const found = await remote.json<T | null>(uncached(path, query), call);
+  if (typeof found?.cluster === "string") return found;
   throw new CallError(`${remote.url} is not an Ursula`, 200);
+}
+
+/** For releases without {@linkcode capturePath}. @throws {CallError} with `not_found` if it is older still */
+export function describePath(remote: Remote, name: string): Promise<PathDescription> {
+  return jsonFor(remote, `${pathsOf(name).bucketed}/copy`);
+}
+
+/** A stream or its draft, with its state. @throws {CallError} */
+export function capturePath(
+  remote: Remote,
+  name: string,
+  query: Readonly<Record<string, string>>,
+  isDraft: boolean = false,
+): Promise<CapturedPath> {
+  const headers = { [COPY_DRAFT]: isDraft ? "true" : undefined };
+  return jsonFor(remote, `${pathsOf(name).bucketed}/copy-state`, query, { headers });
+}
+
+/** The subscriptions that can have streams with a prefix. @throws {CallError} */
+export function subscriptionsIn(remote: Remote, prefix: string): Promise<CopiedSubscriptions> {
+  return jsonFor(remote, COPY_PATHS.subscriptions, { prefix });
 }
 
 /** Gives access to the data of a stream that was just described. */
 export function ursulaStream(
   remote: Remote,
   name: string,
-  description: StreamDescription,
+  description: SourceDescription,
 ): SourceStream {
-  const { flat, bucketed } = pathsOf(name);
-  const { incarnation } = description, same = `incarnation=${incarnation}`;
-  const bytesAt = async (path: string, call = {}) =>
-    (await remote.send(`${bucketed}/${path}?${same}`, call).catch(asChange)).bytes;
-  const isJson = isJsonType(description.content_type);
-  const query = `${same}&max_bytes=${PIECE_BYTES}`;
-  // JSON shows by itself where its messages end, and is compressed then.
-  const request = (offset: string) =>
+  const { bucketed } = pathsOf(name), { incarnation, content_type } = description;
+  const bytesAt = async (path: string, call?: Call): Promise<Uint8Array> =>
+    (await remote.send(uncached(`${bucketed}/${path}`, { incarnation }), call).catch(asChange))
+      .bytes;
+  // Only parts have the times of messages, and reading them extends no TTL.
+  const request = (offset: string): Promise<Reply> =>
     remote.open(
-      isJson ? `${flat}?offset=${offset}&${query}` : `${bucketed}/copy/${offset}?${query}`,
+      uncached(`${bucketed}/copy/${offset}`, { incarnation, max_bytes: `${PIECE_BYTES}` }),
     );
+  const gather = (reply: Reply, into: Gatherer): Promise<void> =>
+    gatherParts(reply, into, isJsonType(content_type));
   return {
     description,
-    read: (offset) => readPieces(description, offset, request, isJson ? undefined : gatherParts),
+    read: (offset) => readPieces(description, offset, request, gather),
     base: () => bytesAt(`copy-base/${description.base?.offset}`),
     module: () => bytesAt("fold", AS_MODULE),
-    async waiting() {
-      const found: WaitingMessage[] = [];
-      let after: string | null = description.messages_for_later > 0 ? "" : null;
-      while (after !== null) {
-        const page = await waitingPage(remote, name, { incarnation, ...after && { after } });
-        found.push(...page.messages);
-        after = page.next;
-      }
-      return found;
-    },
+    scheduled: () => scheduledOf(remote, name, description, false),
   };
 }
 
-/** Lists some messages for later. @throws {CallError | Changed} */
-export async function waitingPage(
+/** Adds the other pages to the scheduled messages of a description. @throws {CallError | Changed} */
+export async function scheduledOf(
   remote: Remote,
   name: string,
-  query: { readonly incarnation: string; readonly after?: string; readonly key?: string },
-): Promise<{ readonly messages: WaitingMessage[]; readonly next: string | null }> {
-  const search = Object.entries(query).map(([name, value]) =>
-    `${name}=${encodeURIComponent(value)}`
-  );
-  const path = `${pathsOf(name).bucketed}/later?${search.join("&")}`;
-  const { messages, next } = await remote.json<WaitingPage>(path).catch(asChange);
-  return {
-    messages: messages.map(({ id, key, deliver_at, held, body, body_base64 = "" }) => ({
-      id,
-      key: key ?? undefined,
-      deliverAt: deliver_at,
-      isHeld: held,
-      body: body === undefined ? Buffer.from(body_base64, "base64") : Buffer.from(body),
-    })),
-    next,
+  { scheduled: first = [], messages_for_later: count, incarnation }: SourceDescription,
+  isDraft: boolean,
+): Promise<CopiedMessage[]> {
+  const all = [...first];
+  if (all.length >= count) return all;
+  const pageAfter = async (last?: CopiedMessage): Promise<readonly CopiedMessage[]> => {
+    const { stream } = await capturePath(remote, name, last ? { after: idOf(last) } : {}, isDraft);
+    if (stream?.incarnation !== incarnation) throw new Changed("it was replaced meanwhile");
+    return stream.scheduled;
   };
+  for (let page; (page = await pageAfter(all.at(-1))).length > 0;) all.push(...page);
+  // Messages are delivered in order. So while one of the first page waits, no later one was missed.
+  if (without(first, await pageAfter()).length === first.length) throw scheduleChanged();
+  return all;
 }
 
-async function gatherParts({ headers, body }: Reply, into: Gatherer): Promise<void> {
+/** A stream's scheduled messages couldn't be read together with its tail. */
+export function scheduleChanged(): Changed {
+  return new Changed("its messages for later keep changing");
+}
+
+/** Lists scheduled messages as clients do, which all releases support. @throws {CallError | Changed} */
+export async function listScheduled(
+  remote: Remote,
+  name: string,
+  query: { readonly incarnation: string; readonly key?: string },
+): Promise<CopiedMessage[]> {
+  const found: CopiedMessage[] = [];
+  for (let after: string | null = ""; after !== null;) {
+    const path = uncached(`${pathsOf(name).bucketed}/later`, { ...query, ...after && { after } });
+    const { messages, next }: WaitingPage = await remote.json<WaitingPage>(path).catch(asChange);
+    for (const { id, key, held, body, body_base64 } of messages) {
+      const [at_ms = 0, index = 0] = id.split("-").map((digits) => parseInt(digits, 36));
+      const encoded = body_base64 ?? Buffer.from(body ?? "").toString("base64");
+      found.push({ at_ms, index, key: key ?? undefined, held, body: encoded });
+    }
+    after = next;
+  }
+  return found;
+}
+
+async function gatherParts(
+  { headers, body }: Reply,
+  into: Gatherer,
+  isJson: boolean,
+): Promise<void> {
   const response = new Response(ReadableStream.from(body), { headers });
   try {
     for await (const part of readMultipart(response)) {
       into.add(part.body);
-      into.endMessage();
+      if (isJson) into.add(COMMA);
+      into.endMessageAt(part.time?.getTime() ?? 0);
     }
   } catch (error) {
     if (error instanceof CallError) throw error;

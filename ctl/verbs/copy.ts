@@ -1,13 +1,15 @@
 import { decodeText } from "../../protocol/mod.ts";
 import type { Context } from "../context.ts";
+import { ChangeFeed } from "../copy/changes.ts";
 import { Follower } from "../copy/follow.ts";
 import { CopyJob, OutOfReach } from "../copy/job.ts";
 import { parsePlaceUrl, Place, placeIn, type PlaceUrl, Renaming } from "../copy/place.ts";
 import { Remote } from "../copy/remote.ts";
 import { Report } from "../copy/report.ts";
 import { ServerSource } from "../copy/server_source.ts";
-import type { Rules } from "../copy/stream_copy.ts";
+import type { Listed } from "../copy/source.ts";
 import { Target } from "../copy/target.ts";
+import { CopyHistory, transfersIn } from "../copy/transfers.ts";
 import { CliError, messageOf, UsageError } from "../errors.ts";
 import { LongCommand } from "../long_command.ts";
 
@@ -60,51 +62,89 @@ export async function copy(
     : new Place((fromUrl?.path ?? from).replace(/\/?$/, "/"));
   const there = toUrl ? placeIn(toUrl) : new Place(to);
   const renaming = new Renaming(place, there.text === "" ? undefined : there);
+  const report = new Report(renaming.to.bucket);
   const source = new ServerSource({
     remote,
     place,
     names: lines?.map((line) => place.text + line),
-    pathOf: pathsLike(from, fromUrl, place),
+    pathsOf: pathsLike(from, fromUrl, place),
+    omit: (what) => report.omissions.add(what),
     note: (text) => screen.note(text),
   });
   const target = new Target(new Remote(toUrl ? [toUrl.server] : ownUrls, context.token));
   const isDry = options.dryRun === true;
-  const parts = { source, target, renaming, report: new Report(), isDry, isLive: true };
+  const { overwrite = false, wakeWorkers: wakes = false, timeout } = options;
   const follows = options.follow === true && !isDry;
+  const parts = {
+    ...{ source, target, renaming, report, isDry, wakes, run: newRun() },
+    ...{ isLive: true, mirrors: follows, retention: "source" } as const,
+    keepsIds: renaming.from.text === renaming.to.text,
+  };
   using command = new LongCommand(context, {
     nextStep: () => "run this again to continue",
     stopping: follows ? "copying the last changes" : undefined,
   });
-  if (follows) {
-    const job = new CopyJob({
-      ...parts,
-      patienceMs: Math.min(FOLLOW_PATIENCE_MS, options.timeout),
-    });
-    await follow(context, job, { ...rulesOf(options), mirrors: true, compares: false }, command);
+  const job = new CopyJob({
+    ...parts,
+    patienceMs: Math.min(follows ? FOLLOW_PATIENCE_MS : Infinity, timeout),
+  });
+  if (follows) await follow(context, job, source, overwrite, command);
+  const compare = (): Promise<void> => new CopyJob({ ...parts, patienceMs: timeout }).compare();
+  await runJob(context, report, follows ? compare : () => copyOnce(job, source, overwrite));
+  await report.print(screen, { ...parts, verb: "copied" });
+  if (report.streams + report.deleted === 0) {
+    await screen.note(`the source has no streams in ${place}`);
   }
-  const job = new CopyJob({ ...parts, patienceMs: options.timeout });
-  await runJob(context, job, () => follows ? job.compare() : job.run(rulesOf(options)));
-  await parts.report.print(screen, { verb: "copied", isDry, wakes: rulesOf(options).wakes });
-  const { streams, deleted } = parts.report;
-  if (streams + deleted === 0) await screen.note(`the source has no streams in ${place}`);
-  parts.report.check("copied", isDry);
+  report.check("copied", isDry, job.isFailback || job.history?.isPair);
 }
 
-/** The rules for going through all streams once. */
-export function rulesOf({ overwrite = false, wakeWorkers = false }: CopyingOptions): Rules {
-  return { overwrites: overwrite, wakes: wakeWorkers, mirrors: false, compares: true };
+/** Returns an id for a command. */
+export function newRun(): string {
+  return crypto.randomUUID().slice(0, 8);
+}
+
+/** Returns the time of each group of the target. Streams with later writes aren't overwritten. */
+export async function timesOf(target: Target, place: Place): Promise<readonly number[]> {
+  return (await target.supported(new ChangeFeed(target.remote, place).next())).times;
+}
+
+/** Reads what a copy has to know before its first stream. */
+async function begin(job: CopyJob, source: ServerSource, overwrites: boolean): Promise<void> {
+  const { target, renaming, mirrors } = job.options;
+  await job.retrying(async () => {
+    if (overwrites && job.beganMs.length === 0) job.beganMs = await timesOf(target, renaming.to);
+    const known = await target.supported(transfersIn(target.remote, renaming.to));
+    job.history = new CopyHistory(target.remote, renaming, known, await source.transfers());
+    if (mirrors && !source.isNamed) await job.history.store(true);
+  });
+}
+
+async function copyOnce(job: CopyJob, source: ServerSource, overwrites: boolean): Promise<void> {
+  await begin(job, source, overwrites);
+  const { history, options: { report, renaming, isDry, keepsIds } } = job;
+  // A record outlasts its streams, and the name of a folder can be personal data.
+  const isRecorded = keepsIds && !isDry && !source.isNamed && renaming.to.prefix === "";
+  const before = isRecorded ? await job.retrying(() => source.changes()) : undefined;
+  await job.run(overwrites);
+  if (!source.isNamed && (job.isFailback || history?.isFailback)) {
+    const unlessDone = async (stream: Listed): Promise<unknown> =>
+      report.outcomeOf(renaming.targetOf(stream.name)) ?? await job.copy(stream, overwrites);
+    await job.forEach(unlessDone, () => job.targetBatches());
+  }
+  if (before === undefined || history === undefined || report.created === 0) return;
+  history.advance(before.cluster, before.times, report.named("failed").length > 0);
+  await job.retrying(() => history.store());
 }
 
 /** Shows the progress of a job while it works. */
-export async function runJob(
+export async function runJob<T>(
   { screen }: Context,
-  job: CopyJob,
-  work: () => Promise<void>,
-): Promise<void> {
-  const { report } = job.options;
+  report: Report,
+  work: () => Promise<T>,
+): Promise<T> {
   const timer = setInterval(() => screen.progress(report.progress), TICK_MS);
   try {
-    await work();
+    return await work();
   } catch (error) {
     if (!(error instanceof OutOfReach)) throw error;
     throw new CliError(`${error.message}; run this again to continue`);
@@ -116,10 +156,11 @@ export async function runJob(
 async function follow(
   { screen }: Context,
   job: CopyJob,
-  rules: Rules,
+  source: ServerSource,
+  overwrites: boolean,
   command: LongCommand,
 ): Promise<void> {
-  const follower = new Follower(job, screen);
+  const follower = new Follower(job, source, screen);
   const { report } = job.options;
   let ticks = 0;
   const timer = setInterval(() => {
@@ -130,32 +171,44 @@ async function follow(
     screen.result({ ...follower.lag, streams, messages, bytes, trouble }).catch(() => {});
   }, TICK_MS);
   try {
-    await follower.run(rules, () => command.isInterrupted);
+    await follower.run(
+      overwrites,
+      () => begin(job, source, overwrites),
+      () => command.isInterrupted,
+    );
+    if (report.isComplete && !source.isNamed) {
+      await job.retrying(async () => await job.history?.store(false));
+    }
   } catch (error) {
     if (!command.isInterrupted) throw error;
     throw new CliError(`the copy is not complete (${follower.status}): ${messageOf(error)}`);
   } finally {
     clearInterval(timer);
   }
-  const { stuck } = follower.lag;
   await screen.line(
-    stuck === 0
+    report.isComplete
       ? "the target has everything, so you can switch to it; comparing both sides"
       : "some streams are stuck; comparing both sides",
   );
 }
 
-/** Other servers have their streams below the URL as it was given. */
+/**
+ * Other servers have their streams below the URL as it was given. The official ones don't decode paths,
+ * so `chat:1` and `chat%3A1` are two streams there, and an app can have used either.
+ */
 function pathsLike(
   text: string,
   url: PlaceUrl | undefined,
   place: Place,
-): (name: string) => string {
+): (name: string) => string[] {
   const given = url === undefined ? text : new URL(text).href.slice(url.server.length);
-  if (place.isStream) return () => given;
-  return (name) =>
-    given.replace(/\/?$/, "/") +
-    name.slice(place.text.length).split("/").map(encodeURIComponent).join("/");
+  if (place.isStream) return () => [given];
+  return (name) => {
+    const rest = name.slice(place.text.length);
+    const plain = rest.replace(/[^!-~]|[%?#\\]/gu, encodeURIComponent);
+    return [plain, rest.split("/").map(encodeURIComponent).join("/")]
+      .map((path) => given.replace(/\/?$/, "/") + path);
+  };
 }
 
 async function readNames({ machine }: Context, path: string): Promise<string[]> {

@@ -1,19 +1,28 @@
+import { RESTORE_HOLD_MS, type Transfer } from "../../protocol/mod.ts";
 import type { Context } from "../context.ts";
 import { type BackupChoice, ChosenBackup } from "../copy/chosen_backup.ts";
-import { CopyJob } from "../copy/job.ts";
+import { CopyJob, patiently } from "../copy/job.ts";
 import { Place, Renaming } from "../copy/place.ts";
 import { Remote } from "../copy/remote.ts";
 import { Report } from "../copy/report.ts";
+import { checkRestore } from "../copy/restore_check.ts";
+import { choiceAfter } from "../copy/restore_record.ts";
 import { Target } from "../copy/target.ts";
-import { CliError, UsageError } from "../errors.ts";
+import { forgetRestore, storeTransfer, transfersIn } from "../copy/transfers.ts";
+import { UsageError } from "../errors.ts";
 import { LongCommand } from "../long_command.ts";
 import { timeText } from "./backups.ts";
-import { type CopyingOptions, rulesOf, runJob } from "./copy.ts";
+import { type CopyingOptions, newRun, runJob, timesOf } from "./copy.ts";
+
+/** How often a long restore renews its record and its hold. */
+const RENEW_MS = RESTORE_HOLD_MS / 24;
 
 /** Options of {@linkcode restore}. */
 export interface RestoreOptions extends BackupChoice, CopyingOptions {
   /** Another name for the streams. */
   readonly as?: string;
+  /** What to do if retention would delete restored messages. By default, the command stops. */
+  readonly retention?: "keep" | "drop";
   readonly yes?: boolean;
 }
 
@@ -43,35 +52,58 @@ export async function restore(
   });
   // Letting go of the backup takes a request, during which the command can still be interrupted.
   await using _held = chosen;
-  const { summary: { id, at }, manifest, store } = await chosen.open(options);
+  const { overwrite = false, wakeWorkers: wakes = false, timeout: patienceMs } = options;
+  const urls = (await context.addresses()).map(({ httpUrl }) => httpUrl);
+  const target = new Target(new Remote(urls, context.token)),
+    report = new Report(renaming.to.bucket);
+  const ask = <T>(work: () => Promise<T>): Promise<T> =>
+    runJob(context, report, () => patiently({ report, patienceMs }, work));
+  const beganMs = overwrite ? await ask(() => timesOf(target, renaming.to)) : [];
+  const names = { kind: "restore", from: place.text, to: renaming.to.text } as const;
+  const { transfers } = await ask(() => target.supported(transfersIn(target.remote, renaming.to)));
+  const unfinished = transfers.find(({ kind, from, to }) =>
+    kind === names.kind && from === names.from && to === names.to
+  );
+  const choice = choiceAfter(unfinished, options);
+  if (choice !== options) {
+    await screen.line("continuing an unfinished restore; for another backup, add --backup");
+  }
+  const { summary: { id, at }, manifest, store } = await chosen.open(choice);
   if (options.backup === undefined) nextStep += ` with --backup ${id}`;
   await screen.line(`backup ${id}, as of ${timeText(at)}`);
+  const { run = newRun(), before = options.before } = unfinished?.source === id ? unfinished : {};
+  const record = { ...names, source: id, run, before };
+
   using source = await store.streams(manifest, place, bucket);
-  const urls = (await context.addresses()).map(({ httpUrl }) => httpUrl);
-  const target = new Target(new Remote(urls, context.token));
-  const report = new Report();
   const job = new CopyJob({
-    source,
-    target,
-    renaming,
-    report,
-    isDry,
-    isLive: false,
-    patienceMs: options.timeout,
+    ...{ source, target, renaming, report, isDry, patienceMs, wakes, run },
+    ...{ isLive: false, mirrors: false },
+    keepsIds: options.as === undefined,
+    retention: options.retention === "drop" ? "drop" : "longer",
   });
-  await runJob(context, job, () => job.run(rulesOf(options)));
-  if (report.streams === 0 && (await source.buckets()).length === 0) {
-    const below = place.isStream ? `; for the streams below it, use ${place}/` : "";
-    throw new CliError(
-      `this backup has nothing of ${place}; choose one from before the deletion with --before or --backup${below}`,
-    );
-  }
+  job.beganMs = beganMs;
+  await runJob(context, report, () => checkRestore(job, overwrite, options.retention === "keep"));
+  const remember = async (): Promise<void> => {
+    if (isDry) return;
+    await storeTransfer(target.remote, record);
+    await chosen.changeLongHold("POST", record);
+  };
+  await ask(remember);
+  // A hold also ends by itself.
+  const release = (held: Transfer): Promise<void> =>
+    chosen.changeLongHold("DELETE", held).catch(() => {});
+  if (!isDry && unfinished !== undefined && unfinished.run !== run) await release(unfinished);
+  const renewal = setInterval(() => remember().catch(() => {}), RENEW_MS);
+  await runJob(context, report, () => job.run(overwrite)).finally(() => clearInterval(renewal));
   const fields = { backup: id, at, read_bytes: source.usage.bytes };
-  await report.print(screen, { verb: "restored", isDry, wakes: rulesOf(options).wakes, fields });
+  await report.print(screen, { ...job.options, verb: "restored", fields });
   if (isDry) {
     const which = options.backup === undefined ? `--backup ${id} ` : "";
     await screen.line(`nothing was changed; to restore, add ${which}--yes`);
   }
   report.check("restored", isDry);
   nextStep = "the restore has already ended";
+  if (isDry) return;
+  await release(record);
+  await patiently(job.options, () => forgetRestore(target.remote, record));
 }

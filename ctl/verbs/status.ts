@@ -9,6 +9,7 @@ import {
   UNKNOWN_ID,
 } from "../../protocol/mod.ts";
 import type { Context } from "../context.ts";
+import { transferText, withTransfers } from "../copy/status.ts";
 import {
   type Colour,
   duration,
@@ -37,7 +38,7 @@ export async function status(context: Context): Promise<void> {
   screen.progress("asking the nodes");
   const view = await cluster.view();
   const without = leaderless(view);
-  const warnings = warningsOf(view);
+  const { warnings, transfers } = withTransfers(view, warningsOf(view));
   const behind = lags(view);
   const nodes = view.nodes.map((node, at) => ({
     id: node.id === UNKNOWN_ID ? null : node.id,
@@ -57,6 +58,7 @@ export async function status(context: Context): Promise<void> {
     unlisted,
     groups_without_leader: without,
     warnings,
+    ...transfers.length > 0 && { transfers },
     ...cold && { cold },
   });
   await sayHealth(screen, health);
@@ -90,6 +92,9 @@ export async function status(context: Context): Promise<void> {
   }
   for (const { node_id, message } of warnings) {
     await screen.line(`node ${node_id}: ${message}`, "yellow");
+  }
+  for (const transfer of transfers) {
+    await screen.line(transferText(transfer), transfer.kind === "restore" ? "yellow" : undefined);
   }
   if (without.length > 0) {
     await screen.line(`groups without a leader: ${numberList(without)}`, "red");

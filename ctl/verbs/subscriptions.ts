@@ -2,7 +2,7 @@ import type { SubscriptionStatus } from "../../protocol/mod.ts";
 import { CallError, type NodeClient } from "../client.ts";
 import type { Context } from "../context.ts";
 import { Place } from "../copy/place.ts";
-import { releaseMessages } from "../copy/release.ts";
+import { releaseBucket } from "../copy/release.ts";
 import { Remote } from "../copy/remote.ts";
 import { CliError, messageOf, UsageError } from "../errors.ts";
 import { LongCommand } from "../long_command.ts";
@@ -45,10 +45,14 @@ export async function subscriptions(
   }
   const { nodes } = await context.cluster();
   if (action === "resume" && dryRun !== true) return await resume(screen, nodes);
-  const { subscriptions, held_messages } = await askInTurn(nodes, (node) => node.subscriptions());
+  const { subscriptions, held_messages, held_streams } = await askInTurn(
+    nodes,
+    (node) => node.subscriptions(),
+  );
   if (action === "resume") {
     const paused = subscriptions.filter(({ state }) => state === "paused").length;
-    await screen.result({ subscriptions: paused, held_messages, dry_run: true });
+    await screen.result({ subscriptions: paused, held_messages, held_streams, dry_run: true });
+    await sayJobs(screen, 0, held_streams, true);
     if (held_messages) {
       await screen.line(`${plural(held_messages, "held message")} would be let go`);
     }
@@ -62,9 +66,12 @@ export async function subscriptions(
 async function resume(screen: Screen, nodes: readonly NodeClient[]): Promise<void> {
   const resumed = await askInTurn(nodes, (node) => node.resumeWebhooks());
   await screen.result(resumed);
-  const { subscriptions, held_messages, recovered, beside } = resumed;
+  const { subscriptions, held_messages, held_streams, recovered, beside } = resumed;
+  const isOnlyCopies = !recovered && beside === null;
+  await sayJobs(screen, isOnlyCopies ? subscriptions : 0, held_streams, false);
   if (held_messages) await screen.line(releasedText(held_messages));
-  if (!recovered && beside === null) return await screen.line("no webhooks were held back");
+  if (isOnlyCopies && (subscriptions || held_streams)) return;
+  if (isOnlyCopies) return await screen.line("no webhooks were held back");
   await screen.line(`${plural(subscriptions, "subscription")} can send webhooks again`);
   const again = "receivers can get events that they have processed before";
   if (recovered) {
@@ -75,7 +82,18 @@ async function resume(screen: Screen, nodes: readonly NodeClient[]): Promise<voi
   }
 }
 
-/** Lets go of the messages for later in one bucket. Webhooks stay as they are. */
+async function sayJobs(
+  screen: Screen,
+  subscriptions: number,
+  streams: number | undefined,
+  isDry: boolean,
+): Promise<void> {
+  const run = isDry ? "would run" : "can run now";
+  if (subscriptions > 0) await screen.line(`${plural(subscriptions, "subscription")} ${run}`);
+  if (streams) await screen.line(`the held jobs of ${plural(streams, "stream")} ${run}`);
+}
+
+/** Releases what is held in one bucket. The webhooks that a recovery holds stay as they are. */
 async function resumeBucket(context: Context, bucket: string, isDry: boolean): Promise<void> {
   const { screen } = context;
   if (!/^\/?[^/]+\/?$/.test(bucket)) {
@@ -89,7 +107,7 @@ async function resumeBucket(context: Context, bucket: string, isDry: boolean): P
   );
   const again = "to continue, run this again";
   using _command = new LongCommand(context, { nextStep: () => again });
-  const { released, withoutKey } = await releaseMessages(
+  const { released, withoutKey, subscriptions, streams } = await releaseBucket(
     remote,
     new Place(bucket),
     isDry,
@@ -103,8 +121,11 @@ async function resumeBucket(context: Context, bucket: string, isDry: boolean): P
   await screen.result({
     held_messages: released,
     still_held: withoutKey,
+    subscriptions: subscriptions || undefined,
+    held_streams: streams || undefined,
     dry_run: isDry || undefined,
   });
+  await sayJobs(screen, subscriptions, streams, isDry);
   await screen.line(
     isDry ? `${plural(released, "held message")} would be let go` : releasedText(released),
   );

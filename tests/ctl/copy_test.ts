@@ -1,6 +1,7 @@
 /** `ursulactl copy` between two Ursulas. */
 
 import assert from "node:assert/strict";
+import { COPY_PATHS } from "../../protocol/mod.ts";
 import { eventually } from "../http/expect.ts";
 import {
   ask,
@@ -71,13 +72,14 @@ Deno.test("copy brings all that clients can see, also if it is cut off at any wr
   assert.equal(
     again.stdout,
     "0 streams copied (0 messages, 0 bytes)\n10 streams copied earlier\n" +
-      "2 messages for later held until you run: ursulactl subscriptions resume --bucket users\n" +
-      "compared: all these messages are in the target, at the same offsets\n",
+      "compared: all these messages are in the target, at the same offsets\n" +
+      "2 messages for later held until you run: ursulactl subscriptions resume --bucket users\n",
   );
 
   const woken = await ctl(["copy", from.url, to.url, "--wake-workers"]);
   assert.match(woken.stderr, /--wake-workers has no effect on streams that were copied earlier/);
-  assert.match(plan.stderr, /workers don't get these messages.*--wake-workers/);
+  const renamed = await ctl(["copy", `${from.url}/users`, `${to.url}/others`, "--dry-run"]);
+  assert.match(renamed.stderr, /workers don't get these messages.*--wake-workers/);
   const bare = await ctl(["copy", new URL(from.url).host, to.url]);
   assert.deepEqual([bare.code, bare.stdout], [1, ""]);
   assert.match(bare.stderr, /write http:\/\/127/);
@@ -181,7 +183,7 @@ Deno.test("copy --follow mirrors changes, and takes neither silence nor an empty
   const rounds = async (respond: Relay["intercept"]) => {
     asked = 0;
     relay.intercept = (request, pass) => {
-      if (new URL(request.url).pathname === "/") asked++;
+      if (new URL(request.url).pathname === COPY_PATHS.changes) asked++;
       return respond(request, pass);
     };
     await eventually(() => Promise.resolve(asked >= 3), "it has asked again");

@@ -1,14 +1,24 @@
 import assert from "node:assert/strict";
-import { formatOffset, type StreamDescription } from "../../protocol/mod.ts";
+import { type CapturedStream, formatOffset } from "../../protocol/mod.ts";
+import { planFor } from "./plan.ts";
 import { formatProgress, originOf } from "./progress.ts";
-import { Conflict, type SourceStream } from "./source.ts";
-import { StreamCopy } from "./stream_copy.ts";
-import type { Target } from "./target.ts";
+import { Conflict } from "./source.ts";
 
 const NAME = "demo/a";
 
-function described(incarnation: string, tail: number, closed = false): StreamDescription {
+function described(incarnation: string, tail: number, closed = false): CapturedStream {
+  const offsets = [{ incarnation, shift: 0, to: tail }];
   return {
+    ...{
+      offsets,
+      history: offsets,
+      as_of: "",
+      created_ms: 0,
+      written_ms: 0,
+      revision: 0,
+      scheduled: [],
+    },
+    ...{ has_own_max_age: false, has_own_max_bytes: false, is_fork: false, has_wakes: false },
     ...{ incarnation, closed, content_type: "text/plain" },
     ...{ first_position: 0, first_offset: formatOffset(0) },
     ...{ tail_position: tail, tail_offset: formatOffset(tail) },
@@ -16,17 +26,18 @@ function described(incarnation: string, tail: number, closed = false): StreamDes
   };
 }
 
-Deno.test("plan() only replaces the copy of a replaced stream in a mirror, and if nobody has used it", () => {
+Deno.test("planFor() only replaces the copy of a replaced stream in a mirror, and if nobody has used it", () => {
   const progress = formatProgress({
     ...{ origin: originOf("source", NAME), incarnation: "old" },
     ...{ offset: formatOffset(3), skip: 0, tail: 3, closed: false },
   });
-  const plan = (present: StreamDescription, { mirrors = true, cluster = "source" } = {}) => {
-    // A plan only needs the descriptions.
-    const stream = { description: described("new", 5) } as unknown as SourceStream;
-    const rules = { mirrors, overwrites: false, compares: false, wakes: false };
-    return new StreamCopy({ cluster, isExact: true, name: NAME, stream }, {} as Target, NAME, rules)
-      .plan({ ...present, progress });
+  const plan = (present: CapturedStream, { mirrors = true, cluster = "source" } = {}) => {
+    const original = {
+      description: described("new", 5),
+      origin: originOf(cluster, NAME),
+      isExact: true,
+    };
+    return planFor(original, { ...present, progress }, mirrors).is;
   };
   assert.equal(plan(described("copy", 3)), "replace");
   assert.throws(() => plan(described("copy", 4)), Conflict, "somebody has appended");

@@ -1,0 +1,131 @@
+/**
+ * Decides what to do with the stream that the target has. This only looks at descriptions.
+ *
+ * @module
+ */
+
+import { type CapturedStream, formatOffset, type LineageSegment } from "../../protocol/mod.ts";
+import { isUntouched, type Progress, progressOf } from "./progress.ts";
+import { Conflict, lostMessages, type SourceDescription } from "./source.ts";
+
+/** What to do. */
+export type Plan =
+  /** There is no stream, or an empty one. */
+  | { readonly is: "create" }
+  /** It is a copy that the source has outdated. */
+  | { readonly is: "replace" }
+  /** It is the very stream of the source: it still exists, or came from a recovery. */
+  | { readonly is: "keep" }
+  /** It has all that the source has, and more. */
+  | { readonly is: "leave" }
+  /** The source has all of its messages, and may have more. */
+  | { readonly is: "continue"; readonly from: Progress };
+
+/** A stream of the source. */
+export interface Original {
+  readonly description: SourceDescription;
+  /** See `originOf()`. */
+  readonly origin: string;
+  readonly isExact: boolean;
+}
+
+/** @param mirrors whether a copy follows its source when that is replaced @throws {Conflict} */
+export function planFor(
+  original: Original,
+  present: CapturedStream | null,
+  mirrors: boolean,
+): Plan {
+  const { description: source, origin, isExact } = original;
+  if (present === null) return { is: "create" };
+  if (present.incarnation === source.incarnation) return { is: "keep" };
+  const progress = progressOf(present), isOwn = progress?.origin === origin;
+  const isCopy = progress?.incarnation === source.incarnation && (isOwn || isExact);
+  if (isCopy && isUntouched(present, progress)) return continuing(source, progress);
+  if (isOwn && mirrors && isUntouched(present, progress)) return { is: "replace" };
+
+  const shared = sharedLength(source, present) ?? -1, { tail_position: tail, closed } = present;
+  if (isCopy && source.offsets === undefined) {
+    return leaving(source, present, hasAll(source, progress));
+  }
+  if (shared < 0) {
+    if (progress === undefined && isBlank(present, source)) return { is: "create" };
+    if (progress === undefined) throw new Conflict("another stream has this name", "other");
+    if (!isOwn) throw new Conflict("it is a copy of another stream, or from another cluster");
+    throw new Conflict("the source has replaced the stream that it is a copy of");
+  }
+  if (shared === tail && (!closed || source.closed && shared === source.tail_position)) {
+    const { incarnation, offsets = [] } = source, offset = offsetAt(offsets, tail);
+    return continuing(source, { origin, incarnation, offset, skip: 0, tail, closed });
+  }
+  if ((isCopy || isOwn) && progress.tail > shared) throw lostMessages();
+  return leaving(source, present, shared === source.tail_position);
+}
+
+function continuing(source: SourceDescription, from: Progress): Plan {
+  const isAhead = from.offset !== source.first_offset && from.offset > source.tail_offset;
+  if (isAhead || from.closed && !(source.closed && hasAll(source, from))) throw lostMessages();
+  // The source has deleted messages that the copy lacks, and a stream can't have a hole.
+  return source.first_position > from.tail ? { is: "replace" } : { is: "continue", from };
+}
+
+function leaving(source: SourceDescription, present: CapturedStream, hasAll: boolean): Plan {
+  if (hasAll && (present.closed || !source.closed)) return { is: "leave" };
+  throw new Conflict(
+    isCopyOf(source, present)
+      ? "both sides have got messages that the other one lacks"
+      : "somebody has written to the copy, and the source has more, too",
+  );
+}
+
+/** A recovery raises the offset of the end. */
+function hasAll(source: SourceDescription, { offset, tail }: Progress): boolean {
+  return offset === source.tail_offset || tail === source.tail_position;
+}
+
+/** Whether one stream was last copied from the other. If that is the source, this is a failback. */
+export function isCopyOf(copy: SourceDescription, original: SourceDescription): boolean {
+  return progressOf(copy)?.incarnation === original.incarnation;
+}
+
+/** Up to which position two streams have the same messages; undefined if they aren't related. */
+export function sharedLength(one: SourceDescription, other: SourceDescription): number | undefined {
+  // Renamed copies, and those of older releases, have no lineage.
+  const lengths = [
+    commonLength(one.history ?? [], other.history ?? []),
+    copiedLength(one, other),
+    copiedLength(other, one),
+  ].filter((length) => length !== undefined);
+  return lengths.length === 0 ? undefined : Math.max(...lengths);
+}
+
+function commonLength(
+  one: readonly LineageSegment[],
+  other: readonly LineageSegment[],
+): number | undefined {
+  if (one[0] === undefined || one[0].incarnation !== other[0]?.incarnation) return undefined;
+  for (let length = 0;;) {
+    const [a, b] = [one, other].map((history) => history.find(({ to }) => to > length));
+    if (!a || !b || a.incarnation !== b.incarnation || a.shift !== b.shift) return length;
+    length = Math.min(a.to, b.to);
+  }
+}
+
+/** A recovery of the original can have cut off some of the copied messages. */
+function copiedLength(copy: SourceDescription, original: SourceDescription): number | undefined {
+  const progress = progressOf(copy);
+  if (progress?.incarnation !== original.incarnation) return undefined;
+  const shift = Number(progress.offset) + progress.skip - progress.tail;
+  const kept = original.offsets?.findLast((segment) => segment.shift <= shift);
+  return original.offsets && Math.min(progress.tail, kept?.to ?? 0);
+}
+
+function offsetAt(offsets: readonly LineageSegment[], position: number): string {
+  const segment = offsets.find(({ to }) => position < to) ?? offsets.at(-1);
+  return formatOffset(position + (segment?.shift ?? 0));
+}
+
+/** Whether nothing is lost with a stream. Apps and subscriptions create such streams by themselves. */
+function isBlank(present: CapturedStream, source: SourceDescription): boolean {
+  return present.tail_position === 0 && !present.closed && present.base === undefined &&
+    present.messages_for_later === 0 && present.content_type === source.content_type;
+}

@@ -1,0 +1,51 @@
+import { CliError } from "../errors.ts";
+import { plural } from "../output.ts";
+import type { CopyJob } from "./job.ts";
+import { noteOf } from "./progress.ts";
+import { deletingLimit, type Limits } from "./retention.ts";
+
+/**
+ * Looks through a backup before anything is written.
+ *
+ * @param mayDelete whether the operator accepts that retention deletes restored messages
+ * @throws {CliError} if the backup has nothing to restore, or retention would delete some of it
+ */
+export async function checkRestore(
+  job: CopyJob,
+  overwrites: boolean,
+  mayDelete: boolean,
+): Promise<void> {
+  const { source, target, renaming, retention, run } = job.options, { from, to } = renaming;
+  const bucket = await job.retrying(() => target.bucketOf(to.text));
+  const affected = new Set<string>(), ofBucket = new Set<keyof Limits>();
+  let isEmpty = (await job.retrying(() => source.buckets())).length === 0, isOwn = false;
+  await job.forEach(async ({ name }) => {
+    isEmpty = false;
+    const { description } = (await source.open(name)).stream ?? {};
+    if (mayDelete || !description || description.has_wakes) return;
+    if (deletingLimit(description, bucket, retention) === undefined) return;
+    const { stream: present } = await target.describe(renaming.targetOf(name));
+    if (present?.tail_position && (!overwrites || noteOf(present).run === run)) return;
+    affected.add(`/${renaming.targetOf(name)}`);
+    const limit = deletingLimit(description, bucket, "drop");
+    if (limit !== undefined) ofBucket.add(limit);
+    isOwn ||= deletingLimit(description, {}, retention) !== undefined;
+  });
+  if (isEmpty) {
+    const below = from.isStream ? `; for the streams below it, use ${from}/` : "";
+    throw new CliError(
+      `this backup has nothing of ${from}; choose one from before the deletion with --before or --backup${below}`,
+    );
+  }
+  if (affected.size === 0) return;
+  const flags = Array.from(ofBucket, (limit) => `--${limit.replace("_", "-")} none`).join(" ");
+  const steps = [
+    ...flags ? [`run "ursulactl retain /${to.bucket} ${flags}"`] : [],
+    ...isOwn ? ["add --retention drop"] : [],
+  ];
+  throw new CliError(
+    `nothing was changed, because retention would at once delete restored messages of ` +
+      `${plural(affected.size, "stream")}, such as ${[...affected].sort()[0]}; to keep them, ` +
+      `${steps.join(" and ")}; to restore the others, add --retention keep`,
+  );
+}

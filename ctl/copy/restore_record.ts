@@ -1,0 +1,30 @@
+/**
+ * The cluster's record of an unfinished restore. Without it, the same command would choose a newer
+ * backup, which only has the streams that were restored so far.
+ *
+ * @module
+ */
+
+import { RESTORE_HOLD_MS, type Transfer } from "../../protocol/mod.ts";
+import { CliError } from "../errors.ts";
+import type { BackupChoice } from "./chosen_backup.ts";
+import { Place } from "./place.ts";
+
+/** Whether the backup of a restore is still held, so that the same command continues it. */
+export function isRecent({ updated_ms = 0 }: Transfer): boolean {
+  return Date.now() - updated_ms < RESTORE_HOLD_MS;
+}
+
+/** Returns which backup a command means. @throws {CliError} if that is unclear */
+export function choiceAfter(unfinished: Transfer | undefined, choice: BackupChoice): BackupChoice {
+  if (unfinished === undefined || choice.backup !== undefined) return choice;
+  if (choice.before !== undefined && choice.before !== unfinished.before) return choice;
+  const { source: backup } = unfinished;
+  if (isRecent(unfinished)) return { ...choice, backup, before: undefined };
+  throw new CliError(
+    `a restore of ${new Place(
+      `/${unfinished.to}`,
+    )} from backup ${backup} was never finished, and ` +
+      "newer backups can lack streams; choose a backup with --backup",
+  );
+}

@@ -1,0 +1,96 @@
+/**
+ * Turns the state of a source's stream into the steps that give it to the target.
+ *
+ * @module
+ */
+
+import { Buffer } from "node:buffer";
+import { createHash } from "node:crypto";
+import type {
+  CopiedCursor,
+  CopiedMessage,
+  CopyStep,
+  ScheduledId,
+  WorkState,
+} from "../../protocol/mod.ts";
+import { isJsonType, PIECE_BYTES } from "./pieces.ts";
+import type { SourceDescription } from "./source.ts";
+
+/** A node applies a step without a pause. */
+const ROWS_PER_STEP = 2_000;
+
+/** How the scheduled messages of the target have to change. */
+export interface ScheduleChange {
+  readonly cancelled: readonly CopiedMessage[];
+  readonly scheduled: readonly CopiedMessage[];
+  /** Whether some stay that the source lacks. */
+  readonly keepsOwn?: boolean;
+}
+
+/** The rows of one step. */
+export type StatePart = Pick<CopyStep, "cancelled" | "producers" | "inputs" | "scheduled">;
+
+/** Identifies all that a copy gets of a stream, so that an unchanged one needs no write. */
+export function digestOf(
+  source: SourceDescription,
+  scheduled: readonly CopiedMessage[],
+  cursors: readonly object[],
+): string {
+  const { incarnation, tail_offset, closed, written_ms, touched_ms, seq, work } = source;
+  const facts = [incarnation, tail_offset, closed, written_ms, touched_ms, seq, work !== undefined];
+  return createHash("sha256").update(JSON.stringify([facts, scheduled.map(idOf), cursors]))
+    .digest("base64url").slice(0, 12);
+}
+
+/** The id of a scheduled message, as clients see it. */
+export function idOf({ at_ms, index }: ScheduledId): string {
+  return `${at_ms.toString(36)}-${index.toString(36)}`;
+}
+
+/** Returns the messages of a list that another one lacks. */
+export function without(
+  messages: readonly CopiedMessage[],
+  others: readonly CopiedMessage[],
+): CopiedMessage[] {
+  const bodies = new Map(others.map((message) => [idOf(message), message.body]));
+  return messages.filter((message) => bodies.get(idOf(message)) !== message.body);
+}
+
+/** How many bytes scheduled messages add to their stream. */
+export function storedBytesOf(messages: readonly CopiedMessage[], contentType: string): number {
+  // JSON has a comma at its end, instead of two brackets.
+  const saved = isJsonType(contentType) ? 1 : 0;
+  return messages.reduce((sum, { body }) => sum + Buffer.byteLength(body, "base64") - saved, 0);
+}
+
+/** Whether a subscription still has something to do in a stream. */
+export function hasWork({ position, letters }: CopiedCursor, source: SourceDescription): boolean {
+  return position < (source.tail_position ?? 0) || letters.length > 0;
+}
+
+/**
+ * Splits the state into at least one part. The first goes with the last messages, so it has the
+ * scheduled messages that were delivered among them.
+ */
+export function partsOf(work: WorkState | undefined, change: ScheduleChange): StatePart[] {
+  const tables = {
+    cancelled: change.cancelled.map(({ at_ms, index }) => ({ at_ms, index })),
+    producers: work?.producers ?? [],
+    inputs: work?.inputs ?? [],
+    scheduled: change.scheduled,
+  };
+  let part: Record<string, object[]> = {}, rows = 0, bytes = 0;
+  const parts = [part];
+  for (const [name, table] of Object.entries(tables)) {
+    for (const row of table) {
+      if (rows >= ROWS_PER_STEP || bytes >= PIECE_BYTES) {
+        parts.push(part = {});
+        rows = bytes = 0;
+      }
+      (part[name] ??= []).push(row);
+      rows++;
+      if ("body" in row) bytes += row.body.length;
+    }
+  }
+  return parts;
+}

@@ -1,0 +1,44 @@
+/**
+ * What `status` says about restores and copies.
+ *
+ * @module
+ */
+
+import type { NodeWarning, Transfer } from "../../protocol/mod.ts";
+import { timeText } from "../verbs/backups.ts";
+import type { ClusterView } from "../view.ts";
+import { Place } from "./place.ts";
+import { isRecent } from "./restore_record.ts";
+
+/** A `--follow` that works stores its record more often than this. */
+const SILENT_MS_MAX = 90_000;
+/** These advise a resume, which on a standby would run its primary's work a second time. */
+const HOLDS = new Set(["messages_held", "jobs_held"]);
+
+/** Returns the records that the operator should see, and the warnings that still apply. */
+export function withTransfers(
+  { nodes }: ClusterView,
+  warnings: readonly NodeWarning[],
+): { readonly warnings: readonly NodeWarning[]; readonly transfers: readonly Transfer[] } {
+  const all = nodes.find(({ metrics }) => metrics?.transfers?.length)?.metrics?.transfers ?? [];
+  const others = warnings.filter(({ code }) => !HOLDS.has(code));
+  // After a failover, the record stays, but nothing is held any more.
+  const standbys = all.filter(({ following, updated_ms = 0 }) =>
+    following && (others.length < warnings.length || Date.now() - updated_ms < SILENT_MS_MAX)
+  );
+  const restores = all.filter((one) => one.kind === "restore" && isRecent(one));
+  return {
+    warnings: standbys.length > 0 ? others : warnings,
+    transfers: [...restores, ...standbys],
+  };
+}
+
+/** Describes a record in one line. */
+export function transferText({ kind, to, source, updated_ms = 0 }: Transfer): string {
+  const place = new Place(`/${to}`), at = timeText(new Date(updated_ms).toISOString());
+  return kind === "restore"
+    ? `the restore of ${place} from backup ${source} is unfinished; unless it is still running, ` +
+      "run the same command again"
+    : `${place} is a standby, last reported at ${at}; its jobs and scheduled messages are held ` +
+      "until you fail over (docs/copy.md#fail-over)";
+}

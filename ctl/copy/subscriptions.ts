@@ -1,0 +1,204 @@
+/**
+ * Copies subscriptions. They come before their streams, because a missing cursor means "done".
+ *
+ * @module
+ */
+
+import { pathsOf } from "../../client/encoding/path.ts";
+import {
+  bucketOf,
+  CONTENT_TYPE,
+  type CopiedCursor,
+  type CopiedSubscription,
+  COPY_OF,
+  DEFAULT_BUCKET,
+  STREAM_MAX_BYTES,
+  streamIdOf,
+} from "../../protocol/mod.ts";
+import { CallError } from "../client.ts";
+import type { Place } from "./place.ts";
+import { isOutage, unless } from "./remote.ts";
+import type { Report, SubscriptionOutcome } from "./report.ts";
+import type { Source, SourceDescription } from "./source.ts";
+import { hasWork } from "./state.ts";
+import type { Target } from "./target.ts";
+import { subscriptionsIn } from "./ursula_reader.ts";
+
+/** As in the wake streams that the clients create. */
+const WAKE_BYTES_MAX = 64 * 1024;
+
+/** A cursor, with the version of its subscription in the target. */
+export type TargetCursor = CopiedCursor & { readonly version: number };
+
+/** Options of a {@linkcode SubscriptionCopy}. */
+export interface SubscriptionCopyOptions {
+  readonly source: Source;
+  readonly target: Target;
+  readonly place: Place;
+  readonly report: Report;
+  readonly isDry: boolean;
+  /** False if the streams get other names. */
+  readonly keepsIds: boolean;
+  /** Whether held copies are deleted together with their source. */
+  readonly mirrors: boolean;
+  readonly prepareBucket: (id: string) => Promise<void>;
+}
+
+/** See the top of this file. */
+export class SubscriptionCopy {
+  /** Set when a subscription is created too late for some of its streams. The reader resets it. */
+  hasMissedStreams = false;
+  readonly #options: SubscriptionCopyOptions;
+  #copies = new Map<string, CopiedSubscription>();
+  /** By id: the last revision in the source that was dealt with. */
+  readonly #revisions = new Map<string, number>();
+  #last: Promise<unknown> = Promise.resolve();
+
+  constructor(options: SubscriptionCopyOptions) {
+    this.#options = options;
+  }
+
+  /** Brings the subscriptions of the target up to date. Calls take turns, and then ask `isNeeded`. */
+  sync(isNeeded: () => boolean = () => true): Promise<void> {
+    const synced = this.#last.then(() => isNeeded() ? this.#sync() : undefined);
+    this.#last = synced.catch(() => {});
+    return synced;
+  }
+
+  /** Returns the cursors of a stream whose subscriptions the target has. */
+  async cursorsOf(stream: SourceDescription): Promise<TargetCursor[]> {
+    const { keepsIds, report, isDry } = this.#options;
+    const cursors = keepsIds && !isDry ? stream.work?.cursors ?? [] : [];
+    const isNew = ({ subscription, revision = 0 }: CopiedCursor): boolean =>
+      revision > (this.#revisions.get(subscription) ?? 0);
+    if (cursors.some(isNew)) await this.sync(() => cursors.some(isNew));
+    return cursors.flatMap((cursor) => {
+      const { subscription: id, revision = 0 } = cursor, copy = this.#copies.get(id);
+      if (isNew(cursor)) this.#revisions.set(id, revision);
+      if (copy === undefined && hasWork(cursor, stream) && !report.subscriptions.has(id)) {
+        report.subscriptions.set(id, {
+          is: "omitted",
+          why: "the source doesn't show its settings",
+        });
+      }
+      if (copy === undefined) return [];
+      return {
+        ...cursor,
+        revision: undefined,
+        version: copy.version,
+        exact: copy.copy_of !== undefined,
+      };
+    });
+  }
+
+  async #sync(): Promise<void> {
+    const { source, target, place, report, keepsIds, isDry, mirrors } = this.#options;
+    const from = await source.subscriptions();
+    if (from === undefined) return;
+    if (!keepsIds || !from.with_cursors) {
+      const why = keepsIds ? "the source doesn't show its cursors" : "its streams get other names";
+      for (const { id } of from.subscriptions) report.subscriptions.set(id, { is: "omitted", why });
+      return;
+    }
+    const list = async (): Promise<Map<string, CopiedSubscription>> => {
+      // A subscription can exist in the target without any of these streams.
+      const { subscriptions } = await target.supported(subscriptionsIn(target.remote, ""));
+      return new Map(subscriptions.map((one) => [one.id, one]));
+    };
+    const present = await list(), outcomes = new Map<string, SubscriptionOutcome>();
+    for (const original of from.subscriptions) {
+      const { id } = original;
+      outcomes.set(id, await this.#copy(from.cluster, original, present.get(id)).catch(asFailure));
+    }
+    for (const { id, copy_of } of mirrors && !isDry ? present.values() : []) {
+      const isFollowed = place.text === "" || report.subscriptions.get(id)?.is === "held";
+      if (outcomes.has(id) || !isFollowed || !copy_of?.startsWith(`${from.cluster}.`)) continue;
+      if (present.get(id)?.streams.every((key) => place.includes(key))) await this.#delete(id);
+    }
+    this.#copies = outcomes.size > 0 ? await list() : present;
+    for (const [id, { is }] of report.subscriptions) {
+      if (is !== "omitted") report.subscriptions.delete(id);
+    }
+    for (const [id, outcome] of outcomes) report.subscriptions.set(id, outcome);
+    for (const { id, revision } of from.subscriptions) this.#revisions.set(id, revision);
+  }
+
+  async #copy(
+    cluster: string,
+    original: CopiedSubscription,
+    present: CopiedSubscription | undefined,
+  ): Promise<SubscriptionOutcome> {
+    const { place, isDry, report } = this.#options, { id, version, generation, digest } = original;
+    const copyOf = `${cluster}.${version}`, isHeld = present === undefined || !!present.copy_of;
+    const streams = [
+      ...new Set([
+        ...original.streams.filter((key) => place.includes(key)),
+        ...present?.streams.filter((key) => !isHeld || !place.includes(key)) ?? [],
+      ]),
+    ].sort();
+    const isCurrent = present !== undefined && present.generation >= generation &&
+      `${streams}` === `${present.streams}` &&
+      (!isHeld || present.copy_of === copyOf && present.digest === digest);
+    if (!isDry && !isCurrent) {
+      // The source has created it anew, so its cursors begin again.
+      if (present?.copy_of?.startsWith(`${cluster}.`) && present.copy_of !== copyOf) {
+        await this.#delete(id);
+      }
+      // One that is in use keeps its settings.
+      const settings = isHeld ? original : present;
+      const outranked = (present?.generation ?? 0) >= generation && !isHeld ? 0 : generation;
+      await this.#put({ ...settings, streams }, `${outranked} ${digest} ${copyOf}`);
+      if (present === undefined && report.subscriptions.has(id)) this.hasMissedStreams = true;
+    }
+    if (isHeld) return { is: "held" };
+    const differs = (["pattern", "dead_letter_stream"] as const)
+      .find((name) => present[name] !== original[name]);
+    return { is: "kept", why: differs && `it has another ${differs} in the target, which stays` };
+  }
+
+  async #put(subscription: CopiedSubscription, copyOf: string): Promise<void> {
+    const { target: { remote }, place, prepareBucket } = this.#options;
+    const { id, type, pattern, url, wake_stream, dead_letter_stream, lease_ttl_ms } = subscription;
+    const { streams, description, concurrency, max_attempts } = subscription;
+    const json = { [CONTENT_TYPE]: "application/json" };
+    if (place.bucket !== undefined) await prepareBucket(place.bucket);
+    if (wake_stream !== undefined && !place.includes(wake_stream)) {
+      const headers = { ...json, [STREAM_MAX_BYTES]: WAKE_BYTES_MAX };
+      await remote.send(pathsOf(wake_stream).flat, { method: "PUT", headers })
+        .catch(unless("stream_exists"));
+    }
+    const pathOf = (key: string | undefined): string | undefined =>
+      key && pathIn(bucketOf(id), key);
+    const body = JSON.stringify({
+      ...{ type, pattern, lease_ttl_ms, description, concurrency, max_attempts },
+      streams: streams.map(pathOf),
+      webhook: url && { url },
+      wake_stream: pathOf(wake_stream),
+      dead_letter_stream: pathOf(dead_letter_stream),
+    });
+    await remote.send(urlOf(id), { method: "PUT", headers: { ...json, [COPY_OF]: copyOf }, body });
+  }
+
+  async #delete(id: string): Promise<void> {
+    await this.#options.target.remote.send(urlOf(id), { method: "DELETE" });
+  }
+}
+
+function urlOf(id: string): string {
+  const root = encodeURIComponent(bucketOf(id)) || "v1/stream";
+  return `/${root}/__ds/subscriptions/${encodeURIComponent(streamIdOf(id))}`;
+}
+
+/** How a subscription of a bucket, or of all buckets, names a stream. */
+function pathIn(bucket: string, key: string): string {
+  const isAlone = bucketOf(key) === DEFAULT_BUCKET && !streamIdOf(key).includes("/");
+  return bucket !== "" || isAlone ? streamIdOf(key) : key;
+}
+
+/** A refusal, such as that of a webhook's URL, only concerns one subscription. */
+function asFailure(error: unknown): SubscriptionOutcome {
+  const isRefusal = error instanceof CallError && !isOutage(error) && !error.isTransient &&
+    error.status !== 401 && error.code !== "upgrade_unfinished";
+  if (!isRefusal) throw error;
+  return { is: "failed", why: error.message };
+}

@@ -1,0 +1,159 @@
+import { Buffer } from "node:buffer";
+import { pathsOf } from "../../client/encoding/path.ts";
+import {
+  type CapturedStream,
+  CONTENT_TYPE,
+  COPY_BASE,
+  COPY_DRAFT,
+  COPY_PROGRESS,
+  COPY_START,
+  type CopyStep,
+  STREAM_INCARNATION,
+  STREAM_MAX_AGE,
+  STREAM_MAX_BYTES,
+  STREAM_NEXT_OFFSET,
+} from "../../protocol/mod.ts";
+import { CallError } from "../client.ts";
+import { bodyOf, isJsonType, type Piece, timeRunsOf } from "./pieces.ts";
+import { formatProgress, type Progress } from "./progress.ts";
+import type { Call } from "./remote.ts";
+import type { Limits } from "./retention.ts";
+import { Changed, type SourceStream } from "./source.ts";
+import { foldRequest, type Target } from "./target.ts";
+
+type Seen = Pick<
+  CapturedStream,
+  "incarnation" | "content_type" | "revision" | "tail_position" | "tail_offset"
+>;
+
+/** Changes a stream of the target, or its draft. Throws {@linkcode Changed} if somebody else has. */
+export class TargetStream {
+  /** Its offsets minus its positions. */
+  readonly shift: number;
+  readonly #target: Target;
+  readonly #name: string;
+  readonly #seen: Seen;
+  readonly #isDraft: boolean;
+  #revision: number;
+  #tail: number;
+
+  constructor(target: Target, name: string, seen: Seen, isDraft: boolean) {
+    this.shift = Number(seen.tail_offset) - seen.tail_position;
+    this.#target = target;
+    this.#name = name;
+    this.#seen = seen;
+    this.#isDraft = isDraft;
+    this.#revision = seen.revision;
+    this.#tail = seen.tail_position;
+  }
+
+  /** If another command has just filled a draft, the first step fails. */
+  static async createDraft(
+    target: Target,
+    name: string,
+    content_type: string,
+  ): Promise<TargetStream> {
+    const call = { method: "PUT", headers: { [CONTENT_TYPE]: content_type } };
+    const { headers } = await target.remote.send(`${pathsOf(name).bucketed}/copy-draft`, call)
+      .catch(asChange);
+    const incarnation = headers.get(STREAM_INCARNATION) ?? "";
+    const empty = {
+      revision: 0,
+      tail_position: 0,
+      tail_offset: headers.get(STREAM_NEXT_OFFSET) ?? "",
+    };
+    return new TargetStream(target, name, { incarnation, content_type, ...empty }, true);
+  }
+
+  /** Gives an empty draft the fold of the source, and what stands for its deleted messages. */
+  async begin(source: SourceStream, start: Progress): Promise<Progress> {
+    const { first_position, base, fold } = source.description;
+    const wanted = await this.#target.foldOf(fold, source);
+    const { fold: inherited } = await this.#target.bucketOf(this.#name);
+    const isOwn = fold !== undefined && !wanted.is(inherited);
+    if (isOwn) await this.#send(...foldRequest("/fold", fold, wanted.module));
+    if (first_position === 0 && base === undefined) return start;
+    const module = isOwn ? wanted.digest : inherited?.module;
+    const folded = base?.fold === fold?.module ? module : base?.fold;
+    const headers = {
+      [COPY_START]: first_position,
+      [COPY_PROGRESS]: formatProgress(start),
+      [COPY_BASE]: base &&
+        (base.fold === undefined ? "snapshot" : `state ${base.position} ${folded}`),
+      [CONTENT_TYPE]: base?.content_type,
+    };
+    await this.#send("/copy", { method: "PUT", headers, body: base && await source.base() });
+    this.#tail = first_position;
+    return start;
+  }
+
+  /** Gives a published copy these limits, and the fold of the source. */
+  async adoptSettings(source: SourceStream, own: CapturedStream, limits: Limits): Promise<void> {
+    const differs = (name: keyof Limits): boolean =>
+      limits[name] === undefined ? own[`has_own_${name}`] : limits[name] !== own[name];
+    if (differs("max_age") || differs("max_bytes")) {
+      const { max_age = "none", max_bytes = "none" } = limits;
+      const headers = { [STREAM_MAX_AGE]: max_age, [STREAM_MAX_BYTES]: max_bytes };
+      await this.#send("", { method: "PATCH", headers });
+    }
+    const { fold } = source.description, wanted = await this.#target.foldOf(fold, source);
+    if (wanted.is(own.fold)) return;
+    if (own.has_own_fold) await this.#send("/fold", { method: "DELETE" });
+    if (fold !== undefined) await this.#send(...foldRequest("/fold", fold, wanted.module));
+  }
+
+  /** Publishes a snapshot that the source has got since the copy began. A fold that trims makes its own. */
+  async adoptSnapshot(source: SourceStream, own: CapturedStream): Promise<void> {
+    const { base, fold } = source.description;
+    if (base?.content_type === undefined || fold?.trim || own.fold?.trim) return;
+    const hasIt = own.base?.content_type !== undefined && own.base.position === base.position;
+    if (hasIt || base.position < own.first_position) return;
+    const headers = {
+      [COPY_START]: base.position,
+      [COPY_BASE]: "snapshot",
+      [CONTENT_TYPE]: base.content_type,
+    };
+    await this.#send("/copy", { method: "PUT", headers, body: await source.base() });
+  }
+
+  /** Stores messages and state, with one log entry. */
+  async step(
+    piece: Piece,
+    state: Omit<CopyStep, "incarnation" | "revision" | "tail">,
+  ): Promise<void> {
+    const { incarnation, content_type } = this.#seen;
+    const expected = { incarnation, revision: this.#revision, tail: this.#tail };
+    const line = JSON.stringify(
+      { ...state, ...expected, times: timeRunsOf(piece) } satisfies CopyStep,
+    );
+    const body = Buffer.concat([Buffer.from(`${line}\n`), bodyOf(piece, isJsonType(content_type))]);
+    await this.#send("/copy-state", {
+      method: "POST",
+      headers: { [CONTENT_TYPE]: content_type },
+      body,
+    });
+    this.#revision++;
+    this.#tail += piece.bytes.length;
+  }
+
+  async #send(below: string, call: Call): Promise<void> {
+    const { flat, bucketed } = pathsOf(this.#name);
+    const headers = {
+      ...call.headers,
+      [STREAM_INCARNATION]: this.#seen.incarnation,
+      [COPY_DRAFT]: this.#isDraft ? "true" : undefined,
+    };
+    await this.#target.remote.send(below ? bucketed + below : flat, { ...call, headers })
+      .catch(asChange);
+  }
+}
+
+function asChange(error: unknown): never {
+  const isChange = error instanceof CallError && error.code !== "upgrade_unfinished" &&
+    [404, 409, 410, 412].includes(error.status);
+  if (!isChange) throw error;
+  const message = error.code === "stream_exists"
+    ? "its path is taken, for example by a deleted stream that still has forks"
+    : error.message;
+  throw new Changed(message, { cause: error });
+}

@@ -1,0 +1,250 @@
+/**
+ * One attempt to deal with one name: looks at both sides, and copies, deletes or reports the stream.
+ *
+ * @module
+ */
+
+import type { CapturedPath, CapturedStream } from "../../protocol/mod.ts";
+import { CallError } from "../client.ts";
+import { compareCopy } from "./compare.ts";
+import type { CopyJob } from "./job.ts";
+import { isCopyOf, type Plan, planFor, sharedLength } from "./plan.ts";
+import { isUntouched, noteOf, originOf, progressOf } from "./progress.ts";
+import type { Outcome } from "./report.ts";
+import {
+  Changed,
+  Conflict,
+  Hopeless,
+  type Listed,
+  type SourceDescription,
+  type SourcePath,
+} from "./source.ts";
+import { hasWork } from "./state.ts";
+import { StreamCopy, type StreamCopyOptions } from "./stream_copy.ts";
+
+type Opened = StreamCopyOptions["source"];
+
+/** See the top of this file. */
+export class Visit {
+  readonly #job: CopyJob;
+  readonly #listed: Listed;
+  /** The name in the target. */
+  readonly #to: string;
+  readonly #overwrites: boolean;
+  readonly #onProgress: () => void;
+
+  constructor(job: CopyJob, listed: Listed, overwrites: boolean, onProgress: () => void) {
+    this.#job = job;
+    this.#listed = listed;
+    this.#to = job.options.renaming.targetOf(listed.name);
+    this.#overwrites = overwrites;
+    this.#onProgress = onProgress;
+  }
+
+  /** @throws {Changed | Conflict} */
+  async run(): Promise<Outcome> {
+    const { source, target, renaming, isLive, isDry } = this.#job.options, { name } = this.#listed;
+    const there = await target.describe(this.#to), present = there.stream;
+    const from = await source.open(name, present ? noteOf(present).asOf : undefined);
+    if (isLive && from.cluster === there.cluster && renaming.from.includes(this.#to)) {
+      throw new Hopeless(
+        `/${this.#to} is among the streams that are copied; choose another target`,
+      );
+    }
+    const opened = this.#opened(from);
+    if (opened === undefined) {
+      if (there.has_draft && from.isExact && !isDry) await target.discardDraft(this.#to);
+      return await this.#withoutSource(from, there);
+    }
+    const { expires_at, has_wakes } = opened.description;
+    if (Date.parse(expires_at ?? "") <= Date.now()) {
+      return { is: "absent", remark: `it was left out, because it expired at ${expires_at}` };
+    }
+    if (progressOf(opened.description)?.origin === originOf(there.cluster, this.#to)) {
+      this.#job.isFailback ||= isLive;
+    }
+    const remark = present ? undefined : this.#checkRevival(from.cluster, opened, there);
+    try {
+      const outcome = await this.#carryOut(this.#plan(opened, there), opened, there);
+      return { ...outcome, remark: outcome.remark ?? remark };
+    } catch (error) {
+      if (!(error instanceof Conflict)) throw error;
+      // Each cluster wakes its own workers, so these streams differ without any loss.
+      if (has_wakes && present?.has_wakes) return { is: "absent" };
+      if (!this.#overwrites) throw error;
+      const now = await target.describe(this.#to);
+      this.#checkUnwritten(now);
+      return await this.#carryOut({ is: "replace" }, opened, now);
+    }
+  }
+
+  #opened({ cluster, isExact, stream }: SourcePath): Opened | undefined {
+    // The name of another server's stream depends on how the command line refers to it.
+    return stream &&
+      { ...stream, isExact, origin: originOf(cluster, isExact ? this.#listed.name : "") };
+  }
+
+  #plan(source: Opened, { stream: present }: CapturedPath): Plan {
+    const { mirrors, isLive, run } = this.#job.options;
+    const plan = planFor(source, present, mirrors);
+    if (plan.is === "keep" && isLive) {
+      throw new Conflict("the target has it from a recovery or a disk, so it can't be continued");
+    }
+    // An earlier attempt has published it, and the app has gone on from there.
+    const isDone = present !== null && noteOf(present).run === run && plan.is === "leave";
+    if (this.#overwrites && !isDone && (plan.is === "keep" || plan.is === "leave")) {
+      throw new Conflict("it has messages that the source doesn't have");
+    }
+    return plan;
+  }
+
+  /** The operator has only agreed to lose what was there when the command began. */
+  #checkUnwritten({ stream, group }: CapturedPath): void {
+    if (stream === null || stream.written_ms < (this.#job.beganMs[group] ?? 0)) return;
+    const progress = progressOf(stream);
+    if (progress && isUntouched(stream, progress) && stream.written_ms === stream.copied_ms) return;
+    throw new Conflict(
+      "somebody has written to it since this command began, so it stays",
+      "written",
+    );
+  }
+
+  /** Returns a remark if the target has deleted a stream that it lacks. @throws {Conflict} in a mirror */
+  #checkRevival(cluster: string, { description }: Opened, there: CapturedPath): string | undefined {
+    const { history, options: { mirrors, report } } = this.#job;
+    const { created_ms = Infinity, ttl = Infinity, has_wakes } = description;
+    if (history === undefined || has_wakes || report.outcomeOf(this.#to)?.is === "failed") return;
+    const hadIt = history.wasCopied(cluster, this.#listed.name, this.#to, created_ms) ||
+      progressOf(description)?.origin === originOf(there.cluster, this.#to);
+    if (!hadIt) return;
+    const mayHaveExpired = created_ms + ttl * 1_000 <= Date.now();
+    if (mirrors && !this.#overwrites && !mayHaveExpired) {
+      throw new Conflict(
+        "it was deleted in the target; delete it in the source, too, or copy it without --follow",
+        "deleted",
+      );
+    }
+    return `it ${mayHaveExpired ? "had expired or " : ""}was deleted in the target, and comes back`;
+  }
+
+  async #carryOut(plan: Plan, opened: Opened, there: CapturedPath): Promise<Outcome> {
+    const { target, report, isDry, isLive, mirrors } = this.#job.options,
+      { stream: present } = there;
+    if (plan.is === "keep") return { is: "kept" };
+    const { description, omission } = opened;
+    const { first_position, tail_position = first_position, tail_offset } = description;
+    const isComplete = plan.is === "leave" ||
+      plan.is === "continue" && plan.from.offset === tail_offset;
+    const is = plan.is === "replace" ? "replaced" : isComplete ? "unchanged" : "copied";
+    const held = plan.is === "leave" ? 0 : description.messages_for_later;
+    const isAhead = plan.is === "leave" && isLive && present && isCopyOf(description, present);
+    const remark = isAhead ? "it has messages that the source lacks, which stay" : omission;
+    if (isDry) {
+      const from = plan.is === "continue" ? plan.from.tail : first_position;
+      if (!isComplete) report.add(0, Math.max(0, tail_position - from));
+      const loss = plan.is === "replace" && present ? lossOf(present, description) : undefined;
+      return { is, held, remark, loss };
+    }
+    if (plan.is === "create") await this.#job.prepareBucket(this.#listed.name);
+    const options = await this.#optionsFor(plan, opened, present), copy = new StreamCopy(options);
+    const writing = present && plan.is === "leave"
+      ? copy.leave(present)
+      : present && plan.is === "continue"
+      ? copy.extend(present, plan.from)
+      : copy.build(there);
+    const { hasOtherOffsets, hasNews } = await writing.catch(async (error) => {
+      const isMissing = error instanceof Changed && error.cause instanceof CallError &&
+        error.cause.status === 404 && options.cursors.length > 0;
+      if (isMissing) await this.#job.subscriptions.sync();
+      throw error;
+    });
+    if (hasNews && !description.has_wakes) this.#job.news++;
+    const hasHeldJobs = plan.is !== "leave" &&
+      options.cursors.some((one) => hasWork(one, description));
+    const outcome = { is, held, hasHeldJobs, hasOtherOffsets, remark } as const;
+    if (mirrors) return outcome;
+    // If the comparison has to be retried, the stream is no longer new.
+    report.set(this.#to, outcome);
+    const compared = await compareCopy(options.source, opened.isExact, target, this.#to);
+    return { ...outcome, remark: remark ?? compared };
+  }
+
+  async #optionsFor(
+    plan: Plan,
+    opened: Opened,
+    present: CapturedStream | null,
+  ): Promise<StreamCopyOptions> {
+    const { options, subscriptions } = this.#job;
+    // The source was only asked for what has changed since the last copy, which may be another's.
+    const isPartial = options.isLive && present !== null && noteOf(present).asOf !== undefined &&
+      (plan.is === "replace" || !isCopyOf(present, opened.description));
+    const source = isPartial ? this.#opened(await options.source.open(this.#listed.name)) : opened;
+    if (source?.description.incarnation !== opened.description.incarnation) {
+      throw new Changed("the source has replaced it");
+    }
+    return {
+      ...options,
+      source,
+      scheduled: await source.scheduled(),
+      cursors: options.wakes ? [] : await subscriptions.cursorsOf(source.description),
+      name: this.#to,
+      onPiece: ({ bytes, lengths }) => {
+        options.report.add(lengths.length, bytes.length);
+        this.#onProgress();
+      },
+    };
+  }
+
+  async #withoutSource({ cluster, isExact }: SourcePath, there: CapturedPath): Promise<Outcome> {
+    const { history, isFailback, options: { mirrors } } = this.#job;
+    const { name, version } = this.#listed, { stream: present } = there;
+    // Only the operator's names have no version. The others were deleted since the list was made.
+    if (version === undefined && !(mirrors && isExact)) {
+      return { is: "failed", why: "the source has no such stream" };
+    }
+    if (present === null || !isExact || present.has_wakes && !present.progress) {
+      return { is: "absent" };
+    }
+    const progress = progressOf(present);
+    // An empty cluster at the address of a lost one must not erase the standby.
+    if (mirrors && progress?.origin === originOf(cluster, name)) {
+      if (isUntouched(present, progress)) return await this.#delete(present);
+      return staying(
+        "it stays although the source has deleted it, because somebody has written to it",
+      );
+    }
+    const untilMs = history?.standbyUntil(name, this.#to);
+    if (untilMs !== undefined && present.created_ms < untilMs) {
+      if (!this.#overwrites) {
+        throw new Conflict("the source had a copy of it, and has deleted that", "erased");
+      }
+      this.#checkUnwritten(there);
+      return await this.#delete(present);
+    }
+    if (untilMs !== undefined || isFailback) {
+      return staying("only the target has it, so it stays; delete it if the source has erased it");
+    }
+    return staying(
+      mirrors && progress ? "it stays, because it was copied from another source" : undefined,
+    );
+  }
+
+  async #delete(present: CapturedStream): Promise<Outcome> {
+    const { target, isDry } = this.#job.options;
+    if (isDry) return staying("it would be deleted, as in the source");
+    await target.delete(this.#to, present);
+    return { is: "deleted" };
+  }
+}
+
+function staying(remark: string | undefined): Outcome {
+  return { is: "absent", remark };
+}
+
+/** What a stream of the target has that the source doesn't give back. */
+function lossOf(present: CapturedStream, source: SourceDescription): Outcome["loss"] {
+  const shared = sharedLength(source, present) ??
+    (isCopyOf(present, source) ? progressOf(present)?.tail : undefined);
+  const bytes = present.tail_position - Math.max(present.first_position, shared ?? 0);
+  return { bytes, isAll: shared === undefined };
+}
