@@ -27,12 +27,15 @@ export interface CommonOptions {
 export class Context {
   readonly machine: Machine;
   readonly screen: Screen;
+  /** When the command began, by `performance.now()`. */
+  readonly startedMs: number;
   readonly #options: CommonOptions;
   #read: Promise<Manifest> | undefined;
 
   constructor(machine: Machine, options: CommonOptions) {
     this.machine = machine;
     this.screen = new Screen(machine, options.json === true);
+    this.startedMs = machine.startedMs ?? performance.now();
     this.#options = options;
   }
 

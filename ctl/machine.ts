@@ -43,6 +43,8 @@ export interface Machine {
   readonly stdin: ReadableStream<Uint8Array>;
   /** Whether standard input is a terminal. @default false */
   readonly isInteractive?: boolean;
+  /** When the command began, by `performance.now()`. @default when it is parsed */
+  readonly startedMs?: number;
   readonly stdout: Output;
   readonly stderr: Output;
   /** An environment variable. */

@@ -28,21 +28,25 @@ import { requireRuntime } from "../io/runtime.ts";
  * @param args the command and its options, such as `["status", "--config", "nodes.json"]`
  * @returns the exit code: 0 done, 1 failed, 2 stopped early to keep the cluster safe
  */
-export async function ursulactl(args: readonly string[]): Promise<number> {
+export function ursulactl(args: readonly string[]): Promise<number> {
+  return runSince(performance.now(), args);
+}
+
+async function runSince(startedMs: number, args: readonly string[]): Promise<number> {
   // Versions that are too old can't load the other modules.
   requireRuntime();
   const [{ ownMachine }, { run }] = await Promise.all([
     import("./own_machine.ts"),
     import("./program.ts"),
   ]);
-  return await run(args, ownMachine);
+  return await run(args, Object.create(ownMachine, { startedMs: { value: startedMs } }));
 }
 
 async function main(): Promise<void> {
   endWithNpm();
   const { configureFetch } = await import("./own_machine.ts");
   configureFetch();
-  process.exit(await ursulactl(process.argv.slice(2)));
+  process.exit(await runSince(0, process.argv.slice(2)));
 }
 
 if (import.meta.main) void main();

@@ -21,6 +21,8 @@ export interface Piece {
   readonly offset?: string | undefined;
 }
 
+export const NO_MESSAGES: Piece = { bytes: new Uint8Array(0), lengths: [] };
+
 const [LF, SPACE, QUOTE, COMMA, BACKSLASH] = [0x0a, 0x20, 0x22, 0x2c, 0x5c];
 const [OPEN_ARRAY, CLOSE_ARRAY, OPEN_OBJECT, CLOSE_OBJECT] = [0x5b, 0x5d, 0x7b, 0x7d];
 

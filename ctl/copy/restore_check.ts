@@ -38,7 +38,7 @@ export async function checkRestore(
     );
   }
   if (affected.size === 0) return;
-  const flags = Array.from(ofBucket, (limit) => `--${limit.replace("_", "-")} none`).join(" ");
+  const flags = Array.from(ofBucket, (limit) => `--${limit.replace("_", "-")} 0`).join(" ");
   const steps = [
     ...flags ? [`run "ursulactl retain /${to.bucket} ${flags}"`] : [],
     ...isOwn ? ["add --retention drop"] : [],

@@ -37,6 +37,8 @@ import {
 /** Named streams in one batch. */
 const BATCH_NAMES = 1_000;
 
+/** How a cluster responds to a route that not all its nodes have. */
+const OLDER = ["not_found", "upgrade_unfinished"];
 const STATE = "producers, inputs, subscriptions and their open jobs";
 const WITHOUT_RIGHT =
   `${STATE}, because the source's token lacks the scope write or the right manage`;
@@ -65,6 +67,7 @@ export class ServerSource implements Source {
   readonly #options: ServerSourceOptions;
   readonly #names: ReadonlySet<string> | undefined;
   readonly #feed: ChangeFeed;
+  #hasRoutes = false;
   #kind: Promise<Kind> | undefined;
 
   constructor(options: ServerSourceOptions) {
@@ -97,12 +100,17 @@ export class ServerSource implements Source {
     return await this.#ifSupported(() => subscriptionsIn(remote, place.text));
   }
 
-  /** Another server can respond in any way, but an Ursula's error must not be taken for its age. */
+  /** Other servers and proxies respond in any way. Once these routes have worked, an error is one. */
   async #ifSupported<T>(request: () => Promise<T>): Promise<T | undefined> {
     const kind = await this.#kind;
     if (kind === "other" || kind === "older") return undefined;
-    const others = kind === undefined ? [200, 400, 403, 404, 405] : [];
-    return await request().catch(unless("not_found", "upgrade_unfinished", ...others));
+    try {
+      const found = await request().catch(unless(...OLDER));
+      this.#hasRoutes ||= found !== undefined;
+      return found;
+    } catch (error) {
+      if (this.#hasRoutes || !(error instanceof CallError) || isOutage(error)) throw error;
+    }
   }
 
   async buckets(): Promise<readonly string[]> {
@@ -137,7 +145,7 @@ export class ServerSource implements Source {
     const { remote, omit } = this.#options;
     const kind = await this.#kindAt(name);
     if (kind === "ursula") {
-      const captured = await this.#ifSupported(() => capturePath(remote, name, { since }));
+      const captured = await capturePath(remote, name, { since }).catch(unless(...OLDER));
       const { cluster, stream } = captured ?? await describeOlder(remote, name);
       if (stream && !stream.work) omit(captured ? WITHOUT_RIGHT : WITHOUT_UPGRADE);
       return {

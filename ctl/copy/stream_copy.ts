@@ -14,7 +14,7 @@ import {
   parseOffset,
 } from "../../protocol/mod.ts";
 import { CliError } from "../errors.ts";
-import { inBatches, type Piece, skipping, upTo } from "./pieces.ts";
+import { inBatches, NO_MESSAGES, type Piece, skipping, upTo } from "./pieces.ts";
 import { isCopyOf, type Original, planFor } from "./plan.ts";
 import {
   formatNote,
@@ -37,8 +37,6 @@ import {
 import type { TargetCursor } from "./subscriptions.ts";
 import type { Target } from "./target.ts";
 import { TargetStream } from "./target_stream.ts";
-
-const NO_MESSAGES: Piece = { bytes: new Uint8Array(0), lengths: [] };
 
 /** Options of a {@linkcode StreamCopy}. */
 export interface StreamCopyOptions {

@@ -8,6 +8,7 @@ import type { CapturedPath, CapturedStream } from "../../protocol/mod.ts";
 import { CallError } from "../client.ts";
 import { compareCopy } from "./compare.ts";
 import type { CopyJob } from "./job.ts";
+import { NO_MESSAGES } from "./pieces.ts";
 import { isCopyOf, type Plan, planFor, sharedLength } from "./plan.ts";
 import { isUntouched, noteOf, originOf, progressOf } from "./progress.ts";
 import type { Outcome } from "./report.ts";
@@ -21,6 +22,7 @@ import {
 } from "./source.ts";
 import { hasWork } from "./state.ts";
 import { StreamCopy, type StreamCopyOptions } from "./stream_copy.ts";
+import { TargetStream } from "./target_stream.ts";
 
 type Opened = StreamCopyOptions["source"];
 
@@ -100,7 +102,7 @@ export class Visit {
 
   /** The operator has only agreed to lose what was there when the command began. */
   #checkUnwritten({ stream, group }: CapturedPath): void {
-    if (stream === null || stream.written_ms < (this.#job.beganMs[group] ?? 0)) return;
+    if (stream === null || stream.written_ms <= (this.#job.beganMs[group] ?? 0)) return;
     const progress = progressOf(stream);
     if (progress && isUntouched(stream, progress) && stream.written_ms === stream.copied_ms) return;
     throw new Conflict(
@@ -130,7 +132,7 @@ export class Visit {
   async #carryOut(plan: Plan, opened: Opened, there: CapturedPath): Promise<Outcome> {
     const { target, report, isDry, isLive, mirrors } = this.#job.options,
       { stream: present } = there;
-    if (plan.is === "keep") return { is: "kept" };
+    if (plan.is === "keep") return await this.#keep(opened, present);
     const { description, omission } = opened;
     const { first_position, tail_position = first_position, tail_offset } = description;
     const isComplete = plan.is === "leave" ||
@@ -167,6 +169,17 @@ export class Visit {
     report.set(this.#to, outcome);
     const compared = await compareCopy(options.source, opened.isExact, target, this.#to);
     return { ...outcome, remark: remark ?? compared };
+  }
+
+  /** The stream still exists, but a subscription that was deleted needs its cursor back. */
+  async #keep({ description }: Opened, present: CapturedStream | null): Promise<Outcome> {
+    const cursors = (await this.#job.subscriptions.cursorsOf(description))
+      .filter((cursor) => cursor.exact && present && hasWork(cursor, present));
+    if (present === null || cursors.length === 0) return { is: "kept" };
+    const { progress = "none", note = "" } = present;
+    await new TargetStream(this.#job.options.target, this.#to, present, false)
+      .step(NO_MESSAGES, { progress, note, cursors, shared: true });
+    return { is: "kept", hasHeldJobs: true };
   }
 
   async #optionsFor(

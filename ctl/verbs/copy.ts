@@ -90,7 +90,11 @@ export async function copy(
   });
   if (follows) await follow(context, job, source, overwrite, command);
   const compare = (): Promise<void> => new CopyJob({ ...parts, patienceMs: timeout }).compare();
-  await runJob(context, report, follows ? compare : () => copyOnce(job, source, overwrite));
+  await runJob(
+    context,
+    report,
+    follows ? compare : () => copyOnce(context, job, source, overwrite),
+  );
   await report.print(screen, { ...parts, verb: "copied" });
   if (report.streams + report.deleted === 0) {
     await screen.note(`the source has no streams in ${place}`);
@@ -103,24 +107,42 @@ export function newRun(): string {
   return crypto.randomUUID().slice(0, 8);
 }
 
-/** Returns the time of each group of the target. Streams with later writes aren't overwritten. */
-export async function timesOf(target: Target, place: Place): Promise<readonly number[]> {
-  return (await target.supported(new ChangeFeed(target.remote, place).next())).times;
+/** Returns when the command began, in the time of each group. Streams with later writes aren't replaced. */
+export async function timesOf(
+  { startedMs }: Context,
+  target: Target,
+  place: Place,
+): Promise<readonly number[]> {
+  const elapsedMs = Math.floor(performance.now() - startedMs);
+  const { times } = await target.supported(new ChangeFeed(target.remote, place).next());
+  return times.map((ms) => ms - elapsedMs);
 }
 
 /** Reads what a copy has to know before its first stream. */
-async function begin(job: CopyJob, source: ServerSource, overwrites: boolean): Promise<void> {
+async function begin(
+  context: Context,
+  job: CopyJob,
+  source: ServerSource,
+  overwrites: boolean,
+): Promise<void> {
   const { target, renaming, mirrors } = job.options;
   await job.retrying(async () => {
-    if (overwrites && job.beganMs.length === 0) job.beganMs = await timesOf(target, renaming.to);
+    if (overwrites && job.beganMs.length === 0) {
+      job.beganMs = await timesOf(context, target, renaming.to);
+    }
     const known = await target.supported(transfersIn(target.remote, renaming.to));
     job.history = new CopyHistory(target.remote, renaming, known, await source.transfers());
     if (mirrors && !source.isNamed) await job.history.store(true);
   });
 }
 
-async function copyOnce(job: CopyJob, source: ServerSource, overwrites: boolean): Promise<void> {
-  await begin(job, source, overwrites);
+async function copyOnce(
+  context: Context,
+  job: CopyJob,
+  source: ServerSource,
+  overwrites: boolean,
+): Promise<void> {
+  await begin(context, job, source, overwrites);
   const { history, options: { report, renaming, isDry, keepsIds } } = job;
   // A record outlasts its streams, and the name of a folder can be personal data.
   const isRecorded = keepsIds && !isDry && !source.isNamed && renaming.to.prefix === "";
@@ -154,12 +176,13 @@ export async function runJob<T>(
 }
 
 async function follow(
-  { screen }: Context,
+  context: Context,
   job: CopyJob,
   source: ServerSource,
   overwrites: boolean,
   command: LongCommand,
 ): Promise<void> {
+  const { screen } = context;
   const follower = new Follower(job, source, screen);
   const { report } = job.options;
   let ticks = 0;
@@ -173,7 +196,7 @@ async function follow(
   try {
     await follower.run(
       overwrites,
-      () => begin(job, source, overwrites),
+      () => begin(context, job, source, overwrites),
       () => command.isInterrupted,
     );
     if (report.isComplete && !source.isNamed) {

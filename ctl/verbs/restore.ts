@@ -58,7 +58,7 @@ export async function restore(
     report = new Report(renaming.to.bucket);
   const ask = <T>(work: () => Promise<T>): Promise<T> =>
     runJob(context, report, () => patiently({ report, patienceMs }, work));
-  const beganMs = overwrite ? await ask(() => timesOf(target, renaming.to)) : [];
+  const beganMs = overwrite ? await ask(() => timesOf(context, target, renaming.to)) : [];
   const names = { kind: "restore", from: place.text, to: renaming.to.text } as const;
   const { transfers } = await ask(() => target.supported(transfersIn(target.remote, renaming.to)));
   const unfinished = transfers.find(({ kind, from, to }) =>
