@@ -11,6 +11,7 @@ import { readMultipart } from "../../client/encoding/multipart.ts";
 import { batchOf } from "../fixtures/batch.ts";
 import { eventually } from "../http/expect.ts";
 import { NodeWithin } from "../http/node.ts";
+import { ctl, ctlJson, type CtlOptions } from "./ctl.ts";
 
 export const JSON_TYPE = { "content-type": "application/json" };
 export const BYTES = { "content-type": "application/octet-stream" };
@@ -189,4 +190,35 @@ export class Relay implements AsyncDisposable {
   [Symbol.asyncDispose](): Promise<void> {
     return this.#listener.shutdown();
   }
+}
+
+/** Runs commands with a node. */
+export function operating({ url, adminUrl }: { url: string; adminUrl: string }, env = {}) {
+  const stdin = JSON.stringify({ nodes: [{ id: 1, http_url: url, admin_url: adminUrl }] });
+  const options: CtlOptions = { stdin, env };
+  return {
+    run: (...args: string[]) => ctl([...args, "--config", "-"], options),
+    json: (...args: string[]) =>
+      ctlJson<{ id: string; streams: number; read_bytes: number }>(
+        [...args, "--config", "-"],
+        options,
+      ),
+  };
+}
+
+/** The body of a stream, or the status if it can't be read. */
+export async function textAt(server: WithUrl, path: string): Promise<string | number> {
+  const { status, text } = await ask(server, "GET", path);
+  return status === 200 ? text : status;
+}
+
+/** A copy with `--follow` that runs until `stop()`. */
+export function follow(...args: string[]) {
+  let interrupt = () => {};
+  const { promise, resolve } = Promise.withResolvers<void>();
+  const result = ctl(["copy", ...args, "--follow"], {
+    onStart: (it) => interrupt = it,
+    onOutput: (text) => text.includes("caught up") && resolve(),
+  });
+  return { caughtUp: Promise.race([promise, result]), stop: () => (interrupt(), result) };
 }

@@ -51,7 +51,7 @@ for (const peer of [officialMemory, reference, ursulaUnsynced]) {
     let isCut = false;
     relay.intercept = async (request, pass) => {
       if (isCut) return new Response(null, { status: 502 });
-      if (!request.headers.get("stream-copy-progress")?.includes(" ")) return await pass();
+      if (request.method !== "POST") return await pass();
       isCut = true;
       await pass();
       return new Response(null, { status: 502 });
@@ -80,6 +80,15 @@ for (const peer of [officialMemory, reference, ursulaUnsynced]) {
       if (Number(end?.replace("_", "")) !== Number(own)) changed.push(`/moved/${name}`);
     }
     assert.deepEqual(JSON.parse(result.stdout).offsets_changed, changed);
+
+    // The official servers don't decode paths.
+    const paths = ["chat:1", "kim@home", "a%3Ab", "c%20d"];
+    for (const path of paths) await must(from, "PUT", path, JSON_TYPE, JSON.stringify(path));
+    const odd = await ctl(["copy", from.url, `${to.url}/moved`, "--names", "-"], {
+      stdin: paths.map(decodeURIComponent).join("\n"),
+    });
+    assert.equal(odd.code, 0, odd.stdout + odd.stderr);
+    for (const path of paths) assert.equal(await all(path), JSON.stringify([path]));
 
     let interrupt = () => {};
     const following = ctl(["copy", from.url, `${to.url}/moved`, "--names", "-", "--follow"], {

@@ -7,29 +7,18 @@ import {
   ask,
   BYTES,
   fillBucket,
+  follow,
   JSON_TYPE,
   must,
   Relay,
   startSmall,
+  textAt,
   viewOf,
   viewsOf,
-  type WithUrl,
 } from "./copies.ts";
 import { ctl, ctlJson } from "./ctl.ts";
 
 Deno.test.sanitizer({ ops: false, resources: false });
-
-const textAt = async (server: WithUrl, path: string) => {
-  const { status, text } = await ask(server, "GET", path);
-  return status === 200 ? text : status;
-};
-
-/** A copy with `--follow` that runs until `stop()`. */
-function follow(...args: string[]) {
-  let interrupt = () => {};
-  const result = ctl(["copy", ...args, "--follow"], { onStart: (it) => interrupt = it });
-  return { stop: () => (interrupt(), result) };
-}
 
 Deno.test("copy brings all that clients can see, also if it is cut off at any write", async () => {
   await using from = await startSmall(4);

@@ -6,26 +6,11 @@ import { ADMIN_PATHS } from "../../protocol/mod.ts";
 import { s3Flags, startS3 } from "../cold/s3_servers.ts";
 import { eventually } from "../http/expect.ts";
 import { NodeWithin } from "../http/node.ts";
-import { ask, BYTES, fillBucket, JSON_TYPE, must, Relay, viewsOf } from "./copies.ts";
-import { ctl, ctlJson, type CtlOptions } from "./ctl.ts";
+import { ask, BYTES, fillBucket, JSON_TYPE, must, operating, Relay, viewsOf } from "./copies.ts";
 
 Deno.test.sanitizer({ ops: false, resources: false });
 
 const GROUPS = ["--raft-group-count", "4"];
-
-/** Runs commands with a node. */
-function operating({ url, adminUrl }: { url: string; adminUrl: string }, env = {}) {
-  const stdin = JSON.stringify({ nodes: [{ id: 1, http_url: url, admin_url: adminUrl }] });
-  const options: CtlOptions = { stdin, env };
-  return {
-    run: (...args: string[]) => ctl([...args, "--config", "-"], options),
-    json: (...args: string[]) =>
-      ctlJson<{ id: string; streams: number; read_bytes: number }>(
-        [...args, "--config", "-"],
-        options,
-      ),
-  };
-}
 
 Deno.test("restore brings a bucket back from S3, reads little else, and holds the backup meanwhile", async () => {
   const s3 = await startS3();

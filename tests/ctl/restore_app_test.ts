@@ -1,0 +1,179 @@
+/** `ursulactl restore` beside a running app: whole streams, interruptions, jobs and retention. */
+
+import assert from "node:assert/strict";
+import { eventually } from "../http/expect.ts";
+import { NodeWithin } from "../http/node.ts";
+import { JobApp, jobsOf } from "./copied_jobs.ts";
+import { ask, BYTES, JSON_TYPE, must, operating, Relay, textAt } from "./copies.ts";
+
+Deno.test.sanitizer({ ops: false, resources: false });
+
+/** A node whose operator reaches it through a relay. */
+async function given() {
+  const node = await NodeWithin.start({ args: ["--raft-group-count", "4"] }),
+    relay = new Relay(node);
+  const { run, json } = operating({ url: relay.url, adminUrl: node.adminUrl });
+  const folder = `${node.dataDir}/../backups`;
+  return {
+    ...{ node, relay, run, json },
+    backUp: () => json("backup", "--to", folder),
+    restore: (...args: string[]) => run("restore", ...args, "--from", folder, "--yes"),
+    async [Symbol.asyncDispose]() {
+      await relay[Symbol.asyncDispose]();
+      await node[Symbol.asyncDispose]();
+    },
+  };
+}
+
+Deno.test("restore shows nothing of a stream until it has all, and spares one that is written to", async () => {
+  await using site = await given();
+  const { node, relay, backUp, restore } = site, large = "x".repeat(700_000);
+  for (const name of ["gone", "idle", "busy"]) {
+    await must(node, "PUT", `/v1/stream/users/${name}`, BYTES);
+    for (const _ of [1, 2, 3, 4]) await must(node, "POST", `/users/${name}`, BYTES, large);
+  }
+  await backUp();
+  await must(node, "DELETE", "/users/gone");
+  await must(node, "POST", "/users/idle", BYTES, "y");
+  const seen = new Set<string>();
+  let appends = 0;
+  relay.intercept = async ({ method, url }, pass) => {
+    if (method === "POST" && url.includes("/busy/") && appends++ === 0) {
+      await must(node, "POST", "/users/busy", BYTES, "zz");
+    }
+    const response = await pass();
+    const { streams } = JSON.parse((await must(node, "GET", "/users/streams")).text);
+    const sizes = streams.map((one: Record<string, string>) =>
+      `${one.stream_id} ${Number(one.tail_offset)}`
+    );
+    for (const size of sizes) seen.add(size);
+    if (!`${sizes}`.includes("idle")) seen.add("idle is missing");
+    return response;
+  };
+  const { code, stdout } = await restore("/users", "--overwrite");
+  assert.equal(code, 1);
+  assert.match(stdout, /busy: somebody has written to it since this command began/);
+  assert.deepEqual([...seen].sort(), [
+    "busy 2800000",
+    "busy 2800002",
+    "gone 2800000",
+    "idle 2800000",
+    "idle 2800001",
+  ]);
+  assert.equal(
+    JSON.parse((await must(node, "GET", "/users")).text).bytes,
+    3 * 2_800_000 + 2,
+    "no draft is left",
+  );
+});
+
+Deno.test("an unfinished restore shows in status, and continues from its backup without wiping appends", async () => {
+  await using site = await given();
+  const { node, relay, run, json, backUp, restore } = site;
+  for (const name of "ab") await must(node, "PUT", `/v1/stream/users/${name}`, JSON_TYPE, "1");
+  const { id } = await backUp();
+  await json("rm", "/users", "--yes");
+  relay.intercept = ({ url }, pass) =>
+    url.includes("/users/b/") ? Promise.resolve(new Response(null, { status: 400 })) : pass();
+  assert.equal((await restore("/users", "--overwrite")).code, 1);
+  assert.match(
+    (await run("status")).stdout,
+    new RegExp(`restore of /users from backup ${id} is unfinished`),
+  );
+  relay.intercept = (_, pass) => pass();
+  await backUp();
+  await must(node, "POST", "/users/a", JSON_TYPE, "2");
+  assert.equal((await restore("/users", "--overwrite")).code, 0);
+  assert.deepEqual([await textAt(node, "/users/a"), await textAt(node, "/users/b")], [
+    "[1,2]",
+    "[1]",
+  ]);
+  assert.doesNotMatch((await run("status")).stdout, /unfinished/);
+  // A finished restore protects nothing.
+  assert.equal((await restore("/users", "--overwrite", "--backup", id)).code, 0);
+  assert.equal(await textAt(node, "/users/a"), "[1]");
+});
+
+for (const stillExists of [false, true]) {
+  Deno.test(`restored jobs wait for the operator, in a subscription that ${stillExists ? "exists" : "was deleted"}`, async () => {
+    await using site = await given();
+    const { node, json, backUp, restore } = site, app = new JobApp(node);
+    await app.subscribe();
+    await app.add("a", "done", "bad");
+    const [bad] = await app.work("bad");
+    await app.add("a", "open");
+    await json("flush-cold", "--all");
+    await backUp();
+    const [open] = await app.work();
+    await json("rm", "/jobs", "--yes");
+    if (stillExists) await app.subscribe();
+
+    const { code, stdout } = await restore("/jobs");
+    assert.equal(code, 0, stdout);
+    assert.match(
+      stdout,
+      /jobs of 1 stream held until you run: ursulactl subscriptions resume --bucket jobs\n$/,
+    );
+    await app.add("a", "new");
+    assert.equal(await app.hasJob(), false);
+    assert.deepEqual(await app.letters(), [`${bad} open`]);
+    await json("subscriptions", "resume", "--bucket", "jobs");
+    const calls = await app.work("open");
+    assert.deepEqual([jobsOf(calls), calls[1]], [["new", "open"], open]);
+    assert.deepEqual(await app.letters(), [`${bad} open`, `${open} open`]);
+    await json("subscriptions", "retry", "mailer");
+    assert.deepEqual(await app.work(), [bad, open]);
+    assert.deepEqual(await app.letters(), [`${bad} resolved`, `${open} resolved`]);
+    assert.equal(await textAt(node, "/jobs/done"), '["done","new","bad","open"]');
+  });
+}
+
+Deno.test("restored jobs that a surviving output has answered don't run again", async () => {
+  await using site = await given();
+  const { node, json, backUp, restore } = site, app = new JobApp(node);
+  await app.subscribe();
+  await app.add("a", "first");
+  await backUp();
+  await app.add("a", "second");
+  await app.work();
+  await json("rm", "/jobs/in/", "--yes");
+  assert.equal((await restore("/jobs/in/")).code, 0);
+  await json("subscriptions", "resume");
+  await app.add("a", "third");
+  assert.deepEqual(jobsOf(await app.work()), ["third"]);
+  assert.match(
+    (await restore("/jobs/in/", "--as", "/others")).stdout,
+    /subscription mailer: left out/,
+  );
+});
+
+Deno.test("restore stops before it writes what retention would delete, and its advice works", async () => {
+  await using site = await given();
+  const { node, json, backUp, restore } = site;
+  await must(node, "PUT", "/v1/stream/logs/a", JSON_TYPE, "1");
+  await backUp();
+  await json("retain", "/logs", "--max-age", "1s");
+  await eventually(async () => await textAt(node, "/logs/a") === "[]", "the message is too old");
+  await must(node, "DELETE", "/logs/a");
+  const { code, stderr } = await restore("/logs");
+  assert.deepEqual([code, (await ask(node, "GET", "/logs/a")).status], [1, 404]);
+  const [, advice = ""] = /"ursulactl (retain .*)"/.exec(stderr) ?? [];
+  assert.equal((await restore("/logs/a", "--as", "/logs/b", "--retention", "keep")).code, 0);
+  await json(...advice.split(" "));
+  assert.deepEqual([(await restore("/logs")).code, await textAt(node, "/logs/a")], [0, "[1]"]);
+});
+
+Deno.test("a restored subscription gets the open jobs of streams that still exist", async () => {
+  await using site = await given();
+  const { node, json, backUp, restore } = site, app = new JobApp(node);
+  await app.subscribe();
+  await app.add("a", "done");
+  await app.work();
+  await app.add("a", "open");
+  await backUp();
+  await app.subscription.delete();
+  await app.add("a", "missed");
+  assert.equal((await restore("/jobs")).code, 0);
+  await json("subscriptions", "resume");
+  assert.deepEqual(jobsOf(await app.work()), ["missed", "open"]);
+});

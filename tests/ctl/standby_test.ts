@@ -1,0 +1,244 @@
+/** The procedures of docs/copy.md between two clusters: move in, fail over and fail back. */
+
+import assert from "node:assert/strict";
+import { readMultipart } from "../../client/encoding/multipart.ts";
+import { COPY_PATHS } from "../../protocol/mod.ts";
+import { eventually } from "../http/expect.ts";
+import { JobApp, jobsOf, SUBSCRIPTION } from "./copied_jobs.ts";
+import {
+  ask,
+  follow,
+  JSON_TYPE,
+  must,
+  operating,
+  Relay,
+  startSmall,
+  textAt,
+  type WithUrl,
+} from "./copies.ts";
+import { ctl, ctlJson } from "./ctl.ts";
+
+Deno.test.sanitizer({ ops: false, resources: false });
+
+const LATER = { ...JSON_TYPE, "stream-deliver-at": "2098-01-01T00:00:00Z" };
+const put = (server: WithUrl, name: string, body: string) =>
+  must(server, "PUT", `/v1/stream/live/${name}`, JSON_TYPE, body);
+const post = (server: WithUrl, name: string, body: string, headers = {}) =>
+  must(server, "POST", `/live/${name}`, { ...JSON_TYPE, ...headers }, body);
+const arrives = (server: WithUrl, name: string, text: string | number) =>
+  eventually(async () => await textAt(server, `/live/${name}`) === text, `${name} is ${text}`);
+
+async function scheduledIn(server: WithUrl, name: string): Promise<string[]> {
+  const found = await Array.fromAsync(new JobApp(server).ursula.stream(`live/${name}`).waiting());
+  return found.map(({ id }) => id);
+}
+
+Deno.test("copy brings times, producers and scheduled messages, also more than fit into a request", async () => {
+  await using from = await startSmall(2);
+  await using to = await startSmall(1);
+  const producer = (seq: number) => ({
+    "producer-id": "p",
+    "producer-epoch": "3",
+    "producer-seq": `${seq}`,
+  });
+  const timesIn = async ({ url }: WithUrl) =>
+    (await Array.fromAsync(readMultipart(await fetch(`${url}/live/a/bootstrap`)))).map(({ time }) =>
+      time
+    );
+  await put(from, "a", "[]");
+  for (const seq of [0, 1]) {
+    await post(from, "a", `${seq}`, producer(seq));
+    for (let n = 0; n < 30; n++) await post(from, "a/later", `"${"x".repeat(60_000)}"`, LATER);
+    await ctlJson(["copy", from.url, to.url]);
+    assert.equal((await post(to, "a", `${seq}`, producer(seq))).status, 204);
+  }
+  assert.deepEqual(await timesIn(to), await timesIn(from));
+  assert.deepEqual(await scheduledIn(to, "a"), await scheduledIn(from, "a"));
+  await post(to, "a", "2", producer(2));
+  assert.equal(await textAt(to, "/live/a"), "[0,1,2]");
+});
+
+Deno.test("a script can create a copied subscription again, and then new jobs run", async () => {
+  await using from = await startSmall(2);
+  await using to = await startSmall(3);
+  const [old, moved] = [new JobApp(from), new JobApp(to)];
+  await old.subscribe("letters/all");
+  await old.add("a", "bad");
+  const [bad] = await old.work("bad");
+  await old.add("b", "open");
+  await ctlJson(["copy", `${from.url}/jobs`, to.url]);
+  await moved.add("a", "new");
+  assert.equal(await moved.hasJob(), false);
+  const options = { pattern: "jobs/in/*", deadLetterStream: "letters/all", leaseMs: 50_000 };
+  assert.equal(await moved.subscription.create(options), true);
+  assert.deepEqual(jobsOf(await moved.work()), ["new"]);
+  await moved.add("b", "next");
+  assert.deepEqual(jobsOf(await moved.work()), ["next", "open"]);
+  // The dead-letter stream wasn't copied.
+  await eventually(
+    async () => `${await moved.letters()}` === `${bad} open`,
+    "the letter is written again",
+  );
+  await ctlJson(["copy", `${from.url}/jobs`, to.url]);
+  await operating(to).json("subscriptions", "resume");
+  assert.deepEqual(await moved.work(), []);
+});
+
+Deno.test("failover and failback run each job once, name conflicts, and revive nothing", async () => {
+  await using primary = await startSmall(2);
+  await using standby = await startSmall(3);
+  const [first, second] = [new JobApp(primary), new JobApp(standby)];
+  const copying = follow(primary.url, standby.url);
+  await copying.caughtUp;
+  for (const name of ["idle", "grows", "erased", "both", "ahead", "timer"]) {
+    await put(primary, name, "1");
+  }
+  await post(primary, "timer/later", "2", { ...LATER, "stream-message-key": "k" });
+  await first.subscribe();
+  await first.add("a", "one", "bad");
+  const [bad] = await first.work("bad");
+  await first.add("a", "two");
+  await eventually(
+    async () => (await ask(standby, "GET", SUBSCRIPTION)).status === 200,
+    "it is copied",
+  );
+  const { stdout: status } = await operating(standby).run("status");
+  assert.match(status, /is a standby/);
+  assert.doesNotMatch(status, /resume/);
+  assert.equal((await copying.stop()).code, 0);
+  for (const name of ["both", "ahead"]) await post(primary, name, "7");
+  await put(primary, "late", "1");
+
+  await operating(standby).json("subscriptions", "resume");
+  assert.deepEqual(jobsOf(await second.work()), ["two"]);
+  await second.add("a", "three");
+  for (const name of ["grows", "both"]) await post(standby, name, "2");
+  await must(standby, "DELETE", "/live/erased");
+  await must(standby, "DELETE", "/live/timer/later?key=k");
+  await post(standby, "timer/later", "3", LATER);
+
+  // The old service starts again by mistake.
+  const stale = await ctl(
+    ["copy", `${primary.url}/live`, standby.url, "--follow", "--names", "-"],
+    {
+      stdin: "erased\nboth\ngrows\ntimer",
+      onStart: (interrupt) => setTimeout(interrupt, 1_000),
+    },
+  );
+  assert.deepEqual([stale.code, await textAt(standby, "/live/erased")], [1, 404]);
+  assert.doesNotMatch(stale.stdout + stale.stderr, /--overwrite|has everything/);
+
+  const back = await ctl(["copy", standby.url, primary.url, "--json"]),
+    report = JSON.parse(back.stdout);
+  const namesIn = (list: { stream: string }[]) => list.map(({ stream }) => stream);
+  assert.deepEqual([back.code, namesIn(report.conflicts)], [1, ["/live/both", "/live/erased"]]);
+  assert.deepEqual(namesIn(report.remarks), ["/live/ahead", "/live/late"]);
+  assert.deepEqual(report.replaced, []);
+  assert.deepEqual(await scheduledIn(primary, "timer"), await scheduledIn(standby, "timer"));
+  await ctlJson(["copy", `${standby.url}/live/both`, primary.url, "--overwrite"]);
+  await must(primary, "DELETE", "/live/erased");
+  const returning = follow(standby.url, primary.url);
+  await returning.caughtUp;
+  await post(standby, "grows", "3");
+  assert.equal((await returning.stop()).code, 0);
+  await operating(primary).json("subscriptions", "resume");
+  await operating(primary).json("subscriptions", "retry", "mailer");
+  const calls = await first.work();
+  assert.deepEqual([jobsOf(calls), calls[0]], [["bad", "three"], bad]);
+  const { incarnation } = await second.ursula.stream("jobs/in/a").info() ?? {};
+  assert.ok(
+    calls[1]?.includes(` ${incarnation}.`),
+    "it keeps the id that it has got on the standby",
+  );
+
+  const again = follow(primary.url, standby.url);
+  await again.caughtUp;
+  await post(primary, "grows", "4");
+  const last = await again.stop();
+  assert.equal(last.code, 0, last.stdout);
+  assert.doesNotMatch(last.stdout, /replaced/);
+  const texts = await Promise.all(
+    ["grows", "both", "ahead", "late", "erased"].map((name) => textAt(standby, `/live/${name}`)),
+  );
+  assert.deepEqual(texts, ["[1,2,3,4]", "[1,2]", "[1,7]", "[1]", 404]);
+  await operating(standby).json("subscriptions", "resume");
+  assert.deepEqual([await second.work(), await second.letters()], [[], [`${bad} resolved`]]);
+});
+
+Deno.test("copy --follow only overwrites until it has caught up, and leaves idle streams alone", async () => {
+  await using from = await startSmall(2);
+  await using to = await startSmall(1);
+  await using relay = new Relay(from);
+  for (const name of ["early", "idle"]) await put(from, name, "1");
+  for (const name of ["early", "late"]) await put(to, name, "9");
+  const copying = follow(relay.url, to.url, "--overwrite"), paths = new Set<string>();
+  await copying.caughtUp;
+  relay.intercept = ({ url }, pass) => (paths.add(new URL(url).pathname), pass());
+  await put(from, "late", "1");
+  for (const text of ["[1,2]", "[1,2,2]"]) {
+    await post(from, "early", "2");
+    await arrives(to, "early", text);
+  }
+  assert.deepEqual([...paths].filter((path) => /idle|streams$/.test(path)), []);
+  await must(from, "PUT", "/live", { "stream-max-age": "900" });
+  assert.deepEqual([(await copying.stop()).code, await textAt(to, "/live/late")], [1, "[9]"]);
+  assert.equal((await must(to, "HEAD", "/live/idle")).headers.get("stream-max-age"), "900");
+});
+
+Deno.test("copy appends nothing behind a message that somebody else has just written", async () => {
+  await using from = await startSmall(1);
+  await using to = await startSmall(1);
+  await using relay = new Relay(to);
+  await put(from, "a", "1");
+  await ctlJson(["copy", from.url, to.url]);
+  await post(from, "a", "2");
+  relay.intercept = async (
+    { method },
+    pass,
+  ) => (method === "POST" && await post(to, "a", "9"), pass());
+  assert.deepEqual([(await ctl(["copy", from.url, relay.url])).code, await textAt(to, "/live/a")], [
+    1,
+    "[1,9]",
+  ]);
+});
+
+Deno.test("copy --follow fails after Ctrl-C while the source is written to", async () => {
+  await using from = await startSmall(1);
+  await using to = await startSmall(1);
+  await using relay = new Relay(from);
+  await put(from, "a", "1");
+  relay.intercept = async (
+    { url },
+    pass,
+  ) => (url.includes(COPY_PATHS.changes) && await post(from, "a", "2"), pass());
+  const copying = follow(relay.url, to.url);
+  await copying.caughtUp;
+  const { code, stdout, stderr } = await copying.stop();
+  assert.deepEqual([code, /has everything/.test(stdout)], [1, false]);
+  assert.match(stderr, /still writes to the source/);
+});
+
+for (const missing of [/copy-state|__ursula\/copy/, /copy|__ursula/]) {
+  Deno.test(`copy --follow gets past a cache, from a source without ${missing.source}`, async () => {
+    await using from = await startSmall(1);
+    await using to = await startSmall(1);
+    await using relay = new Relay(from);
+    const cache = new Map<string, Response>();
+    relay.intercept = async ({ method, url }, pass) => {
+      if (missing.test(url)) {
+        return Response.json({ error: { code: "not_found", message: "" } }, { status: 404 });
+      }
+      const response = cache.get(method + url) ?? await pass();
+      cache.set(method + url, response.clone());
+      return response;
+    };
+    await put(from, "a", "1");
+    const copying = follow(`${relay.url}/live`, to.url);
+    await copying.caughtUp;
+    await post(from, "a", "2", { "stream-closed": "true" });
+    const { code, stdout } = await copying.stop(),
+      { text, headers } = await must(to, "GET", "/live/a");
+    assert.deepEqual([code, text, headers.get("stream-closed")], [0, "[1,2]", "true"]);
+    assert.match(stdout, /^left out: .*producers/m);
+  });
+}
