@@ -98,7 +98,7 @@ export function needsFor(
   const source = from === null ? undefined : parseStreamReference(from);
   return source === undefined
     ? [need]
-    : [need, { ...READ, bucket: bucketOf(source), stream: source }];
+    : [need, { ...READ, bucket: bucketOf(source), stream: source, isForked: true }];
 }
 
 /**

@@ -49,6 +49,8 @@ export interface Rights {
   readonly upstreams?: UrlPatterns | undefined;
   /** For an issuer, those of each of its users. */
   readonly limits?: TokenLimits | undefined;
+  /** If false, a fork also needs the right to delete its source. */
+  readonly readOnlyForks?: boolean | undefined;
 }
 
 /** A token in the file, which only contains its hash. */
@@ -155,6 +157,7 @@ function readToken(where: string, value: unknown): TokenEntry {
     "streams",
     "upstreams",
     "limits",
+    "read_only_forks",
     "expires_at",
   ]);
   const sha256 = fields.needed(
@@ -193,6 +196,7 @@ function readIssuer(where: string, value: unknown): IssuerEntry {
     "buckets",
     "upstreams",
     "limits",
+    "read_only_forks",
     "scopes_claim",
     "scope_names",
     "buckets_claim",
@@ -266,6 +270,7 @@ function readRights(fields: FieldReader, isLimited = false): Omit<Rights, "sourc
   return {
     upstreams: upstreams && new UrlPatterns(upstreams),
     limits: fields.object("limits", readLimits),
+    readOnlyForks: fields.flag("read_only_forks"),
     name: fields.needed("name", "a name that is not empty", textUpTo(NAME_LENGTH_MAX)),
     scopes: new Set(scopes),
     buckets: fields.needed(

@@ -60,6 +60,15 @@ export class FieldReader {
     return value;
   }
 
+  /** Reads true or false; undefined if it is missing. */
+  flag(name: string): boolean | undefined {
+    return this.optional(
+      name,
+      "true or false",
+      (raw) => typeof raw === "boolean" ? raw : undefined,
+    );
+  }
+
   /** Reads an object; undefined if it is missing. */
   object<T>(name: string, read: (where: string, value: unknown) => T): T | undefined {
     const value = this.#values[name];

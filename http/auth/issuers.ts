@@ -287,6 +287,7 @@ function credentialsOf(entry: IssuerEntry, payload: JWTPayload): Credentials {
     scopes,
     buckets,
     streams,
+    readOnlyForks: entry.readOnlyForks,
     upstreams: entry.upstreams && upstreamsIn(payload[UPSTREAMS_CLAIM], entry.upstreams),
     expiresAtMs: endOf(entry, payload),
   };

@@ -48,9 +48,7 @@ export function readLimits(where: string, value: unknown): TokenLimits {
     bytes: read("bytes", LIMIT_KINDS.bytes, ANY_RATE),
     bucketBytes: read("bucket_bytes", LIMIT_KINDS.bucket_bytes, Infinity),
     subscriptions: read("subscriptions", LIMIT_KINDS.subscriptions, Infinity),
-    isPerAddress: fields.optional("per_address", "true or false", (raw) => {
-      return typeof raw === "boolean" ? raw : undefined;
-    }),
+    isPerAddress: fields.flag("per_address"),
   };
 }
 

@@ -44,6 +44,8 @@ export interface Credentials {
   readonly upstreams?: readonly UrlPatterns[] | undefined;
   /** Undefined if only the server's options limit it. */
   readonly limits?: TokenLimits | undefined;
+  /** If false, a fork also needs the right to delete its source. */
+  readonly readOnlyForks?: boolean | undefined;
   /** By the wall clock; undefined if the token doesn't expire. */
   readonly expiresAtMs: number | undefined;
 }
@@ -95,6 +97,8 @@ export interface Need {
   readonly rights: readonly Right[];
   /** The stream for these rights; undefined for all streams of the bucket or server. */
   readonly stream?: string | undefined;
+  /** Whether that stream is the source of a new fork. */
+  readonly isForked?: boolean;
 }
 
 /** Needed at the admin address. */
@@ -112,7 +116,21 @@ export function missingPermission(credentials: Credentials, need: Need): string 
   if (bucket !== undefined && !coversBucket(credentials, bucket)) {
     return `does not cover ${bucket === "" ? "all buckets" : `the bucket ${bucket}`}`;
   }
-  return credentials.streams && missingRight(credentials, credentials.streams, need);
+  return credentials.streams &&
+    (missingRight(credentials, credentials.streams, need) ?? missingToFork(credentials, need));
+}
+
+/**
+ * While a fork exists, its source can't be created again or replaced. Of all rights, only `delete`
+ * already allows worse: a guest who can append or create could still block the owner.
+ */
+function missingToFork(
+  { readOnlyForks, streams }: Credentials,
+  { isForked, stream = "" }: Need,
+): string | undefined {
+  return isForked && readOnlyForks === false && streams?.allow("delete", stream) === false
+    ? "lacks the right delete for the source, which a fork needs because read_only_forks is false"
+    : undefined;
 }
 
 function missingRight(
