@@ -32,8 +32,10 @@ import { type KnownKeys, readWebhook } from "./workers/webhook.ts";
 
 export type {
   Bucket,
+  BucketSettings,
   DeleteStreamsOptions,
   Deletion,
+  FolderUsage,
   ListedStream,
   ListOptions,
 } from "./resources/bucket.ts";

@@ -396,10 +396,17 @@ export function buildProgram(
     ],
     ls,
   );
-  verb("retain <place>", "delete old messages of a stream, or of all streams in a bucket", [
+  verb("retain <place>", "set the retention of a stream or a bucket, a default TTL, or quotas", [
     flag("--max-age <s>", "delete messages after this time, such as 7d; 0 removes the limit")
       .argParser(parseAge),
     flag("--max-bytes <n>", "keep this much of each stream, such as 10MB; 0 removes the limit")
+      .argParser(parseBytes),
+    flag("--default-ttl <s>", "for a bucket: delete new streams after this idle time; 0 removes it")
+      .argParser(parseAge),
+    flag(
+      "--folder-quota <n>",
+      "for a bucket, or a folder such as /users/kim/: what each folder can store; 0 removes it",
+    )
       .argParser(parseBytes),
     flag("--yes", "don't ask before a number without a unit deletes messages"),
     DRY_RUN,

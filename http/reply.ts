@@ -206,6 +206,8 @@ export function refusalMessage(why: RefusalDetails, requested: RequestValues): s
     case "producer_gap":
     case "producer_epoch_stale":
       return producerMessage(why, requested.producer);
+    case "bucket_full":
+      return "the folder of this stream has reached its quota: delete something there";
     case "forbidden":
       return "the message that waits is another sender's, and the access token lacks the right " +
         "delete for this stream";

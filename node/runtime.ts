@@ -47,6 +47,7 @@ import { type Cluster, isUnavailable } from "./routing/cluster.ts";
 import { connectShard } from "./routing/shard_routing.ts";
 import { Signals } from "./signals/signals.ts";
 import { Buckets } from "./streams/buckets.ts";
+import { FolderQuotas } from "./streams/folder_quotas.ts";
 import { Forks } from "./streams/forks.ts";
 import { LargestBuckets } from "./streams/largest_buckets.ts";
 import { Listings } from "./streams/listing.ts";
@@ -161,6 +162,11 @@ export class ShardRuntime implements PeerReceiver, RunningShard {
     const streams = this.streams = new Streams(access, clock, this.buckets, forks);
     this.signals = new Signals({ shard: setup.index, streams, mailboxes, peers, clock, log });
     this.listings = new Listings(access);
+    this.shard.quotas = new FolderQuotas(
+      clock,
+      this.listings,
+      (reason) => log(`cannot check a quota: ${reason}`, "error"),
+    );
     this.snapshots = new StreamSnapshots(access, clock, tier);
     this.copies = new Copies(
       access,

@@ -19,6 +19,7 @@ export const COPY_PATHS = {
   changes: "/__ursula/copy/changes",
   subscriptions: "/__ursula/copy/subscriptions",
   transfers: "/__ursula/copy/transfers",
+  quotas: "/__ursula/copy/quotas",
   resume: "/__ursula/copy/resume",
 } as const;
 
@@ -95,6 +96,8 @@ export interface CapturedStream extends StreamDescription {
   readonly touched_ms?: number | undefined;
   /** No message is older. */
   readonly oldest_ms?: number | undefined;
+  /** Whether its TTL came from its bucket. */
+  readonly has_default_ttl?: boolean | undefined;
   readonly has_own_max_age: boolean;
   readonly has_own_max_bytes: boolean;
   readonly is_fork: boolean;
@@ -154,6 +157,7 @@ export interface CopyPublication {
     | { readonly incarnation: string; readonly tail: number; readonly written_ms: number }
     | undefined;
   readonly ttl?: number | undefined;
+  readonly has_default_ttl?: boolean | undefined;
   readonly expires_ms?: number | undefined;
   readonly max_age?: number | undefined;
   readonly max_bytes?: number | undefined;
@@ -223,6 +227,13 @@ export interface Transfer {
   readonly synced_ms?: number | undefined;
   /** Of a copy: `--follow` hasn't ended with a switch. */
   readonly following?: boolean | undefined;
+}
+
+/** The folders with a quota of their own. */
+export interface CopiedQuotas {
+  readonly cluster: string;
+  /** Folders are prefixes, such as `users/kim/`. */
+  readonly quotas: readonly { readonly folder: string; readonly bytes: number }[];
 }
 
 /** What restores and copies hold below a prefix, or what was released. */

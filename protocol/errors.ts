@@ -259,7 +259,10 @@ const TABLE = {
   connection_limit: refusedForNow(429, "the sender has as many live reads as its limit allows"),
   request_limit: refusedForNow(429, "the sender has made as many requests as its limit allows"),
   byte_limit: refusedForNow(429, "the sender has sent and got as many bytes as its limit allows"),
-  bucket_full: refused(507, "the bucket has as many bytes as the sender's limit allows"),
+  bucket_full: refused(
+    507,
+    "the quota of the folder, or the sender's limit for the bucket, is reached",
+  ),
   content_type_mismatch: refused(409, "Content-Type differs from the content type of the stream"),
   offset_mismatch: refused(
     412,

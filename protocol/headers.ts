@@ -61,6 +61,10 @@ export const STREAM_EXPIRES_AT = "stream-expires-at";
 export const STREAM_MAX_AGE = "stream-max-age";
 /** Size of the messages that are kept. */
 export const STREAM_MAX_BYTES = "stream-max-bytes";
+/** Of a bucket: the TTL of new streams that are created without a lifetime. */
+export const STREAM_DEFAULT_TTL = "stream-default-ttl";
+/** Of a bucket: how much each of its top-level folders can store. */
+export const STREAM_FOLDER_QUOTA = "stream-folder-quota";
 /** Path of the stream that a fork begins with (protocol §4.2). */
 export const STREAM_FORKED_FROM = "stream-forked-from";
 /** Offset in the source where a fork begins (protocol §4.2). */
@@ -129,6 +133,8 @@ export const EXPOSED_HEADERS: readonly string[] = [
   STREAM_EXPIRES_AT,
   STREAM_MAX_AGE,
   STREAM_MAX_BYTES,
+  STREAM_DEFAULT_TTL,
+  STREAM_FOLDER_QUOTA,
   STREAM_FORKED_FROM,
   STREAM_FORK_OFFSET,
   STREAM_FORK_SUB_OFFSET,
@@ -175,6 +181,8 @@ export const ALLOWED_REQUEST_HEADERS: readonly string[] = [
   STREAM_EXPIRES_AT,
   STREAM_MAX_AGE,
   STREAM_MAX_BYTES,
+  STREAM_DEFAULT_TTL,
+  STREAM_FOLDER_QUOTA,
   STREAM_CLOSED,
   STREAM_CURSOR,
   STREAM_FORKED_FROM,

@@ -55,6 +55,8 @@ export interface Query {
   readonly token: string | undefined;
   /** Yjs documents: name of the channel for cursors and the like. */
   readonly awareness: string | undefined;
+  /** Buckets: the top-level folder whose quota is meant. */
+  readonly folder: string | undefined;
   /** Messages for later: the key or the id of one. */
   readonly key: string | undefined;
   readonly id: string | undefined;
@@ -160,6 +162,7 @@ function emptyQuery(): Mutable<Query> {
     input: undefined,
     token: undefined,
     awareness: undefined,
+    folder: undefined,
     key: undefined,
     id: undefined,
     from: undefined,
@@ -191,6 +194,7 @@ function assign(query: Mutable<Query>, name: string, value: string): void {
     case "input":
     case "token":
     case "awareness":
+    case "folder":
     case "key":
     case "id":
     case "from":

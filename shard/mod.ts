@@ -113,3 +113,4 @@ export type { LineLevel, LogLine } from "../io/mod.ts";
 export { largestKeysOf, Rates } from "./load/rates.ts";
 export { type Total, UsageLedger, type Use } from "./load/usage.ts";
 export { RecentFailures } from "./recent_failures.ts";
+export type { ProposalGate } from "./load/proposal_gate.ts";

@@ -30,6 +30,7 @@ import type { DiskPace, DiskRoom } from "./load/disk.ts";
 import { Durations } from "./load/durations.ts";
 import { addsBytes, HotBytes } from "./load/hot_bytes.ts";
 import { MemoryGuard } from "./load/memory_guard.ts";
+import type { ProposalGate } from "./load/proposal_gate.ts";
 import { MemoryReserve } from "./load/reserve.ts";
 import { type MemorySetup, StateMemory } from "./load/state_memory.ts";
 import { Elections } from "./replication/elections.ts";
@@ -91,6 +92,8 @@ export interface ClusterParts {
 
 /** One core: its groups, and the turns of their journals. */
 export class Shard {
+  /** The node sets this, because only it can measure a folder. */
+  quotas: ProposalGate | undefined = undefined;
   readonly groupCount: number;
   readonly #index: number;
   readonly #clock: Clock;
@@ -235,6 +238,19 @@ export class Shard {
   }
 
   propose(
+    group: number,
+    command: Command,
+    done: (result: CommandResult) => void,
+    sharedBody?: SharedBody,
+  ): void {
+    const { state, leads } = this.group(group), { quotas } = this;
+    if (!state.mayHaveQuotas || !leads || !quotas) {
+      return this.#propose(group, command, done, sharedBody);
+    }
+    quotas.admit(state, command, done, (done) => this.#propose(group, command, done, sharedBody));
+  }
+
+  #propose(
     group: number,
     command: Command,
     done: (result: CommandResult) => void,

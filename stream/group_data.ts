@@ -78,6 +78,8 @@ export class GroupData {
   streamBytes = 0;
   /** Memory for producers and inputs. */
   producerBytes = 0;
+  /** Whether a bucket has had quotas since the start. Otherwise, a leader needn't look for them. */
+  mayHaveQuotas = false;
   exports = 0;
   exportHook: ExportHook | undefined = undefined;
   /** Streams that have changed or ended since their readers were last told. */

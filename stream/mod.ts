@@ -244,3 +244,5 @@ export { GroupState, type ListedStream, type MovedPath } from "./state.ts";
 export { compareUtf8 } from "./text.ts";
 export { COMPACTING_FOLD } from "./folds/folds.ts";
 export type { GroupSize } from "./group_size.ts";
+export { folderOf, SERVER_JSON, servesSubscription } from "./write/bucket_policy.ts";
+export { type BucketPolicy, bucketPolicy, type PolicyChange } from "./write/commands.ts";

@@ -4,7 +4,15 @@
  * @module
  */
 
-import type { BucketPhase, CommandOf, Loss, MessageId, ObjectName, Retention } from "./commands.ts";
+import type {
+  BucketPhase,
+  BucketPolicy,
+  CommandOf,
+  Loss,
+  MessageId,
+  ObjectName,
+  Retention,
+} from "./commands.ts";
 import type { Ancestor } from "./copies/lineage.ts";
 import type { Gaps } from "./gaps.ts";
 import type { LetterState } from "./subscriptions/letter_commands.ts";
@@ -69,6 +77,7 @@ export type Outcome =
     readonly isFolded?: boolean | undefined;
     /** In the home group: the limits of the bucket's streams, which its groups need to know. */
     readonly retention?: Retention | undefined;
+    readonly policy?: BucketPolicy | undefined;
     /**
      * In the home group: whether the bucket is deleted after its subscriptions. Absent before command
      * version 6: it is deleted first.

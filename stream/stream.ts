@@ -77,6 +77,8 @@ export type Inputs = Map<string, string>;
 /** Fields that most streams don't need. Each has a row in `export/stream_fields.ts`. */
 export class RareParts {
   ttlSeconds: number | undefined = undefined;
+  /** Whether the TTL came from its bucket, so that a repeated create without one matches. */
+  hasDefaultTtl: boolean | undefined = undefined;
   expiresAtMs: number | undefined = undefined;
   /** Time of the last replicated touch, for streams with a TTL. */
   touchedMs = 0;

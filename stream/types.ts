@@ -33,6 +33,7 @@ export interface Body {
 export type Refusal =
   | "bucket_not_found"
   | "bucket_busy"
+  | "bucket_full"
   | "stream_not_found"
   | "stream_gone"
   | "stream_exists"

@@ -1,8 +1,9 @@
+import { UrsulaError } from "../errors.ts";
 import type { Connection } from "../transport/connection.ts";
 import type { RequestOptions } from "../transport/request.ts";
 import { type Fold, foldOf } from "./fold.ts";
 import { deleteStreams, streamsOf } from "./listing.ts";
-import { type Retention, retentionHeaders } from "./retention.ts";
+import { limitText, type Retention, retentionHeaders } from "./retention.ts";
 
 /** Which names to list. */
 export interface ListOptions extends RequestOptions {
@@ -59,6 +60,22 @@ export interface Deletion {
   readonly oldData?: readonly string[];
 }
 
+/** The settings of a bucket. 0 removes one. */
+export interface BucketSettings extends Retention {
+  /** The TTL of new streams that are created without a lifetime. */
+  readonly defaultTtlSeconds?: number | undefined;
+  /** What each top-level folder can store, whoever writes: bytes, or a size such as `100MiB`. */
+  readonly folderQuota?: number | string | undefined;
+}
+
+/** How much a top-level folder stores. */
+export interface FolderUsage {
+  /** What counts for its quota. */
+  readonly bytes: number;
+  /** In bytes; undefined if it has none. */
+  readonly quota: number | undefined;
+}
+
 /** A bucket: the first part of a stream's name. */
 export interface Bucket {
   /** The bucket's name, such as `demo`. */
@@ -68,9 +85,13 @@ export interface Bucket {
   /**
    * Creates the bucket. Returns false if it already exists. `Stream.create()` also creates it.
    *
-   * The limits apply to all its streams without their own. Call this again to change them.
+   * The limits apply to all its streams without their own. Call this again to change settings.
    */
-  create(options?: RequestOptions & Retention): Promise<boolean>;
+  create(options?: RequestOptions & BucketSettings): Promise<boolean>;
+  /** Gives one top-level folder, such as `kim`, another quota. With 0, the bucket's applies again. */
+  setQuota(folder: string, quota: number | string, options?: RequestOptions): Promise<void>;
+  /** How much a top-level folder stores. The token must be able to read all of it. */
+  usage(folder: string, options?: RequestOptions): Promise<FolderUsage>;
   /**
    * Deletes the bucket. Returns false if it doesn't exist.
    *
@@ -86,15 +107,60 @@ export interface Bucket {
   streams(options?: ListOptions): AsyncGenerator<ListedStream, void, void>;
 }
 
+interface FolderJson {
+  readonly folder?: string;
+  readonly bytes: number;
+  readonly folder_quota?: number;
+}
+
+const TTL = "stream-default-ttl";
+const QUOTA = "stream-folder-quota";
+
+function unsupported(): UrsulaError {
+  return new UrsulaError(
+    "upgrade_unfinished",
+    "an older server has no default TTL or folder quotas",
+  );
+}
+
 /** Creates a {@linkcode Bucket} without sending a request. */
 export function bucketOf(connection: Connection, name: string): Bucket {
   const path = `/${encodeURIComponent(name)}`;
   const listing = `${path}/streams`;
+  const put = async (
+    options: RequestOptions & BucketSettings,
+    folder?: string,
+  ): Promise<boolean> => {
+    const { defaultTtlSeconds: ttl, folderQuota: quota, signal } = options;
+    const headers = {
+      ...retentionHeaders(options),
+      [TTL]: limitText(ttl),
+      [QUOTA]: limitText(quota),
+    };
+    const reply = await connection.send(path, {
+      method: "PUT",
+      headers,
+      query: { folder },
+      signal,
+    });
+    // An older server ignores these, and doesn't confirm them.
+    if (ttl && !reply.header(TTL) || quota && quota !== "none" && !reply.header(QUOTA)) {
+      throw unsupported();
+    }
+    return reply.status === 201;
+  };
   return {
     name,
     fold: foldOf(connection, listing),
-    create: ({ signal, ...limits } = {}) =>
-      connection.put(path, { headers: retentionHeaders(limits), signal }),
+    create: (options = {}) => put(options),
+    async setQuota(folder, folderQuota, options) {
+      await put({ ...options, folderQuota }, folder);
+    },
+    async usage(folder, { signal } = {}) {
+      const found = await connection.json<FolderJson>(path, { query: { folder }, signal }, "bytes");
+      if (!found.folder) throw unsupported();
+      return { bytes: found.bytes, quota: found.folder_quota };
+    },
     delete: (options) => connection.remove(path, options),
     deleteStreams: (options) => deleteStreams(connection, name, options),
     streams: (options = {}) => streamsOf(connection, name, options),

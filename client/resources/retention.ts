@@ -10,6 +10,10 @@ export interface Retention {
 
 /** Returns the headers for these limits. */
 export function retentionHeaders({ maxAgeSeconds, maxBytes }: Retention): RequestFields {
-  const text = (limit: number | undefined) => limit === 0 ? "none" : limit;
-  return { "stream-max-age": text(maxAgeSeconds), "stream-max-bytes": text(maxBytes) };
+  return { "stream-max-age": limitText(maxAgeSeconds), "stream-max-bytes": limitText(maxBytes) };
+}
+
+/** Returns the value of a header that sets a limit, or with 0 removes it. */
+export function limitText(limit: number | string | undefined): number | string | undefined {
+  return limit === 0 ? "none" : limit;
 }

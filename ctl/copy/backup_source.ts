@@ -58,8 +58,15 @@ export class BackupSource implements Source, Disposable {
     const view = state.bucket(this.#bucket);
     const settings = state.folds.buckets.get(this.#bucket)?.settings;
     const module = state.folds.modules.get(settings?.fold ?? "")?.bytes ?? new Uint8Array(0);
+    const quotas = Array.from(
+      state.buckets.get(this.#bucket)?.quotas ?? [],
+      ([folder, bytes]) => ({ folder, bytes }),
+    );
     return this.#home = view && {
       groups: view.groups,
+      default_ttl: view.policy?.ttlSeconds,
+      folder_quota: view.policy?.folderBytes,
+      quotas: () => Promise.resolve(quotas),
       max_age: view.retention?.maxAgeSeconds,
       max_bytes: view.retention?.maxBytes,
       fold: settings && foldJsonOf(state, settings),

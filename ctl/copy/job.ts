@@ -176,21 +176,32 @@ export class CopyJob {
   }
 
   #prepare(id: string, before?: string): Promise<string | undefined> {
-    const { source, target, renaming: { from, to }, renaming, retention, isDry } = this.options;
+    const { source, target, renaming: { from, to }, renaming, retention, isDry, mirrors } =
+      this.options;
     const prepare = async (): Promise<string | undefined> => {
       const found = await source.bucket(id);
-      const text = found && JSON.stringify([found.max_age, found.max_bytes, found.fold]);
+      const text = found &&
+        JSON.stringify([
+          found.max_age,
+          found.max_bytes,
+          found.fold,
+          found.default_ttl,
+          found.folder_quota,
+        ]);
       // If all buckets go into one, each stream gets its own settings.
-      if (!found || text === before || isDry || !from.bucket && to.bucket) return text;
+      if (!found || isDry || !from.bucket && to.bucket) return text;
       const limits = retention === "drop" && { max_age: undefined, max_bytes: undefined };
-      const when = from.prefix + to.prefix !== "" ? "new" : before ? "always" : "empty";
+      const there = bucketOf(renaming.targetOf(`${id}/`)), isWhole = from.prefix + to.prefix === "";
+      // Settings can have changed while a standby wasn't following.
+      const isMirror = mirrors && (before !== undefined || this.history?.isPair);
+      const when = !isWhole ? "new" : isMirror ? "always" : "empty";
+      const preparing = text !== before
+        ? target.prepareBucket(there, { ...found, ...limits }, when)
+        : isWhole
+        ? target.copyQuotas(there, found, true)
+        : undefined;
       // A token for some streams may not see their bucket.
-      await target.prepareBucket(
-        bucketOf(renaming.targetOf(`${id}/`)),
-        { ...found, ...limits },
-        when,
-      )
-        .catch(unless(403));
+      await preparing?.catch(unless(403));
       return text;
     };
     const prepared = prepare().catch((error) => {

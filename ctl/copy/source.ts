@@ -7,6 +7,7 @@
 import type {
   CapturedStream,
   CopiedMessage,
+  CopiedQuotas,
   CopiedSettings,
   CopiedSubscriptions,
   StreamDescription,
@@ -48,6 +49,10 @@ export interface SourcePath {
 
 /** The settings of a bucket in a source. */
 export interface SourceBucket extends CopiedSettings {
+  readonly default_ttl?: number | undefined;
+  readonly folder_quota?: number | undefined;
+  /** The quotas of single folders. */
+  quotas(): Promise<CopiedQuotas["quotas"]>;
   /** The module of its fold. */
   module(): Promise<Uint8Array>;
 }

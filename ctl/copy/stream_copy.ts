@@ -86,7 +86,7 @@ export class StreamCopy {
   /** Builds a draft, and publishes it in place of what the path has, unless that has changed. */
   async build({ stream: old, has_draft }: CapturedPath): Promise<Copied> {
     const { source, scheduled, target, name, retention } = this.#options;
-    const { ttl, expires_at } = source.description;
+    const { ttl, has_default_ttl, expires_at } = source.description;
     if (old?.has_forks) {
       throw new CliError(
         "it can't be replaced while it has forks; delete them, or use another name",
@@ -108,6 +108,7 @@ export class StreamCopy {
     const publish: CopyPublication = {
       ...ownLimitsOf(source.description, await target.bucketOf(name), retention),
       ttl,
+      has_default_ttl,
       expires_ms: expires_at === undefined ? undefined : Date.parse(expires_at),
       replaces: old
         ? { incarnation: old.incarnation, tail: old.tail_position, written_ms: old.written_ms }

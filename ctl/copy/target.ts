@@ -9,9 +9,12 @@ import {
   type CopiedSettings,
   type FoldJson,
   isRegularBucketId,
+  STREAM_DEFAULT_TTL,
+  STREAM_FOLDER_QUOTA,
   STREAM_INCARNATION,
   STREAM_MAX_AGE,
   STREAM_MAX_BYTES,
+  streamIdOf,
 } from "../../protocol/mod.ts";
 import { type Call, type Remote, unless } from "./remote.ts";
 import { Hopeless, type SourceBucket, type SourceStream } from "./source.ts";
@@ -83,11 +86,15 @@ export class Target {
     if (!isRegularBucketId(id)) return;
     const found = await ursulaBucket(this.remote, id), isMirror = when === "always";
     if (found !== undefined && !isMirror && (found.streams > 0 || when === "new")) return;
-    const limitOf = (name: "max_age" | "max_bytes"): number | string | undefined =>
+    const limitOf = (
+      name: "max_age" | "max_bytes" | "default_ttl" | "folder_quota",
+    ): number | string | undefined =>
       isMirror ? source[name] ?? "none" : found?.[name] ?? source[name];
     const headers = {
       [STREAM_MAX_AGE]: limitOf("max_age"),
       [STREAM_MAX_BYTES]: limitOf("max_bytes"),
+      [STREAM_DEFAULT_TTL]: limitOf("default_ttl"),
+      [STREAM_FOLDER_QUOTA]: limitOf("folder_quota"),
     };
     await this.remote.send(`/${id}`, { method: "PUT", headers });
     const wanted = await this.foldOf(source.fold, source), path = `/${id}/streams/fold`;
@@ -96,6 +103,24 @@ export class Target {
       if (source.fold) await this.remote.send(...foldRequest(path, source.fold, wanted.module));
     }
     this.forgetBucket(id);
+    await this.copyQuotas(id, source, isMirror);
+  }
+
+  /** Gives folders the quotas that they have in the source. Unless it `mirrors`, their own ones stay. */
+  async copyQuotas(id: string, source: SourceBucket, mirrors: boolean): Promise<void> {
+    const byName = async (bucket: SourceBucket | undefined): Promise<Map<string, number>> =>
+      new Map((await bucket?.quotas())?.map(({ folder, bytes }) => [streamIdOf(folder), bytes]));
+    const wanted = await byName(source);
+    if (wanted.size === 0 && !(mirrors && source.folder_quota)) return;
+    const present = await byName(await ursulaBucket(this.remote, id));
+    for (const name of new Set([...wanted.keys(), ...present.keys()])) {
+      if (mirrors ? present.get(name) === wanted.get(name) : present.has(name)) continue;
+      const headers = { [STREAM_FOLDER_QUOTA]: wanted.get(name) ?? "none" };
+      await this.remote.send(`/${id}?folder=${encodeURIComponent(name)}`, {
+        method: "PUT",
+        headers,
+      });
+    }
   }
 
   async foldOf(

@@ -11,7 +11,7 @@ import { pathsOf } from "../../client/encoding/path.ts";
 import {
   type CapturedPath,
   type CopiedMessage,
-  type CopiedSettings,
+  type CopiedQuotas,
   type CopiedSubscriptions,
   COPY_DRAFT,
   COPY_PATHS,
@@ -157,10 +157,14 @@ export async function ursulaBucket(
   id: string,
 ): Promise<SourceBucket & { readonly streams: number } | undefined> {
   const path = `/${encodeURIComponent(id)}`;
-  const found = await remote.json<CopiedSettings & { streams: number }>(path).catch(unless(404));
+  const found = await remote.json<SourceBucket & { streams: number }>(path).catch(unless(404));
   if (found === undefined) return undefined;
-  const { streams, max_age, max_bytes } = found;
+  const { streams, max_age, max_bytes, default_ttl, folder_quota } = found;
   const fold = await remote.json<FoldJson>(`${path}/streams/fold`).catch(unless(404));
   const module = async () => (await remote.send(`${path}/streams/fold`, AS_MODULE)).bytes;
-  return { streams, max_age, max_bytes, fold, module };
+  const quotas = async (): Promise<CopiedQuotas["quotas"]> => {
+    const listed = jsonFor<CopiedQuotas>(remote, COPY_PATHS.quotas, { prefix: `${id}/` });
+    return (await listed.catch(unless(403, 404, "upgrade_unfinished")))?.quotas ?? [];
+  };
+  return { streams, max_age, max_bytes, default_ttl, folder_quota, fold, module, quotas };
 }

@@ -2,7 +2,7 @@ import { type ListedStream, type Ursula, UrsulaError } from "../../client/mod.ts
 import type { Context } from "../context.ts";
 import { CliError, UsageError } from "../errors.ts";
 import type { Amount } from "../options.ts";
-import { plural } from "../output.ts";
+import { plural, sizeText } from "../output.ts";
 
 /** Messages that expire within this time count as deleted. It covers the usual numbers of days. */
 const IMMINENT_MS = 15 * 60_000;
@@ -11,6 +11,8 @@ const IMMINENT_MS = 15 * 60_000;
 export interface RetainOptions {
   readonly maxAge?: Amount;
   readonly maxBytes?: Amount;
+  readonly defaultTtl?: Amount;
+  readonly folderQuota?: Amount;
   readonly dryRun?: boolean;
   readonly yes?: boolean;
 }
@@ -23,34 +25,72 @@ export async function retain(
 ): Promise<void> {
   const { screen } = context, { dryRun = false, yes = false } = options;
   const maxAge = options.maxAge?.value, maxBytes = options.maxBytes?.value;
-  if (maxAge === undefined && maxBytes === undefined) {
-    throw new UsageError("--max-age or --max-bytes is required");
+  const ttl = options.defaultTtl?.value, folderQuota = options.folderQuota?.value;
+  if ((maxAge ?? maxBytes ?? ttl ?? folderQuota) === undefined) {
+    throw new UsageError(
+      "--max-age or --max-bytes is required, or --default-ttl or --folder-quota",
+    );
   }
   const key = place.replace(/^\//, "").replace(/\/$/, "");
-  const maxAgeSeconds = maxAge && Math.ceil(maxAge / 1_000);
-  const limits = { maxAgeSeconds, maxBytes };
+  const [maxAgeSeconds, defaultTtlSeconds] = [maxAge, ttl].map((ms) => ms && Math.ceil(ms / 1_000));
+  const limits = { maxAgeSeconds, maxBytes }, [name = "", folder, ...below] = key.split("/");
+  if (folder !== undefined && ttl !== undefined) {
+    throw new UsageError("--default-ttl: only for a bucket");
+  }
+  const isForFolder = folder !== undefined && folderQuota !== undefined;
+  if (isForFolder && (below.length > 0 || (maxAge ?? maxBytes) !== undefined)) {
+    throw new UsageError(
+      "--folder-quota: only for a bucket, or alone for a folder such as /users/kim/",
+    );
+  }
   const ursula = await context.streams();
   const warning = !dryRun && !yes && screen.canAsk &&
     await missingUnitWarning(ursula, key, options);
   if (warning && !await screen.confirm(`${warning} Continue?`)) {
     throw new CliError("nothing was changed; add a unit, such as 7d or 10MB");
   }
-  if (key.includes("/")) {
+  if (folder !== undefined && !isForFolder) {
     const stream = ursula.stream(key);
     if (!dryRun) await stream.retain(limits);
     else if (await stream.info() === undefined) throw new CliError(`there is no stream /${key}`);
   } else {
-    const bucket = ursula.bucket(key);
-    // Setting the limits would create a missing bucket.
-    await bucket.streams().next();
-    if (!dryRun) await bucket.create(limits);
+    const bucket = ursula.bucket(name);
+    // This would create a missing bucket, which only makes sense for what must precede its streams.
+    if (isForFolder || !(ttl || folderQuota)) await bucket.streams().next();
+    if (!dryRun && isForFolder) await bucket.setQuota(folder, folderQuota);
+    else if (!dryRun && await bucket.create({ ...limits, defaultTtlSeconds, folderQuota })) {
+      await screen.line(`/${name} didn't exist, and was created`);
+    }
   }
   await screen.result({
     place: `/${key}`,
     max_age: maxAgeSeconds,
     max_bytes: maxBytes,
+    default_ttl: defaultTtlSeconds,
+    folder_quota: folderQuota,
     dry_run: dryRun,
   });
+  const has = dryRun ? "would have" : "has";
+  if (ttl !== undefined) {
+    await screen.line(
+      `each new stream of /${key} ${has} ${
+        ttl ? `a TTL of ${defaultTtlSeconds} s` : "no TTL"
+      } by default`,
+    );
+  }
+  if (folderQuota !== undefined) {
+    const quota = folderQuota
+      ? `a quota of ${sizeText(folderQuota)}`
+      : isForFolder
+      ? "the quota of its bucket"
+      : "no quota";
+    await screen.line(
+      isForFolder
+        ? `/${key}/ ${has} ${quota}`
+        : `each folder of /${key} ${has} ${quota} by default`,
+    );
+  }
+  if ((maxAge ?? maxBytes) === undefined) return;
   const changes = [
     ...maxAge === undefined ? [] : [maxAge === 0 ? "at any age" : `for ${maxAgeSeconds} s`],
     ...maxBytes === undefined ? [] : [maxBytes === 0 ? "of any size" : `up to ${maxBytes} bytes`],
@@ -64,8 +104,11 @@ export async function retain(
 async function missingUnitWarning(
   ursula: Ursula,
   key: string,
-  { maxAge, maxBytes }: RetainOptions,
+  { maxAge, maxBytes, defaultTtl }: RetainOptions,
 ): Promise<string | undefined> {
+  if (defaultTtl?.hasUnit === false && defaultTtl.value > 0) {
+    return `Without a unit, --default-ttl means ${plural(defaultTtl.value / 1_000, "second")}.`;
+  }
   const ms = maxAge?.hasUnit === false ? maxAge.value : 0;
   const bytes = maxBytes?.hasUnit === false ? maxBytes.value : 0;
   const meanings = [

@@ -1,4 +1,5 @@
 import type { Copies } from "../../node/copies/copies.ts";
+import type { Listings } from "../../node/streams/listing.ts";
 import type { Subscriptions } from "../../node/subscriptions/subscriptions.ts";
 import type { GroupAccess } from "../../shard/mod.ts";
 import type { SnapshotsContext } from "../streams/context.ts";
@@ -7,5 +8,6 @@ import type { SnapshotsContext } from "../streams/context.ts";
 export interface CopiesContext extends SnapshotsContext {
   readonly copies: Copies;
   readonly subscriptions: Subscriptions;
+  readonly listings: Listings;
   readonly access: GroupAccess;
 }

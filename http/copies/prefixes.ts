@@ -20,6 +20,7 @@ import {
   type Transfer,
 } from "../../protocol/mod.ts";
 import { captureSubscription } from "../../shard/copies/capture.ts";
+import { groupOf } from "../../shard/mod.ts";
 import { TimeSlices } from "../../shard/time_slices.ts";
 import { flag, oneOf, optional, record, text, uint } from "../../stream/codec/fields.ts";
 import { type Credentials, respondForbidden } from "../auth/mod.ts";
@@ -138,6 +139,16 @@ export const resume: Handler<string> = async (context, { credentials, method }, 
   const ids = subscriptions.filter(({ copy_of }) => copy_of !== undefined).map(({ id }) => id);
   const holds = await context.copies.resume(prefix, ids, method !== "POST");
   return "unavailable" in holds ? respondFailure(holds) : respondJson(200, holds);
+};
+
+/** `GET …/quotas`: those of the prefix's bucket. */
+export const listQuotas: Handler<string> = async ({ access }, { credentials }, prefix) => {
+  const bucket = bucketOf(prefix);
+  if (!mayRead(credentials, bucket && `${bucket}/`)) {
+    return respondForbidden("lacks the right read for all streams of the bucket");
+  }
+  const found = await access.ask(groupOf(bucket, access.groupCount), "quotas", { bucket });
+  return "unavailable" in found ? respondFailure(found) : respondJson(200, found);
 };
 
 /** `GET …/transfers`: the records that overlap the prefix, the latest first. */

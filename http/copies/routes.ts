@@ -14,11 +14,13 @@ import {
   deleteTransfer,
   forPrefix,
   listChanges,
+  listQuotas,
   listSubscriptions,
   listTransfers,
   putTransfer,
   resume,
 } from "./prefixes.ts";
+import { withinQuota } from "./quota.ts";
 import { describe, readBase, readModule, readParts } from "./reading.ts";
 import { readState, writeStep } from "./state.ts";
 import { appendCopied, beginCopy } from "./writing.ts";
@@ -42,14 +44,14 @@ export const COPY_ROUTES: Routes<CopiesContext> = {
       purpose: "[Set where a copy begins](copy.md)",
       ...WRITING,
       operation: OPERATION.snapshot_publish,
-      handle: beginCopy,
+      handle: withinQuota(beginCopy),
     },
     POST: {
       purpose: "[Append copied messages](copy.md)",
       ...WRITING,
       operation: OPERATION.append_batch,
       precondition: IF_MATCH,
-      handle: appendCopied,
+      handle: withinQuota(appendCopied),
     },
   },
   "/{bucket}/{stream}/copy/{offset}": {
@@ -73,7 +75,7 @@ export const COPY_ROUTES: Routes<CopiesContext> = {
       purpose: "[Begin a hidden copy](copy.md)",
       ...WRITING,
       operation: OPERATION.append_batch,
-      handle: createDraft,
+      handle: withinQuota(createDraft),
     },
     DELETE: {
       purpose: "[Discard a hidden copy](copy.md)",
@@ -94,7 +96,7 @@ export const COPY_ROUTES: Routes<CopiesContext> = {
       purpose: "[Store copied messages and state](copy.md)",
       ...WRITING,
       operation: OPERATION.append_batch,
-      handle: writeStep,
+      handle: withinQuota(writeStep),
     },
   },
   [COPY_PATHS.changes]: {
@@ -111,6 +113,14 @@ export const COPY_ROUTES: Routes<CopiesContext> = {
       ...READING_MANY,
       operation: OPERATION.subscription,
       handle: forPrefix("nothing", listSubscriptions),
+    },
+  },
+  [COPY_PATHS.quotas]: {
+    GET: {
+      purpose: "[List the quotas of single folders](copy.md)",
+      ...READING_MANY,
+      operation: OPERATION.bucket_read,
+      handle: forPrefix("nothing", listQuotas),
     },
   },
   [COPY_PATHS.resume]: {

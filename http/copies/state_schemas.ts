@@ -149,6 +149,22 @@ export const STATE_SCHEMAS: Feature["routes"] = {
       ),
     },
   },
+  "GET /__ursula/copy/quotas": {
+    id: "listQuotas",
+    ...FOR_PREFIX,
+    responses: {
+      200: json(
+        "The folders of the bucket that have a quota of their own.",
+        object({
+          cluster: CLUSTER,
+          quotas: list(
+            object({ folder: text("Such as `users/kim/`."), bytes: integer("Its quota.") }),
+            "In any order.",
+          ),
+        }),
+      ),
+    },
+  },
   "GET /__ursula/copy/resume": {
     id: "countHolds",
     ...FOR_PREFIX,

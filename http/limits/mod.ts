@@ -16,6 +16,7 @@
 
 import type { Clock, Random } from "../../io/mod.ts";
 import { LIMIT_KINDS } from "../../node/config/limit_options.ts";
+import { type Area, BucketSizes } from "../../node/streams/bucket_sizes.ts";
 import type { Listings } from "../../node/streams/listing.ts";
 import { countSubscriptions, storedCreator } from "../../node/subscriptions/creators.ts";
 import {
@@ -35,7 +36,6 @@ import { type Reply, respondError } from "../reply.ts";
 import { isTrue } from "../streams/write_request.ts";
 import type { BodyReader } from "../transport/body.ts";
 import { Addresses } from "./address.ts";
-import { type Area, BucketSizes } from "./bucket_sizes.ts";
 import { BYTES_PER_COST, Fairness, type SenderShare } from "./fairness.ts";
 import { Reports } from "./reports.ts";
 import type { Sender } from "./sender.ts";

@@ -1,7 +1,7 @@
 import type { Clock } from "../../io/mod.ts";
+import type { Area, BucketSizes, Release } from "../../node/streams/bucket_sizes.ts";
 import type { Route } from "../../protocol/mod.ts";
 import type { MaybePromise } from "../../shard/mod.ts";
-import type { Area, BucketSizes, Release } from "./bucket_sizes.ts";
 import { BYTES_PER_COST, type SenderShare, SENT_BYTES_PER_COST } from "./fairness.ts";
 import type { Reports } from "./reports.ts";
 import type { Sender } from "./sender.ts";

@@ -1,5 +1,5 @@
 import type { Clock } from "../../io/mod.ts";
-import type { Area } from "../limits/bucket_sizes.ts";
+import type { Area } from "../../node/streams/bucket_sizes.ts";
 import type { Usage } from "../limits/usage.ts";
 
 /** What an answer takes from the moment it is asked for until it ends, and who pays for it. */

@@ -1,7 +1,7 @@
 import { type Clock, pause } from "../../io/mod.ts";
+import type { Area } from "../../node/streams/bucket_sizes.ts";
 import type { Streams } from "../../node/streams/streams.ts";
 import type { StreamKey } from "../../stream/mod.ts";
-import type { Area } from "../limits/bucket_sizes.ts";
 import { hasPlace } from "../limits/places.ts";
 import type { Usage } from "../limits/usage.ts";
 import { copyResponse, type Writer } from "./copy.ts";

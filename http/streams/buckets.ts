@@ -9,6 +9,8 @@ import {
   parseLimit,
   type Query,
   type Route,
+  STREAM_DEFAULT_TTL,
+  STREAM_FOLDER_QUOTA,
 } from "../../protocol/mod.ts";
 import { type ListRange, TimeSlices } from "../../shard/mod.ts";
 import { type ListedStream, offsetAt } from "../../stream/mod.ts";
@@ -18,6 +20,7 @@ import type { Exchange } from "../exchange.ts";
 import { shownTo } from "../metrics/report.ts";
 import { type Reply, respond, respondError, respondFailure, respondJson } from "../reply.ts";
 import { pathOf } from "../request_log.ts";
+import { parsePolicy } from "./bucket_policy.ts";
 import type { BucketsContext } from "./context.ts";
 import { parseRetention } from "./retention.ts";
 
@@ -25,24 +28,32 @@ import { parseRetention } from "./retention.ts";
 const ASKED_FOR_BY_BROWSERS = /^(?:favicon\.ico|robots\.txt|apple-touch-icon.*\.png)$/;
 
 /**
- * `PUT /{bucket}`: 201 if the bucket is new, 200 if it exists. Changes the limits of its streams if
- * the request has any.
+ * `PUT /{bucket}`: 201 if the bucket is new, 200 if it exists. Changes the settings that the
+ * request has.
  */
 export async function createBucket(
   context: BucketsContext,
   { request }: Exchange,
   { bucket }: Route,
+  query: Query,
 ): Promise<Reply> {
   if (!isRegularBucketId(bucket)) return respondError("invalid_bucket_id");
   const retention = parseRetention(request.headers);
   if (retention !== undefined && "error" in retention) {
     return respondError(retention.error, {}, retention);
   }
+  const policy = parsePolicy(request.headers, bucket, query);
+  if (policy !== undefined && "error" in policy) return respondError(policy.error, {}, policy);
+  // An older leader would ignore the policy.
+  if (policy && context.copies.hasOlderNodes()) return respondError("upgrade_unfinished");
   const result = await context.buckets.create(bucket);
   if ("refused" in result || "unavailable" in result) return respondFailure(result);
-  const retained = retention && await context.buckets.retain(bucket, retention);
+  const retained = (retention ?? policy) && await context.buckets.retain(bucket, retention, policy);
   if (retained !== undefined && !("ok" in retained)) return respondFailure(retained);
-  return respond(result.ok === "created" ? 201 : 200, {});
+  return respond(result.ok === "created" ? 201 : 200, {
+    ...policy?.ttlSeconds && { [STREAM_DEFAULT_TTL]: `${policy.ttlSeconds}` },
+    ...policy?.folderBytes && { [STREAM_FOLDER_QUOTA]: `${policy.folderBytes}` },
+  });
 }
 
 /** `GET /{bucket}` */
@@ -56,7 +67,7 @@ export async function describeBucket(
     return respondError(ASKED_FOR_BY_BROWSERS.test(bucket) ? "not_found" : "bucket_not_found");
   }
   if ("unavailable" in found) return respondFailure(found);
-  const { streams, bytes, retention } = found;
+  const { streams, bytes, retention, policy } = found;
   const isErasing = context.settings.erasedWithinMs !== undefined;
   const { withinMs, oldData = [] } = isErasing ? await context.erasures.ask() : {};
   const shown = [...new Set(oldData.map((copy) => shownTo(credentials, copy)))];
@@ -66,6 +77,8 @@ export async function describeBucket(
     bytes,
     max_age: retention?.maxAgeSeconds,
     max_bytes: retention?.maxBytes,
+    default_ttl: policy?.ttlSeconds,
+    folder_quota: policy?.folderBytes,
     erased_within_ms: withinMs,
     old_data: shown.length > 0 ? shown : undefined,
   });

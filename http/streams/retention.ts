@@ -58,22 +58,29 @@ export async function changeStream(
 export function parseRetention(headers: HttpHeaders): Retention | undefined | RequestProblem {
   const age = headers.get(STREAM_MAX_AGE), bytes = headers.get(STREAM_MAX_BYTES);
   if (age === null && bytes === null) return undefined;
-  const maxAgeSeconds = parseLimit(
-    age,
-    AGE_SECONDS_MAX,
-    (text) => (parseDuration(text) ?? 0) / 1000,
-  );
-  const maxBytes = parseLimit(bytes, Number.MAX_SAFE_INTEGER, parseSize);
-  if (Number.isNaN(maxAgeSeconds)) {
-    const message =
-      `Stream-Max-Age must be ${NONE}, or 1 to ${AGE_SECONDS_MAX} seconds, such as 3600 or 7d`;
-    return { error: "invalid_retention", message };
-  }
-  if (Number.isNaN(maxBytes)) {
-    const message = `Stream-Max-Bytes must be ${NONE}, or at least 1 byte, such as 4096 or 10MB`;
-    return { error: "invalid_retention", message };
-  }
-  return { maxAgeSeconds, maxBytes };
+  const maxAgeSeconds = parseSeconds("Stream-Max-Age", age);
+  if (typeof maxAgeSeconds === "object") return maxAgeSeconds;
+  const maxBytes = parseBytes("Stream-Max-Bytes", bytes);
+  return typeof maxBytes === "object" ? maxBytes : { maxAgeSeconds, maxBytes };
+}
+
+/** Parses the duration in a header, if there is one. `none` is 0. */
+export function parseSeconds(
+  name: string,
+  text: string | null,
+): number | undefined | RequestProblem {
+  const seconds = parseLimit(text, AGE_SECONDS_MAX, (text) => (parseDuration(text) ?? 0) / 1000);
+  if (!Number.isNaN(seconds)) return seconds;
+  const message = `${name} must be ${NONE}, or 1 to ${AGE_SECONDS_MAX} seconds, such as 3600 or 7d`;
+  return { error: "invalid_retention", message };
+}
+
+/** Parses the size in a header, if there is one. `none` is 0. */
+export function parseBytes(name: string, text: string | null): number | undefined | RequestProblem {
+  const bytes = parseLimit(text, Number.MAX_SAFE_INTEGER, parseSize);
+  if (!Number.isNaN(bytes)) return bytes;
+  const message = `${name} must be ${NONE}, or at least 1 byte, such as 4096 or 10MB`;
+  return { error: "invalid_retention", message };
 }
 
 /** Returns NaN if the limit isn't valid. */

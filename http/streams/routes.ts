@@ -14,6 +14,7 @@ import { OPERATION } from "../exchange.ts";
 import { append } from "./append.ts";
 import { appendBatch } from "./append_batch.ts";
 import { bootstrap } from "./bootstrap.ts";
+import { describeFolder } from "./bucket_policy.ts";
 import { createBucket, deleteBucket, describeBucket, listBuckets, listStreams } from "./buckets.ts";
 import type { StreamsContext } from "./context.ts";
 import { create, remove } from "./create.ts";
@@ -174,6 +175,15 @@ export const STREAM_ROUTES: Routes<StreamsContext> = {
       open: "briefly",
       operation: OPERATION.bucket_read,
       handle: describeBucket,
+      variant: {
+        name: "?folder",
+        isAsked: ({ folder }) => folder !== undefined,
+        access: READ_CHECKED_BY_ROUTE,
+        stores: "nothing",
+        open: "briefly",
+        operation: OPERATION.bucket_read,
+        handle: describeFolder,
+      },
     },
     DELETE: {
       purpose: "[Delete an empty bucket](#buckets)",

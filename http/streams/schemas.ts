@@ -56,6 +56,17 @@ import {
   UP_TO_DATE,
 } from "../openapi/terms.ts";
 
+const POLICY = [
+  header(
+    "Stream-Default-TTL",
+    text("The TTL of new streams without a lifetime, such as `3600` or `7d`, or `none`."),
+  ),
+  header(
+    "Stream-Folder-Quota",
+    text("What each top-level folder can store, such as `100MiB`, or `none`."),
+  ),
+];
+
 /** 100 years. */
 const SECONDS_MAX = 3_155_760_000;
 /** A number, with or without a unit. @param word what it can be instead */
@@ -616,12 +627,23 @@ export const BUCKET_SCHEMAS: Feature = {
           }),
         ),
         ...SET_RETENTION,
+        ...POLICY,
+        inQuery("folder", text("Sets the quota of this top-level folder alone.")),
       ],
-      responses: { 201: { meaning: "The bucket is new." }, 200: { meaning: "The bucket exists." } },
+      responses: {
+        201: { meaning: "The bucket is new.", headers: POLICY },
+        200: { meaning: "The bucket exists.", headers: POLICY },
+      },
       errors: ["invalid_retention", "bucket_busy", "bucket_not_found"],
     },
     "GET /{bucket}": {
       id: "getBucket",
+      parameters: [
+        inQuery(
+          "folder",
+          text("Returns the usage and the quota of this top-level folder instead."),
+        ),
+      ],
       responses: {
         200: json(
           "The bucket.",
@@ -629,8 +651,11 @@ export const BUCKET_SCHEMAS: Feature = {
             "Bucket",
             object({
               bucket_id: text("Its name."),
-              streams: integer("How many streams it has."),
-              bytes: integer("The size of their messages."),
+              folder: optional(text("The folder that was asked for.")),
+              streams: optional(integer("How many streams it has. Missing for a folder.")),
+              bytes: integer("The size of their messages, or what counts for the folder's quota."),
+              default_ttl: optional(integer("Its `Stream-Default-TTL`.")),
+              folder_quota: optional(integer("Its `Stream-Folder-Quota`, or that of the folder.")),
               max_age: optional(integer("Its `Stream-Max-Age`.")),
               max_bytes: optional(integer("Its `Stream-Max-Bytes`.")),
               erased_within_ms: optional(

@@ -3,9 +3,11 @@ import type { Clock } from "../../io/mod.ts";
 import type { GroupAccess } from "../../shard/mod.ts";
 import { groupOf } from "../../shard/mod.ts";
 import {
+  type BucketPolicy,
   type Command,
   type Leftover,
   type Outcome,
+  type PolicyChange,
   type Retention,
   sliceOf,
 } from "../../stream/mod.ts";
@@ -73,9 +75,13 @@ export class Buckets {
     return await this.finish(bucket, "delete", intent.version);
   }
 
-  /** Sets the limits of all streams in a bucket that have none of their own, or removes them. */
-  async retain(bucket: string, retention: Retention | undefined): Promise<BucketResult> {
-    const intent = await this.#intend({ bucket, action: "retain", retention });
+  /** Changes the limits of the streams that have none of their own, the default TTL or quotas. */
+  async retain(
+    bucket: string,
+    retention: Retention | undefined,
+    policy?: PolicyChange,
+  ): Promise<BucketResult> {
+    const intent = await this.#intend({ bucket, action: "retain", retention, policy });
     if (!isBucket(intent)) return intent as BucketResult;
     return await this.finish(bucket, "retain", intent.version);
   }
@@ -116,13 +122,20 @@ export class Buckets {
     const action = missing === "make" ? "create" : "join";
     const result = await this.#intend({ bucket, action, group });
     if (!isBucket(result)) return result as Exclude<CommandResult, { ok: unknown }>;
-    const { version, phase, existed, isFolded = false, retention } = result;
+    const { version, phase, existed, isFolded = false, retention, policy } = result;
     if (!existed && phase === "closed") {
       const made = await this.finish(bucket, "create", version);
       if ("unavailable" in made) return made;
     }
-    if (retention !== undefined) {
-      const command = { type: "set_bucket", bucket, phase: "open", version, retention } as const;
+    if ((retention ?? policy) !== undefined) {
+      const command = {
+        type: "set_bucket",
+        bucket,
+        phase: "open",
+        version,
+        retention,
+        policy,
+      } as const;
       const submitted = await this.#submit(group, command);
       if (isUnavailable(submitted)) return submitted;
     }
@@ -248,8 +261,8 @@ export class Buckets {
   ): Promise<BucketOutcome[] | undefined> {
     const found = await findBucket(this.#access, bucket);
     if (isUnavailable(found)) return undefined;
-    const { groups, retention } = found;
-    const command = { type: "set_bucket", bucket, phase, version, retention } as const;
+    const { groups, retention, policy } = found;
+    const command = { type: "set_bucket", bucket, phase, version, retention, policy } as const;
     const commands = groups.map((group) => [group, command] as const);
     const results = await submitToGroups(this.#access, this.#clock, commands);
     return Array.isArray(results) && results.every(isBucket) ? results : undefined;
@@ -276,6 +289,7 @@ export interface FoundBucket {
   readonly groups: readonly number[];
   /** The limits of its streams, unless they have their own. */
   readonly retention?: Retention | undefined;
+  readonly policy?: BucketPolicy | undefined;
 }
 
 /** Asks the home group about a bucket. */
@@ -288,9 +302,9 @@ export async function findBucket(
   if (isUnavailable(found)) return found;
   const { view } = found;
   if (view === undefined) return { isOpen: false, groups: [home] };
-  const { phase, groups = allGroups(access), retention } = view;
+  const { phase, groups = allGroups(access), retention, policy } = view;
   const others = groups.filter((group) => group !== home);
-  return { isOpen: phase === "open", groups: [home, ...others], retention };
+  return { isOpen: phase === "open", groups: [home, ...others], retention, policy };
 }
 
 const UNKNOWN: BucketResult = { unavailable: "outcome_unknown" };

@@ -1,7 +1,18 @@
 import type { MaybePromise, Unavailable } from "../../group/mod.ts";
 import { bucketOf } from "../../protocol/mod.ts";
-import type { GroupAccess, ListRange, ResultOf, TimeSlices } from "../../shard/mod.ts";
-import { compareUtf8, type ListedStream, type Retention } from "../../stream/mod.ts";
+import {
+  type GroupAccess,
+  groupOf,
+  type ListRange,
+  type ResultOf,
+  type TimeSlices,
+} from "../../shard/mod.ts";
+import {
+  type BucketPolicy,
+  compareUtf8,
+  type ListedStream,
+  type Retention,
+} from "../../stream/mod.ts";
 import { allGroups, isUnavailable } from "../routing/cluster.ts";
 import { findBucket } from "./buckets.ts";
 
@@ -20,6 +31,13 @@ export interface BucketDescription {
   readonly bytes: number;
   /** The limits of its streams, unless they have their own. */
   readonly retention: Retention | undefined;
+  readonly policy?: BucketPolicy | undefined;
+}
+
+/** What some streams count as, and how much they may store. */
+export interface Size {
+  readonly bytes: number;
+  readonly quota?: number | undefined;
 }
 
 /** Lists streams and buckets, which many groups have to be asked for. */
@@ -50,7 +68,13 @@ export class Listings {
       streams += result.view?.listed ?? 0;
       bytes += result.view?.bytes ?? 0;
     }
-    return { bucket, streams, bytes, retention: found.retention };
+    return {
+      bucket,
+      streams,
+      bytes,
+      retention: found.retention,
+      ...found.policy && { policy: found.policy },
+    };
   }
 
   /**
@@ -61,7 +85,7 @@ export class Listings {
   async sizeOf(
     prefix: string,
     slices: TimeSlices,
-  ): Promise<{ readonly bytes: number } | Unavailable> {
+  ): Promise<Size | Unavailable> {
     const bucket = bucketOf(prefix);
     const found = await findBucket(this.#access, bucket);
     if (isUnavailable(found)) return found;
@@ -85,6 +109,19 @@ export class Listings {
       bytes += size;
     }
     return { bytes };
+  }
+
+  /** Like {@linkcode Listings.sizeOf} for a top-level folder, with its quota. */
+  async usageOf(folder: string, slices: TimeSlices): Promise<Size | Unavailable> {
+    const bucket = bucketOf(folder);
+    const [size, home] = await Promise.all([
+      this.sizeOf(folder, slices),
+      this.#access.ask(groupOf(bucket, this.#access.groupCount), "bucket", { bucket, folder }),
+    ]);
+    if (isUnavailable(size)) return size;
+    return isUnavailable(home)
+      ? home
+      : { ...size, quota: home.quota ?? home.view?.policy?.folderBytes };
   }
 
   /** Streams of a bucket, in byte order of their ids. */

@@ -14,6 +14,7 @@ import {
   pathIn,
   positionAt,
   type Queue,
+  SERVER_JSON,
   SINCE,
   sliceOf,
   type Stream,
@@ -255,7 +256,7 @@ export class DeadLetters {
     const result = await this.#options.streams.append({
       type: "append",
       key: deadLetters,
-      contentType: "application/json",
+      contentType: SERVER_JSON,
       closed: false,
       body: { data: sliceOf(new TextEncoder().encode(`${JSON.stringify(letter)},`)) },
       // The next event of this stream has a higher epoch.

@@ -13,7 +13,12 @@ import {
 } from "../../io/egress/mod.ts";
 import { type Backoff, backoffMs, type Clock, type Random, type Timer } from "../../io/mod.ts";
 import { bucketOf, ERRORS, formatOffset } from "../../protocol/mod.ts";
-import type { OfferedStream, StreamKey, SubscriptionView } from "../../stream/mod.ts";
+import {
+  type OfferedStream,
+  SERVER_JSON,
+  type StreamKey,
+  type SubscriptionView,
+} from "../../stream/mod.ts";
 import { pathIn, sliceOf } from "../../stream/mod.ts";
 import { isUnavailable } from "../routing/cluster.ts";
 import type { Streams } from "../streams/streams.ts";
@@ -87,7 +92,7 @@ export class Delivery {
     return await streams.append({
       type: "append",
       key: wakeStream,
-      contentType: "application/json",
+      contentType: SERVER_JSON,
       closed: false,
       body: { data: sliceOf(bytes) },
       producer: { id: `${id}#${version}`, epoch: generation, seq: 0 },

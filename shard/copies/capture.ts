@@ -57,6 +57,7 @@ export function captureStream(
     copied_ms: rare?.copy?.writtenMs,
     touched_ms: rare?.ttlSeconds === undefined ? undefined : rare.touchedMs,
     oldest_ms: oldestMsOf(stream),
+    has_default_ttl: rare?.hasDefaultTtl,
     has_own_max_age: rare?.retention?.maxAgeSeconds !== undefined,
     has_own_max_bytes: rare?.retention?.maxBytes !== undefined,
     is_fork: rare?.fork !== undefined,

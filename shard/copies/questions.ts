@@ -132,6 +132,21 @@ export const COPY_QUESTIONS = {
     ),
     since: 13,
   },
+  /** In the home group of a bucket: its folders with a quota of their own. */
+  quotas: {
+    ...toLeader(
+      { bucket: text },
+      record({ cluster: text, quotas: list(record({ folder: text, bytes: uint })) }),
+      ({ state }, { bucket }) => ({
+        cluster: state.formation,
+        quotas: Array.from(
+          state.buckets.get(bucket)?.quotas ?? [],
+          ([folder, bytes]) => ({ folder, bytes }),
+        ),
+      }),
+    ),
+    since: 13,
+  },
   /** In group 0: each `Transfer` as JSON, the latest last. */
   transfers: {
     ...toLeader(

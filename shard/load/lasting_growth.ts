@@ -10,6 +10,7 @@ import {
   isDraft,
   POSITION_BYTES,
   replacedBy,
+  servesSubscription,
   storedAppend,
 } from "../../stream/mod.ts";
 import { FULLNESS } from "./state_memory.ts";
@@ -30,6 +31,7 @@ export function refusedFrom(state: GroupState, command: Command): number {
     case "reserve":
       return ifNew(state.streams.has(command.key) || state.paths.get(command.key) !== undefined);
     case "intend_bucket":
+      if (command.policy?.folder && command.policy.folderBytes) return FULLNESS.fuller;
       return ifNew(command.action !== "create" || state.buckets.get(command.bucket) !== undefined);
     case "subscribe":
       return ifNew(state.subscriptions.get(command.id) !== undefined);
@@ -79,9 +81,7 @@ function appendRefusedFrom(state: GroupState, command: Append): number {
   if (closed && body === undefined && input === undefined) return Infinity;
   if (later !== undefined && replacedBy(state, stream, later) === undefined) return FULLNESS.full;
   // Without wakes and without a place for failures, workers couldn't catch up.
-  const isOwn = state.cursorSets.naming(key)
-    .some(({ wakeStream, deadLetters }) => key === wakeStream || key === deadLetters);
-  if (isOwn && later === undefined) return Infinity;
+  if (later === undefined && servesSubscription(state, key)) return Infinity;
   const { rare } = stream;
   const adds = (producer !== undefined && rare?.producers?.get(producer.id) === undefined) ||
     (input !== undefined && rare?.inputs?.has(input.input) !== true) ||

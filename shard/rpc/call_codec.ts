@@ -23,6 +23,7 @@ import {
 } from "../../stream/codec/fields.ts";
 import {
   bodyOf,
+  bucketPolicy,
   type Command,
   decode,
   encodeHeader,
@@ -78,6 +79,7 @@ export const OUTCOMES: ReadonlyMap<unknown, Field<unknown>> = new Map(Object.ent
     streams: uint,
     isFolded: optional(flag),
     retention: optional(retention),
+    policy: optional(bucketPolicy),
     isEnding: optional(flag),
   }),
   reserved: record({ token: uint, isNamed: optional(flag) }),

@@ -11,7 +11,7 @@ import {
   text,
   uint,
 } from "../../stream/codec/fields.ts";
-import { type BucketView, retention, type StreamFacts } from "../../stream/mod.ts";
+import { bucketPolicy, type BucketView, retention, type StreamFacts } from "../../stream/mod.ts";
 
 /** What is known about a stream. */
 export const streamFacts: Field<StreamFacts> = record({
@@ -42,5 +42,6 @@ export const bucketView: Field<BucketView> = record({
   bytes: optional(uint),
   intent: optional(record({ action: oneOf("create", "delete", "end", "retain"), version: uint })),
   groups: optional(list(uint)),
+  policy: optional(bucketPolicy),
   retention: optional(retention),
 });

@@ -85,15 +85,17 @@ export const STREAM_QUESTIONS = {
   ),
   /**
    * A bucket, as this group knows it. With `measure`, also the size of its streams whose keys begin
-   * with a prefix and come after a key; older releases don't tell.
+   * with a prefix and come after a key; older releases don't tell. In the home, also a `folder`'s own quota.
    */
   bucket: toLeader(
-    { bucket, measure: optional(record({ prefix: text, after: text })) },
+    { bucket, measure: optional(record({ prefix: text, after: text })), folder: optional(text) },
     record({
       view: optional(bucketView),
+      quota: optional(uint),
       size: optional(record({ bytes: uint, last: optional(text) })),
     }),
-    ({ state }, { bucket, measure }) => ({
+    ({ state }, { bucket, measure, folder }) => ({
+      ...folder && { quota: state.buckets.get(bucket)?.quotas?.get(folder) },
       view: state.bucket(bucket),
       ...measure && { size: measureStreams(state, bucket, measure.prefix, measure.after) },
     }),

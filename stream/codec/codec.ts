@@ -32,7 +32,7 @@
  * | 13 | The failure of an event that a limit has deleted meanwhile doesn't count for the next event. |
  * | 14 | A claim can prefer groups and a folder. A lease doesn't go on in its group after a stream that it hasn't finished. A dead letter is open or resolved. Subscriptions count the events that are deleted unprocessed. |
  * | 15 | An open dead letter is also lost with its dead-letter stream, or if a snapshot replaces its event. The pause of a retry ends if the retry is discarded or its event deleted. |
- * | 16 | A copy is built as a draft, and gets the times, writers, scheduled messages, cursors and lineage of its source. Copied jobs and subscriptions are held. Group 0 records restores and copies. |
+ * | 16 | A copy is built as a draft, and gets the times, writers, scheduled messages, cursors and lineage of its source. Copied jobs and subscriptions are held. Group 0 records restores and copies. A bucket can have a default TTL, and quotas for its folders. |
  *
  * @module
  */
@@ -108,6 +108,8 @@ function isNewIn9(command: Command): boolean {
 
 function isNewIn16(command: Command): boolean {
   return (command.type === "create" && isDraft(command.key)) ||
+    ((command.type === "intend_bucket" || command.type === "set_bucket") &&
+      command.policy !== undefined) ||
     (command.type === "subscribe" && (command.copy ?? command.adopts) !== undefined);
 }
 

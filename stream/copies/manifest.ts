@@ -49,6 +49,7 @@ export type Publication = ObjectOf<typeof publication>;
 const publication = {
   replaces: optional(record({ incarnation: text, tail: uint, written_ms: uint })),
   ttl: optional(uint),
+  has_default_ttl: optional(flag),
   expires_ms: optional(integer),
   max_age: optional(uint),
   max_bytes: optional(uint),

@@ -43,6 +43,7 @@ export function publish(state: GroupData, draft: Stream, publication: Publicatio
   state.endStream(draft);
 
   rare.ttlSeconds = ttl;
+  rare.hasDefaultTtl = ttl !== undefined && publication.has_default_ttl || undefined;
   rare.expiresAtMs = expires_ms;
   rare.touchedMs = ttl === undefined ? 0 : state.stampMs;
   if (deadlineOf(rare) < Infinity) state.deadlines.add(stream);

@@ -15,6 +15,7 @@ import { waitingReaders } from "../later/items.ts";
 import { rareOf, type Stream, updateSize } from "../stream.ts";
 import { SubscriptionReader } from "../subscriptions/items.ts";
 import type { Slab, Slice } from "../types.ts";
+import { setPolicy } from "../write/bucket_policy.ts";
 import { setPosition } from "../write/inputs.ts";
 import { Producers, unusedSince } from "../write/producers.ts";
 import { retainBucket } from "../write/retention.ts";
@@ -200,6 +201,13 @@ class Builder {
         if (options.recoveredFrom === undefined) state.placement = placement;
       },
       transfer: ({ id, json }) => void state.transfers.set(id, json),
+      quotas({ rows }) {
+        for (const { folder, bytes } of rows) {
+          const bucket = state.buckets.of(folder);
+          if (bucket === undefined) throw damaged("a quota without its bucket");
+          state.buckets.setQuota(bucket, folder, bytes);
+        }
+      },
       intendedSize(size) {
         if (options.recoveredFrom === undefined) state.intendedSize = size;
       },
@@ -347,7 +355,7 @@ function checkHead([kind, magic, version]: readonly unknown[]): void {
 
 function addBucket(
   state: GroupData,
-  { id, phase, version, action, intentVersion, groups, retention }: RecordOf<"bucket">,
+  { id, phase, version, action, intentVersion, groups, retention, policy }: RecordOf<"bucket">,
 ): void {
   const bucket = state.buckets.obtain(id);
   bucket.phase = phase;
@@ -355,6 +363,7 @@ function addBucket(
   if (action !== undefined) bucket.intent = { action, version: intentVersion };
   bucket.groups = groups && [...groups];
   retainBucket(state, bucket, retention);
+  setPolicy(state, bucket, policy);
 }
 
 /** @param start where the stream's hot data begins */

@@ -36,10 +36,17 @@ export function tableItems(state: GroupData): Item[] {
   const { buckets, paths, placement, intendedSize } = state;
   const objects = objectItems(state.cold.objects);
   const items: Item[] = [headOf(state, objects.length > 0), ...objects];
-  for (const { id, phase, version, intent, groups, retention } of buckets.records()) {
+  for (
+    const { id, phase, version, intent, groups, retention, policy, quotas } of buckets.records()
+  ) {
     const { action, version: intentVersion = 0 } = intent ?? {};
-    const fields = { id, phase, version, action, intentVersion, groups, retention };
+    const fields = { id, phase, version, action, intentVersion, groups, retention, policy };
     items.push(recordOf("bucket", fields));
+    if (quotas) {
+      items.push(
+        ...recordsOf("quotas", {}, Array.from(quotas, ([folder, bytes]) => ({ folder, bytes }))),
+      );
+    }
   }
   for (const [id, tombstone] of buckets.tombstones()) {
     items.push(recordOf("tombstone", { id, ...tombstone }));

@@ -16,6 +16,7 @@
 
 import type {
   BucketPhase,
+  BucketPolicy,
   FoldSettings,
   Loss,
   ParallelSettings,
@@ -110,6 +111,18 @@ export const RECORDS = {
     intentVersion: number,
     groups: since(6, optional(list(number))),
     retention: since(6, optional(retention)),
+    policy: since(
+      16,
+      optional(
+        group(
+          {
+            ttlSeconds: optional(number),
+            folderBytes: optional(number),
+            hasQuotas: flag,
+          } satisfies TypesOf<BucketPolicy>,
+        ) as Type<BucketPolicy>,
+      ),
+    ),
   }),
   /** A deleted bucket. */
   tombstone: record(2, { id: text, version: number, stampMs: number }),
@@ -361,6 +374,8 @@ export const RECORDS = {
   // Since command version 16.
   /** Streams whose jobs the last cursor set holds. */
   holds: record(45, { rows: rows(300, { key: text, position: number, endsAtAppend: flag }) }),
+  /** Folders with a quota of their own, after their bucket. */
+  quotas: record(47, { rows: rows(300, { folder: text, bytes: number }) }),
   transfer: record(46, { id: text, json: text }),
 };
 

@@ -162,6 +162,7 @@ export const RARE_FIELDS: Description<RareParts, ImportedStream> = {
   ),
 
   copy: stored(since(16, optional(group(copyMark)))),
+  hasDefaultTtl: stored(since(16, optional(flag))),
   producers: following(({ producers }, commandVersion) =>
     producers && recordsOf("producers", {}, producers.inOrder(commandVersion))
   ),

@@ -77,6 +77,7 @@ const ROLES: { readonly [N in RecordName]: Role<RecordOf<N>> } = {
   timedCold: RANGES,
   producers: FOLLOWS,
   inputs: FOLLOWS,
+  quotas: FOLLOWS,
   chunks: FOLLOWS,
   timedChunks: FOLLOWS,
   batch: FOLLOWS,

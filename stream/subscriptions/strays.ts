@@ -10,6 +10,7 @@ import { SINCE } from "../codec/codec.ts";
 import type { GroupData } from "../group_data.ts";
 import type { Stream } from "../stream.ts";
 import type { StreamKey } from "../types.ts";
+import { dropDefaultTtl } from "../write/bucket_policy.ts";
 import type { CursorSet } from "./cursor_set.ts";
 import { dropCursor } from "./cursor_table.ts";
 import type { Queue } from "./queue.ts";
@@ -55,6 +56,7 @@ export function takeOver(
   change();
   if (state.commandVersion < SINCE.droppingStrays) return;
   for (const { stream, cursorSets } of before) {
+    dropDefaultTtl(state, stream);
     for (const cursorSet of cursorSets) unlessLinked(state, cursorSet, stream);
   }
 }

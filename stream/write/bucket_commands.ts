@@ -10,6 +10,7 @@ import { isDraft } from "../copies/drafts.ts";
 import { forgetBucketFold } from "../folds/apply.ts";
 import type { GroupData } from "../group_data.ts";
 import type { Outcome } from "../outcomes.ts";
+import { changePolicy, setPolicy } from "./bucket_policy.ts";
 import type { Bucket } from "./buckets.ts";
 import { changedRetention, retainBucket } from "./retention.ts";
 
@@ -25,6 +26,7 @@ export function applyIntend(state: GroupData, command: CommandOf<"intend_bucket"
   if (action === "retain") {
     if (!open) return { refused: "bucket_not_found" };
     retainBucket(state, known, changedRetention(known.retention, command.retention));
+    if (command.policy !== undefined) changePolicy(state, known, command.policy);
     // An odd version opens the same bucket again.
     buckets.intend(known, { action, version: version + 1 });
     return outcomeOf(known, version + 1, open);
@@ -43,8 +45,13 @@ export function applyIntend(state: GroupData, command: CommandOf<"intend_bucket"
   // There can be many buckets, and an array that grows reserves more than it needs.
   if (isNew) bucket.groups = groups?.concat(group);
   const isFolded = state.folds.buckets.get(id)?.settings !== undefined;
-  const { retention } = bucket;
-  return { ...outcomeOf(bucket, bucket.version, open), isFolded, retention };
+  const { retention, policy } = bucket;
+  return {
+    ...outcomeOf(bucket, bucket.version, open),
+    isFolded,
+    retention,
+    ...policy && { policy },
+  };
 }
 
 /** Opens a bucket in this group. */
@@ -53,6 +60,8 @@ export function openBucket(state: GroupData, id: string, version: number): Bucke
   bucket.phase = "open";
   bucket.version = version;
   retainBucket(state, bucket, undefined);
+  setPolicy(state, bucket, undefined);
+  state.buckets.clearQuotas(bucket);
   if (state.folds.any) forgetBucketFold(state, id);
   return bucket;
 }
@@ -74,7 +83,10 @@ export function applySet(state: GroupData, command: CommandOf<"set_bucket">): Ou
   }
   bucket.phase = command.phase;
   bucket.version = command.version;
-  if (command.phase === "open") retainBucket(state, bucket, command.retention);
+  if (command.phase === "open") {
+    retainBucket(state, bucket, command.retention);
+    setPolicy(state, bucket, command.policy);
+  }
   const outcome = outcomeOf(bucket, command.version, existed);
   buckets.tidy(bucket, state.stampMs);
   return outcome;

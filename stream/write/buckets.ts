@@ -26,7 +26,7 @@
  * @module
  */
 
-import type { BucketPhase, Retention } from "../commands.ts";
+import type { BucketPhase, BucketPolicy, Retention } from "../commands.ts";
 import { isDraft } from "../copies/drafts.ts";
 import type { Stream } from "../stream.ts";
 import { compareUtf8, copyText } from "../text.ts";
@@ -39,6 +39,8 @@ const TOMBSTONES_MAX = 65_536;
 
 /** The sorted list of buckets is made again if it has this many more than twice their number. */
 const DELETED_LISTED_MIN = 16;
+/** Memory for the quota of a folder, besides its name. */
+const QUOTA_BYTES = 64;
 
 /**
  * A change that isn't finished in all groups yet. `end` is a delete that can't fail any more, and
@@ -71,6 +73,7 @@ export interface BucketView {
   readonly groups?: readonly number[] | undefined;
   /** The limits of its streams, unless they have their own. */
   readonly retention?: Retention | undefined;
+  readonly policy?: BucketPolicy | undefined;
 }
 
 /** A bucket that is open, still has streams, or has an intent. */
@@ -83,6 +86,9 @@ export class Bucket {
   groups: readonly number[] | undefined = undefined;
   /** The limits of its streams, unless they have their own. */
   retention: Retention | undefined = undefined;
+  policy: BucketPolicy | undefined = undefined;
+  /** In the home group: the folders with a quota of their own. */
+  quotas: Map<string, number> | undefined = undefined;
   streams = 0;
   softDeleted = 0;
   drafts = 0;
@@ -163,6 +169,7 @@ export class Bucket {
       intent: this.intent,
       groups: this.groups,
       retention: this.retention,
+      ...this.policy && { policy: this.policy },
     };
   }
 
@@ -217,6 +224,7 @@ export class BucketTable {
   readonly #onForgotten: (id: string) => void;
   /** Sorted by id, including some deleted buckets. undefined until the first listing. */
   #listed: Bucket[] | undefined;
+  #quotaBytes = 0;
   #sorted = 0;
 
   constructor(onForgotten: (id: string) => void = () => {}) {
@@ -229,6 +237,25 @@ export class BucketTable {
 
   count(): number {
     return this.#buckets.size;
+  }
+
+  /** Memory for the quotas of single folders. */
+  quotaBytes(): number {
+    return this.#quotaBytes;
+  }
+
+  /** Gives a folder a quota of its own, or with 0 removes it. The text must have its own memory. */
+  setQuota(bucket: Bucket, folder: string, bytes: number): void {
+    const quotas = bucket.quotas ?? new Map<string, number>(), { size } = quotas;
+    if (bytes > 0) quotas.set(folder, bytes);
+    else quotas.delete(folder);
+    this.#quotaBytes += (quotas.size - size) * (QUOTA_BYTES + folder.length);
+    bucket.quotas = quotas.size > 0 ? quotas : undefined;
+  }
+
+  /** Removes the quotas of a bucket that has ended. */
+  clearQuotas(bucket: Bucket): void {
+    for (const folder of bucket.quotas?.keys() ?? []) this.setQuota(bucket, folder, 0);
   }
 
   tombstoneCount(): number {
@@ -277,6 +304,7 @@ export class BucketTable {
   tidy(bucket: Bucket, stampMs: number): void {
     if (bucket.phase === "open" || bucket.streams > 0 || bucket.intent !== undefined) return;
     this.#buckets.delete(bucket.id);
+    this.clearQuotas(bucket);
     const listed = this.#listed?.length ?? 0;
     if (listed > 2 * this.#buckets.size + DELETED_LISTED_MIN) this.#listed = undefined;
     if (bucket.version > 0) this.bury(bucket.id, { version: bucket.version, stampMs });

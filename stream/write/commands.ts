@@ -93,6 +93,25 @@ const retentionFields = {
 };
 export const retention = record(retentionFields);
 
+/** What a bucket sets for its new streams and its folders, see `bucket_policy.ts`. */
+export type BucketPolicy = ObjectOf<typeof policyFields>;
+const policyFields = {
+  ttlSeconds: optional(uint),
+  /** The quota of each top-level folder without one of its own. */
+  folderBytes: optional(uint),
+  /** Whether any folder has a quota. */
+  hasQuotas: flag,
+};
+export const bucketPolicy = record(policyFields);
+
+/** With `folder`, such as `users/kim/`, the quota is only for that one. 0 removes a setting. */
+export type PolicyChange = ObjectOf<typeof policyChange>;
+const policyChange = {
+  ttlSeconds: optional(uint),
+  folderBytes: optional(uint),
+  folder: optional(key),
+};
+
 /** The rows of `COMMANDS` for streams, buckets, the paths of forks, StreamSnapshots and limits. */
 export const WRITE_COMMANDS = {
   /** PUT (protocol §5.1), also for forks. */
@@ -170,6 +189,8 @@ export const WRITE_COMMANDS = {
     group: optional(uint),
     /** For `retain`: the limits to change. 0 removes one. */
     retention: optional(retention),
+    /** Also for `retain`. Needs command version 16. */
+    policy: optional(record(policyChange)),
   }),
 
   /** In the groups of a bucket: changes its phase if `version` is higher than the current one. */
@@ -179,6 +200,8 @@ export const WRITE_COMMANDS = {
     version: uint,
     /** The limits of its streams. Need command version 6. */
     retention: optional(retention),
+    /** Needs command version 16. */
+    policy: optional(bucketPolicy),
   }),
 
   /**

@@ -26,6 +26,7 @@ import {
 import { copyText } from "../text.ts";
 import { producerOutcome } from "./append.ts";
 import { openBucket } from "./bucket_commands.ts";
+import { servesSubscription } from "./bucket_policy.ts";
 import { type Bucket, bucketOf } from "./buckets.ts";
 import { deadlineOf } from "./deadlines.ts";
 import { type Cut, cutAt, type CutRefusal } from "./fork_cut.ts";
@@ -64,6 +65,7 @@ export function applyCreate(state: GroupData, command: CreateStream): Outcome {
     ? known
     : openBucket(state, bucketOf(key), version ?? 0);
   const stream = make(state, bucket, command, cut);
+  setDefaultTtl(state, stream);
   return created("created", stream, producer);
 }
 
@@ -140,7 +142,9 @@ function replace(state: GroupData, stream: Stream, producer: ProducerStamp): Out
   const { ttlSeconds, expiresAtMs, retention } = rare ?? {};
   const settings = { contentType: type.text, ttlSeconds, expiresAtMs, retention };
   const again = { type: "create", key: stream.key, closed: false, producer, ...settings } as const;
-  return created("created", make(state, bucket, again, undefined), producer);
+  const next = make(state, bucket, again, undefined);
+  rareOf(next).hasDefaultTtl = rare?.hasDefaultTtl;
+  return created("created", next, producer);
 }
 
 function matches(stream: Stream, command: CreateStream): boolean {
@@ -168,6 +172,7 @@ function lifetimeMatches(stream: Stream, command: CreateStream): boolean {
   if (ttlSeconds === undefined && expiresAtMs === undefined && stream.rare?.fork !== undefined) {
     return stream.rare.fork.lifetimeInherited;
   }
+  if ((ttlSeconds ?? expiresAtMs) === undefined && stream.rare?.hasDefaultTtl) return true;
   return ttlSeconds === stream.rare?.ttlSeconds && expiresAtMs === stream.rare?.expiresAtMs;
 }
 
@@ -282,4 +287,13 @@ function setLifetime(
   rare.ttlSeconds = from.ttlSeconds;
   rare.expiresAtMs = from.expiresAtMs;
   rare.touchedMs = stampMs;
+}
+
+/** Gives a new stream without a lifetime the TTL of its bucket. */
+function setDefaultTtl(state: GroupData, stream: Stream): void {
+  const ttlSeconds = stream.bucket.policy?.ttlSeconds;
+  if (ttlSeconds === undefined || deadlineOf(stream.rare) < Infinity) return;
+  if (servesSubscription(state, stream.key)) return;
+  Object.assign(rareOf(stream), { ttlSeconds, hasDefaultTtl: true, touchedMs: state.stampMs });
+  state.deadlines.add(stream);
 }

@@ -56,8 +56,11 @@ export function retainBucket(
   bucket: Bucket,
   retention: Retention | undefined,
 ): void {
-  if (retention === undefined && bucket.retention === undefined) return;
+  const old = bucket.retention;
   bucket.retention = retention;
+  if (retention?.maxAgeSeconds === old?.maxAgeSeconds && retention?.maxBytes === old?.maxBytes) {
+    return;
+  }
   queue.isUsed = true;
   for (const stream of bucket.all()) queue.refresh(stream, true);
 }

@@ -10,7 +10,7 @@ import { csrf } from "hono/csrf";
 import { type ChatOptions, createChats } from "./chats.ts";
 import { createLogin } from "./login.ts";
 import { loadKeys } from "./tokens.ts";
-import { startUrsula, useUrsula } from "./ursula.ts";
+import { limitStorage, startUrsula, useUrsula } from "./ursula.ts";
 
 /** A little less than the 30 seconds after which many platforms kill a process. */
 export const GRACE_MS = 25_000;
@@ -65,10 +65,13 @@ export async function startApp(options: AppOptions): Promise<App> {
   const vite = options.isDev && await (await import("vite"))
     .createServer({ server: { middlewareMode: true, hmr: { server } } });
   await once(server.listen(options.port, "127.0.0.1"), "listening");
+  const closing = new AbortController();
+  limitStorage(node.urls, keys, closing.signal);
 
   return {
     url: `http://127.0.0.1:${(server.address() as AddressInfo).port}`,
     async close({ graceMs = options.graceMs ?? GRACE_MS } = {}) {
+      closing.abort();
       server.close();
       await chats.close({ graceMs });
       server.closeAllConnections();

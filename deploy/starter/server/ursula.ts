@@ -3,6 +3,9 @@ import { Ursula } from "@ursula/client";
 import { chatOf } from "../shared.ts";
 import type { Keys } from "./tokens.ts";
 
+/** What each user can store. `bucket.setQuota()` gives a single user another amount. */
+const USER_QUOTA = "100MiB";
+
 /** Runs Ursula in this process. `ursulactl` also needs the next port. */
 export async function startUrsula(port: number, dataDir: string, { authFile }: Keys) {
   const { createNode } = await import("@ursula/server");
@@ -31,4 +34,16 @@ export function useUrsula(urls: readonly string[], { authFile, backendToken }: K
     });
   }
   return { urls, close: () => {} };
+}
+
+/** Limits the folder of each user, as soon as Ursula responds. */
+export function limitStorage(
+  urls: readonly string[],
+  { backendToken }: Keys,
+  signal: AbortSignal,
+): void {
+  const users = new Ursula(urls, { token: backendToken, retryMs: Infinity }).bucket("users");
+  users.create({ folderQuota: USER_QUOTA, signal }).catch((error) => {
+    if (!signal.aborted) console.error(`The users' quota isn't set: ${error.message}`);
+  });
 }

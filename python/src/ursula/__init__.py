@@ -3,10 +3,11 @@
 `AsyncUrsula` is for asyncio, and `Ursula` has the same methods for plain code.
 """
 
-from ._blocking import Ursula
+from ._blocking import Bucket, Ursula
 from ._blocking_handler import Event, Events
 from ._blocking_stream import Stream, Writer
 from ._blocking_subscription import Subscription, Wake
+from ._bucket import AsyncBucket, FolderUsage
 from ._client import AsyncUrsula
 from ._dead_letters import FailedEvent, Retried
 from ._decisions import GiveUp, RetryLater
@@ -30,6 +31,7 @@ from ._webhook import AsyncWake
 from ._writer import AsyncWriter
 
 __all__ = [
+    "AsyncBucket",
     "AsyncEvent",
     "AsyncEvents",
     "AsyncStream",
@@ -38,9 +40,11 @@ __all__ = [
     "AsyncWake",
     "AsyncWriter",
     "Batch",
+    "Bucket",
     "Event",
     "Events",
     "FailedEvent",
+    "FolderUsage",
     "GiveUp",
     "InvalidSignatureError",
     "JobCancelledError",

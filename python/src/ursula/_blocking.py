@@ -7,8 +7,17 @@ from typing import Any, Self, Unpack
 from ._blocking_stream import Stream
 from ._blocking_subscription import Subscription, Wake
 from ._bridge import Wrapper, blocking, in_thread, wait_for
+from ._bucket import AsyncBucket
 from ._client import AsyncUrsula, ConnectOptions
 from ._webhook import Headers
+
+
+class Bucket(Wrapper[AsyncBucket]):
+    """A bucket: the first part of a stream's name. See `AsyncBucket`."""
+
+    create = blocking(AsyncBucket.create)
+    set_quota = blocking(AsyncBucket.set_quota)
+    usage = blocking(AsyncBucket.usage)
 
 
 class Ursula(Wrapper[AsyncUrsula]):
@@ -33,6 +42,10 @@ class Ursula(Wrapper[AsyncUrsula]):
     def stream(self, name: str, *, content_type: str | None = None) -> Stream[Any]:
         """Returns a stream, such as `shop/orders`, without a request. See `AsyncUrsula`."""
         return Stream(self._inner.stream(name, content_type=content_type))
+
+    def bucket(self, name: str) -> Bucket:
+        """Returns a bucket without a request. It doesn't have to exist."""
+        return Bucket(self._inner.bucket(name))
 
     def subscription(self, name: str) -> Subscription:
         """Returns a subscription without a request. It doesn't have to exist."""

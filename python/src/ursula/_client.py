@@ -8,6 +8,7 @@ from typing import Any, Self, TypedDict, Unpack
 import httpx
 
 from ._answers import Named
+from ._bucket import AsyncBucket
 from ._connection import Connection
 from ._content import to_seconds
 from ._producer import Producers
@@ -68,6 +69,10 @@ class AsyncUrsula:
                 read also needs it to append to other streams.
         """
         return AsyncStream(self._connection, self._producers, name, content_type)
+
+    def bucket(self, name: str) -> AsyncBucket:
+        """Returns a bucket without a request. It doesn't have to exist."""
+        return AsyncBucket(self._connection, name)
 
     def subscription(self, name: str) -> AsyncSubscription:
         """Returns a subscription without a request. It doesn't have to exist."""

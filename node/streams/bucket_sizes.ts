@@ -1,7 +1,7 @@
 import { type Clock, Recent } from "../../io/mod.ts";
-import { isUnavailable } from "../../node/routing/cluster.ts";
-import { withDeadline } from "../../node/routing/retry.ts";
-import type { Listings } from "../../node/streams/listing.ts";
+import { isUnavailable } from "../routing/cluster.ts";
+import { withDeadline } from "../routing/retry.ts";
+import type { Listings } from "./listing.ts";
 import { type MaybePromise, TimeSlices } from "../../shard/mod.ts";
 
 const KNOWN_MAX = 16_384;
@@ -18,6 +18,8 @@ const CONFIRM_MS_MAX = 5_000;
 
 interface Known {
   bytes: number;
+  /** The area's own quota, which replaces the caller's. */
+  quota?: number | undefined;
   askedMs: number;
   /** Whether the groups replied then. Otherwise, `bytes` may include deleted streams. */
   isConfirmed: boolean;
@@ -55,7 +57,7 @@ export class BucketSizes {
     nowMs: number,
   ): MaybePromise<Release | undefined> {
     const known = this.#known.get(area) ?? this.#begin(area);
-    const room = Math.max(0, most - known.bytes);
+    const room = Math.max(0, (known.quota ?? most) - known.bytes);
     const knownMs = Math.min(KNOWN_MS_MAX, Math.max(KNOWN_MS_MIN, room * MS_PER_BYTE));
     const isSure = known.written + bytes <= (room - known.openBefore) * ROOM_PART ||
       (bytes > room && !known.written && known.isConfirmed);
@@ -104,7 +106,7 @@ export class BucketSizes {
     const isKnown = found !== undefined && !isUnavailable(found);
     known.bytes = isKnown ? found.bytes : known.bytes + written;
     known.isConfirmed = isKnown;
-    if (isKnown) known.openBefore = open;
+    if (isKnown) Object.assign(known, { openBefore: open, quota: found.quota });
     known.written -= written;
     known.askedMs = this.#clock.monotonicMs();
   }
@@ -112,7 +114,9 @@ export class BucketSizes {
 
 function reserve(known: Known, bytes: number, most: number): Release | undefined {
   // A full bucket takes no empty streams either.
-  if (known.bytes + known.openBefore + known.written + Math.max(1, bytes) > most) return undefined;
+  if (known.bytes + known.openBefore + known.written + Math.max(1, bytes) > (known.quota ?? most)) {
+    return undefined;
+  }
   known.written += bytes;
   known.open += bytes;
   return () => void (known.open -= bytes);

@@ -1,0 +1,120 @@
+/**
+ * Enforces the quotas of folders. A leader checks each command before it proposes it, so the quota holds
+ * for every route and every token. A folder spans groups, so it is approximate, see `bucket_sizes.ts`.
+ *
+ * @module
+ */
+
+import type { CommandResult } from "../../group/mod.ts";
+import { type Clock, Recent } from "../../io/mod.ts";
+import type { MaybePromise, ProposalGate } from "../../shard/mod.ts";
+import {
+  type Command,
+  folderOf,
+  type GroupState,
+  isDraft,
+  positionAt,
+  SERVER_JSON,
+  storedAppend,
+  type StreamKey,
+} from "../../stream/mod.ts";
+import { BucketSizes, type Release } from "./bucket_sizes.ts";
+import type { Listings } from "./listing.ts";
+
+const FOLDERS_MAX = 16_384;
+const NOTHING: Release = () => {};
+
+/** See the top of this file. */
+export class FolderQuotas implements ProposalGate {
+  readonly #clock: Clock;
+  readonly #sizes: BucketSizes;
+  readonly #onError: (reason: unknown) => void;
+  /** By folder: the version of its bucket when it was last checked. Each new quota changes that. */
+  readonly #versions = new Recent<number>(FOLDERS_MAX);
+  /** By stream: its last command that waits. Later ones must not overtake it. */
+  readonly #waiting = new Map<StreamKey, Promise<void>>();
+
+  constructor(
+    clock: Clock,
+    listings: Pick<Listings, "usageOf">,
+    onError: (reason: unknown) => void,
+  ) {
+    this.#clock = clock;
+    this.#sizes = new BucketSizes(clock, { sizeOf: (...asked) => listings.usageOf(...asked) });
+    this.#onError = onError;
+  }
+
+  admit(
+    state: GroupState,
+    command: Command,
+    done: (result: CommandResult) => void,
+    propose: (done: (result: CommandResult) => void) => void,
+  ): void {
+    if (!("key" in command)) return propose(done);
+    const { key } = command, before = this.#waiting.get(key), room = this.#reserve(state, command);
+    const decide = (release: Release | undefined): void => {
+      if (release === NOTHING) return propose(done);
+      if (release !== undefined) return propose((result) => (release(), done(result)));
+      // The user may delete something through another node, and write again at once.
+      this.#sizes.forget(folderOf(key) ?? "");
+      // The first attempt of a retry can have been stored meanwhile.
+      if (growthOf(state, command) === undefined) propose(done);
+      else done({ refused: "bucket_full" });
+    };
+    if (before === undefined && !(room instanceof Promise)) return decide(room);
+    const turn: Promise<void> = Promise.all([room, before]).then(([release]) => decide(release))
+      .catch((reason) => (this.#onError(reason), done({ unavailable: "outcome_unknown" })))
+      .finally(() => this.#waiting.get(key) === turn && this.#waiting.delete(key));
+    this.#waiting.set(key, turn);
+  }
+
+  #reserve(
+    state: GroupState,
+    command: Command & { readonly key: StreamKey },
+  ): MaybePromise<Release | undefined> {
+    const bucket = state.streams.get(command.key)?.bucket ?? state.buckets.of(command.key);
+    if (!bucket?.policy?.hasQuotas) return NOTHING;
+    const folder = folderOf(command.key), bytes = growthOf(state, command);
+    if (folder === undefined || bytes === undefined) return NOTHING;
+    if (this.#versions.get(folder) !== bucket.version) {
+      this.#versions.set(folder, bucket.version);
+      this.#sizes.forget(folder);
+    }
+    const most = bucket.policy.folderBytes ?? Infinity;
+    return this.#sizes.reserve(folder, bytes, most, this.#clock.monotonicMs());
+  }
+}
+
+/** About how much a command adds to its folder; undefined if a full folder accepts it. */
+function growthOf(
+  state: GroupState,
+  command: Command & { readonly key: StreamKey },
+): number | undefined {
+  const stream = state.streams.get(command.key);
+  const { start = 0, end = 0 } = "body" in command && command.body?.data || {}, bytes = end - start;
+  if (isDraft(command.key)) return undefined;
+  if (command.type === "create") {
+    if (stream !== undefined || state.paths.get(command.key) !== undefined) return undefined;
+    const { source: key = "", offset, subOffset } = command.fork ?? {},
+      source = state.streams.get(key);
+    if (source === undefined) return bytes;
+    const to = offset === undefined || subOffset ? Infinity : positionAt(source.gaps, offset);
+    return bytes + Math.max(0, source.bytes - source.waitingBytes - Math.max(0, source.tail - to));
+  }
+  if (stream?.softDeleted !== false) return undefined;
+  switch (command.type) {
+    case "append": {
+      const isExempt = command.contentType === SERVER_JSON || command.isQuiet !== undefined;
+      const addsNothing = stream.closed || command.closed && bytes === 0 ||
+        storedAppend(state, command);
+      return isExempt || addsNothing ? undefined : bytes;
+    }
+    case "publish": {
+      const { earliest = 0, snapshot } = stream.rare ?? {};
+      const freed = positionAt(stream.gaps, command.offset) - earliest + (snapshot?.length ?? 0);
+      return command.object.length > freed ? command.object.length - freed : undefined;
+    }
+    case "fold":
+      return stream.rare?.fold === undefined && bytes > 0 ? bytes : undefined;
+  }
+}

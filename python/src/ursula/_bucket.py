@@ -1,0 +1,76 @@
+"""The settings of a bucket, and how much its folders use."""
+
+from dataclasses import dataclass
+from datetime import timedelta
+from urllib.parse import quote
+
+from ._connection import Connection
+from ._content import whole_seconds
+from ._errors import UrsulaError
+
+
+@dataclass(frozen=True)
+class FolderUsage:
+    """How much a top-level folder of a bucket stores."""
+
+    bytes: int
+    quota: int | None
+
+
+class AsyncBucket:
+    """A bucket: the first part of a stream's name."""
+
+    def __init__(self, connection: Connection, name: str) -> None:
+        self._connection = connection
+        self._path = f"/{quote(name, safe='')}"
+
+    async def create(
+        self,
+        *,
+        default_ttl: timedelta | None = None,
+        folder_quota: int | None = None,
+        max_age: timedelta | None = None,
+        max_bytes: int | None = None,
+    ) -> bool:
+        """Creates the bucket, or changes its settings. Returns whether it is new.
+
+        Zero removes a setting, and those that you leave out stay as they are.
+
+        Args:
+            default_ttl: The TTL of new streams that are created without a lifetime.
+            folder_quota: How many bytes each top-level folder can store, whoever writes.
+            max_age: For streams without their own: delete messages when they are older.
+            max_bytes: For streams without their own: keep this much.
+        """
+        settings = {
+            "stream-default-ttl": whole_seconds(default_ttl),
+            "stream-folder-quota": folder_quota,
+            "stream-max-age": whole_seconds(max_age),
+            "stream-max-bytes": max_bytes,
+        }
+        return await self._put(settings, None)
+
+    async def set_quota(self, folder: str, quota: int) -> None:
+        """Gives one folder another quota, in bytes. With zero, the bucket's applies again."""
+        await self._put({"stream-folder-quota": quota}, folder)
+
+    async def usage(self, folder: str) -> FolderUsage:
+        """Returns how much a top-level folder stores. The token must be able to read all of it."""
+        found = (await self._connection.send("GET", self._path, query={"folder": folder})).json()
+        if "folder" not in found:
+            raise _unsupported()
+        return FolderUsage(found["bytes"], found.get("folder_quota"))
+
+    async def _put(self, settings: dict[str, int | None], folder: str | None) -> bool:
+        headers = {name: "none" if value == 0 else value for name, value in settings.items()}
+        query = {"folder": folder}
+        response = await self._connection.send("PUT", self._path, query=query, headers=headers)
+        # An older server ignores these, and doesn't confirm them.
+        for name in ("stream-default-ttl", "stream-folder-quota"):
+            if settings.get(name) and name not in response.headers:
+                raise _unsupported()
+        return response.status_code == 201
+
+
+def _unsupported() -> UrsulaError:
+    return UrsulaError("upgrade_unfinished", "an older server has no default TTL or folder quotas")
