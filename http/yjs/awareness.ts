@@ -141,6 +141,9 @@ async function send(context: YjsContext, exchange: Exchange, channel: Route): Pr
 const KEPT_MS = 5_000;
 /** Maximum number of them. */
 const KEPT_MAX = 100;
+/** They outlast their request and so count for no sender. These limit each channel, and the shard. */
+const KEPT_BYTES_MAX = 64 * 1024;
+const KEPT_CHANNELS_MAX = 1_000;
 const kept = new WeakMap<YjsContext["signals"], Map<string, Signal[]>>();
 
 function keptBy({ signals }: YjsContext): Map<string, Signal[]> {
@@ -153,15 +156,20 @@ function keptBy({ signals }: YjsContext): Map<string, Signal[]> {
 async function begin(context: YjsContext, { key, offset: name }: Route): Promise<Reply> {
   const { clock, signals } = context;
   const id = `${key}//${name}`, channels = keptBy(context);
-  if (!channels.has(id)) {
+  if (!channels.has(id) && channels.size < KEPT_CHANNELS_MAX) {
     const missed: Signal[] = [];
+    let bytes = 0;
     channels.set(id, missed);
     const onEnd = () => {
       timer.cancel();
       channels.delete(id);
     };
     const onSignal = (signal: Signal) => {
-      if (missed.push(signal) > KEPT_MAX) missed.shift();
+      missed.push(signal);
+      bytes += signal.bytes.length;
+      while (missed.length > KEPT_MAX || bytes > KEPT_BYTES_MAX) {
+        bytes -= missed.shift()?.bytes.length ?? 0;
+      }
     };
     const timer = clock.setTimer(KEPT_MS, () => {
       onEnd();
