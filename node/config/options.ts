@@ -392,7 +392,7 @@ export const OPTIONS: { readonly [K in OptionKey]: Option<OptionValues[K]> } = {
     fallback: 100_000,
     help: "Most long-poll and SSE readers",
     details:
-      "Further ones get 503, also if they would need more than half of the memory, at 68 KiB each. A reader of many streams counts once for each.",
+      "Further ones get 503, also if they would need more than half of the memory, at 68 KiB each. A reader of many streams counts once for each stream, pattern and channel of signals.",
   },
   ...LIMIT_OPTIONS,
   logLevel: {

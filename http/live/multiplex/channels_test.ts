@@ -80,3 +80,27 @@ Deno.test("a response with a channel stays open when all its streams are closed"
   await cancel();
   await node.close();
 });
+
+Deno.test("a channel that is named many times gets each signal once", async () => {
+  const { node, ask } = await given();
+  const { events, cancel } = await open(node, "stream=demo/a//typing&".repeat(50));
+  await ask("POST", "/demo/a/signals/typing", "Kim");
+  await node.clock.run(10);
+  assert.deepEqual(events().slice(1).map(({ data }) => data), [["Kim"]]);
+  await cancel();
+  await node.close();
+});
+
+Deno.test("each channel and pattern counts as a live reader until its response ends", async () => {
+  const { node, ask } = await given();
+  const { liveReaders } = node.plane.context;
+  const channels = Array.from({ length: liveReaders.max - 2 }, (_, n) => `stream=demo/a//${n}`);
+  const { cancel } = await open(node, `${channels.join("&")}&pattern=demo/x/*&pattern=demo/x/*`);
+  assert.equal(liveReaders.count, liveReaders.max - 1);
+  const refused = await ask("GET", "/__ursula/live?stream=demo/b//typing&pattern=demo/y/*");
+  await refused.body?.cancel();
+  assert.equal(refused.status, 503);
+  await cancel();
+  assert.equal(liveReaders.count, 0);
+  await node.close();
+});

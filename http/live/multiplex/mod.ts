@@ -53,7 +53,7 @@ export async function readLive(context: MultiplexContext, exchange: Exchange): P
   if ("code" in params) return respondError(params.code, {}, { message: params.message });
   const { streams, known, patterns, channels, places, hasOneId, isLasting, reportsTrimmed } =
     params;
-  const count = streams.length + known.length;
+  const count = streams.length + known.length + patterns.length + channels.length;
   if (!context.liveReaders.admits(usage, undefined, count)) return respondError("overloaded");
   const limits = !isPost ? HEADER_LIMITS : hasOneId ? ONE_ID_LIMITS : BODY_LIMITS;
   const wanted = {

@@ -97,13 +97,13 @@ export class StreamsReader implements LiveReader, FollowedStreams, MatchesReader
       patternPlaces,
       limits.all,
     );
-    this.#opening = this.#streams.size + patterns.length + channels.length;
+    this.#opening = this.streamCount;
     this.isSettled = patterns.length === 0;
     const { promise, resolve } = Promise.withResolvers<boolean>();
     this.settled = promise;
     this.#onSettled = resolve;
     if (this.isSettled) resolve(true);
-    this.#liveSlot = context.liveReaders.add(this, this.#streams.size);
+    this.#liveSlot = context.liveReaders.add(this, this.streamCount);
   }
 
   /** The `id` for the client's current places; undefined while it would lack streams. */
@@ -111,8 +111,10 @@ export class StreamsReader implements LiveReader, FollowedStreams, MatchesReader
     return this.isSettled ? this.#streams.id : undefined;
   }
 
+  /** Patterns and channels have listeners of their own, so each counts like a stream. */
   get streamCount(): number {
-    return this.#streams.size;
+    const { patterns, channels } = this.#wanted;
+    return this.#streams.size + patterns.length + channels.length;
   }
 
   /** Starts sending. */
@@ -152,7 +154,7 @@ export class StreamsReader implements LiveReader, FollowedStreams, MatchesReader
     this.#absent.clear();
     for (const stream of this.#streams) stream.leave();
     for (const leave of this.#leaving) leave();
-    this.#context.liveReaders.remove(this.#liveSlot, this.#streams.size);
+    this.#context.liveReaders.remove(this.#liveSlot, this.streamCount);
   }
 
   onBatch(stream: FollowedStream, batch: FeedBatch): void {

@@ -169,8 +169,8 @@ export async function parseLiveParams(
   return {
     streams: named,
     known,
-    patterns,
-    channels,
+    patterns: [...new Map(patterns.map((pattern) => [pattern.text, pattern])).values()],
+    channels: [...new Map(channels.map((channel) => [channel.name, channel])).values()],
     hasOneId,
     isLasting,
     reportsTrimmed: parseSwitch(fields.get("trimmed") ?? "") === true,
