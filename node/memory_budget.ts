@@ -58,6 +58,8 @@ export interface MemoryBudget {
   readonly retainedBytes: number;
   /** Trimmed data that bootstraps still have to send. */
   readonly keptBytes: number;
+  /** Names of what has changed lately, for copies that follow. All groups have equal shares. */
+  readonly changeBytes: number;
   /** Messages that are not in cold storage yet. */
   readonly hotBytes: number;
   /** Bodies of requests. */
@@ -113,6 +115,7 @@ export function memoryBudgetOf(
     shortBytes: Math.floor(totalBytes * 0.7),
     retainedBytes: Math.floor(Math.min(RETAINED_BYTES_MAX, totalBytes / 8)),
     keptBytes: Math.floor(Math.min(KEPT_BYTES_MAX, totalBytes / 16)),
+    changeBytes: Math.floor(totalBytes / 16),
     hotBytes: Math.floor(totalBytes / 4),
     bodyBytes: chosenOr("maxBodyBytesInFlight", totalBytes / 4),
     outgoingBytes: Math.floor(Math.min(OUTGOING_BYTES_MAX, totalBytes / 16)),

@@ -18,20 +18,26 @@ export class GroupTicks {
   readonly #wall: Wall;
   readonly #isSingle: () => boolean;
   readonly #submitTouch: (group: number, command: Command) => void;
+  readonly #changeBytesMax: number;
   #checkedMs = -Infinity;
   #hasRoom = true;
 
-  /** @param isSingle returns whether there are no other nodes whose clocks agree */
+  /**
+   * @param isSingle returns whether there are no other nodes whose clocks agree
+   * @param changeBytesMax limit for the change logs of each group
+   */
   constructor(
     lanes: readonly Lane[],
     wall: Wall,
     isSingle: () => boolean,
     submitTouch: (group: number, command: Command) => void,
+    changeBytesMax: number,
   ) {
     this.#lanes = lanes;
     this.#wall = wall;
     this.#isSingle = isSingle;
     this.#submitTouch = submitTouch;
+    this.#changeBytesMax = changeBytesMax;
   }
 
   /** Call this every 20 ms. Returns whether it has checked all groups. */
@@ -42,6 +48,8 @@ export class GroupTicks {
     for (const { groups, active } of this.#lanes) {
       for (const group of all ? groups : active) {
         this.#count(group);
+        // A RaftSnapshot can have replaced the state.
+        if (all) group.state.changes.limitTo(this.#changeBytesMax);
         if (group.tickDueMs <= nowMs) this.#tickGroup(group, nowMs, wallMs);
         if (group.tickDueMs < nowMs + CHECK_MS) active.add(group);
         else active.delete(group);

@@ -201,6 +201,7 @@ export class Shard {
       options.isAlone,
       (group, command) =>
         void (options.submitTouch?.(group, command) || this.propose(group, command, () => {})),
+      (options.bounds.memory?.changeBytesMax ?? Infinity) / options.groupCount,
     );
     this.numbers = options.cold?.numbers ?? new ObjectNumbers(options.random);
     this.#checkedMs = this.#tickedMs = this.#dueMs = options.clock.monotonicMs();

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import type { CommandResult } from "../../group/mod.ts";
-import type { Command } from "../../stream/mod.ts";
+import { type Command, draftKeyOf } from "../../stream/mod.ts";
 import { appendOf, bodyOf, createOf, openBucketOf } from "../../tests/fixtures/commands.ts";
 import { givenShard } from "../../tests/fixtures/shard.ts";
 import { GivenShards } from "../../tests/fixtures/shards.ts";
@@ -54,6 +54,7 @@ const SUBSCRIBE = {
 /** Commands, with the part of the limit from which they are refused. */
 const COMMANDS: readonly (readonly [from: number, name: string, command: Command])[] = [
   [1, "a stream", createOf("demo/new")],
+  [1, "a draft", createOf(draftKeyOf("demo/a"))],
   [1, "the path of a fork", { type: "reserve", key: "demo/fork", target: 1, deadlineMs: 1 }],
   [19 / 16, "a bucket", { type: "intend_bucket", bucket: "new", action: "create" }],
   [1, "a subscription", { ...SUBSCRIBE, id: "/new" }],
@@ -69,6 +70,7 @@ const COMMANDS: readonly (readonly [from: number, name: string, command: Command
   ],
   [33 / 32, "a position", appendOf("demo/watched", "x")],
   [33 / 32, "positions in old streams", { type: "backfill", id: "/old", version: 1, mark: 0 }],
+  [33 / 32, "the first step of a copy", { type: "copy_step", key: "demo/a", contentType: "a/b" }],
   [5 / 4, "an append", appendOf("demo/a", "x")],
   [5 / 4, "an append of a known producer", appendOf("demo/a", "x", stamp("old", 1))],
   [Infinity, "a repeated append", appendOf("demo/a", "x", stamp("old", 0))],
@@ -114,6 +116,17 @@ for (const part of [0.9, 1, 33 / 32, 19 / 16, 5 / 4]) {
     await clock.until(open.stop());
   });
 }
+
+Deno.test("a shard limits the change logs of its groups", async () => {
+  const { clock, shard, open } = await givenShard({ memory: { ...limits(), changeBytesMax: KIB } });
+  await clock.run(200);
+  await clock.until(shard.submit(0, openBucketOf("demo")));
+  for (const name of MANY) await clock.until(shard.submit(0, createOf(`demo/${name}`)));
+  const { changes, index } = shard.group(0).state;
+  assert.equal(changes.streams.after(index - MANY.length, ""), undefined);
+  assert.deepEqual(changes.streams.after(index - 1, ""), ["demo/many-7"]);
+  await clock.until(open.stop());
+});
 
 /** Ways to take memory without storing anything, as commands for the folder `users/17/`. */
 const GREED: Record<string, (n: number) => readonly Command[]> = {

@@ -46,6 +46,8 @@ export interface MemorySetup {
   /** Limits for hot data and for live readers while there is little else. */
   readonly hotBytesMax: number;
   readonly readerBytesMax: number;
+  /** Limit for the change logs of all groups. By default, only their number of names is limited. */
+  readonly changeBytesMax?: number;
   /** KiB of state and of hot data for each shard, see {@linkcode sharedCounts}. */
   readonly counts: Int32Array;
 }

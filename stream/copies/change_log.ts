@@ -5,8 +5,11 @@
  * @module
  */
 
-/** A log remembers at least this many names, and at most twice as many. */
+/** With enough memory, a log remembers at least this many names, and at most twice as many. */
 export const CHANGES_MIN = 1_024;
+
+/** Memory for a name without its characters. It can outlast its stream. */
+const NAME_BYTES = 80;
 
 /** The name under which changes of subscriptions are noted. Those of a bucket have `BUCKET/`. */
 export const SUBSCRIPTIONS_CHANGE = "/";
@@ -17,12 +20,19 @@ export class ChangeLog {
   #older = new Map<string, number>();
   #newerIndex = 0;
   #olderIndex = 0;
+  #newerBytes = 0;
+  /** Limit for the memory of its names. */
+  bytesMax = Infinity;
   /** Changes up to this index may be forgotten. */
   horizon = 0;
 
   note(name: string, index: number): void {
     this.#newerIndex = index;
-    if (this.#newer.set(name, index).size < CHANGES_MIN) return;
+    const { size } = this.#newer;
+    if (this.#newer.set(name, index).size === size) return;
+    this.#newerBytes += NAME_BYTES + name.length;
+    if (size + 1 < CHANGES_MIN && 2 * this.#newerBytes < this.bytesMax) return;
+    this.#newerBytes = 0;
     this.horizon = Math.max(this.horizon, this.#olderIndex);
     [this.#older, this.#newer] = [this.#newer, new Map()];
     this.#olderIndex = index;
@@ -51,6 +61,16 @@ export class RecentChanges {
   readonly settings: ChangeLog = new ChangeLog();
   /** `INDEX INPUT`, with the index of the output. One output can have 100,000 inputs. */
   readonly inputs: ChangeLog = new ChangeLog();
+
+  /** Limits their memory. Nobody could free it, so it doesn't count as state, which makes a node full. */
+  limitTo(bytes: number): void {
+    const { streams, copies, settings, inputs } = this;
+    streams.bytesMax =
+      copies.bytesMax =
+      settings.bytesMax =
+      inputs.bytesMax =
+        bytes / 4;
+  }
 
   /** Call this for a state that was imported at an index. */
   beginAt(index: number): void {
