@@ -58,7 +58,7 @@ const LINK_BYTES = 200;
 const LEASE_BYTES = 400;
 const TROUBLE_BYTES = 700;
 const FOLDER_BYTES = 300;
-const TRANSFER_BYTES = 400;
+const TRANSFER_BYTES = 100;
 const OBJECT_BYTES = 180;
 const RANGE_BYTES = 72;
 const BUCKET_FOLD_BYTES = 400;
@@ -71,7 +71,8 @@ export function footprintOf(state: GroupData): Footprint {
   const { buckets, paths, subscriptions, cursorSets, folds, retention, cold } = state;
   return {
     streams: state.streamBytes + paths.count() * PATH_BYTES + paths.keyLength() +
-      state.transfers.size * TRANSFER_BYTES + retention.checkCount() * (PART_BYTES + ENTRY_BYTES),
+      state.transfers.size * TRANSFER_BYTES + state.transferLength +
+      retention.checkCount() * (PART_BYTES + ENTRY_BYTES),
     producers: state.producerBytes,
     subscriptions: subscriptions.footprint() + cursorSets.footprint() +
       cursorSets.goneCount() * TOMBSTONE_BYTES,

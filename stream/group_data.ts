@@ -59,6 +59,8 @@ export class GroupData {
   intendedSize: GroupSize | undefined = undefined;
   /** In group 0: unfinished restores and the sources of copies, as JSON. The latest comes last. */
   readonly transfers: Map<string, string> = new Map();
+  /** Number of characters in their ids and texts. */
+  transferLength = 0;
   readonly changes: RecentChanges = new RecentChanges();
   /** Data in objects, or on the way there. */
   readonly cold: ColdState;
@@ -168,6 +170,14 @@ export class GroupData {
   setInput(stream: Stream, input: StreamKey, position: string): void {
     this.countProducerBytes(setPosition(stream, input, position));
     if (input !== COPY_INPUT) this.changes.inputs.note(`${stream.index} ${input}`, this.index);
+  }
+
+  /** Stores a transfer as the latest one, or removes it. Both texts must have their own memory. */
+  setTransfer(id: string, json: string | undefined): void {
+    const lengthOf = (text: string | undefined) => text === undefined ? 0 : id.length + text.length;
+    this.transferLength += lengthOf(json) - lengthOf(this.transfers.get(id));
+    this.transfers.delete(id);
+    if (json !== undefined) this.transfers.set(id, json);
   }
 
   /** Notes that copies of a stream are out of date. */

@@ -29,11 +29,10 @@ export const COPY_HANDLERS: Handlers<typeof COPY_COMMANDS> = {
     for (const id of subscriptions) state.subscriptions.release(id);
     return { ok: "done" };
   },
-  record_transfer({ transfers }, { id, json }) {
-    transfers.delete(id);
-    if (json !== undefined) transfers.set(copyText(id), copyText(json));
-    const [oldest = ""] = transfers.keys();
-    if (transfers.size > TRANSFERS_MAX) transfers.delete(oldest);
+  record_transfer(state, { id, json }) {
+    state.setTransfer(copyText(id), json && copyText(json));
+    const [oldest = ""] = state.transfers.keys();
+    if (state.transfers.size > TRANSFERS_MAX) state.setTransfer(oldest, undefined);
     return { ok: "done" };
   },
 };

@@ -200,7 +200,7 @@ class Builder {
         // A recovered cluster has other nodes.
         if (options.recoveredFrom === undefined) state.placement = placement;
       },
-      transfer: ({ id, json }) => void state.transfers.set(id, json),
+      transfer: ({ id, json }) => state.setTransfer(id, json),
       quotas({ rows }) {
         for (const { folder, bytes } of rows) {
           const bucket = state.buckets.of(folder);

@@ -54,6 +54,7 @@ export const TABLE_FIELDS: Readonly<Record<string, Readonly<Record<string, Unsto
     cold: inRecords("objects", "condemned"),
     recoveries: inRecords("head"),
     transfers: inRecords("transfer"),
+    transferLength: COUNTED,
     changes: notReplicated("an import begins without any, so copies look at all streams"),
     deadlines: INDEX,
     retention: notReplicated("tells the leader which streams to check; filled from their limits"),
