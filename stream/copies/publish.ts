@@ -56,6 +56,7 @@ function moveMessages(state: GroupData, draft: Stream, stream: Stream): void {
   const log = stream.log = draft.log;
   draft.log = undefined;
   stream.tail = draft.tail;
+  stream.closed = draft.closed;
   updateSize(stream);
   state.cold.hot.remove(draft);
   if (log?.chunks) state.cold.hot.add(stream, state.stampMs);

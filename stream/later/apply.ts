@@ -4,6 +4,7 @@
  * @module
  */
 
+import { SINCE } from "../codec/codec.ts";
 import type { CommandOf, Handlers } from "../commands.ts";
 import type { GroupData } from "../group_data.ts";
 import { newSlab } from "../hot/log.ts";
@@ -89,7 +90,9 @@ function applyDeliver(state: GroupData, command: CommandOf<"deliver">): Outcome 
     const message = state.waiting.get(id);
     if (message === undefined) continue;
     // The id may be meant for a copy in another stream, so this one can have earlier messages.
-    for (const one of state.waiting.upTo(message)) {
+    let one: WaitingMessage | undefined;
+    while (one !== message) {
+      one = state.commandVersion >= SINCE.drafts && state.waiting.firstBefore(message) || message;
       take(state, one);
       due.push(one);
     }

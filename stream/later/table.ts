@@ -99,16 +99,12 @@ export class WaitingTable {
     return found !== undefined && compareIds(found, id) === 0 ? found : undefined;
   }
 
-  /** Returns a message. If its id isn't unique, the scheduled ones before it in its stream come first. */
-  upTo(message: WaitingMessage): WaitingMessage[] {
-    const next = this.scheduled.find((one) => compareAll(one, message) <= 0);
-    if (next === undefined || compareIds(next, message) !== 0) return [message];
-    const found: WaitingMessage[] = [];
-    for (const one of this.of(message.stream)) {
-      if (!this.held.has(one)) found.push(one);
-      if (one === message) break;
-    }
-    return found;
+  /** Returns the first scheduled message of the same stream, unless that is this one. */
+  firstBefore(message: WaitingMessage): WaitingMessage | undefined {
+    const first = this.byPath.find((one) =>
+      one.stream !== message.stream && comparePaths(one, message) < 0
+    );
+    return first === message ? undefined : first;
   }
 
   withId(stream: Stream, id: MessageId): WaitingMessage | undefined {

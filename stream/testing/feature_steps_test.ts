@@ -1,6 +1,6 @@
 /**
  * Random steps for the features whose commands must fit the state: inputs, limits, folds,
- * subscriptions and messages for later. They use the keys of `history_test.ts`.
+ * subscriptions, messages for later and copies. They use the keys of `history_test.ts`.
  *
  * @module
  */
@@ -8,18 +8,20 @@
 import fc from "fast-check";
 import { SINCE } from "../codec/codec.ts";
 import type { Command } from "../commands.ts";
+import { isDraft } from "../copies/drafts.ts";
 import { originOf } from "../folds/folds.ts";
 import { offsetAt } from "../gaps.ts";
 import { sliceOf } from "../hot/log.ts";
 import type { GroupState } from "../state.ts";
 import type { Stream } from "../stream.ts";
 import type { Body } from "../types.ts";
+import { COPIES } from "./copy_steps_test.ts";
 
 /** Takes one of the values; undefined without any. The choices are part of the random step. */
-type Choose = <const L extends readonly unknown[]>(...values: L) => L[number];
+export type Choose = <const L extends readonly unknown[]>(...values: L) => L[number];
 
 /** Returns a command that probably has an effect, or undefined if the state has nothing for it. */
-type Maker = (state: GroupState, one: Choose) => Command | undefined;
+export type Maker = (state: GroupState, one: Choose) => Command | undefined;
 
 const KEYS = ["demo/a", "demo/b", "work/c", "demo/j", "work/k"];
 const IDS = ["/all", "demo/own"];
@@ -29,7 +31,7 @@ function bodyOf(text: string): Body {
 }
 
 function streamOf(state: GroupState, one: Choose): Stream | undefined {
-  return one(...state.streams.values());
+  return one(...state.streams.values().filter(({ key }) => !isDraft(key)));
 }
 
 function limitsOf(one: Choose) {
@@ -147,7 +149,7 @@ const storeState: Maker = (state, one) => {
 
 const FOLDS: Maker[] = [
   ...LIMITS,
-  (state, one) => ({ type: "fold", key: streamOf(state, one)?.key ?? "a/b", ...foldOf(one) }),
+  ({ streams }, one) => ({ type: "fold", key: one(...streams.keys()) ?? "a/b", ...foldOf(one) }),
   (state, one) => ({
     type: "fold_bucket",
     bucket: one("demo", "work"),
@@ -195,7 +197,7 @@ const lease: Maker = ({ subscriptions, index }, one) => {
 };
 
 const HOME: Maker[] = [
-  (_, one) => ({
+  ({ commandVersion, subscriptions }, one) => ({
     type: "subscribe",
     id: one(...IDS),
     digest: "d",
@@ -211,6 +213,11 @@ const HOME: Maker[] = [
     parallel: parallelOf(one),
     past: one(undefined, 0),
     links: one([], KEYS),
+    ...commandVersion >= SINCE.drafts && one(
+      {},
+      { copy: { of: "source", generation: one(0, 7) } },
+      { digest: "new", adopts: one(...subscriptions.all())?.version },
+    ),
   }),
   ({ subscriptions }, one) => {
     const subscription = one(...subscriptions.all());
@@ -343,12 +350,21 @@ const FEATURES = {
   cursors: [...CURSORS, ...CURSORS, ...LIMITS],
   later: LATER,
   all: [...FOLDS, ...HOME, ...CURSORS, ...TABLES, ...LATER],
+  drafts: [...COPIES, ...FOLDS],
+  copiedHome: [...COPIES.slice(-2), ...HOME, ...HOME],
+  copiedLater: [...COPIES, ...LATER],
+  holds: [...COPIES, ...CURSORS, ...CURSORS, ...LIMITS],
 };
 
 /** The name of a set of steps. */
 export type Feature = keyof typeof FEATURES;
 
-/** Any set of steps. */
+/** Any set of steps with copies, which need command version 16. */
+export function copyFeature(): fc.Arbitrary<Feature> {
+  return fc.constantFrom("drafts", "copiedHome", "copiedLater", "holds", "holds", "holds");
+}
+
+/** Any other set of steps. */
 export function feature(): fc.Arbitrary<Feature> {
   return fc.constantFrom("folds", "home", "cursors", "cursors", "later", "all");
 }
@@ -365,7 +381,10 @@ export function featureCommand(
   choices: readonly number[],
 ): Command | undefined {
   let used = 0;
-  const one: Choose = (...values) =>
-    values[(choices[used++ % choices.length] ?? 0) % values.length];
+  const one: Choose = (...values) => {
+    // A step of a copy needs more choices than there are, and they must not repeat.
+    const round = 1 + Math.floor(used / choices.length);
+    return values[Math.floor((choices[used++ % choices.length] ?? 0) / round ** 2) % values.length];
+  };
   return one(...FEATURES[feature])(state, one);
 }

@@ -1,0 +1,50 @@
+import assert from "node:assert/strict";
+import { GAP_BYTES, type Gaps, offsetAt } from "../gaps.ts";
+import { historyOf, inheritedId, inheritedPosition, lineageFrom, type Segment } from "./lineage.ts";
+
+function streamOf(incarnation: string, tail: number, lineage: Segment[] = [], gaps?: Gaps) {
+  return {
+    incarnation,
+    tail,
+    gaps,
+    rare: { copy: { revision: 1, writtenMs: 0, note: "", lineage } },
+  };
+}
+
+/** Each was recovered once, the copy before its copied messages end. */
+const SOURCE = streamOf("a", 10, [], [4, 1]);
+const COPY = streamOf("b", 15, historyOf(SOURCE), [7, 2]);
+
+Deno.test("events keep their ids through recoveries and further copies", () => {
+  const last = streamOf("c", 20, historyOf(COPY));
+  for (let position = 0; position < 15; position++) {
+    const { incarnation, gaps } = position < 10 ? SOURCE : COPY, offset = offsetAt(gaps, position);
+    assert.equal(inheritedId(last, position), `${incarnation}.${offset.toString(36)}`);
+    assert.equal(inheritedPosition(historyOf(last), incarnation, offset), position);
+  }
+  assert.equal(inheritedId(last, 15), undefined);
+});
+
+Deno.test("inheritedPosition() knows no offset that was lost, or that came after the copy", () => {
+  for (const offset of [5, GAP_BYTES + 11]) {
+    assert.equal(inheritedPosition(historyOf(COPY), "a", offset), undefined);
+  }
+  assert.equal(inheritedPosition(historyOf(COPY), "other", 0), undefined);
+});
+
+Deno.test("lineageFrom() lets a worker make the same ids from the offsets of the copy", () => {
+  for (let position = 0; position < 15; position++) {
+    const offset = offsetAt(COPY.gaps, position);
+    const found = lineageFrom(COPY, position)?.lineage.find(({ endOffset }) => endOffset > offset);
+    assert.equal(
+      found && `${found.incarnation}.${(offset + found.shift).toString(36)}`,
+      inheritedId(COPY, position),
+    );
+  }
+});
+
+Deno.test("historyOf() doesn't grow while an idle stream is copied back and forth", () => {
+  let lineage: Segment[] = [];
+  for (const incarnation of "ab".repeat(20)) lineage = historyOf(streamOf(incarnation, 5, lineage));
+  assert.ok(lineage.length <= 3, JSON.stringify(lineage));
+});

@@ -1,0 +1,326 @@
+import assert from "node:assert/strict";
+import { appendOf, createOf } from "../../tests/fixtures/commands.ts";
+import { sinceOf, versionFor } from "../codec/codec.ts";
+import type { Command, CommandOf } from "../commands.ts";
+import { replacing, stepOf } from "../testing/copy_steps_test.ts";
+import { outcomeText, Script } from "../testing/script_test.ts";
+import { INPUTS_PER_STREAM_MAX } from "../write/inputs.ts";
+import { cursorsOf } from "./cursors.ts";
+import { draftKeyOf } from "./drafts.ts";
+import type { CopiedCursor, Manifest } from "./manifest.ts";
+
+const KEY = "demo/a", DRAFT = draftKeyOf(KEY);
+const ALL = { id: "/all", version: 1 };
+const MESSAGE = { at_ms: 5, index: 1, body: "x" };
+const LETTER = { from: 0, to: 1, retried: false, replay: false, incarnation: "s.0.2", offset: 9 };
+const OPEN_CURSORS: Command = {
+  ...{ type: "open_cursors", ...ALL, revision: 1, home: 3, pattern: "**", links: [] },
+  parallel: { concurrency: 9, deadLetters: "demo/dead" },
+};
+
+const cursorAt = (
+  position: number,
+  more: Partial<CopiedCursor> = {},
+): CopiedCursor[] => [{ subscription: ALL.id, position, letters: [], adopted: [], ...more }];
+
+/** A group with a subscription for all streams, and an empty draft. */
+function given(rows = "") {
+  const script = new Script(), { state } = script;
+  script.run("use 16\nset demo open 2");
+  script.apply(OPEN_CURSORS);
+  script.run(`put ${DRAFT} ttl=10\n${rows}`);
+  /** Each character is a message. A refusal must change nothing. */
+  const step = (key: string, more: Partial<Manifest> = {}, messages = "") => {
+    script.apply({ type: "touch", keys: [] });
+    const hash = state.stateHash(), { index } = state;
+    const outcome = script.apply(stepOf(state, key, more, [...messages]));
+    if ("refused" in outcome) assert.equal(Object.assign(state, { index }).stateHash(), hash);
+    return "refused" in outcome ? outcome.refused : outcomeText(outcome);
+  };
+  /** What the next worker gets. */
+  const offer = () => {
+    const outcome = script.apply({
+      type: "offer_streams",
+      ...ALL,
+      generation: script.index,
+      limit: 1,
+    });
+    assert.ok("ok" in outcome && outcome.ok === "offered");
+    return outcome.streams.map(({ acked, tail }) => `${acked}..${tail}`).join();
+  };
+  const resume = (prefix = "") =>
+    script.apply({ type: "resume_copies", prefix, subscriptions: [] });
+  const stream = (key = KEY) => state.streams.get(key) ?? assert.fail(key);
+  return { script, state, step, offer, resume, stream };
+}
+
+Deno.test("copy_step changes nothing unless the stream is as its sender has seen it", () => {
+  const { script, state, step } = given();
+  assert.equal(step(DRAFT, {}, "ab"), "appended tail=2");
+  assert.equal(step(KEY), "stream_not_found");
+  assert.equal(step(DRAFT, { incarnation: "f.3.0" }, "c"), "incarnation_mismatch");
+  assert.equal(step(DRAFT, { tail: 1 }, "c"), "offset_mismatch");
+  assert.equal(step(DRAFT, { revision: 0 }, "c"), "offset_mismatch");
+  const cursors = cursorAt(0, { subscription: "/unknown", exact: true });
+  assert.equal(step(DRAFT, { cursors, publish: {} }), "subscription_not_found");
+  const otherType = script.apply({ ...stepOf(state, DRAFT), contentType: "application/json" });
+  assert.equal(outcomeText(otherType), "refused content_type_mismatch tail=2");
+  assert.equal(step(DRAFT, { closed: true }), "appended tail=2 closed");
+  assert.equal(step(DRAFT, {}, "c"), "stream_closed");
+  assert.equal(step(DRAFT, { scheduled: [MESSAGE] }), "stream_closed");
+});
+
+Deno.test("copy_step refuses more inputs than a stream can have", () => {
+  const { script, state, stream } = given();
+  for (let n = 1; n < INPUTS_PER_STREAM_MAX; n++) state.setInput(stream(DRAFT), `in/${n}`, "1");
+  const outcomes = ["in/last", "in/more", "in/1"].map((input) =>
+    outcomeText(script.apply(stepOf(state, DRAFT, { inputs: [{ input, position: "2" }] })))
+  );
+  assert.deepEqual(outcomes, ["appended tail=0", "refused input_limit tail=0", "appended tail=0"]);
+});
+
+Deno.test("copy_step keeps times in order and out of the future, and never sets a producer back", () => {
+  const { script, step, stream } = given();
+  step(
+    DRAFT,
+    { times: [2, 500, 1, 400, 1, 9_000], producers: [{ id: "p", epoch: 1, seq: 4 }] },
+    "abcde",
+  );
+  step(DRAFT, { producers: [{ id: "p", epoch: 0, seq: 9 }], seq: "m", publish: {} });
+  assert.deepEqual([0, 1, 2, 3].map((chunk) => stream().log?.timeOf(chunk)), [
+    500,
+    500,
+    1_000,
+    1_000,
+  ]);
+  script.run(`
+    post demo/a body=e producer=p/1/4 -> repeated tail=5 producer=1/4
+    post demo/a body=f producer=p/1/5 -> appended tail=6 producer=1/5
+  `);
+  assert.equal(stream().rare?.lastStreamSeq, "m");
+});
+
+Deno.test("one entry replaces a stream with its draft, whether that is flushed or not", async () => {
+  for (const flushedBytes of [0, 1, 99]) {
+    const { script, state, step } = given("put demo/a body=old\ndrain");
+    step(DRAFT, { times: [1, 5] }, "ne");
+    if (flushedBytes > 0) script.flush(flushedBytes);
+    script.run('read demo/a start -> 0..3 "old" up-to-date');
+    assert.equal(
+      step(DRAFT, { publish: { replaces: replacing(state, KEY) } }, "w"),
+      "created tail=3",
+    );
+    assert.equal(state.bucket("demo")?.bytes, 3);
+    assert.deepEqual(state.due(1e9, 9), [], "the TTL was only the draft's");
+    await script.reload();
+    script.run('read demo/a start -> 0..3 "new" up-to-date');
+    script.finish([KEY]);
+  }
+});
+
+Deno.test("a draft only replaces the stream that its sender has seen", () => {
+  for (
+    const [rows, refusal] of Object.entries({
+      "post demo/a body=x": "offset_mismatch",
+      "now +1\npost demo/a close": "offset_mismatch",
+      "delete demo/a": "stream_not_found",
+      "delete demo/a\nput demo/a body=old": "incarnation_mismatch",
+      "put demo/b from=demo/a": "stream_exists",
+      "delete demo/a\nput demo/b\nput demo/a from=demo/b": "stream_exists",
+      "delete demo/a\nreserve demo/a 5": "stream_exists",
+    })
+  ) {
+    const { script, state, step } = given("put demo/a body=old");
+    const replaces = replacing(state, KEY);
+    assert.equal(step(DRAFT, { publish: {} }), "incarnation_mismatch");
+    script.run(rows);
+    assert.equal(step(DRAFT, { publish: { replaces } }, "new"), refusal, rows);
+  }
+});
+
+Deno.test("a draft that an earlier step has closed is published closed", () => {
+  const { step } = given();
+  step(DRAFT, { closed: true }, "a");
+  assert.equal(step(DRAFT, { publish: {} }), "created tail=1 closed");
+});
+
+Deno.test("listings, workers, deliveries and the change log don't see a draft", () => {
+  const { script, state, step, offer, resume } = given("put demo/b");
+  step(DRAFT, { wakes: true, scheduled: [MESSAGE], cursors: cursorAt(0) }, "a");
+  resume();
+  script.apply({ type: "resume", beside: "" });
+  script.run("list demo -> b\nfind demo/a -> refused stream_not_found");
+  assert.deepEqual([offer(), state.waiting.scheduled.size, state.bucket("demo")?.listed], [
+    "",
+    0,
+    1,
+  ]);
+  assert.deepEqual([state.changes.streams.after(0, ""), state.changes.copies.after(0, "")], [[
+    "demo/b",
+  ], []]);
+  step(DRAFT, { publish: {} });
+  assert.deepEqual([state.changes.streams.after(0, ""), state.changes.copies.after(0, "")], [[
+    "demo/b",
+  ], [KEY]]);
+});
+
+Deno.test("a draft ends with its bucket or after its last step, even with scheduled messages", () => {
+  for (const end of [`now +9000\nexpire ${DRAFT}`, "set demo closed 4"]) {
+    const { script, state, step } = given("now +9000");
+    step(DRAFT, { scheduled: [MESSAGE] }, "a");
+    script.run(`now +9000\nexpire ${DRAFT}`);
+    assert.ok(state.streams.has(DRAFT));
+    script.run(end);
+    assert.equal(state.waiting.bytes, 0);
+    script.finish([]);
+  }
+});
+
+Deno.test("scheduled messages are delivered once and in order, although streams share their ids", () => {
+  const { script, state, step, resume } = given("put demo/b");
+  const second = { ...MESSAGE, index: 900, body: "y" };
+  step("demo/b", { scheduled: [MESSAGE, second] });
+  step(DRAFT, { scheduled: [second], publish: {} });
+  assert.equal(state.waiting.scheduled.size, 0);
+  resume();
+  script.apply(
+    appendOf(KEY, "z", {
+      contentType: "text/plain",
+      later: { ms: 5, isDelay: false, isHeld: false, mayDelete: false },
+    }),
+  );
+  for (const index of [900, 900, 900, 901, 1]) {
+    script.apply({ type: "deliver", messages: [{ atMs: 5, index }] });
+  }
+  script.run(
+    'read demo/a start -> 0..2 "yz" up-to-date\nread demo/b start -> 0..2 "xy" up-to-date',
+  );
+});
+
+Deno.test("a delivery for a cancelled message doesn't let one with its id overtake others", () => {
+  const { script, step, resume } = given("put demo/b");
+  const second = { ...MESSAGE, index: 900, body: "y" };
+  step("demo/b", { scheduled: [MESSAGE, second] });
+  step(DRAFT, { scheduled: [second], publish: {} });
+  resume();
+  step(KEY, { cancelled: [second] });
+  for (const index of [900, 1]) script.apply({ type: "deliver", messages: [{ atMs: 5, index }] });
+  script.run('read demo/b start -> 0..2 "xy" up-to-date');
+});
+
+Deno.test("open jobs wait for a resume of their prefix, and those of a live source also for an append", () => {
+  for (const live of [false, true]) {
+    const { script, step, offer, resume } = given();
+    step(DRAFT, { cursors: cursorAt(1), live, publish: {} }, "ab");
+    step(KEY, { live }, "c");
+    resume("demo/other/");
+    assert.equal(offer(), "");
+    script.run("post demo/a body=d");
+    assert.equal(offer(), live ? "1..4" : "");
+    resume("demo/");
+    assert.equal(offer(), live ? "" : "1..4");
+  }
+});
+
+Deno.test("a subscription without a copied cursor only gets the messages if the step wakes it", () => {
+  for (const wakes of [false, true]) {
+    const { step, offer } = given();
+    step(DRAFT, {}, "a");
+    step(DRAFT, { wakes, publish: {} }, "b");
+    assert.equal(offer(), wakes ? "0..2" : "");
+  }
+});
+
+Deno.test("only an exact cursor moves back, and a queued retry runs after the resume", () => {
+  const { state, step, offer, resume, stream } = given();
+  const positions = () => cursorsOf(state, stream()).map(({ position }) => position);
+  step(DRAFT, { cursors: cursorAt(2), publish: {} }, "abc");
+  step(KEY, { cursors: cursorAt(1) });
+  assert.deepEqual(positions(), [2]);
+  step(KEY, { cursors: cursorAt(1, { exact: true }) });
+  assert.deepEqual(positions(), [1]);
+  step(KEY, { cursors: cursorAt(99, { letters: [{ ...LETTER, retried: true }] }) });
+  assert.deepEqual([positions(), offer()], [[3], ""]);
+  resume();
+  assert.equal(offer(), "0..1");
+});
+
+const SUBSCRIBE: CommandOf<"subscribe"> = {
+  type: "subscribe",
+  id: ALL.id,
+  digest: "d",
+  delivery: "webhook",
+  leaseMs: 1,
+  origin: "",
+  links: [],
+};
+const COPY = { ...SUBSCRIBE, copy: { of: "source", generation: 70 } };
+
+Deno.test("a copied subscription outranks its source, and is held until it is resumed or adopted", () => {
+  const version = given().script.index + 1;
+  const rows: [Command, copyOf: string | undefined, digest: string][] = [
+    [{ ...COPY, digest: "e" }, "source", "e"],
+    [{ ...SUBSCRIBE, digest: "e" }, "source", "d"],
+    [{ ...SUBSCRIBE, digest: "e", adopts: version - 1 }, "source", "d"],
+    [{ type: "resume_copies", prefix: "", subscriptions: [] }, "source", "d"],
+    [{ ...SUBSCRIBE, digest: "e", adopts: version }, undefined, "e"],
+    [SUBSCRIBE, undefined, "d"],
+    [{ type: "resume_copies", prefix: "", subscriptions: [ALL.id] }, undefined, "d"],
+    [{ type: "resume", beside: "" }, undefined, "d"],
+  ];
+  for (const [command, ...expected] of rows) {
+    const { script, state } = given();
+    script.apply(COPY);
+    script.apply({ type: "settle_subscription", id: ALL.id, revision: version });
+    script.apply(command);
+    const { copyOf, settings, generation } = state.subscriptions.get(ALL.id) ?? assert.fail();
+    assert.deepEqual([copyOf, settings.digest], expected, JSON.stringify(command));
+    assert.ok(generation > 2 ** 32);
+  }
+});
+
+Deno.test("record_transfer forgets the record that was updated longest ago", () => {
+  const { script, state: { transfers } } = given();
+  for (const id of [...Array(1_000).keys(), 0, 1_000]) {
+    script.apply({ type: "record_transfer", id: `${id}`, json: "{}" });
+  }
+  script.apply({ type: "record_transfer", id: "2" });
+  assert.deepEqual(["0", "1", "2", "3"].filter((id) => transfers.has(id)), ["0", "3"]);
+});
+
+Deno.test("no log has drafts, steps or copied subscriptions before command version 16", () => {
+  const commands: Command[] = [
+    createOf(DRAFT),
+    stepOf(given().state, KEY),
+    COPY,
+    { ...SUBSCRIBE, adopts: 0 },
+    { type: "resume_copies", prefix: "", subscriptions: [] },
+    { type: "record_transfer", id: "" },
+  ];
+  for (const command of commands) {
+    assert.deepEqual([sinceOf(command), versionFor(command)], [16, 16]);
+  }
+});
+
+Deno.test("give_up only moves a letter to another incarnation since command version 16", () => {
+  for (const [version, expected] of [[15, "first"], [16, "second"]] as const) {
+    const script = new Script(), { state } = script;
+    script.run(`use ${version}\nset demo open 2`);
+    script.apply(OPEN_CURSORS);
+    script.run("put demo/a body=a");
+    script.apply({ type: "offer_streams", ...ALL, generation: 1, limit: 1 });
+    script.apply({
+      type: "ack",
+      ...ALL,
+      generation: 1,
+      end: { as: "failed", givesUp: true },
+      acks: [],
+    });
+    const stream = state.streams.get(KEY) ?? assert.fail();
+    const event = { key: KEY, incarnation: stream.incarnation, from: 0, to: 1 };
+    for (const incarnation of ["first", "second"]) {
+      script.apply({ type: "give_up", ...ALL, ...event, place: { incarnation, offset: 9 } });
+    }
+    assert.equal(cursorsOf(state, stream)[0]?.letters[0]?.incarnation, expected);
+  }
+});
