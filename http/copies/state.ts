@@ -40,6 +40,8 @@ import { copiedBytesMax, messagesIn, respondTail, whileAdmitted } from "./writin
 const MANIFEST_BYTES_MAX = 16 << 20;
 /** Ids, keys and positions stay in memory. */
 const TEXT_LENGTH_MAX = 2_048;
+/** A whole lineage must fit into the record of its stream, or nobody could import the group's state. */
+const INCARNATION_LENGTH_MAX = 128;
 /** The latest time that a `Date` can have. */
 const TIME_MS_MAX = 8.64e15;
 const LINE_FEED = 0x0a;
@@ -112,6 +114,8 @@ async function parseManifest(
 ): Promise<Manifest | undefined> {
   const manifest = parseObject(bytes, checkValue);
   if (!isManifest(manifest)) return undefined;
+  const { ttl, expires_ms } = manifest.publish ?? {};
+  if (ttl !== undefined && expires_ms !== undefined) return undefined;
   const scheduled = [];
   for (const { at_ms, index, key, sender, body: text } of manifest.scheduled ?? []) {
     const sent = Buffer.from(text, "base64");
@@ -129,8 +133,9 @@ async function parseManifest(
 
 /** @throws RangeError for a value that can't be stored, or shown later */
 function checkValue(name: string, value: unknown): unknown {
+  const lengthMax = name === "incarnation" ? INCARNATION_LENGTH_MAX : TEXT_LENGTH_MAX;
   const isValid = typeof value === "string"
-    ? name === "body" || value.length <= TEXT_LENGTH_MAX && value.isWellFormed() &&
+    ? name === "body" || value.length <= lengthMax && value.isWellFormed() &&
         (!SHOWN_IN_HEADERS.has(name) || HEADER_TEXT.test(value))
     : !(name.endsWith("_ms") || name === "index") || Math.abs(Number(value)) <= TIME_MS_MAX;
   if (!isValid) throw new RangeError(name);
@@ -145,6 +150,9 @@ function missingPermissionFor(
   const steersWorkers = cursors?.length || lineage?.length;
   if (steersWorkers && credentials?.streams?.allow("subscribe", key) === false) {
     return "lacks the right subscribe for this stream";
+  }
+  if (publish && credentials?.streams?.allow("create", key) === false) {
+    return "lacks the right create for this stream";
   }
   // A scheduled message replaces the one with its key, whoever has sent that.
   const deletes = Boolean(publish?.replaces || cancelled?.length || scheduled?.length);

@@ -37,11 +37,12 @@ const HEADERS = ("content-type accept authorization prefer origin range if-match
   "stream-forked-from stream-fork-offset stream-fork-sub-offset stream-max-age stream-max-bytes " +
   "stream-deliver-at stream-delay stream-message-key stream-held stream-copy-progress " +
   "stream-copy-previous stream-copy-wake stream-copy-start stream-copy-base " +
+  "stream-copy-draft stream-copy-of " +
   "upstream-url upstream-method upstream-authorization host x-forwarded-host x-forwarded-proto")
   .split(" ");
 const FIELDS = ("type pattern streams wake_stream webhook lease_ttl_ms description concurrency " +
   "max_attempts dead_letter_stream since worker wake_id generation acks done next begun failed " +
-  "from builtin snapshot_every trim compact __proto__").split(" ");
+  "from builtin snapshot_every trim compact kind source run synced_ms __proto__").split(" ");
 
 /** What has a meaning somewhere. */
 const piece = fc.oneof(

@@ -8,7 +8,7 @@
 import assert from "node:assert/strict";
 import type { Action } from "../../http/action.ts";
 import { ROUTES } from "../../http/routes.ts";
-import { parseQuery } from "../../protocol/mod.ts";
+import { type CopyStep, parseQuery } from "../../protocol/mod.ts";
 import { batchOf } from "../fixtures/batch.ts";
 import { ASKING, type GuardedNode, locationIn, type Sent } from "./guarded_node.ts";
 
@@ -51,6 +51,7 @@ const LATER = { ...TEXT, "stream-delay": "3600", "stream-message-key": "reminder
 const CLOSE = { ...TEXT, "stream-closed": "true" };
 const STREAM = "/orders/1";
 const SNAPSHOT = `${STREAM}/snapshot/${PARTS["{offset}"]}`;
+const DRAFT = `${STREAM}/copy-draft`;
 const DOCUMENT = "/v1/yjs/orders/docs/1";
 const SUBSCRIPTION = "/v1/stream/__ds/subscriptions/packer";
 const SETTINGS = {
@@ -71,6 +72,7 @@ const BASE = { "stream-copy-start": "2", "stream-copy-base": "snapshot" };
 const json = (value: object) => ({ headers: JSON_TYPE, body: JSON.stringify(value) });
 const without = (path: string) => (node: GuardedNode) => node.prepare("DELETE", path);
 const withWaiting = (node: GuardedNode) => node.prepare("POST", STREAM, LATER, "x");
+const withDraft = (node: GuardedNode) => node.prepare("PUT", DRAFT, JSON_TYPE);
 const withSnapshot = (node: GuardedNode) => node.prepare("PUT", SNAPSHOT, TEXT, "a");
 
 async function withEmpty(node: GuardedNode): Promise<void> {
@@ -116,6 +118,31 @@ async function withClaim(node: GuardedNode): Promise<Parts> {
   };
 }
 
+/** A step of a copy with two messages, for the stream or for a draft that replaces it. */
+function stepping(more: Partial<CopyStep>): Example {
+  const headers = { ...JSON_TYPE, ...more.publish && { "stream-copy-draft": "true" } };
+  const before = async (node: GuardedNode): Promise<Parts> => {
+    await withJson(node);
+    if (more.publish) await withDraft(node);
+    const find = async (headers: object) => {
+      const { stream } = JSON.parse(
+        (await node.prepare("GET", `${STREAM}/copy-state`, headers)).text,
+      );
+      return {
+        incarnation: stream.incarnation,
+        tail: stream.tail_position,
+        written_ms: stream.written_ms,
+      };
+    };
+    const { incarnation, tail } = await find(headers);
+    const publish = more.publish && { ...more.publish, replaces: await find({}) };
+    const step = { incarnation, tail, revision: 0, progress: "1", note: "", ...more, publish };
+    return { body: `${JSON.stringify(step)}\n[1,2]` };
+  };
+  // Tests choose the requests with a body before they prepare them.
+  return { before, headers, body: "" };
+}
+
 function withNewName(): Promise<Parts> {
   return Promise.resolve({ headers: { ...ASKING, "stream-attempt": crypto.randomUUID() } });
 }
@@ -155,6 +182,7 @@ const only = (example: Example = {}) => ({ "": example });
 const PUBLIC = only({ isPublic: true });
 const UNPROVEN: Example = { before: withSubscription, ...json({}), isPublic: true, status: 401 };
 const AWARENESS = { before: withDocument, query: "awareness=cursors" };
+const IN_BUCKET = { query: "prefix=orders/" };
 const FOLLOWED = "stream=orders/1&from=now&stream=orders/1//typing&pattern=orders/new/*";
 
 /** Examples by request, and by what is special about them. */
@@ -228,6 +256,27 @@ const EXAMPLES: Readonly<Record<string, Readonly<Record<string, Example>>>> = {
   },
   "GET /{bucket}/{stream}/copy/{offset}": only({ path: `${STREAM}/copy/-1` }),
   "GET /{bucket}/{stream}/copy-base/{offset}": only({ before: withSnapshot }),
+  "PUT /{bucket}/{stream}/copy-draft": only({ headers: TEXT }),
+  "DELETE /{bucket}/{stream}/copy-draft": only({ before: withDraft }),
+  "GET /{bucket}/{stream}/copy-state": only({ before: withWaiting, query: "since=0" }),
+  "POST /{bucket}/{stream}/copy-state": {
+    "": stepping({ times: [1, 5], producers: [{ id: "p", epoch: 1, seq: 2 }] }),
+    "to replace": stepping({
+      lineage: [{ incarnation: "a.0.1", shift: 0, to: 4 }],
+      scheduled: [{ at_ms: 5, index: 1, body: btoa("[3]") }],
+      publish: { ttl: 3_600 },
+    }),
+  },
+  "GET /__ursula/copy/changes": only(),
+  "GET /__ursula/copy/subscriptions": only({ before: withSubscription }),
+  "GET /__ursula/copy/resume": only(IN_BUCKET),
+  "POST /__ursula/copy/resume": only(IN_BUCKET),
+  "GET /__ursula/copy/transfers": only(),
+  "PUT /__ursula/copy/transfers": only({
+    ...IN_BUCKET,
+    ...json({ kind: "restore", from: "orders/", source: "a backup" }),
+  }),
+  "DELETE /__ursula/copy/transfers": only(IN_BUCKET),
   "POST /{bucket}/{stream}/signals/{channel}": only({ headers: TEXT, body: "x" }),
   "GET /{bucket}/{stream}/signals/{channel}": only(),
   "PUT /v1/yjs/{bucket}/docs/{stream}": {
@@ -249,10 +298,13 @@ const EXAMPLES: Readonly<Record<string, Readonly<Record<string, Example>>>> = {
     "?awareness": AWARENESS,
   },
   "GET /__ds/subscriptions": only({ before: withSubscription }),
-  "PUT /__ds/subscriptions/{id}": only({
-    before: without(`/v1/stream/${SETTINGS.dead_letter_stream}`),
-    ...json(SETTINGS),
-  }),
+  "PUT /__ds/subscriptions/{id}": {
+    "": { before: without(`/v1/stream/${SETTINGS.dead_letter_stream}`), ...json(SETTINGS) },
+    "as a copy": {
+      ...json(SETTINGS),
+      headers: { ...JSON_TYPE, "stream-copy-of": `7 ${"0".repeat(64)} source` },
+    },
+  },
   "PATCH /__ds/subscriptions/{id}": only({
     before: async (node) => {
       await withSubscription(node);
@@ -376,7 +428,9 @@ export async function prepared(
   token: Readonly<Record<string, string>>,
 ): Promise<Sent> {
   await node.endAnswers();
-  for (const path of [SUBSCRIPTION, "/orders/streams/fold", STREAM]) await without(path)(node);
+  for (const path of [SUBSCRIPTION, "/orders/streams/fold", STREAM, DRAFT]) {
+    await without(path)(node);
+  }
   for (const path of ["1", "2"]) await node.prepare("PUT", `/v1/stream/orders/${path}`, TEXT, "ab");
   await node.prepare("PUT", `/v1/stream/${SETTINGS.wake_stream}`, JSON_TYPE);
   const made = await request.before?.(node) as Parts | undefined;
