@@ -1,8 +1,8 @@
 /**
  * Stored states of this and older releases, in `testdata/`. Each file is the export of a state after
  * `testing/stored_history_test.ts`, up to a command version. Never change a file of a release. For
- * additions to the newest version, extend `LETTERS` there, and run this test with `STREAM_REWRITE=1`,
- * which writes `letters.gz` again.
+ * additions to the newest version, extend `COPIES` there, and run this test with `STREAM_REWRITE=1`,
+ * which writes `copies.gz` again.
  */
 
 import assert from "node:assert/strict";
@@ -30,7 +30,7 @@ function exported(state: GroupState): Promise<Uint8Array> {
 
 async function stored(name: string, current: Uint8Array): Promise<Uint8Array> {
   const file = new URL(`testdata/${name}.gz`, import.meta.url);
-  if (rewrite && name === "letters") {
+  if (rewrite && name === "copies") {
     const packed = new Blob([current as BlobPart]).stream()
       .pipeThrough(new CompressionStream("gzip"));
     await Deno.writeFile(file, packed);
@@ -70,6 +70,7 @@ const RELEASES = [
   "newest",
   "waiting",
   "letters",
+  "copies",
 ] as const;
 for (const [release, name] of RELEASES.entries()) {
   Deno.test(`states are read and written as in testdata/${name}.gz`, async () => {

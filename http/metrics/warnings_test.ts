@@ -141,6 +141,17 @@ Deno.test("warningsOf() names subscriptions that have lost events", () => {
   );
 });
 
+Deno.test("warningsOf() reports what copies hold, and tells no standby to release it", () => {
+  const holding = (heldSubscriptions: number, heldStreams: number) =>
+    warningsWith({ copies: { heldSubscriptions, heldStreams, transfers: [] } }).join();
+  assert.equal(holding(0, 0), "");
+  assert.match(
+    holding(1, 0),
+    /^jobs_held: .*holds 1 subscription after .* unless this is a standby/,
+  );
+  assert.match(holding(0, 2), /holds the jobs of 2 streams after/);
+});
+
 Deno.test("warningsOf() reports failed folds", () => {
   assert.deepEqual(warningsWith({ folds: { ...FOLD_FACTS, failed: 0 } }), []);
   assert.deepEqual(warningsWith({ folds: FOLD_FACTS }), [

@@ -3,7 +3,7 @@ import { Buffer } from "node:buffer";
 import { createHash } from "node:crypto";
 import { gunzipSync } from "node:zlib";
 import type { BackupFile } from "../../protocol/mod.ts";
-import { copySlices, endWith, GroupState, newSlab } from "../../stream/mod.ts";
+import { copySlices, cursorsOf, endWith, GroupState, newSlab } from "../../stream/mod.ts";
 import { Script } from "../../stream/testing/script_test.ts";
 import { ColdError, MemoryColdStore } from "../cold/mod.ts";
 import { IndexWriter, readSelectedState, readState, statePartKey } from "./mod.ts";
@@ -112,11 +112,33 @@ Deno.test("readSelectedState() names a damaged file, unless it doesn't need the 
   assert.equal(outcomes.size, 2);
 });
 
+async function read(name: string): Promise<Uint8Array> {
+  return gunzipSync(await Deno.readFile(new URL(`testdata/${name}.gz`, import.meta.url)));
+}
+
 Deno.test("the state in testdata/ can be read in part, and as a whole", async () => {
-  const read = async (name: string) =>
-    gunzipSync(await Deno.readFile(new URL(`testdata/${name}.gz`, import.meta.url)));
   const saved = await Saved.of([await read("indexed.state"), await read("index.state")]);
   assert.deepEqual(await saved.select("users/zoë/"), OF_ZOE);
   const whole = await GroupState.import(readState(saved, saved), GROUP);
   assert.equal(whole.stateHash(), STATE.stateHash());
+});
+
+Deno.test("readSelectedState() reads subscriptions and cursors, also if the index doesn't know them", async () => {
+  // A release with command version 15 has saved this state, whose subscriptions fill several sections.
+  const older = await Saved.of([
+    await read("subscribed.state"),
+    await read("subscribed_index.state"),
+  ]);
+  const whole = await GroupState.import(readState(older, older), GROUP);
+  const workOf = (state: GroupState) => ({
+    links: Array.from(state.subscriptions.all(), ({ id, links }) => [id, ...links]),
+    cursors: cursorsOf(state, state.streams.get("users/kim") ?? assert.fail()),
+  });
+  assert.equal(workOf(whole).cursors.filter(({ position }) => position === 0).length, 100);
+  for (const saved of [older, await Saved.of(indexed(whole))]) {
+    saved.readBytes = 0;
+    const part = await GroupState.import(readSelectedState(saved, saved, "users/kim"), GROUP);
+    assert.deepEqual(workOf(part), workOf(whole));
+    assert.ok(saved.readBytes < saved.bytes / 3, `${saved.readBytes} of ${saved.bytes}`);
+  }
 });

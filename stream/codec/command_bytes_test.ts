@@ -668,6 +668,69 @@ const entries: [name: string, command: Command, payload: string][] = [
     },
     "00158501182ffb4279aa4b6457b0006664656d6f2f770581846664656d6f2f6163662e310102",
   ],
+  [
+    "create a draft",
+    { type: "create", key: "demo/a\0", closed: false },
+    "0017870101fb4279aa4b6457b0006764656d6f2f6100f60000",
+  ],
+  [
+    "copy_step",
+    {
+      type: "copy_step",
+      key: "demo/a\0",
+      contentType: "text/plain",
+      body: body("{}abc", [2, 1, 2]),
+    },
+    "002186011837fb4279aa4b6457b0006764656d6f2f61006a746578742f706c61696e030201027b7d616263",
+  ],
+  [
+    "copy_step without messages",
+    { type: "copy_step", key: "demo/a", contentType: "text/plain", body: body("{}") },
+    "002086011837fb4279aa4b6457b0006664656d6f2f616a746578742f706c61696e007b7d",
+  ],
+  [
+    "resume_copies",
+    { type: "resume_copies", prefix: "demo/", subscriptions: ["demo/w"] },
+    "001384011838fb4279aa4b6457b0006564656d6f2f816664656d6f2f77",
+  ],
+  [
+    "record_transfer",
+    { type: "record_transfer", id: "copy demo/", json: "{}" },
+    "001b85011839fb4279aa4b6457b0006a636f70792064656d6f2f627b7d",
+  ],
+  [
+    "record_transfer that removes",
+    { type: "record_transfer", id: "copy demo/" },
+    "001884011839fb4279aa4b6457b0006a636f70792064656d6f2f",
+  ],
+  [
+    "subscribe as a copy",
+    {
+      type: "subscribe",
+      id: "demo/w",
+      digest: "d",
+      delivery: "webhook",
+      leaseMs: 1_000,
+      origin: "http://h",
+      links: [],
+      copy: { of: "s", generation: 7 },
+    },
+    "0034900114fb4279aa4b6457b0006664656d6f2f77616467776562686f6f6bf6f6f61903e8f668687474703a2f2f68f6f6f68261730780",
+  ],
+  [
+    "subscribe that adopts",
+    {
+      type: "subscribe",
+      id: "demo/w",
+      digest: "d",
+      delivery: "webhook",
+      leaseMs: 1_000,
+      origin: "http://h",
+      links: [],
+      adopts: 5,
+    },
+    "0032910114fb4279aa4b6457b0006664656d6f2f77616467776562686f6f6bf6f6f61903e8f668687474703a2f2f68f6f6f6f60580",
+  ],
 ];
 
 Deno.test("encodeHeader() returns the same bytes as earlier releases", () => {
@@ -711,7 +774,7 @@ Deno.test("decode() ignores additional fields of later releases", () => {
     const end = 2 + (bytes[0] ?? 0) * 256 + (bytes[1] ?? 0);
     const fields = decodeCbor(bytes.slice(2, end)) as unknown[];
     // The maximum number of fields so far.
-    while (fields.length < 3 + 13) fields.push(null);
+    while (fields.length < 3 + 14) fields.push(null);
     const header = encodeCbor([...fields, "new", [1, 2]]);
     const longer = [0, header.length, ...header, ...bytes.subarray(end)];
     const decoded = decodeAll(new Uint8Array(longer));

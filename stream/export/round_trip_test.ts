@@ -2,10 +2,12 @@ import assert from "node:assert/strict";
 import fc from "fast-check";
 import { isLong } from "../../tests/long.ts";
 import { SINCE, sinceOf } from "../codec/codec.ts";
+import { cursorsOf } from "../copies/cursors.ts";
 import { copySlices, newSlab, sliceOf } from "../hot/log.ts";
 import { GroupState } from "../state.ts";
 import { type ColdStep, coldStep, takeColdStep } from "../testing/cold_steps_test.ts";
 import {
+  copyFeature,
   type Feature,
   feature,
   featureCommand,
@@ -58,6 +60,8 @@ function restorable(state: GroupState, key: string): unknown {
         ? [object, copySlices([...state.cold.pinnedPayload(object.number)])]
         : object
     ),
+    copy: stream.rare?.copy,
+    cursors: cursorsOf(state, stream),
     fold: [fold, state.folds.modules.get(fold?.fold ?? "")?.bytes],
     waiting: Array.from(state.waiting.of(stream), (it) => ({ ...it, stream: it.stream.key })),
   };
@@ -108,7 +112,7 @@ function withFailures(parallel: ParallelSettings): Script {
 
 /** Returns the states of `testdata/` and one with lost events, each also after a recovery. */
 async function fixedStates(): Promise<GroupState[]> {
-  const states = [0, 1, 2, 3, 4, 5, 6, 7].map((release) => {
+  const states = [0, 1, 2, 3, 4, 5, 6, 7, 8].map((release) => {
     const state = new GroupState({ group: 3, formation: "f", pinsFlushed: true });
     applyHistory(state, release);
     return state;
@@ -123,11 +127,18 @@ async function fixedStates(): Promise<GroupState[]> {
  */
 function hasStrayStream({ cursorSets }: GroupState): boolean {
   return [...cursorSets.all()].some((cursorSet) => {
-    const { cursors, deleted, queue } = cursorSet;
-    const known = [...cursors.keys(), ...deleted?.keys() ?? [], ...queue?.failed.keys() ?? []];
+    const { cursors, held, deleted, queue } = cursorSet;
+    const known = [cursors, held, deleted, queue?.failed].flatMap((
+      table,
+    ) => [...table?.keys() ?? []]);
     return known.some((stream) => !cursorSets.of(stream).includes(cursorSet)) ||
       [...queue?.free ?? []].some((stream) => !cursors.has(stream));
   });
+}
+
+/** Leaves out undefined fields, as an import can. */
+function plain(value: object): unknown {
+  return JSON.parse(JSON.stringify(value));
 }
 
 /** What happens after a step of the history. */
@@ -152,11 +163,18 @@ function take(
       script.apply({ type: "use_version", version: SINCE.droppingStrays });
     }
     assert.ok(!hasStrayStream(script.state), `${next.type} has left a stray`);
+    for (const { held, cursors } of script.state.cursorSets.all()) {
+      assert.ok(!held?.keys().some((one) => cursors.has(one)), `${next.type} has ignored a hold`);
+    }
   }
   if (extras?.cold !== undefined) takeColdStep(script, extras.cold);
 }
 
-Deno.test("GroupState.import() restores the live objects as they were when the export began", async () => {
+/** Exports random histories while they go on, and returns the fields that they have set. */
+async function checkHistories(
+  features: fc.Arbitrary<Feature>,
+  versions: readonly number[],
+): Promise<Set<string>> {
   const seen = new Set<string>();
   const extras = fc.record({
     features: fc.array(featureStep(), { maxLength: 6 }),
@@ -165,8 +183,8 @@ Deno.test("GroupState.import() restores the live objects as they were when the e
   const given = fc.record({
     steps: fc.noBias(history()),
     extras: fc.noBias(fc.array(extras, { minLength: 64, maxLength: 64 })),
-    feature: feature(),
-    version: fc.noBias(fc.constantFrom(1, 4, 6, 8, 10, 10, 10, 12, 12, 12, 14, 14, 15, 15)),
+    feature: features,
+    version: fc.noBias(fc.constantFrom(...versions)),
     recoverAt: fc.noBias(fc.nat(120)),
     /** Number of steps during each export. */
     overlap: fc.integer({ min: 2, max: 9 }),
@@ -185,7 +203,7 @@ Deno.test("GroupState.import() restores the live objects as they were when the e
         const { state } = script;
         const expected = liveState(state, seen), hash = state.stateHash();
         // Each part has one item, so most streams change before the export gets to them.
-        const running = state.export(1);
+        const applied = script.entries.length, running = state.export(1);
         const pieces = [running.next().value as Uint8Array];
         for (const [i, step] of steps.slice(at, at + overlap).entries()) {
           take(script, step, feature, extras[at + i]);
@@ -198,6 +216,13 @@ Deno.test("GroupState.import() restores the live objects as they were when the e
         const copy = await imported(state, [...pieces, ...running]);
         assert.deepEqual(liveState(copy), expected);
         assert.equal(copy.stateHash(), hash);
+        // What an import leaves out, such as the change logs, must not affect later entries.
+        const follower = Object.assign(new Script(), { state: copy });
+        for (const { command, index, stampMs, outcome } of script.entries.slice(applied)) {
+          follower.stampMs = stampMs;
+          assert.deepEqual(plain(follower.commit(command, index)), plain(outcome));
+        }
+        assert.equal(copy.stateHash(), state.stateHash());
       }
       await checkSelections(script.state);
     },
@@ -205,6 +230,33 @@ Deno.test("GroupState.import() restores the live objects as they were when the e
   // Shrinking these histories takes many minutes, and a failure prints its seed anyway.
   const runs = isLong ? { numRuns: 3000 } : { numRuns: 50, seed: 1 };
   await fc.assert(property, { ...runs, endOnFailure: true });
+  return seen;
+}
+
+Deno.test("GroupState.import() restores drafts, copies and holds that change during the export", async () => {
+  const seen = await checkHistories(fc.noBias(copyFeature()), [SINCE.drafts]);
+  const fields = ["Bucket.drafts", "RareParts.copy", "CursorSet.held", "Subscription.copyOf"];
+  assert.deepEqual(fields.filter((field) => !seen.has(field)), []);
+});
+
+Deno.test("GroupState.import() restores the live objects as they were when the export began", async () => {
+  const seen = await checkHistories(feature(), [
+    1,
+    4,
+    6,
+    8,
+    10,
+    10,
+    10,
+    12,
+    12,
+    12,
+    14,
+    14,
+    15,
+    15,
+    16,
+  ]);
 
   // A field that nothing sets could be lost unnoticed. The fixed history has those that chance can miss.
   for (const state of await fixedStates()) liveState(state, seen);

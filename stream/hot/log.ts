@@ -161,6 +161,11 @@ export class StreamLog {
     return length;
   }
 
+  /** What {@linkcode StreamLog.countTexts} has added. An import has no log entries, so it is 0 then. */
+  textBytes(): number {
+    return this.#below?.textBytes ?? 0;
+  }
+
   /** What {@linkcode StreamLog.setKey} adds for each chunk. */
   keyBytes(): number {
     return this.#below === undefined ? 0 : this.#below.keyBytes;

@@ -122,6 +122,9 @@ export function anyCommand(): fc.Arbitrary<Command> {
       phase: fc.constantFrom("open", "closed"),
       version: number,
     }),
+    fc.record({ type: fc.constant("copy_step"), key: text, contentType: text, body }),
+    fc.record({ type: fc.constant("resume_copies"), prefix: text, subscriptions: fc.array(text) }),
+    fc.record({ type: fc.constant("record_transfer"), id: text, json: maybe(text) }),
     fc.constant({ type: "use_version", version: 2 }),
     fc.record({ type: fc.constant("reserve"), key: text, target: number, deadlineMs: number }),
     fc.record({

@@ -31,6 +31,7 @@ export const MAY_DIFFER: Readonly<Record<string, readonly string[]>> = {
   Stream: ["footprint", "cachedCursorSets", "exportSeen"],
   RareParts: ["queuedMs"],
   GroupData: [
+    "changes",
     "retention",
     "streamBytes",
     "contentTypes",
@@ -69,7 +70,7 @@ const PRIVATE: Readonly<Record<string, string>> = {
 /** Returns what an object has in private fields, as far as its methods show it. */
 function privateParts(object: object, state: GroupState): unknown {
   const { stampMs, commandVersion, streams } = state;
-  if (object instanceof Bucket) return object.list("", undefined, Infinity);
+  if (object instanceof Bucket) return [object.list("", undefined, Infinity), byName(object.all())];
   if (object instanceof BucketTable) {
     return [object.records(), object.tombstones(), object.intents()];
   }
@@ -183,6 +184,14 @@ export function liveState(state: GroupState, seen: Set<string> = new Set()): unk
       if (object instanceof Stream && name === "log") value ??= new StreamLog();
       if (object instanceof StreamLog && name === "cold") value ??= new ColdRanges();
       if (object instanceof CursorSet && name === "deleted") value ??= new Map();
+      // Only a replica that has applied an entry keeps the rest of it, such as a manifest, in memory.
+      if (object instanceof StreamLog && name === "footprint") {
+        value = object.footprint - object.textBytes();
+      }
+      if (object === state && name === "hotFootprint") {
+        value = [...state.streams.values(), ...state.cold.pinned()]
+          .reduce((bytes, { log }) => bytes - (log?.textBytes() ?? 0), state.hotFootprint);
+      }
       const copied = copy(isUnordered(object, value) ? byName(value) : value);
       if (copied !== undefined) fields[name] = copied;
       if (typeof copied === "object" ? Object.keys(copied ?? {}).length > 0 : copied) {

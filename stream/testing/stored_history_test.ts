@@ -5,7 +5,9 @@
  */
 
 import type { AppendStream, Command, CreateStream } from "../commands.ts";
+import { draftKeyOf } from "../copies/drafts.ts";
 import type { GroupState } from "../state.ts";
+import { replacing, stepOf } from "./copy_steps_test.ts";
 
 /** Group time of the first entry. Each following entry is one second later. */
 const BEGAN_MS = 1_763_700_000_123;
@@ -419,9 +421,53 @@ const LETTERS: Step[] = [
   },
 ];
 
-const RELEASES = [FIRST, LATER, SHARING, BEGUN, TURNS, NEWEST, WAITING, LETTERS];
+const MAILS_DRAFT = draftKeyOf("demo/mails"), UNFINISHED = draftKeyOf("demo/unfinished");
+const COPIED_MESSAGE = { at_ms: IN_2040.ms, index: 7, key: "a", sender: "ada", body: "later" };
 
-/** Applies all commands up to a release: 0 is the first one, 7 the current one. */
+/** Drafts, holds and transfers, of command version 16. */
+const COPIES: Step[] = [
+  { type: "use_version", version: 16 },
+  { type: "record_transfer", id: "restore demo/", json: '{"kind":"restore"}' },
+  subscribe("demo/copied", { copy: { of: "source", generation: 9 } }),
+  create(UNFINISHED, { ttlSeconds: 3_600 }),
+  (state) => stepOf(state, UNFINISHED, { scheduled: [COPIED_MESSAGE] }, ["half"]),
+  create(MAILS_DRAFT, { ttlSeconds: 3_600 }),
+  (state) => stepOf(state, MAILS_DRAFT, { times: [1, BEGAN_MS - 9, 1, BEGAN_MS] }, ["one", "two"]),
+  (state) => {
+    const letter = {
+      from: 0,
+      to: 3,
+      retried: true,
+      replay: false,
+      incarnation: "s.0.2",
+      offset: 90,
+    };
+    return stepOf(state, MAILS_DRAFT, {
+      lineage: [{ incarnation: "s.0.1", shift: 0, to: 3 }, {
+        incarnation: "t.0.1",
+        shift: 5,
+        to: 11,
+      }],
+      seq: "s2",
+      producers: [producer],
+      inputs: [{ input: "work/b", position: "9~s.0.3" }],
+      scheduled: [COPIED_MESSAGE],
+      cursors: [{
+        subscription: MAILER.id,
+        position: 6,
+        letters: [letter],
+        adopted: [3],
+        exact: true,
+      }],
+      live: true,
+      publish: { replaces: replacing(state, MAILS_DRAFT), ttl: 60, max_bytes: 1_000 },
+    }, ["three"]);
+  },
+];
+
+const RELEASES = [FIRST, LATER, SHARING, BEGUN, TURNS, NEWEST, WAITING, LETTERS, COPIES];
+
+/** Applies all commands up to a release: 0 is the first one, 8 the current one. */
 export function applyHistory(state: GroupState, release: number): void {
   for (const step of RELEASES.slice(0, release + 1).flat()) {
     const command = typeof step === "function" ? step(state) : step;

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import v8 from "node:v8";
 import { runInNewContext } from "node:vm";
+import { stepOf } from "../../stream/testing/copy_steps_test.ts";
 import { appendOf, bodyOf, createOf, openBucketOf } from "../fixtures/commands.ts";
 import { COMMAND_VERSION } from "../../stream/codec/codec.ts";
 import type { Command } from "../../stream/commands.ts";
@@ -246,6 +247,39 @@ const KINDS: Record<string, Kind> = {
       { type: "cancel_message", key: "demo/one", messageKey: nameOf(n), mayDelete: true },
     ],
   },
+  "copies": {
+    count: 4_000,
+    add(n, state) {
+      apply(state, create(n));
+      const lineage = [1, 2, 3].map((to) => ({
+        incarnation: nameOf(3 * n + to, 24),
+        shift: 0,
+        to,
+      }));
+      return [stepOf(state, keyOf(n), { progress: nameOf(n, 80), note: nameOf(n, 80), lineage })];
+    },
+    remove: (n) => [remove(n)],
+  },
+  "holds": {
+    count: 1_500,
+    before: Array.from({ length: 50 }, (_, n) => cursors(n, { pattern: "demo/*" })),
+    add(n, state) {
+      apply(state, createOf(keyOf(n)));
+      const cursors = state.cursorSets.matching(keyOf(n)).map(({ id }) => ({
+        subscription: id,
+        position: 0,
+        letters: [],
+        adopted: [],
+      }));
+      return [stepOf(state, keyOf(n), { cursors }, ["job"])];
+    },
+    remove: (n) => [remove(n)],
+  },
+  "transfers": {
+    count: 1_200,
+    add: (n) => [{ type: "record_transfer", id: nameOf(n, 500), json: nameOf(n, 4_000) }],
+    remove: (n) => [{ type: "record_transfer", id: nameOf(n, 500) }],
+  },
   "references to objects": {
     count: 2 * COUNT,
     add: (_, state) => (flush(state), [appendOf("demo/one", "", { body: BODY })]),
@@ -276,6 +310,24 @@ for (const [name, kind] of Object.entries(KINDS)) {
     assert.ok(left.heap < full.heap / 3, JSON.stringify(left));
   });
 }
+
+Deno.test("change logs keep to their limit, although the streams that they name are deleted", () => {
+  const states = Array.from({ length: 4 }, emptyState), bytesMax = 1 << 18, empty = heapBytes();
+  for (const state of states) {
+    state.changes.limitTo(bytesMax);
+    for (let n = 0; n < 2_000; n++) {
+      const key = `demo/${nameOf(n, 1_000)}`;
+      apply(state, createOf(key));
+      apply(state, { type: "delete", key });
+    }
+    state.changed.clear();
+  }
+  const bytes = heapBytes() - empty;
+  assert.ok(bytes < states.length * bytesMax, `${bytes}`);
+  for (const { changes, index } of states) {
+    assert.equal(changes.streams.after(index - 20, "")?.length, 10);
+  }
+});
 
 Deno.test("footprintOf() is the same after an import", async () => {
   const state = emptyState();
