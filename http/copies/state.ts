@@ -97,11 +97,12 @@ export async function writeStep(
     if ((messages?.lengths?.length ?? 0) > COPY_BATCH_MESSAGES_MAX) {
       return respondError("too_many_messages");
     }
-    const step = {
-      key: keyOrDraft(exchange, key),
-      contentType,
-      body: packStep(manifest, messages),
-    };
+    const body = packStep(manifest, messages);
+    // Escapes can make binary scheduled messages too large for a message between nodes.
+    if ((body.lengths?.[0] ?? body.data.end) > MANIFEST_BYTES_MAX) {
+      return respondBodyError("payload_too_large", MANIFEST_BYTES_MAX);
+    }
+    const step = { key: keyOrDraft(exchange, key), contentType, body };
     return respondTail(await context.streams.change({ type: "copy_step", ...step }));
   });
 }

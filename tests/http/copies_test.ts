@@ -239,6 +239,22 @@ Deno.test("a step is refused if it has what no stream can have", async () => {
   }
 });
 
+Deno.test("a step is refused if its first line grows beyond the limit in the log", async () => {
+  await using site = await given();
+  // Each of these bytes takes six in JSON.
+  const scheduled = Array(100).fill({ ...MESSAGE, body: btoa("\0".repeat(30_000)) });
+  const step = { incarnation: "a", revision: 0, tail: 0, progress: "1", note: "", scheduled };
+  const headers = { "content-type": "application/octet-stream" };
+  const { status } = await site.send(
+    "all",
+    "POST",
+    `${KIM}/copy-state`,
+    JSON.stringify(step),
+    headers,
+  );
+  assert.equal(status, 413);
+});
+
 const ODD_NUMBERS = [Number.MAX_SAFE_INTEGER, ...isLong ? [0, 1, -1, 8.64e15, -8.64e15] : []];
 const ODD_TEXTS = ["ж/\n\0", ...isLong ? ["", "\ud800", "é/".repeat(500)] : []];
 
