@@ -34,7 +34,7 @@ import {
   TRUNCATED_OFFSET,
   UP_TO_DATE,
 } from "../openapi/terms.ts";
-import { DRAFT, STATE_SCHEMAS } from "./state_schemas.ts";
+import { DRAFT, STATE_SCHEMAS } from "./schemas/state.ts";
 
 const STREAM = named(
   "StreamDescription",

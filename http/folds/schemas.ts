@@ -5,7 +5,7 @@
  */
 
 import { BUILTIN_FOLDS } from "../../folds/mod.ts";
-import { DRAFT } from "../copies/state_schemas.ts";
+import { DRAFT } from "../copies/schemas/state.ts";
 import {
   type Description,
   type Feature,

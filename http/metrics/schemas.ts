@@ -6,7 +6,7 @@
 
 import { CLIENT_ADDRESS_PATH, type ClientAddress } from "../../protocol/client_address.ts";
 import { type Health, HEALTH_CODES } from "../../protocol/mod.ts";
-import { TRANSFER } from "../copies/state_schemas.ts";
+import { TRANSFER } from "../copies/schemas/state.ts";
 import { type Feature, inPath, json, type Outcome } from "../openapi/description.ts";
 import {
   choice,

@@ -11,8 +11,8 @@ import type {
   CopyChanges,
   CopyHolds,
   Transfer,
-} from "../../protocol/mod.ts";
-import { type Feature, header, inQuery, json } from "../openapi/description.ts";
+} from "../../../protocol/mod.ts";
+import { type Feature, header, inQuery, json } from "../../openapi/description.ts";
 import {
   anyJson,
   choice,
@@ -24,8 +24,8 @@ import {
   optional,
   type Schema,
   text,
-} from "../openapi/schema.ts";
-import { ANY_DATA, CERTAIN_TAIL, IF_INCARNATION, NO_STREAM } from "../openapi/terms.ts";
+} from "../../openapi/schema.ts";
+import { ANY_DATA, CERTAIN_TAIL, IF_INCARNATION, NO_STREAM } from "../../openapi/terms.ts";
 
 /** Selects the draft of a stream. */
 export const DRAFT: ReturnType<typeof header> = header(
