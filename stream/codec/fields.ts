@@ -5,6 +5,7 @@
  * @module
  */
 
+import { finalKeyOf } from "../copies/drafts.ts";
 import { readLengths, rowBytesOf } from "../hot/message_ends.ts";
 import type { Body, Slab, StreamKey } from "../types.ts";
 import { CborReader, type CborWriter } from "./cbor.ts";
@@ -102,8 +103,8 @@ function numberField(accepts: Accepts): Field<number> {
   };
 }
 
-/** Maximum length of a key in UTF-16 code units, like the bytes in `protocol/names.ts`, and a draft's mark. */
-const KEY_LENGTH_MAX = 1024 + 1;
+/** Maximum length of a key in UTF-16 code units, like the bytes in `protocol/names.ts`, without a draft's mark. */
+const KEY_LENGTH_MAX = 1024;
 
 export const text: Field<string> = textField((value) => typeof value === "string");
 export const integer: Field<number> = numberField(Number.isSafeInteger);
@@ -116,7 +117,7 @@ export const nonNegative: Field<number> = numberField((value) =>
   Number.isFinite(value) && (value as number) >= 0
 );
 export const key: Field<StreamKey> = textField((value) =>
-  typeof value === "string" && value.length <= KEY_LENGTH_MAX && value.includes("/")
+  typeof value === "string" && finalKeyOf(value).length <= KEY_LENGTH_MAX && value.includes("/")
 );
 export const bucket: Field<string> = textField((value) =>
   typeof value === "string" && value !== "" && !value.includes("/")
