@@ -24,7 +24,7 @@ const UNKNOWN_ID = 19;
 /** After this time, the operator loses patience with a command or a request. */
 const PATIENCE_MS = 40_000;
 /** What only a bug prints. */
-const BUG = /\b(undefined|NaN)\b|\[object |is not (a function|iterable)|invariant/;
+export const BUG = /\b(undefined|NaN)\b|\[object |is not (a function|iterable)|invariant/;
 
 /** The actor that runs the rows of `COMMANDS` and `FAULTS`. */
 export class Operator {

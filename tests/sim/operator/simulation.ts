@@ -10,7 +10,6 @@ import { simulateGlobals } from "../globals.ts";
 import { peerList } from "../node_setup.ts";
 import { SimRandom } from "../random.ts";
 import type { Outcome } from "../simulation.ts";
-import { Violation } from "../violation.ts";
 import { followAdvice, repair } from "./advice.ts";
 import { NOTICED_MS } from "./check_health.ts";
 import { COMMANDS } from "./commands.ts";
@@ -26,8 +25,6 @@ import { Writer } from "./users.ts";
 const WRITERS = 2;
 /** Besides the longest outage, no step takes longer. */
 const STEP_MS_MAX = 300_000;
-/** Maximum number of events without time passing. More mean an endless loop. */
-const EVENTS_AT_ONCE_MAX = 20_000;
 
 /** Changes for a run. */
 export interface OperatorOptions {
@@ -69,17 +66,12 @@ export async function simulateOperator(
     .filter(([name]) => features.length === 0 || !name.startsWith("recover"))
     // Each seed does without some rows, so that the others meet more often.
     .filter(([name]) => name === "status" || random.chance(0.8));
-  await drive(operator, run(operator, steps, createUsers, story)).catch((error) =>
-    site.fail(error)
-  );
-  const { failure } = site;
-  if (failure !== undefined) trace.line(`failed: ${failure.message}`);
-  for (const machine of site.machines) {
-    if (machine.running) machine.kill();
-    trace.disk(machine.disk);
-  }
-  const tail = trace.tail();
-  return { seed, plan, digest: trace.digest(), failure, tail };
+  const limitMs = plan.steps * (STEP_MS_MAX + plan.replaceAfterMs);
+  await site.drive(run(operator, steps, createUsers, story), limitMs, () => {
+    operator.checks.look();
+    if (site.replicas.failure !== undefined) throw site.replicas.failure;
+  }).catch((error) => site.fail(error));
+  return site.end(seed);
 }
 
 async function run(
@@ -142,23 +134,4 @@ function choose(operator: Operator, steps: readonly [string, Step][]): [string, 
   const chosen = possible.find(([, { weight }]) => (left -= weight) < 0);
   if (chosen === undefined) throw new Error("invariant: some step is always possible");
   return chosen;
-}
-
-/** Runs events until `work` has completed, and checks the cluster after each. */
-async function drive(operator: Operator, work: Promise<void>): Promise<void> {
-  const { site } = operator;
-  const limitMs = site.plan.steps * (STEP_MS_MAX + site.plan.replaceAfterMs);
-  let isOver = false;
-  work.catch((error) => site.fail(error)).then(() => isOver = true);
-  let [nowMs, events] = [0, 0];
-  while (!isOver && site.failure === undefined) {
-    if (!await site.clock.step()) await site.clock.run(1);
-    if (site.nowMs !== nowMs) [nowMs, events] = [site.nowMs, 0];
-    if (++events > EVENTS_AT_ONCE_MAX) {
-      throw new Violation("progress", `${events} events without time going by`);
-    }
-    if (nowMs > limitMs) throw new Violation("progress", `the run isn't over after ${limitMs} ms`);
-    operator.checks.look();
-    if (site.replicas.failure !== undefined) throw site.replicas.failure;
-  }
 }

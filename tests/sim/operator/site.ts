@@ -17,12 +17,15 @@ import { SimNetwork } from "../network.ts";
 import { PEER_PORT } from "../node_setup.ts";
 import type { SimRandom } from "../random.ts";
 import { describe, SimNode } from "../sim_node.ts";
+import type { Outcome } from "../simulation.ts";
 import { Trace } from "../trace.ts";
 import { Violation } from "../violation.ts";
 import { type OperatorPlan, optionsOf } from "./plan.ts";
 
 /** How often somebody looks who waits for something. */
 const LOOK_MS = 50;
+/** Maximum number of events without time passing. More mean an endless loop. */
+const EVENTS_AT_ONCE_MAX = 20_000;
 
 /** All machines, and the networks between them and their users. */
 export class Site implements FeatureWorld {
@@ -110,9 +113,9 @@ export class Site implements FeatureWorld {
     return this.#startedMs.get(machine) ?? 0;
   }
 
-  /** Adds a machine with an empty disk, without starting it. */
-  addMachine(options: ConfigInput): SimNode {
-    const { clock, network, trace, replicas } = this;
+  /** Adds a machine with an empty disk, without starting it. @param replicas of its cluster */
+  addMachine(options: ConfigInput, replicas = this.replicas): SimNode {
+    const { clock, network, trace } = this;
     const world = { clock, network, trace, buckets: this.buckets, random: this.#random.fork() };
     const machine: SimNode = new SimNode(this.machines.length + 1, this.plan, world, {
       onStart: () => {
@@ -161,6 +164,35 @@ export class Site implements FeatureWorld {
     const endMs = this.nowMs + limitMs;
     while (!holds() && this.nowMs < endMs) await this.pause(lookMs);
     return holds();
+  }
+
+  /** Runs events until `work` has completed or something has failed, and calls `look` after each. */
+  async drive(work: Promise<void>, limitMs: number, look: () => void): Promise<void> {
+    let isOver = false;
+    work.catch((error) => this.fail(error)).then(() => isOver = true);
+    let [nowMs, events] = [0, 0];
+    while (!isOver && this.failure === undefined) {
+      if (!await this.clock.step()) await this.clock.run(1);
+      if (this.nowMs !== nowMs) [nowMs, events] = [this.nowMs, 0];
+      if (++events > EVENTS_AT_ONCE_MAX) {
+        throw new Violation("progress", `${events} events without time going by`);
+      }
+      if (nowMs > limitMs) {
+        throw new Violation("progress", `the run isn't over after ${limitMs} ms`);
+      }
+      look();
+    }
+  }
+
+  /** Kills all machines, and returns the result of the run. */
+  end(seed: number): Outcome {
+    const { failure, plan, trace } = this;
+    if (failure !== undefined) trace.line(`failed: ${failure.message}`);
+    for (const machine of this.machines) {
+      if (machine.running) machine.kill();
+      trace.disk(machine.disk);
+    }
+    return { seed, plan, digest: trace.digest(), failure, tail: trace.tail() };
   }
 
   fail(error: unknown): void {
