@@ -19,6 +19,7 @@ export interface Options {
   readonly marks?: true;
   readonly operator?: true;
   readonly features?: true;
+  readonly copies?: true;
   readonly nodes?: number;
   readonly subscriptions?: number;
   readonly folds?: number;
@@ -36,6 +37,7 @@ const CONFLICTS = [
   ["subscriptions", ["folds", "operator", "features"]],
   ["folds", ["operator", "features"]],
   ["replicas", ["operator"]],
+  ["copies", ["subscriptions", "folds", "operator", "features", "replicas"]],
 ] as const;
 
 /** Why these flags don't work together; undefined if they do. */
@@ -65,6 +67,7 @@ export function parseOptions(args: readonly string[]): Options {
     .option("--marks", "list the marked branches that no seed has reached")
     .option("--operator", "give every seed an operator")
     .option("--features", "let every seed switch on some features")
+    .option("--copies", "only simulate restores, and copies between two clusters")
     .option("--nodes <count>", "number of nodes at the beginning", atLeast(1))
     .option("--replicas <count>", "replicas of each group (default: one on each node)", atLeast(1))
     .option("--subscriptions <count>", "only simulate this many subscriptions", atLeast(0))

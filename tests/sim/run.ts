@@ -4,6 +4,7 @@
  * @module
  */
 
+import { simulateCopies } from "./copies/simulation.ts";
 import { FEATURES } from "./features/mod.ts";
 import { drawFeatures, withFeatures } from "./features/plan.ts";
 import { BATCH_SEEDS_MAX, runJobs } from "./jobs.ts";
@@ -46,6 +47,7 @@ async function main(options: Options): Promise<number> {
     .flatMap(([name, value]) => value === undefined ? [] : [`--${name}`, `${value}`]);
   if (options.operator) flags.push("--operator");
   if (options.features) flags.push("--features");
+  if (options.copies) flags.push("--copies");
   const isShaped = (nodes ?? subscriptions ?? folds ?? replicas) !== undefined;
   const only = subscriptions !== undefined
     ? onlySubscriptions(subscriptions)
@@ -70,7 +72,7 @@ async function main(options: Options): Promise<number> {
     stray = undefined;
     const seedBeganMs = performance.now();
     const extra = EXTRAS[seed % EXTRAS.length] ?? "nothing";
-    const isChosen = options.operator || options.features || isShaped;
+    const isChosen = options.operator || options.features || options.copies || isShaped;
     const hasOperator = options.operator || (!isChosen && extra === "operator");
     const hasFeatures = options.features ||
       (!isChosen && (extra === "features" || (hasOperator && seed % 3 === 0)));
@@ -80,7 +82,9 @@ async function main(options: Options): Promise<number> {
       return replicas === undefined ? whole : withReplicas(replicas)(whole);
     };
     const operated = hasOperator && hasFeatures ? featuresOf(seed) : [];
-    const { failure, tail, digest, plan: { features = operated } } = hasOperator
+    const { failure, tail, digest, plan: { features = operated } } = options.copies
+      ? await simulateCopies(seed, { print, nodes })
+      : hasOperator
       ? await simulateOperator(seed, {
         print,
         nodes,

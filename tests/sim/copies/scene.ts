@@ -1,0 +1,80 @@
+import type { ServerRequest } from "../../../client/transport/request.ts";
+import { type SimCommand, type SimCommandOptions, SimCtl } from "../ctl.ts";
+import type { Site } from "../operator/site.ts";
+import type { SimRandom } from "../random.ts";
+import { Violation } from "../violation.ts";
+import { Cluster } from "./cluster.ts";
+import type { CopiesPlan } from "./plan.ts";
+
+const LOOK_MS = 250;
+const PATIENCE_MS = 60_000;
+
+/** What the parts of a run with restores or copies share. */
+export class Scene {
+  readonly site: Site;
+  readonly plan: CopiesPlan;
+  readonly random: SimRandom;
+  readonly clusters: Cluster[] = [];
+  /** By label: the request with which a producer has sent a message. */
+  readonly requests = new Map<string, ServerRequest>();
+  /** By label and time: the id of an event in the stream where it was seen first. */
+  readonly ids = new Map<string, string>();
+  readonly #ctl: SimCtl;
+  #labels = 0;
+
+  constructor(site: Site, plan: CopiesPlan, random: SimRandom) {
+    this.site = site;
+    this.plan = plan;
+    this.random = random;
+    this.#ctl = new SimCtl({ clock: site.clock, random: random.fork(), trace: site.trace });
+  }
+
+  async addCluster(name: "primary" | "standby"): Promise<Cluster> {
+    const cluster = new Cluster(this.site, this.plan, name);
+    this.clusters.push(cluster);
+    await cluster.settle();
+    return cluster;
+  }
+
+  /** Returns a text such as `job-17`, which is unique in the run. */
+  label(kind: string): string {
+    return `${kind}-${this.#labels++}`;
+  }
+
+  /** Starts `ursulactl` with the nodes of a cluster. */
+  start({ urls }: Cluster, line: string, options?: SimCommandOptions): SimCommand {
+    return this.#ctl.start([...line.split(" "), ...urls.flatMap((url) => ["--url", url])], options);
+  }
+
+  /** Runs a command that has to succeed, and returns its output. */
+  async succeed(cluster: Cluster, line: string): Promise<string> {
+    const { code, stdout, stderr } = await this.start(cluster, line).result;
+    if (code !== 0) throw new Violation("progress", `${line} fails: ${stdout}${stderr}`);
+    return stdout;
+  }
+
+  /** Each of these with a probability. */
+  some<T>(among: readonly T[], probability: number): T[] {
+    return among.filter(() => this.random.chance(probability));
+  }
+
+  /** Waits for a random time. */
+  pause(msMax: number): Promise<void> {
+    return this.site.pause(this.random.next() * msMax);
+  }
+
+  /** Waits until a list is empty. @throws Violation with what is left in it */
+  async untilNone(what: string, list: () => string[] | Promise<string[]>): Promise<void> {
+    const { site } = this;
+    for (const endMs = site.nowMs + PATIENCE_MS;; await site.pause(LOOK_MS)) {
+      const left = await list();
+      if (left.length === 0) return;
+      if (site.nowMs > endMs) throw new Violation("progress", `${what}: ${left}`);
+    }
+  }
+
+  /** Lets the run fail as soon as `work` does, even if nobody waits for it yet. */
+  spawn(work: Promise<unknown>): Promise<unknown> {
+    return work.catch((error) => this.site.fail(error));
+  }
+}

@@ -1,0 +1,46 @@
+/**
+ * One run in which `ursulactl restore` or `copy` works beside an app, full nodes and kills.
+ *
+ * @module
+ */
+
+import { simulateGlobals } from "../globals.ts";
+import type { OperatorOptions } from "../operator/simulation.ts";
+import { Site } from "../operator/site.ts";
+import { SimRandom } from "../random.ts";
+import type { Outcome } from "../simulation.ts";
+import { Violation } from "../violation.ts";
+import { drawCopiesPlan } from "./plan.ts";
+import { restoreStory } from "./restore.ts";
+import { Scene } from "./scene.ts";
+import { standbyStory } from "./standby.ts";
+
+const STORIES = { restore: restoreStory, standby: standbyStory };
+const RUN_MS_MAX = 300_000;
+
+/** Runs the simulation of restores and copies for a seed. */
+export async function simulateCopies(
+  seed: number,
+  { nodes, print }: Pick<OperatorOptions, "nodes" | "print"> = {},
+): Promise<Outcome> {
+  const random = new SimRandom(seed);
+  const plan = drawCopiesPlan(random.fork(), nodes);
+  const site = new Site(plan, random.fork(), print), { clock, http } = site;
+  site.trace.line(JSON.stringify(plan));
+  using _globals = simulateGlobals({ clock, random: random.fork(), fetch: http.fetch });
+  http.observers.add(({ method, url }) => ({ status, code }) => {
+    if (status === 500) site.fail(new Violation("requests", `${method} ${url} got 500 ${code}`));
+  });
+  const scene = new Scene(site, plan, random.fork());
+  await site.drive(run(scene), RUN_MS_MAX, () => {
+    for (const { replicas } of scene.clusters) {
+      if (replicas.failure !== undefined) throw replicas.failure;
+    }
+  }).catch((error) => site.fail(error));
+  return site.end(seed);
+}
+
+async function run(scene: Scene): Promise<void> {
+  await STORIES[scene.plan.story](scene);
+  for (const cluster of scene.clusters) await cluster.compareReplicas();
+}

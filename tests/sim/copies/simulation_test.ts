@@ -1,0 +1,14 @@
+import assert from "node:assert/strict";
+import { simulateCopies } from "./simulation.ts";
+
+for (const seed of [1, 2, 12, 24, 34, 49]) {
+  Deno.test(`restores and copies keep their promises with seed ${seed}`, async () => {
+    assert.ifError((await simulateCopies(seed)).failure);
+  });
+}
+
+Deno.test("simulateCopies() repeats a seed exactly", async () => {
+  const first = await simulateCopies(6), second = await simulateCopies(6);
+  assert.ifError(first.failure);
+  assert.equal(second.digest, first.digest);
+});
