@@ -26,6 +26,7 @@ import type { Slice, StreamKey } from "./types.ts";
 import { type Bucket, BucketTable } from "./write/buckets.ts";
 import { DeadlineQueue } from "./write/deadlines.ts";
 import { inputBytes, setPosition } from "./write/inputs.ts";
+import { overheadOfStream } from "./write/overhead.ts";
 import { Paths } from "./write/paths.ts";
 import { Producers } from "./write/producers.ts";
 import { RetentionQueue } from "./write/retention_queue.ts";
@@ -190,11 +191,14 @@ export class GroupData {
     this.producerBytes += bytes;
   }
 
-  /** Updates the memory for a stream. Commands with one `key` needn't call this, except appends. */
+  /** Updates the memory and overhead of a stream. Commands with one `key` needn't call this, except appends. */
   recount(stream: Stream): void {
     const bytes = weighStream(stream);
     this.streamBytes += bytes - stream.footprint;
     stream.footprint = bytes;
+    const overhead = overheadOfStream(stream);
+    stream.bucket.overhead += overhead - stream.overhead;
+    stream.overhead = overhead;
   }
 
   /** Returns the outcome if there is no stream at `key`. */
@@ -224,6 +228,7 @@ export class GroupData {
     this.noteChange(stream);
     stream.softDeleted = true;
     stream.bucket.softDeleted++;
+    this.recount(stream);
     updateSize(stream);
     this.folds.refresh(stream);
   }
@@ -260,7 +265,9 @@ export class GroupData {
   /** Starts the folds of a bucket's streams again, after the bucket's fold has changed from `before`. */
   restartFolds(bucket: Bucket | undefined, before: FoldSettings | undefined): void {
     for (const stream of bucket?.all() ?? []) {
-      if (stream.rare?.fold === undefined) changeFold(this, stream, before);
+      if (stream.rare?.fold !== undefined) continue;
+      changeFold(this, stream, before);
+      this.recount(stream);
     }
   }
 

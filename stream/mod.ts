@@ -246,3 +246,5 @@ export { COMPACTING_FOLD } from "./folds/folds.ts";
 export type { GroupSize } from "./group_size.ts";
 export { folderOf, SERVER_JSON, servesSubscription } from "./write/bucket_policy.ts";
 export { type BucketPolicy, bucketPolicy, type PolicyChange } from "./write/commands.ts";
+export { FREE_OVERHEAD_BYTES, FREE_TEXT_BYTES, RECORD_BYTES, ROW_BYTES } from "./write/overhead.ts";
+export { sizeOfSettings, sizeOfSubscription, sizeOfTexts } from "./subscriptions/sizes.ts";

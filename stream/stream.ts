@@ -139,6 +139,8 @@ export class Stream {
   waitingBytes = 0;
   /** What it adds to the memory of its group, see `GroupData.recount()`. Not replicated. */
   footprint = 0;
+  /** What it adds to the overhead of its bucket, see `write/overhead.ts`. */
+  overhead = 0;
   /** Number of the last export that already has this stream, or started before its creation. */
   exportSeen: number;
 

@@ -13,18 +13,40 @@ type Handler = (
   query: Query,
 ) => Promise<Reply>;
 
+/** For each shard, by folder: the bytes of requests under way, which a measurement may lack. */
+const underWay = new WeakMap<CopiesContext["listings"], Map<string, number>>();
+
 /** Leaders let copies pass a folder's quota. That is only meant for tokens that could change it. */
 export function withinQuota(handle: Handler): Handler {
   return async (context, exchange, route, query) => {
-    const folder = folderOf(route.key), { credentials, request } = exchange;
-    if (folder !== undefined && !mayManage(credentials, `${route.bucket}/`)) {
-      const found = await context.listings.usageOf(folder, new TimeSlices(context.clock));
-      if ("unavailable" in found) return respondFailure(found);
-      const bytes = parseDecimal(request.headers.get("content-length") ?? "") || 1;
-      if (found.bytes + bytes > (found.quota ?? Infinity)) {
-        return respondFailure({ refused: "bucket_full" });
-      }
+    const { bodies, clock, listings } = context, { credentials, request } = exchange;
+    const folder = folderOf(route.key);
+    if (folder === undefined || mayManage(credentials, `${route.bucket}/`)) {
+      return await handle(context, exchange, route, query);
     }
-    return await handle(context, exchange, route, query);
+    const open = underWay.get(listings) ?? new Map<string, number>();
+    underWay.set(listings, open);
+    let own = 0;
+    const count = (bytes: number): number => {
+      const all = (open.get(folder) ?? 0) + bytes;
+      own += bytes;
+      if (all === 0) open.delete(folder);
+      else open.set(folder, all);
+      return all;
+    };
+    const reserve = async (bytes: number): Promise<"no_leader" | "bucket_full" | undefined> => {
+      const all = count(bytes), found = await listings.usageOf(folder, new TimeSlices(clock));
+      if ("unavailable" in found) return "no_leader";
+      return found.bytes + all > (found.quota ?? Infinity) ? "bucket_full" : undefined;
+    };
+    try {
+      const length = parseDecimal(request.headers.get("content-length") ?? "");
+      if (length === undefined) bodies.count(request, { onBytes: () => {}, onEnd: reserve });
+      const code = await reserve(Math.min(length || route.key.length, bodies.bytesMax));
+      if (code === undefined) return await handle(context, exchange, route, query);
+      return respondFailure(code === "no_leader" ? { unavailable: code } : { refused: code });
+    } finally {
+      count(-own);
+    }
   };
 }

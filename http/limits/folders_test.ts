@@ -83,17 +83,19 @@ Deno.test("another quota applies at once, also to a user that has just written",
 });
 
 Deno.test("a folder is measured in full if it has more streams than a group measures at once", async () => {
-  await using it = await given(3 * MEASURED_MAX);
+  // Each stream has more data than overhead, so that the data decides.
+  const size = 200, room = 1_000;
+  await using it = await given(size * (MEASURED_MAX + 10) + room);
   const { clock, runtime: { streams } } = it.node.given;
-  await it.node.prepare("PUT", "/v1/stream/users/17/a", TEXT, "x");
+  await it.node.prepare("PUT", "/v1/stream/users/17/a", TEXT, x(size));
   // Forks are in the group of their source.
   const fork = { source: "users/17/a", offset: undefined, subOffset: 0 };
   const create = (_: unknown, n: number) =>
     streams.create({ type: "create", key: `users/17/${n}`, closed: false, fork }, "refuse");
   await clock.until(Promise.all(Array.from({ length: MEASURED_MAX + 9 }, create)));
   const kim = await it.user("17");
-  assert.equal(await kim("POST", "users/17/a", x(2 * MEASURED_MAX - 9)), 507);
-  assert.equal(await kim("POST", "users/17/a", x(2 * MEASURED_MAX - 10)), 204);
+  assert.equal(await kim("POST", "users/17/a", x(room + 1)), 507);
+  assert.equal(await kim("POST", "users/17/a", x(room)), 204);
 });
 
 Deno.test("the positions of inputs count like data, until their stream is deleted", async () => {

@@ -25,21 +25,19 @@ import {
   parseDecimal,
   RETRY_AFTER,
   type Route,
-  STREAM_CLOSED,
-  STREAM_INPUT,
 } from "../../protocol/mod.ts";
 import type { Admission, GroupAccess, MaybePromise } from "../../shard/mod.ts";
-import { INPUT_OVERHEAD_BYTES } from "../../stream/write/inputs.ts";
 import { type Limits, ownerOf } from "../auth/mod.ts";
 import type { Exchange } from "../exchange.ts";
 import { type Reply, respondError } from "../reply.ts";
-import { isTrue } from "../streams/write_request.ts";
 import type { BodyReader } from "../transport/body.ts";
 import { Addresses } from "./address.ts";
 import { BYTES_PER_COST, Fairness, type SenderShare } from "./fairness.ts";
 import { Reports } from "./reports.ts";
 import type { Sender } from "./sender.ts";
 import { type Identity, Senders } from "./senders.ts";
+import { canOnlyClose, headerBytesOf, inputBytesOf } from "./stored_headers.ts";
+import { type Addition, SubscriptionSizes } from "./subscription_sizes.ts";
 import { SubscriptionPlaces } from "./subscriptions.ts";
 import type { TaskQueue } from "./task_queue.ts";
 import { type Counters, Usage } from "./usage.ts";
@@ -94,6 +92,7 @@ export class Limiter {
   readonly #counters: Counters;
   readonly #fairness: Fairness;
   readonly #places: SubscriptionPlaces;
+  readonly #subscriptionSizes: SubscriptionSizes;
   #busyUntilMs = -Infinity;
 
   constructor(options: LimiterOptions) {
@@ -104,6 +103,7 @@ export class Limiter {
     this.#counters = { clock, senders, reports, sizes, queue };
     this.addresses = new Addresses(options.trustedProxies);
     this.#fairness = new Fairness(queue);
+    this.#subscriptionSizes = new SubscriptionSizes(access, clock);
     this.#places = new SubscriptionPlaces((...asked) =>
       countSubscriptions(access, clock, ...asked)
     );
@@ -159,8 +159,13 @@ export class Limiter {
   }
 
   /** For bytes that only a route knows of: keeps room for them in an area, or returns the refusal. */
-  async refuseBytes(usage: Usage, area: Area, bytes: number): Promise<Reply | undefined> {
-    const hasRoom = await usage.reserve(area, bytes);
+  async refuseBytes(
+    usage: Usage,
+    area: Area,
+    bytes: number,
+    overhead: number = 0,
+  ): Promise<Reply | undefined> {
+    const hasRoom = await usage.reserve(area, bytes, overhead);
     return hasRoom ? undefined : this.#refuse(usage, "bucket_bytes", 0, area);
   }
 
@@ -176,22 +181,44 @@ export class Limiter {
    * @param create gets the creator to store
    */
   async subscribe(
-    { credentials, request, arrival }: Exchange,
+    exchange: Exchange,
     usage: Usage,
     id: string,
     name: string,
     create: (creator: string) => Promise<Reply>,
   ): Promise<Reply> {
-    const { isPerAddress, isUser, subscriptionsMax } = usage.identity;
-    const address = isPerAddress ? this.addresses.networkOf(request.headers, arrival) : "";
-    const owner = isPerAddress || isUser ? ownerOf(credentials, address) : undefined;
-    const creator = storedCreator(name, owner);
+    const { subscriptionsMax } = usage.identity, creator = this.#creatorOf(exchange, usage, name);
     const result = await this.#places.take(id, creator, subscriptionsMax, () => create(creator));
     if (typeof result !== "string") return result;
     if (result === "subscriptions") return this.#refuse(usage, result);
     this.#count(usage.sender, result);
     const message = `there are too many subscriptions, and ${whoOf(usage)} has more than others`;
     return respondError("subscription_limit", {}, { message });
+  }
+
+  /** Calls `change` unless the subscriptions of its sender would get too large. */
+  async addToSubscription(
+    exchange: Exchange,
+    name: string,
+    addition: Addition,
+    change: () => Promise<Reply>,
+  ): Promise<Reply> {
+    const { usage } = exchange;
+    if (usage === undefined) return await change();
+    const creator = this.#creatorOf(exchange, usage, name);
+    const reply = await this.#subscriptionSizes.add(usage.identity, creator, addition, change);
+    if (reply !== undefined) return reply;
+    this.#count(usage.sender, "bucket_bytes");
+    const message = `the subscriptions of ${
+      whoOf(usage)
+    } have filled its quota: delete one, or remove streams from one`;
+    return respondError("bucket_full", {}, { message });
+  }
+
+  #creatorOf({ credentials, request, arrival }: Exchange, usage: Usage, name: string): string {
+    const { isPerAddress, isUser } = usage.identity;
+    const address = isPerAddress ? this.addresses.networkOf(request.headers, arrival) : "";
+    return storedCreator(name, isPerAddress || isUser ? ownerOf(credentials, address) : undefined);
   }
 
   /** Who uses the most; undefined until requests have been counted for a second. */
@@ -272,7 +299,11 @@ export class Limiter {
     } else {
       if (bytes === 0 && canOnlyClose(exchange)) return goOn();
       area = usage.areaOf(target);
-      hasRoom = usage.reserve(area, (bytes ?? 0) + inputBytesOf(exchange));
+      hasRoom = usage.reserve(
+        area,
+        (bytes ?? 0) + inputBytesOf(exchange),
+        headerBytesOf(exchange, target.key),
+      );
     }
     const decide = (hasRoom: boolean) => {
       if (hasRoom && isConnection) usage.hold();
@@ -298,21 +329,6 @@ export class Limiter {
     if (waitMs > 0) reply.headers[RETRY_AFTER] = String(Math.ceil(waitMs / 1_000));
     return reply;
   }
-}
-
-/**
- * Whether a write without a body can do no more than close its stream, which a full bucket allows.
- * With `Stream-Input` alone, it stores the position of an input.
- */
-function canOnlyClose({ method, request: { headers } }: Exchange): boolean {
-  return method === "POST" &&
-    (!headers.has(STREAM_INPUT) || isTrue(headers.get(STREAM_CLOSED) ?? undefined));
-}
-
-/** About how much the position of an input takes, which counts like data. */
-function inputBytesOf({ request: { headers } }: Exchange): number {
-  const input = headers.get(STREAM_INPUT);
-  return input === null ? 0 : INPUT_OVERHEAD_BYTES + input.length;
 }
 
 /** Others choose the rest of a sender's name, and messages end up in logs. */

@@ -5,7 +5,13 @@
  */
 
 import { bucketOf } from "../../protocol/mod.ts";
-import { type CreateStream, isJson, positionAt, type StreamKey } from "../../stream/mod.ts";
+import {
+  type CreateStream,
+  isJson,
+  positionAt,
+  RECORD_BYTES,
+  type StreamKey,
+} from "../../stream/mod.ts";
 import type { SharedContext } from "../context.ts";
 import type { Exchange } from "../exchange.ts";
 import { type Reply, respondFailure } from "../reply.ts";
@@ -23,7 +29,12 @@ export async function refuseNewStream(
   const found = await streams.read({ key, ...NO_DATA });
   if ("unavailable" in found) return respondFailure(found);
   if ("plan" in found) return undefined;
-  return await limiter?.refuseBytes(usage, usage.areaOf({ bucket: bucketOf(key), key }), bytes);
+  return await limiter?.refuseBytes(
+    usage,
+    usage.areaOf({ bucket: bucketOf(key), key }),
+    bytes,
+    RECORD_BYTES + key.length,
+  );
 }
 
 /** Returns the response if a bucket has no room for a new fork, which counts with all it inherits. */
@@ -42,5 +53,6 @@ export async function refuseFork(
   // In JSON, the sub-offset counts messages, which can reach up to the tail.
   const isToTail = offset === undefined || (subOffset > 0 && isJson(contentType));
   const end = isToTail ? tail : Math.min(tail, positionAt(gaps, offset) + subOffset);
-  return await refuseNewStream(context, exchange, key, Math.max(0, end - earliest));
+  const bytes = Math.max(0, end - earliest) + (found.plan.snapshot?.length ?? 0);
+  return await refuseNewStream(context, exchange, key, bytes);
 }

@@ -75,20 +75,20 @@ export class Usage {
   }
 
   /** Keeps room for bytes in an area, until the result is called. Undefined if there is none. */
-  roomFor(area: Area, bytes: number): MaybePromise<Release | undefined> {
+  roomFor(area: Area, bytes: number, overhead: number = 0): MaybePromise<Release | undefined> {
     const { bucketBytes } = this.identity.limits;
     if (bucketBytes === undefined) return () => {};
     const { clock, sizes } = this.#counters;
-    return sizes.reserve(area, bytes, bucketBytes, clock.monotonicMs());
+    return sizes.reserve(area, bytes, bucketBytes, clock.monotonicMs(), overhead);
   }
 
   /** Whether the sender can add bytes to an area. If so, they keep their room until the response. */
-  reserve(area: Area, bytes: number): MaybePromise<boolean> {
+  reserve(area: Area, bytes: number, overhead: number = 0): MaybePromise<boolean> {
     const keep = (release: Release | undefined): boolean => {
       if (release !== undefined) (this.#reserved ??= []).push(release);
       return release !== undefined;
     };
-    const room = this.roomFor(area, bytes);
+    const room = this.roomFor(area, bytes, overhead);
     return room instanceof Promise ? room.then(keep) : keep(room);
   }
 

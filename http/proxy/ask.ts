@@ -5,6 +5,7 @@ import {
   RETRY_AFTER,
   STREAM_REPLACE,
 } from "../../protocol/mod.ts";
+import { RECORD_BYTES } from "../../stream/mod.ts";
 import { DELETE } from "../action.ts";
 import { refusalOf } from "../auth/mod.ts";
 import type { Exchange } from "../exchange.ts";
@@ -117,7 +118,7 @@ async function withPlace<T>(
     return limiter && usage ? limiter.refusePlace(usage) : respondError("overloaded");
   }
   try {
-    const full = usage && await limiter?.refuseBytes(usage, area, 0);
+    const full = usage && await limiter?.refuseBytes(usage, area, 0, RECORD_BYTES);
     return full ?? await use(place);
   } finally {
     place.leave();

@@ -5,6 +5,7 @@
  */
 
 import { pause } from "../../io/mod.ts";
+import { RECORD_BYTES } from "../../stream/mod.ts";
 import type { Exchange } from "../exchange.ts";
 import { type Reply, respond, respondError, respondFailure } from "../reply.ts";
 import { paramsOf } from "./access.ts";
@@ -102,7 +103,10 @@ export async function stop(context: ProxyContext, exchange: Exchange): Promise<R
     if (progress.phase === "begun") return await stopAnswer(context, keyOf(attempt.id));
     // Without room for a mark, the request that it is meant for is refused, too.
     const { credentials, usage } = exchange, area = keyOf(prefixFor(credentials));
-    if (progress.phase === "none" && usage && await context.limiter?.refuseBytes(usage, area, 0)) {
+    if (
+      progress.phase === "none" && usage &&
+      await context.limiter?.refuseBytes(usage, area, 0, RECORD_BYTES)
+    ) {
       return respond(204, {});
     }
     const result = progress.phase === "interrupted"

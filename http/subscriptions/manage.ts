@@ -20,12 +20,15 @@ import {
   DELIVERIES,
   isJson,
   LINKS_MAX,
+  sizeOfSettings,
+  sizeOfTexts,
   type StreamKey,
   type SubscriptionView,
 } from "../../stream/mod.ts";
 import { type Credentials, missingWritePermission, respondForbidden } from "../auth/mod.ts";
 import type { Exchange } from "../exchange.ts";
 import { refuseNewStream } from "../limits/new_streams.ts";
+import type { Addition } from "../limits/subscription_sizes.ts";
 import { locationOf } from "../location.ts";
 import { type Reply, respond, respondFailure, respondJson } from "../reply.ts";
 import type { HttpRequest } from "../request.ts";
@@ -105,9 +108,25 @@ export async function putSubscription(
   };
   const { limiter } = context, { usage } = exchange;
   const name = credentials && creatorOf(credentials);
-  return await (limiter && usage
-    ? limiter.subscribe(exchange, usage, id, name ?? "", create)
-    : create(name));
+  const bytes = sizeOfSettings(id, command) + sizeOfTexts(command.links);
+  return await ifRoom(
+    context,
+    exchange,
+    { id, bytes, isCreation: true },
+    () =>
+      limiter && usage ? limiter.subscribe(exchange, usage, id, name ?? "", create) : create(name),
+  );
+}
+
+/** Calls `change` if its sender's quota has room for it. */
+function ifRoom(
+  { limiter }: SubscriptionsContext,
+  exchange: Exchange,
+  addition: Addition,
+  change: () => Promise<Reply>,
+): Promise<Reply> {
+  const name = exchange.credentials && creatorOf(exchange.credentials);
+  return limiter?.addToSubscription(exchange, name ?? "", addition, change) ?? change();
 }
 
 const COPY = /^(\d{1,15}) ([\da-f]{64}) ([!-~]{1,128})$/;
@@ -153,13 +172,16 @@ export async function changeSubscription(
     const unready = await createForFailures(context, exchange, bucket, failures);
     if (unready !== undefined) return unready;
   }
-  const result = await context.subscriptions.configure<Reply>(
-    id,
-    (subscription, links) => parseChange(bucket, subscription, links, values),
-  );
-  if ("status" in result) return result;
-  if (!("created" in result)) return respondRefusal(result);
-  return await describe(context, bucket, id, 200, { sent: values });
+  const bytes = sizeOfTexts([url, ...Object.values(values)]);
+  return await ifRoom(context, exchange, { id, bytes }, async () => {
+    const result = await context.subscriptions.configure<Reply>(
+      id,
+      (subscription, links) => parseChange(bucket, subscription, links, values),
+    );
+    if ("status" in result) return result;
+    if (!("created" in result)) return respondRefusal(result);
+    return await describe(context, bucket, id, 200, { sent: values });
+  });
 }
 
 /** Creates the stream for events that are given up, unless it exists. Returns why it can't be used. */
@@ -212,14 +234,17 @@ export async function deleteSubscription(
 /** POST …/streams: adds streams by name. */
 export async function linkStreams(
   context: SubscriptionsContext,
-  { request, credentials }: Exchange,
+  exchange: Exchange,
   { bucket, key: id }: Route,
 ): Promise<Reply> {
+  const { request, credentials } = exchange;
   const body = await readJson(context, request);
   if ("status" in body) return body;
   const keys = parseStreams(bucket, body.values["streams"]);
   if (typeof keys === "string") return NOT_VALID(keys);
-  return await relink(context, credentials, bucket, id, keys, true);
+  const link = (): Promise<Reply> => relink(context, credentials, id, keys, true);
+  return await refusalFor(context, credentials, bucket, id, keys) ??
+    await ifRoom(context, exchange, { id, bytes: sizeOfTexts(keys) }, link);
 }
 
 /** DELETE …/streams/{path}: removes a stream that was added by name. */
@@ -230,7 +255,8 @@ export async function unlinkStream(
 ): Promise<Reply> {
   const key = streamKeyOf(bucket, path);
   if (key === undefined) return NOT_VALID("the path is not that of a stream");
-  return await relink(context, credentials, bucket, id, [key], false);
+  return await refusalFor(context, credentials, bucket, id, [key]) ??
+    await relink(context, credentials, id, [key], false);
 }
 
 /** GET …/jwks.json: returns the public keys for verifying webhooks. */
@@ -254,13 +280,10 @@ function rootOf(context: SubscriptionsContext, request: HttpRequest, { bucket }:
 async function relink(
   context: SubscriptionsContext,
   credentials: Credentials | undefined,
-  bucket: string,
   id: string,
   keys: readonly StreamKey[],
   linked: boolean,
 ): Promise<Reply> {
-  const refusal = await refusalFor(context, credentials, bucket, id, keys);
-  if (refusal !== undefined) return refusal;
   const links = keys.map((key) => ({ key, linked }));
   const result = await context.subscriptions.change({ type: "relink", id, links });
   if ("created" in result) {

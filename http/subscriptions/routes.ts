@@ -69,7 +69,7 @@ export const SUBSCRIPTION_ROUTES: Routes<SubscriptionsContext> = {
     POST: {
       purpose: "[Add streams to a subscription](#subscriptions)",
       access: WRITE_CHECKED_BY_ROUTE,
-      stores: "nothing",
+      stores: "elsewhere",
       open: "briefly",
       operation: OPERATION.subscription,
       handle: linkStreams,

@@ -107,9 +107,16 @@ export class BodyReader {
     this.#breaksOffUntilMs = this.#clock.monotonicMs() + BREAK_OFF_MS;
   }
 
-  /** Has the pieces of a body counted while they arrive. */
+  /** Has the pieces of a body counted while they arrive. Earlier counters stay. */
   count(request: HttpRequest, counter: BodyCounter): void {
-    this.#counters.set(request, counter);
+    const first = this.#counters.get(request);
+    this.#counters.set(
+      request,
+      first === undefined ? counter : {
+        onBytes: (bytes) => (first.onBytes(bytes), counter.onBytes(bytes)),
+        onEnd: async (length) => await first.onEnd(length) ?? await counter.onEnd(length),
+      },
+    );
   }
 
   /** Has a body refused with `unauthorized` if it outlasts its token. */

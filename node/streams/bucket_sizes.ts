@@ -1,4 +1,5 @@
 import { type Clock, Recent } from "../../io/mod.ts";
+import { FREE_OVERHEAD_BYTES } from "../../stream/mod.ts";
 import { isUnavailable } from "../routing/cluster.ts";
 import { withDeadline } from "../routing/retry.ts";
 import type { Listings } from "./listing.ts";
@@ -29,6 +30,8 @@ interface Known {
   open: number;
   /** What was open when it asked, so that `bytes` may lack it. */
   openBefore: number;
+  /** The overhead as measured, the accepted overhead that this may lack, and the open part of that. */
+  readonly overhead: { measured: number; added: number; open: number };
   asking: Promise<void> | undefined;
 }
 
@@ -49,25 +52,32 @@ export class BucketSizes {
     this.#listings = listings;
   }
 
-  /** Keeps room for more bytes in an area. Returns undefined if it would get larger than `most`. */
+  /**
+   * Keeps room for more bytes in an area. Returns undefined if it would get larger than `most`.
+   *
+   * @param overhead about how much is stored besides these bytes
+   */
   reserve(
     area: Area,
     bytes: number,
     most: number,
     nowMs: number,
+    overhead: number = 0,
   ): MaybePromise<Release | undefined> {
     const known = this.#known.get(area) ?? this.#begin(area);
     const room = Math.max(0, (known.quota ?? most) - known.bytes);
     const knownMs = Math.min(KNOWN_MS_MAX, Math.max(KNOWN_MS_MIN, room * MS_PER_BYTE));
-    const isSure = known.written + bytes <= (room - known.openBefore) * ROOM_PART ||
+    const { measured, added } = known.overhead;
+    const isLittle = added + overhead <= ((known.quota ?? most) - measured) * ROOM_PART;
+    const isSure = isLittle && known.written + bytes <= (room - known.openBefore) * ROOM_PART ||
       (bytes > room && !known.written && known.isConfirmed);
-    if (isSure && nowMs - known.askedMs < knownMs) return reserve(known, bytes, most);
+    if (isSure && nowMs - known.askedMs < knownMs) return reserve(known, bytes, overhead, most);
     known.asking ??= this.#ask(area, known, ASK_MS_MAX);
     return known.asking.then(() => {
-      const release = reserve(known, bytes, most);
+      const release = reserve(known, bytes, overhead, most);
       if (release !== undefined || known.isConfirmed) return release;
       known.asking ??= this.#ask(area, known, CONFIRM_MS_MAX);
-      return known.asking.then(() => reserve(known, bytes, most));
+      return known.asking.then(() => reserve(known, bytes, overhead, most));
     });
   }
 
@@ -85,6 +95,7 @@ export class BucketSizes {
       written: 0,
       open: 0,
       openBefore: 0,
+      overhead: { measured: -FREE_OVERHEAD_BYTES, added: 0, open: 0 },
       asking: undefined,
     };
     this.#known.set(area, known);
@@ -96,7 +107,7 @@ export class BucketSizes {
   }
 
   async #measure(area: Area, known: Known, msMax: number): Promise<void> {
-    const { written, open } = known;
+    const { written, open, overhead } = known, settled = overhead.added - overhead.open;
     const deadlineMs = this.#clock.monotonicMs() + msMax;
     const found = await withDeadline(
       this.#clock,
@@ -108,16 +119,23 @@ export class BucketSizes {
     known.isConfirmed = isKnown;
     if (isKnown) Object.assign(known, { openBefore: open, quota: found.quota });
     known.written -= written;
+    overhead.measured = isKnown ? found.overhead ?? 0 : overhead.measured + settled;
+    overhead.added -= settled;
     known.askedMs = this.#clock.monotonicMs();
   }
 }
 
-function reserve(known: Known, bytes: number, most: number): Release | undefined {
+function reserve(known: Known, bytes: number, overhead: number, most: number): Release | undefined {
   // A full bucket takes no empty streams either.
-  if (known.bytes + known.openBefore + known.written + Math.max(1, bytes) > (known.quota ?? most)) {
-    return undefined;
-  }
+  const size = known.bytes + known.openBefore + known.written + Math.max(1, bytes);
+  const { measured, added } = known.overhead;
+  if (Math.max(size, measured + added + overhead) > (known.quota ?? most)) return undefined;
   known.written += bytes;
   known.open += bytes;
-  return () => void (known.open -= bytes);
+  known.overhead.added += overhead;
+  known.overhead.open += overhead;
+  return () => {
+    known.open -= bytes;
+    known.overhead.open -= overhead;
+  };
 }

@@ -8,17 +8,9 @@
 import type { CommandResult } from "../../group/mod.ts";
 import { type Clock, Recent } from "../../io/mod.ts";
 import type { MaybePromise, ProposalGate } from "../../shard/mod.ts";
-import {
-  type Command,
-  folderOf,
-  type GroupState,
-  isDraft,
-  positionAt,
-  SERVER_JSON,
-  storedAppend,
-  type StreamKey,
-} from "../../stream/mod.ts";
+import { type Command, folderOf, type GroupState, type StreamKey } from "../../stream/mod.ts";
 import { BucketSizes, type Release } from "./bucket_sizes.ts";
+import { growthOf } from "./growth.ts";
 import type { Listings } from "./listing.ts";
 
 const FOLDERS_MAX = 16_384;
@@ -74,47 +66,19 @@ export class FolderQuotas implements ProposalGate {
   ): MaybePromise<Release | undefined> {
     const bucket = state.streams.get(command.key)?.bucket ?? state.buckets.of(command.key);
     if (!bucket?.policy?.hasQuotas) return NOTHING;
-    const folder = folderOf(command.key), bytes = growthOf(state, command);
-    if (folder === undefined || bytes === undefined) return NOTHING;
+    const folder = folderOf(command.key), growth = growthOf(state, command);
+    if (folder === undefined || growth === undefined) return NOTHING;
     if (this.#versions.get(folder) !== bucket.version) {
       this.#versions.set(folder, bucket.version);
       this.#sizes.forget(folder);
     }
     const most = bucket.policy.folderBytes ?? Infinity;
-    return this.#sizes.reserve(folder, bytes, most, this.#clock.monotonicMs());
-  }
-}
-
-/** About how much a command adds to its folder; undefined if a full folder accepts it. */
-function growthOf(
-  state: GroupState,
-  command: Command & { readonly key: StreamKey },
-): number | undefined {
-  const stream = state.streams.get(command.key);
-  const { start = 0, end = 0 } = "body" in command && command.body?.data || {}, bytes = end - start;
-  if (isDraft(command.key)) return undefined;
-  if (command.type === "create") {
-    if (stream !== undefined || state.paths.get(command.key) !== undefined) return undefined;
-    const { source: key = "", offset, subOffset } = command.fork ?? {},
-      source = state.streams.get(key);
-    if (source === undefined) return bytes;
-    const to = offset === undefined || subOffset ? Infinity : positionAt(source.gaps, offset);
-    return bytes + Math.max(0, source.bytes - source.waitingBytes - Math.max(0, source.tail - to));
-  }
-  if (stream?.softDeleted !== false) return undefined;
-  switch (command.type) {
-    case "append": {
-      const isExempt = command.contentType === SERVER_JSON || command.isQuiet !== undefined;
-      const addsNothing = stream.closed || command.closed && bytes === 0 ||
-        storedAppend(state, command);
-      return isExempt || addsNothing ? undefined : bytes;
-    }
-    case "publish": {
-      const { earliest = 0, snapshot } = stream.rare ?? {};
-      const freed = positionAt(stream.gaps, command.offset) - earliest + (snapshot?.length ?? 0);
-      return command.object.length > freed ? command.object.length - freed : undefined;
-    }
-    case "fold":
-      return stream.rare?.fold === undefined && bytes > 0 ? bytes : undefined;
+    return this.#sizes.reserve(
+      folder,
+      growth.bytes,
+      most,
+      this.#clock.monotonicMs(),
+      growth.overhead,
+    );
   }
 }

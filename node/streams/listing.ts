@@ -10,6 +10,7 @@ import {
 import {
   type BucketPolicy,
   compareUtf8,
+  FREE_OVERHEAD_BYTES,
   type ListedStream,
   type Retention,
 } from "../../stream/mod.ts";
@@ -36,7 +37,10 @@ export interface BucketDescription {
 
 /** What some streams count as, and how much they may store. */
 export interface Size {
+  /** The data or the overhead, whichever is more. */
   readonly bytes: number;
+  /** The overhead beyond what is free, so it can be negative. */
+  readonly overhead?: number;
   readonly quota?: number | undefined;
 }
 
@@ -78,7 +82,7 @@ export class Listings {
   }
 
   /**
-   * What the streams whose keys begin with a prefix take in all groups, with the positions of their inputs.
+   * What the streams whose keys begin with a prefix take in all groups, see `measureStreams()`.
    *
    * @param prefix a bucket and a slash, or more
    */
@@ -89,6 +93,7 @@ export class Listings {
     const bucket = bucketOf(prefix);
     const found = await findBucket(this.#access, bucket);
     if (isUnavailable(found)) return found;
+    let overhead = -FREE_OVERHEAD_BYTES;
     const sizeIn = async (group: number): Promise<number | Unavailable> => {
       let bytes = 0;
       for (let after = "";;) {
@@ -98,6 +103,7 @@ export class Listings {
         const { size, view } = result;
         // Older releases only know the size of the whole bucket.
         bytes += size?.bytes ?? (prefix === `${bucket}/` ? view?.bytes ?? 0 : 0);
+        overhead += size?.overhead ?? 0;
         if (size?.last === undefined) return bytes;
         after = size.last;
         if (slices.isOver) await slices.rest();
@@ -108,7 +114,7 @@ export class Listings {
       if (typeof size !== "number") return size;
       bytes += size;
     }
-    return { bytes };
+    return { bytes: Math.max(bytes, overhead), overhead };
   }
 
   /** Like {@linkcode Listings.sizeOf} for a top-level folder, with its quota. */

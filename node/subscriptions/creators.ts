@@ -31,6 +31,8 @@ export interface SubscriptionCounts {
   readonly exists: boolean;
   /** Those of the creator. */
   readonly own: number;
+  /** Their size, with that of the one with this id. Older releases don't tell. */
+  readonly bytes?: number;
   /** Those in the home group of the id: of the creator, and of everybody. */
   readonly home: { readonly own: number; readonly all: number };
 }
@@ -58,5 +60,6 @@ export async function countSubscriptions(
   const others = isEverywhere ? allGroups(access).filter((other) => other !== group) : [];
   const counts = await Promise.all([group, ...others].map(countIn));
   const { exists, ...home } = counts[0] ?? { exists: false, own: 0, all: 0 };
-  return { exists, home, own: counts.reduce((sum, one) => sum + (one?.own ?? 0), 0) };
+  const bytes = counts.reduce((sum, one) => sum + (one?.bytes ?? 0), 0);
+  return { exists, home, bytes, own: counts.reduce((sum, one) => sum + (one?.own ?? 0), 0) };
 }

@@ -17,6 +17,7 @@ import {
   linkedStreams,
   pendingIn,
   SINCE,
+  sizeOfSubscription,
   viewOf,
 } from "../../stream/mod.ts";
 import { toLeader } from "../rpc/question.ts";
@@ -80,13 +81,16 @@ export const SUBSCRIPTION_QUESTIONS = {
   subscription_count: {
     ...toLeader(
       { id: key, creator: text },
-      record({ all: uint, own: uint, exists: flag }),
+      record({ all: uint, own: uint, exists: flag, bytes: optional(uint) }),
       ({ state: { subscriptions } }, { id, creator }) => {
-        let own = 0;
-        for (const { isDeleted, settings } of subscriptions.all()) {
-          if (!isDeleted && settings.creator === creator) own++;
+        let own = 0, bytes = 0;
+        for (const one of subscriptions.all()) {
+          if (one.isDeleted) continue;
+          const isOwn = one.settings.creator === creator;
+          if (isOwn) own++;
+          if (isOwn || one.id === id) bytes += sizeOfSubscription(one);
         }
-        return { all: subscriptions.size, own, exists: subscriptions.get(id) !== undefined };
+        return { all: subscriptions.size, own, bytes, exists: subscriptions.get(id) !== undefined };
       },
     ),
     since: 10,

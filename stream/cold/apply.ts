@@ -129,6 +129,7 @@ function repackRange(
   state.exportHook?.preserve(stream);
   for (let i = first; i < first + count; i++) state.cold.dropRange(ranges.range(i));
   ranges.replace(first, count, cold);
+  state.recount(stream);
   state.cold.objects.refer(object.number, packedBytes(cold));
   return true;
 }

@@ -58,6 +58,7 @@ interface HotState {
   readonly exportHook: ExportHook | undefined;
   hotBytes: number;
   hotFootprint: number;
+  recount(stream: Stream): void;
 }
 
 /**
@@ -239,7 +240,9 @@ export class ColdState {
     const taken = this.#takeHot(stream, range.to);
     this.refer(stream, range);
     if (this.pinsFlushed) this.pin(range.number, range.at, taken);
-    if (range.from < earliestOf(stream)) this.trim(stream);
+    if (range.from >= earliestOf(stream)) return;
+    this.trim(stream);
+    this.state.recount(stream);
   }
 
   /** Removes the hot data before `to` from a stream. */
@@ -282,6 +285,7 @@ export class ColdState {
   trimUpwards(stream: Stream): void {
     for (let next: Stream | undefined = stream; next !== undefined;) {
       this.trim(next);
+      this.state.recount(next);
       next = next.rare?.fork?.source;
     }
   }

@@ -121,6 +121,7 @@ export const STREAM_FIELDS: Description<Stream, ImportedStream> = {
   ended: derived("an export only has streams that exist"),
   bytes: derived("from the tail, the earliest position, the StreamSnapshot and `waitingBytes`"),
   waitingBytes: derived("counted while the messages for later are read"),
+  overhead: derived("from its other fields"),
   footprint: notReplicated("an estimate, which each replica makes for itself"),
   cachedCursorSets: notReplicated("a cache, filled by the next lookup"),
   exportSeen: notReplicated("each replica counts its own exports"),
@@ -315,6 +316,7 @@ function readFold(
   const { version, ...settings } = own;
   state.folds.use(settings, undefined);
   state.folds.own.add(stream);
+  state.folds.countOwn(stream, settings, 1);
   rare.fold = { version, settings };
 }
 

@@ -87,6 +87,7 @@ export const TABLE_FIELDS: Readonly<Record<string, Readonly<Record<string, Unsto
     quotas: inRecords("quotas"),
     bytes: COUNTED,
     inputBytes: COUNTED,
+    overhead: COUNTED,
   } satisfies Rest<Bucket, RecordOf<"bucket">>,
   BucketIntent: {} satisfies Rest<BucketIntent, RecordOf<"bucket">>,
   Tombstone: {} satisfies Rest<Tombstone, RecordOf<"tombstone">>,

@@ -60,6 +60,8 @@ function applyFold(state: GroupData, command: CommandOf<"fold">): Outcome {
   rareOf(stream).fold = settings && { version, settings: ownSettings(settings) };
   if (settings === undefined) folds.own.delete(stream);
   else folds.own.add(stream);
+  if (settings !== undefined) folds.countOwn(stream, settings, 1);
+  if (old !== undefined) folds.countOwn(stream, old.settings, -1);
   folds.release(old?.settings);
   changeFold(state, stream, before);
   return { ok: "folding", created: settings !== undefined, version, settled: true };

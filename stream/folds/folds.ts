@@ -70,6 +70,8 @@ export class FoldTable {
   /** Streams whose fold has failed. */
   readonly failed = new Set<Stream>();
   #moduleBytes = 0;
+  /** By bucket and digest: how many streams have a module as their own fold. */
+  readonly #ownModules = new Map<string, Map<string, number>>();
 
   /** Whether any stream can have a fold. */
   get any(): boolean {
@@ -129,6 +131,29 @@ export class FoldTable {
     return true;
   }
 
+  /** Notes that a stream gets or loses its own fold. Call this while the module is in use. */
+  countOwn({ bucket: { id } }: Stream, { fold }: FoldSettings, change: 1 | -1): void {
+    if (!this.modules.has(fold)) return;
+    const counts = this.#ownModules.get(id) ?? new Map<string, number>();
+    const count = (counts.get(fold) ?? 0) + change;
+    if (count > 0) counts.set(copyText(fold), count);
+    else counts.delete(fold);
+    if (counts.size > 0) this.#ownModules.set(id, counts);
+    else this.#ownModules.delete(id);
+  }
+
+  /** Returns the digests of the modules that streams of a bucket have as their own folds. */
+  ownModulesIn(bucket: string): Iterable<string> {
+    return this.#ownModules.get(bucket)?.keys() ?? [];
+  }
+
+  /** Returns the size of the modules of some folds. Built-in ones have none. */
+  bytesOf(folds: Iterable<string>): number {
+    let bytes = 0;
+    for (const fold of folds) bytes += this.modules.get(fold)?.bytes.length ?? 0;
+    return bytes;
+  }
+
   /** Adds a module, or a part of it. */
   addModule(digest: string, bytes: Uint8Array, uses: number): void {
     this.#moduleBytes += bytes.length - (this.modules.get(digest)?.bytes.length ?? 0);
@@ -150,6 +175,7 @@ export class FoldTable {
     this.failed.delete(stream);
     if (stream.rare?.fold === undefined) return;
     this.own.delete(stream);
+    this.countOwn(stream, stream.rare.fold.settings, -1);
     this.release(stream.rare.fold.settings);
   }
 

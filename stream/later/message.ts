@@ -26,14 +26,17 @@ export interface WaitingMessage extends MessageId {
 }
 
 /** Memory for a message besides its data and key: the object, its sender and its places in lists. */
-const OVERHEAD_BYTES = 250;
+export const WAITING_OVERHEAD_BYTES = 250;
+/** The length of a sender that this includes. Copies can name longer ones. */
+const SENDER_LENGTH = 22;
 
 /** A call can only have so many arguments. */
 const CHARACTERS_PER_CALL = 8 * 1024;
 
 /** What a message counts as, for memory and for the size of its bucket. */
-export function weighMessage({ data, key }: WaitingMessage): number {
-  return OVERHEAD_BYTES + data.length + (key?.length ?? 0);
+export function weighMessage({ data, key = "", sender = "" }: WaitingMessage): number {
+  return WAITING_OVERHEAD_BYTES + data.length + key.length +
+    Math.max(0, sender.length - SENDER_LENGTH);
 }
 
 /** The order of delivery: by time, then as they were accepted. */

@@ -55,7 +55,7 @@ const PRIVATE: Readonly<Record<string, string>> = {
   ColdState: "pinned heirs",
   CursorTable: "byId gone index withBacklog footprint positionFootprint",
   DeadlineQueue: "idle dated",
-  FoldTable: "moduleBytes",
+  FoldTable: "moduleBytes ownModules",
   Objects: "records condemned watermark highest",
   Paths: "entries reserved errands keyLength",
   Pattern: "head middle tail",
@@ -86,6 +86,9 @@ function privateParts(object: object, state: GroupState): unknown {
   }
   if (object instanceof DeadlineQueue) {
     return [0, 1000, 1e9].map((ms) => object.due(stampMs + ms, 99, stampMs + ms));
+  }
+  if (object instanceof FoldTable) {
+    return Array.from(state.buckets.records(), ({ id }) => [...object.ownModulesIn(id)].sort());
   }
   if (object instanceof Objects) return object.all();
   if (object instanceof Paths) {

@@ -52,8 +52,9 @@ export function applyAppend(state: GroupData, command: AppendStream): Outcome {
   if (refusal !== undefined) return refusal;
 
   state.exportHook?.preserve(stream);
-  const weighsMore = input !== undefined || command.streamSeq !== undefined ||
-    (producer !== undefined && (command.closed || stream.rare?.producers === undefined));
+  const weighsMore = (input !== undefined && stream.rare?.inputs === undefined) ||
+    (command.streamSeq !== undefined && command.streamSeq.length !== last?.length) ||
+    (producer !== undefined && (command.closed || producer.seq === 0));
   state.noteChange(stream);
   if (input !== undefined) state.setInput(stream, copyText(input.input), copyText(input.to));
   if (producer !== undefined) {

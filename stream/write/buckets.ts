@@ -96,6 +96,8 @@ export class Bucket {
   bytes = 0;
   /** Memory for the inputs of these streams. */
   inputBytes = 0;
+  /** What they store besides data, see `overhead.ts`. */
+  overhead = 0;
   /** All streams and some that have ended. The first `#sorted` ones are sorted by key. */
   #members: Stream[] = [];
   #sorted = 0;

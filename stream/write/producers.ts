@@ -85,6 +85,11 @@ export class Producers {
     return this.#states.size;
   }
 
+  /** Returns the length of all ids. */
+  idBytes(): number {
+    return this.bytes - this.size * PRODUCER_OVERHEAD_BYTES;
+  }
+
   /** Adds a producer at the end. Its id must have its own memory. */
   add(state: ProducerState): void {
     this.#states.set(state.id, state);

@@ -1,28 +1,54 @@
 import type { GroupData } from "../group_data.ts";
+import type { Stream } from "../stream.ts";
 import type { StreamKey } from "../types.ts";
 import { inputBytes } from "./inputs.ts";
+import { keptForForks } from "./overhead.ts";
 
 /** Most streams that are measured at once, which takes about a millisecond. */
 export const MEASURED_MAX = 10_000;
 
+/** What some streams take for a quota. */
+export interface Measurement {
+  /** Their size, and the positions of their inputs, which can be appended without any data. */
+  readonly bytes: number;
+  /** See `overhead.ts`. */
+  readonly overhead: number;
+  /** Where to go on, if there may be more streams. */
+  readonly last?: StreamKey | undefined;
+}
+
 /**
- * What the streams whose keys begin with a prefix take for a limit: their size, and the positions of
- * their inputs, which can be appended without any data.
+ * Measures the streams and drafts whose keys begin with a prefix. In a folder, what stays for forks
+ * only counts if one of them is in that folder, because its user can't delete the others.
  *
  * @param after the `last` of the previous result, or empty
- * @returns with `last` if there may be more streams
  */
 export function measureStreams(
-  { buckets }: GroupData,
+  { buckets, folds }: GroupData,
   id: string,
   prefix: string,
   after: string,
-): { readonly bytes: number; readonly last?: StreamKey | undefined } {
+): Measurement {
   const bucket = buckets.get(id);
-  if (bucket === undefined) return { bytes: 0 };
-  if (prefix === `${id}/`) return { bytes: bucket.bytes + bucket.inputBytes };
-  const streams = bucket.list(prefix, after || undefined, MEASURED_MAX);
-  let bytes = 0;
-  for (const stream of streams) bytes += stream.bytes + inputBytes(stream);
-  return { bytes, last: streams[MEASURED_MAX - 1]?.key };
+  if (bucket === undefined) return { bytes: 0, overhead: 0 };
+  if (prefix === `${id}/`) {
+    const overhead = bucket.overhead + folds.bytesOf(folds.ownModulesIn(id));
+    return { bytes: bucket.bytes + bucket.inputBytes, overhead };
+  }
+  const sources = new Set<Stream>(), modules = new Set<string>();
+  let bytes = 0, overhead = 0, count = 0, last: StreamKey | undefined;
+  for (const stream of bucket.inOrder(prefix, after || undefined)) {
+    const { rare } = stream;
+    if (!stream.softDeleted) {
+      bytes += stream.bytes + inputBytes(stream);
+      overhead += stream.overhead - (rare?.forks ? keptForForks(stream) : 0);
+    }
+    if (rare?.fork?.source.key.startsWith(prefix)) sources.add(rare.fork.source);
+    if (rare?.fold !== undefined) modules.add(rare.fold.settings.fold);
+    if (++count < MEASURED_MAX) continue;
+    last = stream.key;
+    break;
+  }
+  for (const source of sources) overhead += keptForForks(source);
+  return { bytes, overhead: overhead + folds.bytesOf(modules), last };
 }

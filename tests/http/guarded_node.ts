@@ -6,6 +6,7 @@
  */
 
 import assert from "node:assert/strict";
+import { hash } from "node:crypto";
 import { PassThrough } from "node:stream";
 import { exportJWK, generateKeyPair, type JWTPayload, SignJWT } from "jose";
 import type { FoldRequest } from "../../folds/mod.ts";
@@ -79,7 +80,10 @@ export class GuardedNode implements AsyncDisposable {
         return { state: messages.at(-1) ?? state, folded: messages.length, skipped: 0 };
       },
       check: (bytes: Uint8Array) =>
-        Promise.resolve({ module: { digest: "0".repeat(64), bytes }, contentType: "text/plain" }),
+        Promise.resolve({
+          module: { digest: hash("sha256", bytes), bytes },
+          contentType: "text/plain",
+        }),
       close: () => {},
     };
     const all = { proxyAllow: UPSTREAMS, ...settings };

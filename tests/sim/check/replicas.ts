@@ -17,6 +17,7 @@ import {
   sliceOf,
 } from "../../../stream/mod.ts";
 import { weighMessage } from "../../../stream/later/message.ts";
+import { overheadOfStream } from "../../../stream/write/overhead.ts";
 import { Violation } from "../violation.ts";
 
 /** The hashes of states are compared each time after this number of entries. */
@@ -127,6 +128,11 @@ export class ReplicaChecker {
       }
       for (const state of [group.state, imported]) {
         for (const bucket of state.buckets.records()) {
+          if (
+            bucket.overhead !== bucket.all().reduce((sum, one) => sum + overheadOfStream(one), 0)
+          ) {
+            throw new Violation("replicas", `the bucket ${bucket.id} has a wrong overhead`);
+          }
           const sizes = bucket.all().filter(({ softDeleted }) => !softDeleted)
             .map(({ tail, rare }) => tail - (rare?.earliest ?? 0) + (rare?.snapshot?.length ?? 0));
           for (const message of state.waiting.byStream.all()) {

@@ -1,0 +1,101 @@
+/**
+ * Estimates what a command adds to its folder. The estimate counts until the folder is measured again.
+ *
+ * @module
+ */
+
+import {
+  type Command,
+  FREE_TEXT_BYTES,
+  type GroupState,
+  isDraft,
+  positionAt,
+  RECORD_BYTES,
+  ROW_BYTES,
+  SERVER_JSON,
+  storedAppend,
+  type StreamKey,
+} from "../../stream/mod.ts";
+import { WAITING_OVERHEAD_BYTES } from "../../stream/later/message.ts";
+import type { Stream } from "../../stream/stream.ts";
+import { INPUT_OVERHEAD_BYTES } from "../../stream/write/inputs.ts";
+
+/** More data, and more of everything else. */
+export interface Growth {
+  readonly bytes: number;
+  readonly overhead: number;
+}
+
+type Create = Extract<Command, { type: "create" }>;
+type Append = Extract<Command, { type: "append" }>;
+
+/** Returns undefined if a full folder accepts the command. */
+export function growthOf(
+  state: GroupState,
+  command: Command & { readonly key: StreamKey },
+): Growth | undefined {
+  const stream = state.streams.get(command.key);
+  const { start = 0, end = 0 } = "body" in command && command.body?.data || {}, bytes = end - start;
+  if (isDraft(command.key) || stream?.softDeleted) return undefined;
+  if (stream === undefined) {
+    return command.type === "create" ? ofNewStream(state, command, bytes) : undefined;
+  }
+  switch (command.type) {
+    case "create": {
+      const overhead = stream.closed || command.replaces ? 0 : producerBytes(command, stream);
+      return overhead > 0 ? { bytes: 0, overhead } : undefined;
+    }
+    case "append": {
+      const isExempt = command.contentType === SERVER_JSON || command.isQuiet !== undefined;
+      return isExempt || stream.closed || storedAppend(state, command)
+        ? undefined
+        : ofAppend(stream, command, bytes);
+    }
+    case "publish": {
+      const { earliest = 0, snapshot } = stream.rare ?? {};
+      const freed = positionAt(stream.gaps, command.offset) - earliest + (snapshot?.length ?? 0);
+      const bytes = Math.max(0, command.object.length - freed),
+        overhead = command.contentType.length;
+      return bytes > 0 || overhead > FREE_TEXT_BYTES ? { bytes, overhead } : undefined;
+    }
+    case "fold":
+      return stream.rare?.fold === undefined && bytes > 0 ? { bytes, overhead: 0 } : undefined;
+  }
+}
+
+function ofNewStream(
+  { streams, paths }: GroupState,
+  command: Create,
+  bytes: number,
+): Growth | undefined {
+  const { key, fork, contentType = "", streamSeq = "" } = command;
+  if (paths.get(key) !== undefined) return undefined;
+  const overhead = RECORD_BYTES + key.length + contentType.length + streamSeq.length +
+    producerBytes(command);
+  const source = fork && streams.get(fork.source);
+  if (fork === undefined || source === undefined) return { bytes, overhead };
+  const to = fork.offset === undefined || fork.subOffset
+    ? Infinity
+    : positionAt(source.gaps, fork.offset);
+  const inherited = source.bytes - source.waitingBytes - Math.max(0, source.tail - to);
+  return { bytes: bytes + Math.max(0, inherited), overhead };
+}
+
+function ofAppend(stream: Stream, command: Append, bytes: number): Growth | undefined {
+  const { closed, input, later, streamSeq = "" } = command,
+    { inputs, lastStreamSeq = "" } = stream.rare ?? {};
+  const isNewInput = input !== undefined && !inputs?.has(input.input);
+  let overhead = producerBytes(command, stream) +
+    Math.max(0, streamSeq.length - lastStreamSeq.length) +
+    (isNewInput ? input.input.length + input.to.length : 0);
+  if (closed && bytes === 0 && overhead <= FREE_TEXT_BYTES) return undefined;
+  if (isNewInput) overhead += INPUT_OVERHEAD_BYTES;
+  if (later !== undefined) overhead += WAITING_OVERHEAD_BYTES + (later.messageKey?.length ?? 0);
+  return { bytes, overhead };
+}
+
+function producerBytes({ producer }: Create | Append, stream?: Stream): number {
+  return producer?.seq === 0 && !stream?.rare?.producers?.get(producer.id)
+    ? ROW_BYTES + producer.id.length
+    : 0;
+}

@@ -1,0 +1,45 @@
+/**
+ * What subscriptions count as for the quota of their creator.
+ *
+ * @module
+ */
+
+import { RECORD_BYTES, ROW_BYTES } from "../write/overhead.ts";
+import type { Subscription } from "./subscriptions.ts";
+
+type Texts = Partial<
+  Pick<
+    Subscription["settings"],
+    "pattern" | "url" | "wakeStream" | "description" | "origin" | "parallel"
+  >
+>;
+
+/** There can be thousands of links, so they are only added up again after a change. */
+const linkSizes = new WeakMap<Subscription, { revision: number; bytes: number }>();
+
+/** Returns the size of a stored subscription. */
+export function sizeOfSubscription(subscription: Subscription): number {
+  const { id, settings, links, revision } = subscription;
+  if (links.size === 0) return sizeOfSettings(id, settings);
+  let known = linkSizes.get(subscription);
+  if (known?.revision !== revision) {
+    linkSizes.set(subscription, known = { revision, bytes: sizeOfTexts(links) });
+  }
+  return sizeOfSettings(id, settings) + known.bytes;
+}
+
+/** Returns the size of a subscription without its links. */
+export function sizeOfSettings(
+  id: string,
+  { pattern, url, wakeStream, description, origin, parallel }: Texts,
+): number {
+  return RECORD_BYTES +
+    sizeOfTexts([id, pattern, url, wakeStream, description, origin, parallel?.deadLetters]);
+}
+
+/** Returns the size of links or settings. Only texts count. */
+export function sizeOfTexts(values: Iterable<unknown>): number {
+  let bytes = 0;
+  for (const value of values) if (typeof value === "string") bytes += ROW_BYTES + value.length;
+  return bytes;
+}

@@ -1,0 +1,59 @@
+/**
+ * The _overhead_ of a stream is what it makes the server keep besides its data: names, headers,
+ * producers, states of folds, and deleted messages that stay for forks.
+ *
+ * A quota limits data and overhead separately, instead of their sum. So ordinary streams, which have
+ * more data than overhead, get every byte of it. Unlike `footprint.ts`, this counts what is stored, not
+ * what it takes in memory. No command's result depends on it.
+ *
+ * @module
+ */
+
+import { earliestOf, type RareParts, type Stream } from "../stream.ts";
+
+/** How much overhead is free, so that even a tiny quota has room for some streams. */
+export const FREE_OVERHEAD_BYTES = 16 * 1024;
+/** How long the texts of a write that closes or shrinks a stream can be, if there is no room. */
+export const FREE_TEXT_BYTES = 256;
+/** A stream or a subscription, without its texts. */
+export const RECORD_BYTES = 100;
+/** An item of a list, such as a producer, without its text. */
+export const ROW_BYTES = 16;
+
+/** Without the module of its fold, which streams share. */
+export function overheadOfStream(stream: Stream): number {
+  const { key, type, rare, ended } = stream;
+  if (ended) return 0;
+  return RECORD_BYTES + key.length + type.text.length + deletedBytes(stream) +
+    (rare === undefined ? 0 : writerBytes(rare) + stateBytes(rare));
+}
+
+/** The part of the overhead that would go if the stream had no forks. */
+export function keptForForks(stream: Stream): number {
+  return stream.softDeleted ? overheadOfStream(stream) : deletedBytes(stream);
+}
+
+function writerBytes({ producers, lastStreamSeq, closedBy, copy }: RareParts): number {
+  let bytes = (lastStreamSeq?.length ?? 0) + (closedBy?.id.length ?? 0);
+  if (producers !== undefined) bytes += producers.size * ROW_BYTES + producers.idBytes();
+  if (copy === undefined) return bytes;
+  for (const { incarnation } of copy.lineage) bytes += ROW_BYTES + incarnation.length;
+  return bytes + copy.note.length;
+}
+
+function stateBytes({ snapshot, folded, spare }: RareParts): number {
+  return (snapshot?.contentType.length ?? 0) + (folded?.stored?.length ?? 0) +
+    (folded?.failure?.detail.length ?? 0) + (spare?.length ?? 0);
+}
+
+/** Data that no longer counts as such, but is still there. What it inherits is its source's. */
+function deletedBytes(stream: Stream): number {
+  const { log, rare, softDeleted, tail } = stream, end = softDeleted ? tail : earliestOf(stream);
+  let bytes = softDeleted && rare ? rare.inputBytes + (rare.snapshot?.length ?? 0) : 0;
+  if (log === undefined || end === 0) return bytes;
+  for (let at = 0, below = log.cold?.indexAt(end) ?? 0; log.cold && at < below; at++) {
+    const { from, to } = log.cold.range(at);
+    bytes += to - from;
+  }
+  return bytes + Math.max(0, Math.min(end, log.end) - log.start);
+}
