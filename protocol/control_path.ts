@@ -1,6 +1,6 @@
 /**
- * Paths that the protocol reserves for subscriptions (protocol §6): `/v1/stream/__ds/…` for all
- * buckets, and `/{bucket}/__ds/…` for one.
+ * Paths that the protocol reserves for subscriptions (protocol §6): `/v1/stream/__ds/…` or
+ * `/v1/state/__ds/…` for all buckets, and `/{bucket}/__ds/…` for one.
  *
  * @module
  */
@@ -9,7 +9,7 @@ import type { ErrorCode } from "./errors.ts";
 import { isReservedBucketId } from "./names.ts";
 import type { Route } from "./path.ts";
 
-const ROOT = "/v1/stream";
+const ROOTS: readonly string[] = ["/v1/stream", "/v1/state"];
 const CONTROL = "/__ds/";
 /** Longest id of a subscription, in characters. */
 const ID_LENGTH_MAX = 256;
@@ -22,8 +22,8 @@ export function parseControlPath(rawPath: string): Route | ErrorCode | undefined
   if (at < 0) return undefined;
   const root = rawPath.slice(0, at);
   const isBucket = root.lastIndexOf("/") === 0 && root.length > 1;
-  if (root !== ROOT && !isBucket) return undefined;
-  const bucket = root === ROOT ? "" : decode(root.slice(1));
+  if (!ROOTS.includes(root) && !isBucket) return undefined;
+  const bucket = isBucket ? decode(root.slice(1)) : "";
   if (bucket === undefined) return "invalid_path";
   // The id of a subscription is `bucket/id`, so the bucket must not contain a slash.
   if (bucket.includes("/")) return "invalid_bucket_id";

@@ -30,6 +30,8 @@ export interface Route {
   readonly flat: boolean;
   /** Decoded offset of a snapshot, for `parseOffset()`, or the name of a file or channel. */
   readonly offset: string;
+  /** Whether the path is below `/v1/state/`, where events are read with their offsets. */
+  readonly isState?: true;
 }
 
 const STREAM = "/{bucket}/{stream}";
@@ -38,6 +40,8 @@ const FLAT_PREFIX = "/v1/stream/";
 const FLAT_BATCH_PREFIX = "/v1/append-batch/";
 /** Other servers have streams at these paths. Ursula's own routes below a stream win. */
 const PLURAL_PREFIX = "/v1/streams/";
+/** Like {@linkcode FLAT_PREFIX}, but routes below the stream `state` of a bucket `v1` win. */
+const STATE_PREFIX = "/v1/state/";
 /** Below `/v1/`, this stays the path of a stream, although there is a route with its name. */
 const LATER_STREAM = "streams/later";
 const PROXY = "/v1/proxy";
@@ -91,7 +95,12 @@ export function parsePath(
   const answer = patterns.has(PROXY) ? proxied(rawPath) : undefined;
   if (answer !== undefined) return answer;
   const route = bucketed(rawPath, found === CODED, patterns);
-  return route === "not_found" && rawPath.startsWith(PLURAL_PREFIX)
+  if (route !== "not_found") return route;
+  if (rawPath.startsWith(STATE_PREFIX)) {
+    const state = flat(STREAM, rawPath, STATE_PREFIX.length, found === CODED);
+    return typeof state === "string" ? state : { ...state, isState: true };
+  }
+  return rawPath.startsWith(PLURAL_PREFIX)
     ? flat(STREAM, rawPath, PLURAL_PREFIX.length, found === CODED)
     : route;
 }

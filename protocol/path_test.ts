@@ -370,3 +370,16 @@ Deno.test("parsePath() finds the stream of a Yjs document", () => {
     ["/v1/yjs", "bucketed v1/yjs"],
   ]);
 });
+
+Deno.test("parsePath() finds streams below /v1/state, and keeps the stream v1/state", () => {
+  check([
+    ["/v1/state/a", "flat _default/a"],
+    ["/v1/state/chats/a%20b/bootstrap", "flat chats/a b/bootstrap"],
+    ["/v1/state/metrics/a", "reserved_name"],
+    ["/v1/state/__ds", "not_found"],
+    ["/v1/state/__ds/jwks.json", "fixed /__ds/jwks.json"],
+    ["/v1/state", "bucketed v1/state"],
+    ["/v1/state/bootstrap", "bootstrap v1/state"],
+    ["/v1/state/snapshot/1", "snapshot 1 of v1/state"],
+  ]);
+});

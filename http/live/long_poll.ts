@@ -12,6 +12,7 @@ import {
   respondError,
   respondFailure,
 } from "../reply.ts";
+import { eventOffsetsOf, eventsBody, STATE_PART_BYTES } from "../state_events/mod.ts";
 import {
   cachedForAWhile,
   etagOf,
@@ -20,6 +21,7 @@ import {
   respondLong,
 } from "../streams/read_reply.ts";
 import {
+  addsOffsets,
   isRevoked,
   msUntilTokenExpires,
   mustReportStart,
@@ -99,6 +101,10 @@ class LongPoll implements FeedReader, LiveReader {
     if (plan.next > plan.from) {
       const replyPlan = replyPlanOf(plan, this.#params);
       const headers = this.#headersOf(replyPlan, this.#nextCursor(this.#context.random.next()));
+      if (addsOffsets(this.#params, plan.facts)) {
+        const body = eventsBody(this.#context, this.#key, plan, replyPlan.next);
+        return this.#reply(respond(200, headers, body));
+      }
       if (replyPlan.next === plan.next) {
         return this.#reply(respond(200, headers, clientBytes(plan)));
       }
@@ -138,12 +144,16 @@ class LongPoll implements FeedReader, LiveReader {
     if (!isNext || bytes === undefined || bytes.length > this.#params.maxBytes) {
       return this.#leaveAndRead();
     }
+    const hasOffsets = addsOffsets(this.#params, facts);
+    if (hasOffsets && bytes.length > STATE_PART_BYTES) return this.#leaveAndRead();
+    const form = this.#params.isState ? "state long-poll" : "long-poll";
     this.#leave();
     try {
       // All readers of a batch share the random number and so the next cursor. This allows caches
       // to combine their requests.
-      const { body, chance } = batch.rendering("long-poll", () => {
-        const stored = facts.json ? jsonArray(bytes) : bytes;
+      const { body, chance } = batch.rendering(form, () => {
+        const messages = hasOffsets ? eventOffsetsOf(this.#plan).add(bytes) : bytes;
+        const stored = facts.json ? jsonArray(messages) : messages;
         return {
           body: new SharedBody(stored, batch.readers > 1),
           chance: this.#context.random.next(),
@@ -153,7 +163,7 @@ class LongPoll implements FeedReader, LiveReader {
       const { from } = this.#params;
       const cut = truncationHeaders(facts, from)[STREAM_TRUNCATED_OFFSET];
       const headers = batch.rendering(
-        `long-poll ${this.#cacheControl()} ${mustReportStart(this.#params)} ${cursor} ${cut}`,
+        `${form} ${this.#cacheControl()} ${mustReportStart(this.#params)} ${cursor} ${cut}`,
         () => this.#headersOf(planOf(facts, batch), cursor),
       );
       this.#reply(respond(200, { ...headers }, body));
@@ -257,7 +267,7 @@ class LongPoll implements FeedReader, LiveReader {
   #headersOf(plan: ReadPlan, cursor: Cursor): HeaderMap {
     const headers = planHeaders(plan, this.#params, this.#exchange.request);
     headers[STREAM_CURSOR] = String(cursor);
-    headers[ETAG] = etagOf(plan);
+    headers[ETAG] = etagOf(plan, this.#params);
     headers[CACHE_CONTROL] = this.#cacheControl();
     return headers;
   }

@@ -21,7 +21,9 @@ import {
   respondError,
 } from "../reply.ts";
 import type { HttpRequest } from "../request.ts";
+import { type EventOffsets, eventOffsetsOf, STATE_PART_BYTES } from "../state_events/mod.ts";
 import {
+  addsOffsets,
   isRevoked,
   msUntilTokenExpires,
   mustReportStart,
@@ -129,6 +131,7 @@ interface LongMessage {
   readonly end: number;
   readonly event: DataEvent;
   readonly text: TextReader;
+  readonly offsets: EventOffsets | undefined;
   /** Position of the next part. */
   at: number;
 }
@@ -194,7 +197,7 @@ export class SseReader implements FeedReader, LiveReader {
     this.#feedSlot = start.feed?.add(this);
     this.#opening = this.#open(plan);
     if (plan.from === 0 || start.form !== "text") this.#textEnd = WHOLE;
-    const first = shortened(plan, context.outgoing.shareBytes);
+    const first = this.#shortened(plan);
     if (this.#isTooLong(plan)) {
       this.#follow();
     } else if (this.#isSimple(first)) {
@@ -229,6 +232,18 @@ export class SseReader implements FeedReader, LiveReader {
     if (this.#form !== "text" || this.#maxBytes <= LINE_BYTES || !hasLongLine(plan)) return false;
     this.#maxBytes = LINE_BYTES;
     return true;
+  }
+
+  get #addsOffsets(): boolean {
+    return addsOffsets(this.#params, this.#facts);
+  }
+
+  /** An event's offset is its end, so with offsets, only a single message can be sent in parts. */
+  #shortened(plan: ReadPlan): ReadPlan {
+    return shortened(
+      plan,
+      this.#addsOffsets ? STATE_PART_BYTES : this.#context.outgoing.shareBytes,
+    );
   }
 
   #follow(): void {
@@ -307,21 +322,24 @@ export class SseReader implements FeedReader, LiveReader {
   }
 
   #textOf(batch: FeedBatch, bytes: Uint8Array): Uint8Array {
+    if (this.#addsOffsets) {
+      return eventOffsetsOf({ facts: this.#facts, from: batch.from }).add(bytes);
+    }
     if (this.#form !== "text" || this.#charset === undefined) return bytes;
     return batch.rendering("utf-8", () => new TextReader(this.#charset).read(bytes, true));
   }
 
   #render(batch: FeedBatch, bytes: Uint8Array): Uint8Array {
     const cursor = this.#nextCursor();
-    return batch.rendering(cursor, () => {
+    return batch.rendering(this.#addsOffsets ? `state ${cursor}` : cursor, () => {
       const nextOffset = offsetText(this.#facts, batch.to);
       const { incarnation } = this.#facts;
       const control = { nextOffset, incarnation, cursor, upToDate: true, closed: batch.closed };
       if (bytes.length === 0) return controlEvent(control);
       const isShortJson = this.#form === "json" && bytes.length <= SHORT_BYTES_MAX;
-      if (isShortJson) return shortJsonEvents(bytes, control);
+      if (isShortJson) return shortJsonEvents(this.#textOf(batch, bytes), control);
       const data = batch.rendering(
-        this.#form,
+        this.#addsOffsets ? "state" : this.#form,
         () => {
           const id = formatEventId(nextOffset, incarnation);
           return dataEvent(this.#textOf(batch, bytes), this.#form, id);
@@ -364,7 +382,7 @@ export class SseReader implements FeedReader, LiveReader {
         if (this.#done) return;
         if (!("plan" in result)) return this.#close();
         if (this.#isTooLong(result.plan)) continue;
-        const plan = shortened(result.plan, outgoing.shareBytes);
+        const plan = this.#shortened(result.plan);
         const isSent = this.#isSimple(plan) ? this.#sendPlan(plan) : await this.#sendLater(plan);
         if (!isSent && (this.#feed?.position ?? 0) <= plan.next) return;
         if (this.#lags) await outgoing.turn(plan.next - plan.from);
@@ -383,8 +401,9 @@ export class SseReader implements FeedReader, LiveReader {
   }
 
   /** Returns the data of a read, with text as UTF-8. */
-  #textIn({ slices }: ReadPlan): Uint8Array {
-    const bytes = joinSlices(slices);
+  #textIn(plan: ReadPlan): Uint8Array {
+    const bytes = joinSlices(plan.slices);
+    if (this.#addsOffsets) return eventOffsetsOf(plan).add(bytes);
     return this.#form === "text" ? new TextReader(this.#charset).read(bytes, true) : bytes;
   }
 
@@ -411,7 +430,8 @@ export class SseReader implements FeedReader, LiveReader {
     const { facts } = plan;
     const event = new DataEvent(this.#form, this.#idAt(end));
     const text = new TextReader(this.#form === "text" ? this.#charset : undefined);
-    this.#long = { facts, end, event, text, at: plan.from };
+    const offsets = this.#addsOffsets ? eventOffsetsOf(plan) : undefined;
+    this.#long = { facts, end, event, text, offsets, at: plan.from };
     this.#sendPart(this.#long, joinSlices(plan.slices));
     return true;
   }
@@ -428,11 +448,12 @@ export class SseReader implements FeedReader, LiveReader {
   }
 
   #sendPart(long: LongMessage, bytes: Uint8Array): void {
-    const { facts, end, event, text } = long;
+    const { facts, end, event, text, offsets } = long;
     long.at += bytes.length;
     const isLast = long.at === end;
     const closed = isLast && facts.closed && end === facts.tail;
-    const part = event.write(this.#continued(text.read(bytes, isLast), closed), isLast);
+    const data = offsets?.add(bytes, end) ?? text.read(bytes, isLast);
+    const part = event.write(this.#continued(data, closed), isLast);
     this.#send(part, isLast ? end : this.#offset);
     if (!isLast) return;
     this.#long = undefined;

@@ -31,7 +31,14 @@ import {
 import type { HttpRequest } from "../request.ts";
 import { bodyBytes } from "../transport/client_bytes.ts";
 import { mayCompress } from "../transport/compress.ts";
-import { incarnationOf, mustReportStart, parseRead, type ReadParams } from "./read_request.ts";
+import {
+  addsOffsets,
+  incarnationOf,
+  mustReportStart,
+  paramsAt,
+  parseRead,
+  type ReadParams,
+} from "./read_request.ts";
 import { retentionHeaders } from "./retention.ts";
 import { parseInputPath } from "./stream_input.ts";
 
@@ -71,8 +78,9 @@ export async function head(
   });
   if (!("plan" in result)) return respondFailure(result);
   const headers = headHeaders(result.plan);
-  const params = parseRead(query, request.headers);
-  if (typeof params === "string") return respond(200, headers);
+  const parsed = parseRead(query, request.headers);
+  if (typeof parsed === "string") return respond(200, headers);
+  const params = paramsAt(route, parsed);
   const { facts: current } = result.plan;
   Object.assign(headers, truncationHeaders(current, params.from));
   // Without the incarnation, the offset can be that of an earlier stream.
@@ -82,7 +90,7 @@ export async function head(
   const found = await measure(context, request, route, params, result.plan);
   if (found === undefined) return respond(200, headers);
   if (params.since === undefined) {
-    const etag = headers[ETAG] = etagOf(found);
+    const etag = headers[ETAG] = etagOf(found, params);
     if (matchesEtag(request.headers.get(IF_NONE_MATCH), etag)) return respond(304, headers);
   }
   const { facts, from, next } = found;
@@ -90,8 +98,9 @@ export async function head(
     headers[STREAM_FIRST_OFFSET] = offsetText(facts, from);
   }
   const length = next > from ? bodyBytes(found, next) : facts.json ? EMPTY_ARRAY_BYTES : 0;
-  // The length of a compressed response is unknown.
-  if (!mayCompress(facts.contentType, length)) headers["content-length"] = String(length);
+  // The length of a compressed response is unknown, and so is that of events with offsets.
+  const isKnown = !mayCompress(facts.contentType, length) && !addsOffsets(params, facts);
+  if (isKnown) headers["content-length"] = String(length);
   return respond(200, headers);
 }
 

@@ -26,6 +26,7 @@ import {
   varyBy,
 } from "../reply.ts";
 import type { HttpRequest } from "../request.ts";
+import { eventsBody, rowsBody } from "../state_events/mod.ts";
 import { bodyBytes, clientBytes, clientSlices } from "../transport/client_bytes.ts";
 import { encodeBody, mayCompress, negotiate } from "../transport/compress.ts";
 import { encode, type Encoding } from "../transport/encoders.ts";
@@ -43,7 +44,7 @@ import {
   respondLong,
   wantsParts,
 } from "./read_reply.ts";
-import { parseRead, type ReadParams } from "./read_request.ts";
+import { addsOffsets, paramsAt, parseRead, type ReadParams } from "./read_request.ts";
 
 /** Entity tag of a response that ends before the end of the stream. */
 const PART_TAG = /:p"/;
@@ -61,7 +62,7 @@ export function read(
   // The response has probably not changed, so only read the data if it has.
   const holdsPart = params.live === undefined && params.since === undefined &&
     PART_TAG.test(headers.get(IF_NONE_MATCH) ?? "");
-  find(context, exchange, route, params, holdsPart);
+  find(context, exchange, route, paramsAt(route, params), holdsPart);
 }
 
 /** @param compares whether to first compare the entity tag, without reading data */
@@ -115,12 +116,16 @@ async function readCompacted(
   const headers = planHeaders(plan, params, request);
   // The messages after the rows may be deleted, so caches always have to ask.
   headers[CACHE_CONTROL] = "no-cache";
-  const etag = headers[ETAG] = etagOf(plan).replace(":0:", ":rows:");
+  const etag = headers[ETAG] = etagOf(plan, params).replace(":0:", ":rows:");
   if (params.live !== undefined && !plan.facts.closed) {
     headers[STREAM_CURSOR] = String(cursorAfter(params.cursor, clock.wallMs(), random.next()));
   }
   if (matchesEtag(request.headers.get(IF_NONE_MATCH), etag)) {
     return exchange.reply(respond(304, headers));
+  }
+  if (addsOffsets(params, facts)) {
+    const rows = found.body instanceof SharedBody ? found.body.bytes : found.body;
+    return exchange.reply(respond(200, headers, rowsBody(context, plan, rows)));
   }
   exchange.replyWith(respondData(context, request, facts.contentType, headers, found.body));
 }
@@ -156,7 +161,7 @@ function respondRead(
   }
   const replyPlan = replyPlanOf(plan, params);
   if (!wantsParts(params, request.headers)) {
-    if (compares && !matchesEtag(request.headers.get(IF_NONE_MATCH), etagOf(replyPlan))) {
+    if (compares && !matchesEtag(request.headers.get(IF_NONE_MATCH), etagOf(replyPlan, params))) {
       return find(context, exchange, route, params);
     }
     return exchange.replyWith(catchUp(context, key, plan, params, request));
@@ -180,7 +185,7 @@ function catchUp(
     headers[CACHE_CONTROL] = "no-store";
     return respond(200, headers, clientBytes(plan));
   }
-  const etag = params.since === undefined ? etagOf(replyPlan) : undefined;
+  const etag = params.since === undefined ? etagOf(replyPlan, params) : undefined;
   if (etag === undefined) {
     headers[CACHE_CONTROL] = "no-store";
   } else {
@@ -193,7 +198,12 @@ function catchUp(
   const { contentType } = plan.facts;
   const isLong = replyPlan.next > plan.next;
   const length = bodyBytes(plan, plan.next);
-  if (etag !== undefined && matchesEtag(request.headers.get(IF_NONE_MATCH), etag)) {
+  const isCached = etag !== undefined && matchesEtag(request.headers.get(IF_NONE_MATCH), etag);
+  if (addsOffsets(params, plan.facts)) {
+    if (isCached) return respond(304, headers);
+    return respond(200, headers, eventsBody(context, key, plan, replyPlan.next));
+  }
+  if (isCached) {
     if (!isLong) negotiate(request, contentType, headers, length);
     return respond(304, headers);
   }

@@ -143,10 +143,11 @@ function urlAt(
 /**
  * The entity tag contains the incarnation, the range, and what the headers say about its end
  * (protocol §5.6, §10.1). After 304, a cache keeps its old headers, so responses with other headers
- * need another tag.
+ * need another tag. So do those below `/v1/state/`, which have other bytes.
  */
-export function etagOf({ facts, from, next, upToDate }: ReadPlan): string {
+export function etagOf({ facts, from, next, upToDate }: ReadPlan, { isState }: ReadParams): string {
   const end = !upToDate ? "p" : facts.closed ? "c" : "u";
   const { incarnation, gaps } = facts;
-  return `"${incarnation}:${offsetAt(gaps, from)}:${offsetAt(gaps, next)}:${end}"`;
+  const form = isState ? "state:" : "";
+  return `"${form}${incarnation}:${offsetAt(gaps, from)}:${offsetAt(gaps, next)}:${end}"`;
 }

@@ -12,15 +12,17 @@ import {
   parseSince,
   parseTimeoutMs,
   type Query,
+  type Route,
   type SinceTime,
   STREAM_INCARNATION,
 } from "../../protocol/mod.ts";
-import type { LastMessages, ReadFrom } from "../../stream/mod.ts";
+import type { LastMessages, ReadFrom, StreamFacts } from "../../stream/mod.ts";
 import type { Credentials } from "../auth/mod.ts";
 import type { Usage } from "../limits/usage.ts";
 import { type Cursor, parseCursor } from "../live/cursor.ts";
 import { isEventSource } from "../live/event_source.ts";
 import type { HttpHeaders } from "../request.ts";
+import { STATE_PART_BYTES } from "../state_events/mod.ts";
 
 /** Maximum length of a response, except for longer messages and `max_bytes=all`. */
 export const RESPONSE_BYTES_MAX = 4 * 1024 * 1024;
@@ -55,6 +57,8 @@ export interface ReadParams {
   readonly hasEnded?: boolean;
   /** Whether the client only sees events, and no comments. */
   readonly isEventSource?: boolean;
+  /** Whether the path is below `/v1/state/`. */
+  readonly isState?: boolean;
   /** Credentials of the client. A live read ends when they expire. */
   readonly credentials?: Credentials | undefined;
   /** Counts for the sender. A live read ends when it has got too many bytes. */
@@ -149,6 +153,18 @@ function parseNewest(
   if (end === undefined || goesOn || isLive) return "invalid_until";
   const bytesMax = maxBytes === Infinity ? undefined : Math.min(maxBytes, RESPONSE_BYTES_MAX);
   return { from: end, last: { messages, bytesMax }, all: false };
+}
+
+/** Adds what follows from the path. */
+export function paramsAt({ isState }: Route, params: ReadParams): ReadParams {
+  if (!isState) return params;
+  const maxBytes = Math.min(params.maxBytes, params.live === "sse" ? STATE_PART_BYTES : Infinity);
+  return { ...params, isState, maxBytes };
+}
+
+/** Whether events of the State Protocol get their offsets. */
+export function addsOffsets({ isState }: ReadParams, { json }: StreamFacts): boolean {
+  return isState === true && json;
 }
 
 /** Whether the client doesn't know where the response begins, so that it must say so. */

@@ -272,7 +272,9 @@ export async function webhookKeys({ keys, clock }: SubscriptionsContext): Promis
 
 /** Returns the URL of the server or bucket, without `/__ds/…`. */
 function rootOf(context: SubscriptionsContext, request: HttpRequest, { bucket }: Route): string {
-  const url = locationOf(request, context.settings.publicUrl);
+  const asked = locationOf(request, context.settings.publicUrl);
+  // The root is stored, and nodes of older releases only serve callbacks below `/v1/stream`.
+  const url = bucket === "" ? asked.replace("/v1/state/__ds/", "/v1/stream/__ds/") : asked;
   const root = bucket === "" ? "/v1/stream" : `/${encodeURIComponent(bucket)}`;
   return url.slice(0, url.indexOf(`${root}/__ds/`)) + root;
 }

@@ -7,7 +7,13 @@
 
 import { cutSlices, joinSlices } from "../../group/mod.ts";
 import { pause } from "../../io/mod.ts";
-import { type ReadPlan, type Slice, sliceOf, type StreamKey } from "../../stream/mod.ts";
+import {
+  type ReadPlan,
+  type Slice,
+  sliceOf,
+  type StreamFacts,
+  type StreamKey,
+} from "../../stream/mod.ts";
 import type { SharedContext } from "../context.ts";
 import { offsetText } from "../offsets.ts";
 
@@ -24,19 +30,35 @@ export type PlanFacts = Pick<ReadPlan, "facts">;
  * @throws if they no longer exist, for example because a snapshot has replaced them
  */
 export async function readOn(
-  { streams, clock, outgoing }: SharedContext,
+  context: SharedContext,
   key: StreamKey,
   { facts }: PlanFacts,
   from: number,
   to: number,
 ): Promise<Uint8Array> {
-  const maxBytes = Math.min(outgoing.shareBytes, to - from);
+  const maxBytes = Math.min(context.outgoing.shareBytes, to - from);
+  return joinSlices(
+    (await planOn(context, facts, { key, from, maxBytes, midMessage: true })).slices,
+  );
+}
+
+/** Like {@linkcode readOn}, but returns a plan, and can also read whole messages. */
+export async function planOn(
+  { streams, clock, outgoing }: SharedContext,
+  facts: StreamFacts,
+  asked: { key: StreamKey; from: number; maxBytes: number; midMessage: boolean },
+): Promise<ReadPlan> {
+  const { key, from, maxBytes, midMessage } = asked;
   const { incarnation } = facts;
-  const request = { key, from, maxBytes, incarnation, midMessage: true, touch: false };
+  const request = { key, from, maxBytes, incarnation, midMessage, touch: false };
   for (let tries = 1;; tries++) {
     const found = streams.read(request);
     const result = found instanceof Promise ? await outgoing.during(maxBytes, found) : found;
-    if ("plan" in result) return joinSlices(result.plan.slices);
+    if ("plan" in result) {
+      // Get the data now, because it could leave memory before the caller continues.
+      void result.plan.slices;
+      return result.plan;
+    }
     const passes = "unavailable" in result && result.unavailable !== "stopping" &&
       result.unavailable !== "cold_damaged";
     if (!passes || tries === TRIES_MAX) {
@@ -105,7 +127,7 @@ export function ownBytes(bytes: Uint8Array): Uint8Array {
  * Converts a part of the stored JSON messages to the same part of the array. There is a comma after
  * each stored message.
  */
-function partOfArray(stored: Uint8Array, isFirst: boolean, isLast: boolean): Uint8Array {
+export function partOfArray(stored: Uint8Array, isFirst: boolean, isLast: boolean): Uint8Array {
   if (!isFirst && !isLast) return stored;
   const array = jsonArray(stored);
   if (!isLast) array[stored.length] = stored[stored.length - 1] as number;

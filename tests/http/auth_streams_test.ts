@@ -206,3 +206,14 @@ Deno.test("a listing only names the source of a fork to those who can read it", 
     assert.deepEqual(await originFor("all"), ["1/copy", "chats/2/output", 5]);
     assert.deepEqual(await originFor("page"), ["1/copy", undefined, undefined]);
   }));
+
+Deno.test("a token has the same rights below /v1/state", () =>
+  given(async (ask) => {
+    for (const id of [1, 2]) await ask("all", "PUT", `/v1/state/chats/${id}/output`, "hello");
+    assert.equal(await ask("page", "GET", "/v1/state/chats/1/output"), "200 hello");
+    for (const method of ["GET", "PUT", "POST", "PATCH", "DELETE"]) {
+      assert.match(await ask("page", method, "/v1/state/chats/2/output"), /^403/);
+    }
+    const fork = { "stream-forked-from": "/v1/state/chats/2/output" };
+    assert.match(await ask("maker", "PUT", "/v1/state/made/1", undefined, fork), /^403/);
+  }));

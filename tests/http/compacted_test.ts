@@ -206,3 +206,18 @@ Deno.test("rows outlive their messages, and a page that was away too long can be
   await again.db.preload();
   assert.deepEqual(again.rows()[0], [{ id: "a", n: 3 }, { id: "b", n: 49 }]);
 });
+
+Deno.test("below /v1/state, all rows have the offset of their end", async () => {
+  for (const length of [1, 100_000]) {
+    const rows = ["a", "b"].map((key) => change("insert", key, { text: "x".repeat(length) }));
+    const path = await given(rows, {}, { "stream-closed": "true" });
+    const state = path.replace("/v1/stream/", "/v1/state/");
+    const { headers, text } = await api.get(state);
+    const offset = headers.get("stream-next-offset");
+    const expected = rows.map((row) => ({ ...row, headers: { ...row.headers, offset } }));
+    assert.deepEqual(JSON.parse(text), expected);
+    const events = (await api.get(`${state}?offset=-1&live=sse`)).text.replaceAll("\ndata:", "");
+    assert.ok(events.includes(`event: data${text}\n`));
+    assert.deepEqual(await read(path), rows);
+  }
+});

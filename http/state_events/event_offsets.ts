@@ -1,0 +1,93 @@
+/**
+ * Adds `headers.offset` to events of the State Protocol. This edits their text, because
+ * `JSON.parse()` would round numbers and sort keys, and needs whole messages.
+ *
+ * @module
+ */
+
+import { Buffer } from "node:buffer";
+import { JsonNesting, membersOf } from "./json_nesting.ts";
+
+/** Longer `headers` get no offset, because they are held in memory until their end. */
+export const HEADERS_BYTES_MAX: number = 64 * 1024;
+
+/** Stored JSON has no white space, so this is the text before the headers of a message. */
+const HEADERS_KEY = /^[{,]"headers":$/;
+const KEY_LENGTH = ',"headers":'.length;
+/** A header that only change events and control events have. */
+const EVENT_HEADER = /^"(?:operation|control)":"/;
+const OFFSET_KEY = '"offset":';
+
+/** Adds offsets to consecutive parts of a JSON stream. */
+export class EventOffsets {
+  readonly #offsetOf: (position: number) => string;
+  readonly #nesting = new JsonNesting();
+  /** Position of the next part. */
+  #position: number;
+  /** The end of the previous parts, in which a key may have begun. */
+  #before = "";
+  /** The beginning of headers that the previous part didn't end. */
+  #held = "";
+
+  /**
+   * @param from position of the first message
+   * @param offsetOf returns the offset for a message that ends at a position
+   */
+  constructor(from: number, offsetOf: (position: number) => string) {
+    this.#position = from;
+    this.#offsetOf = offsetOf;
+  }
+
+  /**
+   * Returns the next part with offsets. Both are in stored form, with a comma after each message.
+   *
+   * @param messageEnd position where its last message ends, if that is after the part
+   */
+  add(stored: Uint8Array, messageEnd: number = this.#position + stored.length): Uint8Array {
+    // Latin-1 has a character for each byte, so a part can end within a character of UTF-8.
+    const part = Buffer.from(stored.buffer, stored.byteOffset, stored.length).toString("latin1");
+    const text = this.#before + this.#held + part, nesting = this.#nesting;
+    const first = text.length - part.length;
+    let result = "", copied = this.#before.length;
+    let opened = this.#held === "" ? undefined : copied;
+    const found: [start: number, end: number][] = [];
+    const endMessage = (position: number): void => {
+      for (const [start, end] of found.splice(0)) {
+        const headers = withOffset(text.slice(start, end), this.#offsetOf(position));
+        result += text.slice(copied, start) + headers;
+        copied = end;
+      }
+    };
+    for (let at = nesting.next(text, first); at >= 0; at = nesting.next(text, at + 1)) {
+      if (nesting.depth === 2 && beginsHeaders(text, at)) {
+        opened = at;
+      } else if (nesting.depth === 1 && opened !== undefined) {
+        if (at - opened < HEADERS_BYTES_MAX) found.push([opened, at + 1]);
+        opened = undefined;
+      } else if (nesting.depth === 0 && text[at] === ",") {
+        endMessage(this.#position + at + 1 - first);
+      }
+    }
+    endMessage(messageEnd);
+    const cut = opened !== undefined && text.length - opened < HEADERS_BYTES_MAX
+      ? opened
+      : text.length;
+    this.#before = text.slice(Math.max(0, cut - KEY_LENGTH), cut);
+    this.#held = text.slice(cut);
+    this.#position += stored.length;
+    return Buffer.from(result + text.slice(copied, cut), "latin1");
+  }
+}
+
+function beginsHeaders(text: string, at: number): boolean {
+  return text[at] === "{" && HEADERS_KEY.test(text.substring(at - KEY_LENGTH, at));
+}
+
+/** Replaces an offset that is there, because apps append events that they have read elsewhere. */
+function withOffset(headers: string, offset: string): string {
+  const members = membersOf(headers);
+  if (!members.some((member) => EVENT_HEADER.test(member))) return headers;
+  const at = members.findLastIndex((member) => member.startsWith(OFFSET_KEY));
+  members[at < 0 ? members.length : at] = `${OFFSET_KEY}"${offset}"`;
+  return `{${members.join(",")}}`;
+}
