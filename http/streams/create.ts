@@ -58,6 +58,9 @@ import {
   type WriteLimits,
 } from "./write_request.ts";
 
+/** Clients that know no buckets, such as that of TanStack AI, create streams at `/streams/{name}`. */
+const IMPLIED_BUCKET = "streams";
+
 type CreateParams = Omit<CreateStream, "type" | "key" | "body" | "reservation">;
 
 /** `PUT`: creates a stream or a fork (protocol §5.1, §4.2). */
@@ -122,7 +125,8 @@ async function createWith(
     : storedBody(bytes, contentType ?? DEFAULT_CONTENT_TYPE);
   if (body !== undefined && "error" in body) return respondError(body.error, {}, body);
   const command: CreateStream = { type: "create", key: route.key, ...params, contentType, body };
-  const result = await context.streams.create(command, route.flat ? "make" : "refuse");
+  const makesBucket = route.flat || route.bucket === IMPLIED_BUCKET;
+  const result = await context.streams.create(command, makesBucket ? "make" : "refuse");
   // A create without a producer changes nothing if the stream exists.
   const existing = fields.ifNoneMatch === undefined ? undefined : existingOf(result);
   if (existing !== undefined) return respondError("precondition_failed", tailHeaders(existing));

@@ -45,3 +45,11 @@ Deno.test("creating streams uses up nothing, whatever comes of it", async () => 
   assert.deepEqual([admission.facts().now, bodies.bytesInFlight], [0, 0]);
   await close();
 });
+
+Deno.test("create() makes the bucket of TanStack AI's streams, and no other", async () => {
+  const { ask, close } = await givenPlane();
+  assert.equal((await ask("PUT", "/streams/runs%2F1", "a")).status, 201);
+  assert.equal(await (await ask("GET", "/v1/stream/streams/runs/1")).text(), "a");
+  assert.equal((await ask("PUT", "/others/runs%2F1")).status, 404);
+  await close();
+});

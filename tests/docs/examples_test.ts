@@ -34,6 +34,7 @@ const PAGES = [
   // Starting PostgreSQL takes as long as five other pages.
   ...isLong ? ["docs/recipes/outbox.md"] : [],
   "docs/recipes/personal-data.md",
+  "docs/recipes/tanstack-ai-runs.md",
   "docs/recipes/tests.md",
   "docs/security.md",
   "docs/subscriptions.md",
