@@ -12,6 +12,7 @@ import {
   feature,
   featureCommand,
   featureStep,
+  policyFeature,
 } from "../testing/feature_steps_test.ts";
 import { history, type Step } from "../testing/history_test.ts";
 import { liveState, MAY_DIFFER } from "../testing/live_state_test.ts";
@@ -110,7 +111,22 @@ function withFailures(parallel: ParallelSettings): Script {
   return script;
 }
 
-/** Returns the states of `testdata/` and one with lost events, each also after a recovery. */
+/** Returns a bucket with a default TTL and quotas, and a stream in it. */
+function withPolicy(): Script {
+  const script = new Script();
+  script.run("use 16\nset demo open 2");
+  for (
+    const policy of [{ ttlSeconds: 60, folderBytes: 9 }, { folder: "demo/kim/", folderBytes: 99 }]
+  ) {
+    script.apply({ type: "intend_bucket", bucket: "demo", action: "retain", policy });
+    const version = script.state.buckets.get("demo")?.intent?.version ?? 0;
+    script.apply({ type: "settle_bucket", bucket: "demo", phase: "open", version });
+  }
+  script.run("put demo/kim/a body=a");
+  return script;
+}
+
+/** Returns the states of `testdata/`, one with lost events and one with a policy, each also after a recovery. */
 async function fixedStates(): Promise<GroupState[]> {
   const states = [0, 1, 2, 3, 4, 5, 6, 7, 8].map((release) => {
     const state = new GroupState({ group: 3, formation: "f", pinsFlushed: true });
@@ -118,6 +134,7 @@ async function fixedStates(): Promise<GroupState[]> {
     return state;
   });
   states.push(withFailures({ concurrency: 2, maxAttempts: 1, deadLetters: "work/k" }).state);
+  states.push(withPolicy().state);
   return [...states, ...await Promise.all(states.map(recovered))];
 }
 
@@ -216,6 +233,10 @@ async function checkHistories(
         const copy = await imported(state, [...pieces, ...running]);
         assert.deepEqual(liveState(copy), expected);
         assert.equal(copy.stateHash(), hash);
+        // This flag may differ, but a leader without it would check no quotas.
+        for (const { policy } of copy.buckets.records()) {
+          assert.ok(copy.mayHaveQuotas || !policy?.hasQuotas);
+        }
         // What an import leaves out, such as the change logs, must not affect later entries.
         const follower = Object.assign(new Script(), { state: copy });
         for (const { command, index, stampMs, outcome } of script.entries.slice(applied)) {
@@ -236,6 +257,12 @@ async function checkHistories(
 Deno.test("GroupState.import() restores drafts, copies and holds that change during the export", async () => {
   const seen = await checkHistories(fc.noBias(copyFeature()), [SINCE.drafts]);
   const fields = ["Bucket.drafts", "RareParts.copy", "CursorSet.held", "Subscription.copyOf"];
+  assert.deepEqual(fields.filter((field) => !seen.has(field)), []);
+});
+
+Deno.test("GroupState.import() restores default TTLs and quotas that change during the export", async () => {
+  const seen = await checkHistories(fc.noBias(policyFeature()), [SINCE.drafts]);
+  const fields = ["Bucket.policy", "Bucket.quotas", "RareParts.hasDefaultTtl"];
   assert.deepEqual(fields.filter((field) => !seen.has(field)), []);
 });
 

@@ -107,6 +107,35 @@ const LIMITS: Maker[] = [
   },
 ];
 
+const POLICIES: Maker[] = [
+  (_, one) => {
+    const bucket = one("demo", "work"), folderBytes = one(undefined, 0, 9);
+    const policy = one(
+      { ttlSeconds: one(undefined, 0, 1, 60), folderBytes },
+      { folder: `${bucket}/${one("kim", "sam")}/`, folderBytes },
+    );
+    return { type: "intend_bucket", bucket, action: "retain", retention: {}, policy };
+  },
+  ({ buckets }, one) => {
+    const bucket = one(...[...buckets.records()].filter(({ intent }) => intent));
+    return bucket?.intent &&
+      { type: "settle_bucket", bucket: bucket.id, phase: "open", version: bucket.intent.version };
+  },
+  ({ index }, one) => ({
+    type: "set_bucket",
+    bucket: one("demo", "work"),
+    phase: "open",
+    version: 2 * index + 1,
+    policy: { ttlSeconds: one(undefined, 1, 60), folderBytes: one(undefined, 9), hasQuotas: true },
+  }),
+  (_, one) => ({
+    type: "create",
+    key: one("demo/wake", "demo/kim/a", "work/k"),
+    contentType: "application/json",
+    closed: false,
+  }),
+];
+
 const later: Maker = (state, one) => {
   const command = append(state, one);
   if (command?.type !== "append") return undefined;
@@ -354,6 +383,9 @@ const FEATURES = {
   copiedHome: [...COPIES.slice(-2), ...HOME, ...HOME],
   copiedLater: [...COPIES, ...LATER],
   holds: [...COPIES, ...CURSORS, ...CURSORS, ...LIMITS],
+  policies: [...POLICIES, ...POLICIES, ...LIMITS],
+  followedPolicies: [...POLICIES, ...POLICIES, ...CURSORS],
+  copiedPolicies: [...POLICIES, ...POLICIES, ...COPIES],
 };
 
 /** The name of a set of steps. */
@@ -362,6 +394,11 @@ export type Feature = keyof typeof FEATURES;
 /** Any set of steps with copies, which need command version 16. */
 export function copyFeature(): fc.Arbitrary<Feature> {
   return fc.constantFrom("drafts", "copiedHome", "copiedLater", "holds", "holds", "holds");
+}
+
+/** Any set of steps with default TTLs and quotas of folders, which need command version 16. */
+export function policyFeature(): fc.Arbitrary<Feature> {
+  return fc.constantFrom("policies", "followedPolicies", "copiedPolicies");
 }
 
 /** Any other set of steps. */

@@ -35,6 +35,7 @@ export const MAY_DIFFER: Readonly<Record<string, readonly string[]>> = {
     "retention",
     "streamBytes",
     "contentTypes",
+    "mayHaveQuotas",
     "exports",
     "exportHook",
     "onReset",
