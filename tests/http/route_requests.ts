@@ -220,8 +220,12 @@ const EXAMPLES: Readonly<Record<string, Readonly<Record<string, Example>>>> = {
   "GET /{bucket}/{stream}/bootstrap": only({ before: withSnapshot }),
   "GET /": only(),
   "GET /{bucket}/streams": only({ query: "limit=10" }),
-  "PUT /{bucket}": only(),
-  "GET /{bucket}": only(),
+  "PUT /{bucket}": {
+    "": {},
+    "with settings": { headers: { "stream-default-ttl": "none", "stream-folder-quota": "1GiB" } },
+    "?folder": { query: "folder=2", headers: { "stream-folder-quota": "1GiB" } },
+  },
+  "GET /{bucket}": { "": {}, "?folder": { query: "folder=packer" } },
   "DELETE /{bucket}": only({ status: 409 }),
   "POST /{bucket}/{stream}/later": {
     "": { headers: { ...TEXT, "stream-deliver-at": "2999-01-31T12:00:00Z" }, body: "x" },
@@ -269,6 +273,7 @@ const EXAMPLES: Readonly<Record<string, Readonly<Record<string, Example>>>> = {
   },
   "GET /__ursula/copy/changes": only(),
   "GET /__ursula/copy/subscriptions": only({ before: withSubscription }),
+  "GET /__ursula/copy/quotas": only(IN_BUCKET),
   "GET /__ursula/copy/resume": only(IN_BUCKET),
   "POST /__ursula/copy/resume": only(IN_BUCKET),
   "GET /__ursula/copy/transfers": only(),
