@@ -11,6 +11,9 @@ import { DEFAULT_BUCKET } from "./names.ts";
 export const COPY_DRAFT = "stream-copy-draft";
 /** Creates a subscription as a held copy: `GENERATION DIGEST SOURCE`. */
 export const COPY_OF = "stream-copy-of";
+
+/** With this suffix of `SOURCE`, a subscription that is in use becomes a held copy, too. */
+export const DEMOTED = "+demoted";
 /** How long an unfinished restore keeps its backup, and can be continued without naming it. */
 export const RESTORE_HOLD_MS: number = 24 * 3_600_000;
 
@@ -90,6 +93,8 @@ export interface CapturedStream extends StreamDescription {
   readonly as_of: string;
   readonly created_ms: number;
   readonly written_ms: number;
+  /** If its last writes were deliveries of scheduled messages: `written_ms` and the tail before them. */
+  readonly before_deliveries?: { readonly ms: number; readonly tail: number } | undefined;
   /** Equals `written_ms` if it is a copy that only has what its source has. */
   readonly copied_ms?: number | undefined;
   /** With a TTL: when it was last used. */

@@ -131,6 +131,7 @@ function weighRare(rare: RareParts): number {
   if (producers !== undefined) bytes += MAP_BYTES;
   if (inputs !== undefined) bytes += MAP_BYTES;
   if (closedBy !== undefined) bytes += PART_BYTES + textBytes(closedBy.id);
+  if (rare.beforeDeliveries !== undefined) bytes += ENTRY_BYTES;
   if (rare.copy !== undefined) {
     bytes += PART_BYTES + textBytes(rare.copy.note);
     for (const { incarnation } of rare.copy.lineage) bytes += ENTRY_BYTES + textBytes(incarnation);

@@ -85,6 +85,8 @@ export class RareParts {
   /** Deadline in the deadline queue. Not replicated. */
   queuedMs = 0;
   lastStreamSeq: string | undefined = undefined;
+  /** Set while its last writes are deliveries: `lastWriteAtMs` and the tail before them. For failbacks. */
+  beforeDeliveries: { readonly ms: number; readonly tail: number } | undefined = undefined;
   producers: Producers | undefined = undefined;
   inputs: Inputs | undefined = undefined;
   /** Memory for all inputs. */
@@ -299,4 +301,10 @@ export class ContentTypes {
 /** Returns an error with the facts of the stream. */
 export function refuse(refused: Refusal, stream: Stream): Extract<Outcome, { refused: unknown }> {
   return { refused, facts: factsOf(stream) };
+}
+
+/** Notes a write that isn't the delivery of a scheduled message. */
+export function markWritten(stream: Stream, nowMs: number): void {
+  stream.lastWriteAtMs = nowMs;
+  if (stream.rare !== undefined) stream.rare.beforeDeliveries = undefined;
 }

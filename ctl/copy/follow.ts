@@ -90,17 +90,22 @@ export class Follower {
    * @param begin runs until it has succeeded once
    */
   async run(overwrites: boolean, begin: () => Promise<void>, isOver: () => boolean): Promise<void> {
-    let trouble: string | undefined, hasBegun = false;
+    let trouble: string | undefined, hasBegun = false, hasCaughtUp = false;
     this.#overwrites = overwrites;
     for (;; await pause(isOver() ? 0 : PAUSE_MS)) {
-      const isLast = isOver(), isFirst = this.#completeMs === undefined;
+      const isLast = isOver(), isFirst = !hasCaughtUp;
       try {
         if (!hasBegun) await begin();
         hasBegun = true;
+        const { cursorDelay, history } = this.#job;
+        // Nobody can fail over to a standby that has never caught up.
+        cursorDelay.isEnabled = !isLast && (!isFirst || history?.isPair === true);
         await this.#round();
         // From now on, the target's streams may be in use, because somebody has switched to it.
         this.#overwrites = false;
         if (isLast) return await this.#check();
+        if (isFirst && !cursorDelay.isEmpty) await this.#round();
+        hasCaughtUp = true;
         if (isFirst) await this.#screen.line("caught up; following until you press Ctrl-C");
         else if (trouble !== undefined) await this.#screen.note("following again");
         trouble = undefined;
@@ -128,11 +133,15 @@ export class Follower {
   async #round(): Promise<void> {
     const job = this.#job, { history, options: { report } } = job;
     const beganMs = performance.now(), created = report.created;
+    job.cursorDelay.beginRound();
     const changes = await this.#poll();
     await this.#visit([...this.#failed.values()]);
     await this.#visitChanged();
     while (this.#needsSweep || this.#swept) await this.#sweep();
     if (changes === undefined) await this.#list();
+    await job.cursorDelay.endRound((names) =>
+      this.#visit(names.map((name) => ({ name, version: "" })))
+    );
     this.#completeMs = beganMs;
     if (this.#source.isNamed) return;
     if (changes) history?.advance(changes.cluster, changes.times, this.#failed.size > 0);

@@ -21,6 +21,7 @@ import { CallError } from "../client.ts";
 import { messageOf } from "../errors.ts";
 import { retrying } from "../retry.ts";
 import { compareCopy } from "./compare.ts";
+import { CursorDelay } from "./cursor_delay.ts";
 import { streamsIn } from "./listing.ts";
 import type { Renaming } from "./place.ts";
 import { isOutage, unless } from "./remote.ts";
@@ -64,6 +65,7 @@ export interface JobOptions {
 export class CopyJob {
   readonly options: JobOptions;
   readonly subscriptions: SubscriptionCopy;
+  readonly cursorDelay: CursorDelay = new CursorDelay();
   /** The time of each group of the target when the command began. Without it, nothing is overwritten. */
   beganMs: readonly number[] = [];
   /** Only for a source that is a server. */

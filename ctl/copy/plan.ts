@@ -5,7 +5,7 @@
  */
 
 import { type CapturedStream, formatOffset, type LineageSegment } from "../../protocol/mod.ts";
-import { isUntouched, type Progress, progressOf } from "./progress.ts";
+import { isUntouched, noteOf, type Progress, progressOf } from "./progress.ts";
 import { Conflict, lostMessages, type SourceDescription } from "./source.ts";
 
 /** What to do. */
@@ -41,9 +41,11 @@ export function planFor(
   const progress = progressOf(present), isOwn = progress?.origin === origin;
   const isCopy = progress?.incarnation === source.incarnation && (isOwn || isExact);
   if (isCopy && isUntouched(present, progress)) return continuing(source, progress);
-  if (isOwn && mirrors && isUntouched(present, progress)) return { is: "replace" };
 
   const shared = sharedLength(source, present) ?? -1, { tail_position: tail, closed } = present;
+  const isAncestor = isCopyOf(source, present) && shared === tail;
+  if (isOwn && mirrors && isUntouched(present, progress) && !isAncestor) return { is: "replace" };
+  if (shared < tail && hasOnlyDelivered(present, source, shared)) return { is: "replace" };
   if (isCopy && source.offsets === undefined) {
     return leaving(source, present, hasAll(source, progress));
   }
@@ -59,6 +61,17 @@ export function planFor(
   }
   if ((isCopy || isOwn) && progress.tail > shared) throw lostMessages();
   return leaving(source, present, shared === source.tail_position);
+}
+
+/** Whether an old primary has only delivered scheduled messages that its standby has taken over. */
+function hasOnlyDelivered(
+  present: CapturedStream,
+  source: SourceDescription,
+  shared: number,
+): boolean {
+  const { before_deliveries: before } = present, isInUse = source.written_ms !== source.copied_ms;
+  return before !== undefined && isInUse && isCopyOf(source, present) && before.tail <= shared &&
+    before.ms === noteOf(source).writtenMs;
 }
 
 function continuing(source: SourceDescription, from: Progress): Plan {

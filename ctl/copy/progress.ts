@@ -7,6 +7,7 @@
 
 import { createHash } from "node:crypto";
 import type { StreamDescription } from "../../protocol/mod.ts";
+import type { SourceDescription } from "./source.ts";
 
 /** See the top of this file. */
 export interface Progress {
@@ -63,7 +64,7 @@ export interface Note {
   readonly run?: string | undefined;
   /** Of the source's state, if the copy has all of it. */
   readonly digest?: string | undefined;
-  /** The source's `as_of` and `written_ms` when it last had all. */
+  /** The source's `as_of` and {@linkcode acceptedMsOf} when it last had all. */
   readonly asOf?: string | undefined;
   readonly writtenMs?: number | undefined;
 }
@@ -81,4 +82,9 @@ export function noteOf({ note = "" }: { readonly note?: string | undefined }): N
     asOf,
     writtenMs: written === undefined ? undefined : parseInt(written, 36),
   };
+}
+
+/** When a stream has last accepted a write. Deliveries of scheduled messages don't count. */
+export function acceptedMsOf(stream: SourceDescription): number | undefined {
+  return stream.before_deliveries?.ms ?? stream.written_ms;
 }

@@ -23,7 +23,7 @@ const ROWS_PER_STEP = 2_000;
 export interface ScheduleChange {
   readonly cancelled: readonly CopiedMessage[];
   readonly scheduled: readonly CopiedMessage[];
-  /** Whether some stay that the source lacks. */
+  /** Whether changes of the target's own users stay. */
   readonly keepsOwn?: boolean;
 }
 
@@ -38,7 +38,8 @@ export function digestOf(
 ): string {
   const { incarnation, tail_offset, closed, written_ms, touched_ms, seq, work } = source;
   const facts = [incarnation, tail_offset, closed, written_ms, touched_ms, seq, work !== undefined];
-  return createHash("sha256").update(JSON.stringify([facts, scheduled.map(idOf), cursors]))
+  const ids = scheduled.map((message) => [idOf(message), message.held]);
+  return createHash("sha256").update(JSON.stringify([facts, ids, cursors]))
     .digest("base64url").slice(0, 12);
 }
 

@@ -17,6 +17,7 @@ import { CliError } from "../errors.ts";
 import { inBatches, NO_MESSAGES, type Piece, skipping, upTo } from "./pieces.ts";
 import { isCopyOf, type Original, planFor } from "./plan.ts";
 import {
+  acceptedMsOf,
   formatNote,
   formatProgress,
   type Note,
@@ -25,6 +26,7 @@ import {
   progressOf,
 } from "./progress.ts";
 import { ownLimitsOf, type RetentionRule } from "./retention.ts";
+import { NO_CHANGE, scheduleChange, scheduleConflict } from "./schedule.ts";
 import { Changed, Conflict, lostMessages, type SourceStream } from "./source.ts";
 import {
   digestOf,
@@ -43,6 +45,8 @@ export interface StreamCopyOptions {
   readonly source: SourceStream & Original;
   readonly scheduled: readonly CopiedMessage[];
   readonly cursors: readonly TargetCursor[];
+  /** Returns what to store instead of `cursors` for now, see `cursor_delay.ts`. */
+  readonly delayedCursors: () => readonly TargetCursor[] | undefined;
   readonly target: Target;
   /** In the target. */
   readonly name: string;
@@ -79,7 +83,7 @@ export class StreamCopy {
       run,
       digest: digestOf(description, scheduled, open.map((one) => ({ ...one, exact: undefined }))),
       asOf: description.work && description.as_of,
-      writtenMs: description.written_ms,
+      writtenMs: acceptedMsOf(description),
     };
   }
 
@@ -129,7 +133,7 @@ export class StreamCopy {
     const copy = new TargetStream(target, name, present, false), before = noteOf(present);
     const isCurrent = before.digest === this.#note.digest && from.origin === source.origin;
     const known = isCurrent ? [] : await target.scheduledOf(name, present, false);
-    const change = this.#scheduleChange(present, known);
+    const change = isCurrent ? NO_CHANGE : scheduleChange(description, scheduled, present, known);
     const limits = ownLimitsOf(description, await target.bucketOf(name), retention);
     await copy.adoptSettings(source, present, limits);
     const isSameSource = isCopyOf(present, description);
@@ -141,7 +145,7 @@ export class StreamCopy {
     await copy.adoptSnapshot(source, present);
     const delivered = storedBytesOf(change.cancelled, description.content_type);
     const hasNews = !isCurrent && (end.tail - from.tail !== delivered ||
-      end.closed !== from.closed || without(scheduled, known).length > 0);
+      end.closed !== from.closed || without(change.scheduled, known).length > 0);
     return { hasOtherOffsets: this.#hasOtherOffsets(end, copy.shift), hasNews };
   }
 
@@ -151,7 +155,7 @@ export class StreamCopy {
     const { description } = source, before = noteOf(present);
     const copy = new TargetStream(target, name, present, false);
     const isFailback = isLive && isCopyOf(description, present);
-    const isWritten = (before.writtenMs ?? description.written_ms) !== description.written_ms;
+    const isWritten = before.writtenMs !== undefined && before.writtenMs !== this.#note.writtenMs;
     const { tail_offset: offset, tail_position: tail = progressOf(present)?.tail ?? 0 } =
       description;
     const end = { ...this.#start, offset, tail, closed: description.closed };
@@ -189,29 +193,13 @@ export class StreamCopy {
     const isSameSnapshot = description.base?.content_type === undefined ||
       description.base.position === draft.base?.position;
     // The producers of a newer backup could be ahead of this one's scheduled messages.
-    const isUsable = (noteOf(draft).writtenMs ?? 0) <= (description.written_ms ?? 0) &&
+    const isUsable = (noteOf(draft).writtenMs ?? 0) <= (this.#note.writtenMs ?? 0) &&
       (draft.progress === undefined && !draft.fold ||
         await target.hasFoldFor(name, draft, source)) &&
       (draft.progress === undefined || isSameSnapshot) &&
       draft.first_position <= description.first_position && continues(source, draft);
     if (isUsable) return draft;
     await target.discardDraft(name, draft.incarnation);
-  }
-
-  /** Messages that aren't held belong to the target's own users, unless the source has seen them. */
-  #scheduleChange(present: CapturedStream, known: readonly CopiedMessage[]): ScheduleChange {
-    const { source: { description }, scheduled } = this.#options;
-    const isFailback = isCopyOf(description, present), surplus = without(known, scheduled);
-    const isSeen = present.written_ms === present.copied_ms ||
-      isFailback && noteOf(description).writtenMs === present.written_ms;
-    if (isFailback && !isSeen && surplus.some(({ held }) => !held)) throw scheduleConflict();
-    const own = new Set(isSeen ? [] : surplus.filter(({ held }) => !held).map(({ key }) => key));
-    return {
-      cancelled: surplus.filter(({ held }) => held || isSeen),
-      scheduled: without(scheduled, known.filter(({ held }) => held))
-        .filter(({ key }) => key === undefined || !own.has(key)),
-      keepsOwn: own.size > 0,
-    };
   }
 
   /** Writes the messages up to the described tail, and the state together with the last of them. */
@@ -222,7 +210,8 @@ export class StreamCopy {
     notes: { readonly before: Note; readonly after: Note },
     publish?: CopyPublication,
   ): Promise<Progress> {
-    const { source, cursors, keepsIds, isLive: live, wakes, onPiece } = this.#options;
+    const { source, keepsIds, isLive: live, wakes, onPiece } = this.#options;
+    const delayed = this.#options.delayedCursors(), cursors = delayed ?? this.#options.cursors;
     const { history, closed, seq, work, tail_position = Infinity, tail_offset } =
       source.description;
     let progress = { ...from, origin: source.origin };
@@ -248,7 +237,8 @@ export class StreamCopy {
     let last = NO_MESSAGES;
     const pieces = skipping(source.read(from.offset), from.skip);
     for await (const piece of inBatches(upTo(pieces, tail_position - from.tail, tail_offset))) {
-      if (last !== NO_MESSAGES) await store(last);
+      if (last.bytes.length > 0) await store(last);
+      else if (last.offset !== undefined) progress = { ...progress, offset: last.offset, skip: 0 };
       last = piece;
     }
     const isShort = tail_position < Infinity && progress.tail + last.bytes.length !== tail_position;
@@ -256,7 +246,8 @@ export class StreamCopy {
       throw lostMessages();
     }
     const parts = partsOf(work, change);
-    const end = { note: formatNote(notes.after), closed, closed_by: work?.closed_by, publish };
+    const note = formatNote({ ...notes.after, ...delayed && { digest: undefined } });
+    const end = { note, closed, closed_by: work?.closed_by, publish };
     for (const [at, part] of parts.entries()) {
       await store(at === 0 ? last : NO_MESSAGES, {
         seq,
@@ -283,8 +274,4 @@ function continues(source: Original, draft: CapturedStream): boolean {
     if (error instanceof Conflict) return false;
     throw error;
   }
-}
-
-function scheduleConflict(): Conflict {
-  return new Conflict("both sides have changed it, and their scheduled messages differ");
 }

@@ -12,6 +12,7 @@ import {
   type CopiedSubscription,
   COPY_OF,
   DEFAULT_BUCKET,
+  DEMOTED,
   STREAM_MAX_BYTES,
   streamIdOf,
 } from "../../protocol/mod.ts";
@@ -52,6 +53,8 @@ export class SubscriptionCopy {
   #copies = new Map<string, CopiedSubscription>();
   /** By id: the last revision in the source that was dealt with. */
   readonly #revisions = new Map<string, number>();
+  #originals = new Map<string, CopiedSubscription>();
+  #role: "copy" | "demoting" | "demoted" = "copy";
   #last: Promise<unknown> = Promise.resolve();
 
   constructor(options: SubscriptionCopyOptions) {
@@ -65,8 +68,24 @@ export class SubscriptionCopy {
     return synced;
   }
 
-  /** Returns the cursors of a stream whose subscriptions the target has. */
-  async cursorsOf(stream: SourceDescription): Promise<TargetCursor[]> {
+  /** When two clusters swap roles: holds the target's subscriptions, so that they follow the source. */
+  async demote(): Promise<void> {
+    this.#role = "demoting";
+    await this.sync();
+    this.#role = "demoted";
+  }
+
+  /** Whether a cursor's subscription in the target is another one than in a backup of that cluster. */
+  isRecreated({ subscription, version }: TargetCursor): boolean {
+    return this.#originals.get(subscription)?.version !== version;
+  }
+
+  /**
+   * Returns the cursors of a stream whose subscriptions the target has.
+   *
+   * @param rewinds whether they also move back for subscriptions that are in use
+   */
+  async cursorsOf(stream: SourceDescription, rewinds: boolean = false): Promise<TargetCursor[]> {
     const { keepsIds, report, isDry } = this.#options;
     const cursors = keepsIds && !isDry ? stream.work?.cursors ?? [] : [];
     const isNew = ({ subscription, revision = 0 }: CopiedCursor): boolean =>
@@ -86,7 +105,8 @@ export class SubscriptionCopy {
         ...cursor,
         revision: undefined,
         version: copy.version,
-        exact: copy.copy_of !== undefined,
+        exact: copy.copy_of?.endsWith(DEMOTED) === false ||
+          rewinds && this.#originals.has(id) && copy.pattern === this.#originals.get(id)?.pattern,
       };
     });
   }
@@ -115,6 +135,12 @@ export class SubscriptionCopy {
       if (outcomes.has(id) || !isFollowed || !copy_of?.startsWith(`${from.cluster}.`)) continue;
       if (present.get(id)?.streams.every((key) => place.includes(key))) await this.#delete(id);
     }
+    for (const { id, copy_of } of this.#role === "copy" ? [] : present.values()) {
+      if (outcomes.has(id) || copy_of || !id.startsWith(place.text)) continue;
+      const why = "only the target has it, so it stays; delete it if the source has deleted it";
+      outcomes.set(id, { is: "kept", why });
+    }
+    this.#originals = new Map(from.subscriptions.map((one) => [one.id, one]));
     this.#copies = outcomes.size > 0 ? await list() : present;
     for (const [id, { is }] of report.subscriptions) {
       if (is !== "omitted") report.subscriptions.delete(id);
@@ -129,7 +155,12 @@ export class SubscriptionCopy {
     present: CopiedSubscription | undefined,
   ): Promise<SubscriptionOutcome> {
     const { place, isDry, report } = this.#options, { id, version, generation, digest } = original;
-    const copyOf = `${cluster}.${version}`, isHeld = present === undefined || !!present.copy_of;
+    const demoted = `${cluster}.${version}${DEMOTED}`;
+    // A source whose subscription is held hasn't taken over.
+    const isDemoted = present?.copy_of === demoted ||
+      this.#role === "demoting" && present !== undefined && !present.copy_of && !original.copy_of;
+    const copyOf = isDemoted ? demoted : `${cluster}.${version}`;
+    const isHeld = present === undefined || !!present.copy_of || isDemoted;
     const streams = [
       ...new Set([
         ...original.streams.filter((key) => place.includes(key)),

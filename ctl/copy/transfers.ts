@@ -79,6 +79,14 @@ export class CopyHistory {
     return this.isFailback || this.#forward.some(({ following }) => following !== undefined);
   }
 
+  /** Whether the source was last a standby of the target, and this copies all of that back. */
+  get swapsRoles(): boolean {
+    const forwardMs = Math.max(0, ...this.#forward.map(({ updated_ms = 0 }) => updated_ms));
+    return this.#backward.some(({ to, following, updated_ms = 0 }) =>
+      following !== undefined && updated_ms > forwardMs && isInPrefix(this.#own.from, to)
+    );
+  }
+
   /** A pass has dealt with all streams that the source had at these times of its groups. */
   advance(cluster: string, times: readonly number[], hasFailures: boolean): void {
     if (cluster !== this.#own.source) return;

@@ -93,8 +93,13 @@ export class Visit {
       throw new Conflict("the target has it from a recovery or a disk, so it can't be continued");
     }
     // An earlier attempt has published it, and the app has gone on from there.
-    const isDone = present !== null && noteOf(present).run === run && plan.is === "leave";
-    if (this.#overwrites && !isDone && (plan.is === "keep" || plan.is === "leave")) {
+    const isDone = present !== null && noteOf(present).run === run && plan.is !== "keep";
+    // Without a new message, an earlier restore can still be ahead with its jobs and its schedule.
+    const { work, messages_for_later } = source.description;
+    const hasState = !!(work?.cursors.length || messages_for_later || present?.messages_for_later);
+    const mayBeAhead = plan.is === "keep" || plan.is === "leave" ||
+      plan.is === "continue" && !isLive && hasState;
+    if (this.#overwrites && !isDone && mayBeAhead) {
       throw new Conflict("it has messages that the source doesn't have");
     }
     return plan;
@@ -111,18 +116,19 @@ export class Visit {
     );
   }
 
-  /** Returns a remark if the target has deleted a stream that it lacks. @throws {Conflict} in a mirror */
+  /** Returns a remark if the target has deleted a stream that it lacks. @throws {Conflict} for a standby */
   #checkRevival(cluster: string, { description }: Opened, there: CapturedPath): string | undefined {
-    const { history, options: { mirrors, report } } = this.#job;
+    const { history, options: { mirrors, report, renaming } } = this.#job;
     const { created_ms = Infinity, ttl = Infinity, has_wakes } = description;
     if (history === undefined || has_wakes || report.outcomeOf(this.#to)?.is === "failed") return;
     const hadIt = history.wasCopied(cluster, this.#listed.name, this.#to, created_ms) ||
       progressOf(description)?.origin === originOf(there.cluster, this.#to);
     if (!hadIt) return;
     const mayHaveExpired = created_ms + ttl * 1_000 <= Date.now();
-    if (mirrors && !this.#overwrites && !mayHaveExpired) {
+    const isUnasked = mirrors || history.isPair && !renaming.from.isStream;
+    if (isUnasked && !this.#overwrites && !mayHaveExpired) {
       throw new Conflict(
-        "it was deleted in the target; delete it in the source, too, or copy it without --follow",
+        "it was deleted in the target; delete it in the source, too, or copy only this stream, without --follow",
         "deleted",
       );
     }
@@ -139,7 +145,8 @@ export class Visit {
       plan.is === "continue" && plan.from.offset === tail_offset;
     const is = plan.is === "replace" ? "replaced" : isComplete ? "unchanged" : "copied";
     const held = plan.is === "leave" ? 0 : description.messages_for_later;
-    const isAhead = plan.is === "leave" && isLive && present && isCopyOf(description, present);
+    const isFailback = isLive && present !== null && isCopyOf(description, present);
+    const isAhead = plan.is === "leave" && (isFailback || this.#overwrites);
     const remark = isAhead ? "it has messages that the source lacks, which stay" : omission;
     if (isDry) {
       const from = plan.is === "continue" ? plan.from.tail : first_position;
@@ -161,8 +168,9 @@ export class Visit {
       throw error;
     });
     if (hasNews && !description.has_wakes) this.#job.news++;
-    const hasHeldJobs = plan.is !== "leave" &&
-      options.cursors.some((one) => hasWork(one, description));
+    const hasHeldJobs = options.cursors.some((one) =>
+      plan.is === "leave" ? isFailback : hasWork(one, description)
+    );
     const outcome = { is, held, hasHeldJobs, hasOtherOffsets, remark } as const;
     if (mirrors) return outcome;
     // If the comparison has to be retried, the stream is no longer new.
@@ -173,13 +181,22 @@ export class Visit {
 
   /** The stream still exists, but a subscription that was deleted needs its cursor back. */
   async #keep({ description }: Opened, present: CapturedStream | null): Promise<Outcome> {
-    const cursors = (await this.#job.subscriptions.cursorsOf(description))
-      .filter((cursor) => cursor.exact && present && hasWork(cursor, present));
-    if (present === null || cursors.length === 0) return { is: "kept" };
+    const { subscriptions } = this.#job, all = await subscriptions.cursorsOf(description);
+    const cursors = all.filter((cursor) => cursor.exact && present && hasWork(cursor, present));
+    const skipped = all.find((cursor) =>
+      !cursor.exact && hasWork(cursor, description) && subscriptions.isRecreated(cursor)
+    );
+    const remark = skipped && present?.revision === description.revision
+      ? `the subscription ${
+        skipped.subscription.replace(/^\//, "")
+      } is newer than the backup, and doesn't get the jobs that were open; ` +
+        "to run them, delete it once it is idle, and restore again"
+      : undefined;
+    if (present === null || cursors.length === 0) return { is: "kept", remark };
     const { progress = "none", note = "" } = present;
     await new TargetStream(this.#job.options.target, this.#to, present, false)
       .step(NO_MESSAGES, { progress, note, cursors, shared: true });
-    return { is: "kept", hasHeldJobs: true };
+    return { is: "kept", hasHeldJobs: true, remark };
   }
 
   async #optionsFor(
@@ -187,7 +204,7 @@ export class Visit {
     opened: Opened,
     present: CapturedStream | null,
   ): Promise<StreamCopyOptions> {
-    const { options, subscriptions } = this.#job;
+    const { options, subscriptions, cursorDelay } = this.#job;
     // The source was only asked for what has changed since the last copy, which may be another's.
     const isPartial = options.isLive && present !== null && noteOf(present).asOf !== undefined &&
       (plan.is === "replace" || !isCopyOf(present, opened.description));
@@ -195,11 +212,20 @@ export class Visit {
     if (source?.description.incarnation !== opened.description.incarnation) {
       throw new Changed("the source has replaced it");
     }
+    const { description } = source;
+    // The last copy had no cursors, so the target's workers have skipped its open jobs.
+    const rewinds = plan.is === "continue" && present !== null && isCopyOf(present, description) &&
+      noteOf(present).asOf === undefined && !isCopyOf(description, present);
+    const cursors = options.wakes ? [] : await subscriptions.cursorsOf(description, rewinds);
     return {
       ...options,
       source,
       scheduled: await source.scheduled(),
-      cursors: options.wakes ? [] : await subscriptions.cursorsOf(source.description),
+      cursors,
+      delayedCursors: () =>
+        rewinds
+          ? undefined
+          : cursorDelay.substitute(this.#listed.name, description.incarnation, cursors),
       name: this.#to,
       onPiece: ({ bytes, lengths }) => {
         options.report.add(lengths.length, bytes.length);

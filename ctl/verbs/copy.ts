@@ -132,6 +132,7 @@ async function begin(
     }
     const known = await target.supported(transfersIn(target.remote, renaming.to));
     job.history = new CopyHistory(target.remote, renaming, known, await source.transfers());
+    if (job.history.swapsRoles && !source.isNamed) await job.subscriptions.demote();
     if (mirrors && !source.isNamed) await job.history.store(true);
   });
 }
@@ -207,6 +208,9 @@ async function follow(
     throw new CliError(`the copy is not complete (${follower.status}): ${messageOf(error)}`);
   } finally {
     clearInterval(timer);
+  }
+  for (const what of report.omissions) {
+    await screen.note(`before you switch: this leaves out ${what}`);
   }
   await screen.line(
     report.isComplete

@@ -54,6 +54,7 @@ export function captureStream(
       .map((number) => number.toString(36)).join("-"),
     created_ms: stream.createdAtMs,
     written_ms: stream.lastWriteAtMs,
+    before_deliveries: rare?.beforeDeliveries,
     copied_ms: rare?.copy?.writtenMs,
     touched_ms: rare?.ttlSeconds === undefined ? undefined : rare.touchedMs,
     oldest_ms: oldestMsOf(stream),

@@ -133,6 +133,7 @@ const CHANGED_IN_10 = new Set<Command["type"]>([
 /** Returns the lowest command version whose rules support everything in a command. */
 export function versionFor(command: Command): number {
   if (isNewIn16(command)) return SINCE.drafts;
+  if (command.type === "deliver" || command.type === "cancel_message") return SINCE.drafts;
   if (command.type === "subscribe") return SINCE.subscriptionReserve;
   if (command.type === "open_cursors" || command.type === "relink_cursors") {
     return SINCE.countingLostLetters;

@@ -78,11 +78,22 @@ function install(
   const first = earliestOf(stream), { tail } = stream;
   // Workers of the target may be ahead of the source's, and a cursor never moves back.
   const own = copied.exact ? 0 : positionOf(cursorSet, stream) ?? from;
-  if (cursorSet.cursors.get(stream)?.claimedBy && own >= copied.position) return;
+  const cursor = cursorSet.cursors.get(stream), table = cursorSet.queue?.letters;
+  if (cursor !== undefined && !copied.exact && own >= copied.position) {
+    const ends = new Set(copied.letters.map(({ to }) => to));
+    const resolves = [...table?.of(stream) ?? []].some(({ to }) =>
+      to <= copied.position && !ends.has(to)
+    );
+    // A source without news, such as a stale one, must not stop the target's workers.
+    if (cursor.claimedBy || from === tail && !resolves) return;
+  }
+  // The target has finished the other events itself.
+  const open = copied.letters.filter(({ to, replay }) =>
+    to > own || replay || table?.get(stream, to)
+  );
   const position = Math.min(tail, Math.max(first, own, copied.position));
-  const table = cursorSet.queue?.letters;
   const letters: OpenLetter[] = [
-    ...copied.letters.map(({ from, to, retried, replay, incarnation, offset }) => ({
+    ...open.map(({ from, to, retried, replay, incarnation, offset }) => ({
       from: Math.max(from, first),
       to,
       sinceMs: table?.get(stream, to)?.sinceMs ?? stampMs,

@@ -8,7 +8,15 @@ import type { CommandOf } from "../commands.ts";
 import type { GroupData } from "../group_data.ts";
 import { messageEnds } from "../hot/message_ends.ts";
 import type { Outcome } from "../outcomes.ts";
-import { earliestOf, factsOf, rareOf, refuse, sameMediaType, Stream } from "../stream.ts";
+import {
+  earliestOf,
+  factsOf,
+  markWritten,
+  rareOf,
+  refuse,
+  sameMediaType,
+  Stream,
+} from "../stream.ts";
 import type { Body } from "../types.ts";
 import { close } from "../write/append.ts";
 import { INPUTS_PER_STREAM_MAX } from "../write/inputs.ts";
@@ -140,7 +148,7 @@ function markCopy(state: GroupData, stream: Stream, manifest: Manifest): void {
   state.setInput(stream, COPY_INPUT, manifest.progress);
   if (rare.ttlSeconds !== undefined) rare.touchedMs = state.stampMs;
   const isWrite = stream.tail > tail || [producers, inputs, scheduled].some((rows) => rows?.length);
-  if (isWrite) stream.lastWriteAtMs = state.stampMs;
+  if (isWrite) markWritten(stream, state.stampMs);
   const writtenMs = manifest.shared ? 0 : stream.lastWriteAtMs;
   rare.copy = {
     revision: revision + 1,

@@ -5,6 +5,7 @@
  * @module
  */
 
+import { DEMOTED } from "../../protocol/mod.ts";
 import type { CommandOf } from "../commands.ts";
 import type { Outcome } from "../outcomes.ts";
 import {
@@ -34,7 +35,7 @@ export function updateCopy(
   index: number,
 ): Outcome {
   if (!subscription.isSettled) return { refused: "subscription_busy" };
-  const isHeld = subscription.copyOf !== undefined;
+  const isHeld = subscription.copyOf !== undefined || copy?.of.endsWith(DEMOTED);
   const { wakeStream, parallel } = isHeld ? settings : subscription.settings;
   const linked = new Set([...isHeld && copy ? [] : subscription.links, ...links]);
   for (const own of [wakeStream, parallel?.deadLetters]) linked.delete(own ?? "");
@@ -42,9 +43,11 @@ export function updateCopy(
   subscription.links.clear();
   for (const key of linked) subscription.links.add(key);
   if (isHeld) {
+    const { creator, origin } = copy ? subscription.settings : settings;
     // The copied cursors say which existing messages count.
-    subscription.settings = { ...settings, past: undefined };
-    subscription.leases = parallel === undefined ? NO_LEASES : new Map();
+    subscription.settings = { ...settings, creator, origin, past: undefined };
+    if (parallel === undefined) subscription.leases = NO_LEASES;
+    else if (subscription.leases === NO_LEASES) subscription.leases = new Map();
     subscription.copyOf = copy?.of;
   }
   if (copy !== undefined) outrank(subscription, copy.generation);

@@ -164,6 +164,7 @@ export const RARE_FIELDS: Description<RareParts, ImportedStream> = {
 
   copy: stored(since(16, optional(group(copyMark)))),
   hasDefaultTtl: stored(since(16, optional(flag))),
+  beforeDeliveries: stored(since(16, optional(group({ ms: number, tail: number })))),
   producers: following(({ producers }, commandVersion) =>
     producers && recordsOf("producers", {}, producers.inOrder(commandVersion))
   ),

@@ -10,7 +10,7 @@ import type { GroupData } from "../group_data.ts";
 import { newSlab } from "../hot/log.ts";
 import { messageEnds } from "../hot/message_ends.ts";
 import type { Outcome } from "../outcomes.ts";
-import { refuse, Stream } from "../stream.ts";
+import { markWritten, rareOf, refuse, Stream } from "../stream.ts";
 import { copyText } from "../text.ts";
 import type { Body } from "../types.ts";
 import type { Delivery, LATER_COMMANDS, MessageId, Sender } from "./commands.ts";
@@ -81,6 +81,8 @@ function applyCancel(state: GroupData, command: CommandOf<"cancel_message">): Ou
   if (message === undefined) return { refused: "message_not_found" };
   if (!mayRemove(command, message)) return NOT_OWN;
   take(state, message);
+  // A later copy must not bring the message back.
+  if (state.commandVersion >= SINCE.drafts) markWritten(stream, state.stampMs);
   return { ok: "done" };
 }
 
@@ -107,6 +109,10 @@ function applyDeliver(state: GroupData, command: CommandOf<"deliver">): Outcome 
     state.cursorSets.appended(stream, tail, state.index, state.stampMs);
     state.changed.add(stream.key);
     state.noteChange(stream);
+    if (state.commandVersion >= SINCE.drafts) {
+      rareOf(stream).beforeDeliveries ??= { ms: stream.lastWriteAtMs, tail };
+      state.recount(stream);
+    }
     stream.lastWriteAtMs = state.stampMs;
   }
   return { ok: "done" };

@@ -12,7 +12,7 @@ import type { GroupData } from "../group_data.ts";
 import { messageEnds } from "../hot/message_ends.ts";
 import { refuseDelivery, schedule } from "../later/apply.ts";
 import type { Outcome } from "../outcomes.ts";
-import { factsOf, rareOf, refuse, sameMediaType, type Stream } from "../stream.ts";
+import { factsOf, markWritten, rareOf, refuse, sameMediaType, type Stream } from "../stream.ts";
 import { compareUtf8, copyText } from "../text.ts";
 import type { Body } from "../types.ts";
 import { isAnswered, refuseInput } from "./inputs.ts";
@@ -76,7 +76,7 @@ export function applyAppend(state: GroupData, command: AppendStream): Outcome {
     }
   }
   if (command.closed) close(state, stream);
-  stream.lastWriteAtMs = state.stampMs;
+  markWritten(stream, state.stampMs);
   if (stream.rare?.ttlSeconds !== undefined) stream.rare.touchedMs = state.stampMs;
   if (weighsMore) state.recount(stream);
   const facts = factsOf(stream);

@@ -177,3 +177,19 @@ Deno.test("a restored subscription gets the open jobs of streams that still exis
   await json("subscriptions", "resume");
   assert.deepEqual(jobsOf(await app.work()), ["missed", "open"]);
 });
+
+Deno.test("each restore with --overwrite takes jobs back together with their outputs", async () => {
+  await using site = await given();
+  const { node, json, backUp, restore } = site, app = new JobApp(node);
+  await app.subscribe();
+  await app.add("a", "done");
+  await app.work();
+  await app.add("a", "open");
+  await backUp();
+  for (const _ of [1, 2]) {
+    assert.equal((await restore("/jobs", "--overwrite")).code, 0);
+    await json("subscriptions", "resume");
+    await app.work();
+    assert.equal(await textAt(node, "/jobs/done"), '["done","open"]');
+  }
+});

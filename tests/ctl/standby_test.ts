@@ -242,3 +242,112 @@ for (const missing of [/copy-state|__ursula\/copy/, /copy|__ursula/]) {
     assert.match(stdout, /^left out: .*producers/m);
   });
 }
+
+Deno.test("a standby doesn't count a job as finished before it has its output", async () => {
+  await using primary = await startSmall(1);
+  await using standby = await startSmall(1);
+  await using relay = new Relay(primary);
+  const first = new JobApp(primary);
+  await first.subscribe();
+  await first.add("a", "one");
+  const copying = follow(relay.url, standby.url);
+  await copying.caughtUp;
+  const worked = Promise.withResolvers<void>();
+  relay.intercept = async ({ url }, pass) => {
+    await worked.promise;
+    return url.includes("/done") ? new Response(null, { status: 502 }) : pass();
+  };
+  await first.work();
+  await first.add("a", "two");
+  worked.resolve();
+  await eventually(
+    async () => await textAt(standby, "/v1/stream/jobs/in/a") === '["one","two"]',
+    "the input is copied",
+  );
+  assert.equal((await copying.stop()).code, 1);
+  await operating(standby).json("subscriptions", "resume");
+  await new JobApp(standby).work();
+  assert.equal(await textAt(standby, "/jobs/done"), '["one","two"]');
+});
+
+Deno.test("a failback settles a message that both sides have delivered, and holds the old primary's subscriptions", async () => {
+  await using primary = await startSmall(1);
+  await using standby = await startSmall(2);
+  const first = new JobApp(primary), copying = follow(primary.url, standby.url);
+  await first.subscribe();
+  await first.add("a", "open");
+  await copying.caughtUp;
+  const soon = { "stream-deliver-at": new Date(Date.now() + 4_000).toISOString() };
+  for (const name of ["timer", "written"]) {
+    await put(primary, name, "1");
+    await post(primary, `${name}/later`, "2", soon);
+  }
+  await copying.stop();
+  await post(primary, "written/later", "7", LATER);
+  await operating(standby).json("subscriptions", "resume");
+  await must(standby, "PATCH", SUBSCRIPTION, JSON_TYPE, '{"max_attempts":9}');
+  for (const name of ["timer", "written"]) {
+    for (const side of [primary, standby]) await arrives(side, name, "[1,2]");
+    await post(standby, name, "3");
+  }
+  const { conflicts } = JSON.parse(
+    (await ctl(["copy", standby.url, primary.url, "--json"])).stdout,
+  );
+  assert.deepEqual(conflicts.map(({ stream }: { stream: string }) => stream), ["/live/written"]);
+  assert.equal(await textAt(primary, "/live/timer"), "[1,2,3]");
+  assert.equal(JSON.parse((await must(primary, "GET", SUBSCRIPTION)).text).max_attempts, 9);
+  assert.equal(await first.hasJob(), false);
+  await operating(primary).json("subscriptions", "resume");
+  assert.deepEqual(jobsOf(await first.work()), ["open"]);
+});
+
+for (const isForgotten of [false, true]) {
+  Deno.test(`a copy ${isForgotten ? "from the old primary" : "in the wrong direction"} revives and holds nothing`, async () => {
+    await using primary = await startSmall(1);
+    await using standby = await startSmall(2);
+    const first = new JobApp(primary);
+    await first.subscribe();
+    await first.add("a", "bad");
+    const [bad] = await first.work("bad");
+    await first.add("b", "open");
+    for (const name of ["erased", "timer"]) await put(primary, name, "1");
+    for (const key of "kl") {
+      await post(primary, "timer/later", "2", { ...LATER, "stream-message-key": key });
+    }
+    await follow(primary.url, standby.url).stop();
+    const [stale, live] = isForgotten ? [primary, standby] : [standby, primary],
+      app = new JobApp(live);
+    await operating(live).json("subscriptions", "resume");
+    await operating(live).json("subscriptions", "discard", "mailer", `${bad?.split(" ")[1]}`);
+    await must(live, "DELETE", "/live/erased");
+    await must(live, "DELETE", "/live/timer/later?key=k");
+    assert.equal((await ctl(["copy", stale.url, live.url])).code, 1);
+    assert.deepEqual([
+      await textAt(live, "/live/erased"),
+      (await scheduledIn(live, "timer")).length,
+    ], [404, 1]);
+    assert.deepEqual([jobsOf(await app.work()), await app.letters()], [["open"], [
+      `${bad} resolved`,
+    ]]);
+  });
+}
+
+Deno.test("open jobs that a first copy has left out come with the second", async () => {
+  await using from = await startSmall(1);
+  await using to = await startSmall(1);
+  await using relay = new Relay(from);
+  const [old, moved] = [new JobApp(from), new JobApp(to)];
+  for (const app of [old, moved]) await app.subscribe();
+  await old.add("a", "done");
+  await old.work();
+  await old.add("a", "open");
+  relay.intercept = ({ url }, pass) =>
+    /copy-state|__ursula\/copy/.test(url)
+      ? Promise.resolve(
+        Response.json({ error: { code: "not_found", message: "" } }, { status: 404 }),
+      )
+      : pass();
+  for (const { url } of [relay, from]) await ctlJson(["copy", `${url}/jobs`, to.url]);
+  await operating(to).json("subscriptions", "resume");
+  assert.deepEqual(jobsOf(await moved.work()), ["open"]);
+});

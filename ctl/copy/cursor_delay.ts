@@ -1,0 +1,63 @@
+/**
+ * Delays the cursors of a standby by one round. Streams are copied independently, so a job could
+ * otherwise count as finished before its output has arrived, and a failover would lose that output.
+ *
+ * @module
+ */
+
+import type { TargetCursor } from "./subscriptions.ts";
+
+interface Delayed {
+  readonly incarnation: string;
+  readonly cursors: readonly TargetCursor[];
+  /** The round during which they were read. */
+  readonly round: number;
+}
+
+/** See the top of this file. Names are those in the source. */
+export class CursorDelay {
+  isEnabled = false;
+  readonly #delayed = new Map<string, Delayed>();
+  #round = 0;
+  /** The target has all that was written before this round began. */
+  #completeRound = 0;
+
+  get isEmpty(): boolean {
+    return this.#delayed.size === 0;
+  }
+
+  /** Call this before asking the source for its changes. */
+  beginRound(): void {
+    this.#round++;
+  }
+
+  /** Calls `visit` with the streams whose cursors can be stored now. */
+  async endRound(visit: (names: readonly string[]) => Promise<void>): Promise<void> {
+    this.#completeRound = this.#round;
+    const due = [...this.#delayed].filter(([, { round }]) => round < this.#round);
+    await visit(due.map(([name]) => name));
+    for (const [name, one] of due) if (this.#delayed.get(name) === one) this.#delayed.delete(name);
+  }
+
+  /** Returns older cursors to store instead of the current ones; undefined if those are safe. */
+  substitute(
+    name: string,
+    incarnation: string,
+    cursors: readonly TargetCursor[],
+  ): TargetCursor[] | undefined {
+    if (!this.isEnabled || cursors.length === 0) return undefined;
+    const known = this.#delayed.get(name), isKnown = known?.incarnation === incarnation;
+    const safe = isKnown && known.round < this.#completeRound ? known.cursors : undefined;
+    if (JSON.stringify(safe) === JSON.stringify(cursors)) return undefined;
+    if (!isKnown || safe) this.#delayed.set(name, { incarnation, cursors, round: this.#round });
+    return cursors.map(({ subscription, version, exact }) => {
+      const older = safe?.find((one) =>
+        one.subscription === subscription && one.version === version
+      );
+      // A cursor that isn't exact never moves back, so 0 leaves it where it is.
+      return older
+        ? { ...older, exact }
+        : { subscription, version, position: 0, letters: [], adopted: [] };
+    });
+  }
+}

@@ -1,0 +1,54 @@
+/**
+ * Decides which scheduled messages a published copy gets and loses. Both sides can have changed them.
+ *
+ * @module
+ */
+
+import type { CapturedStream, CopiedMessage } from "../../protocol/mod.ts";
+import { isCopyOf } from "./plan.ts";
+import { acceptedMsOf, noteOf } from "./progress.ts";
+import { Conflict, type SourceDescription } from "./source.ts";
+import { type ScheduleChange, without } from "./state.ts";
+
+export const NO_CHANGE: ScheduleChange = { cancelled: [], scheduled: [] };
+
+/** @param known the scheduled messages of `present` @throws {Conflict} */
+export function scheduleChange(
+  source: SourceDescription,
+  scheduled: readonly CopiedMessage[],
+  present: CapturedStream,
+  known: readonly CopiedMessage[],
+): ScheduleChange {
+  const surplus = without(known, scheduled), missing = without(scheduled, known);
+  const isStale = hasSeen(present, source);
+  // Only one side may deliver a message, so the target's is scheduled again, which holds it.
+  const doubles = isStale ? [] : without(
+    scheduled.filter(({ held }) => !held),
+    [...missing, ...known.filter(({ held }) => held)],
+  );
+  if (present.written_ms === present.copied_ms || hasSeen(source, present)) {
+    return { cancelled: surplus, scheduled: [...missing, ...doubles] };
+  }
+  // The target's own users have scheduled or cancelled messages, or an older release has copied it.
+  const own = surplus.filter(({ held }) => !held), keys = new Set(own.map(({ key }) => key));
+  const added = isStale ? [] : missing.filter(({ key }) => key === undefined || !keys.has(key));
+  const mayRevive = added.length > 0 &&
+    (present.copied_ms ?? noteOf(source).writtenMs) !== undefined;
+  if (mayRevive || own.length > 0 && isCopyOf(source, present)) throw scheduleConflict();
+  return {
+    cancelled: surplus.filter(({ held }) => held),
+    scheduled: [...added, ...doubles],
+    keepsOwn: own.length > 0 || added.length < missing.length,
+  };
+}
+
+/** Whether the original has accepted no write since it was last copied. */
+function hasSeen(copy: SourceDescription, original: SourceDescription): boolean {
+  const { writtenMs } = noteOf(copy);
+  return isCopyOf(copy, original) && writtenMs !== undefined &&
+    writtenMs === acceptedMsOf(original);
+}
+
+export function scheduleConflict(): Conflict {
+  return new Conflict("both sides have changed it, and their scheduled messages differ");
+}
