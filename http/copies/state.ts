@@ -6,6 +6,7 @@
 
 import { Buffer } from "node:buffer";
 import {
+  bucketOf,
   COPY_BATCH_MESSAGES_MAX,
   type CopyStep,
   type Query,
@@ -32,6 +33,7 @@ import {
   respondJson,
 } from "../reply.ts";
 import { contentTypeProblem, isMediaType } from "../streams/write_request.ts";
+import { refusalFor } from "../subscriptions/rights.ts";
 import type { CopiesContext } from "./context.ts";
 import { keyOrDraft } from "./drafts.ts";
 import { mayManage } from "./rights.ts";
@@ -92,6 +94,11 @@ export async function writeStep(
     }
     const missing = missingPermissionFor(credentials, key, manifest);
     if (missing !== undefined) return respondForbidden(missing);
+    // Owning a stream doesn't allow skipping or repeating the jobs of the operator's workers.
+    for (const id of new Set(manifest.cursors?.map(({ subscription }) => subscription))) {
+      const refusal = await refusalFor(context, credentials, bucketOf(id), id);
+      if (refusal !== undefined) return refusal;
+    }
     const messages = await messagesIn(context, contentType, bytes.subarray(end));
     if (messages && "error" in messages) return respondError(messages.error, {}, messages);
     if ((messages?.lengths?.length ?? 0) > COPY_BATCH_MESSAGES_MAX) {

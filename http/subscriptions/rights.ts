@@ -96,7 +96,7 @@ function bucketsOf(pattern: string): string[] {
 
 /** Returns why a token doesn't allow using a subscription, if there is a reason. */
 export async function refusalFor(
-  { subscriptions }: SubscriptionsContext,
+  { subscriptions }: Pick<SubscriptionsContext, "subscriptions">,
   credentials: Credentials | undefined,
   bucket: string,
   id: string,

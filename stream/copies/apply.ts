@@ -16,7 +16,7 @@ import { adoptObject, publishSnapshot } from "../write/snapshot_commands.ts";
 import { type COPY_COMMANDS, COPY_INPUT } from "./commands.ts";
 import { applyCopyStep } from "./step.ts";
 
-/** Above this number of records, the one that was updated longest ago is removed. */
+/** Above this number of records, one is removed. */
 const TRANSFERS_MAX = 1_000;
 
 /** What the commands for copies do. */
@@ -31,11 +31,21 @@ export const COPY_HANDLERS: Handlers<typeof COPY_COMMANDS> = {
   },
   record_transfer(state, { id, json }) {
     state.setTransfer(copyText(id), json && copyText(json));
-    const [oldest = ""] = state.transfers.keys();
-    if (state.transfers.size > TRANSFERS_MAX) state.setTransfer(oldest, undefined);
+    if (state.transfers.size > TRANSFERS_MAX) {
+      state.setTransfer(evictedOf([...state.transfers.keys()]), undefined);
+    }
     return { ok: "done" };
   },
 };
+
+/** Returns the oldest record of the fullest folder in the fullest bucket, so that no tenant evicts another's. */
+function evictedOf(ids: readonly string[]): string {
+  for (const depth of [0, 1]) {
+    ids = Map.groupBy(ids, (id) => id.split("/")[depth]).values()
+      .reduce((most, some) => some.length > most.length ? some : most);
+  }
+  return ids[0] ?? "";
+}
 
 /**
  * A stored state comes before the messages, so that no fold ever begins without it. It is ahead of the

@@ -288,6 +288,19 @@ Deno.test("record_transfer forgets the record that was updated longest ago", () 
   assert.deepEqual(["0", "1", "2", "3"].filter((id) => transfers.has(id)), ["0", "3"]);
 });
 
+Deno.test("record_transfer doesn't let one folder evict the records of others", () => {
+  const { script, state: { transfers } } = given(), others = ["restore a/", "restore users/kim/"];
+  for (
+    const id of [
+      ...others,
+      ...Array.from({ length: 1_000 }, (_, n) => `restore users/eve/${n}`),
+    ]
+  ) {
+    script.apply({ type: "record_transfer", id, json: "{}" });
+  }
+  assert.deepEqual([...transfers.keys().take(3)], [...others, "restore users/eve/2"]);
+});
+
 Deno.test("no log has drafts, steps or copied subscriptions before command version 16", () => {
   const commands: Command[] = [
     createOf(DRAFT),

@@ -208,6 +208,17 @@ Deno.test("a step needs the rights for all that it does", async () => {
   }
 });
 
+Deno.test("a step only moves the cursors of subscriptions that its token may use", async () => {
+  await using site = await given();
+  const settings = JSON.stringify({ type: "pull-wake", pattern: "**", wake_stream: "wakes" });
+  await site.node.prepare("PUT", "/users/__ds/subscriptions/all", JSON_TYPE, settings);
+  const more = { cursors: [{ ...CURSOR, subscription: "users/all" }] };
+  assert.deepEqual([await site.step("folder", KIM, more), await site.step("bucket", KIM, more)], [
+    403,
+    204,
+  ]);
+});
+
 Deno.test("a draft is invisible, but counts for the quota until it is discarded", async () => {
   await using site = await given();
   const { send, step, node: { given: { clock } } } = site,
