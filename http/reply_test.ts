@@ -16,6 +16,7 @@ const STATUSES: Record<Refusal | "bucket_not_empty", number> = {
   bucket_not_found: 404,
   bucket_not_empty: 409,
   bucket_busy: 409,
+  bucket_full: 507,
   stream_not_found: 404,
   stream_gone: 410,
   stream_exists: 409,

@@ -2,7 +2,7 @@ import type { Group } from "../../group/mod.ts";
 import { BackgroundTask, type Clock, logFailure, type LogLine } from "../../io/mod.ts";
 import type { LaterFacts, Shard } from "../../shard/mod.ts";
 import { bucketOf } from "../../protocol/mod.ts";
-import { isPaused, type MessageId, type WaitingMessage } from "../../stream/mod.ts";
+import { type DueMessage, isPaused, SINCE, type WaitingMessage } from "../../stream/mod.ts";
 import { Rotation } from "./rotation.ts";
 
 /** How often to look at the first message of each group. */
@@ -148,11 +148,11 @@ export class DeliveryDriver {
    * lack of memory, the messages are still due at the next step.
    */
   #deliver(turn: Turn, nowMs: number): boolean {
-    const { id, time } = turn.group, room = this.#room;
-    const messages: MessageId[] = [];
+    const { id, time, state } = turn.group, room = this.#room;
+    const messages: DueMessage[] = [], namesStreams = state.commandVersion >= SINCE.drafts;
     let hasRoom = true;
-    for (const { atMs, index, data } of this.#due(turn, nowMs)) {
-      messages.push({ atMs, index });
+    for (const { atMs, index, data, stream } of this.#due(turn, nowMs)) {
+      messages.push({ atMs, index, stream: namesStreams ? stream.index : undefined });
       room.bytes -= data.length;
       hasRoom = --room.messages > 0 && room.bytes > 0;
       if (!hasRoom) break;

@@ -448,6 +448,11 @@ const entries: [name: string, command: Command, payload: string][] = [
     { type: "deliver", messages: [{ atMs: 5, index: 7 }, { atMs: 6, index: 2 }] },
     "000d83011832fb4279aa4b6457b00082820507820602",
   ],
+  [
+    "deliver with streams",
+    { type: "deliver", messages: [{ atMs: 5, index: 7, stream: 3 }] },
+    "000d83011832fb4279aa4b6457b0008183050703",
+  ],
   ["cancel_message", {
     type: "cancel_message",
     key: "demo/a",

@@ -189,8 +189,9 @@ Deno.test("scheduled messages are delivered once and in order, although streams 
       later: { ms: 5, isDelay: false, isHeld: false, mayDelete: false },
     }),
   );
-  for (const index of [900, 900, 900, 901, 1]) {
-    script.apply({ type: "deliver", messages: [{ atMs: 5, index }] });
+  const [a, b] = [KEY, "demo/b"].map((key) => state.streams.get(key)?.index);
+  for (const [stream, index = 0] of [[a, 900], [a, 900], [a, 901], [b, 1], [b, 900]]) {
+    script.apply({ type: "deliver", messages: [{ atMs: 5, index, stream }] });
   }
   script.run(
     'read demo/a start -> 0..2 "yz" up-to-date\nread demo/b start -> 0..2 "xy" up-to-date',
@@ -198,13 +199,14 @@ Deno.test("scheduled messages are delivered once and in order, although streams 
 });
 
 Deno.test("a delivery for a cancelled message doesn't let one with its id overtake others", () => {
-  const { script, step, resume } = given("put demo/b");
+  const { script, step, resume, stream } = given("put demo/b");
   const second = { ...MESSAGE, index: 900, body: "y" };
   step("demo/b", { scheduled: [MESSAGE, second] });
   step(DRAFT, { scheduled: [second], publish: {} });
   resume();
   step(KEY, { cancelled: [second] });
-  for (const index of [900, 1]) script.apply({ type: "deliver", messages: [{ atMs: 5, index }] });
+  script.apply({ type: "deliver", messages: [{ atMs: 5, index: 900, stream: stream().index }] });
+  for (const index of [1, 900]) script.apply({ type: "deliver", messages: [{ atMs: 5, index }] });
   script.run('read demo/b start -> 0..2 "xy" up-to-date');
 });
 
@@ -239,7 +241,14 @@ Deno.test("only an exact cursor moves back, and a queued retry runs after the re
   assert.deepEqual(positions(), [2]);
   step(KEY, { cursors: cursorAt(1, { exact: true }) });
   assert.deepEqual(positions(), [1]);
-  step(KEY, { cursors: cursorAt(99, { letters: [{ ...LETTER, retried: true }] }) });
+  const letters = [{ ...LETTER, retried: true }];
+  step(KEY, { cursors: cursorAt(1, { letters }) });
+  assert.deepEqual(
+    cursorsOf(state, stream())[0]?.letters,
+    [],
+    "the target has finished that event",
+  );
+  step(KEY, { cursors: cursorAt(99, { letters, exact: true }) });
   assert.deepEqual([positions(), offer()], [[3], ""]);
   resume();
   assert.equal(offer(), "0..1");

@@ -91,13 +91,8 @@ function applyDeliver(state: GroupData, command: CommandOf<"deliver">): Outcome 
   for (const id of command.messages) {
     const message = state.waiting.get(id);
     if (message === undefined) continue;
-    // The id may be meant for a copy in another stream, so this one can have earlier messages.
-    let one: WaitingMessage | undefined;
-    while (one !== message) {
-      one = state.commandVersion >= SINCE.drafts && state.waiting.firstBefore(message) || message;
-      take(state, one);
-      due.push(one);
-    }
+    take(state, message);
+    due.push(message);
   }
   const slab = newSlab(due.reduce((bytes, { data }) => bytes + data.length, 0));
   let at = 0;

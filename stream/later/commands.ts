@@ -11,6 +11,10 @@ import { flag, key, type ObjectOf, optional, record, rest, text, uint } from "..
 export type MessageId = ObjectOf<typeof messageId>;
 export const messageId = { atMs: uint, index: uint };
 
+/** Copies keep the ids of their messages, so from command version 16 on, this has the stream's index. */
+export type DueMessage = ObjectOf<typeof due>;
+const due = { ...messageId, stream: optional(uint) };
+
 /** Who wants to replace or cancel a message. */
 export type Sender = ObjectOf<typeof sender>;
 const sender = {
@@ -36,7 +40,7 @@ export const delivery = {
 /** The rows of `COMMANDS` for messages that wait. */
 export const LATER_COMMANDS = {
   /** Appends those of the messages that still wait. The leader has compared their times. */
-  deliver: command(50, {}, { messages: rest(record(messageId)) }),
+  deliver: command(50, {}, { messages: rest(record(due)) }),
 
   /** Removes the message of a stream that has this key or this id. */
   cancel_message: command(51, {

@@ -1,6 +1,6 @@
 import { isDraft } from "../copies/drafts.ts";
 import { type Stream, updateSize } from "../stream.ts";
-import type { MessageId } from "./commands.ts";
+import type { DueMessage, MessageId } from "./commands.ts";
 import { compareIds, type WaitingMessage, weighMessage } from "./message.ts";
 import { type IsBefore, SortedList } from "./sorted_list.ts";
 
@@ -93,18 +93,12 @@ export class WaitingTable {
     }
   }
 
-  /** Returns a message of any stream, unless it is held. */
-  get(id: MessageId): WaitingMessage | undefined {
-    const found = this.scheduled.find((message) => compareIds(message, id) < 0);
-    return found !== undefined && compareIds(found, id) === 0 ? found : undefined;
-  }
-
-  /** Returns the first scheduled message of the same stream, unless that is this one. */
-  firstBefore(message: WaitingMessage): WaitingMessage | undefined {
-    const first = this.byPath.find((one) =>
-      one.stream !== message.stream && comparePaths(one, message) < 0
-    );
-    return first === message ? undefined : first;
+  /** Returns a message, unless it is held. */
+  get(due: DueMessage): WaitingMessage | undefined {
+    const compare = (one: WaitingMessage): number =>
+      compareIds(one, due) || one.stream.index - (due.stream ?? one.stream.index);
+    const found = this.scheduled.find((one) => compare(one) < 0);
+    return found !== undefined && compare(found) === 0 ? found : undefined;
   }
 
   withId(stream: Stream, id: MessageId): WaitingMessage | undefined {
