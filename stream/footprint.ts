@@ -77,7 +77,7 @@ export function footprintOf(state: GroupData): Footprint {
     subscriptions: subscriptions.footprint() + cursorSets.footprint() +
       cursorSets.goneCount() * TOMBSTONE_BYTES,
     positions: cursorSets.positionFootprint(),
-    buckets: buckets.count() * BUCKET_BYTES + buckets.quotaBytes() +
+    buckets: buckets.count() * BUCKET_BYTES + buckets.policyBytes() +
       buckets.tombstoneCount() * TOMBSTONE_BYTES,
     folds: folds.moduleBytes() + folds.modules.size * BUCKET_FOLD_BYTES +
       folds.buckets.size * BUCKET_FOLD_BYTES + (folds.due.size + folds.failed.size) * ENTRY_BYTES,

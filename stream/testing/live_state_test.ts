@@ -51,7 +51,7 @@ export const MAY_DIFFER: Readonly<Record<string, readonly string[]>> = {
 /** Private fields can't be read from outside. These are known, and `privateParts()` shows them. */
 const PRIVATE: Readonly<Record<string, string>> = {
   Bucket: "members sorted ended",
-  BucketTable: "buckets changing tombstones onForgotten listed quotaBytes sorted",
+  BucketTable: "buckets changing tombstones onForgotten listed policyBytes sorted",
   ColdRanges: "numbers count",
   ColdState: "pinned heirs",
   CursorTable: "byId gone index withBacklog footprint positionFootprint",
@@ -73,7 +73,7 @@ function privateParts(object: object, state: GroupState): unknown {
   const { stampMs, commandVersion, streams } = state;
   if (object instanceof Bucket) return [object.list("", undefined, Infinity), byName(object.all())];
   if (object instanceof BucketTable) {
-    return [object.records(), object.tombstones(), object.intents(), object.quotaBytes()];
+    return [object.records(), object.tombstones(), object.intents(), object.policyBytes()];
   }
   if (object instanceof ColdRanges) {
     return Array.from({ length: object.count }, (_, i) => object.range(i));

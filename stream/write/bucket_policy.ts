@@ -44,8 +44,9 @@ export function setPolicy(
   bucket: Bucket,
   policy: BucketPolicy | undefined,
 ): void {
-  bucket.policy = policy &&
+  const own = policy &&
     { ttlSeconds: policy.ttlSeconds, folderBytes: policy.folderBytes, hasQuotas: policy.hasQuotas };
+  state.buckets.setPolicy(bucket, own);
   if (policy?.hasQuotas) state.mayHaveQuotas = true;
 }
 

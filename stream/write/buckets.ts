@@ -41,6 +41,7 @@ const TOMBSTONES_MAX = 65_536;
 const DELETED_LISTED_MIN = 16;
 /** Memory for the quota of a folder, besides its name. */
 const QUOTA_BYTES = 64;
+const POLICY_BYTES = 72;
 
 /**
  * A change that isn't finished in all groups yet. `end` is a delete that can't fail any more, and
@@ -226,7 +227,7 @@ export class BucketTable {
   readonly #onForgotten: (id: string) => void;
   /** Sorted by id, including some deleted buckets. undefined until the first listing. */
   #listed: Bucket[] | undefined;
-  #quotaBytes = 0;
+  #policyBytes = 0;
   #sorted = 0;
 
   constructor(onForgotten: (id: string) => void = () => {}) {
@@ -241,9 +242,15 @@ export class BucketTable {
     return this.#buckets.size;
   }
 
-  /** Memory for the quotas of single folders. */
-  quotaBytes(): number {
-    return this.#quotaBytes;
+  /** Memory for policies, and for the quotas of single folders. */
+  policyBytes(): number {
+    return this.#policyBytes;
+  }
+
+  /** Replaces the policy of a bucket. */
+  setPolicy(bucket: Bucket, policy: BucketPolicy | undefined): void {
+    this.#policyBytes += (policy ? POLICY_BYTES : 0) - (bucket.policy ? POLICY_BYTES : 0);
+    bucket.policy = policy;
   }
 
   /** Gives a folder a quota of its own, or with 0 removes it. The text must have its own memory. */
@@ -251,7 +258,7 @@ export class BucketTable {
     const quotas = bucket.quotas ?? new Map<string, number>(), { size } = quotas;
     if (bytes > 0) quotas.set(folder, bytes);
     else quotas.delete(folder);
-    this.#quotaBytes += (quotas.size - size) * (QUOTA_BYTES + folder.length);
+    this.#policyBytes += (quotas.size - size) * (QUOTA_BYTES + folder.length);
     bucket.quotas = quotas.size > 0 ? quotas : undefined;
   }
 
@@ -306,6 +313,7 @@ export class BucketTable {
   tidy(bucket: Bucket, stampMs: number): void {
     if (bucket.phase === "open" || bucket.streams > 0 || bucket.intent !== undefined) return;
     this.#buckets.delete(bucket.id);
+    this.setPolicy(bucket, undefined);
     this.clearQuotas(bucket);
     const listed = this.#listed?.length ?? 0;
     if (listed > 2 * this.#buckets.size + DELETED_LISTED_MIN) this.#listed = undefined;

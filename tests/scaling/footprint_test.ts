@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import v8 from "node:v8";
 import { runInNewContext } from "node:vm";
+import type { BucketPolicy } from "../../stream/mod.ts";
 import { stepOf } from "../../stream/testing/copy_steps_test.ts";
 import { appendOf, bodyOf, createOf, openBucketOf } from "../fixtures/commands.ts";
 import { COMMAND_VERSION } from "../../stream/codec/codec.ts";
@@ -67,6 +68,18 @@ const cursors = (n: number, more = {}): Command => (
   }
 );
 const close = (n: number): Command => ({ type: "close_cursors", id: `/${nameOf(n)}`, revision: 2 });
+const withPolicy = (bucket: string, version: number, policy: BucketPolicy): Command => (
+  { type: "set_bucket", bucket, phase: "open", version, policy }
+);
+const setQuota = (n: number, folderBytes: number, { index }: GroupState): Command[] => [
+  {
+    type: "intend_bucket",
+    bucket: "demo",
+    action: "retain",
+    policy: { folder: `${keyOf(n)}/`, folderBytes },
+  },
+  { type: "settle_bucket", bucket: "demo", phase: "open", version: 2 * (index + 1) + 1 },
+];
 
 /** A kind of thing that clients can fill a node with. */
 interface Kind {
@@ -77,7 +90,7 @@ interface Kind {
   readonly before?: readonly Command[];
   readonly add: (n: number, state: GroupState) => Command[];
   /** Deletes them. Undefined if a part stays for an hour. */
-  readonly remove?: (n: number) => Command[];
+  readonly remove?: (n: number, state: GroupState) => Command[];
 }
 
 const KINDS: Record<string, Kind> = {
@@ -141,6 +154,25 @@ const KINDS: Record<string, Kind> = {
   "buckets": {
     count: 2 * COUNT,
     add: (n) => [{ type: "intend_bucket", bucket: nameOf(n), action: "create", group: 1 }],
+  },
+  "buckets with a default TTL and a quota": {
+    isVariant: true,
+    count: 2 * COUNT,
+    add: (n) => [
+      { type: "intend_bucket", bucket: nameOf(n), action: "create", group: 1 },
+      withPolicy(nameOf(n), 999_999, { ttlSeconds: 60, folderBytes: 2 ** 32, hasQuotas: true }),
+    ],
+  },
+  "streams with a default TTL": {
+    isVariant: true,
+    before: [withPolicy("demo", 99, { ttlSeconds: 1_000_000, hasQuotas: false })],
+    add: (n) => [create(n)],
+    remove: (n) => [remove(n)],
+  },
+  "quotas of folders": {
+    count: 4 * COUNT,
+    add: (n, state) => setQuota(n, 2 ** 32 + n, state),
+    remove: (n, state) => setQuota(n, 0, state),
   },
   "deleted buckets": {
     isVariant: true,
@@ -304,7 +336,7 @@ for (const [name, kind] of Object.entries(KINDS)) {
     assert.ok(full.heap < 1.15 * full.counted, JSON.stringify(full));
     assert.ok(full.heap > 0.65 * full.counted, JSON.stringify(full));
     if (remove === undefined) return;
-    for (let n = 0; n < count; n++) for (const command of remove(n)) apply(state, command);
+    for (let n = 0; n < count; n++) for (const command of remove(n, state)) apply(state, command);
     const left = growth();
     assert.ok(left.counted < full.counted / 5, JSON.stringify(left));
     assert.ok(left.heap < full.heap / 3, JSON.stringify(left));
