@@ -7,7 +7,7 @@
 
 import { hasCode, type Stream, type Ursula } from "@ursula/client";
 import { withUniqueId } from "./changes.ts";
-import { INTERRUPTED, isData, type Item, streamOfAttempt } from "./chunks.ts";
+import { INTERRUPTED, isData, type Item, NO_SPACE, streamOfAttempt } from "./chunks.ts";
 import { endedOf } from "./endings.ts";
 import { isGone } from "../errors.ts";
 import { OUTAGE_MS_MAX } from "./lifecycle.ts";
@@ -91,6 +91,7 @@ export class AttemptStream {
     } catch (error) {
       if (!stop.signal.aborted && !isOver(error)) console.error(error);
       ending = hasCode(error, "payload_too_large") ? TOO_LARGE : INTERRUPTED;
+      if (hasCode(error, "bucket_full")) ending = NO_SPACE;
     }
     if (ending) stop.abort();
     written.abort();

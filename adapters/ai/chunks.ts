@@ -20,6 +20,12 @@ export const STOPPED: Ending = { reason: "stopped", text: "The answer was stoppe
 /** The ending of an answer whose writer or connection has gone. */
 export const INTERRUPTED: Ending = { reason: "interrupted", text: "The answer was interrupted." };
 
+/** The ending of an answer that has reached a quota. */
+export const NO_SPACE: Ending = {
+  reason: "interrupted",
+  text: "There is no space left. Delete some chats.",
+};
+
 /** Returns the name of an attempt's stream. */
 export function streamOfAttempt(chat: string, { key }: Attempt): string {
   return `${chat}/${key}`;

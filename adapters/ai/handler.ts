@@ -7,7 +7,7 @@
 import { hasCode, isRetryable } from "@ursula/client";
 import type { UIMessage } from "ai";
 import { appendStep, type Change, dueIn, hasToWait, type Receipt, stepsOf } from "./changes.ts";
-import { INTERRUPTED, STOPPED } from "./chunks.ts";
+import { INTERRUPTED, NO_SPACE, STOPPED } from "./chunks.ts";
 import { Lifecycle } from "./lifecycle.ts";
 import { applyAll, type Conversation, readChat } from "./log.ts";
 import type { ChatHandlerOptions } from "./options.ts";
@@ -206,6 +206,7 @@ class Backend {
     const isOverdue = change.type === "check" && dueIn(chat) !== undefined;
     if (isOverdue) this.queues.dropIfStalled(stream);
     if (chat.queue?.length) this.queues.attend(stream, asker);
+    if (isOverdue && this.queues.lacksSpace(stream, chat)) return refusal(507, NO_SPACE.text);
     if (hasToWait(chat, change) || isOverdue) return "busy";
     if (!isRunning || attempt?.id !== change.seen) return "outdated";
     if (change.type === "check" && !await this.writers.isDead(stream, attempt, this.life.closing)) {
@@ -218,9 +219,7 @@ class Backend {
 
 /** Pages send a change again after 503. Errors of the app itself are left to its framework. */
 function responseFor(error: unknown): Response {
-  if (hasCode(error, "bucket_full")) {
-    return refusal(507, "There is no space left. Delete some chats.");
-  }
+  if (hasCode(error, "bucket_full")) return refusal(507, NO_SPACE.text);
   if (hasCode(error, "payload_too_large")) return refusal(413, "This message is too large.");
   if (!isRetryable(error)) throw error;
   console.error(error);

@@ -8,7 +8,7 @@
  * @module
  */
 
-import type { Ursula } from "@ursula/client";
+import { hasCode, type Ursula } from "@ursula/client";
 import { isGone } from "../errors.ts";
 import { pause } from "../pause.ts";
 import { appendStep, dueIn } from "./changes.ts";
@@ -29,7 +29,7 @@ const HEAD_START_MS = 500;
 /** How long a closing process lets a page take a question to another one. */
 const HANDOVER_MS = 2_000;
 const STALLED_MS = 5_000;
-/** For how many chats a process keeps the requests of questions that wait behind an approval. */
+/** For how many chats a process keeps the requests of questions that wait for an approval or for space. */
 const HELD_MAX = 1_000;
 
 /** The queue of one chat, while this process attends to it. */
@@ -58,6 +58,8 @@ export class Queues {
   readonly #runs = new Map<string, Run>();
   /** `Run.own` of the queues that wait for a user, by their streams. */
   readonly #held = new Map<string, Run["own"]>();
+  /** By stream: the end of the log at which a quota has refused the next message. */
+  readonly #full = new Map<string, string | undefined>();
 
   constructor(ursula: Ursula, life: Lifecycle, writers: Writers) {
     this.#ursula = ursula;
@@ -92,6 +94,11 @@ export class Queues {
   dropIfStalled(stream: string): void {
     const { readAtMs = Infinity } = this.#runs.get(stream) ?? {};
     if (performance.now() - readAtMs > STALLED_MS) this.#runs.delete(stream);
+  }
+
+  /** Whether the message that is due didn't fit at the last try. */
+  lacksSpace(stream: string, { offset }: StoredConversation): boolean {
+    return this.#full.get(stream) === offset;
   }
 
   async #drain(run: Run): Promise<void> {
@@ -131,19 +138,25 @@ export class Queues {
     const delayMs = run.yieldedFor === due.id ? 0 : this.#delayMs(run, chat, due);
     run.yieldedFor = due.id;
     const step = appendStep(due);
-    if (delayMs > 0) await pause(delayMs, signal);
-    else if (!asker) {
-      await appendAt(this.#ursula.stream<ChatEvent>(stream), chat.offset, step.event);
-    } else if (await this.#writers.commit(chat, step, { ...asker, body: due.body ?? {} })) {
-      run.own.delete(due.id);
+    try {
+      if (delayMs > 0) await pause(delayMs, signal);
+      else if (!asker) {
+        await appendAt(this.#ursula.stream<ChatEvent>(stream), chat.offset, step.event);
+      } else if (await this.#writers.commit(chat, step, { ...asker, body: due.body ?? {} })) {
+        run.own.delete(due.id);
+      }
+    } catch (error) {
+      if (!hasCode(error, "bucket_full")) throw error;
+      // The next check of a page tries again.
+      this.#hold(run);
+      remember(this.#full, stream, chat.offset);
+      return false;
     }
     return true;
   }
 
   #hold({ stream, own }: Run): void {
-    if (own.size > 0) this.#held.set(stream, own);
-    const [oldest = ""] = this.#held.keys();
-    if (this.#held.size > HELD_MAX) this.#held.delete(oldest);
+    if (own.size > 0) remember(this.#held, stream, own);
   }
 
   #delayMs({ own }: Run, { messages, endings }: StoredConversation, due: Queued): number {
@@ -184,4 +197,10 @@ export class Queues {
       if (await this.#writers.isDead(stream, attempt, signal)) return true;
     }
   }
+}
+
+/** Adds an entry, and drops the oldest if there are too many. */
+function remember<T>(byStream: Map<string, T>, stream: string, value: T): void {
+  const [oldest = ""] = byStream.set(stream, value).keys();
+  if (byStream.size > HELD_MAX) byStream.delete(oldest);
 }

@@ -71,6 +71,8 @@ export class ChatSession<M extends UIMessage = UIMessage> {
   #losses = 0;
   /** Why the backend can't end a silent answer, or go on with the queue. */
   #checkError: Error | undefined;
+  /** What the chat was waiting for at that check. */
+  #checked: string | undefined;
   /** The failure of the newest attempt, and whether `clearError()` has hidden it. */
   #failure: { key: string | undefined; error: Error; isCleared?: boolean } | undefined;
 
@@ -252,7 +254,7 @@ export class ChatSession<M extends UIMessage = UIMessage> {
     this.#update();
     while (!signal.aborted && !entry.error) {
       const { active } = predict(this.#follower.chat, undefined, []);
-      if (!this.#entries.includes(entry) && !active.includes(id)) return;
+      if (!this.#entries.includes(entry) && (!active.includes(id) || this.#lacksSpace())) return;
       await this.#nextChange();
     }
   }
@@ -384,13 +386,24 @@ export class ChatSession<M extends UIMessage = UIMessage> {
   async #check(seen: string): Promise<void> {
     if (!this.#running) return;
     const change = { type: "check", seen, id: generateId() } as const;
-    this.#checkError = await post(this.#stream, { change }, this.options, this.#running.signal)
+    const awaited = awaitedIn(this.#follower.chat);
+    const error = await post(this.#stream, { change }, this.options, this.#running.signal)
       .then((receipt) => {
         // Retention may have deleted what this page waits for.
         if (receipt?.result === "outdated") this.#follower.readAgain();
         return undefined;
       }, errorOf);
+    if (awaited !== awaitedIn(this.#follower.chat)) return;
+    const lackedSpace = this.#lacksSpace();
+    this.#checked = awaited;
+    this.#checkError = error;
+    if (this.#lacksSpace() && !lackedSpace) this.#call(this.options.onError, error);
     this.#update();
+  }
+
+  /** Whether the chat can't go on until its user deletes something. The log can't say so. */
+  #lacksSpace(): boolean {
+    return Object(this.#checkError).status === 507;
   }
 
   #update(): void {
@@ -403,7 +416,7 @@ export class ChatSession<M extends UIMessage = UIMessage> {
       return chat.changes.includes(change.seen) && !hasToWait(chat, change) &&
         !(chat.isRunning && chat.attempt?.id === change.seen);
     }));
-    if (!chat.isRunning && !dueIn(chat)) this.#checkError = undefined;
+    if (!this.#checked || this.#checked !== awaitedIn(chat)) this.#checkError = undefined;
     const prediction = this.#predict();
     this.#view = this.#viewOf(prediction);
     for (const listener of this.#listeners) listener();
@@ -423,7 +436,11 @@ export class ChatSession<M extends UIMessage = UIMessage> {
         ChatView<M>,
         "messages" | "pending" | "queued"
       >,
-      status: active.length === 0 ? idle : isStreaming ? "streaming" : "submitted",
+      status: active.length === 0 || this.#lacksSpace()
+        ? idle
+        : isStreaming
+        ? "streaming"
+        : "submitted",
       error,
       endings: chat.endings,
       isLoading: !isLoaded && !readError,
@@ -474,6 +491,11 @@ export class ChatSession<M extends UIMessage = UIMessage> {
   #call(callback: ((value: never) => unknown) | undefined, value: unknown): void {
     if (callback && this.#listeners.size > 0) queueMicrotask(() => callback(value as never));
   }
+}
+
+/** Names the running attempt, or the queued message that is due. */
+function awaitedIn(chat: Conversation): string | undefined {
+  return chat.isRunning ? chat.attempt?.key : dueIn(chat)?.id;
 }
 
 function errorOf(error: unknown): Error {

@@ -4,7 +4,7 @@
  * @module
  */
 
-import { isRetryable } from "@ursula/client";
+import { hasCode, isRetryable } from "@ursula/client";
 import { generateId } from "ai";
 import { AttemptStream, BEATS_MISSED_MAX } from "./attempts.ts";
 import type { Step } from "./changes.ts";
@@ -60,8 +60,10 @@ export class Writers {
       this.#life.keep(new AttemptStream(ursula, stream, chat.attempt).delete());
     };
     await answer.create();
-    const isStored = await appendAt(log, chat.offset, begun).catch((error) => {
+    const isStored = await appendAt(log, chat.offset, begun).catch(async (error) => {
       if (isRetryable(error)) this.#life.keep(this.#ifStored(stream, attempt, begin));
+      // Each try would leave a stream, which counts for the quota, too.
+      else if (hasCode(error, "bucket_full")) await answer.delete();
       throw error;
     });
     if (isStored) begin();

@@ -77,7 +77,8 @@ class Call {
 /** A chat with its backends and pages. */
 export class App implements AsyncDisposable {
   readonly ursula = new Ursula(api.url);
-  readonly stream = `chats/kim/${crypto.randomUUID()}`;
+  readonly user: string;
+  readonly stream: string;
   readonly calls: Call[] = [];
   payments = 0;
   /** What the tool `pay` waits for. */
@@ -87,7 +88,9 @@ export class App implements AsyncDisposable {
   readonly #handlers: ChatHandler[] = [];
   readonly #leaves = new Map<ChatSession, () => void>();
 
-  constructor(options: Partial<ChatHandlerOptions> = {}) {
+  constructor(options: Partial<ChatHandlerOptions> = {}, user = "kim") {
+    this.user = user;
+    this.stream = `chats/${user}/${crypto.randomUUID()}`;
     this.backend = this.start(options);
   }
 
@@ -134,7 +137,7 @@ export class App implements AsyncDisposable {
       ursula: this.ursula,
       stream: this.stream,
       api: "http://app.test/api/chat",
-      headers: { cookie: "kim" },
+      headers: { cookie: this.user },
       fetch: (url, init) => this.backend(new Request(url, init)),
       ...options,
     });
@@ -178,7 +181,7 @@ export class App implements AsyncDisposable {
     return this.backend(
       new Request("http://app.test/api/chat", {
         method: "POST",
-        headers: { "content-type": "application/json", cookie: "kim", ...headers },
+        headers: { "content-type": "application/json", cookie: this.user, ...headers },
         body: JSON.stringify({ stream, change }),
       }),
     );
