@@ -26,6 +26,7 @@ export function App({ account }: { account: Account }) {
     const response = await fetch(`/api/chats/${id}`, { method: "DELETE" })
       .catch(() => undefined);
     if (!response?.ok) alert("The chat couldn't be deleted. Please try again.");
+    else if (response.status !== 204) alert(await response.text());
   }
 
   async function logOut() {

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { once } from "node:events";
-import { mkdtemp, rm } from "node:fs/promises";
+import { mkdtemp, readFile, rm } from "node:fs/promises";
 import { request } from "node:http";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -51,7 +51,13 @@ async function open(user: string, stream = chatOf(user, "first")) {
     api: `${app.url}/api/chat`,
     headers,
   });
-  return { ursula, stream, chat, headers: { ...headers, origin: app.url } };
+  return {
+    ursula,
+    urls: session.ursulaUrls,
+    stream,
+    chat,
+    headers: { ...headers, origin: app.url },
+  };
 }
 
 /** A first question has the id of its chat. */
@@ -123,6 +129,33 @@ test("the backend doesn't load a chat of twice the limit, but its user can", asy
     body: JSON.stringify({ stream, change: { type: "check", id: "check", seen: "" } }),
   });
   assert.equal(response.status, 413);
+  assert.equal((await readChat(ursula, stream)).messages.length, 2);
+});
+
+test("a user without space can delete a chat, and then ask again", async (context) => {
+  const { ursula, stream, chat, headers, urls } = await open("noa");
+  const token = await readFile(`${dataDir}/operator-token`, "utf8");
+  const operator = new Ursula(urls, { token });
+  const remove = (id: string) => fetch(`${app.url}/api/chats/${id}`, { method: "DELETE", headers });
+  // Most of the space is taken by an answer that its chat had no room for.
+  const sizes = { list: 1, "chats/small": 1, "chats/old": 1, "chats/old/answer": 30_000 };
+  for (const [name, size] of Object.entries(sizes)) {
+    await operator.stream(`users/noa/${name}`).create();
+    await operator.stream(`users/noa/${name}`).append("x".repeat(size));
+  }
+  await operator.bucket("users").setQuota("noa", 20_000);
+  context.after(chat.subscribe(() => {}));
+  await begin(chat, "A refund, please");
+  assert.match(String(chat.view.error), /no space left/);
+
+  const first = await remove("small");
+  assert.equal(first.status, 200);
+  assert.match(await first.text(), /is deleted, but stays in the list/);
+  assert.ok(!await ursula.stream(chatOf("noa", "small")).info());
+  assert.equal((await remove("old")).status, 204);
+  assert.equal((await remove("small")).status, 204);
+  await chat.retry();
+  assert.equal(chat.view.error, undefined);
   assert.equal((await readChat(ursula, stream)).messages.length, 2);
 });
 

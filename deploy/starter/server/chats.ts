@@ -1,12 +1,16 @@
 import { createChatHandler } from "@ursula/adapters/ai";
-import type { Ursula } from "@ursula/client";
+import { hasCode, type Ursula } from "@ursula/client";
 import { APICallError, RetryError } from "ai";
 import { Hono } from "hono";
 import { bodyLimit } from "hono/body-limit";
 import { chatOf, isChatId, titleOf } from "../shared.ts";
 import { answer, type Message } from "./assistant.ts";
 import { CHAT_BYTES, isLarger, limitRequests } from "./limits.ts";
-import { note } from "./list.ts";
+import { ignoreMissing, note } from "./list.ts";
+
+const STILL_LISTED =
+  "The chat is deleted, but stays in the list because there is still no space. " +
+  "Delete more chats, and then this one again.";
 
 export interface ChatOptions {
   /** How often one user can ask the model. */
@@ -80,7 +84,16 @@ export function createChats(
       if (!isChatId(id)) return c.notFound();
       // This also stops its model.
       await ursula.stream(chatOf(user, id)).delete();
-      await note(ursula, user, { type: "deleted", id });
+      // Answers have streams below their chat, which would take up space for another hour.
+      await ursula.bucket("users").deleteStreams({ prefix: `${user}/chats/${id}/` }).catch(
+        ignoreMissing,
+      );
+      try {
+        await note(ursula, user, { type: "deleted", id });
+      } catch (error) {
+        if (!hasCode(error, "bucket_full")) throw error;
+        return c.text(STILL_LISTED);
+      }
       return c.body(null, 204);
     });
 

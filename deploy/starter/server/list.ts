@@ -10,6 +10,7 @@ export async function note(ursula: Ursula, user: string, event: ListEvent): Prom
   await list.append(event).catch(ignoreMissing);
 }
 
-function ignoreMissing(error: { status?: number }): undefined {
+/** Throws any error but 404. */
+export function ignoreMissing(error: { status?: number }): undefined {
   if (error.status !== 404) throw error;
 }
