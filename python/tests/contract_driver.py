@@ -6,13 +6,13 @@ import logging
 import ssl
 import sys
 from collections.abc import AsyncIterator
-from dataclasses import dataclass, field
+from dataclasses import asdict, dataclass, field
 from datetime import timedelta
 from typing import Any, TypeAlias
 
 from contract_jobs import Reports, on_report, run_on_subscription, run_webhook
 
-from ursula import AsyncEvents, AsyncStream, AsyncUrsula, UrsulaError
+from ursula import AsyncBucket, AsyncEvents, AsyncStream, AsyncUrsula, UrsulaError
 
 Json: TypeAlias = dict[str, Any]
 
@@ -102,6 +102,8 @@ class Driver:
                 await subscription.work(echo, output=command["output"])
             case "webhook":
                 await run_webhook(self.client, command)
+            case _ if "bucket" in command:
+                return await run_on_bucket(self.client.bucket(command["bucket"]), command)
             case _ if "subscription" in command:
                 return await run_on_subscription(self.client, command, call.stop)
             case _:
@@ -119,6 +121,21 @@ class Driver:
             # Loading the system's certificates takes longer than most scenarios.
             tls=ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT),
         )
+
+
+async def run_on_bucket(bucket: AsyncBucket, command: Json) -> object:
+    match command["op"]:
+        case "configure":
+            seconds = command.get("defaultTtlSeconds")
+            ttl = None if seconds is None else timedelta(seconds=seconds)
+            await bucket.create(default_ttl=ttl, folder_quota=command.get("folderQuota"))
+        case "setQuota":
+            await bucket.set_quota(command["folder"], command["quota"])
+        case "usage":
+            return asdict(await bucket.usage(command["folder"]))
+        case unknown:
+            raise NotImplementedError(unknown)
+    return None
 
 
 async def run_on_stream(stream: AsyncStream[Any], command: Json, call: Call) -> object:

@@ -141,6 +141,11 @@ export type Command =
   | { op: "last"; count: number } & Target
   /** Returns the state of the fold. */
   | { op: "state" } & Target
+  /** Creates a bucket, or changes its settings. 0 removes one. */
+  | { op: "configure"; bucket: string; defaultTtlSeconds?: number; folderQuota?: number }
+  | { op: "setQuota"; bucket: string; folder: string; quota: number }
+  /** Returns the folder's `bytes`, and its `quota` or null. */
+  | { op: "usage"; bucket: string; folder: string }
   /** Returns the names of the streams. */
   | { op: "list"; bucket: string }
   /** Runs a worker whose handler returns its messages, for the stream `output`. */

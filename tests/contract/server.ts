@@ -105,6 +105,10 @@ export class Server {
     return (await this.#send("HEAD", stream)).headers.has("stream-closed");
   }
 
+  async ttl(stream: string): Promise<string | null> {
+    return (await this.#send("HEAD", stream)).headers.get("stream-ttl");
+  }
+
   async incarnation(stream: string): Promise<string | null> {
     return (await this.#send("HEAD", stream)).headers.get("stream-incarnation");
   }

@@ -116,6 +116,16 @@ export class TypeScriptDriver {
         const options = { from, live, positions, json, ...waitOptions(call) } as const;
         return emitBatches(this.#client.follow(pattern, options).batches(), call);
       }
+      case "configure":
+        return void await this.#client.bucket(command.bucket).create({ ...command, signal });
+      case "setQuota":
+        return this.#client.bucket(command.bucket).setQuota(command.folder, command.quota);
+      case "usage": {
+        const { bytes, quota = null } = await this.#client.bucket(command.bucket).usage(
+          command.folder,
+        );
+        return { bytes, quota };
+      }
       case "list": {
         const names = [];
         const bucket = this.#client.bucket(command.bucket);

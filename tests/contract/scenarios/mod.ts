@@ -5,6 +5,7 @@
  */
 
 import type { Scenario } from "../scenario.ts";
+import { BUCKETS } from "./buckets.ts";
 import { CALLERS } from "./callers.ts";
 import { DEAD_LETTERS } from "./dead_letters.ts";
 import { GAPS } from "./gaps.ts";
@@ -34,6 +35,7 @@ const GROUPS = {
   callers: CALLERS,
   "malformed events": MALFORMED_EVENTS,
   malformed: MALFORMED,
+  buckets: BUCKETS,
 };
 
 /** Each name begins with its group, such as `gaps: `. */

@@ -1,0 +1,47 @@
+/** The settings of a bucket apply or fail, and a full folder only refuses what doesn't fit. */
+
+import assert from "node:assert/strict";
+import { dropResponse, respond } from "../faults.ts";
+import { anyRequest, writes } from "../network.ts";
+import type { Scenario } from "../scenario.ts";
+
+const LARGE = "x".repeat(6_000);
+
+export const BUCKETS: Scenario[] = [{
+  name: "a default TTL stays until it is removed",
+  async run({ client, server, bucket, stream }) {
+    await client.run({ op: "configure", bucket, defaultTtlSeconds: 600 });
+    await client.run({ op: "configure", bucket, folderQuota: 10_000 });
+    await client.run({ op: "create", stream });
+    await client.run({ op: "configure", bucket, defaultTtlSeconds: 0 });
+    for (const name of [stream, `${stream}2`]) await client.run({ op: "create", stream: name });
+    assert.deepEqual([await server.ttl(stream), await server.ttl(`${stream}2`)], ["600", null]);
+  },
+}, {
+  name: "a full folder confirms a retry, refuses more, and takes it with a higher quota",
+  async run({ client, network, server, bucket }) {
+    const folder = "kim", stream = `${bucket}/${folder}/a`;
+    const append = { op: "append", stream, message: LARGE } as const;
+    await client.run({ op: "configure", bucket, folderQuota: 10_000 });
+    await client.run({ op: "create", stream });
+    network.inject(writes, dropResponse, 1);
+    await client.run(append);
+    await client.start(append).fails({ code: "bucket_full", maybeApplied: false });
+    await client.run({ op: "setQuota", bucket, folder, quota: 20_000 });
+    await client.run(append);
+    assert.deepEqual(await server.messages(`v1/stream/${stream}`), [LARGE, LARGE]);
+    await client.run({ op: "setQuota", bucket, folder, quota: 0 });
+    const usage = await client.run({ op: "usage", bucket, folder });
+    assert.deepEqual(usage, { bytes: 2 * `"${LARGE}",`.length, quota: 10_000 });
+  },
+}, {
+  name: "a setting that an older server ignores is an error",
+  async run({ client, network, bucket }) {
+    network.inject(anyRequest, respond(201));
+    for (const setting of [{ defaultTtlSeconds: 600 }, { folderQuota: 10_000 }]) {
+      await client.start({ op: "configure", bucket, ...setting }).fails({
+        code: "upgrade_unfinished",
+      });
+    }
+  },
+}];
