@@ -20,7 +20,10 @@ function given(messages: readonly (readonly [key: string, ms: number, isHeld?: b
   function drain(count: number): WaitingMessage[] {
     const messages = rotation.due(waiting, DATE_MS).take(count).toArray();
     if (messages.length === 0) return [];
-    script.apply({ type: "deliver", messages });
+    script.apply({
+      type: "deliver",
+      messages: messages.map(({ atMs, index }) => ({ atMs, index })),
+    });
     return [...messages, ...drain(count)];
   }
   return { waiting, drain };

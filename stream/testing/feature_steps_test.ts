@@ -151,7 +151,9 @@ const LATER: Maker[] = [
   (_, one) => ({ type: "cancel_message", key: one(...KEYS), messageKey: "a", mayDelete: true }),
   ({ waiting }, one) => ({
     type: "deliver",
-    messages: waiting.byStream.all().filter(() => one(false, true)),
+    messages: waiting.byStream.all().filter(() => one(false, true)).map((
+      { atMs, index, stream },
+    ) => ({ atMs, index, stream: stream.index })),
   }),
   () => ({ type: "resume", beside: "" }),
 ];

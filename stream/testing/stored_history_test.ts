@@ -427,6 +427,11 @@ const COPIED_MESSAGE = { at_ms: IN_2040.ms, index: 7, key: "a", sender: "ada", b
 /** Drafts, holds and transfers, of command version 16. */
 const COPIES: Step[] = [
   { type: "use_version", version: 16 },
+  append("demo/later", "due", { later: { ...IN_2040, ms: BEGAN_MS } }),
+  ({ index, streams }) => ({
+    type: "deliver",
+    messages: [{ atMs: BEGAN_MS, index, stream: streams.get("demo/later")?.index }],
+  }),
   { type: "record_transfer", id: "restore demo/", json: '{"kind":"restore"}' },
   subscribe("demo/copied", { copy: { of: "source", generation: 9 } }),
   create(UNFINISHED, { ttlSeconds: 3_600 }),
