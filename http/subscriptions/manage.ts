@@ -11,6 +11,7 @@ import { STREAMS_PER_WAKE_MAX } from "../../node/subscriptions/subscriptions.ts"
 import {
   COPY_OF,
   DEFAULT_BUCKET,
+  DEMOTED,
   type Query,
   type Route,
   streamKeyOf,
@@ -142,7 +143,10 @@ async function asCopy(
   const [, generation, digest, of] = COPY.exec(header) ?? [];
   if (!digest || !of) return NOT_VALID("Stream-Copy-Of must be GENERATION DIGEST SOURCE");
   return await refusalFor(context, credentials, bucket, id) ??
-    { digest, copy: { of, generation: Number(generation) } };
+    {
+      digest,
+      copy: { of, generation: Number(generation), demotes: of.endsWith(DEMOTED) || undefined },
+    };
 }
 
 /** PATCH: changes settings. Events that wait stay. */

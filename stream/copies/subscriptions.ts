@@ -5,7 +5,6 @@
  * @module
  */
 
-import { DEMOTED } from "../../protocol/mod.ts";
 import type { CommandOf } from "../commands.ts";
 import type { Outcome } from "../outcomes.ts";
 import {
@@ -28,14 +27,14 @@ export function outrank(subscription: Subscription, generation: number): void {
   toIdle(subscription);
 }
 
-/** Applies a `subscribe` that copies or adopts. A subscription that isn't held only gets more links. */
+/** Applies a `subscribe` that copies or adopts. Unless it is held or demoted, it only gets more links. */
 export function updateCopy(
   subscription: Subscription,
   { type: _, id: _id, links, copy, adopts: _adopts, ...settings }: CommandOf<"subscribe">,
   index: number,
 ): Outcome {
   if (!subscription.isSettled) return { refused: "subscription_busy" };
-  const isHeld = subscription.copyOf !== undefined || copy?.of.endsWith(DEMOTED);
+  const isHeld = subscription.copyOf !== undefined || copy?.demotes;
   const { wakeStream, parallel } = isHeld ? settings : subscription.settings;
   const linked = new Set([...isHeld && copy ? [] : subscription.links, ...links]);
   for (const own of [wakeStream, parallel?.deadLetters]) linked.delete(own ?? "");

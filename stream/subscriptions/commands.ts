@@ -103,7 +103,7 @@ export const SUBSCRIPTION_COMMANDS = {
     /** Includes existing messages since this group time, all with 0. Needs command version 6. */
     past: optional(uint),
     /** From a restore or a copy, see `copies/subscriptions.ts`. Needs command version 16. */
-    copy: optional(record({ of: text, generation: uint })),
+    copy: optional(record({ of: text, generation: uint, demotes: optional(flag) })),
     /** Replaces the settings of the held copy that has this version. Needs command version 16. */
     adopts: optional(uint),
   }, { links: rest(key) }),

@@ -3,8 +3,8 @@
 import assert from "node:assert/strict";
 import { givenPlane } from "../../tests/fixtures/plane.ts";
 import { SimClock } from "../../tests/sim/clock.ts";
-import type { Limits } from "../../http/auth/mod.ts";
-import { BucketSizes } from "./bucket_sizes.ts";
+import type { Limits } from "../auth/mod.ts";
+import { BucketSizes } from "../../node/streams/bucket_sizes.ts";
 
 const DOC = "/v1/yjs/demo/docs/doc";
 const OCTETS = { "content-type": "application/octet-stream" };
