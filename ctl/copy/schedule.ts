@@ -21,11 +21,7 @@ export function scheduleChange(
 ): ScheduleChange {
   const surplus = without(known, scheduled), missing = without(scheduled, known);
   const isStale = hasSeen(present, source);
-  // Only one side may deliver a message, so the target's is scheduled again, which holds it.
-  const doubles = isStale ? [] : without(
-    scheduled.filter(({ held }) => !held),
-    [...missing, ...known.filter(({ held }) => held)],
-  );
+  const doubles = doublesOf(source, scheduled, present, known);
   if (present.written_ms === present.copied_ms || hasSeen(source, present)) {
     return { cancelled: surplus, scheduled: [...missing, ...doubles] };
   }
@@ -40,6 +36,17 @@ export function scheduleChange(
     scheduled: [...added, ...doubles],
     keepsOwn: own.length > 0 || added.length < missing.length,
   };
+}
+
+/** Returns the messages that both sides would deliver. Scheduling them again holds the target's. */
+export function doublesOf(
+  source: SourceDescription,
+  scheduled: readonly CopiedMessage[],
+  present: CapturedStream,
+  known: readonly CopiedMessage[],
+): CopiedMessage[] {
+  const active = hasSeen(present, source) ? [] : scheduled.filter(({ held }) => !held);
+  return without(active, without(active, known.filter(({ held }) => !held)));
 }
 
 /** Whether the original has accepted no write since it was last copied. */

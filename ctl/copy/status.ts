@@ -39,6 +39,5 @@ export function transferText({ kind, to, source, updated_ms = 0 }: Transfer): st
   return kind === "restore"
     ? `the restore of ${place} from backup ${source} is unfinished; unless it is still running, ` +
       "run the same command again"
-    : `${place} is a standby, last reported at ${at}; its jobs and scheduled messages are held ` +
-      "until you fail over (docs/copy.md#fail-over)";
+    : `${place} is a standby, last reported at ${at}; to switch to it, see docs/copy.md#fail-over`;
 }

@@ -26,7 +26,7 @@ import {
   progressOf,
 } from "./progress.ts";
 import { ownLimitsOf, type RetentionRule } from "./retention.ts";
-import { NO_CHANGE, scheduleChange, scheduleConflict } from "./schedule.ts";
+import { doublesOf, NO_CHANGE, scheduleChange, scheduleConflict } from "./schedule.ts";
 import { Changed, Conflict, lostMessages, type SourceStream } from "./source.ts";
 import {
   digestOf,
@@ -66,6 +66,8 @@ export interface Copied {
   readonly hasOtherOffsets: boolean;
   /** Whether somebody had written to the source. A scheduled message that has appeared doesn't count. */
   readonly hasNews: boolean;
+  /** Whether scheduled messages are held. */
+  readonly holds: boolean;
 }
 
 /** See the top of this file. All methods can throw {@linkcode Changed} and {@linkcode Conflict}. */
@@ -124,7 +126,7 @@ export class StreamCopy {
       await target.discardDraft(name);
       throw new Changed("the source has lost messages of an earlier attempt");
     });
-    return { hasOtherOffsets: this.#hasOtherOffsets(end, draft.shift), hasNews: true };
+    return { hasOtherOffsets: this.#hasOtherOffsets(end, draft.shift), hasNews: true, holds: true };
   }
 
   /** Appends what the source has got since. */
@@ -146,7 +148,8 @@ export class StreamCopy {
     const delivered = storedBytesOf(change.cancelled, description.content_type);
     const hasNews = !isCurrent && (end.tail - from.tail !== delivered ||
       end.closed !== from.closed || without(change.scheduled, known).length > 0);
-    return { hasOtherOffsets: this.#hasOtherOffsets(end, copy.shift), hasNews };
+    const holds = change.scheduled.length > 0 || present.scheduled.some(({ held }) => held);
+    return { hasOtherOffsets: this.#hasOtherOffsets(end, copy.shift), hasNews, holds };
   }
 
   /** For a stream that has more than its source. In a failback, it learns which jobs are finished. */
@@ -159,6 +162,7 @@ export class StreamCopy {
     const { tail_offset: offset, tail_position: tail = progressOf(present)?.tail ?? 0 } =
       description;
     const end = { ...this.#start, offset, tail, closed: description.closed };
+    let holds = present.scheduled.some(({ held }) => held);
     if (isFailback ? before.digest !== this.#note.digest : isWritten) {
       const known = await target.scheduledOf(name, present, false);
       if (without(scheduled, known).length > 0 || isFailback && known.length > scheduled.length) {
@@ -166,9 +170,18 @@ export class StreamCopy {
       }
       const note = formatNote({ ...this.#note, run: before.run, asOf: undefined });
       const step = { progress: formatProgress(end), note, cursors, live: true, shared: true };
+      const doubles = isFailback ? doublesOf(description, scheduled, present, known) : [];
+      for (
+        const part of doubles.length > 0
+          ? partsOf(undefined, { ...NO_CHANGE, scheduled: doubles })
+          : []
+      ) {
+        await copy.step(NO_MESSAGES, { ...step, ...part, note: formatNote({ run: before.run }) });
+        holds = true;
+      }
       if (isFailback) await copy.step(NO_MESSAGES, step);
     }
-    return { hasOtherOffsets: this.#hasOtherOffsets(end, copy.shift), hasNews: false };
+    return { hasOtherOffsets: this.#hasOtherOffsets(end, copy.shift), hasNews: false, holds };
   }
 
   /** The progress before the first message. */

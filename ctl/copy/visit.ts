@@ -10,7 +10,7 @@ import { compareCopy } from "./compare.ts";
 import type { CopyJob } from "./job.ts";
 import { NO_MESSAGES } from "./pieces.ts";
 import { isCopyOf, type Plan, planFor, sharedLength } from "./plan.ts";
-import { isUntouched, noteOf, originOf, progressOf } from "./progress.ts";
+import { acceptedMsOf, isUntouched, noteOf, originOf, progressOf } from "./progress.ts";
 import type { Outcome } from "./report.ts";
 import {
   Changed,
@@ -107,7 +107,9 @@ export class Visit {
 
   /** The operator has only agreed to lose what was there when the command began. */
   #checkUnwritten({ stream, group }: CapturedPath): void {
-    if (stream === null || stream.written_ms <= (this.#job.beganMs[group] ?? 0)) return;
+    if (stream === null || (acceptedMsOf(stream) ?? Infinity) <= (this.#job.beganMs[group] ?? 0)) {
+      return;
+    }
     const progress = progressOf(stream);
     if (progress && isUntouched(stream, progress) && stream.written_ms === stream.copied_ms) return;
     throw new Conflict(
@@ -144,7 +146,7 @@ export class Visit {
     const isComplete = plan.is === "leave" ||
       plan.is === "continue" && plan.from.offset === tail_offset;
     const is = plan.is === "replace" ? "replaced" : isComplete ? "unchanged" : "copied";
-    const held = plan.is === "leave" ? 0 : description.messages_for_later;
+    const held = description.messages_for_later;
     const isFailback = isLive && present !== null && isCopyOf(description, present);
     const isAhead = plan.is === "leave" && (isFailback || this.#overwrites);
     const remark = isAhead ? "it has messages that the source lacks, which stay" : omission;
@@ -152,7 +154,7 @@ export class Visit {
       const from = plan.is === "continue" ? plan.from.tail : first_position;
       if (!isComplete) report.add(0, Math.max(0, tail_position - from));
       const loss = plan.is === "replace" && present ? lossOf(present, description) : undefined;
-      return { is, held, remark, loss };
+      return { is, held: plan.is === "leave" ? 0 : held, remark, loss };
     }
     if (plan.is === "create") await this.#job.prepareBucket(this.#listed.name);
     const options = await this.#optionsFor(plan, opened, present), copy = new StreamCopy(options);
@@ -161,7 +163,7 @@ export class Visit {
       : present && plan.is === "continue"
       ? copy.extend(present, plan.from)
       : copy.build(there);
-    const { hasOtherOffsets, hasNews } = await writing.catch(async (error) => {
+    const { hasOtherOffsets, hasNews, holds } = await writing.catch(async (error) => {
       const isMissing = error instanceof Changed && error.cause instanceof CallError &&
         error.cause.status === 404 && options.cursors.length > 0;
       if (isMissing) await this.#job.subscriptions.sync();
@@ -171,7 +173,7 @@ export class Visit {
     const hasHeldJobs = options.cursors.some((one) =>
       plan.is === "leave" ? isFailback : hasWork(one, description)
     );
-    const outcome = { is, held, hasHeldJobs, hasOtherOffsets, remark } as const;
+    const outcome = { is, held: holds ? held : 0, hasHeldJobs, hasOtherOffsets, remark } as const;
     if (mirrors) return outcome;
     // If the comparison has to be retried, the stream is no longer new.
     report.set(this.#to, outcome);

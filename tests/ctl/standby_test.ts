@@ -277,12 +277,15 @@ Deno.test("a failback settles a message that both sides have delivered, and hold
   await first.subscribe();
   await first.add("a", "open");
   await copying.caughtUp;
-  const soon = { "stream-deliver-at": new Date(Date.now() + 4_000).toISOString() };
+  const soon = { "stream-deliver-at": new Date(Date.now() + 8_000).toISOString() };
   for (const name of ["timer", "written"]) {
     await put(primary, name, "1");
     await post(primary, `${name}/later`, "2", soon);
   }
+  await put(primary, "ahead", "1");
+  await post(primary, "ahead/later", "3", LATER);
   await copying.stop();
+  await post(primary, "ahead", "2");
   await post(primary, "written/later", "7", LATER);
   await operating(standby).json("subscriptions", "resume");
   await must(standby, "PATCH", SUBSCRIPTION, JSON_TYPE, '{"max_attempts":9}');
@@ -297,6 +300,7 @@ Deno.test("a failback settles a message that both sides have delivered, and hold
   assert.equal(await textAt(primary, "/live/timer"), "[1,2,3]");
   assert.equal(JSON.parse((await must(primary, "GET", SUBSCRIPTION)).text).max_attempts, 9);
   assert.equal(await first.hasJob(), false);
+  assert.equal(JSON.parse((await must(primary, "GET", COPY_PATHS.resume)).text).messages, 1);
   await operating(primary).json("subscriptions", "resume");
   assert.deepEqual(jobsOf(await first.work()), ["open"]);
 });
