@@ -16,6 +16,7 @@ import { fullMemory, LITTLE_MEMORY_BYTES } from "./memory.ts";
 import { mistakes, trespasses } from "./mistakes.ts";
 import { oneShotProducers } from "./one_shot.ts";
 import { orders } from "./orders.ts";
+import { bucketPolicy } from "./policy.ts";
 import { follower, readers, visitors } from "./readers.ts";
 import { Scene, type TraitOf } from "./scene.ts";
 import { snapshots } from "./snapshots.ts";
@@ -52,6 +53,7 @@ export const FEATURES: Readonly<Record<string, Feature>> = {
     options: { authFile: "/auth.json" },
     files: { "/auth.json": AUTH_FILE },
   }),
+  policy: row(bucketPolicy),
   documents: { users: (world, random) => new Editors(world, random) },
 };
 
