@@ -7,6 +7,7 @@
 import { oneOf } from "../plan.ts";
 import { Violation } from "../violation.ts";
 import { type App, isKind } from "./app.ts";
+import { isBetweenSteps } from "./check_streams.ts";
 import { type Contents, labelsOf, readContents, startsWith } from "./contents.ts";
 import type { Round } from "./round.ts";
 import type { Jobs, Worker } from "./worker.ts";
@@ -53,8 +54,11 @@ export async function checkJobs(worker: Worker, handover: Handover): Promise<voi
   await checkLetters(app, worker, bad.filter((label) => failed.has(label) || !finished.has(label)));
 
   for (const { label, id } of worker.runs.slice(runsBefore)) {
-    const expected = scene.ids.get(messages.find((one) => one.label === label)?.key ?? "") ?? id;
-    if (id !== expected) throw new Violation("jobs", `${label} has the id ${id}, not ${expected}`);
+    const expected = messages.filter((one) => one.label === label).map(({ key }) =>
+      scene.ids.get(key)
+    );
+    if (expected.length === 0 || expected.includes(id)) continue;
+    throw new Violation("jobs", `${label} has the id ${id}, not ${expected}`);
   }
 }
 
@@ -69,8 +73,9 @@ export async function resume({ order: { to: app }, after }: Round): Promise<Cont
     const now = contents.get(name);
     const held = now?.waiting.filter(({ isHeld }) => isHeld).map(({ label }) => label);
     refuse("messages are still held", new Set(held));
-    const changed = new Set(labelsOf(content)).symmetricDifference(new Set(labelsOf(now)));
-    refuse("the resume has lost or added messages", changed);
+    const [expected, found] = [content, now].map((one) => labelsOf(one).sort().join());
+    if (found === expected) continue;
+    throw new Violation("later", `after the resume, ${name} has ${found}, not ${expected}`);
   }
   return contents;
 }
@@ -88,6 +93,7 @@ export async function checkProducers(round: Round, names: readonly string[]): Pr
   for (const name of names) {
     const source = round.most.get(name), copy = round.after.get(name);
     if (source === undefined || copy === undefined || copy.isClosed) continue;
+    if (isBetweenSteps(round, name)) continue;
     const has = (label: string) => labelsOf(copy).includes(label);
     const sent = [...app.scene.requests.keys()].filter((label) => labelsOf(source).includes(label));
     await repeat(name, sent.findLast(has), 204);

@@ -6,15 +6,19 @@
  */
 
 import { Violation } from "../violation.ts";
-import { describe, labelsOf, type Message, startsWith } from "./contents.ts";
+import { isKind } from "./app.ts";
+import { type Content, describe, labelsOf, type Message, startsWith } from "./contents.ts";
 import { NAMES } from "./plan.ts";
 import type { Round } from "./round.ts";
+
+const STEP_BYTES = 1 << 20;
 
 /** @throws Violation */
 export function checkStreams(round: Round): void {
   const { order, code, output } = round;
   for (const name of NAMES) {
-    const problem = lossIn(round, name) ?? mixtureIn(round, name) ?? falseReportOf(round, name);
+    const problem = lossIn(round, name) ?? mixtureIn(round, name) ?? duplicateIn(round, name) ??
+      falseReportOf(round, name);
     if (problem === undefined) continue;
     const lines = [
       `${order.to.pathOf(name)} ${problem} after ${order.line}`,
@@ -32,6 +36,32 @@ export function checkStreams(round: Round): void {
 export function isPublished(round: Round, name: string): boolean {
   return !isSame(round, name) &&
     labelsOf(round.after.get(name)).length > appendedTo(round, name).length;
+}
+
+/**
+ * Whether a command has failed between two steps of an existing copy. As `docs/copy.md` says, its
+ * producers and messages for later are then behind its messages.
+ */
+export function isBetweenSteps(round: Round, name: string): boolean {
+  const before = round.before.get(name), source = round.most.get(name);
+  if (round.code === 0 || !before || !source || !isSame(round, name)) return false;
+  const { length } = baseOf(round, name);
+  return Number(source.tail) - Number(before.tail) > STEP_BYTES &&
+    length > before.messages.length && length < source.messages.length;
+}
+
+function duplicateIn(round: Round, name: string): string | undefined {
+  const twice = (content: Content | undefined) =>
+    labelsOf(content).filter((label, at, all) => all.indexOf(label) < at);
+  const before = round.before.get(name);
+  const excused = [
+    ...isBetweenSteps(round, name) ? before?.waiting.map(({ label }) => label) ?? [] : [],
+    // These are left from an earlier failure between two steps.
+    ...round.code === 0 ? [] : twice(before),
+    ...twice(round.least.get(name)),
+  ];
+  const label = twice(round.after.get(name)).find((label) => !excused.includes(label));
+  return label && `has ${label} twice`;
 }
 
 function lossIn(round: Round, name: string): string | undefined {
@@ -87,10 +117,18 @@ function isComplete(round: Round, name: string): boolean {
 function mayReplace({ order, before, most }: Round, name: string): boolean {
   const { line, to, published } = order;
   if (line.includes("--overwrite")) return !published?.includes(name);
+  if (line.startsWith("copy") && hasOnlyDelivered(before.get(name), most.get(name))) return true;
   // A standby follows a stream that was deleted or replaced, unless it has messages of its own.
   const labels = labelsOf(before.get(name));
   return line.includes("--follow") && !to.appends.some(({ label }) => labels.includes(label)) &&
     !labelsOf(most.get(name)).some((label) => labels.includes(label));
+}
+
+/** Whether an old primary only differs by delivering messages that its standby has, too. */
+function hasOnlyDelivered(old: Content | undefined, source: Content | undefined): boolean {
+  const own = old?.messages.filter(({ key }, at) => source?.messages[at]?.key !== key) ?? [];
+  return own.length > 0 && own.every(({ label }) => isKind(label, "soon")) &&
+    new Set(labelsOf(old)).isSubsetOf(new Set(labelsOf(source)));
 }
 
 function isSame({ before, after }: Round, name: string): boolean {

@@ -32,16 +32,16 @@ export interface Content {
 /** By name within the bucket: the streams that exist. */
 export type Contents = ReadonlyMap<string, Content>;
 
-/** Reads all streams. @throws Violation if one has a message twice, or a damaged one */
+/** Reads all streams. @throws Violation if one has a damaged message */
 export async function readContents(app: App): Promise<Contents> {
   const contents = new Map<string, Content>();
   for (const name of NAMES) {
     const content = await readContent(app, name);
     if (content === undefined) continue;
-    const labels = labelsOf(content);
+
     const text = `${app.pathOf(name)} of the ${app.cluster.name} has ${describe(content)}`;
     app.scene.site.trace.line(text);
-    if (new Set(labels).size < labels.length) throw new Violation("duplicates", text);
+
     contents.set(name, content);
   }
   return contents;

@@ -5,6 +5,7 @@
  */
 
 import { KILLED } from "../ctl.ts";
+import { unless } from "../features/caller.ts";
 import { oneOf } from "../plan.ts";
 import { Violation } from "../violation.ts";
 import { App, type Append } from "./app.ts";
@@ -129,7 +130,10 @@ async function writeToTarget(app: App, name: string, running: Running): Promise<
   const isAboutIt = ({ url }: { url: URL }) => decodeURIComponent(url.href).includes(name);
   for (let left = APPENDS_MAX; left > 0; left--) {
     const isRunning = await running.requests(1 + random.below(4), isAboutIt);
-    if (creates && !await app.stream(name).info()) await app.stream(name).create();
+    // The command can publish a closed stream in between.
+    if (creates && !await app.stream(name).info()) {
+      await unless(/stream_exists/, app.stream(name).create());
+    }
     await append("job");
     if (!isRunning) return;
   }
