@@ -103,8 +103,10 @@ export class Follower {
         await this.#round();
         // From now on, the target's streams may be in use, because somebody has switched to it.
         this.#overwrites = false;
+        await this.#job.rewindInputs();
         if (isLast) return await this.#check();
         if (isFirst && !cursorDelay.isEmpty) await this.#round();
+        if (isFirst && history?.isPair) await this.#warnOfActive();
         hasCaughtUp = true;
         if (isFirst) await this.#screen.line("caught up; following until you press Ctrl-C");
         else if (trouble !== undefined) await this.#screen.note("following again");
@@ -117,6 +119,19 @@ export class Follower {
         if (trouble === undefined) await this.#screen.note(`waiting: ${messageOf(error)}`);
         this.#job.options.report.trouble = trouble = messageOf(error);
       }
+    }
+  }
+
+  /** Holding them again could stop the app, if this command was forgotten after a failover. */
+  async #warnOfActive(): Promise<void> {
+    for (const [id, { is, why }] of this.#job.options.report.subscriptions) {
+      if (is !== "kept" || why !== undefined) continue;
+      await this.#screen.note(
+        `subscription ${
+          id.replace(/^\//, "")
+        } is active in the target; stop this command if you have failed over, ` +
+          "and otherwise delete the subscription there, so that it is copied again",
+      );
     }
   }
 

@@ -27,6 +27,7 @@ import type { Renaming } from "./place.ts";
 import { isOutage, unless } from "./remote.ts";
 import type { Outcome, Report } from "./report.ts";
 import type { RetentionRule } from "./retention.ts";
+import { rewind } from "./rewind.ts";
 import { Changed, Conflict, Hopeless, type Listed, type Source } from "./source.ts";
 import { SubscriptionCopy } from "./subscriptions.ts";
 import type { Target } from "./target.ts";
@@ -74,6 +75,8 @@ export class CopyJob {
   isFailback = false;
   /** How often a stream was found that somebody had written to in the source. */
   news = 0;
+  /** The inputs of outputs that were replaced, see `rewind.ts`. */
+  readonly lostInputs: Set<string> = new Set();
   /** By their ids in the source: their settings there, once the target is prepared. */
   readonly #buckets = new Map<string, Promise<string | undefined>>();
 
@@ -91,6 +94,19 @@ export class CopyJob {
   async run(overwrites: boolean): Promise<void> {
     await this.prepare();
     await this.forEach((listed) => this.copy(listed, overwrites));
+    await this.rewindInputs();
+  }
+
+  /** Call this after a pass that may have overwritten streams. */
+  async rewindInputs(): Promise<void> {
+    const { lostInputs, options: { report } } = this;
+    const stays = (name: string): boolean => report.outcomeOf(name)?.is !== "replaced";
+    if (lostInputs.values().some(stays)) {
+      await this.forEach(async ({ name }) =>
+        lostInputs.has(name) && stays(name) && await rewind(this, name)
+      );
+    }
+    lostInputs.clear();
   }
 
   /** Creates the buckets that are copied as a whole, even without streams, and the subscriptions. */

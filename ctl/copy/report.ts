@@ -238,7 +238,10 @@ export class Report {
     const buckets = new Set(subscriptions > 0 ? [] : paths.map((path) => bucketOf(path.slice(1))));
     const bucket = this.#bucket ?? (buckets.size === 1 ? `${[...buckets]}` : undefined);
     const resume = `ursulactl subscriptions resume${bucket ? ` --bucket ${bucket}` : ""}`;
-    return `${held.join(" and ")} ${isDry ? "would be " : ""}held until you run: ${resume}`;
+    const until = this.isComplete
+      ? "until you run"
+      : "until this command has succeeded, and you run";
+    return `${held.join(" and ")} ${isDry ? "would be " : ""}held ${until}: ${resume}`;
   }
 
   #subscriptionsThatAre(is: SubscriptionOutcome["is"]): number {

@@ -15,6 +15,7 @@ import {
   STREAM_MAX_AGE,
   STREAM_MAX_BYTES,
   streamIdOf,
+  type WorkState,
 } from "../../protocol/mod.ts";
 import { type Call, type Remote, unless } from "./remote.ts";
 import { Hopeless, type SourceBucket, type SourceStream } from "./source.ts";
@@ -53,6 +54,10 @@ export class Target {
 
   describe(name: string, isDraft: boolean = false): Promise<CapturedPath> {
     return this.supported(capturePath(this.remote, name, {}, isDraft));
+  }
+
+  async inputsOf(name: string): Promise<WorkState["inputs"]> {
+    return (await capturePath(this.remote, name, { since: "0" })).stream?.work?.inputs ?? [];
   }
 
   scheduledOf(name: string, stream: CapturedStream, isDraft: boolean): Promise<CopiedMessage[]> {

@@ -12,6 +12,7 @@ import { NO_MESSAGES } from "./pieces.ts";
 import { isCopyOf, type Plan, planFor, sharedLength } from "./plan.ts";
 import { acceptedMsOf, isUntouched, noteOf, originOf, progressOf } from "./progress.ts";
 import type { Outcome } from "./report.ts";
+import { inputsLostWith } from "./rewind.ts";
 import {
   Changed,
   Conflict,
@@ -158,6 +159,11 @@ export class Visit {
     }
     if (plan.is === "create") await this.#job.prepareBucket(this.#listed.name);
     const options = await this.#optionsFor(plan, opened, present), copy = new StreamCopy(options);
+    const overwrites = plan.is === "replace" && this.#overwrites && options.keepsIds &&
+      !options.wakes;
+    const lost = overwrites
+      ? await inputsLostWith(target, this.#to, options.source.description)
+      : [];
     const writing = present && plan.is === "leave"
       ? copy.leave(present)
       : present && plan.is === "continue"
@@ -169,6 +175,7 @@ export class Visit {
       if (isMissing) await this.#job.subscriptions.sync();
       throw error;
     });
+    for (const input of lost) this.#job.lostInputs.add(input);
     if (hasNews && !description.has_wakes) this.#job.news++;
     const hasHeldJobs = options.cursors.some((one) =>
       plan.is === "leave" ? isFailback : hasWork(one, description)
@@ -224,8 +231,9 @@ export class Visit {
       source,
       scheduled: await source.scheduled(),
       cursors,
+      // A replaced stream has no older cursors, so all its jobs would be open.
       delayedCursors: () =>
-        rewinds
+        rewinds || plan.is === "replace"
           ? undefined
           : cursorDelay.substitute(this.#listed.name, description.incarnation, cursors),
       name: this.#to,

@@ -193,3 +193,23 @@ Deno.test("each restore with --overwrite takes jobs back together with their out
     assert.equal(await textAt(node, "/jobs/done"), '["done","open"]');
   }
 });
+
+Deno.test("a continued restore reopens the jobs whose output it replaces", async () => {
+  await using site = await given();
+  const { node, relay, json, backUp, restore } = site, app = new JobApp(node);
+  await app.subscribe();
+  await app.add("a", "done");
+  await app.work();
+  await app.add("a", "open");
+  await backUp();
+  for (const code of [1, 0]) {
+    relay.intercept = ({ url }, pass) =>
+      code === 1 && url.includes("/done/copy-draft")
+        ? Promise.resolve(new Response(null, { status: 400 }))
+        : pass();
+    assert.equal((await restore("/jobs", "--overwrite")).code, code);
+    await json("subscriptions", "resume");
+    await app.work();
+  }
+  assert.equal(await textAt(node, "/jobs/done"), '["done","open"]');
+});

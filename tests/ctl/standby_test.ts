@@ -355,3 +355,22 @@ Deno.test("open jobs that a first copy has left out come with the second", async
   await operating(to).json("subscriptions", "resume");
   assert.deepEqual(jobsOf(await moved.work()), ["open"]);
 });
+
+Deno.test("a failback with --overwrite reopens the jobs whose output it replaces", async () => {
+  await using primary = await startSmall(1);
+  await using standby = await startSmall(1);
+  const app = new JobApp(primary);
+  await app.subscribe();
+  await app.add("a", "done");
+  await app.work();
+  await app.add("a", "open");
+  await follow(primary.url, standby.url).stop();
+  const calls = await app.work();
+  await operating(standby).json("subscriptions", "resume");
+  await ctlJson(["copy", standby.url, primary.url, "--overwrite"]);
+  await operating(primary).json("subscriptions", "resume");
+  assert.deepEqual([await app.work(), await textAt(primary, "/jobs/done")], [
+    calls,
+    '["done","open"]',
+  ]);
+});
