@@ -74,10 +74,11 @@ export async function describeFolder(
   }
   const found = await listings.usageOf(folder, new TimeSlices(clock));
   if ("unavailable" in found) return respondFailure(found);
-  const { bytes, quota: folder_quota } = found;
+  const { streams, bytes, quota: folder_quota } = found;
   return respondJson(200, {
     bucket_id: bucket,
     folder: folder.slice(bucket.length + 1, -1),
+    streams,
     bytes,
     folder_quota,
   });

@@ -652,7 +652,7 @@ export const BUCKET_SCHEMAS: Feature = {
             object({
               bucket_id: text("Its name."),
               folder: optional(text("The folder that was asked for.")),
-              streams: optional(integer("How many streams it has. Missing for a folder.")),
+              streams: integer("How many streams it has."),
               bytes: integer("The size of their messages, or what counts for the folder's quota."),
               default_ttl: optional(integer("Its `Stream-Default-TTL`.")),
               folder_quota: optional(integer("Its `Stream-Folder-Quota`, or that of the folder.")),

@@ -41,6 +41,8 @@ export interface Size {
   readonly bytes: number;
   /** The overhead beyond what is free, so it can be negative. */
   readonly overhead?: number;
+  /** Only for a folder. */
+  readonly streams?: number;
   readonly quota?: number | undefined;
 }
 
@@ -93,7 +95,7 @@ export class Listings {
     const bucket = bucketOf(prefix);
     const found = await findBucket(this.#access, bucket);
     if (isUnavailable(found)) return found;
-    let overhead = -FREE_OVERHEAD_BYTES;
+    let overhead = -FREE_OVERHEAD_BYTES, streams = 0;
     const sizeIn = async (group: number): Promise<number | Unavailable> => {
       let bytes = 0;
       for (let after = "";;) {
@@ -104,6 +106,7 @@ export class Listings {
         // Older releases only know the size of the whole bucket.
         bytes += size?.bytes ?? (prefix === `${bucket}/` ? view?.bytes ?? 0 : 0);
         overhead += size?.overhead ?? 0;
+        streams += size?.streams ?? 0;
         if (size?.last === undefined) return bytes;
         after = size.last;
         if (slices.isOver) await slices.rest();
@@ -114,7 +117,7 @@ export class Listings {
       if (typeof size !== "number") return size;
       bytes += size;
     }
-    return { bytes: Math.max(bytes, overhead), overhead };
+    return { bytes: Math.max(bytes, overhead), overhead, streams };
   }
 
   /** Like {@linkcode Listings.sizeOf} for a top-level folder, with its quota. */

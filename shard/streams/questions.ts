@@ -92,7 +92,14 @@ export const STREAM_QUESTIONS = {
     record({
       view: optional(bucketView),
       quota: optional(uint),
-      size: optional(record({ bytes: uint, overhead: optional(uint), last: optional(text) })),
+      size: optional(
+        record({
+          bytes: uint,
+          overhead: optional(uint),
+          last: optional(text),
+          streams: optional(uint),
+        }),
+      ),
     }),
     ({ state }, { bucket, measure, folder }) => ({
       ...folder && { quota: state.buckets.get(bucket)?.quotas?.get(folder) },

@@ -1,3 +1,4 @@
+import { isDraft } from "../copies/drafts.ts";
 import type { GroupData } from "../group_data.ts";
 import type { Stream } from "../stream.ts";
 import type { StreamKey } from "../types.ts";
@@ -13,6 +14,8 @@ export interface Measurement {
   readonly bytes: number;
   /** See `overhead.ts`. */
   readonly overhead: number;
+  /** How many they are, without drafts. Only for a folder. */
+  readonly streams?: number;
   /** Where to go on, if there may be more streams. */
   readonly last?: StreamKey | undefined;
 }
@@ -36,10 +39,11 @@ export function measureStreams(
     return { bytes: bucket.bytes + bucket.inputBytes, overhead };
   }
   const sources = new Set<Stream>(), modules = new Set<string>();
-  let bytes = 0, overhead = 0, count = 0, last: StreamKey | undefined;
+  let bytes = 0, overhead = 0, streams = 0, count = 0, last: StreamKey | undefined;
   for (const stream of bucket.inOrder(prefix, after || undefined)) {
     const { rare } = stream;
     if (!stream.softDeleted) {
+      if (!isDraft(stream.key)) streams++;
       bytes += stream.bytes + inputBytes(stream);
       overhead += stream.overhead - (rare?.forks ? keptForForks(stream) : 0);
     }
@@ -50,5 +54,5 @@ export function measureStreams(
     break;
   }
   for (const source of sources) overhead += keptForForks(source);
-  return { bytes, overhead: overhead + folds.bytesOf(modules), last };
+  return { bytes, overhead: overhead + folds.bytesOf(modules), streams, last };
 }

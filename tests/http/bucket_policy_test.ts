@@ -36,6 +36,7 @@ Deno.test("each folder has its own quota, and changes take effect at once", asyn
   assert.equal(await store(node, "shared", 200), 201);
   const { bytes, quota } = await users.usage("kim");
   assert.deepEqual([Math.floor(bytes / 1_000), quota], [60, 100_000]);
+  assert.equal(JSON.parse((await must(node, "GET", "/users?folder=kim")).text).streams, 1);
 
   await json("retain", "/users/kim/", "--folder-quota", "1GB");
   assert.deepEqual([await store(node, "kim/b", 60), await store(node, "sam/b", 60)], [201, 507]);
