@@ -223,6 +223,17 @@ export function timeRunsOf({ times = [] }: Piece): number[] {
   return runs;
 }
 
+/** Joins two pieces; undefined if they don't fit into one request. */
+export function inOneStep(one: Piece, next: Piece): Piece | undefined {
+  const size = one.bytes.length + next.bytes.length, lengths = [...one.lengths, ...next.lengths];
+  const fits = size <= UNCUT_BYTES_MAX && lengths.length <= COPY_BATCH_MESSAGES_MAX;
+  if (!fits || next.offset === undefined || !one.times || !next.times) return undefined;
+  const bytes = new Uint8Array(size);
+  bytes.set(one.bytes);
+  bytes.set(next.bytes, one.bytes.length);
+  return { bytes, lengths, times: [...one.times, ...next.times], offset: next.offset };
+}
+
 /** Splits pieces with more messages than a batch can have. */
 export async function* inBatches(pieces: AsyncIterable<Piece>): AsyncGenerator<Piece> {
   for await (const { bytes, lengths, times, offset } of pieces) {

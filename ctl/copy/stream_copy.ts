@@ -14,7 +14,7 @@ import {
   parseOffset,
 } from "../../protocol/mod.ts";
 import { CliError } from "../errors.ts";
-import { inBatches, NO_MESSAGES, type Piece, skipping, upTo } from "./pieces.ts";
+import { inBatches, inOneStep, NO_MESSAGES, type Piece, skipping, upTo } from "./pieces.ts";
 import { isCopyOf, type Original, planFor } from "./plan.ts";
 import {
   acceptedMsOf,
@@ -250,6 +250,12 @@ export class StreamCopy {
     let last = NO_MESSAGES;
     const pieces = skipping(source.read(from.offset), from.skip);
     for await (const piece of inBatches(upTo(pieces, tail_position - from.tail, tail_offset))) {
+      // Until the last step, a visible copy has messages without their producers.
+      const both = publish ? undefined : inOneStep(last, piece);
+      if (both !== undefined) {
+        last = both;
+        continue;
+      }
       if (last.bytes.length > 0) await store(last);
       else if (last.offset !== undefined) progress = { ...progress, offset: last.offset, skip: 0 };
       last = piece;

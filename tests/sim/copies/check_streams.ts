@@ -11,7 +11,7 @@ import { type Content, describe, labelsOf, type Message, startsWith } from "./co
 import { NAMES } from "./plan.ts";
 import type { Round } from "./round.ts";
 
-const STEP_BYTES = 1 << 20;
+const STEP_BYTES = 4 << 20;
 
 /** @throws Violation */
 export function checkStreams(round: Round): void {
