@@ -154,7 +154,8 @@ export function bucketOf(connection: Connection, name: string): Bucket {
     fold: foldOf(connection, listing),
     create: (options = {}) => put(options),
     async setQuota(folder, folderQuota, options) {
-      await put({ ...options, folderQuota }, folder);
+      // Without a folder, this would change the quota of all folders. The server refuses an empty one.
+      await put({ ...options, folderQuota }, folder ?? "");
     },
     async usage(folder, { signal } = {}) {
       const found = await connection.json<FolderJson>(path, { query: { folder }, signal }, "bytes");

@@ -220,6 +220,11 @@ export class CopyJob {
         : undefined;
       // A token for some streams may not see their bucket.
       await preparing?.catch(unless(403));
+      if (when === "empty" && await target.lacksPolicy(there, found).catch(unless(403))) {
+        const remark =
+          "it already has streams, so it doesn't get the source's default TTL and quotas; set them with ursulactl retain";
+        this.options.report.set(there, { is: "absent", remark });
+      }
       return text;
     };
     const prepared = prepare().catch((error) => {

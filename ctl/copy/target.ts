@@ -111,6 +111,18 @@ export class Target {
     await this.copyQuotas(id, source, isMirror);
   }
 
+  /** Whether a bucket lacks the default TTL or a quota of the source's. */
+  async lacksPolicy(id: string, source: SourceBucket): Promise<boolean> {
+    const wanted = await source.quotas();
+    if (!source.default_ttl && !source.folder_quota && wanted.length === 0) return false;
+    const found = await ursulaBucket(this.remote, id);
+    const present = new Set((await found?.quotas())?.map(({ folder }) => streamIdOf(folder)));
+    return (["default_ttl", "folder_quota"] as const).some((name) =>
+      source[name] && !found?.[name]
+    ) ||
+      wanted.some(({ folder }) => !present.has(streamIdOf(folder)));
+  }
+
   /** Gives folders the quotas that they have in the source. Unless it `mirrors`, their own ones stay. */
   async copyQuotas(id: string, source: SourceBucket, mirrors: boolean): Promise<void> {
     const byName = async (bucket: SourceBucket | undefined): Promise<Map<string, number>> =>

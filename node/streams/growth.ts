@@ -11,6 +11,7 @@ import {
   isDraft,
   positionAt,
   RECORD_BYTES,
+  replacedBy,
   ROW_BYTES,
   SERVER_JSON,
   storedAppend,
@@ -47,7 +48,10 @@ export function growthOf(
     }
     case "append": {
       const isExempt = command.contentType === SERVER_JSON || command.isQuiet !== undefined;
-      return isExempt || stream.closed || storedAppend(state, command)
+      const replaced = command.later && replacedBy(state, stream, command.later);
+      const isNoLarger = replaced !== undefined && bytes <= replaced.data.length &&
+        (command.producer ?? command.input ?? command.streamSeq) === undefined;
+      return isExempt || isNoLarger || stream.closed || storedAppend(state, command)
         ? undefined
         : ofAppend(stream, command, bytes);
     }

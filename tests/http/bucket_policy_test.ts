@@ -40,6 +40,7 @@ Deno.test("each folder has its own quota, and changes take effect at once", asyn
 
   await json("retain", "/users/kim/", "--folder-quota", "1GB");
   assert.deepEqual([await store(node, "kim/b", 60), await store(node, "sam/b", 60)], [201, 507]);
+  await assert.rejects(users.setQuota(JSON.parse("null"), "1GB"), { code: "invalid_query" });
   await users.setQuota("kim", 0);
   assert.equal(await store(node, "kim/c", 1), 507);
   await must(node, "DELETE", "/v1/stream/users/kim/a");
@@ -154,4 +155,27 @@ Deno.test("a copy passes quotas, keeps lifetimes, and brings the settings of the
   await copying.caughtUp;
   await source.setQuota("sam", 0);
   assert.deepEqual([(await copying.stop()).code, (await target.usage("sam")).quota], [0, 20_000]);
+});
+
+Deno.test("a copy names the settings that a bucket in use doesn't get", async () => {
+  await using from = await startSmall(1);
+  await using to = await startSmall(1);
+  await new Ursula(from.url).bucket("users").setQuota("kim", "1GB");
+  await store(to, "sam/a", 1);
+  const { stdout } = await operating(to).run("copy", `${from.url}/users`, "/");
+  assert.match(stdout, /^.users: .* quotas; set them/m);
+});
+
+Deno.test("a full folder can still replace a scheduled message", async () => {
+  await using node = await startSmall(1);
+  const schedule = async (body: string) =>
+    (await ask(node, "POST", "/users/kim%2Fa/later", {
+      ...BYTES,
+      "stream-delay": "999",
+      "stream-message-key": "k",
+    }, body)).status < 300;
+  await store(node, "kim/a", 2);
+  await schedule("a");
+  await new Ursula(node.url).bucket("users").setQuota("kim", 1_000);
+  assert.deepEqual([await schedule("b"), await schedule("longer")], [true, false]);
 });

@@ -52,7 +52,8 @@ class AsyncBucket:
 
     async def set_quota(self, folder: str, quota: int) -> None:
         """Gives one folder another quota, in bytes. With zero, the bucket's applies again."""
-        await self._put({"stream-folder-quota": quota}, folder)
+        # None would change the quota of all folders. The server refuses an empty name.
+        await self._put({"stream-folder-quota": quota}, folder or "")
 
     async def usage(self, folder: str) -> FolderUsage:
         """Returns how much a top-level folder stores. The token must be able to read all of it."""
