@@ -52,6 +52,8 @@ export interface Processor {
   readonly maxBytes: number | undefined;
   /** Whether the program can use a snapshot instead of the events that it has replaced. */
   readonly takesSnapshots: boolean;
+  /** Results that a quota has refused, by their events. A retry stores them without another call. */
+  readonly unstored: Map<string, unknown[]>;
   call(slice: PageSlice, context: CallContext): unknown;
 }
 
@@ -101,6 +103,7 @@ export function eventProcessor<T, S>(
     batchSize: 1,
     maxBytes: READ_AHEAD_BYTES,
     takesSnapshots: onSnapshot !== undefined,
+    unstored: new Map(),
     call({ page, from }, context) {
       const { snapshot, messages, starts, incarnation = "" } = page;
       // An output only gets the results of events.
@@ -127,6 +130,7 @@ export function batchProcessor<T, S>(
     batchSize,
     maxBytes: batchSize && Math.min(READ_AHEAD_BYTES + batchSize * EVENT_BYTES, BATCH_BYTES_MAX),
     takesSnapshots: true,
+    unstored: new Map(),
     call({ page, from, to, offset }, context) {
       const { stream, attempt, write, call: { signal }, skipped, lineage } = context;
       const { snapshot, messages, starts, incarnation } = page as EventPage & Batch<T, S>;

@@ -54,6 +54,9 @@ type Step = "continue" | "read" | StreamOutcome;
 /** What has thrown an error. */
 type Origin = "handler" | "output";
 
+/** How many refused results a worker keeps in memory. */
+const UNSTORED_MAX = 1_000;
+
 const ENDED = { kind: "ended" } as const;
 
 /** The events of one stream within a claim. */
@@ -236,7 +239,8 @@ export class StreamRun {
     if (this.#job.signal.aborted) return ENDED;
     let results: unknown[];
     try {
-      results = await limits.call((call) => resultsOf(this.#callHandler(slice, call)));
+      results = this.#takeUnstored(slice) ??
+        await limits.call((call) => resultsOf(this.#callHandler(slice, call)));
     } catch (reason) {
       return this.#onError(slice, reason, "handler");
     }
@@ -278,8 +282,27 @@ export class StreamRun {
       }
       return this.#target ? this.#complete(slice) : "read";
     } catch (reason) {
+      if (hasCode(reason, "bucket_full")) this.#keepUnstored(slice, results);
       return this.#onError(slice, reason, "output");
     }
+  }
+
+  #keepUnstored(slice: PageSlice, results: unknown[]): void {
+    const { unstored } = this.#claim.processor;
+    const [oldest = ""] = unstored.set(this.#keyOf(slice), results).keys();
+    if (unstored.size > UNSTORED_MAX) unstored.delete(oldest);
+  }
+
+  #takeUnstored(slice: PageSlice): unknown[] | undefined {
+    const { unstored } = this.#claim.processor;
+    if (unstored.size === 0) return undefined;
+    const results = unstored.get(this.#keyOf(slice));
+    unstored.delete(this.#keyOf(slice));
+    return results;
+  }
+
+  #keyOf(slice: PageSlice): string {
+    return `${this.#input.name} ${this.#job.incarnation} ${this.#offset} ${slice.offset}`;
   }
 
   #complete(slice: PageSlice): Step {

@@ -427,3 +427,28 @@ async def test_inherited_results_are_skipped_without_a_warning(
             await eventually(lambda: content(output))
         assert await content(output) == [2]
     assert "its own output" not in caplog.text
+
+
+async def test_a_result_that_a_quota_refuses_is_stored_later_without_another_call(
+    url: str, bucket: str
+) -> None:
+    calls: list[int] = []
+
+    async def echo(event: AsyncEvent[int]) -> int:
+        calls.append(event.message)
+        return event.message
+
+    async def lift_quota(request: httpx.Request, forward: Forward) -> httpx.Response:
+        response = await forward(request)
+        if response.status_code == 507:
+            await client.bucket(bucket).set_quota("kim", 0)
+        return response
+
+    async with AsyncUrsula(url, transport=Proxy(lift_quota)) as client:
+        subscription = await subscribe(client, bucket, {"a": [1]})
+        output = client.stream(f"{bucket}/kim/out")
+        await output.create()
+        await client.bucket(bucket).set_quota("kim", 1)
+        async with background(subscription.consume(echo, output=output)):
+            await eventually(lambda: content(output))
+        assert (calls, await content(output)) == ([1], [1])

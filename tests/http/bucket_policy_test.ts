@@ -179,3 +179,24 @@ Deno.test("a full folder can still replace a scheduled message", async () => {
   await new Ursula(node.url).bucket("users").setQuota("kim", 1_000);
   assert.deepEqual([await schedule("b"), await schedule("longer")], [true, false]);
 });
+
+Deno.test("a result that a quota refuses is stored later, without running its job again", async () => {
+  await using node = await startSmall(1);
+  const app = new JobApp(node), users = app.ursula.bucket("users"), stop = new AbortController();
+  await must(node, "PUT", "/v1/stream/users/kim/out", JSON_TYPE);
+  await users.setQuota("kim", 1);
+  await app.subscribe();
+  await app.add("a", "job");
+  let calls = 0, refusals = 0;
+  const working = app.subscription.consume(() => ++calls, {
+    output: "users/kim/out",
+    signal: stop.signal,
+    onError: () => void refusals++,
+  });
+  await eventually(() => Promise.resolve(refusals > 0), "the result is refused");
+  await users.setQuota("kim", 0);
+  const stored = async () => (await must(node, "GET", "/v1/stream/users/kim/out")).text;
+  await eventually(async () => await stored() !== "[]", "it is stored").finally(() => stop.abort());
+  await working;
+  assert.deepEqual([calls, await stored()], [1, "[1]"]);
+});

@@ -11,7 +11,7 @@ from ._content import Paths
 from ._decisions import GiveUp, RetryLater, report_on
 from ._errors import DELETED, UrsulaError, ignoring
 from ._event_page import EventPage, PageReader
-from ._handler_call import HandlerCall
+from ._handler_call import HandlerCall, result_of
 from ._lease import Lease, Pending
 from ._lineage import inherited_offset
 from ._pacing import Pacing
@@ -20,6 +20,8 @@ from ._reports import log, report
 from ._routine import Routine
 from ._tasks import clean_up, race
 
+UNSTORED_MAX = 1_000
+"""How many refused results a worker keeps in memory."""
 LAST_STORE = 1.5
 """How many seconds a cancelled worker tries to store the result of a call that has finished."""
 
@@ -230,11 +232,25 @@ class Job:
                 await clean_up(self._complete(events, call.result), LAST_STORE)
             raise
         except Exception as error:
+            if not is_of_handler and isinstance(error, UrsulaError) and error.code == "bucket_full":
+                self._keep_unstored(events, call.result)
             self._fail(events, error, is_of_handler)
             return False
 
+    def _keep_unstored(self, events: EventPage, result: object) -> None:
+        unstored = self._routine.processor.unstored
+        unstored[self._key_of(events)] = result
+        if len(unstored) > UNSTORED_MAX:
+            del unstored[next(iter(unstored))]
+
+    def _key_of(self, events: EventPage) -> str:
+        return f"{self._input.name} {events.incarnation} {self._offset} {events.offset}"
+
     def _call(self, events: EventPage) -> HandlerCall:
         self._answers = Answers(self._lease, self._routine.resolve, self._cancellation)
+        unstored, key = self._routine.processor.unstored, self._key_of(events)
+        if key in unstored:
+            return HandlerCall(result_of(unstored.pop(key)), self._cancellation)
         context = CallContext(
             stream=self._input.name,
             attempt=(self._pending.attempt or 1) if self._offset == self._pending.start else 1,
