@@ -158,7 +158,10 @@ export function bucketOf(connection: Connection, name: string): Bucket {
       await put({ ...options, folderQuota }, folder ?? "");
     },
     async usage(folder, { signal } = {}) {
-      const found = await connection.json<FolderJson>(path, { query: { folder }, signal }, "bytes");
+      const found = await connection.json<FolderJson>(path, {
+        query: { folder: folder ?? "" },
+        signal,
+      }, "bytes");
       if (!found.folder) throw unsupported();
       return { bytes: found.bytes, quota: found.folder_quota };
     },

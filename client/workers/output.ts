@@ -112,19 +112,16 @@ function isIterator(message: unknown): boolean {
   return ["next", Symbol.iterator].every((name) => name in Object(message));
 }
 
-/**
- * Stores an answer together with the position after its events. This can be repeated. Returns the
- * output with its new position.
- *
- * @throws {TypeError} if the output can't store these messages
- */
-export async function storeResults(
-  target: Target,
-  position: string,
+/** Results as the body of an append, which the handler can no longer change. */
+export interface Encoded {
+  readonly body: string | Uint8Array<ArrayBuffer> | undefined;
+}
+
+/** @throws {TypeError} if the output can't store these messages */
+export function encodeResults(
+  { contentType, json }: Target,
   messages: readonly unknown[],
-  signal: AbortSignal | undefined,
-): Promise<Target> {
-  const { connection, path, key, contentType, json } = target;
+): Encoded {
   if (messages.some((message) => isSource(message) || isIterator(message))) {
     const what = "an output can't store a stream, generator or function";
     throw new TypeError(`${what}: return an array of its values, or pass it to write()`);
@@ -132,13 +129,27 @@ export async function storeResults(
   const body = isJson(contentType)
     ? arrayOf(messages.map((message) => toJson(message, json)))
     : joinBytes(messages.map(toBytes));
+  return { body: messages.length ? body : undefined };
+}
+
+/**
+ * Stores an answer together with the position after its events. This can be repeated. Returns the
+ * output with its new position.
+ */
+export async function storeResults(
+  target: Target,
+  position: string,
+  { body }: Encoded,
+  signal: AbortSignal | undefined,
+): Promise<Target> {
+  const { connection, path, key, contentType } = target;
   await connection.send(path, {
     method: "POST",
     headers: {
       [CONTENT_TYPE]: contentType,
       "stream-input": `${key} ${target.position} ${position}`,
     },
-    body: messages.length ? body : undefined,
+    body,
     signal,
   });
   return { ...target, position, created: undefined };

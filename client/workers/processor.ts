@@ -17,6 +17,7 @@ import type {
 } from "./handler.ts";
 import { type Lineage, originalId } from "./lineage.ts";
 import type { HandlerCall } from "./time_limits.ts";
+import { Unstored } from "./unstored.ts";
 
 /** How much to read ahead for few events at a time. The rest is read again after each turn. */
 export const READ_AHEAD_BYTES: number = 64 * 1024;
@@ -52,8 +53,7 @@ export interface Processor {
   readonly maxBytes: number | undefined;
   /** Whether the program can use a snapshot instead of the events that it has replaced. */
   readonly takesSnapshots: boolean;
-  /** Results that a quota has refused, by their events. A retry stores them without another call. */
-  readonly unstored: Map<string, unknown[]>;
+  readonly unstored: Unstored;
   call(slice: PageSlice, context: CallContext): unknown;
 }
 
@@ -103,7 +103,7 @@ export function eventProcessor<T, S>(
     batchSize: 1,
     maxBytes: READ_AHEAD_BYTES,
     takesSnapshots: onSnapshot !== undefined,
-    unstored: new Map(),
+    unstored: new Unstored(),
     call({ page, from }, context) {
       const { snapshot, messages, starts, incarnation = "" } = page;
       // An output only gets the results of events.
@@ -130,7 +130,7 @@ export function batchProcessor<T, S>(
     batchSize,
     maxBytes: batchSize && Math.min(READ_AHEAD_BYTES + batchSize * EVENT_BYTES, BATCH_BYTES_MAX),
     takesSnapshots: true,
-    unstored: new Map(),
+    unstored: new Unstored(),
     call({ page, from, to, offset }, context) {
       const { stream, attempt, write, call: { signal }, skipped, lineage } = context;
       const { snapshot, messages, starts, incarnation } = page as EventPage & Batch<T, S>;

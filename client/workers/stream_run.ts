@@ -19,6 +19,8 @@ import { decisionOf, describe, reportTo, type Thrown } from "./failures.ts";
 import type { HandlerContext, Output } from "./handler.ts";
 import { inheritedOffset } from "./lineage.ts";
 import {
+  type Encoded,
+  encodeResults,
   NO_POSITION,
   removeIfUnused,
   resultsOf,
@@ -53,9 +55,6 @@ export type StreamOutcome =
 type Step = "continue" | "read" | StreamOutcome;
 /** What has thrown an error. */
 type Origin = "handler" | "output";
-
-/** How many refused results a worker keeps in memory. */
-const UNSTORED_MAX = 1_000;
 
 const ENDED = { kind: "ended" } as const;
 
@@ -237,9 +236,9 @@ export class StreamRun {
     }
     stopping.throwIfAborted();
     if (this.#job.signal.aborted) return ENDED;
-    let results: unknown[];
+    let results: unknown[] | Encoded;
     try {
-      results = this.#takeUnstored(slice) ??
+      results = this.#unstoredOf(slice) ??
         await limits.call((call) => resultsOf(this.#callHandler(slice, call)));
     } catch (reason) {
       return this.#onError(slice, reason, "handler");
@@ -263,15 +262,19 @@ export class StreamRun {
     return processor.call(slice, { stream, attempt, write, call, skipped, lineage });
   }
 
-  async #store(target: Target, slice: PageSlice, results: unknown[]): Promise<Step> {
+  async #store(target: Target, slice: PageSlice, results: unknown[] | Encoded): Promise<Step> {
+    let encoded: Encoded | undefined;
     try {
+      const encode = (to: Target): Encoded =>
+        Array.isArray(results) ? encodeResults(to, results) : results;
+      const first = encoded = encode(target);
       const cutoff = this.#claim.worker?.cutoff;
       await this.#job.check(cutoff);
       const position = `${slice.offset}~${this.#job.incarnation}`;
       const store = (to: Target) =>
         ignoreErrors(
           ["input_mismatch", "stream_not_found"],
-          storeResults(to, position, results, cutoff),
+          storeResults(to, position, to === target ? first : encode(to), cutoff),
         );
       this.#target = await store(target);
       const { processor, options: { output }, lost } = this.#claim;
@@ -282,23 +285,19 @@ export class StreamRun {
       }
       return this.#target ? this.#complete(slice) : "read";
     } catch (reason) {
-      if (hasCode(reason, "bucket_full")) this.#keepUnstored(slice, results);
+      if (encoded && hasCode(reason, "bucket_full")) {
+        this.#claim.processor.unstored.keep(this.#keyOf(slice), encoded);
+      }
       return this.#onError(slice, reason, "output");
     }
   }
 
-  #keepUnstored(slice: PageSlice, results: unknown[]): void {
-    const { unstored } = this.#claim.processor;
-    const [oldest = ""] = unstored.set(this.#keyOf(slice), results).keys();
-    if (unstored.size > UNSTORED_MAX) unstored.delete(oldest);
-  }
-
-  #takeUnstored(slice: PageSlice): unknown[] | undefined {
-    const { unstored } = this.#claim.processor;
-    if (unstored.size === 0) return undefined;
-    const results = unstored.get(this.#keyOf(slice));
-    unstored.delete(this.#keyOf(slice));
-    return results;
+  /** Whoever retries a dead letter expects a new result. */
+  #unstoredOf(slice: PageSlice): Encoded | undefined {
+    const { unstored } = this.#claim.processor, { retry, attempt = 1 } = this.#pending;
+    return unstored.isEmpty || retry && attempt === 1
+      ? undefined
+      : unstored.get(this.#keyOf(slice));
   }
 
   #keyOf(slice: PageSlice): string {
@@ -306,6 +305,8 @@ export class StreamRun {
   }
 
   #complete(slice: PageSlice): Step {
+    const { unstored } = this.#claim.processor;
+    if (!unstored.isEmpty) unstored.forget(this.#keyOf(slice));
     this.#hasSkipped = false;
     this.#moveTo(slice.offset);
     this.#pacing.noteSuccess(slice);

@@ -50,7 +50,7 @@ export function growthOf(
       const isExempt = command.contentType === SERVER_JSON || command.isQuiet !== undefined;
       const replaced = command.later && replacedBy(state, stream, command.later);
       const isNoLarger = replaced !== undefined && bytes <= replaced.data.length &&
-        (command.producer ?? command.input ?? command.streamSeq) === undefined;
+        producerBytes(command, stream) === 0 && (command.input ?? command.streamSeq) === undefined;
       return isExempt || isNoLarger || stream.closed || storedAppend(state, command)
         ? undefined
         : ofAppend(stream, command, bytes);

@@ -187,16 +187,18 @@ Deno.test("a result that a quota refuses is stored later, without running its jo
   await users.setQuota("kim", 1);
   await app.subscribe();
   await app.add("a", "job");
+  const reused = { n: 0 };
   let calls = 0, refusals = 0;
-  const working = app.subscription.consume(() => ++calls, {
+  const working = app.subscription.consume(() => Object.assign(reused, { n: ++calls }), {
     output: "users/kim/out",
     signal: stop.signal,
     onError: () => void refusals++,
   });
   await eventually(() => Promise.resolve(refusals > 0), "the result is refused");
+  reused.n = 9;
   await users.setQuota("kim", 0);
   const stored = async () => (await must(node, "GET", "/v1/stream/users/kim/out")).text;
   await eventually(async () => await stored() !== "[]", "it is stored").finally(() => stop.abort());
   await working;
-  assert.deepEqual([calls, await stored()], [1, "[1]"]);
+  assert.deepEqual([calls, await stored()], [1, '[{"n":1}]']);
 });

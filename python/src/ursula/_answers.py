@@ -114,6 +114,13 @@ class Answers:
         raise UrsulaError("upgrade_unfinished", "an older server can't replace a stream")
 
 
+@dataclass(frozen=True)
+class Encoded:
+    """A result as the body of an append, which the handler can no longer change."""
+
+    body: bytes | None
+
+
 @dataclass
 class Target:
     """An output, which stores answers together with how far their input is answered."""
@@ -125,6 +132,8 @@ class Target:
     """`OFFSET~INCARNATION`, or `-1`."""
     created: str | None
     """Its incarnation, if this worker has created it and stored nothing yet."""
+    sent: Encoded | None = None
+    """The result of the last `store()`, if that has failed."""
 
     @staticmethod
     async def find(stream: AsyncStream[Any], input_path: str, job: Cancellation) -> "Target":
@@ -151,18 +160,20 @@ class Target:
 
     async def store(self, answer: object, position: str) -> None:
         """Stores what a handler has returned. The server recognizes a repetition."""
-        values = [] if answer is None else answer if isinstance(answer, list | tuple) else [answer]
-        bodies = [Message(value).encode(self.content_type) for value in values]
-        body = json_array(bodies) if is_json(self.content_type) else b"".join(bodies)
+        self.sent = answer if isinstance(answer, Encoded) else self._encode(answer)
         headers = {
             "content-type": self.content_type,
             "stream-input": f"{self.input_path} {self.position} {position}",
         }
         path = self.stream._paths.flat
-        await self.stream._connection.send(
-            "POST", path, headers=headers, body=body if bodies else None
-        )
-        self.position, self.created = position, None
+        await self.stream._connection.send("POST", path, headers=headers, body=self.sent.body)
+        self.position, self.created, self.sent = position, None, None
+
+    def _encode(self, answer: object) -> Encoded:
+        values = [] if answer is None else answer if isinstance(answer, list | tuple) else [answer]
+        bodies = [Message(value).encode(self.content_type) for value in values]
+        body = json_array(bodies) if is_json(self.content_type) else b"".join(bodies)
+        return Encoded(body if bodies else None)
 
     async def remove_if_unused(self) -> None:
         """Deletes an output that was created for a cancelled job, unless another one uses it."""

@@ -232,8 +232,9 @@ class Job:
                 await clean_up(self._complete(events, call.result), LAST_STORE)
             raise
         except Exception as error:
-            if not is_of_handler and isinstance(error, UrsulaError) and error.code == "bucket_full":
-                self._keep_unstored(events, call.result)
+            is_full = isinstance(error, UrsulaError) and error.code == "bucket_full"
+            if is_full and not is_of_handler and self._target and self._target.sent:
+                self._keep_unstored(events, self._target.sent)
             self._fail(events, error, is_of_handler)
             return False
 
@@ -249,8 +250,9 @@ class Job:
     def _call(self, events: EventPage) -> HandlerCall:
         self._answers = Answers(self._lease, self._routine.resolve, self._cancellation)
         unstored, key = self._routine.processor.unstored, self._key_of(events)
-        if key in unstored:
-            return HandlerCall(result_of(unstored.pop(key)), self._cancellation)
+        # Whoever retries a dead letter expects a new result.
+        if key in unstored and not (self._pending.is_retry and (self._pending.attempt or 1) == 1):
+            return HandlerCall(result_of(unstored[key]), self._cancellation)
         context = CallContext(
             stream=self._input.name,
             attempt=(self._pending.attempt or 1) if self._offset == self._pending.start else 1,
@@ -263,6 +265,7 @@ class Job:
         """Stores the result, and moves past the events. This can be repeated."""
         if self._cancellation.has_happened.is_set() or not await self._store(events, result):
             return False
+        self._routine.processor.unstored.pop(self._key_of(events), None)
         self._has_skipped = False
         self._go_to(events.offset)
         self._pacing.note_success(events.offset)
