@@ -7,10 +7,15 @@
 
 import type { CopyJob } from "./job.ts";
 import { NO_MESSAGES } from "./pieces.ts";
+import type { Place } from "./place.ts";
 import { sharedLength } from "./plan.ts";
 import type { SourceDescription } from "./source.ts";
+import { hasWork } from "./state.ts";
 import type { Target } from "./target.ts";
 import { TargetStream } from "./target_stream.ts";
+
+/** A retried dead letter is an input of its own: its stream, and its offset. */
+const RETRY = /\/\d{20}$/;
 
 /** Returns the inputs from which a stream of the target has other results than its source. */
 export async function inputsLostWith(
@@ -20,20 +25,21 @@ export async function inputsLostWith(
 ): Promise<string[]> {
   const kept = new Map(work?.inputs.map(({ input, position }) => [input, position]));
   return (await target.inputsOf(name))
-    .filter(({ input, position }) => kept.get(input) !== position).map(({ input }) => input);
+    .filter(({ input, position }) => kept.get(input) !== position).map(({ input }) =>
+      input.replace(RETRY, "")
+    );
 }
 
 /** Moves the cursors of an input back, and holds its open jobs. */
 export async function rewind({ options, subscriptions }: CopyJob, name: string): Promise<void> {
-  const { source, target, report } = options, outcome = report.outcomeOf(name);
-  if (outcome === undefined) return;
+  const { source, target, report } = options;
   const { description } = (await source.open(name)).stream ?? {};
   const { stream: present } = await target.describe(name);
   if (description === undefined || present === null) return;
   const shared = sharedLength(description, present);
   const cursors = (await subscriptions.cursorsOf(description, true))
     .map((cursor) => ({ ...cursor, position: Math.min(cursor.position, shared ?? 0) }));
-  if (shared === undefined || cursors.every(({ position }) => position === present.tail_position)) {
+  if (shared === undefined || !cursors.some((cursor) => hasWork(cursor, present))) {
     return;
   }
   const { progress = "none", note = "", copied_ms, written_ms } = present;
@@ -47,5 +53,15 @@ export async function rewind({ options, subscriptions }: CopyJob, name: string):
     });
   const remark =
     "its jobs that the source hasn't finished run again, because their output was replaced";
-  report.set(name, { ...outcome, hasHeldJobs: true, remark });
+  const outcome = report.outcomeOf(name);
+  if (outcome !== undefined) report.set(name, { ...outcome, hasHeldJobs: true, remark });
+}
+
+/** Tells the operator what becomes of the jobs whose results an output loses. */
+export function remarkOn(lost: readonly string[], place: Place): string | undefined {
+  if (lost.length === 0) return undefined;
+  const outside = lost.find((input) => !place.includes(input));
+  return outside === undefined
+    ? "it loses results of jobs, so all subscriptions of their inputs go back to where they are in the source"
+    : `it loses results of jobs that don't run again, because their input, such as /${outside}, isn't copied with it`;
 }

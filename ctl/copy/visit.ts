@@ -12,7 +12,7 @@ import { NO_MESSAGES } from "./pieces.ts";
 import { isCopyOf, type Plan, planFor, sharedLength } from "./plan.ts";
 import { acceptedMsOf, isUntouched, noteOf, originOf, progressOf } from "./progress.ts";
 import type { Outcome } from "./report.ts";
-import { inputsLostWith } from "./rewind.ts";
+import { inputsLostWith, remarkOn, rewind } from "./rewind.ts";
 import {
   Changed,
   Conflict,
@@ -139,7 +139,7 @@ export class Visit {
   }
 
   async #carryOut(plan: Plan, opened: Opened, there: CapturedPath): Promise<Outcome> {
-    const { target, report, isDry, isLive, mirrors } = this.#job.options,
+    const { target, report, isDry, isLive, mirrors, renaming } = this.#job.options,
       { stream: present } = there;
     if (plan.is === "keep") return await this.#keep(opened, present);
     const { description, omission } = opened;
@@ -150,7 +150,10 @@ export class Visit {
     const held = description.messages_for_later;
     const isFailback = isLive && present !== null && isCopyOf(description, present);
     const isAhead = plan.is === "leave" && (isFailback || this.#overwrites);
-    const remark = isAhead ? "it has messages that the source lacks, which stay" : omission;
+    const lost = plan.is === "replace" ? await this.#lostInputs() : [];
+    const remark = isAhead
+      ? "it has messages that the source lacks, which stay"
+      : remarkOn(lost, renaming.from) ?? omission;
     if (isDry) {
       const from = plan.is === "continue" ? plan.from.tail : first_position;
       if (!isComplete) report.add(0, Math.max(0, tail_position - from));
@@ -159,11 +162,11 @@ export class Visit {
     }
     if (plan.is === "create") await this.#job.prepareBucket(this.#listed.name);
     const options = await this.#optionsFor(plan, opened, present), copy = new StreamCopy(options);
-    const overwrites = plan.is === "replace" && this.#overwrites && options.keepsIds &&
-      !options.wakes;
-    const lost = overwrites
-      ? await inputsLostWith(target, this.#to, options.source.description)
-      : [];
+    for (const input of lost.filter((name) => renaming.from.includes(name))) {
+      this.#job.lostInputs.add(input);
+      // This outlasts an interruption. A backup can only be read group by group, so it has to wait.
+      if (isLive && input !== this.#to) await rewind(this.#job, input);
+    }
     const writing = present && plan.is === "leave"
       ? copy.leave(present)
       : present && plan.is === "continue"
@@ -175,7 +178,6 @@ export class Visit {
       if (isMissing) await this.#job.subscriptions.sync();
       throw error;
     });
-    for (const input of lost) this.#job.lostInputs.add(input);
     if (hasNews && !description.has_wakes) this.#job.news++;
     const hasHeldJobs = options.cursors.some((one) =>
       plan.is === "leave" ? isFailback : hasWork(one, description)
@@ -186,6 +188,13 @@ export class Visit {
     report.set(this.#to, outcome);
     const compared = await compareCopy(options.source, opened.isExact, target, this.#to);
     return { ...outcome, remark: remark ?? compared };
+  }
+
+  async #lostInputs(): Promise<string[]> {
+    const { source, target, keepsIds, wakes } = this.#job.options;
+    if (!this.#overwrites || !keepsIds || wakes) return [];
+    const { description } = (await source.open(this.#listed.name)).stream ?? {};
+    return description?.work ? await inputsLostWith(target, this.#to, description) : [];
   }
 
   /** The stream still exists, but a subscription that was deleted needs its cursor back. */

@@ -374,3 +374,30 @@ Deno.test("a failback with --overwrite reopens the jobs whose output it replaces
     '["done","open"]',
   ]);
 });
+
+Deno.test("an interrupted --overwrite reopens the dead letter whose result it has replaced", async () => {
+  await using from = await startSmall(1);
+  await using to = await startSmall(1);
+  await using relay = new Relay(to);
+  const app = new JobApp(to);
+  await app.subscribe();
+  await app.add("a", "done", "bad");
+  await app.work("bad");
+  await ctlJson(["copy", to.url, from.url]);
+  await operating(to).json("subscriptions", "retry", "mailer");
+  await app.work();
+  const alone = await ctl(["copy", `${from.url}/jobs/done`, to.url, "--overwrite", "--dry-run"]);
+  assert.match(alone.stdout, /don't run again, because their input, such as .jobs.in.a,/);
+  relay.intercept = async (_, pass) =>
+    await textAt(to, "/jobs/done") === '["done"]' ? new Response(null, { status: 502 }) : pass();
+  assert.equal(
+    (await ctl(["copy", from.url, relay.url, "--overwrite", "--timeout", "0s"])).code,
+    1,
+  );
+  await ctlJson(["copy", from.url, to.url, "--overwrite"]);
+  for (const args of [["resume"], ["retry", "mailer"]]) {
+    await operating(to).json("subscriptions", ...args);
+  }
+  await app.work();
+  assert.equal(await textAt(to, "/jobs/done"), '["done","bad"]');
+});
