@@ -38,6 +38,12 @@ export function isPublished(round: Round, name: string): boolean {
     labelsOf(round.after.get(name)).length > appendedTo(round, name).length;
 }
 
+/** Also true for a new stream that is empty in the source, which only its mark tells from the app's. */
+export function mayBePublished(round: Round, name: string): boolean {
+  return isPublished(round, name) || round.after.has(name) && !isSame(round, name) &&
+      round.least.has(name) && labelsOf(round.least.get(name)).length === 0;
+}
+
 /**
  * Whether a command has failed between two steps of an existing copy. As `docs/copy.md` says, its
  * producers and messages for later are then behind its messages.

@@ -9,7 +9,7 @@ import { oneOf } from "../plan.ts";
 import { Violation } from "../violation.ts";
 import { App } from "./app.ts";
 import { checkJobs, checkProducers, resume } from "./check_app.ts";
-import { isPublished } from "./check_streams.ts";
+import { isPublished, mayBePublished } from "./check_streams.ts";
 import { readContents } from "./contents.ts";
 import { BUCKET, NAMES } from "./plan.ts";
 import { type Order, type Round, runRound, succeedInRound } from "./round.ts";
@@ -70,7 +70,8 @@ async function restore(order: Order, backUp: () => Promise<unknown>) {
     await to.write(scene.some(published, 0.5), "job");
     await backUp();
     const run = busy.target.length === 0 ? succeedInRound : runRound;
-    rounds.push(round = await run({ ...order, published }));
+    const restored = NAMES.filter((name) => mayBePublished(first, name));
+    rounds.push(round = await run({ ...order, published, restored }));
   }
   if (round.code !== 0) {
     const [, id] = /^backup (\S+),/m.exec(first.output) ?? [];
@@ -79,7 +80,7 @@ async function restore(order: Order, backUp: () => Promise<unknown>) {
       ...busy.target.length > 0 && !order.line.includes("--overwrite") ? ["--overwrite"] : [],
     ];
     const line = [order.line, ...flags].join(" ");
-    const restored = NAMES.filter((name) => rounds.some((one) => isPublished(one, name)));
+    const restored = NAMES.filter((name) => rounds.some((one) => mayBePublished(one, name)));
     rounds.push(round = await succeedInRound({ ...order, line, restored }));
   }
   return { round, rounds };
