@@ -274,7 +274,12 @@ export class StreamRun {
       const store = (to: Target) =>
         ignoreErrors(
           ["input_mismatch", "stream_not_found"],
-          storeResults(to, position, to === target ? first : encode(to), cutoff),
+          storeResults(
+            to,
+            position,
+            to.contentType === target.contentType ? first : encode(to),
+            cutoff,
+          ),
         );
       this.#target = await store(target);
       const { processor, options: { output }, lost } = this.#claim;
