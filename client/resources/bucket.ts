@@ -64,7 +64,7 @@ export interface Deletion {
 export interface BucketSettings extends Retention {
   /** The TTL of new streams that are created without a lifetime. */
   readonly defaultTtlSeconds?: number | undefined;
-  /** What each top-level folder can store, whoever writes: bytes, or a size such as `100MiB`. */
+  /** The storage quota of each top-level folder, for all writers: bytes, or a size such as `100MiB`. */
   readonly folderQuota?: number | string | undefined;
 }
 

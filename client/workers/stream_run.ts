@@ -297,7 +297,7 @@ export class StreamRun {
     }
   }
 
-  /** Whoever retries a dead letter expects a new result. */
+  /** A retried dead letter ignores the kept result, so that its handler runs again. */
   #unstoredOf(slice: PageSlice): Encoded | undefined {
     const { unstored } = this.#claim.processor, { retry, attempt = 1 } = this.#pending;
     return unstored.isEmpty || retry && attempt === 1

@@ -162,7 +162,7 @@ function missingPermissionFor(
   if (publish && credentials?.streams?.allow("create", key) === false) {
     return "lacks the right create for this stream";
   }
-  // A scheduled message replaces the one with its key, whoever has sent that.
+  // Scheduling needs `delete`, because it can replace another sender's message with the same key.
   const deletes = Boolean(publish?.replaces || cancelled?.length || scheduled?.length);
   return missingWritePermission(credentials, key, true, closed, deletes);
 }

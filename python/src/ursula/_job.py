@@ -250,7 +250,7 @@ class Job:
     def _call(self, events: EventPage) -> HandlerCall:
         self._answers = Answers(self._lease, self._routine.resolve, self._cancellation)
         unstored, key = self._routine.processor.unstored, self._key_of(events)
-        # Whoever retries a dead letter expects a new result.
+        # A retried dead letter ignores the kept result, so that its handler runs again.
         if key in unstored and not (self._pending.is_retry and (self._pending.attempt or 1) == 1):
             return HandlerCall(result_of(unstored[key]), self._cancellation)
         context = CallContext(
