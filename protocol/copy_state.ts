@@ -127,6 +127,8 @@ export interface CapturedPath {
   readonly group: number;
   readonly stream: CapturedStream | null;
   readonly has_draft: boolean;
+  /** Whether a step can have `extends`. */
+  readonly can_extend?: boolean | undefined;
 }
 
 /** The first line of `POST …/copy-state`. The messages follow it. */
@@ -153,6 +155,10 @@ export interface CopyStep extends Partial<WorkState> {
   readonly wakes?: boolean | undefined;
   /** Turns the draft into a stream with these settings. */
   readonly publish?: CopyPublication | undefined;
+  /** The draft begins at the tail of the stream, which must have these values. */
+  readonly extends?: Pick<CopyStep, "incarnation" | "revision" | "tail"> | undefined;
+  /** With `extends`: appends the draft to the stream, and applies the rest of this step to that. */
+  readonly splice?: boolean | undefined;
 }
 
 /** How a draft becomes a stream. */

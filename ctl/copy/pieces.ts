@@ -227,11 +227,11 @@ export function timeRunsOf({ times = [] }: Piece): number[] {
 export function inOneStep(one: Piece, next: Piece): Piece | undefined {
   const size = one.bytes.length + next.bytes.length, lengths = [...one.lengths, ...next.lengths];
   const fits = size <= UNCUT_BYTES_MAX && lengths.length <= COPY_BATCH_MESSAGES_MAX;
-  if (!fits || next.offset === undefined || !one.times || !next.times) return undefined;
+  if (!fits || next.offset === undefined || one.bytes.length === 0) return undefined;
   const bytes = new Uint8Array(size);
   bytes.set(one.bytes);
   bytes.set(next.bytes, one.bytes.length);
-  return { bytes, lengths, times: [...one.times, ...next.times], offset: next.offset };
+  return { bytes, lengths, times: one.times?.concat(next.times ?? []), offset: next.offset };
 }
 
 /** Splits pieces with more messages than a batch can have. */

@@ -6,13 +6,12 @@
  */
 
 import type { CopyJob } from "./job.ts";
-import { NO_MESSAGES } from "./pieces.ts";
 import type { Place } from "./place.ts";
 import { sharedLength } from "./plan.ts";
 import type { SourceDescription } from "./source.ts";
 import { hasWork } from "./state.ts";
 import type { Target } from "./target.ts";
-import { TargetStream } from "./target_stream.ts";
+import { storeCursors } from "./target_stream.ts";
 
 /** A retried dead letter is an input of its own: its stream, and its offset. */
 const RETRY = /\/\d{20}$/;
@@ -24,10 +23,11 @@ export async function inputsLostWith(
   { work }: SourceDescription,
 ): Promise<string[]> {
   const kept = new Map(work?.inputs.map(({ input, position }) => [input, position]));
-  return (await target.inputsOf(name))
-    .filter(({ input, position }) => kept.get(input) !== position).map(({ input }) =>
-      input.replace(RETRY, "")
-    );
+  const lost = (await target.inputsOf(name)).filter(({ input, position }) =>
+    kept.get(input) !== position
+  );
+  // The name of a stream can also end with an offset. Names without a stream are skipped later.
+  return [...new Set(lost.flatMap(({ input }) => [input.replace(RETRY, ""), input]))];
 }
 
 /** Moves the cursors of an input back, and holds its open jobs. */
@@ -42,15 +42,8 @@ export async function rewind({ options, subscriptions }: CopyJob, name: string):
   if (shared === undefined || !cursors.some((cursor) => hasWork(cursor, present))) {
     return;
   }
-  const { progress = "none", note = "", copied_ms, written_ms } = present;
-  await new TargetStream(target, name, present, false)
-    .step(NO_MESSAGES, {
-      progress,
-      note,
-      cursors,
-      live: options.isLive,
-      shared: copied_ms !== written_ms,
-    });
+  const isShared = present.copied_ms !== present.written_ms;
+  await storeCursors(target, name, present, { cursors, live: options.isLive, shared: isShared });
   const remark =
     "its jobs that the source hasn't finished run again, because their output was replaced";
   const outcome = report.outcomeOf(name);

@@ -48,6 +48,10 @@ export function idOf({ at_ms, index }: ScheduledId): string {
   return `${at_ms.toString(36)}-${index.toString(36)}`;
 }
 
+export function idsOf(messages: readonly ScheduledId[]): ScheduledId[] {
+  return messages.map(({ at_ms, index }) => ({ at_ms, index }));
+}
+
 /** Returns the messages of a list that another one lacks. */
 export function without(
   messages: readonly CopiedMessage[],
@@ -75,7 +79,7 @@ export function hasWork({ position, letters }: CopiedCursor, source: SourceDescr
  */
 export function partsOf(work: WorkState | undefined, change: ScheduleChange): StatePart[] {
   const tables = {
-    cancelled: change.cancelled.map(({ at_ms, index }) => ({ at_ms, index })),
+    cancelled: idsOf(change.cancelled),
     producers: work?.producers ?? [],
     inputs: work?.inputs ?? [],
     scheduled: change.scheduled,

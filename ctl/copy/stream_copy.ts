@@ -31,6 +31,7 @@ import { Changed, Conflict, lostMessages, type SourceStream } from "./source.ts"
 import {
   digestOf,
   hasWork,
+  idsOf,
   partsOf,
   type ScheduleChange,
   storedBytesOf,
@@ -68,6 +69,22 @@ export interface Copied {
   readonly hasNews: boolean;
   /** Whether scheduled messages are held. */
   readonly holds: boolean;
+}
+
+/** Takes the place of `run` in the note of an extension, which must never be published as a whole stream. */
+const EXTENSION = "+";
+
+/** Where {@linkcode StreamCopy} writes, and what besides messages. */
+interface Update {
+  /** The draft or the published copy that gets the first step. */
+  readonly copy: TargetStream;
+  readonly from: Progress;
+  readonly change: ScheduleChange;
+  readonly notes: { readonly before: Note; readonly after: Note };
+  /** For a draft: what its last step does. */
+  readonly ending?: Pick<CopyStep, "publish" | "splice">;
+  /** For a published copy: whether several steps go through an extension. Older targets have none. */
+  readonly canExtend?: boolean;
 }
 
 /** See the top of this file. All methods can throw {@linkcode Changed} and {@linkcode Conflict}. */
@@ -121,16 +138,17 @@ export class StreamCopy {
         : undefined,
     };
     const notes = { before: { ...this.#note, digest: undefined }, after: this.#note };
-    const end = await this.#write(draft, progress, change, notes, publish).catch(async (error) => {
-      if (!(error instanceof Conflict) || !known) throw error;
-      await target.discardDraft(name);
-      throw new Changed("the source has lost messages of an earlier attempt");
-    });
+    const update = { copy: draft, from: progress, change, notes, ending: { publish } };
+    const end = await (known ? this.#resume(update) : this.#write(update));
     return { hasOtherOffsets: this.#hasOtherOffsets(end, draft.shift), hasNews: true, holds: true };
   }
 
-  /** Appends what the source has got since. */
-  async extend(present: CapturedStream, from: Progress): Promise<Copied> {
+  /** Appends what the source has got since, with one log entry. */
+  async extend(
+    present: CapturedStream,
+    from: Progress,
+    { has_draft, can_extend: canExtend }: CapturedPath,
+  ): Promise<Copied> {
     const { source, scheduled, target, name, retention } = this.#options, { description } = source;
     const copy = new TargetStream(target, name, present, false), before = noteOf(present);
     const isCurrent = before.digest === this.#note.digest && from.origin === source.origin;
@@ -143,7 +161,16 @@ export class StreamCopy {
       before: { ...isSameSource && before, run: before.run, digest: undefined },
       after: { ...this.#note, run: before.run },
     };
-    const end = isCurrent ? from : await this.#write(copy, from, change, notes);
+    const update = { copy, from, change, notes, canExtend };
+    const draft = has_draft && !isCurrent ? await this.#usableExtension(from) : undefined;
+    const end = isCurrent ? from : await (draft
+      ? this.#resume({
+        ...update,
+        copy: await copy.extension(draft),
+        from: progressOf(draft) ?? from,
+        ending: { splice: true },
+      })
+      : this.#write(update));
     await copy.adoptSnapshot(source, present);
     const delivered = storedBytesOf(change.cancelled, description.content_type);
     const hasNews = !isCurrent && (end.tail - from.tail !== delivered ||
@@ -205,30 +232,57 @@ export class StreamCopy {
     if (draft === null) return undefined;
     const isSameSnapshot = description.base?.content_type === undefined ||
       description.base.position === draft.base?.position;
-    // The producers of a newer backup could be ahead of this one's scheduled messages.
-    const isUsable = (noteOf(draft).writtenMs ?? 0) <= (this.#note.writtenMs ?? 0) &&
+    const isUsable = noteOf(draft).run !== EXTENSION && this.#isBehindSource(draft) &&
       (draft.progress === undefined && !draft.fold ||
         await target.hasFoldFor(name, draft, source)) &&
       (draft.progress === undefined || isSameSnapshot) &&
-      draft.first_position <= description.first_position && continues(source, draft);
+      draft.first_position <= description.first_position;
     if (isUsable) return draft;
     await target.discardDraft(name, draft.incarnation);
   }
 
-  /** Writes the messages up to the described tail, and the state together with the last of them. */
-  async #write(
-    copy: TargetStream,
-    from: Progress,
-    change: ScheduleChange,
-    notes: { readonly before: Note; readonly after: Note },
-    publish?: CopyPublication,
-  ): Promise<Progress> {
+  /** Like `#usableDraft()`, for a draft that extends a copy. */
+  async #usableExtension({ tail }: Progress): Promise<CapturedStream | undefined> {
+    const { target, name } = this.#options, { stream: draft } = await target.describe(name, true);
+    if (draft === null) return undefined;
+    const isUsable = noteOf(draft).run === EXTENSION && this.#isBehindSource(draft) &&
+      draft.first_position === tail && draft.messages_for_later === 0;
+    if (isUsable) return draft;
+    await target.discardDraft(name, draft.incarnation);
+  }
+
+  /** The producers of a newer backup could be ahead of this one's scheduled messages. */
+  #isBehindSource(draft: CapturedStream): boolean {
+    return (noteOf(draft).writtenMs ?? 0) <= (this.#note.writtenMs ?? 0) &&
+      continues(this.#options.source, draft);
+  }
+
+  /** Continues the draft of an earlier attempt. */
+  async #resume(update: Update): Promise<Progress> {
+    try {
+      return await this.#write(update);
+    } catch (error) {
+      if (!(error instanceof Conflict)) throw error;
+      await this.#options.target.discardDraft(this.#options.name);
+      throw new Changed("the source has lost messages of an earlier attempt");
+    }
+  }
+
+  /** Writes the messages up to the described tail, and then the state. */
+  async #write({ copy, from, change, notes, ending, canExtend }: Update): Promise<Progress> {
     const { source, keepsIds, isLive: live, wakes, onPiece } = this.#options;
     const delayed = this.#options.delayedCursors(), cursors = delayed ?? this.#options.cursors;
     const { history, closed, seq, work, tail_position = Infinity, tail_offset } =
       source.description;
     let progress = { ...from, origin: source.origin };
-    const store = async (piece: Piece, more: Partial<CopyStep> = {}): Promise<void> => {
+    const store = async (
+      piece: Piece,
+      more: Partial<CopyStep> = {},
+      isLast = false,
+    ): Promise<void> => {
+      if (!isLast && !ending && canExtend) {
+        [copy, ending] = [await copy.extension(), { splice: true }];
+      }
       const { bytes: { length }, offset } = piece;
       progress = {
         ...progress,
@@ -239,19 +293,23 @@ export class StreamCopy {
       };
       await copy.step(piece, {
         progress: formatProgress(progress),
-        note: formatNote(notes.before),
+        note: formatNote(
+          ending?.splice ? { run: EXTENSION, writtenMs: notes.after.writtenMs } : notes.before,
+        ),
         lineage: keepsIds ? history : undefined,
-        cursors: publish && !more.publish ? undefined : cursors,
+        cursors: ending && !isLast ? undefined : cursors,
         shared: change.keepsOwn,
         ...{ live, wakes, ...more },
+        // Cancelled messages are in the copy, which only the last step of an extension reaches.
+        ...ending?.splice && { cancelled: isLast ? idsOf(change.cancelled) : undefined },
+        ...isLast && ending,
       });
       onPiece(piece);
     };
     let last = NO_MESSAGES;
     const pieces = skipping(source.read(from.offset), from.skip);
     for await (const piece of inBatches(upTo(pieces, tail_position - from.tail, tail_offset))) {
-      // Until the last step, a visible copy has messages without their producers.
-      const both = publish ? undefined : inOneStep(last, piece);
+      const both = ending ? undefined : inOneStep(last, piece);
       if (both !== undefined) {
         last = both;
         continue;
@@ -266,13 +324,10 @@ export class StreamCopy {
     }
     const parts = partsOf(work, change);
     const note = formatNote({ ...notes.after, ...delayed && { digest: undefined } });
-    const end = { note, closed, closed_by: work?.closed_by, publish };
+    const end = { note, closed, closed_by: work?.closed_by };
     for (const [at, part] of parts.entries()) {
-      await store(at === 0 ? last : NO_MESSAGES, {
-        seq,
-        ...part,
-        ...at === parts.length - 1 && end,
-      });
+      const isLast = at === parts.length - 1;
+      await store(at === 0 ? last : NO_MESSAGES, { seq, ...part, ...isLast && end }, isLast);
     }
     return progress;
   }

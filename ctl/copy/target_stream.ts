@@ -14,7 +14,7 @@ import {
   STREAM_NEXT_OFFSET,
 } from "../../protocol/mod.ts";
 import { CallError } from "../client.ts";
-import { bodyOf, isJsonType, type Piece, timeRunsOf } from "./pieces.ts";
+import { bodyOf, isJsonType, NO_MESSAGES, type Piece, timeRunsOf } from "./pieces.ts";
 import { formatProgress, type Progress } from "./progress.ts";
 import type { Call } from "./remote.ts";
 import type { Limits } from "./retention.ts";
@@ -36,6 +36,7 @@ export class TargetStream {
   readonly #isDraft: boolean;
   #revision: number;
   #tail: number;
+  #extends: CopyStep["extends"];
 
   constructor(target: Target, name: string, seen: Seen, isDraft: boolean) {
     this.shift = Number(seen.tail_offset) - seen.tail_position;
@@ -63,6 +64,19 @@ export class TargetStream {
       tail_offset: headers.get(STREAM_NEXT_OFFSET) ?? "",
     };
     return new TargetStream(target, name, { incarnation, content_type, ...empty }, true);
+  }
+
+  /** Returns a draft that begins at the tail of this stream: that of an earlier attempt, or a new one. */
+  async extension(known?: Seen): Promise<TargetStream> {
+    const draft = known
+      ? new TargetStream(this.#target, this.#name, known, true)
+      : await TargetStream.createDraft(this.#target, this.#name, this.#seen.content_type);
+    draft.#extends = this.#expected;
+    return draft;
+  }
+
+  get #expected(): NonNullable<CopyStep["extends"]> {
+    return { incarnation: this.#seen.incarnation, revision: this.#revision, tail: this.#tail };
   }
 
   /** Gives an empty draft the fold of the source, and what stands for its deleted messages. */
@@ -121,8 +135,7 @@ export class TargetStream {
     piece: Piece,
     state: Omit<CopyStep, "incarnation" | "revision" | "tail">,
   ): Promise<void> {
-    const { incarnation, content_type } = this.#seen;
-    const expected = { incarnation, revision: this.#revision, tail: this.#tail };
+    const { content_type } = this.#seen, expected = { ...this.#expected, extends: this.#extends };
     const line = JSON.stringify(
       { ...state, ...expected, times: timeRunsOf(piece) } satisfies CopyStep,
     );
@@ -133,7 +146,7 @@ export class TargetStream {
       body,
     });
     this.#revision++;
-    this.#tail += piece.bytes.length;
+    this.#tail = Math.max(this.#tail, this.#extends?.tail ?? 0) + piece.bytes.length;
   }
 
   async #send(below: string, call: Call): Promise<void> {
@@ -156,4 +169,19 @@ function asChange(error: unknown): never {
     ? "its path is taken, for example by a deleted stream that still has forks"
     : error.message;
   throw new Changed(message, { cause: error });
+}
+
+/** Stores cursors in a stream, and leaves the rest of it as it is. */
+export async function storeCursors(
+  target: Target,
+  name: string,
+  present: CapturedStream,
+  step: Pick<CopyStep, "cursors" | "live" | "shared">,
+): Promise<void> {
+  const { progress = "none", note = "" } = present;
+  await new TargetStream(target, name, present, false).step(NO_MESSAGES, {
+    progress,
+    note,
+    ...step,
+  });
 }

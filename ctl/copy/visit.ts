@@ -8,7 +8,6 @@ import type { CapturedPath, CapturedStream } from "../../protocol/mod.ts";
 import { CallError } from "../client.ts";
 import { compareCopy } from "./compare.ts";
 import type { CopyJob } from "./job.ts";
-import { NO_MESSAGES } from "./pieces.ts";
 import { isCopyOf, type Plan, planFor, sharedLength } from "./plan.ts";
 import { acceptedMsOf, isUntouched, noteOf, originOf, progressOf } from "./progress.ts";
 import type { Outcome } from "./report.ts";
@@ -23,7 +22,7 @@ import {
 } from "./source.ts";
 import { hasWork } from "./state.ts";
 import { StreamCopy, type StreamCopyOptions } from "./stream_copy.ts";
-import { TargetStream } from "./target_stream.ts";
+import { storeCursors } from "./target_stream.ts";
 
 type Opened = StreamCopyOptions["source"];
 
@@ -170,7 +169,7 @@ export class Visit {
     const writing = present && plan.is === "leave"
       ? copy.leave(present)
       : present && plan.is === "continue"
-      ? copy.extend(present, plan.from)
+      ? copy.extend(present, plan.from, there)
       : copy.build(there);
     const { hasOtherOffsets, hasNews, holds } = await writing.catch(async (error) => {
       const isMissing = error instanceof Changed && error.cause instanceof CallError &&
@@ -211,9 +210,7 @@ export class Visit {
         "to run them, delete it once it is idle, and restore again"
       : undefined;
     if (present === null || cursors.length === 0) return { is: "kept", remark };
-    const { progress = "none", note = "" } = present;
-    await new TargetStream(this.#job.options.target, this.#to, present, false)
-      .step(NO_MESSAGES, { progress, note, cursors, shared: true });
+    await storeCursors(this.#job.options.target, this.#to, present, { cursors, shared: true });
     return { is: "kept", hasHeldJobs: true, remark };
   }
 

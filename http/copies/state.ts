@@ -109,7 +109,12 @@ export async function writeStep(
     if ((body.lengths?.[0] ?? body.data.end) > MANIFEST_BYTES_MAX) {
       return respondBodyError("payload_too_large", MANIFEST_BYTES_MAX);
     }
-    const step = { key: keyOrDraft(exchange, key), contentType, body };
+    const step = {
+      key: keyOrDraft(exchange, key),
+      contentType,
+      body,
+      ...manifest.extends && { isExtension: true },
+    };
     return respondTail(await context.streams.change({ type: "copy_step", ...step }));
   });
 }

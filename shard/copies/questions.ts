@@ -11,7 +11,7 @@ import {
   uint,
 } from "../../stream/codec/fields.ts";
 import { objectName } from "../../stream/cold/commands.ts";
-import { draftKeyOf, isDraft, messageId } from "../../stream/mod.ts";
+import { draftKeyOf, isDraft, messageId, SINCE } from "../../stream/mod.ts";
 import { toLeader } from "../rpc/question.ts";
 import { captureStream } from "./capture.ts";
 import { describeStream } from "./description.ts";
@@ -79,13 +79,15 @@ export const COPY_QUESTIONS = {
     ...toLeader(
       { key, mayManage: flag, since: optional(text), after: optional(record(messageId)) },
       record({ json: text }),
-      ({ state }, { key, ...options }) => {
-        const stream = state.streams.get(key);
+      (group, { key, ...options }) => {
+        const { state, versions } = group, stream = state.streams.get(key);
         const path: CapturedPath = {
           cluster: state.formation,
           group: state.group,
           stream: stream?.softDeleted === false ? captureStream(state, stream, options) : null,
           has_draft: state.streams.has(draftKeyOf(key)),
+          can_extend: state.commandVersion >= SINCE.extensions ||
+            versions.mayBegin(SINCE.extensions, group.status().membership, []),
         };
         return { json: JSON.stringify(path) };
       },

@@ -6,6 +6,7 @@
  */
 
 import type { CreateStream, ForkProof } from "../commands.ts";
+import { finalKeyOf, isDraft } from "../copies/drafts.ts";
 import { positionAt } from "../gaps.ts";
 import { StreamLog } from "../hot/log.ts";
 import type { StreamSnapshot } from "../outcomes.ts";
@@ -103,7 +104,14 @@ export class ColdState {
 
   /** Returns the data for the next flush, starting with the stream whose hot data is oldest. */
   planFlush(options: FlushOptions): FlushPlan {
-    return planFlush(this.hot.streams(), options);
+    const streams = Iterator.from(this.hot.streams()).filter((one) => !this.#followsHotData(one));
+    return planFlush(streams, options);
+  }
+
+  /** Whether a draft extends a copy that has to be flushed first, see `copies/extension.ts`. */
+  #followsHotData(stream: Stream): boolean {
+    const copy = isDraft(stream.key) ? this.state.streams.get(finalKeyOf(stream.key)) : undefined;
+    return copy?.tail === earliestOf(stream) && (copy.log?.chunks ?? 0) > 0;
   }
 
   /** Returns objects that nothing has used since `untilMs`. */

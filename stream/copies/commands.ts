@@ -6,7 +6,17 @@
  */
 
 import { command } from "../codec/command_kind.ts";
-import { inline, key, messages, optional, record, rest, text, uint } from "../codec/fields.ts";
+import {
+  flag,
+  inline,
+  key,
+  messages,
+  optional,
+  record,
+  rest,
+  text,
+  uint,
+} from "../codec/fields.ts";
 import { objectName } from "../cold/commands.ts";
 
 /** The input whose position says how far a copy is. No stream can have this key. */
@@ -31,7 +41,13 @@ export const COPY_COMMANDS = {
     })),
   }),
   /** Extends a copy or its draft, and can publish the draft. For the body, see `manifest.ts`. */
-  copy_step: command(55, { key, contentType: text, body: messages }),
+  copy_step: command(55, {
+    key,
+    contentType: text,
+    body: messages,
+    /** Whether the manifest's `extends` counts, which older rules ignore. */
+    isExtension: optional(flag),
+  }),
   /** Releases these subscriptions, and the jobs and scheduled messages of copies with a prefix. */
   resume_copies: command(56, { prefix: text }, { subscriptions: rest(key) }),
   /** In group 0: stores what `ursulactl` remembers of a restore or a copy, or removes it. */

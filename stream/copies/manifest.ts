@@ -69,7 +69,7 @@ const manifest = {
   closed_by: optional(producer),
   producers: optional(list(producer, ROWS_MAX)),
   inputs: optional(list(record({ input: key, position: text }), ROWS_MAX)),
-  cancelled: optional(list(record(messageId), ROWS_MAX)),
+  cancelled: optional(list(record(messageId))),
   scheduled: optional(list(
     record({
       ...messageId,
@@ -86,6 +86,8 @@ const manifest = {
   live: optional(flag),
   wakes: optional(flag),
   publish: optional(record(publication)),
+  extends: optional(record({ incarnation: text, revision: uint, tail: uint })),
+  splice: optional(flag),
 };
 const MANIFEST: Field<Manifest> = record(manifest);
 

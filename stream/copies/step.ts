@@ -23,28 +23,42 @@ import { INPUTS_PER_STREAM_MAX } from "../write/inputs.ts";
 import { COPY_INPUT } from "./commands.ts";
 import { installCursors, lacksSubscription } from "./cursors.ts";
 import { finalKeyOf, isDraft } from "./drafts.ts";
+import { beginExtension, extendedBy, splice, withRowsOf } from "./extension.ts";
 import { type Manifest, unpackStep } from "./manifest.ts";
 import { publish, refusePublication } from "./publish.ts";
 
 /** Changes nothing unless the stream is exactly as the sender has last seen it. */
 export function applyCopyStep(state: GroupData, command: CommandOf<"copy_step">): Outcome {
   if (command.body === undefined) return { ok: "done" };
-  const [manifest, messages] = unpackStep(command.body);
-  const found = state.streamFor(command.key, manifest.incarnation);
+  const [sent, messages] = unpackStep(command.body);
+  const found = state.streamFor(command.key, sent.incarnation);
   if (!(found instanceof Stream)) return found;
   if (!sameMediaType(found.type, command.contentType)) {
     return refuse("content_type_mismatch", found);
   }
-  const publication = isDraft(found.key) ? manifest.publish : undefined;
-  const refusal = refuseStep(state, found, manifest, messages) ??
+  const seen = command.isExtension ? sent.extends : undefined;
+  const copy = seen && extendedBy(state, found, seen);
+  if (copy !== undefined && !(copy instanceof Stream)) return copy;
+  const spliced = sent.splice ? copy : undefined;
+  const manifest = spliced ? withRowsOf(state, found, { ...sent, ...seen }) : sent;
+  const publication = isDraft(found.key) && !copy ? manifest.publish : undefined;
+  const hasMessages = messages.lengths.length > 0;
+  const refusal = refuseStep(state, found, sent, hasMessages) ??
+    (spliced && refuseStep(state, spliced, manifest, hasMessages || found.tail > spliced.tail)) ??
     (publication && refusePublication(state, found, publication));
   if (refusal !== undefined) return refusal;
 
   state.exportHook?.preserve(found);
-  const stream = publication ? publish(state, found, publication) : found;
-  const from = publication ? earliestOf(stream) : stream.tail;
-  if (messages.lengths.length > 0) {
-    addMessages(state, stream, messages, manifest.times ?? []);
+  if (copy !== undefined) beginExtension(found, copy);
+  const from = publication || spliced ? earliestOf(found) : found.tail;
+  const stream = spliced
+    ? splice(state, found, spliced)
+    : publication
+    ? publish(state, found, publication)
+    : found;
+  if (hasMessages) {
+    const afterMs = Math.max(lastTimeOf(stream), copy ? lastTimeOf(copy) : 0);
+    addMessages(state, stream, messages, manifest.times ?? [], afterMs);
     state.hotFootprint += stream.log?.countTexts(messages.data.start - command.body.data.start) ??
       0;
   }
@@ -65,13 +79,13 @@ function refuseStep(
   state: GroupData,
   stream: Stream,
   { revision, tail, scheduled = [], inputs = [], cursors = [] }: Manifest,
-  { lengths }: Required<Body>,
+  hasMessages: boolean,
 ): Outcome | undefined {
   const { copy, inputs: known } = stream.rare ?? {};
   if (tail !== stream.tail || revision !== (copy?.revision ?? 0)) {
     return refuse("offset_mismatch", stream);
   }
-  if (stream.closed && lengths.length + scheduled.length > 0) {
+  if (stream.closed && (hasMessages || scheduled.length > 0)) {
     return refuse("stream_closed", stream);
   }
   const added = inputs.filter(({ input }) => !known?.has(input)).length;
@@ -88,8 +102,9 @@ function addMessages(
   stream: Stream,
   { data: { slab, start }, lengths }: Required<Body>,
   times: readonly number[],
+  afterMs: number,
 ): void {
-  let timeMs = lastTimeOf(stream);
+  let timeMs = afterMs;
   for (let first = 0, run = 0; first < lengths.length; run += 2) {
     const some = Array.from(lengths.slice(first, first += times[run] || lengths.length));
     const end = some.reduce((sum, length) => sum + length, start);

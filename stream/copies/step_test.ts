@@ -2,7 +2,8 @@ import assert from "node:assert/strict";
 import { appendOf, createOf } from "../../tests/fixtures/commands.ts";
 import { sinceOf, versionFor } from "../codec/codec.ts";
 import type { Command, CommandOf } from "../commands.ts";
-import { replacing, stepOf } from "../testing/copy_steps_test.ts";
+import { copySlices } from "../hot/log.ts";
+import { extending, replacing, stepOf } from "../testing/copy_steps_test.ts";
 import { outcomeText, Script } from "../testing/script_test.ts";
 import { INPUTS_PER_STREAM_MAX } from "../write/inputs.ts";
 import { cursorsOf } from "./cursors.ts";
@@ -345,4 +346,61 @@ Deno.test("give_up only moves a letter to another incarnation since command vers
     }
     assert.equal(cursorsOf(state, stream)[0]?.letters[0]?.incarnation, expected);
   }
+});
+
+Deno.test("an extension reaches its copy with one step, together with its state", () => {
+  const { script, state, step, stream } = given("use 17");
+  step(DRAFT, { publish: {}, scheduled: [MESSAGE] }, "ab");
+  script.run(`put ${DRAFT} ttl=10`);
+  const seen = extending(state, KEY) ?? assert.fail(), { incarnation } = stream();
+  const rows = {
+    producers: [{ id: "p", epoch: 1, seq: 4 }],
+    inputs: [{ input: "demo/in", position: "7~x" }],
+    scheduled: [{ ...MESSAGE, index: 2 }],
+  };
+  assert.equal(step(DRAFT, { extends: seen, ...rows }, "cd"), "appended tail=4");
+  assert.deepEqual([stream().tail, stream().rare?.producers], [2, undefined]);
+  const last = { splice: true, cancelled: [MESSAGE] };
+  for (const other of [{ tail: 1 }, { revision: 0 }, { incarnation: "f.3.0" }]) {
+    assert.match(step(DRAFT, { ...last, extends: { ...seen, ...other } }, "e"), /_mismatch$/);
+  }
+  assert.equal(step(DRAFT, { ...last, extends: seen }, "e"), "appended tail=5");
+  const { log, rare } = stream();
+  assert.equal(new TextDecoder().decode(copySlices(log?.slices(0, 5) ?? [])), "abcde");
+  assert.deepEqual(log?.ends(0, 5), [1, 2, 3, 4, 5]);
+  assert.deepEqual([rare?.producers?.get("p")?.seq, rare?.inputs?.get("demo/in")], [4, "7~x"]);
+  assert.deepEqual(Array.from(state.waiting.of(stream()), ({ index }) => index), [2]);
+  assert.deepEqual([stream().incarnation, state.streamCount, state.hotBytes], [incarnation, 1, 5]);
+});
+
+Deno.test("an extension is flushed after its copy, and gives it its cold data", () => {
+  const { script, state, step, stream } = given("use 17");
+  step(DRAFT, { publish: {} }, "ab");
+  script.run(`put ${DRAFT} ttl=10`);
+  const more = { extends: extending(state, KEY) };
+  step(DRAFT, more, "cd");
+  for (const [at, key] of [KEY, DRAFT].entries()) {
+    const { ranges, length } = state.cold.planFlush({ maxBytes: 1_000 });
+    assert.deepEqual(ranges.map(({ key }) => key), [key]);
+    script.apply({ type: "flush", object: { number: at + 1, term: 1, length }, ranges });
+  }
+  step(DRAFT, more, "e");
+  assert.equal(step(DRAFT, { ...more, splice: true }), "appended tail=5");
+  const { log, bytes } = stream();
+  assert.deepEqual([log?.cold?.count, log?.start, log?.end, bytes], [2, 4, 5, 5]);
+  assert.deepEqual(Array.from(state.cold.objects.all(), ({ references }) => references), [1, 1]);
+});
+
+Deno.test("an extension is refused once somebody has written to its copy, or closed it", () => {
+  const { script, state, step } = given("use 17");
+  step(DRAFT, { publish: {} }, "ab");
+  script.run(`put ${DRAFT} ttl=10`);
+  step(DRAFT, { extends: extending(state, KEY) }, "cd");
+  const splice = () => step(DRAFT, { extends: extending(state, KEY), splice: true });
+  step(KEY, { closed: true });
+  assert.equal(splice(), "stream_closed");
+  script.apply({ type: "delete", key: KEY });
+  script.run(`put ${KEY}`);
+  step(KEY, {}, "xyz");
+  assert.equal(splice(), "offset_mismatch");
 });

@@ -4,6 +4,7 @@
  * @module
  */
 
+import { SINCE } from "../codec/codec.ts";
 import type { CommandOf } from "../commands.ts";
 import { draftKeyOf, finalKeyOf, isDraft } from "../copies/drafts.ts";
 import { type CopiedCursor, type Manifest, packStep } from "../copies/manifest.ts";
@@ -26,7 +27,14 @@ export function stepOf(
   const data = sliceOf(new TextEncoder().encode(messages.join("")));
   const lengths = messages.map(({ length }) => length);
   const body = packStep(manifest, lengths.length > 0 ? { data, lengths } : undefined);
-  return { type: "copy_step", key, contentType: type?.text ?? "text/plain", body };
+  const contentType = type?.text ?? "text/plain";
+  return { type: "copy_step", key, contentType, body, ...more.extends && { isExtension: true } };
+}
+
+/** Returns what a step must name to extend the stream at a path, if there is one. */
+export function extending({ streams }: Streams, key: string): Manifest["extends"] {
+  const copy = streams.get(finalKeyOf(key)), revision = copy?.rare?.copy?.revision ?? 0;
+  return copy && { incarnation: copy.incarnation, tail: copy.tail, revision };
 }
 
 /** Returns what a publication must name to replace the stream at a path, if there is one. */
@@ -87,6 +95,8 @@ const step: Maker = (state, one) => {
     shared: one(undefined, true),
     live: one(undefined, true),
     wakes: one(undefined, true),
+    ...state.commandVersion >= SINCE.extensions && isDraft(key) &&
+      one({}, { extends: extending(state, key), splice: one(undefined, true) }),
     publish: one(undefined, {
       replaces: replacing(state, key),
       ...one({}, {}, { ttl: 1 }, { expires_ms: stampMs + 900 }),

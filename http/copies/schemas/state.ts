@@ -95,6 +95,7 @@ export const STATE_SCHEMAS: Feature["routes"] = {
           group: integer("The Raft group of the stream."),
           stream: anyJson("The stream with its lineage and its state, or null."),
           has_draft: flag("The path has a draft."),
+          can_extend: flag("A draft can extend the stream. False until an upgrade is finished."),
         }),
       ),
     },

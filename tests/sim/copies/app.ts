@@ -17,9 +17,9 @@ import type { Scene } from "./scene.ts";
 export type Kind = "job" | "large" | "bad" | "soon" | "never";
 
 const KINDS: readonly Kind[] = ["job", "job", "job", "job", "bad", "soon", "soon", "never"];
-/** So many messages with this padding take more than one request of a copy. */
-const LARGE_MESSAGES = 4;
-const PADDING = " ".padEnd(360_000, "x");
+/** So many messages with this padding take more than one step of a copy, also of a published one. */
+const LARGE_MESSAGES = 6;
+const PADDING = " ".padEnd(750_000, "x");
 const SOON_MS_MAX = 2_000;
 const NEVER = "2200-01-01T00:00:00Z";
 

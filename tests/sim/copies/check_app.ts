@@ -7,7 +7,6 @@
 import { oneOf } from "../plan.ts";
 import { Violation } from "../violation.ts";
 import { type App, isKind } from "./app.ts";
-import { isBetweenSteps } from "./check_streams.ts";
 import { type Contents, labelsOf, readContents, startsWith } from "./contents.ts";
 import type { Round } from "./round.ts";
 import type { Jobs, Worker } from "./worker.ts";
@@ -93,7 +92,6 @@ export async function checkProducers(round: Round, names: readonly string[]): Pr
   for (const name of names) {
     const source = round.most.get(name), copy = round.after.get(name);
     if (source === undefined || copy === undefined || copy.isClosed) continue;
-    if (isBetweenSteps(round, name)) continue;
     const has = (label: string) => labelsOf(copy).includes(label);
     const sent = [...app.scene.requests.keys()].filter((label) => labelsOf(source).includes(label));
     await repeat(name, sent.findLast(has), 204);

@@ -1,6 +1,6 @@
 /**
  * After exit code 0, each stream has the messages of its source, followed by all later appends. After
- * any other, it is wholly old or wholly new, or a copy that has got further.
+ * any other, it is wholly old or wholly new.
  *
  * @module
  */
@@ -10,8 +10,6 @@ import { isKind } from "./app.ts";
 import { type Content, describe, labelsOf, type Message, startsWith } from "./contents.ts";
 import { NAMES } from "./plan.ts";
 import type { Round } from "./round.ts";
-
-const STEP_BYTES = 4 << 20;
 
 /** @throws Violation */
 export function checkStreams(round: Round): void {
@@ -44,29 +42,8 @@ export function mayBePublished(round: Round, name: string): boolean {
       round.least.has(name) && labelsOf(round.least.get(name)).length === 0;
 }
 
-/**
- * Whether a command has failed between two steps of an existing copy. As `docs/copy.md` says, its
- * producers and messages for later are then behind its messages.
- */
-export function isBetweenSteps(round: Round, name: string): boolean {
-  const before = round.before.get(name), source = round.most.get(name);
-  if (round.code === 0 || !before || !source || !isSame(round, name)) return false;
-  const { length } = baseOf(round, name);
-  return Number(source.tail) - Number(before.tail) > STEP_BYTES &&
-    length > before.messages.length && length < source.messages.length;
-}
-
 function duplicateIn(round: Round, name: string): string | undefined {
-  const twice = (content: Content | undefined) =>
-    labelsOf(content).filter((label, at, all) => all.indexOf(label) < at);
-  const before = round.before.get(name);
-  const excused = [
-    ...isBetweenSteps(round, name) ? before?.waiting.map(({ label }) => label) ?? [] : [],
-    // These are left from an earlier failure between two steps.
-    ...round.code === 0 ? [] : twice(before),
-    ...twice(round.least.get(name)),
-  ];
-  const label = twice(round.after.get(name)).find((label) => !excused.includes(label));
+  const label = labelsOf(round.after.get(name)).find((label, at, all) => all.indexOf(label) < at);
   return label && `has ${label} twice`;
 }
 
@@ -91,7 +68,7 @@ function mixtureIn(round: Round, name: string): string | undefined {
   const isOfApp = before === undefined && base.length === 0 && appendedTo(round, name).length > 0;
   if (after === undefined || isOld || isOfApp) return;
   if (!startsWith(round.most.get(name)?.messages ?? [], base)) return "differs from its source";
-  if (!isSame(round, name) && !isComplete(round, name)) return "is incomplete";
+  if (!isComplete(round, name)) return "is incomplete";
 }
 
 function falseReportOf(round: Round, name: string): string | undefined {
