@@ -142,6 +142,7 @@ export type ServerErrorCode =
   | "subscription_idle"
   | "subscription_limit"
   | "subscription_not_found"
+  | "table_damaged"
   | "too_few_nodes"
   | "too_many_messages"
   | "transfer_failed"

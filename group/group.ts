@@ -19,6 +19,7 @@ import {
   isDraft,
   needsSpare,
   type Outcome,
+  prefetch,
   SPARE_VERSION,
   type StreamFacts,
   type StreamKey,
@@ -52,6 +53,7 @@ import {
   type ReadRequest,
   type ReadResult,
   readState,
+  refuseIfDamaged,
   type Unavailable,
 } from "./results.ts";
 import { SnapshotExports, type SnapshotSource } from "./snapshot_source.ts";
@@ -88,6 +90,8 @@ export class Group {
   caughtUp = false;
   /** Whether there is room for entries, as last set with {@linkcode Group.acceptEntries}. */
   hasRoom = true;
+  /** Whether the state takes so much memory on some node that streams are flushed and parked early. */
+  isMemoryShort = false;
   /** When to call {@linkcode Group.tick} again, in ms. Until then, it would do nothing. */
   tickDueMs = 0;
   /** Commands that this replica proposed and that still wait for their results. */
@@ -173,6 +177,20 @@ export class Group {
     return this.#raft.status();
   }
 
+  /** Why some parked streams can't be read on this replica, if that is known. */
+  get damage(): string | undefined {
+    return this.state.streams.tables.find(({ damage }) => damage)?.damage?.message;
+  }
+
+  /** Call this before proposing a command for streams that may be parked. Returns why it would fail. */
+  prefetch(command: Command): Unavailable | undefined {
+    try {
+      if (this.state.streams.tables.length > 0) prefetch(this.state, command);
+    } catch (error) {
+      return refuseIfDamaged(error);
+    }
+  }
+
   /** Proposes a command. `done` is called once, when it was applied or can't be. */
   propose(command: Command, done: (result: CommandResult) => void, sharedBody?: SharedBody): void {
     const raft = this.#raft;
@@ -252,7 +270,12 @@ export class Group {
       if (isBucketWatch(key)) return this.watches.addBucket(key, watcher);
       const result = this.#readNow(request);
       return "plan" in result
-        ? this.watches.add(key, result.plan.facts, watcher, touch)
+        ? this.watches.add(
+          key,
+          result.plan.facts,
+          watcher,
+          touch && result.plan.facts.ttlSeconds !== undefined,
+        )
         : undefined;
     }, undefined);
   }
@@ -267,6 +290,11 @@ export class Group {
    */
   lead(): MaybePromise<Unavailable | undefined> {
     return this.#reads.lead();
+  }
+
+  /** Like {@linkcode Group.lead}, but a follower can do this, too. */
+  catchUp(): MaybePromise<Unavailable | undefined> {
+    return this.#reads.whenCurrent<Unavailable | undefined>(() => undefined, NO_LEADER);
   }
 
   /** Processes a message of another replica. `nowMs` must have been read after it arrived. */
@@ -440,7 +468,12 @@ export class Group {
 
   #readNow(request: ReadRequest): ReadResult {
     this.tickDueMs = 0;
-    const result = readState(this.state, request, this.time);
+    let result: ReadResult;
+    try {
+      result = readState(this.state, request, this.time);
+    } catch (error) {
+      return refuseIfDamaged(error);
+    }
     const touches = request.touch && factsRead(result)?.ttlSeconds !== undefined;
     if (touches) this.deadlines.touch(this.state, [request.key], this.time.now());
     return result;

@@ -3,6 +3,7 @@ import {
   type Command,
   type GroupState,
   KEYS_PER_COMMAND_MAX,
+  type RetentionClock,
   type StreamKey,
 } from "../stream/mod.ts";
 import type { CommandResult } from "./results.ts";
@@ -98,6 +99,12 @@ export class GroupTime {
   /** While {@linkcode GroupTime.date} doesn't trust the wall clock: the date that it has jumped to. */
   jumpedTo(): number | undefined {
     return this.#doubtedMs === undefined ? undefined : this.#wallOffset + this.#doubtedMs;
+  }
+
+  /** Group time and the date at one moment, for comparing deadlines and the age of messages. */
+  asOf(monotonicMs: number): RetentionClock {
+    const dateOf = (stampMs: number): number => this.dateOf(stampMs);
+    return { nowMs: this.now(monotonicMs), dateMs: this.date(monotonicMs), dateOf };
   }
 
   /**

@@ -71,3 +71,4 @@ export {
 } from "./wire.ts";
 export { bucketWatch, isBucketWatch, type LiveEvent, type Watcher } from "./watch.ts";
 export { compactedFacts } from "./results.ts";
+export { refuseIfDamaged } from "./results.ts";

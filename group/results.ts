@@ -9,6 +9,7 @@ import {
   type Since,
   type Slice,
   type StreamKey,
+  TableDamaged,
 } from "../stream/mod.ts";
 import { factsOf, type StreamFacts } from "../stream/mod.ts";
 import type { Group } from "./group.ts";
@@ -44,8 +45,16 @@ export interface Unavailable {
   readonly object?: string;
   /** With `overloaded`: the limit is free space on disks. Older nodes don't say so. */
   readonly isDiskFull?: boolean;
+  /** With `overloaded`: a table of parked streams is damaged on this replica. */
+  readonly isDamaged?: boolean;
   /** With `overloaded`: the memory of this node is full, mostly with this. Older nodes don't say so. */
   readonly fullMemory?: { readonly node: number; readonly use: string };
+}
+
+/** Returns the result of a request that needs a damaged table, and throws any other error. */
+export function refuseIfDamaged(error: unknown): Unavailable {
+  if (error instanceof TableDamaged) return { unavailable: "overloaded", isDamaged: true };
+  throw error;
 }
 
 /** The result of a command. */

@@ -1,11 +1,13 @@
 import type { SnapshotMark } from "../raft/mod.ts";
-import type { GroupState } from "../stream/mod.ts";
+import type { GroupState, ParkedTable } from "../stream/mod.ts";
 
 /** A RaftSnapshot to write or send. */
 export interface SnapshotSource {
   readonly mark: SnapshotMark;
   /** Must be read to the end, or closed with `return()` of its iterator. */
   readonly chunks: Iterable<Uint8Array>;
+  /** The tables that the state names. Hold them before the next `await`. */
+  readonly tables: readonly ParkedTable[];
 }
 
 /** Exports a group's state, for one RaftSnapshot at a time. */
@@ -39,7 +41,7 @@ export class SnapshotExports {
       this.#underWay = undefined;
       resolve();
     };
-    return { mark, chunks: resumed(first, pieces, end) };
+    return { mark, tables: state.streams.tables, chunks: resumed(first, pieces, end) };
   }
 }
 

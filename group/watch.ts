@@ -81,6 +81,10 @@ export class Watches {
     return this.#read;
   }
 
+  extendsTtlOf(key: StreamKey): boolean {
+    return this.#read.has(key);
+  }
+
   /** Starts to watch a stream. Events follow from its current tail on. */
   add(key: StreamKey, facts: StreamFacts, watcher: Watcher, touch = true): StreamFacts {
     if (!touch) this.#untouching.add(watcher);

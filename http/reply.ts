@@ -134,10 +134,11 @@ const REPEAT_APPEND_HINT =
   "the server does not know whether the append was applied; repeat it with the same producer headers";
 
 function respondUnavailable(
-  { unavailable: reason, object, isDiskFull, fullMemory }: Unavailable,
+  { unavailable: reason, object, isDiskFull, isDamaged, fullMemory }: Unavailable,
   hasProducer: boolean,
 ): Reply {
   if (isDiskFull) return respondError("disk_full");
+  if (isDamaged) return respondError("table_damaged");
   if (fullMemory !== undefined) {
     const { what, help } = memoryWords(fullMemory.use);
     const message = `the memory of node ${fullMemory.node} is full, mostly with ${what}: ${help}`;

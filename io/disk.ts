@@ -90,6 +90,18 @@ class SystemFile implements DiskFile {
     return done;
   }
 
+  readSync(into: Uint8Array, position: number): number {
+    try {
+      let done = 0;
+      for (let count = 1; count > 0 && done < into.length; done += count) {
+        count = fs.readSync(this.#handle, into, done, into.length - done, position + done);
+      }
+      return done;
+    } catch (error) {
+      throw diskError(this.path, error);
+    }
+  }
+
   async write(bytes: Uint8Array, position: number): Promise<void> {
     for (let done = 0; done < bytes.length;) {
       const length = Math.min(bytes.length - done, WRITE_BYTES_MAX);

@@ -129,6 +129,8 @@ export interface Disk {
 export interface DiskFile {
   /** Fills `into` with bytes from `position` on. Returns their number, which is less at the end. */
   read(into: Uint8Array, position: number): Promise<number>;
+  /** Like {@linkcode DiskFile.read}, but blocks the event loop. Throws a {@linkcode DiskError}. */
+  readSync(into: Uint8Array, position: number): number;
   /** Writes all of `bytes` at `position`, without blocking the event loop. */
   write(bytes: Uint8Array, position: number): Promise<void>;
   /**

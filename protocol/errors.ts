@@ -406,6 +406,10 @@ const TABLE = {
     500,
     "an object in cold storage is damaged or missing, so its data cannot be read",
   ),
+  table_damaged: refusedForNow(
+    503,
+    "a file with idle streams is damaged on a node; try again, and see the log of the node",
+  ),
   not_ready: refusedForNow(503, "the server is not ready yet; try again"),
   shutting_down: refusedForNow(503, "the server is shutting down; try again"),
   outcome_unknown: unsure(

@@ -84,6 +84,12 @@ export interface GroupFacts {
   /** Size of its objects in the store, after compression. Undefined without cold storage. */
   readonly coldStoredBytes?: number | undefined;
   readonly streams: number;
+  /** How many of them are parked, the size of their tables, and why one of these can't be read. */
+  readonly parked?: {
+    readonly streams: number;
+    readonly bytes: number;
+    readonly damage: string | undefined;
+  };
   /** Whether all members support a newer command version, which only an operator can begin. */
   readonly awaitsUpgrade: boolean;
 }
@@ -398,6 +404,11 @@ export function factsOf(
     coldBytes: state.cold.objects.liveBytes,
     coldStoredBytes: cold?.storedBytes(id),
     streams: state.streamCount,
+    parked: {
+      streams: state.streams.parked,
+      bytes: state.streams.tables.reduce((sum, { fileBytes }) => sum + fileBytes, 0),
+      damage: group.damage,
+    },
     awaitsUpgrade: group.versions.awaitsOperator(state.commandVersion, membership),
   };
 }

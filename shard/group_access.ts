@@ -24,6 +24,13 @@ export interface GroupAccess {
     question: Q,
     fields: FieldsOf<Q>,
   ): MaybePromise<ResultOf<Q> | Unavailable>;
+  /** Asks the replica on one node. Only the access to a whole cluster can do that. */
+  askNode?<Q extends QuestionName>(
+    node: number,
+    group: number,
+    question: Q,
+    fields: FieldsOf<Q>,
+  ): Promise<ResultOf<Q> | Unavailable>;
   /**
    * Starts to watch a stream; undefined if that incarnation doesn't exist. Extends its TTL until the
    * watch ends, unless `touch` is false.

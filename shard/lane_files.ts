@@ -38,6 +38,7 @@ export async function openFiles(
     try {
       return await replay(directory, number, setup, io, hooks, isAlone, snapshots, replaced);
     } catch (reason) {
+      snapshots.tables.close();
       if (!(reason instanceof LogReplaced)) throw reason;
       replaced.add(reason.group);
     }
@@ -82,6 +83,7 @@ async function replay(
   });
   try {
     for (const { id, mark } of replicas) checkSnapshot(id, snapshots, mark.index, stored.get(id));
+    for (const { id, state } of replicas) await snapshots.keepTables(id, state.streams.tables);
   } catch (reason) {
     await journal.close();
     throw reason;

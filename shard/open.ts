@@ -16,6 +16,7 @@ import { firstCommandVersion } from "../storage/formation_id.ts";
 import { type Journal, MemoryLog } from "../storage/journal/mod.ts";
 import { nodeOf } from "../storage/member.ts";
 import type { RaftSnapshots } from "../storage/raft_snapshots/mod.ts";
+import { TableStore } from "../storage/tables/mod.ts";
 import { COMMAND_VERSION } from "../stream/mod.ts";
 import { shardOf } from "./assignment.ts";
 import { openGroupBackups } from "./backups/open_backups.ts";
@@ -30,6 +31,7 @@ import { CoreContention, Lane } from "./lane.ts";
 import { loadReplicas, openFiles } from "./lane_files.ts";
 import { DiskPace, DiskSpace } from "./load/disk.ts";
 import { Durations } from "./load/durations.ts";
+import { GroupTables, Parking, PARKING_POLICY } from "./parking/mod.ts";
 import { afterSnapshot } from "./replica.ts";
 import { Heartbeats } from "./replication/heartbeats.ts";
 import { LeaderBalancer } from "./replication/leader_balancer.ts";
@@ -81,6 +83,7 @@ interface OpenLane {
   readonly scheduler: RaftSnapshotScheduler | undefined;
   readonly journal: Journal | undefined;
   readonly store: RaftSnapshots | undefined;
+  readonly tables: TableStore;
 }
 
 /** Sends the messages of a shard's groups. */
@@ -126,13 +129,14 @@ function clusterPartsOf(
   const laneOf = (group: number) =>
     lanes.find(({ lane }) => lane.groups.some(({ id }) => id === group));
   const storeOf = (group: number) => laneOf(group)?.store;
+  const tablesOf = (group: number) => laneOf(group)?.tables;
   const schedulerOf = (group: number) => laneOf(group)?.scheduler;
   return {
     peers,
     bodies: new EarlyBodies(clock, Math.min(WAITING_BYTES_MAX, setup.hotBytesMax)),
     heartbeats: new Heartbeats(peers, lanes.flatMap(({ lane }) => lane.groups)),
     sender,
-    receiver: new RaftSnapshotReceiver({ clock, setup, storeOf, log, onFatal }),
+    receiver: new RaftSnapshotReceiver({ clock, setup, storeOf, tablesOf, log, onFatal }),
     removals: new Removals({
       setup,
       schedulerOf,
@@ -204,7 +208,10 @@ export async function openShard(
     await checkStore(tier, lanes.flatMap(({ lane }) => lane.groups), setup, io.clock);
     for (const { lane } of lanes) lane.groups.forEach((group) => hooks.onGroup?.(group));
   } catch (reason) {
-    for (const { journal } of lanes) await journal?.close();
+    for (const { journal, tables } of lanes) {
+      tables.close();
+      await journal?.close();
+    }
     tier?.close();
     throw reason;
   }
@@ -227,7 +234,8 @@ export async function openShard(
     : new DiskSpace(io, setup.directory, hooks.log, isAlone, written);
   const ids = parts.groups.map(({ id }) => id);
   const backups = openGroupBackups(setup, io, ids, tier, hooks.log);
-  const shard = new Shard({
+  const parking = parkingOf(lanes, setup, io, hooks, space, () => shard.fullestPart);
+  const shard: Shard = new Shard({
     index: setup.index,
     groupCount: setup.groupCount,
     clock: io.clock,
@@ -247,7 +255,7 @@ export async function openShard(
     wall: new AgreedClock(io.clock, peers, others, hooks.log, ownWallOf(lastStampMs, setup, parts)),
     bootstraps: new BootstrapReads(cold?.reads, io.clock, hooks.log),
     kept: bootstraps.kept,
-    orders: ordersOf(lanes, setup, io, cold, peers),
+    orders: ordersOf(lanes, setup, io, cold, peers, parking),
     cold,
     sweeper: tier === undefined ? new Sweeper(parts) : undefined,
     backups,
@@ -259,19 +267,21 @@ export async function openShard(
     tier,
     async stop() {
       space?.stop();
-      await Promise.all([backups?.stop(), shard.stop()]);
+      await Promise.all([backups?.stop(), parking.stop(), shard.stop()]);
       tier?.close();
-      for (const { lane, scheduler, journal } of lanes) {
+      for (const { lane, scheduler, journal, tables } of lanes) {
         await scheduler?.stop();
         // If a RaftSnapshot has just ended, its mark still has to be written.
         await lane.drain();
         lane.storeCommitIndexes();
         await journal?.close();
+        tables.close();
       }
     },
     abandon() {
       space?.stop();
       void backups?.stop();
+      void parking.stop();
       shard.abandon();
       tier?.close();
     },
@@ -306,12 +316,28 @@ async function checkStore(
   }
 }
 
+function parkingOf(
+  lanes: readonly OpenLane[],
+  { parking, eraseMs }: ShardSetup,
+  { clock, random }: ShardIo,
+  { log, onFatal }: ShardHooks,
+  disk: DiskSpace | undefined,
+  usedPart: () => number,
+): Parking {
+  const parts = { policy: { ...PARKING_POLICY, ...parking }, clock, random, log, disk };
+  const groups = lanes.flatMap(({ lane, tables, scheduler }) =>
+    lane.groups.map((group) => new GroupTables(group, tables, scheduler, parts))
+  );
+  return new Parking({ ...parts, groups, eraseMs, usedPart, onFatal });
+}
+
 function ordersOf(
   lanes: readonly OpenLane[],
   setup: ShardSetup,
   { clock }: ShardIo,
   cold: ColdWork | undefined,
   peers: Peers,
+  parking: Parking,
 ): Orders {
   const self = nodeOf(setup.member);
   return new Orders({
@@ -321,6 +347,7 @@ function ordersOf(
     learners: cold?.own?.learners,
     schedulerOf: (group) =>
       lanes.find(({ lane }) => lane.groups.some(({ id }) => id === group))?.scheduler,
+    park: (group) => parking.parkNow(group),
     cold,
   });
 }
@@ -403,5 +430,11 @@ async function openLane(
     erasing: setup.eraseMs === undefined ? undefined : { everyMs: setup.eraseMs, clock: io.clock },
     onFatal,
   });
-  return { lane, scheduler, journal, store: files?.snapshots };
+  return {
+    lane,
+    scheduler,
+    journal,
+    store: files?.snapshots,
+    tables: files?.snapshots.tables ?? new TableStore(),
+  };
 }

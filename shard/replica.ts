@@ -1,6 +1,7 @@
 import { decode, encode } from "cbor-x";
 import type { Membership, SnapshotMark } from "../raft/mod.ts";
 import type { RaftSnapshotMark, RaftSnapshots } from "../storage/raft_snapshots/mod.ts";
+import type { TableStore } from "../storage/tables/mod.ts";
 import type { StoredGroup } from "../storage/types.ts";
 import { GroupState, newSlab } from "../stream/mod.ts";
 import type { ShardSetup } from "./setup.ts";
@@ -59,7 +60,7 @@ export async function loadReplica(
   const { dropped, terms, ...membership } = decode(found.meta) as StoredMeta;
   const mark = { index: found.index, term: found.term, membership, terms };
   if (dropped) return { id, state: emptyState(id, setup), mark: { ...mark, dropped } };
-  return { id, state: await importState(id, setup, found.chunks), mark };
+  return { id, state: await importState(id, setup, found.chunks, snapshots.tables), mark };
 }
 
 /** Reads a group's state from a RaftSnapshot. @throws Error if it is damaged */
@@ -67,12 +68,14 @@ export function importState(
   group: number,
   setup: Pick<ShardSetup, "formation" | "cold">,
   chunks: AsyncIterable<Uint8Array> | Iterable<Uint8Array>,
+  tables: TableStore,
 ): Promise<GroupState> {
   const { formation } = setup;
   return GroupState.import(chunks, {
     group,
     formation,
     allocate: newSlab,
+    openTable: (id) => tables.open(group, id),
     pinsFlushed: keepsOwn(setup),
   });
 }

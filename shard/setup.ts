@@ -6,6 +6,7 @@ import type { ColdBackend, ColdStore, LivesTiming } from "../storage/cold/mod.ts
 import type { RecordLog, StoredGroup } from "../storage/types.ts";
 import type { Command, GroupState } from "../stream/mod.ts";
 import type { MemorySetup } from "./load/state_memory.ts";
+import type { ParkingPolicy } from "./parking/parts.ts";
 
 /** What a shard needs to know about the cluster. */
 export interface ClusterSetup {
@@ -162,6 +163,8 @@ export interface ShardSetup {
   readonly segmentBytes?: number;
   /** Size of a log at which a RaftSnapshot is taken. For tests. */
   readonly snapshotLogBytesMin?: number;
+  /** When streams are parked. Tests park them earlier, or never. */
+  readonly parking?: Partial<ParkingPolicy> | undefined;
   /** Bytes of a group's entries that stay in memory for other replicas. For tests. */
   readonly retainedBytesMax?: number;
   /** Size of a RaftSnapshot's chunks. For tests. */

@@ -63,6 +63,9 @@ const CHECK_MS = 1_000;
 const HAND_OVER_MS = 2_000;
 const HAND_OVER_POLL_MS = 2;
 
+/** Other nodes take over the groups of a shard with a damaged table. */
+const UNFIT_DISK = { slow: true, tooSlowToLead: true };
+
 const NOTHING = new Uint8Array(0);
 const NO_TROUBLE: ColdTrouble = { uploads: undefined, reads: undefined };
 
@@ -233,6 +236,11 @@ export class Shard {
     return this.#pace?.hangs === true;
   }
 
+  /** How much of its limit for the state the fullest node uses. */
+  get fullestPart(): number {
+    return this.#memoryGuard.fullestPart;
+  }
+
   /** Ids of this shard's groups. */
   get groups(): IterableIterator<number> {
     return this.#groups.keys();
@@ -244,7 +252,9 @@ export class Shard {
     done: (result: CommandResult) => void,
     sharedBody?: SharedBody,
   ): void {
-    const { state, leads } = this.group(group), { quotas } = this;
+    const replica = this.group(group), { state, leads } = replica, { quotas } = this;
+    const damaged = leads ? replica.prefetch(command) : undefined;
+    if (damaged !== undefined) return done(damaged);
     if (!state.mayHaveQuotas || !leads || !quotas) {
       return this.#propose(group, command, done, sharedBody);
     }
@@ -534,7 +544,8 @@ export class Shard {
       cluster.forNode?.({ task: "give_up_data" }).catch(() => {});
     }
     if (!this.#isAlone()) this.#leaders.check(this.#groups.values().filter(isHere));
-    if (this.#pace !== undefined) balancer.setDiskState(this.#pace, this.#diskLow);
+    const isDamaged = this.#groups.values().some(({ damage }) => damage !== undefined);
+    if (this.#pace) balancer.setDiskState(isDamaged ? UNFIT_DISK : this.#pace, this.#diskLow);
     this.#groupsOutOfDisk = new Set(
       [...this.#groups.values()].filter((group) => balancer.lacksDisk(group)).map(({ id }) => id),
     );

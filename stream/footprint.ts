@@ -70,7 +70,8 @@ export const POSITION_BYTES = 128;
 export function footprintOf(state: GroupData): Footprint {
   const { buckets, paths, subscriptions, cursorSets, folds, retention, cold } = state;
   return {
-    streams: state.streamBytes + paths.count() * PATH_BYTES + paths.keyLength() +
+    streams: state.streamBytes + state.streams.parkedBytes + paths.count() * PATH_BYTES +
+      paths.keyLength() +
       state.transfers.size * TRANSFER_BYTES + state.transferLength +
       retention.checkCount() * (PART_BYTES + ENTRY_BYTES),
     producers: state.producerBytes,
@@ -81,7 +82,8 @@ export function footprintOf(state: GroupData): Footprint {
       buckets.tombstoneCount() * TOMBSTONE_BYTES,
     folds: folds.moduleBytes() + folds.modules.size * BUCKET_FOLD_BYTES +
       folds.buckets.size * BUCKET_FOLD_BYTES + (folds.due.size + folds.failed.size) * ENTRY_BYTES,
-    references: cold.objects.count * OBJECT_BYTES + cold.objects.references * RANGE_BYTES,
+    references: cold.objects.count * OBJECT_BYTES +
+      (cold.objects.references - state.streams.parkedReferences) * RANGE_BYTES,
     later: state.waiting.bytes,
   };
 }
@@ -96,7 +98,7 @@ export function stateBytesOf(state: GroupData): number {
 }
 
 /**
- * Whether the streams below a bucket or folder take less than some bytes, with their producers, inputs,
+ * Whether the resident streams below a bucket or folder take less than some bytes, with their producers, inputs,
  * positions and messages for later. Stops counting there.
  *
  * @param prefix such as `acme/` or `users/17/`
@@ -105,7 +107,7 @@ export function takesLessThan(state: GroupData, prefix: string, bytes: number): 
   const bucket = state.buckets.of(prefix);
   if (bucket === undefined) return true;
   // This saves sorting a large bucket.
-  if (prefix === `${bucket.id}/` && bucket.streams * STREAM_BYTES >= bytes) return false;
+  if (prefix === `${bucket.id}/` && bucket.residentCount() * STREAM_BYTES >= bytes) return false;
   for (const stream of bucket.inOrder(prefix)) {
     const { footprint, waitingBytes, rare } = stream;
     bytes -= footprint + waitingBytes + (rare?.producers?.bytes ?? 0) + (rare?.inputBytes ?? 0);
@@ -119,8 +121,8 @@ export function takesLessThan(state: GroupData, prefix: string, bytes: number): 
 }
 
 /** Without the rows of its producers, inputs and ranges, which are counted as they come and go. */
-export function weighStream({ key, type, rare, ended }: Stream): number {
-  if (ended) return 0;
+export function weighStream({ key, type, rare, ended, isParked }: Stream): number {
+  if (ended || isParked) return 0;
   const typeBytes = type.isShared ? 0 : PART_BYTES + 2 * textBytes(type.text);
   return STREAM_BYTES + keyBytes(key) + typeBytes + (rare === undefined ? 0 : weighRare(rare));
 }

@@ -18,13 +18,14 @@ import { overheadOf, StreamLog } from "./hot/log.ts";
 import { WaitingTable } from "./later/table.ts";
 import type { Outcome } from "./outcomes.ts";
 import type { GroupSize } from "./group_size.ts";
+import { StreamMap } from "./parking/stream_map.ts";
 import { NO_PLACEMENT, type Placement } from "./placement.ts";
 import { ContentTypes, type ExportHook, rareOf, refuse, Stream, updateSize } from "./stream.ts";
 import { CursorTable } from "./subscriptions/cursor_table.ts";
 import { SubscriptionTable } from "./subscriptions/subscriptions.ts";
 import type { Slice, StreamKey } from "./types.ts";
 import { type Bucket, BucketTable } from "./write/buckets.ts";
-import { DeadlineQueue } from "./write/deadlines.ts";
+import { deadlineOf, DeadlineQueue } from "./write/deadlines.ts";
 import { inputBytes, setPosition } from "./write/inputs.ts";
 import { overheadOfStream } from "./write/overhead.ts";
 import { Paths } from "./write/paths.ts";
@@ -35,8 +36,7 @@ import { RetentionQueue } from "./write/retention_queue.ts";
 export class GroupData {
   readonly group: number;
   readonly formation: string;
-  /** In order of creation. */
-  readonly streams: Map<StreamKey, Stream> = new Map();
+  readonly streams: StreamMap = new StreamMap(this);
   readonly buckets: BucketTable = new BucketTable((id) => {
     if (this.commandVersion >= SINCE.bucketFoldTombstones && this.folds.buckets.has(id)) {
       this.removeBucketFold(id);
@@ -109,7 +109,14 @@ export class GroupData {
   }
 
   /** Creates a stream. Its key must be free and have its own memory. */
-  addStream(
+  addStream(...fields: Parameters<GroupData["newStream"]>): Stream {
+    const stream = this.newStream(...fields);
+    this.streams.add(stream);
+    return stream;
+  }
+
+  /** Returns an empty stream that isn't part of the group yet. */
+  newStream(
     key: StreamKey,
     bucket: Bucket,
     index: number,
@@ -126,9 +133,28 @@ export class GroupData {
       this.exports,
     );
     stream.gaps = this.recoveries.gaps;
-    this.streams.set(stream.key, stream);
-    bucket.add(stream);
     return stream;
+  }
+
+  /** Adds a stream that was imported or loaded to this replica's queues and to its count of memory. */
+  register(stream: Stream): void {
+    const { rare } = stream, { folds, retention } = this;
+    if (!stream.softDeleted && deadlineOf(rare) < Infinity) this.deadlines.add(stream);
+    if (rare?.fold !== undefined) folds.own.add(stream);
+    if (folds.any) folds.refresh(stream);
+    retention.isUsed ||= rare?.retention !== undefined;
+    if (retention.isUsed) retention.refresh(stream);
+    this.countProducerBytes((rare?.producers?.bytes ?? 0) + inputBytes(stream));
+    this.recount(stream);
+  }
+
+  /** The opposite, for a stream that has ended or was parked. */
+  unregister(stream: Stream): void {
+    this.deadlines.remove(stream);
+    this.folds.unregister(stream);
+    this.retention.remove(stream);
+    this.countProducerBytes(-(stream.rare?.producers?.bytes ?? 0) - inputBytes(stream));
+    this.recount(stream);
   }
 
   /** Adds a chunk at the tail of a stream. For the last parameters, see {@linkcode StreamLog.push}. */
@@ -169,7 +195,9 @@ export class GroupData {
 
   /** Stores a position in an input. Both texts must have their own memory. */
   setInput(stream: Stream, input: StreamKey, position: string): void {
-    this.countProducerBytes(setPosition(stream, input, position));
+    const added = setPosition(stream, input, position);
+    stream.bucket.inputBytes += added;
+    this.countProducerBytes(added);
     if (input !== COPY_INPUT) this.changes.inputs.note(`${stream.index} ${input}`, this.index);
   }
 
@@ -264,7 +292,8 @@ export class GroupData {
 
   /** Starts the folds of a bucket's streams again, after the bucket's fold has changed from `before`. */
   restartFolds(bucket: Bucket | undefined, before: FoldSettings | undefined): void {
-    for (const stream of bucket?.all() ?? []) {
+    if (bucket?.streams) this.streams.settingsChanges++;
+    for (const stream of bucket?.resident() ?? []) {
       if (stream.rare?.fold !== undefined) continue;
       changeFold(this, stream, before);
       this.recount(stream);
@@ -277,15 +306,11 @@ export class GroupData {
     this.waiting.removeAll(stream);
     stream.ended = true;
     updateSize(stream);
-    this.streams.delete(stream.key);
-    stream.bucket.remove(stream);
+    this.streams.remove(stream);
     this.buckets.tidy(stream.bucket, this.stampMs);
-    this.countProducerBytes(-(stream.rare?.producers?.bytes ?? 0) - inputBytes(stream));
     stream.bucket.inputBytes -= inputBytes(stream);
     this.folds.remove(stream);
-    this.retention.remove(stream);
-    this.deadlines.remove(stream);
-    this.recount(stream);
+    this.unregister(stream);
     this.cold.end(stream);
   }
 }

@@ -248,3 +248,19 @@ export { folderOf, SERVER_JSON, servesSubscription } from "./write/bucket_policy
 export { type BucketPolicy, bucketPolicy, type PolicyChange } from "./write/commands.ts";
 export { FREE_OVERHEAD_BYTES, FREE_TEXT_BYTES, RECORD_BYTES, ROW_BYTES } from "./write/overhead.ts";
 export { sizeOfSettings, sizeOfSubscription, sizeOfTexts } from "./subscriptions/sizes.ts";
+export { ParkingBatch } from "./parking/batch.ts";
+export { dueInMs, DueScan, LOOKAHEAD_MS } from "./parking/due_scan.ts";
+export { prefetch } from "./parking/prefetch.ts";
+export { isSelfContained } from "./parking/residency.ts";
+export { hasOwnFold, matchingStreams } from "./parking/scans.ts";
+export { addToSummary, SUMMARY_BYTES } from "./parking/summary.ts";
+export {
+  holdTables,
+  mergeRows,
+  type ParkedTable,
+  type Row,
+  TableDamaged,
+} from "./parking/table.ts";
+export type { RetentionClock } from "./write/retention_queue.ts";
+export { finishedStreams, RANGES_PER_FLUSH_MAX } from "./cold/flush_plan.ts";
+export { bucketOf } from "./write/buckets.ts";

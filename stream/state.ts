@@ -6,11 +6,13 @@
 
 import { applyCommand } from "./apply.ts";
 import type { Command } from "./commands.ts";
+import { isDraft } from "./copies/drafts.ts";
 import { EXPORT_PIECE_BYTES, exportState, hashState } from "./export/export.ts";
 import { type ImportOptions, importState } from "./export/import.ts";
 import { positionAt } from "./gaps.ts";
 import { GroupData } from "./group_data.ts";
 import type { Outcome, StreamFacts, StreamSnapshot } from "./outcomes.ts";
+import { inKeyOrder, streamOf } from "./parking/scans.ts";
 import { type LastMessages, planLast } from "./read/last.ts";
 import { type MessagePlan, readMessages } from "./read/messages.ts";
 import { planRead, type ReadRefusal } from "./read/read.ts";
@@ -69,7 +71,10 @@ export class GroupState extends GroupData {
     if (!(stampMs >= this.stampMs)) throw new Error("group time must not decrease");
     this.index = index;
     this.stampMs = stampMs;
-    return applyCommand(this, command);
+    this.streams.isChanging = true;
+    const outcome = applyCommand(this, command);
+    this.streams.isChanging = false;
+    return outcome;
   }
 
   /** Returns the facts of a stream, or why there are none. */
@@ -86,7 +91,7 @@ export class GroupState extends GroupData {
 
   /** Returns the link of the fork at `key`, even if soft-deleted, or undefined without one. */
   linkOf(key: StreamKey): HomeLink | undefined {
-    return this.streams.get(key)?.rare?.link;
+    return this.streams.resident.get(key)?.rare?.link;
   }
 
   /**
@@ -172,7 +177,10 @@ export class GroupState extends GroupData {
     const record = this.buckets.get(bucket);
     if (record === undefined) return [];
     const behind = after === undefined ? undefined : `${bucket}/${after}`;
-    return record.list(`${bucket}/${prefix}`, behind, limit).map((stream) => ({
+    const streams = inKeyOrder(this, record, `${bucket}/${prefix}`, behind)
+      .map((found) => streamOf(this, found))
+      .filter(({ key, softDeleted }) => !softDeleted && !isDraft(key));
+    return Array.from(streams.take(limit), (stream) => ({
       streamId: stream.key.slice(bucket.length + 1),
       facts: factsOf(stream),
       ...stream.waitingBytes > 0 && { waiting: this.waiting.countOf(stream) },

@@ -128,6 +128,8 @@ export class Stream {
   softDeleted = false;
   /** Whether the stream was removed. Some lists can still contain it. */
   ended = false;
+  /** Whether this object is only a copy for reading, see `parking/stream_map.ts`. */
+  isParked = false;
   lastWriteAtMs: number;
   log: StreamLog | undefined = undefined;
   rare: RareParts | undefined = undefined;
@@ -176,6 +178,11 @@ export interface ExportHook {
   preserve(stream: Stream): void;
 }
 
+/** Whether the group still uses this object. */
+export function isResident({ ended, isParked }: Stream): boolean {
+  return !ended && !isParked;
+}
+
 /** Returns the rare fields of a stream. Creates them if necessary. */
 export function rareOf(stream: Stream): RareParts {
   return stream.rare ??= new RareParts();
@@ -194,16 +201,17 @@ export function beginningOf(stream: Stream): number {
   return stream.rare?.snapshot === undefined ? earliestOf(stream) : 0;
 }
 
-/**
- * Updates the size of a stream and its bucket: what can be read, also if forks share it, and what waits
- * for later.
- */
-export function updateSize(stream: Stream): void {
-  const { rare, tail, ended, softDeleted } = stream;
+/** Returns what can be read of a stream, also if forks share it, and what waits for later. */
+export function sizeOf({ rare, tail, ended, softDeleted, waitingBytes }: Stream): number {
   const gone = rare === undefined
     ? 0
     : Math.min(tail, rare.earliest) - (rare.snapshot?.length ?? 0);
-  const bytes = ended || softDeleted ? 0 : tail - gone + stream.waitingBytes;
+  return ended || softDeleted ? 0 : tail - gone + waitingBytes;
+}
+
+/** Updates the size of a stream and its bucket. */
+export function updateSize(stream: Stream): void {
+  const bytes = sizeOf(stream);
   stream.bucket.bytes += bytes - stream.bytes;
   stream.bytes = bytes;
 }

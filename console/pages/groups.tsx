@@ -20,6 +20,8 @@ interface ShownGroup {
   /** Number of missing entries per node, if any. */
   readonly lags: readonly (readonly [node: number, entries: number])[];
   readonly streams: number;
+  /** How many of them are parked. The others are resident. */
+  readonly parked: number;
   readonly bytes: number;
 }
 
@@ -49,6 +51,7 @@ function groupsOf(nodes: readonly ClusterNode[]): ShownGroup[] {
       learners,
       lags: lags.filter(([, entries]) => entries > 0),
       streams,
+      parked: (leader ?? any).parked_streams ?? 0,
       bytes: hot_bytes + cold_bytes,
     };
   });
@@ -70,7 +73,7 @@ export function GroupsPage() {
         label="Groups"
         place="groups"
         class="groups"
-        columns={["Group", "Leader", "Voters", "Behind", "Streams", "Size"]}
+        columns={["Group", "Leader", "Voters", "Behind", "Resident", "Parked", "Size"]}
         rowCount={groups.length}
         rowHeight={ROW_HEIGHT}
         item={(index) => groups[index]}
@@ -90,7 +93,7 @@ export function GroupsPage() {
 }
 
 function GroupCells({ group }: { group: ShownGroup }) {
-  const { id, leader, voters, learners, lags, streams, bytes } = group;
+  const { id, leader, voters, learners, lags, streams, parked, bytes } = group;
   const behind = lags.map(([node, entries]) => `node ${node}: ${formatCount(entries)}`).join(", ");
   const waiting = learners.length === 0 ? "" : `, learning: ${learners.join(", ")}`;
   return (
@@ -101,7 +104,8 @@ function GroupCells({ group }: { group: ShownGroup }) {
       </span>
       <span role="gridcell">{voters.join(", ")}{waiting}</span>
       <span role="gridcell" class="minor">{behind || "–"}</span>
-      <span role="gridcell" class="number">{formatCount(streams)}</span>
+      <span role="gridcell" class="number">{formatCount(streams - parked)}</span>
+      <span role="gridcell" class="number">{formatCount(parked)}</span>
       <span role="gridcell" class="number">{formatBytes(bytes)}</span>
     </>
   );

@@ -4,7 +4,7 @@ import { type BackupManifest, formatOffset } from "../../protocol/mod.ts";
 import { fillFrom, pinnedRange } from "../../shard/cold/object_bytes.ts";
 import { captureStream, scheduledOf } from "../../shard/copies/capture.ts";
 import { describeStream } from "../../shard/copies/description.ts";
-import { readSelectedState } from "../../storage/backups/mod.ts";
+import { readSelectedState, readSelectedTables } from "../../storage/backups/mod.ts";
 import { ColdError, ColdReader, type ColdStore, ColdStoreWrapper } from "../../storage/cold/mod.ts";
 import {
   type ColdMessages,
@@ -67,7 +67,15 @@ export class BackupGroupReader {
     if (found === undefined) throw new CliError(`the backup has no group ${group}`);
     const formation = manifest.formation.slice(0, FORMATION_LETTERS);
     const options = { group, formation, pinsFlushed: true, allocate: newSlab };
-    const state = await GroupState.import(readSelectedState(store, found, place.text), options);
+    const tables = await readSelectedTables(store, found, place.text);
+    const state = await GroupState.import(readSelectedState(store, found, place.text, tables), {
+      ...options,
+      openTable(id) {
+        const table = tables.find((one) => one.id === id);
+        if (table === undefined) throw new CliError(`the backup lacks a table of group ${group}`);
+        return table;
+      },
+    });
     return new BackupGroupReader(state, store, manifest);
   }
 

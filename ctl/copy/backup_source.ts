@@ -94,14 +94,11 @@ export class BackupSource implements Source, Disposable {
     const place = this.#place;
     for (const id of await this.#groups()) {
       const { state } = await this.#load(id);
-      const listed = state.listStreams(
-        this.#bucket,
-        place.prefix,
-        undefined,
-        place.isStream ? 1 : Infinity,
-      );
-      yield listed.map(({ streamId }) => ({ name: `${this.#bucket}/${streamId}`, version: "" }))
-        .filter(({ name }) => place.includes(name));
+      const names = place.isStream
+        ? [place.text].filter((name) => state.streams.get(name)?.softDeleted === false)
+        : state.listStreams(this.#bucket, place.prefix, undefined, Infinity)
+          .map(({ streamId }) => `${this.#bucket}/${streamId}`);
+      yield names.map((name) => ({ name, version: "" }));
     }
   }
 

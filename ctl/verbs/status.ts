@@ -51,7 +51,7 @@ export async function status(context: Context): Promise<void> {
   const found = healthOf({ ...state, manifest: context.nodeOptions });
   const silent = nodes.filter(({ id, state }) => id !== null && state === "down");
   const health = withManifest(found, silent, view.byUrl ? [] : unlisted);
-  const cold = coldSizes(view);
+  const cold = coldSizes(view), streams = streamCounts(view);
   await screen.result({
     health,
     nodes,
@@ -60,6 +60,7 @@ export async function status(context: Context): Promise<void> {
     warnings,
     ...transfers.length > 0 && { transfers },
     ...cold && { cold },
+    ...streams && { streams },
   });
   await sayHealth(screen, health);
   // If all nodes have the same version, one column is enough.
@@ -104,6 +105,9 @@ export async function status(context: Context): Promise<void> {
   if (expiry !== undefined) await screen.line(expiry, "dim");
   const memory = health.code.startsWith("memory_") ? undefined : fullestMemory(view);
   if (memory !== undefined) await screen.line(memory, "dim");
+  if (streams !== undefined) {
+    await screen.line(`streams: ${streams.resident} resident, ${streams.parked} parked`, "dim");
+  }
   if (cold === undefined) return;
   const [real, stored] = [sizeText(cold.bytes), sizeText(cold.stored_bytes)];
   await screen.line(`cold storage has ${real} of streams, stored in ${stored}`, "dim");
@@ -141,6 +145,19 @@ function fullestMemory({ nodes }: ClusterView): string | undefined {
     .sort((one, other) => memoryPercent(other.memory) - memoryPercent(one.memory));
   if (fullest === undefined || memoryPercent(fullest.memory) === 0) return undefined;
   return `the memory of node ${fullest.id} is ${memoryFullness(fullest.memory)}`;
+}
+
+/** The streams of each group's leader; undefined if none is parked. */
+function streamCounts({ nodes }: ClusterView): { resident: number; parked: number } | undefined {
+  const led = nodes.flatMap(({ metrics }) =>
+    metrics?.raft_groups.filter(({ leads }) => leads) ?? []
+  );
+  const counts = { resident: 0, parked: 0 };
+  for (const { streams, parked_streams = 0 } of new Map(led.map((one) => [one.id, one])).values()) {
+    counts.resident += streams - parked_streams;
+    counts.parked += parked_streams;
+  }
+  return counts.parked > 0 ? counts : undefined;
 }
 
 /** If the cluster is well, says which nodes have moved or are missing in the manifest. */

@@ -39,6 +39,7 @@ const GROUP = named(
       last_applied_index: integer("The last entry that this node has applied."),
       lag: integer("How many entries this node lacks, as far as it knows."),
       streams: integer("How many streams the group has."),
+      parked_streams: optional(integer("How many of them this replica has parked.")),
       hot_bytes: integer("Their bytes that are not in cold storage yet."),
       cold_bytes: integer("Their bytes in cold storage."),
     },

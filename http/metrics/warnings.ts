@@ -20,6 +20,7 @@ export function warningsOf(facts: NodeFacts): NodeWarning[] {
     ...backupProblemOf(facts.shards),
     ...keysProblemOf(facts.shards),
     ...fileProblemsOf(facts.shards),
+    ...damageOf(facts),
     ...oldDataOf(facts.shards),
     ...expiriesOf(facts),
     ...unfinishedUpgradeOf(facts),
@@ -138,6 +139,12 @@ function backupProblemOf(shards: readonly ShardFacts[]): Warning[] {
 function keysProblemOf(shards: readonly ShardFacts[]): Warning[] {
   const problem = shards.find(({ plane }) => plane?.keysProblem !== undefined)?.plane?.keysProblem;
   return problem === undefined ? [] : [["keys", `refuses tokens that it cannot check: ${problem}`]];
+}
+
+function damageOf({ groups }: NodeFacts): Warning[] {
+  const damage = groups.find(({ parked }) => parked?.damage)?.parked?.damage;
+  const help = "replace the data of this node, or recover a single server from a backup";
+  return damage ? [["table_damaged", `cannot read some parked streams: ${damage}; ${help}`]] : [];
 }
 
 function fileProblemsOf(shards: readonly ShardFacts[]): Warning[] {

@@ -32,6 +32,7 @@ const OF_ALL: readonly ErrorCode[] = [
   ...["invalid_path", "invalid_query", "repeated_parameter", "not_found"] as const,
   ...["method_not_allowed", "request_limit", "byte_limit", "internal", "cold_damaged"] as const,
   ...["overloaded", "no_leader", "cold_unavailable", "not_ready", "shutting_down"] as const,
+  "table_damaged",
 ];
 const OF_NAMES: readonly ErrorCode[] = ["path_too_long", "invalid_bucket_id", "reserved_name"];
 const OF_TOKENS: readonly ErrorCode[] = ["unauthorized", "forbidden", "keys_unavailable"];

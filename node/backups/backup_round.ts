@@ -1,4 +1,5 @@
 import { type Backoff, backoffMs, type Clock, pause, type Random } from "../../io/mod.ts";
+import type { BackupFile } from "../../protocol/admin/api.ts";
 import type { BackupGroup, BackupManifest } from "../../protocol/mod.ts";
 import type { BackupSetup, BackupStep, GroupAccess } from "../../shard/mod.ts";
 import {
@@ -7,6 +8,7 @@ import {
   listBackups,
   manifestKey,
   readManifest,
+  tablePartOf,
   timeOfBackup,
   writeManifest,
 } from "../../storage/backups/mod.ts";
@@ -114,6 +116,8 @@ class Round {
   readonly last: BackupManifest | undefined;
   readonly signal: AbortSignal;
   readonly #name: string;
+  /** The keys of all backups, once a group with tables needs them. */
+  #stored: Promise<Set<string>> | undefined;
   /** When the first group that needs it soonest has to be part of a complete backup. */
   #untilMs = Infinity;
 
@@ -128,10 +132,12 @@ class Round {
     this.#name = newId(parts);
   }
 
-  /** Has the leader of a group save its state. */
+  /** Has a group's state saved: by its leader, or by the replica whose tables the store has already. */
   async save(group: number): Promise<BackupGroup> {
-    const { clock } = this.parts;
+    const { clock, access } = this.parts;
     const last = this.last?.groups[group];
+    let node = last?.saved_by;
+    const tables = last && node !== undefined ? await this.#tablesOf(last) : undefined;
     let leaderlessMs: number | undefined;
     let failures = 0;
     let pauses = 0;
@@ -139,8 +145,13 @@ class Round {
     for (;;) {
       this.signal.throwIfAborted();
       const backup = `${this.#name}-${failures}`;
-      const fields = { backup, last: last?.files[0]?.key };
-      const result = await this.parts.access.ask(group, "back_up", fields);
+      const fields = { backup, last: last?.files[0]?.key, ...tables && { tables } };
+      const saved = node === undefined
+        ? undefined
+        : await access.askNode?.(node, group, "back_up_replica", fields);
+      const isSaving = saved && "step" in saved && saved.step && saved.step.progress !== "failed";
+      if (!isSaving) node = undefined;
+      const result = isSaving ? saved : await access.ask(group, "back_up", fields);
       const nowMs = clock.monotonicMs();
       if ("unavailable" in result) {
         leaderlessMs ??= nowMs;
@@ -165,6 +176,15 @@ class Round {
     }
   }
 
+  /** Leaves out files that are lost, so that they are stored again. */
+  async #tablesOf({ files }: BackupGroup): Promise<BackupFile[]> {
+    const { store, setup: { formation } } = this.parts;
+    this.#stored ??= Array.fromAsync(store?.list(backupsPrefix(formation), this.signal) ?? [])
+      .then((keys) => new Set(keys));
+    const stored = await this.#stored;
+    return files.filter(({ key }) => tablePartOf(key) && stored.has(key));
+  }
+
   /** @throws Error if objects that a state refers to may be gone */
   checkTime(): void {
     if (this.parts.clock.monotonicMs() < this.#untilMs) return;
@@ -175,8 +195,16 @@ class Round {
 function groupOf(group: number, step: BackupStep, last: BackupGroup | undefined): BackupGroup {
   const times = { at: isoTime(step.atMs), stamp_ms: step.stampMs };
   if (step.progress === "unchanged" && last !== undefined) return { ...last, ...times };
-  const { index, streams, files, nodeId } = step;
-  return { group, ...times, index, streams, files, ...nodeId !== undefined && { node_id: nodeId } };
+  const { index, streams, files, nodeId, savedBy } = step;
+  return {
+    group,
+    ...times,
+    index,
+    streams,
+    files,
+    ...nodeId !== undefined && { node_id: nodeId },
+    ...savedBy !== undefined && { saved_by: savedBy },
+  };
 }
 
 /** The manifest of the last backup; undefined if it can't be read. */

@@ -2,7 +2,7 @@ import { Buffer } from "node:buffer";
 import type { Unavailable } from "../../group/mod.ts";
 import type { BackupObjects } from "../../protocol/mod.ts";
 import { FETCH_BYTES_MAX, type GroupAccess } from "../../shard/mod.ts";
-import { statePartOf } from "../../storage/backups/mod.ts";
+import { statePartOf, tablePartOf } from "../../storage/backups/mod.ts";
 import { type ColdErrorKind, HEADER_BYTES, objectNameOf } from "../../storage/cold/mod.ts";
 import { isUnavailable } from "../routing/cluster.ts";
 
@@ -85,7 +85,7 @@ export class StoredFiles {
   }
 
   #groupOf(key: string): number | undefined {
-    const name = objectNameOf(key) ?? statePartOf(key);
+    const name = objectNameOf(key) ?? statePartOf(key) ?? tablePartOf(key);
     if (name?.formation !== this.formation) return undefined;
     return name.group < this.local.groupCount ? name.group : undefined;
   }

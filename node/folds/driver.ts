@@ -86,7 +86,7 @@ export class FoldDriver {
     for (const id of shard.groups) {
       const group = shard.group(id), { state: { folds }, leads } = group;
       if (!leads || !folds.any) continue;
-      found.streams += folds.own.size;
+      found.streams += folds.ownCount;
       found.failed += folds.failed.size;
       for (const stream of dueIn(group)) {
         found.due++;

@@ -461,7 +461,18 @@ export function foldOf({ state }: Group, key: StreamKey): FoldedStream | undefin
   const stream = state.streams.get(key);
   if (stream?.softDeleted) return undefined;
   const fold = stream && state.folds.of(stream);
-  return fold && { stream, fold, origin: originOf(stream, fold) };
+  if (stream === undefined || fold === undefined) return undefined;
+  let latest = stream, { index } = state;
+  return {
+    // Folding takes a while, and entries don't update the object of a parked stream.
+    get stream(): Stream {
+      const present = latest.isParked && index !== state.index ? state.streams.get(key) : undefined;
+      index = state.index;
+      return present?.incarnation === latest.incarnation ? latest = present : latest;
+    },
+    fold,
+    origin: originOf(stream, fold),
+  };
 }
 
 /** Whether the stream has ended since it was found, or its fold has begun again. */

@@ -1,5 +1,5 @@
 import type { BackupManifest } from "../../protocol/mod.ts";
-import { listBackups, readManifest, readState } from "../../storage/backups/mod.ts";
+import { listBackups, readManifest, readState, readTable } from "../../storage/backups/mod.ts";
 import { type ColdStore, olderFormations } from "../../storage/cold/mod.ts";
 import type { RecoveredGroup, RecoverySource } from "./source.ts";
 
@@ -62,7 +62,11 @@ export class BackupSource implements RecoverySource {
   read(group: number): Promise<RecoveredGroup> {
     const found = this.#manifest.groups[group];
     if (found === undefined) throw new Error(`invariant: ${this.name} has no group ${group}`);
-    return Promise.resolve({ pieces: readState(this.#store, found), atMs: Date.parse(found.at) });
+    return Promise.resolve({
+      pieces: readState(this.#store, found),
+      table: (id) => readTable(this.#store, found, id),
+      atMs: Date.parse(found.at),
+    });
   }
 
   close(): void {}

@@ -5,6 +5,7 @@ import { type ColdStore, FsColdStore } from "../../storage/cold/mod.ts";
 import { type Identity, lockDirectory, readIdentity } from "../../storage/identity.ts";
 import { recover as readJournal } from "../../storage/journal/recovery.ts";
 import { RaftSnapshots } from "../../storage/raft_snapshots/mod.ts";
+import type { TableStore } from "../../storage/tables/mod.ts";
 import type { StoredGroup } from "../../storage/types.ts";
 import { decode, GroupState, newSlab } from "../../stream/mod.ts";
 import { ReadOnlyDisk } from "./read_only_disk.ts";
@@ -35,6 +36,8 @@ export class DataDirectory implements RecoverySource {
   readonly #io: DataDirectoryIo;
   readonly #lock: DiskLock;
   readonly #journals = new Map<number, Promise<ReadonlyMap<number, StoredGroup>>>();
+  /** Those of the group that was read last. */
+  #tables: TableStore | undefined;
 
   private constructor(
     path: string,
@@ -87,7 +90,10 @@ export class DataDirectory implements RecoverySource {
     const journal = journalOf(group, journalCount);
     const { disk } = this.#io;
     const snapshots = await RaftSnapshots.open(disk, `${this.name}/snapshots/${journal}`);
+    this.#tables?.close();
+    const tables = this.#tables = snapshots.tables;
     const options = {
+      openTable: (id: string) => tables.open(group, id),
       group,
       formation: this.formation.slice(0, FORMATION_LETTERS),
       pinsFlushed: objectsIn !== "s3",
@@ -113,10 +119,14 @@ export class DataDirectory implements RecoverySource {
       const { command, stampMs } = decode(payload.slab, payload.start, payload.end);
       state.apply(command, index, stampMs);
     }
-    return { pieces: state.export(), atMs: state.stampMs };
+    const table = async function* (id: string): AsyncGenerator<Uint8Array> {
+      yield* (await tables.open(group, id)).chunks();
+    };
+    return { pieces: state.export(), table, atMs: state.stampMs };
   }
 
   close(): void {
+    this.#tables?.close();
     this.#journals.clear();
     this.#lock.release();
   }

@@ -60,6 +60,10 @@ class ReadOnlyFile implements DiskFile {
     return this.#file.read(into, position);
   }
 
+  readSync(into: Uint8Array, position: number): number {
+    return this.#file.readSync(into, position);
+  }
+
   size(): Promise<number> {
     return this.#file.size();
   }

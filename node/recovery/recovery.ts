@@ -111,7 +111,12 @@ export class Recovery {
     if (this.#source === undefined) return [];
     const { pieces } = await this.#source.read(PLACEMENT_GROUP);
     const formation = this.#source.formation.slice(0, FORMATION_LETTERS);
-    const options = { group: PLACEMENT_GROUP, formation, allocate: newSlab };
+    const options = {
+      group: PLACEMENT_GROUP,
+      formation,
+      allocate: newSlab,
+      openTable: () => undefined,
+    };
     const { placement } = await GroupState.import(pieces, options);
     return placement.version === 0 ? [] : readTable(placement.table).nodes;
   }

@@ -4,6 +4,8 @@ import type { ColdStore } from "../../storage/cold/mod.ts";
 export interface RecoveredGroup {
   /** As `GroupState.export()` writes it. */
   readonly pieces: AsyncIterable<Uint8Array> | Iterable<Uint8Array>;
+  /** Reads a table that the state names. */
+  readonly table: (id: string) => AsyncIterable<Uint8Array>;
   /** Changes after this time are missing. */
   readonly atMs: number;
 }

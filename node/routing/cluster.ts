@@ -158,6 +158,19 @@ export class Cluster implements GroupAccess {
     }
   }
 
+  async askNode<Q extends QuestionName>(
+    node: number,
+    group: number,
+    question: Q,
+    fields: FieldsOf<Q>,
+  ): Promise<ResultOf<Q> | Unavailable> {
+    const { clock, replicas, nodeId } = this.#options;
+    const asked = node === nodeId
+      ? this.local.ask(group, question, fields)
+      : replicas.ask(node, group, question, fields);
+    return await withDeadline(clock, clock.monotonicMs() + RETRY_TIMEOUT_MS, asked) ?? NO_LEADER;
+  }
+
   /** Stops all retries. Waiting commands end with `stopping`. */
   close(): void {
     this.#closed = true;

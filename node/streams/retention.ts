@@ -52,12 +52,11 @@ export class RetentionDriver {
   async #trim(group: Group): Promise<void> {
     const { time } = group;
     for (let hasMore = true; hasMore && !this.#task.signal.aborted && group.leads && group.ready;) {
-      const dateMs = time.date(this.#clock.monotonicMs());
+      const clock = time.asOf(this.#clock.monotonicMs());
       // Shortly after a start, a wrong clock could delete everything.
-      if (dateMs === 0) return;
-      const dateOf = (stampMs: number) => time.dateOf(stampMs);
+      if (clock.dateMs === 0) return;
       const { state } = group;
-      const due = state.retention.due(state, { nowMs: time.now(), dateMs, dateOf }, CUTS_MAX);
+      const due = state.retention.due(state, clock, CUTS_MAX);
       const cuts = [...due.cuts];
       for (const seek of due.seeks) cuts.push(...await this.#find(group, seek));
       if (cuts.length > 0) {
@@ -89,7 +88,7 @@ export class RetentionDriver {
 /** The next check finds these streams, too. */
 function requeue({ streams, retention }: GroupState, cuts: TrimStreams["cuts"]): void {
   for (const { key } of cuts) {
-    const stream = streams.get(key);
+    const stream = streams.resident.get(key);
     if (stream !== undefined) retention.refresh(stream, true);
   }
 }

@@ -25,6 +25,9 @@ import { isUnavailable } from "../routing/cluster.ts";
 import { submitUntilKnown } from "../routing/retry.ts";
 import type { Streams } from "../streams/streams.ts";
 
+/** While memory is short, a backfill pauses once so many streams of a group wait for workers. */
+const BACKFILL_AHEAD_MAX = 50;
+
 /** How long to wait if the stream for failures can't accept an event. */
 const PAUSE_MS = 5_000;
 /** Pause between two checks whether open letters still exist. */
@@ -74,8 +77,10 @@ export class DeadLetters {
   /** Starts what is due. */
   startDueWork(group: Group): void {
     const { access, once } = this.#options;
-    for (const { id, version, past } of group.state.cursorSets.backfilling) {
-      if (past === undefined) continue;
+    for (const { id, version, past, queue, open } of group.state.cursorSets.backfilling) {
+      // Each cursor keeps a stream resident, so the workers set the pace.
+      const isAhead = group.isMemoryShort && (queue?.free.size ?? open) >= BACKFILL_AHEAD_MAX;
+      if (past === undefined || isAhead && past.after !== undefined) continue;
       const backfill = { type: "backfill", id, version, mark: past.mark } as const;
       once(`${group.id} ${id} look back`, () => access.submit(group.id, backfill));
     }

@@ -175,6 +175,8 @@ export interface GroupMetrics {
   /** Size of its objects in the store, after compression. Older nodes leave it out. */
   readonly cold_stored_bytes?: number;
   readonly streams: number;
+  /** How many of them are parked on this node. Older nodes leave it out. */
+  readonly parked_streams?: number;
   /** Objects that it still has to copy to its own store. */
   readonly cold_objects_lacking: number;
   /** Other members. Only the leader reports them. */
@@ -385,6 +387,8 @@ export interface BackupGroup {
   readonly files: readonly BackupFile[];
   /** The node whose own store has the files and all objects; missing if all nodes share a store. */
   readonly node_id?: number;
+  /** With tables of parked streams: the node whose tables they are. */
+  readonly saved_by?: number;
 }
 
 /** Describes a backup. This is also the content of its file, `FORMATION/backups/ID.json`. */

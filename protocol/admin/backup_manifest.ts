@@ -123,6 +123,7 @@ class Reader {
       streams: this.whole("streams"),
       files,
       ...this.#values.node_id !== undefined && { node_id: this.whole("node_id") },
+      ...this.#values.saved_by !== undefined && { saved_by: this.whole("saved_by") },
     };
   }
 

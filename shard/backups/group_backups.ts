@@ -15,7 +15,13 @@ import { Buffer } from "node:buffer";
 import type { Group } from "../../group/mod.ts";
 import type { Clock, Random } from "../../io/mod.ts";
 import type { BackupFile, BackupObjects } from "../../protocol/mod.ts";
-import { lifeInKey, objectsIn, statePartKey, statePartOf } from "../../storage/backups/mod.ts";
+import {
+  lifeInKey,
+  objectsIn,
+  statePartKey,
+  statePartOf,
+  tablePartOf,
+} from "../../storage/backups/mod.ts";
 import {
   ColdError,
   type ColdErrorKind,
@@ -35,12 +41,13 @@ import {
 import { nodeOf } from "../../storage/member.ts";
 import { integer, list, oneOf, optional, record, text, uint } from "../../stream/codec/fields.ts";
 import type { Field, ObjectOf } from "../../stream/codec/fields.ts";
+import { holdTables } from "../../stream/mod.ts";
 import { leadsNow } from "../cold/new_object.ts";
 import { isDamage } from "../cold/object_bytes.ts";
 import type { OtherUsers } from "../cold/other_users.ts";
 import { TimeSlices } from "../time_slices.ts";
 import type { OwnBackups } from "./own_backups.ts";
-import { StateFiles } from "./state_files.ts";
+import { isWhole, StateFiles } from "./state_files.ts";
 
 /** Bytes of a file that are read at a time. */
 const READ_BYTES = 1 << 20;
@@ -55,7 +62,11 @@ export const backupFields = {
   backup: text,
   /** A file of the group's last saved state, which is used again if the group hasn't changed. */
   last: optional(text),
+  /** The files of that state's tables, as far as the store still has them. */
+  tables: optional(list(record(stateFile))),
 };
+
+type BackupFields = ObjectOf<typeof backupFields>;
 
 /** Fields of a {@linkcode BackupStep}. */
 export const backupStep: Field<BackupStep> = record({
@@ -72,6 +83,8 @@ export const backupStep: Field<BackupStep> = record({
   files: list(record(stateFile)),
   /** The node whose own store has the files; undefined if all nodes share one. */
   nodeId: optional(uint),
+  /** The node whose tables the files have, if there are any. */
+  savedBy: optional(uint),
   error: optional(text),
 });
 
@@ -85,6 +98,7 @@ export type BackupStep = ObjectOf<{
   streams: Field<number>;
   files: Field<readonly BackupFile[]>;
   nodeId: Field<number | undefined>;
+  savedBy: Field<number | undefined>;
   error: Field<string | undefined>;
 }>;
 
@@ -140,8 +154,8 @@ export class GroupBackups {
     return this.#storedBytes;
   }
 
-  /** Begins to save the state of a group that this node leads, or says how far that is. */
-  step(group: Group, { backup, last }: { backup: string; last?: string | undefined }): BackupStep {
+  /** Begins to save the state of a replica that is current, or says how far that is. */
+  step(group: Group, { backup, last, tables = [] }: BackupFields): BackupStep {
     const nowMs = this.#options.clock.monotonicMs();
     const name = `${backup}/${group.id}`;
     const known = this.#savings.get(name);
@@ -151,11 +165,13 @@ export class GroupBackups {
       if (isOld) this.#savings.delete(other);
     }
     const saving: Saving = { beganMs: nowMs, step: this.#stepOf(group, { progress: "running" }) };
-    if (this.#isUnchanged(group, last)) return { ...saving.step, progress: "unchanged" };
+    if (this.#isUnchanged(group, last) && hasSameTables(group, tables)) {
+      return { ...saving.step, progress: "unchanged" };
+    }
     this.#savings.set(name, saving);
     this.#tail = this.#tail.then(async () => {
       try {
-        saving.step = await this.#save(group);
+        saving.step = await this.#save(group, tables);
       } catch (reason) {
         const error = reason instanceof Error ? reason.message : String(reason);
         saving.step = this.#stepOf(group, { progress: "failed", error });
@@ -249,7 +265,7 @@ export class GroupBackups {
       name.life === lifeInKey(users.life) && name.index === group.status().appliedIndex;
   }
 
-  async #save(group: Group): Promise<BackupStep> {
+  async #save(group: Group, known: readonly BackupFile[]): Promise<BackupStep> {
     const { clock, users, own, formation, random } = this.#options;
     const { signal } = this.#stopping;
     // Without its life, nobody could tell later whose state this is.
@@ -257,11 +273,15 @@ export class GroupBackups {
     if (users !== undefined && users.life === undefined) {
       throw new Error("the store doesn't know this node yet");
     }
+    const follows = known.length > 0 && !group.leads, askedMs = Math.floor(clock.wallMs());
+    const failure = follows && await unlessAborted(Promise.resolve(group.catchUp()), signal);
     while (group.exports.underWay !== undefined) {
       await unlessAborted(group.exports.underWay, signal);
     }
-    if (!leadsNow(group)) throw new Error("the leader of the group has changed");
-    const step = this.#stepOf(group, { progress: "done" });
+    if (follows ? failure || !group.caughtUp : !leadsNow(group)) {
+      throw new Error("the leader of the group has changed");
+    }
+    const step = this.#stepOf(group, { progress: "done", ...follows && { atMs: askedMs } });
     const name = {
       formation,
       group: group.id,
@@ -274,15 +294,28 @@ export class GroupBackups {
       this.#storedBytes += bytes;
     });
     const slices = new TimeSlices(clock);
-    for (const chunk of group.snapshot().chunks) {
-      // Indexing a part takes about as long as exporting it.
-      if (slices.isOver) await slices.rest();
-      await files.add(chunk);
-      if (slices.isOver) await slices.rest();
-      signal.throwIfAborted();
+    const { chunks, tables } = group.snapshot(), release = holdTables(tables);
+    try {
+      for (const chunk of chunks) {
+        // Indexing a part takes about as long as exporting it.
+        if (slices.isOver) await slices.rest();
+        await files.add(chunk);
+        if (slices.isOver) await slices.rest();
+        signal.throwIfAborted();
+      }
+      const all = [...await files.end()];
+      for (const table of tables) all.push(...await files.addTable(table, known));
+      return { ...step, files: all, ...tables.length > 0 && { savedBy: nodeOf(group.member) } };
+    } finally {
+      release();
     }
-    return { ...step, files: await files.end() };
   }
+}
+
+/** Tables also change without a log entry, for example to erase deleted streams. */
+function hasSameTables({ state: { streams } }: Group, files: readonly BackupFile[]): boolean {
+  return new Set(files.map(({ key }) => tablePartOf(key)?.id)).size === streams.tables.length &&
+    streams.tables.every((table) => isWhole(table, files));
 }
 
 /** Size of an object that is plain, or only in an older folder. */

@@ -1,6 +1,11 @@
 import type { Group } from "../../group/mod.ts";
 import { BackgroundTask, type Clock, logFailure, type LogLine } from "../../io/mod.ts";
-import { backupsPrefix, type StateName, statePartOf } from "../../storage/backups/mod.ts";
+import {
+  backupsPrefix,
+  type StateName,
+  statePartOf,
+  tablePartOf,
+} from "../../storage/backups/mod.ts";
 import { objectKey } from "../../storage/cold/mod.ts";
 import type { HeldStore } from "../cold/held_store.ts";
 
@@ -16,6 +21,8 @@ interface Held {
   readonly group: number;
   /** Objects that the state itself contains. The store may not have them yet. */
   readonly pinned: ReadonlySet<number>;
+  /** Ids of the tables that it names. */
+  readonly tables: readonly string[];
   usedMs: number;
 }
 
@@ -51,14 +58,19 @@ export class OwnBackups {
   }
 
   /** Keeps what the current state of a group needs. */
-  hold({ id, state: { cold } }: Group, { formation, random }: StateName): void {
+  hold({ id, state: { cold, streams } }: Group, { formation, random }: StateName): void {
     const nowMs = this.#clock.monotonicMs();
     const keys = new Set<string>();
     for (const { number, term, references } of cold.objects.all()) {
       if (references > 0) keys.add(objectKey({ formation, group: id, number, term }));
     }
     this.#store.hold(random, keys);
-    this.#held.set(random, { group: id, pinned: new Set(cold.pinnedObjects()), usedMs: nowMs });
+    this.#held.set(random, {
+      group: id,
+      pinned: new Set(cold.pinnedObjects()),
+      tables: streams.tables.map(({ id }) => id),
+      usedMs: nowMs,
+    });
   }
 
   /** Records that somebody copies a backup of a group. */
@@ -88,8 +100,10 @@ export class OwnBackups {
     }
     const prefix = `${backupsPrefix(this.#formation)}${group}/`;
     for (const key of await Array.fromAsync(this.#store.list(prefix, signal))) {
-      const { random = "" } = statePartOf(key) ?? {};
-      if (!this.#held.has(random)) await this.#store.delete(key, signal);
+      const { random = "" } = statePartOf(key) ?? {}, { id = "" } = tablePartOf(key) ?? {};
+      const isHeld = this.#held.has(random) ||
+        this.#held.values().some(({ tables }) => tables.includes(id));
+      if (!isHeld) await this.#store.delete(key, signal);
     }
   }
 }

@@ -1,5 +1,5 @@
 import { optional, record } from "../../stream/codec/fields.ts";
-import { toLeader, toReplica } from "../rpc/question.ts";
+import { toAnyReplica, toLeader, toReplica } from "../rpc/question.ts";
 import { backupFields, backupStep } from "./group_backups.ts";
 
 const NO_STORE = { failed: "not_found", message: "this node has no store" } as const;
@@ -12,6 +12,16 @@ export const BACKUP_QUESTIONS = {
     record({ step: optional(backupStep) }),
     (group, fields, { backups }) => ({ step: backups?.step(group, fields) }),
   ),
+  /** The same for the replica that has saved the last state, since the store has its tables already. */
+  back_up_replica: {
+    ...toAnyReplica(
+      backupFields,
+      record({ step: optional(backupStep) }),
+      async (group, fields, { backups }) =>
+        await group.catchUp() ?? { step: backups?.step(group, fields) },
+    ),
+    since: 14,
+  },
   /** Bytes of a file in this node's store. */
   stored_file: toReplica((group, part: { key: string; offset: number; length: number }, shard) =>
     shard.backups?.read(group.id, part) ?? NO_STORE

@@ -1,12 +1,22 @@
 import { createHash } from "node:crypto";
 import { backoffMs, type Clock, pause, type Random } from "../../io/mod.ts";
 import type { BackupFile } from "../../protocol/mod.ts";
-import { IndexWriter, type StateName, statePartKey } from "../../storage/backups/mod.ts";
+import {
+  filesOf,
+  IndexWriter,
+  type StateName,
+  statePartKey,
+  tablePartKey,
+} from "../../storage/backups/mod.ts";
 import { ColdError, type ColdStore } from "../../storage/cold/mod.ts";
+import type { ParkedTable } from "../../stream/mod.ts";
 import { UPLOAD_BACKOFF } from "../cold/new_object.ts";
 
 /** Largest file of a state. The S3 client blocks the event loop longer for a larger one. */
 const PART_BYTES_MAX = 2 << 20;
+/** Size of the files of a table. It must never change, because backups share them by name. */
+const TABLE_PART_BYTES = 2 << 20;
+
 /** Bytes of a state in memory that are not stored yet. */
 const AHEAD_BYTES_MAX = 64 << 20;
 /** Bytes that are hashed without a pause: this takes a millisecond or less. */
@@ -73,6 +83,35 @@ export class StateFiles {
     return this.#files;
   }
 
+  /** After `end()`: stores a table, unless the store has it already, and returns its files. */
+  async addTable(table: ParkedTable, known: readonly BackupFile[]): Promise<readonly BackupFile[]> {
+    if (isWhole(table, known)) return filesOf(known, table.id);
+    // mark: a backup stores a table
+    const files: BackupFile[] = [];
+    let pieces: Uint8Array[] = [], size = 0;
+    const cut = async (): Promise<void> => {
+      const key = tablePartKey({ ...this.name, id: table.id, part: files.length });
+      // An attempt that ran out of time can have stored it.
+      const isStored = (await this.parts.store.stat(key, this.signal))?.size === size;
+      files.push(
+        isStored
+          ? { key, size, sha256: await this.#sumOf(pieces) }
+          : await this.#store(key, size, pieces),
+      );
+      [pieces, size] = [[], 0];
+    };
+    for await (let chunk of table.chunks()) {
+      while (chunk.length > 0) {
+        const piece = chunk.subarray(0, TABLE_PART_BYTES - size);
+        chunk = chunk.subarray(piece.length);
+        pieces.push(piece);
+        if ((size += piece.length) === TABLE_PART_BYTES) await cut();
+      }
+    }
+    if (size > 0) await cut();
+    return files;
+  }
+
   #push(piece: Uint8Array): void {
     if (piece.length === 0) return;
     if (this.#size + piece.length > PART_BYTES_MAX) this.#cut();
@@ -136,4 +175,9 @@ export class StateFiles {
     const isBusy = clock.monotonicMs() - askedMs > BUSY_MS;
     if (isBusy) await pause(clock, PAUSES * workedMs, this.signal);
   }
+}
+
+/** Whether some of these files make up a table. */
+export function isWhole({ id, fileBytes }: ParkedTable, files: readonly BackupFile[]): boolean {
+  return filesOf(files, id).reduce((sum, { size }) => sum + size, 0) === fileBytes;
 }

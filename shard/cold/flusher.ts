@@ -1,7 +1,12 @@
 import type { Group } from "../../group/mod.ts";
 import { pause } from "../../io/mod.ts";
 import { unlessAborted } from "../../storage/cold/mod.ts";
-import type { FlushOptions, StreamKey } from "../../stream/mod.ts";
+import {
+  finishedStreams,
+  type FlushOptions,
+  RANGES_PER_FLUSH_MAX,
+  type StreamKey,
+} from "../../stream/mod.ts";
 import type { HotBytes } from "../load/hot_bytes.ts";
 import type { ColdJob } from "./jobs.ts";
 import { createObject, LedGroup } from "./new_object.ts";
@@ -13,6 +18,10 @@ const FLUSH_AGE_MS = 5 * 60_000;
 const MEMORY_SHORT = 3 / 4;
 /** How often a requested flush checks whether the one in progress has ended. */
 const FLUSH_POLL_MS = 10;
+
+/** While the state is short of memory: how often to look for finished streams, and how many to flush. */
+const FINISHED_CHECK_MS = 500;
+const FINISHED_PART = 1 / 8;
 
 /** A flush in progress. */
 interface Flush {
@@ -48,6 +57,8 @@ export class Flusher implements ColdJob {
    */
   #unhurried: Flush | undefined;
   #hot: HotBytes | undefined;
+  /** By group: when to look for finished streams again. */
+  readonly #finishedMs = new Map<number, number>();
   #stopped = false;
 
   constructor(parts: ColdParts) {
@@ -130,6 +141,19 @@ export class Flusher implements ColdJob {
         this.#unhurried = this.#start(group);
       }
     }
+    for (const group of groups) if (group.isMemoryShort) this.#flushFinished(group);
+  }
+
+  /** Flushes streams early that only their hot data keeps from being parked. */
+  #flushFinished(group: Group): void {
+    const { tier: { setup }, clock } = this.#parts, { id, state, nowMs } = group;
+    if (!group.leads || this.#flushes.has(id) || this.#flushes.size >= setup.flushesMax) return;
+    if (clock.monotonicMs() < (this.#finishedMs.get(id) ?? 0)) return;
+    const keys = finishedStreams(state.cold.hot.streams(), nowMs);
+    const isFull = keys.size === RANGES_PER_FLUSH_MAX;
+    this.#finishedMs.set(id, clock.monotonicMs() + (isFull ? 0 : FINISHED_CHECK_MS));
+    if (!isFull && keys.size <= state.streams.resident.size * FINISHED_PART) return;
+    this.#start(group, { maxBytes: setup.flushMaxBytes, skips: (key) => !keys.has(key) });
   }
 
   /**

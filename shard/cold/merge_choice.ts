@@ -36,6 +36,9 @@ const GROWTH_MIN = 4;
 const FINE_RANGE_BYTES = 64 * 1024;
 /** Objects with fewer ranges are not worth dividing differently. */
 const DIVIDED_RANGES_MIN = 256;
+/** With more ranges that can't be joined, four objects don't fit into one. */
+const LIGHT_RANGES_MAX = 512;
+
 /** Most divided objects in one merge. */
 const DIVIDED_MAX = 256;
 
@@ -73,15 +76,18 @@ export function isWorthIt({ why, sources }: MergeChoice, gain: MergeGain): boole
  * @param fullBytes size of a full object
  * @param objectsMin objects that are needed for a merge; more if it wasn't worth it with fewer
  * @param avoids returns whether to skip an object
+ * @param hasParked whether finding ranges means reading tables
  */
 export function chooseMerge(
   cold: ColdState,
   fullBytes: number,
   objectsMin: Readonly<Record<MergeChoice["why"], number>>,
   avoids: (number: number) => boolean,
+  hasParked: boolean = false,
 ): MergeChoice | undefined {
-  const sparse = cold.sparse(fullBytes * LIGHT_SHARE, 0.5, LIGHT_MAX)
-    .filter(({ number }) => !avoids(number));
+  const sparse = cold.sparse(fullBytes * LIGHT_SHARE, 0.5, Infinity)
+    .filter((one) => !hasParked || one.references < LIGHT_RANGES_MAX || isHalfDead(one))
+    .slice(0, LIGHT_MAX).filter(({ number }) => !avoids(number));
   const dead = sparse.filter(isHalfDead);
   if (dead.reduce((sum, { length, liveBytes }) => sum + length - liveBytes, 0) >= fullBytes) {
     const sources = upTo(fullBytes, dead);

@@ -15,12 +15,14 @@ import { pause } from "../../io/mod.ts";
 import { type ColdError, ColdReader, objectKey } from "../../storage/cold/mod.ts";
 import {
   type ColdPiece,
+  type CommandOf,
   type GroupState,
   type HeldRange,
   mergePacked,
   type ObjectView,
   RANGE_BYTES_MAX,
   type RepackedRange,
+  SINCE,
   type StreamKey,
 } from "../../stream/mod.ts";
 import { TimeSlices } from "../time_slices.ts";
@@ -56,6 +58,9 @@ const RUNS_MAX = 2_048;
 /** Most ranges that are joined into one object. This limits how long its command takes to apply. */
 const PIECES_MAX = 4_096;
 
+/** Most ranges of one entry if streams can be parked, because each replica has to load them at once. */
+const PARKED_RUNS_MAX = 64;
+
 /** When to merge. Tests use shorter times. */
 export interface MergerTiming {
   readonly everyMs?: number;
@@ -89,7 +94,10 @@ export class Merger extends GroupJob {
 
   protected override async visit(group: Group, signal: AbortSignal): Promise<void> {
     const notes = this.#notesOf(group);
-    if (!leadsNow(group)) return void (notes.erasesMs = -Infinity);
+    if (!leadsNow(group)) {
+      group.state.cold.fragmented.clear();
+      return void (notes.erasesMs = -Infinity);
+    }
     if (!this.#reachesAll(group)) return;
     const nowMs = this.#parts.clock.monotonicMs();
     for (const [number, untilMs] of notes.avoided) {
@@ -97,7 +105,9 @@ export class Merger extends GroupJob {
     }
     try {
       if (nowMs >= notes.erasesMs) await this.#erase(group, notes, signal);
-      await this.#mergeIn(group, notes, signal);
+      if (await this.#mergeIn(group, notes, signal)) {
+        await this.#joinFragments(group, notes, signal);
+      }
     } catch (reason) {
       if (reason instanceof SourceError) {
         notes.avoided.set(reason.number, this.#parts.clock.monotonicMs() + AVOID_MS);
@@ -121,7 +131,8 @@ export class Merger extends GroupJob {
     const avoids = this.#avoids(group, notes);
     const all = withDeletedData(group.state.cold);
     const sources = all.filter(({ number }) => !avoids(number));
-    const isDone = all.length === 0 || await this.#rewrite(group, sources, signal);
+    const isDone = all.length === 0 ||
+      await this.#rewrite(group, rangesIn(group.state, sources), signal);
     if (isDone && sources.length === all.length) notes.erasesMs = nextMs;
   }
 
@@ -132,27 +143,41 @@ export class Merger extends GroupJob {
     return (number) => avoided.has(number) || pinned.has(number);
   }
 
-  async #mergeIn(group: Group, notes: Notes, signal: AbortSignal): Promise<void> {
+  /** Returns false if a merge has failed. */
+  async #mergeIn(group: Group, notes: Notes, signal: AbortSignal): Promise<boolean> {
     const { state } = group;
     const { objectsMin } = notes;
     const fullBytes = this.#parts.tier.setup.flushMaxBytes;
     const avoids = this.#avoids(group, notes);
-    const choice = chooseMerge(state.cold, fullBytes, objectsMin, avoids);
-    if (choice === undefined) return;
+    const choice = chooseMerge(state.cold, fullBytes, objectsMin, avoids, state.streams.parked > 0);
+    if (choice === undefined) return true;
     const gain = new RunGatherer(fullBytes);
-    for await (const _ of this.#gather(state, choice.sources, gain, signal));
+    // Reading all tables to join ranges isn't worth it. A stream with many is joined by itself.
+    const ranges = () => rangesIn(state, choice.sources, choice.why !== "divided");
+    for await (const _ of this.#gather(choice.why === "dead" ? [] : ranges(), gain, signal));
     if (!isWorthIt(choice, gain)) {
       objectsMin[choice.why] = 2 * choice.candidates;
-      return;
+      return true;
     }
     Object.assign(objectsMin, FIRST_OBJECTS_MIN);
-    await this.#rewrite(group, choice.sources, signal);
+    return await this.#rewrite(group, ranges(), signal);
   }
 
-  /** Moves what is in use of these objects to new ones. Returns whether that has worked. */
+  /** Joins the short ranges of slow streams, whose objects the other streams make too large to merge. */
+  async #joinFragments(group: Group, notes: Notes, signal: AbortSignal): Promise<void> {
+    const { cold } = group.state;
+    if (cold.fragmented.size === 0) return;
+    const avoids = this.#avoids(group, notes);
+    const ranges = cold.takeFragments().map((all) =>
+      all.filter(({ piece }) => !avoids(piece.number))
+    );
+    await this.#rewrite(group, ranges, signal);
+  }
+
+  /** Moves ranges to new objects. Returns whether that has worked. */
   async #rewrite(
     group: Group,
-    sources: readonly ObjectView[],
+    portions: Iterable<readonly HeldRange[]>,
     signal: AbortSignal,
   ): Promise<boolean> {
     const { state } = group;
@@ -169,7 +194,7 @@ export class Merger extends GroupJob {
     });
     try {
       const gatherer = new RunGatherer(fullBytes);
-      for await (const runs of this.#gather(state, sources, gatherer, signal)) {
+      for await (const runs of this.#gather(portions, gatherer, signal)) {
         // A RaftSnapshot may have replaced the state.
         if (group.state !== state || !await this.#merge(led, runs, reader, signal)) return false;
       }
@@ -179,15 +204,14 @@ export class Merger extends GroupJob {
     }
   }
 
-  /** Collects the ranges of the selected objects, and yields them whenever they fill an object. */
+  /** Collects ranges, and yields them whenever they fill an object. */
   async *#gather(
-    { cold }: GroupState,
-    sources: readonly ObjectView[],
+    portions: Iterable<readonly HeldRange[]>,
     gatherer: RunGatherer,
     signal: AbortSignal,
   ): AsyncGenerator<readonly RangeRun[]> {
     const slices = new TimeSlices(this.#parts.clock);
-    for (const portion of cold.ranges(new Set(sources.map(({ number }) => number)))) {
+    for (const portion of portions) {
       for (const range of portion) {
         const runs = gatherer.add(range);
         if (runs !== undefined) yield runs;
@@ -210,15 +234,26 @@ export class Merger extends GroupJob {
     const from = { tier, group: led.id, reader, repair };
     const merged = await mergeRuns(runs, from, new TimeSlices(clock), signal);
     const { parts, length, sources, ranges } = merged;
-    const result = await createObject(this.#parts, led, {
+    const step = led.group.state.commandVersion < SINCE.parking ? RUNS_MAX : PARKED_RUNS_MAX;
+    let first: CommandOf<"repack"> | undefined;
+    let result = await createObject(this.#parts, led, {
       length,
       heldBy: "leader",
       bytes: () => ({ parts: () => parts }),
-      command: (object) => ({ type: "repack", object, sources, ranges }),
+      command: (object) =>
+        first = { type: "repack", object, sources, ranges: ranges.slice(0, step) },
     }, signal);
-    if (!("ok" in result) || result.ok !== "stored") return false;
+    for (let at = step;; at += step) {
+      if (!("ok" in result) || result.ok !== "stored") return false;
+      counters.mergedBytes += result.bytes;
+      if (first === undefined || at >= ranges.length) break;
+      result = await led.submit({
+        ...first,
+        isContinued: true,
+        ranges: ranges.slice(at, at + step),
+      });
+    }
     counters.merges++;
-    counters.mergedBytes += result.bytes;
     await pause(clock, this.#pauseMs, signal);
     return true;
   }
@@ -231,6 +266,14 @@ export class Merger extends GroupJob {
     }
     return notes;
   }
+}
+
+function rangesIn(
+  { cold }: GroupState,
+  sources: readonly ObjectView[],
+  withParked: boolean = true,
+): Iterable<HeldRange[]> {
+  return cold.ranges(new Set(sources.map(({ number }) => number)), undefined, withParked);
 }
 
 /** Content of a merged object. */

@@ -239,6 +239,8 @@ export class LedGroup implements ObjectGroup {
     const { clock, tier } = this.parts;
     for (let failures = 1;; failures++) {
       if (!this.isLed) return NO_LEADER;
+      const damaged = this.group.prefetch(command);
+      if (damaged !== undefined) return damaged;
       const result = await proposed(this.group, command, this.signal);
       if (!("unavailable" in result) || result.unavailable !== "overloaded") return result;
       await pause(clock, backoffMs(UPLOAD_BACKOFF, failures, tier.random), this.signal);

@@ -13,7 +13,16 @@ import {
   text,
   uint,
 } from "../../stream/codec/fields.ts";
-import { foldedTo, foldSettings, type FoldTable, isDraft, offsetAt } from "../../stream/mod.ts";
+import {
+  foldedTo,
+  foldSettings,
+  type FoldTable,
+  type GroupState,
+  hasOwnFold,
+  isDraft,
+  matchingStreams,
+  offsetAt,
+} from "../../stream/mod.ts";
 import { streamFacts } from "../streams/fields.ts";
 
 /** Asks for the state of a stream. */
@@ -82,11 +91,16 @@ export function foldedBuckets({ buckets }: FoldTable, isHome: (bucket: string) =
  * Streams with a fold of their own, and those of folded buckets that need attention. Failed ones come
  * first, then those whose state should be stored.
  */
-export function foldedStreams(folds: FoldTable, limit: number) {
-  const streams = [...new Set([...folds.failed, ...folds.due, ...folds.own])].filter(({ key }) =>
+export function foldedStreams({ folds, streams }: GroupState, limit: number) {
+  const listed = [...new Set([...folds.failed, ...folds.due, ...folds.own])].filter(({ key }) =>
     !isDraft(key)
   ).slice(0, limit);
-  return streams.flatMap((stream) => {
+  const count = Math.min(limit, listed.length + folds.parkedOwn);
+  for (const stream of matchingStreams(streams, hasOwnFold)) {
+    if (listed.length >= count) break;
+    if (stream?.isParked && stream.rare?.fold) listed.push(stream);
+  }
+  return listed.flatMap((stream) => {
     const settings = folds.of(stream)?.settings;
     if (settings === undefined) return [];
     const { key, tail, rare, gaps } = stream;

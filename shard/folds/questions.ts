@@ -55,9 +55,9 @@ export const FOLD_QUESTIONS = {
   folds: toLeader(
     { limit: uint },
     record({ buckets: list(foldedBucket), streams: list(foldedStream) }),
-    ({ id, state: { folds } }, { limit }, { groupCount }) => ({
-      buckets: foldedBuckets(folds, (bucket) => groupOf(bucket, groupCount) === id),
-      streams: foldedStreams(folds, limit),
+    ({ id, state }, { limit }, { groupCount }) => ({
+      buckets: foldedBuckets(state.folds, (bucket) => groupOf(bucket, groupCount) === id),
+      streams: foldedStreams(state, limit),
     }),
   ),
 } as const;

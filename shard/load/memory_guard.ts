@@ -20,8 +20,8 @@ export class MemoryGuard {
   readonly #memory: StateMemory;
   readonly #peers: Peers;
   readonly #smallOwners: SmallOwners;
-  /** Whether any node was full at the last tick. */
-  #isAnyFull = false;
+  /** How much of its limit the fullest node used at the last tick. */
+  fullestPart = 0;
 
   constructor(memory: StateMemory, peers: Peers, groupCount: number) {
     this.#memory = memory;
@@ -34,14 +34,20 @@ export class MemoryGuard {
     const peers = this.#peers;
     const { usedPart, bytesMax } = this.#memory;
     if (bytesMax < Infinity) peers.memory = { usedPart, bytesMax };
-    this.#isAnyFull = usedPart >= FULLNESS.full ||
-      (peers.nodes?.some((node) => this.#usedPartOf(node) >= FULLNESS.full) ?? false);
+    this.fullestPart = Math.max(
+      usedPart,
+      ...peers.nodes?.map((node) => this.#usedPartOf(node)) ?? [],
+    );
+  }
+
+  get #isAnyFull(): boolean {
+    return this.fullestPart >= FULLNESS.full;
   }
 
   /** Whether the group's commands have to pass {@linkcode MemoryGuard.admit}. This is cheap. */
   concerns({ state }: Group): boolean {
     return this.#isAnyFull || state.cursorSets.size >= MANY_SUBSCRIPTIONS ||
-      state.streams.size >= STREAMS_PER_GROUP_MAX;
+      state.streams.resident.size >= STREAMS_PER_GROUP_MAX;
   }
 
   /** Returns the callback to propose the command with, or refuses it and returns undefined. */
@@ -71,14 +77,16 @@ export class MemoryGuard {
 
   /** See {@linkcode SmallOwners.admit}. */
   #spare(state: GroupState, command: Command, node: number, usedPart: number) {
-    if (usedPart >= FULLNESS.fullest || state.streams.size >= STREAMS_PER_GROUP_MAX) return;
+    if (usedPart >= FULLNESS.fullest || state.streams.resident.size >= STREAMS_PER_GROUP_MAX) {
+      return;
+    }
     const { bytesMax } = this.#peers.peer(node)?.memory ?? this.#memory;
     const rank = 1 + Math.floor((usedPart - refusedFrom(state, command)) / FULLNESS_PER_RANK);
     return this.#smallOwners.admit(state, command, rank, bytesMax);
   }
 
   #fullest({ member, state, core }: Group): { readonly node: number; readonly usedPart: number } {
-    const least = state.streams.size >= STREAMS_PER_GROUP_MAX ? FULLNESS.full : 0;
+    const least = state.streams.resident.size >= STREAMS_PER_GROUP_MAX ? FULLNESS.full : 0;
     let fullest = { node: nodeOf(member), usedPart: Math.max(least, this.#memory.usedPart) };
     if (!this.#isAnyFull) return fullest;
     for (const other of everyMember(core.membership)) {

@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import type { CommandResult } from "../../group/mod.ts";
 import { type Command, draftKeyOf } from "../../stream/mod.ts";
 import { appendOf, bodyOf, createOf, openBucketOf } from "../../tests/fixtures/commands.ts";
+import { NEVER } from "../../tests/fixtures/parking.ts";
 import { givenShard } from "../../tests/fixtures/shard.ts";
 import { GivenShards } from "../../tests/fixtures/shards.ts";
 import { type MemorySetup, sharedCounts } from "./state_memory.ts";
@@ -147,7 +148,7 @@ const GREED: Record<string, (n: number) => readonly Command[]> = {
 for (const [name, commandsOf] of Object.entries(GREED)) {
   Deno.test(`a user who fills the memory with ${name} leaves room for new users`, async () => {
     const memory = limits();
-    const { clock, shard, open } = await givenShard({ memory });
+    const { clock, shard, open } = await givenShard({ memory, parking: NEVER });
     const submit = (command: Command) => clock.until(shard.submit(0, command));
     await submit(openBucketOf("users"));
     await submit(createOf("users/17/a"));

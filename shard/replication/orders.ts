@@ -78,6 +78,8 @@ export interface OrdersOptions {
   readonly learners: LearnersSource | undefined;
   /** The scheduler of a group's RaftSnapshots; undefined in memory mode. */
   readonly schedulerOf: (group: number) => RaftSnapshotScheduler | undefined;
+  /** Parks the idle streams of a group. */
+  readonly park?: (group: Group) => Promise<void>;
   /** Undefined if there is no place for objects. */
   readonly cold: ColdWork | undefined;
 }
@@ -140,6 +142,7 @@ export class Orders {
   }
 
   async #snapshot(group: Group): Promise<OrderResult<"snapshot">> {
+    await this.#options.park?.(group);
     const scheduler = this.#options.schedulerOf(group.id);
     if (scheduler !== undefined) {
       const index = await scheduler.takeNow(group);

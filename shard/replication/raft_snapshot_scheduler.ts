@@ -1,8 +1,9 @@
 import type { Group } from "../../group/mod.ts";
 import { type Clock, DiskError } from "../../io/mod.ts";
+import { everyMember, type SnapshotMark } from "../../raft/mod.ts";
 import type { Journal } from "../../storage/journal/mod.ts";
 import type { RaftSnapshots } from "../../storage/raft_snapshots/mod.ts";
-import type { GroupState } from "../../stream/mod.ts";
+import { type GroupState, holdTables } from "../../stream/mod.ts";
 import type { Lane } from "../lane.ts";
 import { storedMark } from "../replica.ts";
 
@@ -39,6 +40,8 @@ export class RaftSnapshotScheduler {
   #erasesMs: number | undefined;
   /** Groups that need a RaftSnapshot, because the last one or the journal may have deleted data. */
   readonly #unerased = new Set<Group>();
+  /** Groups that need one because their tables have changed. */
+  readonly #unsaved = new Set<Group>();
   #running: Promise<void> | undefined;
   #stopped = false;
   #callsToSkip = 0;
@@ -77,6 +80,15 @@ export class RaftSnapshotScheduler {
       return this.#start(group);
     }
     if (this.#journal.usage().diskBytes > this.#journalBytesMax) this.#start(this.#longest());
+    const unsaved = this.#unsaved.values().find((group) => !isBusy(group));
+    if (unsaved !== undefined && this.#running === undefined) {
+      this.#begin(() => this.#save(unsaved));
+    }
+  }
+
+  /** Soon takes a RaftSnapshot that names the current tables of a group. */
+  saveTables(group: Group): void {
+    if (!group.core.dropped) this.#unsaved.add(group);
   }
 
   /**
@@ -87,7 +99,9 @@ export class RaftSnapshotScheduler {
     const done = await this.#beginWhenFree(group, async () => {
       const { appliedIndex, snapshotIndex } = group.status();
       const { installing, halted } = group.core;
-      if (appliedIndex > snapshotIndex && !installing && !halted) await this.#takeSnapshot(group);
+      if (installing || halted) return;
+      if (appliedIndex > snapshotIndex) await this.#takeSnapshot(group);
+      else if (this.#unsaved.has(group) && !isBusy(group)) await this.#save(group);
     });
     return done ? group.status().snapshotIndex : undefined;
   }
@@ -103,6 +117,7 @@ export class RaftSnapshotScheduler {
       if (mark === undefined) return;
       if (!await this.#store.write(group.id, storedMark(mark), [])) return;
       group.drop(state);
+      this.#unsaved.delete(group);
       this.#measure();
     });
   }
@@ -189,12 +204,28 @@ export class RaftSnapshotScheduler {
 
   async #takeSnapshot(group: Group): Promise<void> {
     const covered = group.logBytes;
-    const { mark, chunks } = group.snapshot();
-    await this.#store.write(group.id, storedMark(mark), chunks);
-    this.#measure();
+    const mark = await this.#write(group);
     this.#journal.putSnapshotMark(group.id, mark.index, mark.term);
     group.compact(mark, covered);
     this.#lane.nudge();
+  }
+
+  /** Keeps the log if there are other members, since one that is away would need all tables otherwise. */
+  async #save(group: Group): Promise<void> {
+    const { appliedIndex, snapshotIndex, membership } = group.status();
+    const shortens = appliedIndex > snapshotIndex && [...everyMember(membership)].length === 1;
+    await (shortens ? this.#takeSnapshot(group) : this.#write(group));
+  }
+
+  async #write(group: Group): Promise<SnapshotMark> {
+    const { mark, chunks, tables } = group.snapshot(), release = holdTables(tables);
+    await this.#store.write(group.id, { ...storedMark(mark), tables }, chunks).finally(release);
+    // If the tables have changed again, the other groups get their turn first.
+    if (this.#unsaved.delete(group) && group.state.streams.tables !== tables) {
+      this.#unsaved.add(group);
+    }
+    this.#measure();
+    return mark;
   }
 
   #measure(): void {

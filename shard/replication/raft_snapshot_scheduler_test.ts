@@ -24,6 +24,7 @@ function given(options: { sizes?: [group: number, bytes: number][]; diskBytes?: 
     snapshot: () => ({
       mark: { index: 10 + id, term: 1, membership: { voters: [], outgoing: [], learners: [] } },
       chunks: [],
+      tables: [],
     }),
     compact(_mark: unknown, covered: number) {
       said.push(`compact ${id} by ${covered}`);

@@ -1,6 +1,7 @@
 /**
  * Sends RaftSnapshots to members that are too far behind for the log. A transfer consists of
- * `BEGIN`, a `CHUNK` for each part of the state, and `END` with the Raft message.
+ * `BEGIN`, a `CHUNK` for each part of the state, a `TABLE` for each part of its tables, and `END` with
+ * the Raft message. Only groups with command version 17 have tables, so their members know that step.
  *
  * @module
  */
@@ -17,15 +18,18 @@ import { type Clock, DiskError, type LogLine } from "../../io/mod.ts";
 import type { MemberId } from "../../raft/mod.ts";
 import { nodeOf } from "../../storage/member.ts";
 import type { RaftSnapshotMark, RaftSnapshots } from "../../storage/raft_snapshots/mod.ts";
+import { TableStore } from "../../storage/tables/mod.ts";
+import { holdTables } from "../../stream/mod.ts";
 import { importState, storedMark } from "../replica.ts";
 import { connectedMember, PEER_KINDS, type Peers } from "../rpc/peers.ts";
 import type { ShardSetup } from "../setup.ts";
+import { IncomingTables } from "./incoming_tables.ts";
 
 /** A request of a group's Raft core to send a RaftSnapshot. */
 export type SnapshotMessage = Extract<RaftMessage, { type: "snapshot" }>;
 
 /** Steps of a transfer. */
-export const TRANSFER = { BEGIN: 1, CHUNK: 2, END: 3 } as const;
+export const TRANSFER = { BEGIN: 1, CHUNK: 2, END: 3, TABLE: 4 } as const;
 /** Length of a step's header: step, transfer (4 bytes), group (4 bytes). */
 export const TRANSFER_HEAD_BYTES = 9;
 /** The reply to a successful step. */
@@ -135,19 +139,30 @@ export class RaftSnapshotSender {
     };
     if (!await step("BEGIN", [])) return false;
     while (group.exports.underWay !== undefined) await group.exports.underWay;
-    const { mark, chunks } = group.snapshot(message.to);
-    if (!await this.#sendChunks(chunks, (chunk) => step("CHUNK", [chunk]))) return false;
+    const { mark, chunks, tables } = group.snapshot(message.to), release = holdTables(tables);
+    try {
+      if (!await this.#sendChunks(chunks, (chunk) => step("CHUNK", [chunk]))) return false;
+      for (const table of tables) {
+        // mark: a table is sent with a RaftSnapshot
+        const id = new TextEncoder().encode(table.id);
+        if (!await this.#sendChunks(table.chunks(), (chunk) => step("TABLE", [id, chunk]))) {
+          return false;
+        }
+      }
+    } finally {
+      release();
+    }
     const writer = new WireWriter();
     writer.add(group.id, { ...message, mark });
     return await step("END", writer.take());
   }
 
   async #sendChunks(
-    chunks: SnapshotSource["chunks"],
+    chunks: SnapshotSource["chunks"] | AsyncIterable<Uint8Array>,
     send: (chunk: Uint8Array) => Promise<boolean>,
   ): Promise<boolean> {
     const inFlight: Promise<boolean>[] = [];
-    for (const chunk of chunks) {
+    for await (const chunk of chunks) {
       inFlight.push(send(chunk));
       if (inFlight.length < CHUNKS_IN_FLIGHT_MAX) continue;
       if (!await inFlight.shift()) return false;
@@ -189,6 +204,7 @@ interface Incoming {
   readonly from: MemberId;
   readonly id: number;
   readonly destination: Destination;
+  readonly tables: IncomingTables;
   /** The last step so far. The next one waits for it. */
   tail: Promise<boolean>;
   lastMs: number;
@@ -199,6 +215,7 @@ export class RaftSnapshotReceiver {
   readonly #clock: Clock;
   readonly #setup: Pick<ShardSetup, "formation" | "cold">;
   readonly #storeOf: (group: number) => RaftSnapshots | undefined;
+  readonly #tablesOf: (group: number) => TableStore | undefined;
   readonly #log: LogLine;
   readonly #onFatal: (reason: Error) => void;
   readonly #incoming = new Map<number, Incoming>();
@@ -210,6 +227,8 @@ export class RaftSnapshotReceiver {
     setup: Pick<ShardSetup, "formation" | "cold">;
     /** The store of a group's RaftSnapshots; undefined in memory mode. */
     storeOf: (group: number) => RaftSnapshots | undefined;
+    /** The store of its tables. By default, that of its RaftSnapshots, or one in memory. */
+    tablesOf?: (group: number) => TableStore | undefined;
     log: LogLine;
     /** Called if a file can't be written, synced or read, as for any other file of the node. */
     onFatal: (reason: Error) => void;
@@ -217,6 +236,7 @@ export class RaftSnapshotReceiver {
     this.#clock = options.clock;
     this.#setup = options.setup;
     this.#storeOf = options.storeOf;
+    this.#tablesOf = options.tablesOf ?? ((group) => options.storeOf(group)?.tables);
     this.#log = options.log;
     this.#onFatal = options.onFatal;
   }
@@ -273,6 +293,7 @@ export class RaftSnapshotReceiver {
       from,
       id,
       destination,
+      tables: new IncomingTables(this.#tablesOf(group.id) ?? new TableStore(), group.id),
       tail: Promise.resolve(true),
       lastMs,
     });
@@ -280,13 +301,14 @@ export class RaftSnapshotReceiver {
   }
 
   async #step(group: Group, transfer: Incoming, step: number, bytes: Uint8Array): Promise<boolean> {
-    if (step === TRANSFER.CHUNK) {
-      await transfer.destination.append(bytes);
+    if (step === TRANSFER.CHUNK || step === TRANSFER.TABLE) {
+      await (step === TRANSFER.CHUNK ? transfer.destination : transfer.tables).append(bytes);
       return true;
     }
     const [item] = splitBatch(bytes);
     const message = item && readMessage(item, transfer.from, group.member);
     if (message?.type !== "snapshot") throw new Error("malformed end of a Raft snapshot");
+    const tables = await transfer.tables.finish();
     if (!group.core.needsSnapshot(message.mark)) {
       // This replica has all of it already, perhaps from a newer RaftSnapshot. Raft tells the
       // leader.
@@ -294,16 +316,24 @@ export class RaftSnapshotReceiver {
       if (!this.#stopped) group.step(message, this.#clock.monotonicMs());
       return true;
     }
-    const chunks = await transfer.destination.finish(storedMark(message.mark));
+    const chunks = await transfer.destination.finish({ ...storedMark(message.mark), tables });
     this.#incoming.delete(group.id);
-    const state = await importState(group.id, this.#setup, chunks);
-    if (!this.#stopped) group.install(message, state, this.#clock.monotonicMs());
+    try {
+      const state = await importState(group.id, this.#setup, chunks, transfer.tables.store);
+      if (!this.#stopped) group.install(message, state, this.#clock.monotonicMs());
+    } finally {
+      await transfer.tables.close();
+    }
     return true;
   }
 
   async #drop(group: number, transfer: Incoming): Promise<void> {
     if (this.#incoming.get(group) !== transfer) return;
     this.#incoming.delete(group);
+    // A step that is still being written needs its tables.
+    transfer.tail.then(() => transfer.tables.close()).catch((reason) =>
+      this.#failed(group, reason)
+    );
     await transfer.destination.abort().catch((reason) => this.#failed(group, reason));
   }
 

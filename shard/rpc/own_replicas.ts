@@ -32,7 +32,7 @@ export function serves(shard: Shard, group: number): boolean {
   const replica = replicaWithLeader(shard, group);
   if (replica?.caughtUp !== true) return false;
   // Without a working disk, only a leader knows what is committed.
-  return replica.leads || !shard.hangs;
+  return replica.leads || !shard.hangs && replica.damage === undefined;
 }
 
 /** What other nodes need to know to choose a replica. @param zone that of this node */

@@ -1,4 +1,9 @@
-import type { Group, MaybePromise, Unavailable } from "../../group/mod.ts";
+import {
+  type Group,
+  type MaybePromise,
+  refuseIfDamaged,
+  type Unavailable,
+} from "../../group/mod.ts";
 import type { MemberId } from "../../raft/mod.ts";
 import { type Field, type Fields, type ObjectOf, record } from "../../stream/codec/fields.ts";
 import type { RunningShard } from "../running_shard.ts";
@@ -55,8 +60,14 @@ export function toLeader<F extends Fields, A>(
     handle({ shard }, group, fields) {
       const replica = shard.group(group);
       const leading = replica.lead();
-      if (!(leading instanceof Promise)) return leading ?? resultOf(replica, fields, shard);
-      return leading.then((failure) => failure ?? resultOf(replica, fields, shard));
+      const answer = (failure: Unavailable | undefined): A | Unavailable => {
+        try {
+          return failure ?? resultOf(replica, fields, shard);
+        } catch (error) {
+          return refuseIfDamaged(error);
+        }
+      };
+      return leading instanceof Promise ? leading.then(answer) : answer(leading);
     },
   };
 }

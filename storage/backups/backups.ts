@@ -2,7 +2,7 @@ import { createHash } from "node:crypto";
 import { type Clock, pause } from "../../io/mod.ts";
 import type { BackupFile, BackupGroup, BackupManifest } from "../../protocol/mod.ts";
 import { ColdError, type ColdStore } from "../cold/mod.ts";
-import { backupIdOf, backupsPrefix, manifestKey } from "./keys.ts";
+import { backupIdOf, backupsPrefix, filesOf, manifestKey } from "./keys.ts";
 import { decodeManifest, encodeManifest } from "./manifest.ts";
 
 /** Bytes of a file in one request. All requests for a file run at the same time. */
@@ -94,7 +94,16 @@ export async function* readState(
   { files }: Pick<BackupGroup, "files">,
   options?: ReadFileOptions,
 ): AsyncGenerator<Uint8Array> {
-  for (const file of files) yield* await readFile(store, file, options);
+  for (const file of filesOf(files)) yield* await readFile(store, file, options);
+}
+
+/** Like {@linkcode readState}, for a table that the state names. */
+export async function* readTable(
+  store: ColdStore,
+  { files }: Pick<BackupGroup, "files">,
+  id: string,
+): AsyncGenerator<Uint8Array> {
+  for (const file of filesOf(files, id)) yield* await readFile(store, file);
 }
 
 /** Reads and checks a file of a backup, in pieces. @throws ColdError as {@linkcode readState} */

@@ -5,6 +5,7 @@
  * | --- | --- |
  * | `FORMATION/backups/ID.json` | a manifest, which makes a backup complete |
  * | `FORMATION/backups/GROUP/INDEX-LIFE-RANDOM-PART.state` | a part of a group's state |
+ * | `FORMATION/backups/GROUP/TABLE-PART.table` | a part of a table of parked streams; backups share it |
  *
  * ID is a time. LIFE is the start of the id of the life that wrote the state (see
  * `storage/cold/lives.ts`), because copies of a cluster use the same folder.
@@ -17,6 +18,7 @@ import { checkedKey, formationPrefix } from "../cold/keys.ts";
 
 const MANIFEST = /^([^/]+)\/backups\/([^/]+)\.json$/;
 const STATE = /^([^/]+)\/backups\/(0|[1-9]\d*)\/(\d+)-([0-9a-z]+)-([0-9a-f]+)-(\d+)\.state$/;
+const TABLE = /^([^/]+)\/backups\/(0|[1-9]\d*)\/([0-9a-f]+)-(\d+)\.table$/;
 /** Number of digits, so that lists are in order. */
 const INDEX_DIGITS = 12;
 const PART_DIGITS = 5;
@@ -86,4 +88,27 @@ export function statePartOf(key: string): StatePart | undefined {
   const [, formation = "", group, index, life = "", random = "", part] = match;
   const name = { formation, life, random };
   return { ...name, group: Number(group), index: Number(index), part: Number(part) };
+}
+
+/** A part of a table. */
+export interface TablePart extends Pick<StatePart, "formation" | "group" | "part"> {
+  readonly id: string;
+}
+
+/** Key of a part of a table. @throws RangeError if a value can't be in a key */
+export function tablePartKey({ formation, group, id, part }: TablePart): string {
+  const number = String(part).padStart(PART_DIGITS, "0");
+  return checkedKey(`${backupsPrefix(formation)}${group}/${id}-${number}.table`);
+}
+
+/** Parses the key of a table; undefined for other keys. */
+export function tablePartOf(key: string): TablePart | undefined {
+  const [, formation, group, id = "", part] = TABLE.exec(key) ?? [];
+  if (formation === undefined || !isStoreKey(key)) return undefined;
+  return { formation, group: Number(group), id, part: Number(part) };
+}
+
+/** Returns those files of a group in a backup that make up a table, or without an id, its state. */
+export function filesOf<F extends { readonly key: string }>(files: readonly F[], id?: string): F[] {
+  return files.filter(({ key }) => tablePartOf(key)?.id === id);
 }

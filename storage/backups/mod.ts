@@ -46,3 +46,6 @@ export { IndexWriter } from "./state_index.ts";
 export { verifyBackup, type VerifyOptions } from "./verify.ts";
 export { storedBackups } from "./stored.ts";
 export { objectsIn } from "../../stream/mod.ts";
+export { filesOf, tablePartKey, tablePartOf } from "./keys.ts";
+export { readTable } from "./backups.ts";
+export { readSelectedTables } from "./selected_tables.ts";

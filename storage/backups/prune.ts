@@ -2,7 +2,7 @@ import { BACKUP_HOLD_MS, type BackupManifest } from "../../protocol/mod.ts";
 import type { ColdStore } from "../cold/mod.ts";
 import { readListedManifest } from "./backups.ts";
 import { heldBackups } from "./holds.ts";
-import { backupIdOf, backupsPrefix, manifestKey, statePartOf } from "./keys.ts";
+import { backupIdOf, backupsPrefix, manifestKey, statePartOf, tablePartOf } from "./keys.ts";
 import { type AutomaticBackup, replacedOf } from "./retention.ts";
 
 /** Maximum number of requests to the store at the same time. */
@@ -47,7 +47,7 @@ export class BackupPruner {
     for await (const key of store.list(backupsPrefix(this.#formation), signal)) {
       const id = backupIdOf(key);
       if (id !== undefined) ids.push(id);
-      else if (statePartOf(key) !== undefined) states.push(key);
+      else if (statePartOf(key) ?? tablePartOf(key)) states.push(key);
     }
     const manifests = new Map<string, BackupManifest>();
     for (const id of ids.sort().reverse()) {
@@ -112,13 +112,15 @@ export class BackupPruner {
     for (const { groups } of this.#manifests.values()) {
       for (const { files } of groups) for (const { key } of files) named.add(key);
     }
+    // Uploading large tables can take several attempts at a backup.
+    const [newest] = this.#manifests.values(), backupMs = newest ? Date.parse(newest.ended_at) : 0;
     const unnamed = new Map<string, number>();
     const left = states.filter((key) => !named.has(key)).values();
     const check = async () => {
       for (const key of left) {
         const storedMs = this.#unnamed.get(key) ??
           (await this.#store.stat(key, signal))?.modifiedMs ?? Infinity;
-        if (nowMs - storedMs > this.#stateMs) {
+        if (nowMs - storedMs > this.#stateMs && (storedMs < backupMs || !tablePartOf(key))) {
           // mark: a state that no backup names is deleted
           await this.#store.delete(key, signal);
         } else unnamed.set(key, storedMs);

@@ -2,9 +2,10 @@ import { Buffer } from "node:buffer";
 import { crc32 } from "node:zlib";
 import type { BackupFile, BackupGroup } from "../../protocol/mod.ts";
 import { LABELS } from "../../stream/export/units.ts";
-import { indexIn, Selection } from "../../stream/mod.ts";
+import { indexIn, mergeRows, type ParkedTable, Selection } from "../../stream/mod.ts";
 import { ColdError, type ColdStore } from "../cold/mod.ts";
 import { readFile, readState } from "./backups.ts";
+import { filesOf } from "./keys.ts";
 import { type Section, StateIndex } from "./state_index.ts";
 
 /** Neighboring sections are read with one request, up to this size. */
@@ -17,16 +18,18 @@ const REQUESTS_MAX = 8;
  * whole.
  *
  * @param name of a stream, or a prefix that ends with a slash
+ * @param tables the result of `readSelectedTables()`
  * @throws ColdError as {@linkcode readState}
  */
 export async function* readSelectedState(
   store: ColdStore,
   group: Pick<BackupGroup, "files">,
   name: string,
+  tables: readonly ParkedTable[] = [],
 ): AsyncGenerator<Uint8Array> {
-  const files = group.files.slice(0, -1);
+  const files = filesOf(group.files).slice(0, -1);
   const last = Buffer.concat(
-    await Array.fromAsync(readState(store, { files: group.files.slice(-1) })),
+    await Array.fromAsync(readState(store, { files: filesOf(group.files).slice(-1) })),
   );
   const stored = indexIn(last), index = stored && StateIndex.decode(stored);
   if (index === undefined) {
@@ -34,6 +37,10 @@ export async function* readSelectedState(
     return yield last;
   }
   const selection = new Selection(name), read = new Set<Section>();
+  const rows = name.endsWith("/")
+    ? mergeRows(tables, { prefix: name }).map(({ value }) => value)
+    : tables.map((table) => table.find(name));
+  for (const value of rows) if (value !== undefined) selection.addParked(value);
   // An older index doesn't say where the subscriptions are, but they come before all streams.
   const isOlder = index.sectionsWith(LABELS.subscriptions)[0]?.start !== 0;
   while (isOlder && !selection.isPastSubscriptions && read.size < index.sections.length) {
@@ -78,10 +85,7 @@ async function readRun(
   files: readonly BackupFile[],
   { start, end, sections }: Run,
 ): Promise<Uint8Array> {
-  const bytes = new Uint8Array(end - start);
-  for (const { file, offset, at, length } of rangesIn(files, start, end)) {
-    bytes.set(await store.get(file.key, offset, length), at);
-  }
+  const bytes = await readRange(store, files, start, end);
   const bad = sections.find((one) =>
     crc32(bytes.subarray(one.start - start, one.end - start)) !== one.crc
   );
@@ -95,6 +99,20 @@ async function readRun(
     suspects[0]?.key,
     "the checksum of a section is wrong",
   );
+}
+
+/** Reads a range of what these files make up together, without checking it. */
+export async function readRange(
+  store: ColdStore,
+  files: readonly BackupFile[],
+  start: number,
+  end: number,
+): Promise<Uint8Array> {
+  const bytes = new Uint8Array(end - start);
+  for (const { file, offset, at, length } of rangesIn(files, start, end)) {
+    bytes.set(await store.get(file.key, offset, length), at);
+  }
+  return bytes;
 }
 
 /** Where a range of a state is in its files. `at` counts from `start`. */

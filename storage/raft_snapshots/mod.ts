@@ -14,6 +14,8 @@
  */
 
 import { type Disk, DiskError, type DiskFile } from "../../io/mod.ts";
+import { holdTables, type ParkedTable } from "../../stream/mod.ts";
+import { TableStore } from "../tables/mod.ts";
 import {
   FrameWriter,
   META_BYTES_MAX,
@@ -40,6 +42,8 @@ export interface RaftSnapshotMark {
   readonly term: number;
   /** Encoded metadata: the membership. */
   readonly meta: Uint8Array;
+  /** For writing: the tables that its state names. The caller holds them until it is written. */
+  readonly tables?: readonly ParkedTable[];
 }
 
 /** A RaftSnapshot to read. */
@@ -61,6 +65,12 @@ const INDEX_DIGITS = 16;
 export class RaftSnapshots {
   readonly disk: Disk;
   readonly directory: string;
+  /** The tables that RaftSnapshots name. */
+  readonly tables: TableStore;
+  /** The files at the start. */
+  #names: readonly string[] = [];
+  /** By group: releases the tables of its newest RaftSnapshot. */
+  readonly #releases = new Map<number, () => void>();
   #newest = new Map<number, RaftSnapshotListing>();
   #writing = new Set<number>();
   #incoming = 0;
@@ -70,13 +80,14 @@ export class RaftSnapshots {
   private constructor(disk: Disk, directory: string) {
     this.disk = disk;
     this.directory = directory;
+    this.tables = new TableStore({ disk, directory });
   }
 
   /** Opens a directory, which is created if missing. Removes incomplete files after a crash. */
   static async open(disk: Disk, directory: string): Promise<RaftSnapshots> {
     await disk.makeDirectory(directory);
     const snapshots = new RaftSnapshots(disk, directory);
-    const names = await disk.list(directory);
+    const names = snapshots.#names = await disk.list(directory);
     // The node will rely on these files, but the previous process may have crashed before syncing
     // the directory.
     if (names.length > 0) await disk.syncDirectory(directory);
@@ -85,6 +96,12 @@ export class RaftSnapshots {
       else await snapshots.#found(name);
     }
     return snapshots;
+  }
+
+  /** At the start: keeps the tables of a group's newest RaftSnapshot, and deletes its others. */
+  async keepTables(group: number, tables: readonly ParkedTable[]): Promise<void> {
+    this.#releases.set(group, holdTables(tables));
+    await this.tables.removeUnopened(group, this.#names);
   }
 
   /** Returns the newest RaftSnapshot of each group, sorted by group. */
@@ -132,7 +149,8 @@ export class RaftSnapshots {
       path,
       // With the same index, the group's own RaftSnapshot has the same state, and somebody may be
       // reading it.
-      place: (mark, bytes) => this.#place(path, { group, index: mark.index, bytes }, isEmpty()),
+      place: (mark, bytes) =>
+        this.#place(path, { group, index: mark.index, bytes }, mark, isEmpty()),
     });
   }
 
@@ -201,14 +219,21 @@ export class RaftSnapshots {
       throw error;
     }
     file.close();
-    return await this.#place(temporary, { group, index, bytes }, true);
+    return await this.#place(temporary, { group, index, bytes }, mark, true);
   }
 
   /** Gives a durable file its final name, one at a time per group. Returns false for old ones. */
-  #place(temporary: string, made: RaftSnapshotListing, replacesSame: boolean): Promise<boolean> {
+  #place(
+    temporary: string,
+    made: RaftSnapshotListing,
+    mark: RaftSnapshotMark,
+    replacesSame: boolean,
+  ): Promise<boolean> {
     const { group } = made;
     const before = this.#placing.get(group) ?? Promise.resolve(true);
-    const placing = before.catch(() => {}).then(() => this.#rename(temporary, made, replacesSame));
+    const placing = before.catch(() => {}).then(() =>
+      this.#rename(temporary, made, mark, replacesSame)
+    );
     this.#placing.set(group, placing);
     const over = () => {
       if (this.#placing.get(group) === placing) this.#placing.delete(group);
@@ -220,6 +245,7 @@ export class RaftSnapshots {
   async #rename(
     temporary: string,
     made: RaftSnapshotListing,
+    { tables = [] }: RaftSnapshotMark,
     replacesSame: boolean,
   ): Promise<boolean> {
     const { disk, directory } = this;
@@ -229,9 +255,13 @@ export class RaftSnapshots {
       await disk.remove(temporary);
       return false;
     }
+    // After an error, the next start can find either RaftSnapshot, so the tables of both stay.
+    const release = holdTables(tables);
     await disk.rename(temporary, this.#path(group, index));
     await disk.syncDirectory(directory);
     this.#newest.set(group, made);
+    this.#releases.get(group)?.();
+    this.#releases.set(group, release);
     if (older === undefined || older.index === index) return true;
     await disk.remove(this.#path(group, older.index));
     await disk.syncDirectory(directory);

@@ -33,7 +33,7 @@
  * | 14 | A claim can prefer groups and a folder. A lease doesn't go on in its group after a stream that it hasn't finished. A dead letter is open or resolved. Subscriptions count the events that are deleted unprocessed. |
  * | 15 | An open dead letter is also lost with its dead-letter stream, or if a snapshot replaces its event. The pause of a retry ends if the retry is discarded or its event deleted. |
  * | 16 | A copy is built as a draft, and gets the times, writers, scheduled messages, cursors and lineage of its source. Copied jobs and subscriptions are held. Group 0 records restores and copies. A bucket can have a default TTL, and quotas for its folders. |
- * | 17 | A draft can extend a published copy. |
+ * | 17 | A draft can extend a published copy. A backfill walks the streams by key, so replicas can park them. A repack can take several entries. |
  *
  * @module
  */
@@ -86,6 +86,7 @@ export const SINCE = {
   endingRetryPauses: 15,
   drafts: 16,
   extensions: 17,
+  parking: 17,
 } as const;
 
 /** Commands that do something else since command version 6. */
@@ -166,6 +167,7 @@ export function versionFor(command: Command): number {
 /** Returns the command version before which a log must not contain a command. */
 export function sinceOf(command: Command): number {
   if (command.type === "copy_step" && command.isExtension) return SINCE.extensions;
+  if (command.type === "repack" && command.isContinued) return SINCE.parking;
   if (isNewIn16(command)) return SINCE.drafts;
   if (command.type === "append" && command.later !== undefined) return SINCE.waitingMessages;
   if (command.type === "append" && command.isQuiet !== undefined) return SINCE.copies;

@@ -67,11 +67,17 @@ function applyForget(state: GroupData, command: CommandOf<"forget">): Outcome {
 /** Adds a new object, even if no range can use it. It is then deleted like any other object. */
 function addObject<R extends FlushedRange>(
   state: GroupData,
-  { object, ranges }: { readonly object: ObjectName; readonly ranges: readonly R[] },
+  { object, ranges, isContinued }: {
+    readonly object: ObjectName;
+    readonly ranges: readonly R[];
+    readonly isContinued?: boolean | undefined;
+  },
   useRange: (range: R) => boolean,
 ): Outcome {
-  if (!state.cold.objects.isFree(object.number)) return { ok: "condemned" };
-  state.cold.objects.add(object, state.stampMs);
+  const { objects } = state.cold, known = objects.get(object.number);
+  const isInUse = known?.term === object.term && known.references > 0;
+  if (!(isContinued ? isInUse : objects.isFree(object.number))) return { ok: "condemned" };
+  if (!isContinued) objects.add(object, state.stampMs);
   const applied: number[] = [];
   let bytes = 0;
   for (const [i, range] of ranges.entries()) {

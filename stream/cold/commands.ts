@@ -5,7 +5,18 @@
  */
 
 import { command } from "../codec/command_kind.ts";
-import { inline, key, list, type ObjectOf, record, rest, text, uint } from "../codec/fields.ts";
+import {
+  flag,
+  inline,
+  key,
+  list,
+  type ObjectOf,
+  optional,
+  record,
+  rest,
+  text,
+  uint,
+} from "../codec/fields.ts";
 
 /** The name of an object. */
 export type ObjectName = ObjectOf<typeof objectName>;
@@ -53,7 +64,11 @@ export const COLD_COMMANDS = {
    * ranges in `sources` cover it exactly. Nothing is applied if the object's number was already
    * used or condemned.
    */
-  repack: command(14, { object: inline(objectName) }, {
+  repack: command(14, {
+    object: inline(objectName),
+    /** An earlier repack has added the object, which must still be in use. */
+    isContinued: optional(flag),
+  }, {
     /** Numbers of the objects that must still contain the ranges. */
     sources: list(uint),
     ranges: rest(record(repackedRange)),

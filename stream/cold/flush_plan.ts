@@ -15,10 +15,14 @@ import { PackedRanges } from "./packed_ranges.ts";
 export const RANGE_BYTES_MAX = 1024 * 1024;
 
 /** Maximum number of ranges per flush: applying 8,000 blocks the event loop for up to 55 ms. */
-const RANGES_PER_FLUSH_MAX = 2048;
+export const RANGES_PER_FLUSH_MAX = 2048;
 
 /** Maximum number of messages per flush, for the same reason. */
 export const MESSAGES_PER_FLUSH_MAX = 64 * 1024;
+
+/** For {@linkcode finishedStreams}. */
+const QUIET_MS = 1_000;
+const SCANNED_MAX = 20_000;
 
 /** The data for the next object. Read it before the next call of `apply`. */
 export class FlushPlan {
@@ -90,6 +94,17 @@ export function planFlush(streams: Iterable<Stream>, options: FlushOptions): Flu
     }
   }
   return plan;
+}
+
+/**
+ * Returns some of these streams that are probably finished. Each flush leaves a range, so an open stream
+ * has to be quiet for longer the more ranges it has.
+ */
+export function finishedStreams(streams: Iterable<Stream>, nowMs: number): Set<StreamKey> {
+  const found = Iterator.from(streams).take(SCANNED_MAX).filter(({ closed, log, lastWriteAtMs }) =>
+    closed || nowMs - lastWriteAtMs >= QUIET_MS * (1 + (log?.cold?.count ?? 0)) ** 2
+  );
+  return new Set(found.take(RANGES_PER_FLUSH_MAX).map(({ key }) => key));
 }
 
 function rangeEnd(log: StreamLog, from: number, rangeBytes: number): number {

@@ -124,6 +124,15 @@ export class Objects {
     this.references++;
   }
 
+  /** Replaces the counts of an object that is in use. Returns how many references that adds. */
+  setUse(use: Pick<ObjectView, "number" | "references" | "liveBytes" | "isSnapshot">): number {
+    const record = this.#known(use.number), added = use.references - record.references;
+    this.references += added;
+    this.liveBytes += use.liveBytes - record.liveBytes;
+    Object.assign(record, use, { unreferencedMs: undefined });
+    return added;
+  }
+
   drop(number: number, bytes: number, stampMs: number): void {
     const record = this.#known(number);
     record.references--;

@@ -10,6 +10,7 @@ import { finalKeyOf, isDraft } from "../copies/drafts.ts";
 import { positionAt } from "../gaps.ts";
 import { StreamLog } from "../hot/log.ts";
 import type { StreamSnapshot } from "../outcomes.ts";
+import type { StreamMap } from "../parking/stream_map.ts";
 import { isBoundary, type KnownEnds, noneKnown } from "../read/boundaries.ts";
 import type { ColdPiece } from "../read/read_plan.ts";
 import {
@@ -26,9 +27,13 @@ import { type FlushOptions, type FlushPlan, HotQueue, planFlush } from "./flush_
 import { Objects, type ObjectView, pieceOf } from "./objects.ts";
 import { packedObject, PackedRanges, type PlacedRange } from "./packed_ranges.ts";
 import { type ColdRange, packedBytes } from "./ranges.ts";
+import { fragmentsOf, isFragmented, streamsUsing } from "./repack_plan.ts";
 
 /** Number of streams and ranges that {@linkcode ColdState.ranges} checks per step. */
-const SCANNED_PER_STEP = 1_000;
+const SCANNED_PER_STEP = 100;
+
+/** Most fragmented streams to remember. The others are noted again at their next flush. */
+const FRAGMENTED_MAX = 4_096;
 
 /** A range of a stream in an object. */
 export interface HeldRange {
@@ -54,7 +59,7 @@ interface Heirs {
 
 /** What the cold tier reads and changes in the state of its group. */
 interface HotState {
-  readonly streams: ReadonlyMap<StreamKey, Stream>;
+  readonly streams: StreamMap;
   readonly stampMs: number;
   readonly exportHook: ExportHook | undefined;
   hotBytes: number;
@@ -75,6 +80,8 @@ export class ColdState {
   readonly objects: Objects = new Objects();
   /** Streams with hot data. Not replicated. */
   readonly hot: HotQueue = new HotQueue();
+  /** Streams with many short ranges, see `repack_plan.ts`. The merger empties this. */
+  readonly fragmented: Set<StreamKey> = new Set();
   /** Logs by object number and position. */
   readonly #pinned = new Map<number, Map<number, StreamLog>>();
   /** By the log whose data they inherit. */
@@ -110,7 +117,9 @@ export class ColdState {
 
   /** Whether a draft extends a copy that has to be flushed first, see `copies/extension.ts`. */
   #followsHotData(stream: Stream): boolean {
-    const copy = isDraft(stream.key) ? this.state.streams.get(finalKeyOf(stream.key)) : undefined;
+    const copy = isDraft(stream.key)
+      ? this.state.streams.resident.get(finalKeyOf(stream.key))
+      : undefined;
     return copy?.tail === earliestOf(stream) && (copy.log?.chunks ?? 0) > 0;
   }
 
@@ -148,19 +157,17 @@ export class ColdState {
   *ranges(
     numbers: ReadonlySet<number>,
     perStep: number = SCANNED_PER_STEP,
+    withParked: boolean = true,
   ): Generator<HeldRange[], void, void> {
     let found: HeldRange[] = [];
     let left = perStep;
-    for (const { key, incarnation, log } of this.state.streams.values()) {
-      // There can be a million streams, mostly without cold ranges.
-      const cold = log?.cold?.view();
+    for (const stream of streamsUsing(this.state.streams, numbers, withParked)) {
+      const cold = stream?.log?.cold?.view();
       const count = cold === undefined ? 0 : cold.count;
       for (let i = -1; i < count; i++) {
         const held = i >= 0 && cold !== undefined && numbers.has(cold.objectOf(i));
-        if (held && this.objects.get(cold.objectOf(i)) !== undefined) {
-          const range = cold.range(i);
-          const piece = pieceOf(this.objects, range, range.from, range.to);
-          found.push({ key, incarnation, piece });
+        if (held && stream && this.objects.get(cold.objectOf(i)) !== undefined) {
+          found.push(this.#held(stream, cold.range(i)));
         }
         if (--left > 0) continue;
         yield found;
@@ -169,6 +176,26 @@ export class ColdState {
       }
     }
     yield found;
+  }
+
+  /** Yields the ranges to join for each of the `fragmented` streams, and forgets the stream. */
+  *takeFragments(): Generator<HeldRange[], void, void> {
+    for (const key of [...this.fragmented]) {
+      this.fragmented.delete(key);
+      const stream = this.state.streams.peek(key);
+      if (stream !== undefined) yield fragmentsOf(stream).map((range) => this.#held(stream, range));
+    }
+  }
+
+  /** Call this after a stream has got ranges. */
+  noteFragments(stream: Stream): void {
+    if (this.fragmented.size < FRAGMENTED_MAX && isFragmented(stream)) {
+      this.fragmented.add(stream.key);
+    }
+  }
+
+  #held({ key, incarnation }: Stream, range: ColdRange): HeldRange {
+    return { key, incarnation, piece: pieceOf(this.objects, range, range.from, range.to) };
   }
 
   /**
@@ -247,6 +274,7 @@ export class ColdState {
     this.state.exportHook?.preserve(stream);
     const taken = this.#takeHot(stream, range.to);
     this.refer(stream, range);
+    this.noteFragments(stream);
     if (this.pinsFlushed) this.pin(range.number, range.at, taken);
     if (range.from >= earliestOf(stream)) return;
     this.trim(stream);

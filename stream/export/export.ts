@@ -8,8 +8,10 @@
  */
 
 import { encodeCbor } from "../codec/cbor.ts";
+import { SINCE } from "../codec/codec.ts";
 import type { GroupData } from "../group_data.ts";
 import { waitingItems } from "../later/items.ts";
+import { parkedItems, totalItems } from "../parking/items.ts";
 import type { ExportHook, Stream } from "../stream.ts";
 import { pinnedItems, tableItems } from "./items.ts";
 import { type Item, recordOf } from "./records.ts";
@@ -100,7 +102,7 @@ export function* exportState(
 /** Returns the tables and the pinned ranges as of the first call. */
 function* itemsBeforeStreams(state: GroupData): Generator<Item, void, void> {
   const pinned = [...state.cold.pinned()];
-  yield* tableItems(state);
+  yield* [...tableItems(state), ...parkedItems(state)];
   for (const range of pinned) yield* pinnedItems(range);
 }
 
@@ -119,7 +121,7 @@ class FrozenStreams implements ExportHook {
   private readonly state: GroupData;
   readonly #number: number;
   readonly #version: number;
-  /** The streams at the start, in order of creation. */
+  /** The resident streams at the start. */
   readonly all: readonly Stream[];
   readonly #early = new Map<Stream, FrozenStream>();
 
@@ -129,7 +131,7 @@ class FrozenStreams implements ExportHook {
     if (state.exportHook !== undefined) throw new Error("another export is running");
     this.#number = ++state.exports;
     this.#version = state.commandVersion;
-    this.all = [...state.streams.values()];
+    this.all = [...state.streams.resident.values()];
     state.exportHook = this;
   }
 
@@ -183,7 +185,12 @@ export function hashState(state: GroupData): string {
   const hash = new Hash();
   const add = (item: Item) => hash.add(item instanceof Uint8Array ? item : encodeCbor(item));
   for (const item of tableItems(state)) add(item);
-  for (const stream of state.streams.values()) {
+  const streams = [...state.streams.values()];
+  if (state.commandVersion >= SINCE.parking) {
+    streams.sort((one, other) => one.index - other.index);
+    totalItems(state).forEach(add);
+  }
+  for (const stream of streams) {
     const { record, items = [] } = freeze(stream, state.commandVersion);
     add(record);
     for (const item of items) add(item);

@@ -5,25 +5,23 @@
  */
 
 import { decodeCbor } from "../codec/cbor.ts";
-import { COMMAND_VERSION, SINCE } from "../codec/codec.ts";
-import type { ColdRange } from "../cold/ranges.ts";
+import { COMMAND_VERSION } from "../codec/codec.ts";
 import type { PinnedRange } from "../cold/state.ts";
 import { foldReaders } from "../folds/items.ts";
 import type { GroupData } from "../group_data.ts";
 import { SLAB_BYTES, type SlabAllocator, StreamLog } from "../hot/log.ts";
 import { waitingReaders } from "../later/items.ts";
-import { rareOf, type Stream, updateSize } from "../stream.ts";
+import { ParkedReader } from "../parking/items.ts";
+import type { ParkedTable } from "../parking/table.ts";
 import { SubscriptionReader } from "../subscriptions/items.ts";
 import type { Slab, Slice } from "../types.ts";
 import { setPolicy } from "../write/bucket_policy.ts";
-import { setPosition } from "../write/inputs.ts";
-import { Producers, unusedSince } from "../write/producers.ts";
 import { retainBucket } from "../write/retention.ts";
 import { ITEM_HEADER_BYTES, TAG_RAW, TAG_RECORD } from "./export.ts";
 import { EXPORT_MAGIC, EXPORT_VERSION, EXPORT_VERSION_HOT } from "./items.ts";
 import { damaged } from "./layout.ts";
 import { readRecord, type RecordOf, type RecordReaders, RECORDS } from "./records.ts";
-import { readStream } from "./stream_fields.ts";
+import { countImported, StreamReader } from "./stream_reader.ts";
 
 /** Maximum size of an item. Exports write much smaller ones. */
 export const ITEM_BYTES_MAX: number = 4 * 1024 * 1024;
@@ -42,6 +40,8 @@ export interface ImportOptions {
   /** Keeps flushed data in memory until `cold.unpin`, for stores that each node has for itself. */
   readonly pinsFlushed?: boolean;
   readonly allocate: SlabAllocator;
+  /** Opens a table that the export names. With undefined as a result, the state lacks its streams. */
+  readonly openTable?: (id: string) => Promise<ParkedTable | undefined> | ParkedTable | undefined;
 }
 
 /** Adds an export to an empty state. Only keeps one item of it in memory at a time. */
@@ -58,7 +58,7 @@ export async function importState(
     rest = bytes.slice(used);
   }
   if (rest.length > 0) throw damaged("ends within an item");
-  builder.finish();
+  await builder.finish();
 }
 
 export interface ItemSink {
@@ -132,10 +132,9 @@ class Builder {
   readonly #subscriptions: SubscriptionReader;
   readonly #readers: RecordReaders;
   #begun = false;
-  #stream: Stream | undefined;
+  readonly #parked: ParkedReader;
+  #stream: StreamReader | undefined;
   #pinned: PinnedRange | undefined;
-  /** End of the stream, as in its record. */
-  #tail = 0;
   /** Where the next raw data goes, in order. */
   #targets: Uint8Array[] = [];
   #target = 0;
@@ -147,6 +146,7 @@ class Builder {
     this.#options = options;
     this.#state = state;
     this.#subscriptions = new SubscriptionReader(state);
+    this.#parked = new ParkedReader(state);
     this.#filler = new SlabFiller(options.allocate);
     const { buckets, paths, cold } = state;
     const { objects } = cold;
@@ -159,14 +159,8 @@ class Builder {
       },
       errand: (errand) => paths.addErrand(errand),
       stream: (record) => this.#addStream(record),
-      producers: ({ rows }) => {
-        addProducers(state, this.#current(), rows, this.#options.recoveredFrom);
-      },
-      inputs: ({ rows }) => {
-        for (const { input, position } of rows) {
-          state.countProducerBytes(setPosition(this.#current(), input, position));
-        }
-      },
+      producers: (fields) => this.#current().producers(fields),
+      inputs: (fields) => this.#current().inputs(fields),
       chunks: ({ rows }) => {
         for (const length of rows) this.#addChunk(length, undefined, 0);
       },
@@ -182,13 +176,8 @@ class Builder {
       objects({ rows }) {
         for (const object of rows) objects.add(object, object.unreferencedMs);
       },
-      cold: ({ start, rows }) => {
-        const ranges = rows.map(({ from, to, number, at, rowBytes }) => {
-          return { from, to, number, at, rowBytes, firstMs: 0, lastMs: 0 };
-        });
-        addRanges(state, this.#current(), start, ranges);
-      },
-      timedCold: ({ start, rows }) => addRanges(state, this.#current(), start, rows),
+      cold: (fields) => this.#current().cold(fields),
+      timedCold: (fields) => this.#current().timedCold(fields),
       pinned: ({ number, at, start }) => {
         this.#endPinned();
         this.#pinned = { number, at, log: StreamLog.from(start) };
@@ -212,13 +201,15 @@ class Builder {
         if (options.recoveredFrom === undefined) state.intendedSize = size;
       },
       ...this.#subscriptions.readers,
+      ...this.#parked.readers,
       ...foldReaders(state),
       ...waitingReaders(state, options.recoveredFrom !== undefined),
     };
   }
 
-  finish(): void {
+  async finish(): Promise<void> {
     if (!this.#ended) throw damaged("its end is missing");
+    await this.#parked.finish(this.#options.openTable);
   }
 
   raw(bytes: Uint8Array): void {
@@ -279,20 +270,14 @@ class Builder {
 
   #end(items: number): void {
     this.#endPinned();
-    this.#checkTail();
+    this.#endStream();
     if (items !== this.#items) throw damaged("an item is missing");
     this.#subscriptions.end();
-    const { folds, streams, buckets, retention } = this.#state;
+    const { buckets } = this.#state;
     // The oldest intent comes first.
     const changing = Array.from(buckets.records(), (bucket) => ({ bucket, intent: bucket.intent }))
       .sort((a, b) => (a.intent?.version ?? 0) - (b.intent?.version ?? 0));
     for (const { bucket, intent } of changing) buckets.intend(bucket, intent);
-    if (folds.any) {
-      for (const stream of streams.values()) folds.refresh(stream);
-    }
-    if (retention.isUsed) {
-      for (const stream of streams.values()) retention.refresh(stream);
-    }
     this.#ended = true;
   }
 
@@ -303,34 +288,34 @@ class Builder {
     if (range !== undefined) this.#state.cold.pin(range.number, range.at, range.log);
   }
 
-  #current(): Stream {
+  #current(): StreamReader {
     if (this.#stream === undefined) throw damaged("a stream is missing");
     return this.#stream;
   }
 
-  #checkTail(): void {
-    if (this.#stream !== undefined && this.#stream.tail !== this.#tail) {
-      throw damaged("a stream's bytes do not reach to its tail");
-    }
-    if (this.#stream === undefined) return;
-    updateSize(this.#stream);
-    this.#state.recount(this.#stream);
+  #endStream(): void {
+    const stream = this.#stream?.finish();
+    if (stream === undefined) return;
+    countImported(this.#state, stream);
+    this.#state.register(stream);
   }
 
   #addStream(record: unknown[]): void {
     this.#endPinned();
-    this.#checkTail();
-    const isRecovery = this.#options.recoveredFrom !== undefined;
-    const { stream, tail } = readStream(this.#state, record, isRecovery);
-    this.#stream = stream;
-    this.#tail = tail;
+    this.#endStream();
+    const state = this.#state;
+    const recoveries = this.#options.recoveredFrom === undefined ? [] : [state.recoveries.number];
+    const { stream } = this.#stream = new StreamReader(state, record, recoveries);
+    if (state.streams.has(stream.key)) throw damaged("a stream out of place");
+    state.streams.add(stream);
   }
 
   #addChunk(length: number, ends: Uint32Array | undefined, timeMs: number): void {
     if (!(length > 0 && length <= CHUNK_BYTES_MAX)) throw damaged(`an append of ${length} bytes`);
     const data = this.#filler.reserve(length);
-    if (this.#pinned === undefined) this.#state.addBytes(this.#current(), data, ends, timeMs);
-    else this.#pinned.log.push(data.slab, data.start, length, ends, timeMs);
+    if (this.#pinned === undefined) {
+      this.#state.addBytes(this.#current().stream, data, ends, timeMs);
+    } else this.#pinned.log.push(data.slab, data.start, length, ends, timeMs);
     this.#targets.push(data.slab.bytes.subarray(data.start, data.end));
   }
 
@@ -364,37 +349,4 @@ function addBucket(
   bucket.groups = groups && [...groups];
   retainBucket(state, bucket, retention);
   setPolicy(state, bucket, policy);
-}
-
-/** @param start where the stream's hot data begins */
-function addRanges(
-  { cold }: GroupData,
-  stream: Stream,
-  start: number,
-  ranges: readonly ColdRange[],
-): void {
-  for (const range of ranges) {
-    if (!(range.from < range.to && range.to <= start)) throw damaged("a range out of place");
-    cold.refer(stream, range);
-  }
-  stream.log ??= new StreamLog();
-  stream.log.obtainCold();
-  stream.log.skipTo(start);
-  stream.tail = start;
-}
-
-function addProducers(
-  state: GroupData,
-  stream: Stream,
-  rows: RecordOf<"producers">["rows"],
-  recoveredFrom: string | undefined,
-): void {
-  const byLastUse = state.commandVersion >= SINCE.producersByLastUse;
-  const producers = rareOf(stream).producers ??= new Producers(byLastUse);
-  const before = producers.bytes;
-  for (const { id, epoch, seq, usedMs } of rows) {
-    const knownMs = recoveredFrom === undefined ? usedMs : unusedSince(usedMs);
-    producers.add({ id, epoch, seq, usedMs: knownMs });
-  }
-  state.countProducerBytes(producers.bytes - before);
 }

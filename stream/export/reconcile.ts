@@ -66,7 +66,7 @@ export interface SharedTables {
 export function sharedTables(state: GroupData): SharedTables {
   const { group, index, buckets, paths, streams, subscriptions, cursorSets, folds } = state;
   const forks: LinkedFork[] = [];
-  for (const { key, rare } of streams.values()) {
+  for (const { key, rare } of streams.resident.values()) {
     if (rare?.link !== undefined) forks.push({ key, ...rare.link });
   }
   const records = Array.from(buckets.records(), ({ id, phase, version, streams, ...bucket }) => ({
@@ -241,7 +241,7 @@ export function applyReconciliation(state: GroupData, change: Reconciliation): v
   for (const key of change.lost) applyDelete(state, { type: "delete", key });
   for (const { key, token } of change.unlinks) state.paths.unlink(key, token);
   for (const path of change.links) {
-    if (state.streams.has(path.key)) applyDelete(state, { type: "delete", key: path.key });
+    if (state.streams.load(path.key)) applyDelete(state, { type: "delete", key: path.key });
     state.paths.add(path);
   }
   state.folds.restart(change.folded, state.index);

@@ -230,7 +230,12 @@ export const RECORDS = {
       6,
       optional(group({ ...parallel, givenUpElse: number, failingMs: since(8, optional(number)) })),
     ),
-    past: since(6, optional(group({ mark: number, end: number, sinceMs: number }))),
+    past: since(
+      6,
+      optional(
+        group({ mark: number, end: number, sinceMs: number, after: since(17, optional(text)) }),
+      ),
+    ),
     begun: since(7, optional(list(number))),
     loss: since(14, optional(group(loss))),
   }),
@@ -377,6 +382,27 @@ export const RECORDS = {
   /** Folders with a quota of their own, after their bucket. */
   quotas: record(47, { rows: rows(300, { folder: text, bytes: number }) }),
   transfer: record(46, { id: text, json: text }),
+
+  // Since command version 17, see `parking/items.ts`.
+  /** Ids of the tables with parked streams, the newest first. */
+  tables: record(48, { rows: values(1000, text) }),
+  /** Keys whose rows in these tables no longer count. */
+  deletedStreams: record(49, { rows: values(1000, text) }),
+  totals: record(50, { streams: number, ownFolds: number }),
+  objectTotals: record(51, {
+    rows: rows(512, { number, references: number, liveBytes: number, isSnapshot: flag }),
+  }),
+  bucketTotals: record(52, {
+    rows: rows(512, {
+      id: text,
+      streams: number,
+      bytes: number,
+      inputBytes: number,
+      overhead: number,
+    }),
+  }),
+  moduleTotals: record(53, { rows: rows(512, { digest: text, uses: number }) }),
+  ownModuleTotals: record(54, { rows: rows(512, { bucket: text, digest: text, uses: number }) }),
 };
 
 type Records = typeof RECORDS;

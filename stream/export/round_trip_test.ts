@@ -255,7 +255,7 @@ async function checkHistories(
 }
 
 Deno.test("GroupState.import() restores drafts, copies and holds that change during the export", async () => {
-  const seen = await checkHistories(fc.noBias(copyFeature()), [SINCE.drafts]);
+  const seen = await checkHistories(fc.noBias(copyFeature()), [SINCE.drafts, SINCE.extensions]);
   const fields = ["Bucket.drafts", "RareParts.copy", "CursorSet.held", "Subscription.copyOf"];
   assert.deepEqual(fields.filter((field) => !seen.has(field)), []);
 });
@@ -283,6 +283,7 @@ Deno.test("GroupState.import() restores the live objects as they were when the e
     15,
     15,
     16,
+    17,
   ]);
 
   // A field that nothing sets could be lost unnoticed. The fixed history has those that chance can miss.

@@ -1,3 +1,5 @@
+import { itemsOfRow } from "../parking/row.ts";
+import type { Row } from "../parking/table.ts";
 import { bucketOf } from "../write/buckets.ts";
 import { encodeItem } from "./export.ts";
 import { readItems } from "./import.ts";
@@ -68,6 +70,11 @@ export class Selection {
       following = [];
       end = first.at;
     }
+  }
+
+  /** Also selects what a parked stream needs. */
+  addParked(value: Row["value"]): void {
+    this.#want(recordsIn(itemsOfRow(value)).flatMap(needsOf));
   }
 
   /** Returns the parts of the smaller export. */

@@ -26,8 +26,6 @@ import {
   type Stream,
   type StreamFold,
 } from "../stream.ts";
-import { deadlineOf } from "../write/deadlines.ts";
-import { setRetention } from "../write/retention.ts";
 import {
   converted,
   derived,
@@ -59,8 +57,8 @@ import { foldSettings, type Item, producer, RECORDS, recordsOf, retention } from
 export interface ImportedStream {
   readonly state: GroupData;
   readonly stream: Stream;
-  /** Whether the import begins a recovered cluster. */
-  readonly isRecovery: boolean;
+  /** The numbers of the recoveries since its record was written. */
+  readonly recoveries: readonly number[];
   /** Where the stream must end once its data has followed. */
   tail: number;
 }
@@ -122,6 +120,7 @@ export const STREAM_FIELDS: Description<Stream, ImportedStream> = {
   bytes: derived("from the tail, the earliest position, the StreamSnapshot and `waitingBytes`"),
   waitingBytes: derived("counted while the messages for later are read"),
   overhead: derived("from its other fields"),
+  isParked: notReplicated("each replica parks streams by itself"),
   footprint: notReplicated("an estimate, which each replica makes for itself"),
   cachedCursorSets: notReplicated("a cache, filled by the next lookup"),
   exportSeen: notReplicated("each replica counts its own exports"),
@@ -151,15 +150,11 @@ export const RARE_FIELDS: Description<RareParts, ImportedStream> = {
     converted(since(4, optional(group(storedState))), (rare) => rare.folded?.stored, readState),
     converted(since(4, optional(group(failure))), (rare) => rare.folded?.failure, readFailure),
   ),
-  retention: converted(
-    since(6, optional(retention)),
-    (rare) => rare.retention,
-    (_, limits, { state, stream }) => setRetention(state, stream, limits),
-  ),
+  retention: stored(since(6, optional(retention))),
   spare: converted(
     since(10, optional(group(spareState))),
     (rare) => rare.spare,
-    (_, spare, { state, stream }) => state.cold.setSpare(stream, spare && withTerm(state, spare)),
+    (rare, spare, { state }) => rare.spare = spare && withTerm(state, spare),
   ),
 
   copy: stored(since(16, optional(group(copyMark)))),
@@ -195,26 +190,24 @@ export function freeze(stream: Stream, commandVersion: number): FrozenStream {
   };
 }
 
-/** Adds the stream of a record to a state, still without its data. @throws Error if it is damaged */
+/** Returns the stream of a record, still without its data. @throws Error if it is damaged */
 export function readStream(
   state: GroupData,
   record: unknown[],
-  isRecovery: boolean,
+  recoveries: readonly number[],
 ): ImportedStream {
   const key = keyOf(record);
   const bucket = state.buckets.of(key);
-  if (bucket === undefined || state.streams.has(key)) throw damaged("a stream out of place");
-  const stream = state.addStream(
+  if (bucket === undefined) throw damaged("a stream out of place");
+  const stream = state.newStream(
     key,
     bucket,
     number.read(STREAM.item(record, 1, "index")),
     text.read(STREAM.item(record, 1, "type")),
     number.read(STREAM.item(record, 1, "createdAtMs")),
   );
-  const imported = { state, stream, isRecovery, tail: 0 };
+  const imported = { state, stream, recoveries, tail: 0 };
   STREAM.read(record, 1, stream, imported);
-  if (stream.softDeleted) bucket.softDeleted++;
-  else if (deadlineOf(stream.rare) < Infinity) state.deadlines.add(stream);
   return imported;
 }
 
@@ -273,11 +266,11 @@ function readRare(stream: Stream, items: unknown[] | undefined, imported: Import
 }
 
 /** Streams without bytes at the last recovery have the same gaps, so they share one object. */
-function readGaps(stream: Stream, before: Gaps, { state, isRecovery, tail }: ImportedStream): void {
+function readGaps(stream: Stream, before: Gaps, { state, recoveries, tail }: ImportedStream): void {
   const usual = state.recoveries.gaps;
-  const gaps = isRecovery && !stream.closed
-    ? gapsAfter(before, tail, state.recoveries.number)
-    : before;
+  const gaps = stream.closed
+    ? before
+    : recoveries.reduce((gaps, number) => gapsAfter(gaps, tail, number), before);
   stream.gaps = gaps?.length === 2 && gaps[0] === 0 && gaps[1] === usual?.[1] ? usual : gaps;
 }
 
@@ -298,26 +291,16 @@ function readFork(
 }
 
 function readSnapshot(
-  _: RareParts,
+  rare: RareParts,
   published: WithoutTerm<StreamSnapshot> | undefined,
-  { state, stream }: ImportedStream,
+  { state }: ImportedStream,
 ): void {
-  if (published === undefined) return;
-  const object = state.cold.objects.get(published.number);
-  if (object?.length !== published.length) throw damaged("a snapshot without its object");
-  state.cold.setSnapshot(stream, withTerm(state, published));
+  rare.snapshot = published && withTerm(state, published);
 }
 
-function readFold(
-  rare: RareParts,
-  own: ValuesOf<typeof fold> | undefined,
-  { state, stream }: ImportedStream,
-): void {
+function readFold(rare: RareParts, own: ValuesOf<typeof fold> | undefined): void {
   if (own === undefined) return;
   const { version, ...settings } = own;
-  state.folds.use(settings, undefined);
-  state.folds.own.add(stream);
-  state.folds.countOwn(stream, settings, 1);
   rare.fold = { version, settings };
 }
 
@@ -326,9 +309,7 @@ function readState(
   last: WithoutTerm<StoredState> | undefined,
   { state }: ImportedStream,
 ): void {
-  if (last === undefined) return;
-  state.cold.objects.refer(last.number, last.length, true);
-  rare.folded = { stored: withTerm(state, last), failure: undefined };
+  if (last !== undefined) rare.folded = { stored: withTerm(state, last), failure: undefined };
 }
 
 function readFailure(rare: RareParts, failure: FoldFailure | undefined): void {

@@ -16,6 +16,7 @@ import type { GroupSize } from "../group_size.ts";
 import type { WaitingMessage } from "../later/message.ts";
 import type { WaitingTable } from "../later/table.ts";
 import type { SubscriptionSettings } from "../outcomes.ts";
+import type { StreamMap } from "../parking/stream_map.ts";
 import type { Placement } from "../placement.ts";
 import type { FoldProgress } from "../stream.ts";
 import type { Cursor, CursorSet, Hold, Past, Risk } from "../subscriptions/cursor_set.ts";
@@ -69,6 +70,18 @@ export const TABLE_FIELDS: Readonly<Record<string, Readonly<Record<string, Unsto
     onReset: notReplicated("belongs to this replica"),
     changed: notReplicated("for the readers of this replica"),
   } satisfies Rest<GroupData, RecordOf<"head">>,
+  StreamMap: {
+    resident: inRecords("stream"),
+    tables: inRecords("tables"),
+    tombstones: inRecords("deletedStreams"),
+    parked: inRecords("totals"),
+    parkedReferences: inRecords("objectTotals"),
+    size: GETTER,
+    parkedBytes: GETTER,
+    isChanging: notReplicated("only set while an entry is applied"),
+    writing: notReplicated("belongs to a table that this replica is writing"),
+    settingsChanges: notReplicated("tells this replica to look for due streams again"),
+  } satisfies Rest<StreamMap>,
   Recoveries: {
     all: inRecords("head"),
     gaps: derived("from the last recovery"),
@@ -103,6 +116,7 @@ export const TABLE_FIELDS: Readonly<Record<string, Readonly<Record<string, Unsto
     nextNumber: GETTER,
     pinsFlushed: notReplicated("an option of the node"),
     hot: notReplicated("when this replica should flush"),
+    fragmented: notReplicated("which streams this replica should repack as a leader"),
     oldestHotMs: notReplicated("when this replica should flush"),
     watermark: GETTER,
   } satisfies Rest<ColdState>,
@@ -125,6 +139,8 @@ export const TABLE_FIELDS: Readonly<Record<string, Readonly<Record<string, Unsto
     modules: inRecords("module"),
     buckets: inRecords("bucketFold"),
     own: INDEX,
+    parkedOwn: inRecords("totals"),
+    ownCount: GETTER,
     due: INDEX,
     failed: INDEX,
     pressing: notReplicated("the leader finds these streams when it checks their limits"),

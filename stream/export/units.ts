@@ -109,6 +109,13 @@ const ROLES: { readonly [N in RecordName]: Role<RecordOf<N>> } = {
   groupLosses: UNNEEDED,
   holds: SUBSCRIPTIONS,
   transfer: UNNEEDED,
+  tables: { labels: () => [LABELS.head] },
+  deletedStreams: { labels: () => [LABELS.head] },
+  totals: UNNEEDED,
+  objectTotals: UNNEEDED,
+  bucketTotals: UNNEEDED,
+  moduleTotals: UNNEEDED,
+  ownModuleTotals: UNNEEDED,
 };
 
 /** A record in some bytes of an export. */

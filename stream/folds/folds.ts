@@ -61,8 +61,9 @@ export class FoldTable {
   /** By digest. */
   readonly modules = new Map<string, Module>();
   readonly buckets = new Map<string, BucketFold>();
-  /** Streams with their own fold. */
+  /** The resident streams with their own fold, and the number of parked ones. */
   readonly own = new Set<Stream>();
+  parkedOwn = 0;
   /** Streams with enough new messages that their state should be stored. */
   readonly due = new Set<Stream>();
   /** Streams whose state should be stored, because a limit is about to delete up to this position. */
@@ -75,7 +76,12 @@ export class FoldTable {
 
   /** Whether any stream can have a fold. */
   get any(): boolean {
-    return this.own.size > 0 || this.buckets.size > 0;
+    return this.ownCount > 0 || this.buckets.size > 0;
+  }
+
+  /** Number of streams with their own fold. */
+  get ownCount(): number {
+    return this.own.size + this.parkedOwn;
   }
 
   /** Size of all modules. */
@@ -99,14 +105,18 @@ export class FoldTable {
     return this.of(stream)?.settings.fold === COMPACTING_FOLD;
   }
 
+  /** Whether a stream has enough new messages that its state should be stored. */
+  isDue(stream: Stream): boolean {
+    const fold = this.of(stream);
+    return fold !== undefined && stream.rare?.folded?.failure === undefined &&
+      !stream.softDeleted &&
+      stream.tail - foldedTo(stream) >= storeAfter(stream, fold) && !isDraft(stream.key);
+  }
+
   /** Updates `due` and `failed`. Call this after changes to the stream or its fold. */
   refresh(stream: Stream): void {
-    const fold = this.of(stream);
     const progress = stream.rare?.folded;
-    const from = foldedTo(stream);
-    const isDue = fold !== undefined && progress?.failure === undefined && !stream.softDeleted &&
-      stream.tail - from >= storeAfter(stream, fold) && !isDraft(stream.key);
-    if (isDue) this.due.add(stream);
+    if (this.isDue(stream)) this.due.add(stream);
     else this.due.delete(stream);
     // Nobody can repair the fold of a deleted stream, which stays as long as its forks do.
     if (progress?.failure !== undefined && !stream.softDeleted) this.failed.add(stream);
@@ -133,9 +143,16 @@ export class FoldTable {
 
   /** Notes that a stream gets or loses its own fold. Call this while the module is in use. */
   countOwn({ bucket: { id } }: Stream, { fold }: FoldSettings, change: 1 | -1): void {
-    if (!this.modules.has(fold)) return;
+    if (this.modules.has(fold)) this.setOwnUses(id, fold, this.ownUses(id, fold) + change);
+  }
+
+  /** How many streams of a bucket have a module as their own fold. */
+  ownUses(id: string, fold: string): number {
+    return this.#ownModules.get(id)?.get(fold) ?? 0;
+  }
+
+  setOwnUses(id: string, fold: string, count: number): void {
     const counts = this.#ownModules.get(id) ?? new Map<string, number>();
-    const count = (counts.get(fold) ?? 0) + change;
     if (count > 0) counts.set(copyText(fold), count);
     else counts.delete(fold);
     if (counts.size > 0) this.#ownModules.set(id, counts);
@@ -168,13 +185,17 @@ export class FoldTable {
     this.#moduleBytes -= module.bytes.length;
   }
 
-  /** Removes the fold of a stream that has ended. */
-  remove(stream: Stream): void {
+  /** Forgets a stream that has ended, or was parked. */
+  unregister(stream: Stream): void {
+    this.own.delete(stream);
     this.due.delete(stream);
     this.pressing.delete(stream);
     this.failed.delete(stream);
+  }
+
+  /** Removes the fold of a stream that has ended. */
+  remove(stream: Stream): void {
     if (stream.rare?.fold === undefined) return;
-    this.own.delete(stream);
     this.countOwn(stream, stream.rare.fold.settings, -1);
     this.release(stream.rare.fold.settings);
   }

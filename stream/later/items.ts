@@ -41,7 +41,7 @@ export function waitingReaders(
   let streams: Map<number, Stream> | undefined;
   return {
     waiting({ isHeld, rows }) {
-      streams ??= new Map(state.streams.values().map((stream) => [stream.index, stream]));
+      streams ??= new Map(state.streams.resident.values().map((stream) => [stream.index, stream]));
       for (const row of rows) {
         const { atMs, index, key, sender, lengthsBytes } = row;
         const stream = streams.get(row.stream), data = textOf(row.data);

@@ -142,7 +142,7 @@ function partsOf(log: StreamLog, from: number): { part: StreamLog; to: number }[
 }
 
 /** Returns the first index for which a condition is true, which must hold for all later ones. */
-function firstOf(count: number, isTrue: (i: number) => boolean): number {
+export function firstOf(count: number, isTrue: (i: number) => boolean): number {
   let low = 0, high = count;
   while (low < high) {
     const middle = (low + high) >>> 1;

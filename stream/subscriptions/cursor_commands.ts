@@ -15,6 +15,7 @@ import { copyText } from "../text.ts";
 import type { StreamKey } from "../types.ts";
 import { configureQueue, type Cursor, CursorSet, isAhead, moveTo, offered } from "./cursor_set.ts";
 import { loseIdleLetters, settleRisks } from "./losses.ts";
+import { newPast } from "./past.ts";
 import { Pattern } from "./pattern.ts";
 import { ackOne, offerOne } from "./queue_commands.ts";
 import { dropStrays, takeOver, unlessLinked } from "./strays.ts";
@@ -37,7 +38,7 @@ export function applyOpenCursors(state: GroupData, command: CommandOf<"open_curs
   const { deadLetters } = cursorSet;
   const hadQueue = cursorSet.queue !== undefined;
   if (cursorSet !== known && command.past !== undefined) {
-    cursorSet.past = { mark: 0, end: state.index, sinceMs: command.past };
+    cursorSet.past = newPast(state, command.past);
   }
   takeOver(state, [wakeStream, parallel?.deadLetters], () => {
     if (cursorSet === known) {
@@ -110,14 +111,14 @@ function cursorSetFor(
   state: GroupData,
   { id, version, home, wakeStream, parallel, past }: CommandOf<"relink_cursors">,
 ): CursorSet | undefined {
-  const { cursorSets, commandVersion, index } = state;
+  const { cursorSets, commandVersion } = state;
   const known = cursorSets.get(id);
   if (known?.version === version) return known;
   if (home === undefined || commandVersion < SINCE.localLinks) return undefined;
   const cursorSet = new CursorSet(copyText(id), version, home);
   cursorSet.wakeStream = wakeStream;
   configureQueue(cursorSet, parallel);
-  if (past !== undefined) cursorSet.past = { mark: 0, end: index, sinceMs: past };
+  if (past !== undefined) cursorSet.past = newPast(state, past);
   takeOver(state, [wakeStream, parallel?.deadLetters], () => cursorSets.put(cursorSet));
   return cursorSet;
 }

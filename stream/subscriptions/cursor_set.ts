@@ -8,6 +8,7 @@ import type { Loss, ParallelSettings } from "../commands.ts";
 import { isDraft } from "../copies/drafts.ts";
 import { offsetAt } from "../gaps.ts";
 import type { Stream } from "../stream.ts";
+import { compareUtf8 } from "../text.ts";
 import type { StreamKey } from "../types.ts";
 import { bucketOf } from "../write/buckets.ts";
 import type { Pattern } from "./pattern.ts";
@@ -33,8 +34,10 @@ export interface Cursor {
 
 /** How far a group has gone through its streams. */
 export interface Past {
-  /** Index of the entry that has created the last of them. */
+  /** Index of the entry that has created the last of them. With `after`, the number of portions. */
   mark: number;
+  /** Since command version 17: the key that the walk has reached. It goes by bucket, then by key. */
+  after: string | undefined;
   /** Index of the entry with the subscription: later streams are new. */
   readonly end: number;
   /** Messages from before this group time don't count. */
@@ -164,14 +167,26 @@ export function pathIn(bucket: string, key: StreamKey): string | undefined {
   return bucketOf(key) === DEFAULT_BUCKET && !id.includes("/") ? id : key;
 }
 
+/** Returns a prefix of all keys in a bucket that a subscription's pattern matches; undefined for none. */
+export function prefixIn({ bucket, pattern }: CursorSet, id: string): string | undefined {
+  if (pattern === undefined) return undefined;
+  // `a/**` also matches `a`.
+  const start = pattern.prefix.replace(/\/$/, "");
+  if (bucket !== "") return bucket === id ? `${id}/${start}` : undefined;
+  if (id === DEFAULT_BUCKET || start === "" || start === id) return `${id}/`;
+  return start.startsWith(`${id}/`) ? start : undefined;
+}
+
 /** Returns a key without its bucket. */
 export function streamIdOf(key: StreamKey): string {
   return key.slice(key.indexOf("/") + 1);
 }
 
 /** Whether a group still has to get to a stream. */
-export function isAhead({ past }: CursorSet, { index }: Stream): boolean {
-  return past !== undefined && index > past.mark && index <= past.end;
+export function isAhead({ past }: CursorSet, { index, key, bucket }: Stream): boolean {
+  if (past === undefined || index > past.end) return false;
+  if (past.after === undefined) return index > past.mark;
+  return (compareUtf8(bucket.id, bucketOf(past.after)) || compareUtf8(key, past.after)) > 0;
 }
 
 /** Puts a stream at the end of the queue. Without new events, it needs no memory. */

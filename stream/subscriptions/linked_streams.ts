@@ -1,8 +1,10 @@
 import type { GroupData } from "../group_data.ts";
 import type { OfferedStream } from "../outcomes.ts";
+import { streamOf } from "../parking/scans.ts";
+import type { Row } from "../parking/table.ts";
 import type { Stream } from "../stream.ts";
 import type { StreamKey } from "../types.ts";
-import { type CursorSet, offered } from "./cursor_set.ts";
+import { type CursorSet, offered, prefixIn } from "./cursor_set.ts";
 import { countMessages, type MessageCounts } from "./message_counts.ts";
 import type { Queue } from "./queue.ts";
 
@@ -25,6 +27,7 @@ export interface LinkedStreams {
 
 /** Number of streams to compare with a pattern for a listing. */
 const SCANNED_MAX = 10_000;
+const PARKED_MAX = 1_000;
 
 /** Returns up to `limit` streams of a subscription in this group. */
 export function linkedStreams(
@@ -61,9 +64,13 @@ export function linkedStreams(
   const { pattern } = cursorSet;
   if (pattern !== undefined && found.size < limit) {
     scanned = 0;
-    for (const stream of state.streams.values()) {
+    for (const stream of state.streams.resident.values()) {
       if (found.size >= limit || ++scanned > SCANNED_MAX) break;
       if (!stream.softDeleted && cursorSet.matches(stream.key)) add(stream);
+    }
+    for (const row of parkedOf(state, cursorSet, prefix).take(PARKED_MAX)) {
+      if (found.size >= limit) break;
+      if (cursorSet.matches(row.key)) add(streamOf(state, row));
     }
   }
   const backlog = cursorSet.queue !== undefined && cursorSet.queue.free.size > 0
@@ -72,6 +79,20 @@ export function linkedStreams(
   // A wake event only needs one stream.
   const more = limit > 1 && { ...countMessages(state, cursorSet), ...failuresIn(cursorSet.queue) };
   return { open: cursorSet.open, streams: [...found.values()], run: backlog, ...more };
+}
+
+/** Yields the parked streams with a prefix that can match the pattern of a subscription. */
+function* parkedOf(
+  state: GroupData,
+  cursorSet: CursorSet,
+  asked: string,
+): Generator<Row, void, void> {
+  if (state.streams.parked === 0) return;
+  for (const { id } of state.buckets.from(cursorSet.bucket).take(SCANNED_MAX)) {
+    const prefix = prefixIn(cursorSet, id);
+    if (prefix?.startsWith(asked)) yield* state.streams.parkedRows({ prefix });
+    else if (prefix && asked.startsWith(prefix)) yield* state.streams.parkedRows({ prefix: asked });
+  }
 }
 
 /** The new events of a subscription in a group. */

@@ -28,7 +28,7 @@ import { Producers } from "../write/producers.ts";
  * purpose: such a row alone must not make the test look away.
  */
 export const MAY_DIFFER: Readonly<Record<string, readonly string[]>> = {
-  Stream: ["footprint", "cachedCursorSets", "exportSeen"],
+  Stream: ["isParked", "footprint", "cachedCursorSets", "exportSeen"],
   RareParts: ["queuedMs"],
   GroupData: [
     "changes",
@@ -41,7 +41,8 @@ export const MAY_DIFFER: Readonly<Record<string, readonly string[]>> = {
     "onReset",
     "changed",
   ],
-  ColdState: ["pinsFlushed", "hot", "oldestHotMs"],
+  ColdState: ["pinsFlushed", "hot", "fragmented", "oldestHotMs"],
+  StreamMap: ["isChanging", "writing", "settingsChanges"],
   Objects: ["added"],
   FoldTable: ["pressing"],
   SubscriptionTable: ["news"],
@@ -65,13 +66,14 @@ const PRIVATE: Readonly<Record<string, string>> = {
   Recoveries: "prefixes",
   SortedList: "compare chunks rankOf lowest",
   StreamLog: "full row first messages below",
+  StreamMap: "state tableBytes tombstoneBytes last",
   SubscriptionTable: "byId footprint",
 };
 
 /** Returns what an object has in private fields, as far as its methods show it. */
 function privateParts(object: object, state: GroupState): unknown {
   const { stampMs, commandVersion, streams } = state;
-  if (object instanceof Bucket) return [object.list("", undefined, Infinity), byName(object.all())];
+  if (object instanceof Bucket) return [object.inOrder(""), byName(object.resident())];
   if (object instanceof BucketTable) {
     return [object.records(), object.tombstones(), object.intents(), object.policyBytes()];
   }

@@ -79,7 +79,7 @@ export function applySet(state: GroupData, command: CommandOf<"set_bucket">): Ou
   const bucket = buckets.obtain(command.bucket);
   if (command.phase === "closed" && bucket.drafts > 0) {
     // Nobody can list drafts, so they must not keep a bucket from being deleted.
-    for (const stream of bucket.all()) if (isDraft(stream.key)) state.endStream(stream);
+    for (const stream of bucket.resident()) if (isDraft(stream.key)) state.endStream(stream);
   }
   bucket.phase = command.phase;
   bucket.version = command.version;

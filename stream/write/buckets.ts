@@ -28,7 +28,7 @@
 
 import type { BucketPhase, BucketPolicy, Retention } from "../commands.ts";
 import { isDraft } from "../copies/drafts.ts";
-import type { Stream } from "../stream.ts";
+import { isResident, type Stream } from "../stream.ts";
 import { compareUtf8, copyText } from "../text.ts";
 
 /** How long the version of a deleted bucket is kept, in ms of group time. */
@@ -99,7 +99,7 @@ export class Bucket {
   inputBytes = 0;
   /** What they store besides data, see `overhead.ts`. */
   overhead = 0;
-  /** All streams and some that have ended. The first `#sorted` ones are sorted by key. */
+  /** The resident streams, and some former ones. The first `#sorted` ones are sorted by key. */
   #members: Stream[] = [];
   #sorted = 0;
   #ended = 0;
@@ -111,6 +111,11 @@ export class Bucket {
   add(stream: Stream): void {
     this.streams++;
     if (isDraft(stream.key)) this.drafts++;
+    this.addMember(stream);
+  }
+
+  /** Adds a stream that has become resident. */
+  addMember(stream: Stream): void {
     const last = this.#members[this.#members.length - 1];
     const inOrder = this.#sorted === this.#members.length &&
       (last === undefined || compareUtf8(last.key, stream.key) < 0);
@@ -125,25 +130,20 @@ export class Bucket {
     this.streams--;
     if (isDraft(stream.key)) this.drafts--;
     if (stream.softDeleted) this.softDeleted--;
+    this.noteDeparture();
+  }
+
+  /** Call this when a stream is no longer resident. */
+  noteDeparture(): void {
     this.#ended++;
-    // Ended streams take memory as long as they are in the list.
+    // Former members take memory as long as they are in the list.
     if (this.#ended * 8 > this.#members.length) this.#tidy();
   }
 
   /**
-   * Returns up to `limit` streams whose keys start with `prefix` and come after `after`, sorted by
-   * their UTF-8 bytes.
+   * Yields the resident streams whose keys start with `prefix` and come after `after`, sorted by their
+   * UTF-8 bytes. Don't change the bucket meanwhile.
    */
-  list(prefix: string, after: string | undefined, limit: number): Stream[] {
-    const listed: Stream[] = [];
-    for (const stream of this.inOrder(prefix, after)) {
-      if (listed.length >= limit) break;
-      if (!stream.softDeleted && !isDraft(stream.key)) listed.push(stream);
-    }
-    return listed;
-  }
-
-  /** Like {@linkcode Bucket.list}, with soft-deleted streams. Don't change the bucket meanwhile. */
   *inOrder(prefix: string, after?: string): Generator<Stream, void, void> {
     if (this.#sorted !== this.#members.length) {
       sortTail(this.#members, this.#sorted, (a, b) => compareUtf8(a.key, b.key));
@@ -152,13 +152,17 @@ export class Bucket {
     for (let i = seek(this.#members, keyOf, prefix, after); i < this.#members.length; i++) {
       const stream = this.#members[i] as Stream; // i < length
       if (!stream.key.startsWith(prefix)) return;
-      if (!stream.ended) yield stream;
+      if (isResident(stream)) yield stream;
     }
   }
 
-  /** Returns all streams in any order. */
-  all(): Stream[] {
-    return this.#members.filter(({ ended }) => !ended);
+  /** Returns the resident streams in any order. */
+  resident(): Stream[] {
+    return this.#members.filter(isResident);
+  }
+
+  residentCount(): number {
+    return this.#members.length - this.#ended;
   }
 
   view(): BucketView {
@@ -178,8 +182,8 @@ export class Bucket {
 
   #tidy(): void {
     const members = this.#members;
-    this.#members = members.filter((stream) => !stream.ended);
-    const tail = members.slice(this.#sorted).filter((stream) => !stream.ended);
+    this.#members = members.filter(isResident);
+    const tail = members.slice(this.#sorted).filter(isResident);
     this.#sorted = this.#members.length - tail.length;
     this.#ended = 0;
   }
@@ -339,20 +343,26 @@ export class BucketTable {
     else this.#changing.add(bucket);
   }
 
-  /** Like {@linkcode Bucket.list}, for open buckets and their ids. */
+  /** Yields the buckets from an id on, sorted by their ids. Don't change the table meanwhile. */
+  *from(id: string, after?: string): Generator<Bucket, void, void> {
+    const listed = this.#inOrder();
+    for (let at = seek(listed, idOf, id, after); at < listed.length; at++) {
+      const bucket = listed[at] as Bucket; // at < length
+      if (this.#buckets.get(bucket.id) === bucket) yield bucket;
+    }
+  }
+
+  /** Returns up to `limit` open buckets whose ids start with `prefix` and come after `after`. */
   list(
     prefix: string,
     after: string | undefined,
     limit: number,
     isWanted: (id: string) => boolean = () => true,
   ): BucketView[] {
-    const listed = this.#inOrder();
     const found: BucketView[] = [];
-    for (let at = seek(listed, idOf, prefix, after); at < listed.length; at++) {
-      const bucket = listed[at] as Bucket; // at < length
+    for (const bucket of this.from(prefix, after)) {
       if (found.length >= limit || !bucket.id.startsWith(prefix)) break;
-      const isThere = this.#buckets.get(bucket.id) === bucket;
-      if (isThere && bucket.phase === "open" && isWanted(bucket.id)) found.push(bucket.view());
+      if (bucket.phase === "open" && isWanted(bucket.id)) found.push(bucket.view());
     }
     return found;
   }

@@ -6,7 +6,7 @@
 
 import { isDraft } from "../copies/drafts.ts";
 import { Heap } from "../heap.ts";
-import { rareOf, type RareParts, type Stream } from "../stream.ts";
+import { isResident, rareOf, type RareParts, type Stream } from "../stream.ts";
 
 /** Limits of the interval between touches, in ms. */
 const COARSE_MS_MIN = 100;
@@ -52,7 +52,7 @@ export class DeadlineQueue {
     if (stream.rare?.queuedMs === NOT_QUEUED && !isKept(stream)) this.add(stream);
   }
 
-  /** Call this when a stream has ended. Otherwise, it would take memory until its deadline. */
+  /** Call this when a stream has ended or was parked. Otherwise, it would take memory until its deadline. */
   remove(stream: Stream): void {
     if (deadlineOf(stream.rare) < Infinity) this.#heapOf(stream).noteEnd();
   }
@@ -85,7 +85,7 @@ class DeadlineHeap {
   noteEnd(): void {
     if (++this.#ended * 8 < this.#heap.size) return;
     this.#ended = 0;
-    this.#heap.keep((stream) => !stream.ended);
+    this.#heap.keep(isResident);
   }
 
   add(stream: Stream): void {
@@ -99,7 +99,7 @@ class DeadlineHeap {
     while (due.length < limit) {
       const top = this.#heap.first;
       if (top === undefined || queuedMs(top) > nowMs) break;
-      if (top.ended || top.softDeleted || isKept(top)) {
+      if (!isResident(top) || top.softDeleted || isKept(top)) {
         this.#heap.shift();
         rareOf(top).queuedMs = NOT_QUEUED;
         continue;

@@ -50,7 +50,6 @@ export function setPosition(stream: Stream, input: string, position: string): nu
   const added = position.length +
     (before === undefined ? INPUT_OVERHEAD_BYTES + input.length : -before.length);
   rare.inputBytes += added;
-  stream.bucket.inputBytes += added;
   return added;
 }
 

@@ -52,7 +52,7 @@ export function setRetention(
 
 /** Sets the limits of a bucket in this group. */
 export function retainBucket(
-  { retention: queue }: GroupData,
+  { retention: queue, streams }: GroupData,
   bucket: Bucket,
   retention: Retention | undefined,
 ): void {
@@ -62,7 +62,8 @@ export function retainBucket(
     return;
   }
   queue.isUsed = true;
-  for (const stream of bucket.all()) queue.refresh(stream, true);
+  if (bucket.streams > 0) streams.settingsChanges++;
+  for (const stream of bucket.resident()) queue.refresh(stream, true);
 }
 
 /** Deletes the oldest messages of streams, unless their limits were removed in the meantime. */

@@ -83,7 +83,7 @@ export class RetentionQueue {
     if (maxAgeSeconds !== undefined && isNew) this.#scheduleCheck(stream, 0);
   }
 
-  /** Removes a stream that has ended. */
+  /** Removes a stream that has ended, or was parked. */
   remove(stream: Stream): void {
     this.#full.delete(stream);
     if (this.#checks.delete(stream)) this.#tidy();
@@ -131,9 +131,7 @@ export class RetentionQueue {
       // The next append adds it again, and so does a stored state or a change to its fold.
       this.#full.delete(stream);
       const { maxBytes = Infinity } = retentionOf(stream) ?? {};
-      const to = endFor(stream, maxBytes);
-      const left = stream.tail - Math.max(to, earliestOf(stream));
-      const isLarge = left > maxBytes * (1 + LARGE_SHARE) && partAt(stream, to)?.isCold === true;
+      const { to, isLarge } = sizeCut(stream, maxBytes);
       const last = { messages: Number.MAX_SAFE_INTEGER, bytesMax: maxBytes };
       add(stream, to, isLarge ? { last } : undefined);
     }
@@ -160,6 +158,37 @@ export class RetentionQueue {
     this.#aging.push(check);
     this.#tidy();
   }
+}
+
+/** Returns the time until a limit deletes messages of a stream; 0 or less if it is due. */
+export function cutInMs(stream: Stream, { dateMs, dateOf }: RetentionClock): number {
+  if (isTooLarge(stream)) return 0;
+  const ageMs = (retentionOf(stream)?.maxAgeSeconds ?? Infinity) * 1_000;
+  const first = ageMs < Infinity ? partAt(stream, earliestOf(stream)) : undefined;
+  if (first === undefined) return Infinity;
+  const oldestMs = first.firstMs === 0
+    ? partAt(stream, olderThan(stream, 1))?.lastMs ?? stream.lastWriteAtMs
+    : Math.min(first.lastMs, first.firstMs + ageMs * LATE_SHARE);
+  return dateOf(oldestMs) + ageMs - dateMs;
+}
+
+/** Whether the size limit of a stream may delete messages now. */
+export function isTooLarge(stream: Stream): boolean {
+  const maxBytes = retentionOf(stream)?.maxBytes ?? Infinity, { log, tail } = stream;
+  if (log === undefined || tail - earliestOf(stream) <= maxBytes) return false;
+  const { to, isLarge } = sizeCut(stream, maxBytes);
+  const isOneMessage = segmentAt(log, to, noneKnown)?.cold?.rowBytes === 0 &&
+    partAt(stream, to)?.to === tail;
+  return to > earliestOf(stream) || isLarge && !isOneMessage;
+}
+
+/** With `isLarge`, much too much remains after `to`, and only an object knows a better place. */
+function sizeCut(stream: Stream, maxBytes: number): { to: number; isLarge: boolean } {
+  const to = endFor(stream, maxBytes), left = stream.tail - Math.max(to, earliestOf(stream));
+  return {
+    to,
+    isLarge: left > maxBytes * (1 + LARGE_SHARE) && partAt(stream, to)?.isCold === true,
+  };
 }
 
 /** Returns where to cut a stream so that at most `maxBytes` remain, but at least one message. */

@@ -1,5 +1,7 @@
 import { isDraft } from "../copies/drafts.ts";
 import type { GroupData } from "../group_data.ts";
+import { sizesOfRow } from "../parking/row.ts";
+import { hasOwnFold, inKeyOrder, streamOf } from "../parking/scans.ts";
 import type { Stream } from "../stream.ts";
 import type { StreamKey } from "../types.ts";
 import { inputBytes } from "./inputs.ts";
@@ -7,6 +9,9 @@ import { keptForForks } from "./overhead.ts";
 
 /** Most streams that are measured at once, which takes about a millisecond. */
 export const MEASURED_MAX = 10_000;
+
+/** A parked stream counts as this many. */
+const ROW_COST = 5;
 
 /** What some streams take for a quota. */
 export interface Measurement {
@@ -27,12 +32,12 @@ export interface Measurement {
  * @param after the `last` of the previous result, or empty
  */
 export function measureStreams(
-  { buckets, folds }: GroupData,
+  state: GroupData,
   id: string,
   prefix: string,
   after: string,
 ): Measurement {
-  const bucket = buckets.get(id);
+  const { buckets, folds } = state, bucket = buckets.get(id);
   if (bucket === undefined) return { bytes: 0, overhead: 0 };
   if (prefix === `${id}/`) {
     const overhead = bucket.overhead + folds.bytesOf(folds.ownModulesIn(id));
@@ -40,17 +45,27 @@ export function measureStreams(
   }
   const sources = new Set<Stream>(), modules = new Set<string>();
   let bytes = 0, overhead = 0, streams = 0, count = 0, last: StreamKey | undefined;
-  for (const stream of bucket.inOrder(prefix, after || undefined)) {
-    const { rare } = stream;
-    if (!stream.softDeleted) {
-      if (!isDraft(stream.key)) streams++;
-      bytes += stream.bytes + inputBytes(stream);
-      overhead += stream.overhead - (rare?.forks ? keptForForks(stream) : 0);
+  const hasModules = folds.bytesOf(folds.ownModulesIn(id)) > 0;
+  for (const found of inKeyOrder(state, bucket, prefix, after || undefined)) {
+    if ("value" in found && !(hasModules && hasOwnFold(found.value))) {
+      const sizes = sizesOfRow(found.value);
+      streams++;
+      bytes += sizes.bytes;
+      overhead += sizes.overhead;
+      count += ROW_COST;
+    } else {
+      const stream = streamOf(state, found), { rare } = stream;
+      if (!stream.softDeleted) {
+        if (!isDraft(stream.key)) streams++;
+        bytes += stream.bytes + inputBytes(stream);
+        overhead += stream.overhead - (rare?.forks ? keptForForks(stream) : 0);
+      }
+      if (rare?.fork?.source.key.startsWith(prefix)) sources.add(rare.fork.source);
+      if (rare?.fold !== undefined) modules.add(rare.fold.settings.fold);
+      count += stream.isParked ? ROW_COST : 1;
     }
-    if (rare?.fork?.source.key.startsWith(prefix)) sources.add(rare.fork.source);
-    if (rare?.fold !== undefined) modules.add(rare.fold.settings.fold);
-    if (++count < MEASURED_MAX) continue;
-    last = stream.key;
+    if (count < MEASURED_MAX) continue;
+    last = found.key;
     break;
   }
   for (const source of sources) overhead += keptForForks(source);

@@ -313,11 +313,19 @@ class SimFile implements DiskFile {
   }
 
   read(into: Uint8Array, position: number): Promise<number> {
-    return this.disk.run("read", this.path, () => {
-      const found = this.inode.bytes.subarray(position, this.inode.length).subarray(0, into.length);
-      into.set(found);
-      return found.length;
-    });
+    return this.disk.run("read", this.path, () => this.#get(into, position));
+  }
+
+  readSync(into: Uint8Array, position: number): number {
+    const failure = this.disk.failing("read", this.path);
+    if (failure) throw failure;
+    return this.#get(into, position);
+  }
+
+  #get(into: Uint8Array, position: number): number {
+    const found = this.inode.bytes.subarray(position, this.inode.length).subarray(0, into.length);
+    into.set(found);
+    return found.length;
   }
 
   write(bytes: Uint8Array, position: number): Promise<void> {

@@ -4,12 +4,15 @@
  * @module
  */
 
+import { crc32 } from "node:zlib";
 import { type Config, configFromInput, type ConfigInput } from "../../node/mod.ts";
 import type { ShardSetup } from "../../shard/mod.ts";
+import { ALWAYS, NEVER } from "../fixtures/parking.ts";
 import { coldPlace, coldSizes } from "./cold_setup.ts";
 import { ADMIN_PORT, CLIENT_PORT } from "./host.ts";
 import { SimNetwork } from "./network.ts";
 import type { Plan } from "./plan.ts";
+import { SimRandom } from "./random.ts";
 
 /** The cluster secret of all nodes, until an operator changes it. */
 export const SECRET = "the secret of all simulated nodes";
@@ -78,4 +81,12 @@ export function withSizes(setup: ShardSetup, plan: Plan): ShardSetup {
     ...cluster && { retainedBytesMax: cluster.retainedBytesMax },
     decodeOwn: true,
   };
+}
+
+/** Has a node park streams never, always or now and then. The id of its process is random. */
+export function withParking(setup: ShardSetup, { variesParking }: Plan): ShardSetup {
+  if (!variesParking) return setup;
+  const random = new SimRandom(crc32(setup.cluster.processId));
+  const sometimes = { ...ALWAYS, idleMs: random.below(500), rowsMin: 1 + random.below(3) };
+  return { ...setup, parking: [NEVER, ALWAYS, ALWAYS, sometimes][random.below(4)] };
 }

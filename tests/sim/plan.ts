@@ -106,6 +106,8 @@ export interface Plan {
   readonly fsync: boolean;
   readonly segmentBytes: number;
   readonly snapshotLogBytesMin: number;
+  /** Whether each start of a node has its own policy for parking streams. */
+  readonly variesParking?: boolean;
   /** With small chunks, a RaftSnapshot takes some time, and several followers may need one. */
   readonly snapshotPieceBytes: number;
   /** Bodies are below, at and far above these limits. */
@@ -320,6 +322,7 @@ function drawCold(
 }
 
 type StorageSetting =
+  | "variesParking"
   | "segmentBytes"
   | "snapshotLogBytesMin"
   | "snapshotPieceBytes"
@@ -331,6 +334,7 @@ function drawStorage(
   random: SimRandom,
 ): Pick<Plan, StorageSetting> {
   return {
+    variesParking: true,
     segmentBytes: oneOf(random, [16, 24, 32, 64]) * 1024,
     snapshotLogBytesMin: oneOf(random, [1, 4, 16, 64]) * 1024,
     snapshotPieceBytes: oneOf(random, [256, 1024, 256 * 1024]),

@@ -24,7 +24,7 @@ import { foldsInThisThread } from "./fold_thread.ts";
 import type { SimHost, SimServer } from "./host.ts";
 import { MachineClock } from "./machine_clock.ts";
 import { SimNetwork } from "./network.ts";
-import { configOf, withSizes } from "./node_setup.ts";
+import { configOf, withParking, withSizes } from "./node_setup.ts";
 import type { Plan } from "./plan.ts";
 import { SimPort } from "./port.ts";
 import { ProcessClock } from "./process_clock.ts";
@@ -462,7 +462,8 @@ export class SimNode implements SimHost {
         tier = setup.backend;
         return { ...withTiming(setup, plan), compressionLevel: levelOf(this.id, this.lives) };
       },
-      tuneShard: (setup) => this.config === undefined ? withSizes(setup, plan) : setup,
+      tuneShard: (setup) =>
+        withParking(this.config === undefined ? withSizes(setup, plan) : setup, plan),
       hooks: {
         onGroup: (group) => {
           process.groups.push(group);

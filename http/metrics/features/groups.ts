@@ -85,6 +85,12 @@ export const GROUP_METRICS: Section = {
     ),
     gauge("ursula_streams", "groups.streams", "Streams on this node."),
     gauge(
+      "ursula_parked_streams",
+      "groups.parked_streams",
+      "Those of them that are parked, and take almost no memory.",
+    ),
+    gauge("ursula_parked_bytes", "groups.parked_bytes", "Size of the tables with parked streams."),
+    gauge(
       "ursula_bucket_bytes",
       "buckets.*",
       "Size of the 100 largest buckets in the groups that this node leads. Add up all nodes.",
@@ -148,6 +154,8 @@ function groupTotals(groups: readonly GroupFacts[], isPlaced: boolean): JsonObje
     hot_bytes: sum(groups, ({ hotBytes }) => hotBytes),
     cold_bytes: sum(groups, ({ coldBytes }) => coldBytes),
     streams: sum(groups, ({ streams }) => streams),
+    parked_streams: sum(groups, ({ parked }) => parked?.streams ?? 0),
+    parked_bytes: sum(groups, ({ parked }) => parked?.bytes ?? 0),
   };
 }
 
@@ -225,5 +233,6 @@ function group(facts: GroupFacts): JsonObject {
     cold_stored_bytes: facts.coldStoredBytes ?? 0,
     cold_objects_lacking: facts.coldLacking,
     streams: facts.streams,
+    parked_streams: facts.parked?.streams ?? 0,
   };
 }

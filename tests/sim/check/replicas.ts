@@ -129,7 +129,11 @@ export class ReplicaChecker {
       for (const state of [group.state, imported]) {
         for (const bucket of state.buckets.records()) {
           if (
-            bucket.overhead !== bucket.all().reduce((sum, one) => sum + overheadOfStream(one), 0)
+            bucket.overhead !==
+              state.streams.values().filter((one) => one.bucket === bucket).reduce(
+                (sum, one) => sum + overheadOfStream(one),
+                0,
+              )
           ) {
             throw new Violation("replicas", `the bucket ${bucket.id} has a wrong overhead`);
           }

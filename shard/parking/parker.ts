@@ -1,0 +1,129 @@
+import { unlessAborted } from "../../storage/cold/mod.ts";
+import {
+  dueInMs,
+  isSelfContained,
+  LOOKAHEAD_MS,
+  ParkingBatch,
+  SINCE,
+  stateBytesOf,
+  type StreamKey,
+} from "../../stream/mod.ts";
+import { TimeSlices } from "../time_slices.ts";
+import type { GroupTables } from "./parts.ts";
+
+/** Most rows of a new table. Sorting their keys and evicting them can't pause. */
+const ROWS_MAX = 2_048;
+
+/** What a row usually takes on the disk, at most. */
+const ROW_BYTES = 200;
+
+/** The first round after a start comes early, because the log has made streams resident again. */
+const FIRST_MS = 5_000;
+
+/** While memory is short: when an open stream is idle, and which part of the streams is worth a table. */
+const SHORT_IDLE_MS = 1_000;
+const SHORT_PART = 1 / 16;
+
+/** While memory is short: the pause after a round that has parked nothing, for each resident stream. */
+const PAUSE_MS_PER_STREAM = 0.25;
+
+/** Moves the idle streams of a replica, and its tombstones, into new tables. */
+export class Parker {
+  readonly #tables: GroupTables;
+  #dueMs: number;
+  #shortDueMs = 0;
+  /** The group's command version at the last round. */
+  #version = Infinity;
+  #rounds: Promise<unknown> = Promise.resolve();
+
+  constructor(tables: GroupTables) {
+    const { clock, policy } = (this.#tables = tables).parts;
+    this.#dueMs = clock.monotonicMs() + Math.min(FIRST_MS, policy.idleMs);
+  }
+
+  isDue(nowMs: number): boolean {
+    const { state, isMemoryShort } = this.#tables.group;
+    if (this.#version < SINCE.parking && state.commandVersion >= SINCE.parking) return true;
+    return nowMs >= this.#dueMs || isMemoryShort && nowMs >= this.#shortDueMs;
+  }
+
+  /** Runs a round, after the one in progress. @param erases whether to write even a single tombstone */
+  run(signal: AbortSignal, erases: boolean = false): Promise<void> {
+    const round = this.#rounds.then(() => this.#round(signal, erases));
+    this.#rounds = round.catch(() => {});
+    return round;
+  }
+
+  /** Resolves when no round is in progress. */
+  async ended(): Promise<void> {
+    await this.#rounds;
+  }
+
+  async #round(signal: AbortSignal, erases: boolean): Promise<void> {
+    const { group, parts: { clock, policy } } = this.#tables, { state, isMemoryShort } = group;
+    const { resident, tombstones } = state.streams, slices = new TimeSlices(clock);
+    let rowsMin = isMemoryShort ? resident.size * SHORT_PART : policy.rowsMin;
+    if (erases && tombstones.size > 0) rowsMin = 0;
+    this.#version = state.commandVersion;
+    this.#dueMs = clock.monotonicMs() + policy.idleMs;
+    this.#shortDueMs = clock.monotonicMs() + PAUSE_MS_PER_STREAM * resident.size;
+    const keys = new Set<StreamKey>();
+    const idleMs = Math.min(policy.idleMs, isMemoryShort ? SHORT_IDLE_MS : Infinity);
+    for (const key of this.#candidates(idleMs)) {
+      if (key !== undefined && keys.add(key).size >= ROWS_MAX) {
+        if (!await this.#write(keys, signal)) return;
+        keys.clear();
+        rowsMin = 0;
+      }
+      if (slices.isOver) await slices.rest();
+      if (signal.aborted || group.state !== state) return;
+    }
+    if (keys.size > 0 && keys.size >= rowsMin) await this.#write(keys, signal);
+  }
+
+  /** Yields undefined for a stream that stays. */
+  *#candidates(idleMs: number): Generator<StreamKey | undefined, void, void> {
+    const { group, parts: { clock } } = this.#tables, { state, watches } = group;
+    const { resident, tombstones } = state.streams, time = group.time.asOf(clock.monotonicMs());
+    // Both can grow faster than they are written.
+    yield* tombstones.values().take(tombstones.size);
+    for (const stream of resident.values().take(resident.size)) {
+      const { key, closed, lastWriteAtMs, rare } = stream;
+      const usedMs = Math.max(closed ? 0 : lastWriteAtMs, rare?.touchedMs ?? 0);
+      const isIdle = time.nowMs - usedMs >= idleMs && isSelfContained(state, stream) &&
+        !watches.extendsTtlOf(key) && dueInMs(state, stream, time) > 2 * LOOKAHEAD_MS;
+      yield isIdle ? key : undefined;
+    }
+  }
+
+  /** Returns false if no table can be written now. */
+  async #write(keys: ReadonlySet<StreamKey>, signal: AbortSignal): Promise<boolean> {
+    const tables = this.#tables;
+    if (!tables.hasRoomFor(keys.size * ROW_BYTES) || !await this.#mayPark(signal)) return false;
+    const { state } = tables.group, batch = new ParkingBatch(state, keys);
+    try {
+      await tables.write({
+        rows: batch.keys.values().map((key) => batch.rowOf(key)),
+        commit(table) {
+          // mark: idle streams are parked
+          const before = stateBytesOf(state);
+          batch.commit(table);
+          tables.noteUnsaved(before - stateBytesOf(state) + (table?.memoryBytes ?? 0));
+        },
+      }, signal);
+    } finally {
+      batch.close();
+    }
+    this.#shortDueMs = 0;
+    return true;
+  }
+
+  /** A leader begins the command version for parking, unless that has to wait for an upgrade. */
+  async #mayPark(signal: AbortSignal): Promise<boolean> {
+    const { group } = this.#tables, { versions, core } = group;
+    if (group.leads && versions.mayBegin(SINCE.parking, core.membership, [])) {
+      await unlessAborted(versions.use(SINCE.parking, true, group), signal);
+    }
+    return group.state.commandVersion >= SINCE.parking;
+  }
+}

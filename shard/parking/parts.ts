@@ -1,0 +1,135 @@
+/**
+ * What the jobs in this folder share.
+ *
+ * @module
+ */
+
+import { Buffer } from "node:buffer";
+import type { Group } from "../../group/mod.ts";
+import type { Clock, LogLine, Random } from "../../io/mod.ts";
+import {
+  BLOCK_BYTES,
+  TABLE_ID_LENGTH,
+  TableEncoder,
+  type TableStore,
+} from "../../storage/tables/mod.ts";
+import { type ParkedTable, type Row, stateBytesOf } from "../../stream/mod.ts";
+import type { DiskRoom } from "../load/disk.ts";
+import type { RaftSnapshotScheduler } from "../replication/raft_snapshot_scheduler.ts";
+import { TimeSlices } from "../time_slices.ts";
+
+/** When a replica parks streams. Only tests change this. */
+export interface ParkingPolicy {
+  /** How often to look for idle streams, and how long after its last write an open stream is idle. */
+  readonly idleMs: number;
+  /** Fewer streams aren't worth a table. */
+  readonly rowsMin: number;
+  /** From this part of the limit for the state on, memory is _short_, and streams are parked early. */
+  readonly shortPart: number;
+  readonly blockBytes: number;
+}
+
+export const PARKING_POLICY: ParkingPolicy = {
+  idleMs: 5 * 60_000,
+  rowsMin: 32,
+  shortPart: 1 / 2,
+  blockBytes: BLOCK_BYTES,
+};
+
+/** A RaftSnapshot is due once it saves this part of its own size, in memory at a start or on the disk. */
+const UNSAVED_PART = 1 / 4;
+
+export interface ParkingParts {
+  readonly policy: ParkingPolicy;
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly log: LogLine;
+  /** Undefined in memory mode. */
+  readonly disk: DiskRoom | undefined;
+}
+
+/** What goes into a new table. */
+export interface TableContent {
+  /** In order. Undefined only allows a pause. */
+  readonly rows: Iterable<Row | undefined>;
+  /** By default, the number of tombstones. */
+  readonly deletions?: number;
+  /** Gives the table to the state; undefined if it would have no rows. */
+  readonly commit: (table: ParkedTable | undefined) => void;
+}
+
+/** A replica, with the place for its tables. */
+export class GroupTables {
+  readonly group: Group;
+  readonly parts: ParkingParts;
+  /** The tables whose deletions `--erase-interval` has to carry out. */
+  readonly unerased: WeakSet<ParkedTable> = new WeakSet();
+  readonly #store: TableStore;
+  readonly #scheduler: RaftSnapshotScheduler | undefined;
+  #unsavedBytes = 0;
+
+  constructor(
+    group: Group,
+    store: TableStore,
+    scheduler: RaftSnapshotScheduler | undefined,
+    parts: ParkingParts,
+  ) {
+    this.group = group;
+    this.parts = parts;
+    this.#store = store;
+    this.#scheduler = scheduler;
+  }
+
+  /** Whether a file of this size leaves the journal enough room, also if other shards write one. */
+  hasRoomFor(bytes: number): boolean {
+    const { freeBytes = Infinity, freeBytesMin = 0 } = this.parts.disk ?? {};
+    return freeBytes - freeBytesMin / 2 > 2 * bytes;
+  }
+
+  /** Writes a table in time slices. Gives up if a RaftSnapshot replaces the state meanwhile. */
+  async write({ rows, deletions, commit }: TableContent, signal: AbortSignal): Promise<void> {
+    const { group, parts: { clock, random, policy } } = this, { state } = group;
+    const id = Buffer.from(random.bytes(TABLE_ID_LENGTH / 2)).toString("hex");
+    const file = this.#store.create(group.id, id),
+      encoder = new TableEncoder(id, policy.blockBytes);
+    const slices = new TimeSlices(clock);
+    try {
+      for (const row of rows) {
+        const block = row && encoder.add(row);
+        if (block !== undefined) await file.append(block);
+        if (slices.isOver) await slices.rest();
+        if (signal.aborted || group.state !== state) return;
+      }
+      if (encoder.rowCount === 0) return commit(undefined);
+      await file.append(encoder.end(deletions ?? encoder.tombstones));
+      const table = await file.finish();
+      if (group.state === state) commit(table);
+    } finally {
+      await file.close();
+    }
+  }
+
+  /** Notes memory that a start would need again, or files that only the last RaftSnapshot still needs. */
+  noteUnsaved(bytes: number): void {
+    const { state } = this.group;
+    this.#unsavedBytes += bytes;
+    const snapshotBytes = stateBytesOf(state) - state.streams.parkedBytes + state.hotFootprint;
+    if (this.#unsavedBytes <= UNSAVED_PART * snapshotBytes) return;
+    this.#unsavedBytes = 0;
+    this.#scheduler?.saveTables(this.group);
+  }
+
+  /** Has the rows of all streams removed whose tombstones are written. */
+  erase(): void {
+    for (const table of this.group.state.streams.tables) {
+      if (table.deletions > 0) this.unerased.add(table);
+    }
+    // The last RaftSnapshot can still name tables that were merged since.
+    if (this.#unsavedBytes > 0) this.noteUnsaved(Infinity);
+  }
+
+  /** Deletes the tables that nothing needs any more. */
+  sweep(): Promise<void> | undefined {
+    return this.#store.sweep(this.group.id, () => this.group.state.streams.tables);
+  }
+}

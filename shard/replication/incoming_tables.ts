@@ -1,0 +1,38 @@
+import { Buffer } from "node:buffer";
+import { type NewTable, TABLE_ID_LENGTH, type TableStore } from "../../storage/tables/mod.ts";
+import type { ParkedTable } from "../../stream/mod.ts";
+
+/** Stores the tables that arrive with a RaftSnapshot, one after the other, and holds them until it closes. */
+export class IncomingTables {
+  readonly store: TableStore;
+  readonly #group: number;
+  readonly #files: NewTable[] = [];
+  readonly #finished: ParkedTable[] = [];
+  #id: string | undefined;
+
+  constructor(store: TableStore, group: number) {
+    this.store = store;
+    this.#group = group;
+  }
+
+  /** @param step the id of a table, followed by its next bytes */
+  async append(step: Uint8Array): Promise<void> {
+    const id = Buffer.from(step.subarray(0, TABLE_ID_LENGTH)).toString();
+    if (id !== this.#id) {
+      await this.finish();
+      this.#files.push(this.store.create(this.#group, this.#id = id));
+    }
+    await this.#files.at(-1)?.append(step.subarray(TABLE_ID_LENGTH));
+  }
+
+  /** Returns all tables so far, once they are durable. */
+  async finish(): Promise<readonly ParkedTable[]> {
+    const last = this.#files[this.#finished.length];
+    if (last !== undefined) this.#finished.push(await last.finish());
+    return this.#finished;
+  }
+
+  async close(): Promise<void> {
+    await Promise.all(this.#files.splice(0).map((file) => file.close()));
+  }
+}

@@ -1,0 +1,44 @@
+/**
+ * The Bloom filter of a block. The hash and the probes are part of the format.
+ *
+ * @module
+ */
+
+/** About 0.4 % of absent names pass a filter. */
+const BITS_PER_NAME = 12;
+const PROBES = 7;
+
+/** FNV-1a of a name's UTF-16 code units. */
+export function hashOf(name: string): number {
+  let hash = 0x811c9dc5;
+  for (let i = 0; i < name.length; i++) hash = Math.imul(hash ^ name.charCodeAt(i), 0x01000193);
+  return hash;
+}
+
+/** Returns a filter that has these hashes. */
+export function filterOf(hashes: readonly number[]): Uint8Array {
+  const filter = new Uint8Array(Math.ceil(hashes.length * BITS_PER_NAME / 8));
+  for (const hash of hashes) {
+    for (let probe = 0; probe < PROBES; probe++) {
+      const bit = bitOf(hash, probe, filter.length);
+      filter[bit >>> 3] = (filter[bit >>> 3] ?? 0) | 1 << (bit & 7);
+    }
+  }
+  return filter;
+}
+
+/** Whether the filter in a part of `bytes` may have a hash. */
+export function passes(bytes: Uint8Array, start: number, length: number, hash: number): boolean {
+  for (let probe = 0; probe < PROBES; probe++) {
+    const bit = bitOf(hash, probe, length);
+    if (((bytes[start + (bit >>> 3)] ?? 0) & 1 << (bit & 7)) === 0) return false;
+  }
+  return true;
+}
+
+function bitOf(hash: number, probe: number, filterBytes: number): number {
+  let mixed = hash + Math.imul(probe, 0x9e3779b9);
+  mixed = Math.imul(mixed ^ mixed >>> 16, 0x85ebca6b);
+  mixed = Math.imul(mixed ^ mixed >>> 13, 0xc2b2ae35);
+  return ((mixed ^ mixed >>> 16) >>> 1) % (8 * filterBytes);
+}

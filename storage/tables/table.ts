@@ -1,0 +1,261 @@
+import { Buffer } from "node:buffer";
+import { crc32 } from "node:zlib";
+import { DiskError, type DiskFile } from "../../io/mod.ts";
+import { Recent } from "../../io/recent.ts";
+import { type ParkedTable, type Row, SUMMARY_BYTES, TableDamaged } from "../../stream/mod.ts";
+import { decompressBlock } from "../cold/compression.ts";
+import { hashOf, passes } from "./filter.ts";
+import { ENTRY, FOOTER, ROW_HEAD_BYTES, TABLE_VERSION } from "./format.ts";
+
+/** Where the bytes of a table are. */
+export interface TableFile extends Pick<DiskFile, "read" | "readSync" | "size" | "close"> {
+  /** Set if they are in memory. */
+  readonly memoryBytes?: number;
+}
+
+/** Recently used blocks, decompressed. */
+export type BlockCache = Recent<Buffer>;
+
+const CACHE_BYTES = 1 << 20;
+const CACHE_ENTRY_BYTES = 400;
+
+/** Size of the parts in which a whole table is read. */
+const CHUNK_BYTES = 256 << 10;
+
+/** Memory for an open table, and for each block its place in the index and in a `DueScan`. */
+const TABLE_BYTES = 1_000;
+const BLOCK_PLACE_BYTES = 12;
+
+export function newBlockCache(): BlockCache {
+  return new Recent(CACHE_BYTES);
+}
+
+/** Reads a table, see `format.ts`. Its index stays in memory as it is stored. */
+export class Table implements ParkedTable {
+  readonly id: string;
+  readonly rowCount: number;
+  readonly blockCount: number;
+  readonly deletions: number;
+  readonly fileBytes: number;
+  readonly memoryBytes: number;
+  damage: TableDamaged | undefined = undefined;
+  holds = 0;
+  readonly #path: string;
+  readonly #cache: BlockCache;
+  /** With the footer. */
+  readonly #index: Buffer;
+  /** Where each block has its entry in the index. */
+  readonly #entries: Uint32Array;
+  #file: TableFile | undefined;
+
+  private constructor(id: string, path: string, file: TableFile, cache: BlockCache, index: Buffer) {
+    const footer = index.length - FOOTER.end, entries: number[] = [];
+    for (let at = 0; at < footer;) {
+      entries.push(at);
+      at += ENTRY.key + index.readUInt16LE(at + ENTRY.keyBytes) +
+        index.readUInt32LE(at + ENTRY.filterBytes);
+    }
+    this.id = id;
+    this.rowCount = index.readUIntLE(footer + FOOTER.rows, 6);
+    this.blockCount = entries.length;
+    this.deletions = index.readUIntLE(footer + FOOTER.deletions, 6);
+    this.fileBytes = index.readUIntLE(footer + FOOTER.index, 6) + index.length;
+    this.memoryBytes = TABLE_BYTES + index.length + BLOCK_PLACE_BYTES * entries.length +
+      (file.memoryBytes ?? 0);
+    this.#path = path;
+    this.#file = file;
+    this.#cache = cache;
+    this.#index = index;
+    this.#entries = Uint32Array.from(entries);
+  }
+
+  /** Reads the index. @param path for errors @throws TableDamaged, and closes the file then */
+  static async open(id: string, path: string, file: TableFile, cache: BlockCache): Promise<Table> {
+    try {
+      const size = await file.size(), footer = Buffer.alloc(FOOTER.end);
+      await file.read(footer, Math.max(0, size - FOOTER.end));
+      const start = footer.readUIntLE(FOOTER.index, 6);
+      if (start > size - FOOTER.end) throw new TableDamaged(`${path}: the footer is damaged`);
+      const index = Buffer.alloc(size - start);
+      await file.read(index, start);
+      if (crc32(index.subarray(0, -4), crc32(id)) !== footer.readUInt32LE(FOOTER.crc)) {
+        throw new TableDamaged(`${path}: the index is damaged`);
+      }
+      const version = footer.readUInt16LE(FOOTER.version);
+      if (version === TABLE_VERSION) return new Table(id, path, file, cache, index);
+      throw new Error(
+        `${path}: has format version ${version}, but this version of Ursula reads ${TABLE_VERSION}`,
+      );
+    } catch (error) {
+      file.close();
+      throw error;
+    }
+  }
+
+  mayHave(name: string): boolean {
+    return this.#passes(this.blockAt(name), name);
+  }
+
+  find(key: string): Uint8Array | undefined {
+    const block = this.blockAt(key);
+    const row = this.#passes(block, key) ? this.rowsOf(block, key).next().value : undefined;
+    return row?.key === key ? row.value : undefined;
+  }
+
+  blockAt(key: string): number {
+    const { bytes } = soughtFor(key), index = this.#index;
+    let low = 0, high = this.blockCount;
+    while (low < high) {
+      const middle = (low + high) >>> 1, at = this.#entryOf(middle);
+      if (isBefore(index, at + ENTRY.key, index.readUInt16LE(at + ENTRY.keyBytes), bytes)) {
+        low = middle + 1;
+      } else high = middle;
+    }
+    return low;
+  }
+
+  lastKeyOf(block: number): string {
+    const at = this.#entryOf(block), length = this.#index.readUInt16LE(at + ENTRY.keyBytes);
+    return this.#index.toString("utf8", at + ENTRY.key, at + ENTRY.key + length);
+  }
+
+  summaryOf(block: number): Uint8Array {
+    return partOf(this.#index, this.#entryOf(block) + ENTRY.summary, SUMMARY_BYTES);
+  }
+
+  /** Where a block begins in the file. After the last one, this is the index. */
+  positionOf(block: number): number {
+    if (block >= this.blockCount) return this.fileBytes - this.#index.length;
+    return this.#index.readUIntLE(this.#entryOf(block) + ENTRY.position, 6);
+  }
+
+  *rowsOf(block: number, from: string = ""): Generator<Row, undefined, void> {
+    const rows = this.#load(block), { bytes } = soughtFor(from);
+    for (let at = 0, skips = true; at < rows.length;) {
+      const start = at + ROW_HEAD_BYTES, end = start + rows.readUInt16LE(at);
+      at = end + rows.readUInt32LE(at + 2);
+      skips &&= isBefore(rows, start, end - start, bytes);
+      if (!skips) {
+        yield { key: rows.toString("utf8", start, end), value: partOf(rows, end, at - end) };
+      }
+    }
+  }
+
+  async *chunks(): AsyncGenerator<Uint8Array, void, void> {
+    for (let block = 0; block < this.blockCount;) {
+      const start = this.positionOf(block);
+      let next = block + 1;
+      while (next < this.blockCount && this.positionOf(next + 1) - start <= CHUNK_BYTES) next++;
+      const chunk = await this.#read(start, this.positionOf(next) - start);
+      for (; block < next; block++) this.#verify(block, chunk, this.positionOf(block) - start);
+      yield chunk;
+    }
+    for (let at = 0; at < this.#index.length; at += CHUNK_BYTES) {
+      const known = this.#index.subarray(at, at + CHUNK_BYTES);
+      const start = this.positionOf(this.blockCount) + at,
+        chunk = await this.#read(start, known.length);
+      if (!known.equals(chunk)) this.#fail(start, "the index has changed");
+      yield chunk;
+    }
+  }
+
+  close(): void {
+    this.#file?.close();
+    this.#file = undefined;
+  }
+
+  #entryOf(block: number): number {
+    return this.#entries[block] as number; // in bounds by contract
+  }
+
+  #passes(block: number, name: string): boolean {
+    if (block === this.blockCount) return false;
+    const index = this.#index, at = this.#entryOf(block);
+    const start = at + ENTRY.key + index.readUInt16LE(at + ENTRY.keyBytes);
+    return passes(index, start, index.readUInt32LE(at + ENTRY.filterBytes), soughtFor(name).hash);
+  }
+
+  #load(block: number): Buffer {
+    const name = `${block} ${this.id}`, cached = this.#cache.get(name);
+    if (cached !== undefined) return cached;
+    const at = this.#entryOf(block), start = this.positionOf(block);
+    const stored = new Uint8Array(this.#index.readUInt32LE(at + ENTRY.storedBytes));
+    try {
+      this.#openFile().readSync(stored, start);
+    } catch (error) {
+      this.#failRead(start, error);
+    }
+    this.#verify(block, stored, 0);
+    const length = this.#index.readUInt32LE(at + ENTRY.bytes);
+    const data = length === stored.length ? stored : decompressBlock(stored, length);
+    if (data === undefined) this.#fail(start, "a block can't be decompressed");
+    const rows = Buffer.from(data.buffer, data.byteOffset, length);
+    this.#cache.set(name, rows, length + CACHE_ENTRY_BYTES);
+    return rows;
+  }
+
+  async #read(start: number, length: number): Promise<Uint8Array> {
+    const bytes = new Uint8Array(length);
+    await this.#openFile().read(bytes, start).catch((error) => this.#failRead(start, error));
+    return bytes;
+  }
+
+  /** A short read leaves zeros, so this notices it, too. */
+  #verify(block: number, bytes: Uint8Array, start: number): void {
+    const at = this.#entryOf(block), length = this.#index.readUInt32LE(at + ENTRY.storedBytes);
+    if (crc32(partOf(bytes, start, length)) === this.#index.readUInt32LE(at + ENTRY.crc)) return;
+    this.#fail(this.positionOf(block), "the checksum of a block is wrong");
+  }
+
+  /** Work on a state that a RaftSnapshot has replaced can outlast its tables. */
+  #openFile(): TableFile {
+    if (this.#file === undefined) throw new TableDamaged(`${this.#path}: the table is closed`);
+    return this.#file;
+  }
+
+  #failRead(position: number, error: unknown): never {
+    if (error instanceof DiskError) this.#fail(position, error.message);
+    throw error;
+  }
+
+  #fail(position: number, detail: string): never {
+    throw this.damage = new TableDamaged(`${this.#path}: damaged at byte ${position}: ${detail}`);
+  }
+}
+
+/** A file with these bytes. */
+export function fileOf(bytes: Uint8Array): TableFile {
+  const readSync = (into: Uint8Array, position: number): number => {
+    const part = bytes.subarray(position, position + into.length);
+    into.set(part);
+    return part.length;
+  };
+  return {
+    memoryBytes: bytes.length,
+    readSync,
+    read: (into, position) => Promise.resolve(readSync(into, position)),
+    size: () => Promise.resolve(bytes.length),
+    close() {},
+  };
+}
+
+/** The last name that was looked up, because each table of a group is asked for it. */
+let sought: { name: string; bytes: Uint8Array; hash: number } | undefined;
+
+function soughtFor(name: string): NonNullable<typeof sought> {
+  if (sought?.name !== name) sought = { name, bytes: Buffer.from(name), hash: hashOf(name) };
+  return sought;
+}
+
+/** Whether a part of `bytes` sorts before a key. For short keys, this is faster than a native call. */
+function isBefore(bytes: Uint8Array, start: number, length: number, key: Uint8Array): boolean {
+  for (let i = 0; i < length && i < key.length; i++) {
+    const difference = (bytes[start + i] ?? 0) - (key[i] ?? 0);
+    if (difference !== 0) return difference < 0;
+  }
+  return length < key.length;
+}
+
+function partOf({ buffer, byteOffset }: Uint8Array, start: number, length: number): Uint8Array {
+  return new Uint8Array(buffer, byteOffset + start, length);
+}

@@ -1,0 +1,122 @@
+/**
+ * Finds the parked streams that a leader has to expire, trim or fold. Once they are resident, the usual
+ * queues do that.
+ *
+ * @module
+ */
+
+import type { GroupData } from "../group_data.ts";
+import type { Stream } from "../stream.ts";
+import type { Bucket } from "../write/buckets.ts";
+import { deadlineOf } from "../write/deadlines.ts";
+import { cutInMs, type RetentionClock } from "../write/retention_queue.ts";
+import { lowerBound, SUMMARY, upperBound } from "./summary.ts";
+import { type ParkedTable, TableDamaged } from "./table.ts";
+
+/** Streams are loaded this long before they are due. */
+export const LOOKAHEAD_MS = 2_000;
+
+const DAMAGE_RETRY_MS = 60_000;
+
+/** Returns the time until the leader has to do something for a stream; 0 or less if it has to now. */
+export function dueInMs({ folds }: GroupData, stream: Stream, clock: RetentionClock): number {
+  if (folds.any && folds.isDue(stream)) return 0;
+  const nowMs = stream.rare?.expiresAtMs === undefined ? clock.nowMs : clock.dateMs;
+  return Math.min(deadlineOf(stream.rare) - nowMs, cutInMs(stream, clock));
+}
+
+/** When to look at a table and at each of its blocks again, in group time. */
+interface Schedule {
+  nextMs: number;
+  readonly blocks: Float64Array;
+}
+
+/** Remembers when the blocks of a state's tables are due. */
+export class DueScan {
+  readonly #state: GroupData;
+  #schedules = new WeakMap<ParkedTable, Schedule>();
+  #settingsChanges = 0;
+  /** The most that group time was ahead of the date, as far as the schedules rely on that. */
+  #aheadMs = -Infinity;
+
+  constructor(state: GroupData) {
+    this.#state = state;
+  }
+
+  /** Loads due streams, and yields those of each block. The caller can pause or stop at any time. */
+  *load(clock: RetentionClock): Generator<readonly Stream[], void, void> {
+    const { streams } = this.#state, untilMs = clock.nowMs + LOOKAHEAD_MS;
+    this.#dropOutdated(clock);
+    for (const table of streams.tables) {
+      const schedule = this.#scheduleOf(table), { blocks } = schedule;
+      if (schedule.nextMs > untilMs) continue;
+      let nextMs = Infinity;
+      for (let block = 0; block < blocks.length; block++) {
+        if ((blocks[block] ?? 0) <= untilMs) {
+          if (!streams.tables.includes(table)) return;
+          const loaded: Stream[] = [];
+          blocks[block] = clock.nowMs + this.#visit(table, block, clock, loaded);
+          yield loaded;
+        }
+        nextMs = Math.min(nextMs, blocks[block] ?? 0);
+      }
+      schedule.nextMs = nextMs;
+    }
+  }
+
+  #dropOutdated({ nowMs, dateMs }: RetentionClock): void {
+    const { settingsChanges } = this.#state.streams, aheadMs = nowMs - dateMs;
+    this.#aheadMs = Math.max(this.#aheadMs, aheadMs);
+    if (settingsChanges === this.#settingsChanges && aheadMs > this.#aheadMs - LOOKAHEAD_MS) return;
+    this.#schedules = new WeakMap();
+    this.#settingsChanges = settingsChanges;
+    this.#aheadMs = aheadMs;
+  }
+
+  #scheduleOf(table: ParkedTable): Schedule {
+    const schedule = this.#schedules.get(table) ??
+      { nextMs: 0, blocks: new Float64Array(table.blockCount) };
+    this.#schedules.set(table, schedule);
+    return schedule;
+  }
+
+  /** Returns the time until the next stream of the block can be due. */
+  #visit(table: ParkedTable, block: number, clock: RetentionClock, loaded: Stream[]): number {
+    const { buckets, streams } = this.#state, bucket = buckets.of(table.lastKeyOf(block));
+    if (bucket === undefined) return Infinity;
+    const blockMs = this.#boundOf(table.summaryOf(block), bucket, clock);
+    if (blockMs > LOOKAHEAD_MS) return blockMs;
+    let nextMs = Infinity;
+    try {
+      for (const { key, value } of table.rowsOf(block)) {
+        let waitMs = this.#boundOf(value, bucket, clock);
+        if (waitMs <= LOOKAHEAD_MS) {
+          // A resident stream gets a row in a new table when it is parked again.
+          const stream = streams.peek(key);
+          waitMs = stream?.isParked ? dueInMs(this.#state, stream, clock) : Infinity;
+        }
+        const stream = waitMs <= LOOKAHEAD_MS ? streams.load(key) : undefined;
+        if (stream === undefined) nextMs = Math.min(nextMs, waitMs);
+        else loaded.push(stream);
+      }
+    } catch (error) {
+      if (error instanceof TableDamaged) return DAMAGE_RETRY_MS;
+      throw error;
+    }
+    return nextMs;
+  }
+
+  /** Returns a lower bound of {@linkcode dueInMs} for the streams with a summary. */
+  #boundOf(summary: Uint8Array, { id, retention }: Bucket, clock: RetentionClock): number {
+    const { maxBytes = Infinity, maxAgeSeconds = Infinity } = retention ?? {};
+    const fold = this.#state.folds.buckets.get(id)?.settings;
+    if (fold && upperBound(summary, SUMMARY.unfoldedBytes) >= fold.storeEvery) return 0;
+    if (upperBound(summary, SUMMARY.limitedBytes) > maxBytes) return 0;
+    const ageMs = 1_000 * Math.min(maxAgeSeconds, lowerBound(summary, SUMMARY.maxAge));
+    return Math.min(
+      1_000 * lowerBound(summary, SUMMARY.idleUntil) - clock.nowMs,
+      1_000 * lowerBound(summary, SUMMARY.expiresAt) - clock.dateMs,
+      clock.dateOf(1_000 * lowerBound(summary, SUMMARY.oldestAt)) + ageMs - clock.dateMs,
+    );
+  }
+}

@@ -1,0 +1,88 @@
+/**
+ * What an export says about parked streams. An import recounts the streams that it reads, and never
+ * reads the parked ones, so the export also has the _totals_ of everything that streams count for.
+ * Without them, objects of parked streams would look unused, and be deleted.
+ *
+ * @module
+ */
+
+import type { ImportOptions } from "../export/import.ts";
+import { damaged } from "../export/layout.ts";
+import { type Item, recordOf, type RecordReaders, recordsOf } from "../export/records.ts";
+import type { GroupData } from "../group_data.ts";
+
+/** The tables and tombstones of this replica, and the totals. Nothing unless it has tables. */
+export function parkedItems(state: GroupData): Item[] {
+  const { tables, tombstones } = state.streams;
+  if (tables.length === 0) return [];
+  return [
+    ...recordsOf("tables", {}, tables.map(({ id }) => id)),
+    ...recordsOf("deletedStreams", {}, tombstones),
+    ...totalItems(state),
+  ];
+}
+
+/** These are the same on all replicas. */
+export function totalItems({ streams, buckets, folds, cold }: GroupData): Item[] {
+  const used = Iterator.from(cold.objects.all()).filter(({ references }) => references > 0);
+  const own = Iterator.from(buckets.records()).flatMap(({ id: bucket }) =>
+    [...folds.ownModulesIn(bucket)].sort()
+      .map((digest) => ({ bucket, digest, uses: folds.ownUses(bucket, digest) }))
+  );
+  const modules = Array.from(folds.modules, ([digest, { uses }]) => ({ digest, uses }));
+  return [
+    recordOf("totals", { streams: streams.size, ownFolds: folds.ownCount }),
+    ...recordsOf("objectTotals", {}, used),
+    ...recordsOf("bucketTotals", {}, buckets.records()),
+    ...recordsOf("moduleTotals", {}, modules),
+    ...recordsOf("ownModuleTotals", {}, own),
+  ];
+}
+
+type Readers = Pick<
+  RecordReaders,
+  "tables" | "deletedStreams" | "totals" | Extract<keyof RecordReaders, `${string}Totals`>
+>;
+
+/** Reads these records, and applies them once the resident streams are counted. */
+export class ParkedReader {
+  readonly readers: Readers;
+  readonly #state: GroupData;
+  readonly #ids: string[] = [];
+  readonly #totals: (() => void)[] = [];
+
+  constructor(state: GroupData) {
+    const { streams, buckets, folds, cold: { objects } } = this.#state = state;
+    const later = <R>(apply: (row: R) => void) => ({ rows }: { readonly rows: readonly R[] }) =>
+      this.#totals.push(() => rows.forEach(apply));
+    this.readers = {
+      tables: ({ rows }) => this.#ids.push(...rows),
+      deletedStreams: ({ rows }) => rows.forEach((key) => streams.addTombstone(key)),
+      totals: (all) =>
+        this.#totals.push(() => {
+          streams.parked = all.streams - streams.resident.size;
+          folds.parkedOwn = all.ownFolds - folds.own.size;
+        }),
+      objectTotals: later((use) => streams.parkedReferences += objects.setUse(use)),
+      bucketTotals: later(({ id, ...totals }) => Object.assign(known(buckets.get(id)), totals)),
+      moduleTotals: later(({ digest, uses }) => known(folds.modules.get(digest)).uses = uses),
+      ownModuleTotals: later(({ bucket, digest, uses }) => folds.setOwnUses(bucket, digest, uses)),
+    };
+  }
+
+  /** @throws Error if a table is missing or damaged */
+  async finish(openTable: ImportOptions["openTable"]): Promise<void> {
+    for (const apply of this.#totals) apply();
+    const tables = [];
+    for (const id of this.#ids) {
+      if (openTable === undefined) throw damaged(`the table ${id} is missing`);
+      tables.push(await openTable(id));
+    }
+    this.#state.streams.setTables(tables.filter((table) => table !== undefined));
+  }
+}
+
+function known<T>(value: T | undefined): T {
+  if (value === undefined) throw damaged("totals of an unknown bucket or module");
+  return value;
+}

@@ -1,0 +1,47 @@
+/**
+ * Which streams must stay resident. A stream that is loaded again is another object, so nothing may
+ * still refer to the old one. And a command that walks the resident streams must not miss one that it
+ * would change.
+ *
+ * @module
+ */
+
+import { SINCE } from "../codec/codec.ts";
+import { isDraft } from "../copies/drafts.ts";
+import type { GroupData } from "../group_data.ts";
+import type { Stream } from "../stream.ts";
+import { type CursorSet, isAhead } from "../subscriptions/cursor_set.ts";
+
+/** Most ranges, producers and inputs of a parked stream, because each read of it decodes them all. */
+const PARTS_MAX = 1_024;
+
+/** Whether a resident stream can be parked now. */
+export function canPark(state: GroupData, stream: Stream): boolean {
+  return state.commandVersion >= SINCE.parking && isSelfContained(state, stream);
+}
+
+/** Like {@linkcode canPark}, but also before the group uses the command version for it. */
+export function isSelfContained(
+  { streams, folds, cursorSets }: GroupData,
+  stream: Stream,
+): boolean {
+  const { key, log, rare, waitingBytes, ended, softDeleted } = stream;
+  if (log?.chunks || waitingBytes > 0 || ended || softDeleted || isDraft(key)) return false;
+  if (rare?.fork || rare?.forks || rare?.link || streams.tombstones.has(key)) return false;
+  // A new fold of the bucket changes these states.
+  if (rare?.fold === undefined && (rare?.folded || rare?.spare)) return false;
+  if (folds.due.has(stream) || folds.failed.has(stream)) return false;
+  const parts = (log?.cold?.count ?? 0) + (rare?.producers?.size ?? 0) + (rare?.inputs?.size ?? 0);
+  if (parts > PARTS_MAX) return false;
+  for (const cursorSet of cursorSets.backfilling) {
+    // Before command version 17, a backfill walks the resident streams.
+    if (cursorSet.past?.after === undefined && isAhead(cursorSet, stream)) return false;
+  }
+  return cursorSets.size === 0 || !cursorSets.of(stream).some((one) => refersTo(one, stream));
+}
+
+function refersTo({ cursors, held, deleted, queue }: CursorSet, stream: Stream): boolean {
+  const { troubles, retries, failed, letters } = queue ?? {};
+  return [cursors, held, deleted, troubles, retries, failed, letters?.open, letters?.adopted]
+    .some((table) => table?.has(stream));
+}

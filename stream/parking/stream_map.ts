@@ -1,0 +1,171 @@
+/**
+ * The streams of a group by key. A stream is _resident_, or _parked_: only a row in a table.
+ *
+ * Each replica decides for itself what to park, so no result may depend on it. A lookup tries the
+ * resident streams, the tombstones, and then the tables from the newest to the oldest. Every method that
+ * looks something up can throw `TableDamaged`.
+ *
+ * @module
+ */
+
+import type { GroupData } from "../group_data.ts";
+import type { Stream } from "../stream.ts";
+import type { StreamKey } from "../types.ts";
+import { decodeRow } from "./row.ts";
+import { mergeRows, type ParkedTable, type Row, type RowRange, TableDamaged } from "./table.ts";
+
+/** Memory for a tombstone, besides its characters. */
+const TOMBSTONE_BYTES = 64;
+
+/** See the top of this file. */
+export class StreamMap {
+  /** In the order in which they were created or loaded, so a source comes before its forks. */
+  readonly resident: Map<StreamKey, Stream> = new Map();
+  /** The newest first. The array is replaced, never changed. */
+  tables: readonly ParkedTable[] = [];
+  /** Keys of deleted streams that the tables may still have. A new stream can have the same key. */
+  readonly tombstones: Set<StreamKey> = new Set();
+  /** Number of parked streams, and of their references to objects. */
+  parked = 0;
+  parkedReferences = 0;
+  /** Set while an entry is applied. */
+  isChanging = false;
+  /** The streams in the table that is being written, and whether their rows are still current. */
+  writing: Map<StreamKey, boolean> | undefined = undefined;
+  /** Counts the changes of buckets that can make parked streams due. */
+  settingsChanges = 0;
+  readonly #state: GroupData;
+  #tableBytes = 0;
+  #tombstoneBytes = 0;
+  /** A request looks up the same key several times. */
+  #last: { readonly key: StreamKey; readonly value?: Uint8Array; stream?: Stream } | undefined;
+
+  constructor(state: GroupData) {
+    this.#state = state;
+  }
+
+  /** Number of streams, resident or parked. */
+  get size(): number {
+    return this.resident.size + this.parked;
+  }
+
+  /** Memory for the indexes of the tables, and for tombstones. */
+  get parkedBytes(): number {
+    return this.#tableBytes + this.#tombstoneBytes;
+  }
+
+  /** For a command, this is {@linkcode load}. For all others, it is {@linkcode peek}. */
+  get(key: StreamKey): Stream | undefined {
+    return this.isChanging ? this.load(key) : this.peek(key);
+  }
+
+  has(key: StreamKey): boolean {
+    return this.resident.has(key) || this.#find(key) !== undefined;
+  }
+
+  /** Returns a stream for reading. For a parked one, this is a copy that later entries don't update. */
+  peek(key: StreamKey): Stream | undefined {
+    const stream = this.resident.get(key), value = stream ? undefined : this.#find(key);
+    if (value === undefined || this.#last === undefined) return stream;
+    return this.#last.stream ??= decodeRow(this.#state, value);
+  }
+
+  /** Makes a stream resident, so that it can be changed. */
+  load(key: StreamKey): Stream | undefined {
+    if (this.writing?.has(key)) this.writing.set(key, false);
+    const stream = this.peek(key);
+    if (!stream?.isParked) return stream;
+    // An export in progress has its row.
+    stream.exportSeen = this.#state.exports;
+    this.#setParked(stream, false);
+    this.resident.set(stream.key, stream);
+    stream.bucket.addMember(stream);
+    this.#state.register(stream);
+    return stream;
+  }
+
+  /** Removes a stream from memory. The newest table must have its current row. */
+  evict(stream: Stream): void {
+    this.#setParked(stream, true);
+    this.resident.delete(stream.key);
+    stream.bucket.noteDeparture();
+    this.#state.unregister(stream);
+  }
+
+  /** Adds a new stream, whose key must be free. */
+  add(stream: Stream): void {
+    this.resident.set(stream.key, stream);
+    stream.bucket.add(stream);
+  }
+
+  /** Removes a resident stream that has ended. */
+  remove(stream: Stream): void {
+    const { key } = stream;
+    this.resident.delete(key);
+    stream.bucket.remove(stream);
+    try {
+      if (!this.writing?.has(key) && this.#find(key) === undefined) return;
+    } catch (error) {
+      // An unneeded tombstone does no harm.
+      if (!(error instanceof TableDamaged)) throw error;
+    }
+    this.addTombstone(key);
+  }
+
+  addTombstone(key: StreamKey): void {
+    if (!this.tombstones.has(key)) this.#tombstoneBytes += TOMBSTONE_BYTES + key.length;
+    this.tombstones.add(key);
+  }
+
+  /** Call this once the tables have no row that it has to hide. */
+  dropTombstone(key: StreamKey): void {
+    if (this.tombstones.delete(key)) this.#tombstoneBytes -= TOMBSTONE_BYTES + key.length;
+  }
+
+  setTables(tables: readonly ParkedTable[]): void {
+    this.tables = tables;
+    this.#tableBytes = tables.reduce((sum, { memoryBytes }) => sum + memoryBytes, 0);
+    this.#last = undefined;
+  }
+
+  /** Yields the rows of parked streams in order. Don't change the state meanwhile. */
+  *parkedRows(range?: Omit<RowRange, "blocks">): Generator<Row, void, void> {
+    for (const row of mergeRows(this.tables, range)) {
+      const { key, value } = row;
+      if (value.length > 0 && !this.resident.has(key) && !this.tombstones.has(key)) yield row;
+    }
+  }
+
+  /** Yields all streams for reading. This decodes all tables. */
+  *values(): Generator<Stream, void, void> {
+    yield* this.resident.values();
+    for (const { value } of this.parkedRows()) yield decodeRow(this.#state, value);
+  }
+
+  keys(): IteratorObject<StreamKey> {
+    return this.values().map(({ key }) => key);
+  }
+
+  /** Returns the newest row that the tables have for a key, unless that is a tombstone. */
+  #stored(key: StreamKey): Uint8Array | undefined {
+    for (const table of this.tables) {
+      const value = table.find(key);
+      if (value !== undefined) return value.length > 0 ? value : undefined;
+    }
+  }
+
+  #find(key: StreamKey): Uint8Array | undefined {
+    if (this.tables.length === 0 || this.tombstones.has(key)) return undefined;
+    if (this.#last?.key !== key) this.#last = { key, value: this.#stored(key) };
+    return this.#last.value;
+  }
+
+  #setParked(stream: Stream, isParked: boolean): void {
+    const { log, rare } = stream, change = isParked ? 1 : -1;
+    const wholes = rare ? [rare.snapshot, rare.folded?.stored, rare.spare].filter(Boolean) : [];
+    stream.isParked = isParked;
+    this.parked += change;
+    this.parkedReferences += change * ((log?.cold?.count ?? 0) + wholes.length);
+    if (rare?.fold !== undefined) this.#state.folds.parkedOwn += change;
+  }
+}

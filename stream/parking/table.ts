@@ -1,0 +1,104 @@
+/**
+ * What the state machine needs of the tables with parked streams. `storage/tables/` implements them.
+ *
+ * @module
+ */
+
+import { compareUtf8 } from "../text.ts";
+import type { StreamKey } from "../types.ts";
+
+/** A parked stream, see `row.ts`. With an empty value, it is the tombstone of a deleted one. */
+export interface Row {
+  readonly key: StreamKey;
+  readonly value: Uint8Array;
+}
+
+/** Tests the summary of a row or of a block, see `summary.ts`. */
+export type SummaryTest = (summary: Uint8Array) => boolean;
+
+/** Immutable rows, sorted by key, in blocks. Reading a block can throw {@linkcode TableDamaged}. */
+export interface ParkedTable {
+  /** 16 hex digits. Tables with the same id have the same bytes. */
+  readonly id: string;
+  readonly rowCount: number;
+  readonly blockCount: number;
+  /** How many deleted streams can still have rows in this table or in older ones. */
+  readonly deletions: number;
+  readonly fileBytes: number;
+  readonly memoryBytes: number;
+  /** Set once a read has failed. */
+  readonly damage: TableDamaged | undefined;
+  /** False if it certainly lacks a key, or all keys in a folder that ends with a slash. Reads nothing. */
+  mayHave(name: string): boolean;
+  find(key: StreamKey): Uint8Array | undefined;
+  /** Returns the first block with a key from this one on, or `blockCount`. */
+  blockAt(key: string): number;
+  /** All rows of a block belong to one bucket. */
+  lastKeyOf(block: number): StreamKey;
+  summaryOf(block: number): Uint8Array;
+  /** @param from skips the rows before this key */
+  rowsOf(block: number, from?: string): Iterable<Row>;
+  /** Reads and verifies the whole file. The caller must hold the table. */
+  chunks(): AsyncIterable<Uint8Array>;
+  /** The table is deleted once this is 0 and the state of its group no longer uses it. */
+  holds: number;
+}
+
+/** A part of a table can't be read, so it is unknown which streams it has. */
+export class TableDamaged extends Error {
+  override readonly name = "TableDamaged";
+}
+
+/** Keeps tables readable until the result is called. */
+export function holdTables(tables: readonly ParkedTable[]): () => void {
+  let held = [...tables];
+  for (const table of held) table.holds++;
+  return () => {
+    for (const table of held) table.holds--;
+    held = [];
+  };
+}
+
+/** Which rows to read. */
+export interface RowRange {
+  readonly prefix?: string;
+  readonly after?: string | undefined;
+  /** Skips the blocks that fail this test, so an outdated row can appear instead of the newest. */
+  readonly blocks?: SummaryTest;
+}
+
+/** Yields the newest row of each key in order, also tombstones. @param tables the newest first */
+export function* mergeRows(
+  tables: readonly ParkedTable[],
+  range: RowRange = {},
+): Generator<Row, void, void> {
+  const sources = tables.map((table) => rowsIn(table, range))
+    .map((rows) => ({ rows, head: rows.next().value }));
+  for (;;) {
+    let first: Row | undefined;
+    for (const { head } of sources) {
+      if (head && (first === undefined || compareUtf8(head.key, first.key) < 0)) first = head;
+    }
+    if (first === undefined) return;
+    yield first;
+    for (const source of sources) {
+      if (source.head?.key === first.key) source.head = source.rows.next().value;
+    }
+  }
+}
+
+function* rowsIn(
+  table: ParkedTable,
+  { prefix = "", after = "", blocks }: RowRange,
+): Generator<Row, undefined, void> {
+  const folder = prefix.slice(0, prefix.lastIndexOf("/") + 1);
+  if (folder !== "" && !table.mayHave(folder)) return;
+  const from = compareUtf8(after, prefix) > 0 ? after : prefix;
+  for (let block = table.blockAt(from); block < table.blockCount; block++) {
+    if (blocks?.(table.summaryOf(block)) === false) continue;
+    for (const row of table.rowsOf(block, from)) {
+      if (!row.key.startsWith(prefix)) return;
+      if (row.key !== after) yield row;
+    }
+  }
+}

@@ -1,0 +1,195 @@
+/**
+ * Applies random histories to a state that parks nothing, and to a twin that parks all it can.
+ *
+ * @module
+ */
+
+import assert from "node:assert/strict";
+import fc from "fast-check";
+import { beginExport, beginParking, mergeTables } from "../../tests/fixtures/parking.ts";
+import { isLong } from "../../tests/long.ts";
+import { SimRandom } from "../../tests/sim/random.ts";
+import { SINCE, sinceOf } from "../codec/codec.ts";
+import type { Command } from "../commands.ts";
+import { footprintOf } from "../footprint.ts";
+import type { GroupState } from "../state.ts";
+import { linkedStreams } from "../subscriptions/linked_streams.ts";
+import { coldStep, takeColdStep } from "../testing/cold_steps_test.ts";
+import {
+  copyFeature,
+  feature,
+  featureCommand,
+  featureStep,
+  policyFeature,
+} from "../testing/feature_steps_test.ts";
+import { history } from "../testing/history_test.ts";
+import { Script } from "../testing/script_test.ts";
+import { measureStreams } from "../write/sizes.ts";
+import { DueScan } from "./due_scan.ts";
+import { prefetch } from "./prefetch.ts";
+
+const sorted = (values: Iterable<unknown>) =>
+  Array.from(values, (one) => JSON.stringify(one)).sort();
+
+const plain = (value: unknown): unknown => JSON.parse(JSON.stringify(value));
+
+/** What requests and background work can find out about a state. */
+function observed(state: GroupState): unknown {
+  const numbers = new Set(
+    Array.from(state.cold.objects.all(), ({ number }) => number).filter((n) => n % 3),
+  );
+  return {
+    hash: state.stateHash(),
+    buckets: Array.from(state.buckets.records(), ({ id }) => [
+      state.listStreams(id, "", undefined, Infinity),
+      state.listStreams(id, "", "a", 2),
+      ["a", "b", "k"].map((prefix) => measureStreams(state, id, `${id}/${prefix}`, "")),
+    ]),
+    ranges: sorted([...state.cold.ranges(numbers)].flat()),
+    linked: Array.from(
+      state.cursorSets.all(),
+      ({ id }) => sorted(linkedStreams(state, id, 99).streams),
+    ),
+  };
+}
+
+/** What a leader would expire, trim and fold. */
+function dueWork(state: GroupState, nowMs: number): unknown {
+  const clock = { nowMs, dateMs: nowMs, dateOf: (ms: number) => ms };
+  Array.from(new DueScan(state).load(clock));
+  const { cuts } = state.retention.due(state, clock, 999);
+  return [state.due(nowMs, 999), cuts, Array.from(state.folds.due, ({ key }) => key)].map(sorted);
+}
+
+/** Returns the parked streams that some work looks up. */
+function lookupsOf({ streams }: GroupState, work: () => void): Set<string> {
+  const keys = new Set<string>(), { peek, has } = streams;
+  const parked = new Set(streams.parkedRows().map(({ key }) => key));
+  streams.peek = (key) => (keys.add(key), peek.call(streams, key));
+  streams.has = (key) => (keys.add(key), has.call(streams, key));
+  work();
+  Object.assign(streams, { peek, has });
+  return keys.intersection(parked);
+}
+
+class Twins {
+  readonly script = new Script();
+  readonly #twin = new Script();
+  readonly #random: SimRandom;
+  readonly #loading: Set<string>;
+  /** How likely a table is finished before the next entry. */
+  readonly #pace: number;
+  #commit: (() => Promise<void>) | undefined;
+
+  /** @param loading gets the types of the commands that have needed a parked stream */
+  constructor(seed: number, loading: Set<string>) {
+    this.#random = new SimRandom(seed);
+    this.#loading = loading;
+    this.#pace = seed % 2 ? 1 : 0.4;
+  }
+
+  async apply(command: Command | undefined): Promise<void> {
+    if (
+      command &&
+      (command.type === "use_version" || sinceOf(command) <= this.script.state.commandVersion)
+    ) {
+      this.script.apply(command);
+    }
+    await this.follow();
+  }
+
+  /** Gives the twin the new entries, during an export. */
+  async follow(): Promise<void> {
+    const twin = this.#twin, { state } = twin, random = this.#random;
+    const during = random.chance(0.1)
+      ? { hash: state.stateHash(), end: beginExport(state) }
+      : undefined;
+    for (const { command, index, stampMs, outcome } of this.script.entries.splice(0)) {
+      twin.stampMs = stampMs;
+      const fetched = lookupsOf(state, () => prefetch(state, command));
+      const needed = lookupsOf(
+        state,
+        () => assert.deepEqual(plain(twin.commit(command, index)), plain(outcome)),
+      );
+      assert.deepEqual([...needed.difference(fetched)], [], `${command.type} isn't prefetched`);
+      if (needed.size > 0) this.#loading.add(command.type);
+      this.#commit ??= beginParking(state, () => random.chance(2 * this.#pace));
+      if (random.chance(0.2)) await mergeTables(state, random.below(6));
+      if (!random.chance(this.#pace)) continue;
+      await this.#commit();
+      this.#commit = undefined;
+    }
+    if (during) assert.equal((await during.end()).stateHash(), during.hash);
+    const { parked } = state.streams;
+    assert.deepEqual(observed(state), observed(this.script.state));
+    assert.equal(state.streams.parked, parked, "reading has loaded a stream");
+  }
+
+  /** Sometimes restarts the twin, recovers both, or compares what their leaders would do. */
+  async disturb(): Promise<void> {
+    const both = [this.script, this.#twin], { state } = this.#twin, choice = this.#random.below(30);
+    if (choice <= 2) this.#commit = undefined;
+    if (choice === 0) {
+      for (const one of both) {
+        one.state = await beginExport(one.state)({
+          formation: `${state.formation}g`,
+          recoveredFrom: state.formation,
+        });
+        one.state.subscriptions.restart(one.state.index);
+        one.state.cursorSets.restart();
+      }
+    } else if (choice <= 2) {
+      this.#twin.state = await beginExport(state)();
+      for (const use of ["producers", "references"] as const) {
+        assert.equal(footprintOf(this.#twin.state)[use], footprintOf(state)[use]);
+      }
+    } else if (choice <= 6) {
+      const nowMs = state.stampMs + 10 ** this.#random.below(8);
+      const [expected, found] = await Promise.all(
+        both.map(async (one) => dueWork(await beginExport(one.state)(), nowMs)),
+      );
+      assert.deepEqual(found, expected);
+    }
+  }
+}
+
+Deno.test("a state that parks its streams behaves like one that doesn't", async () => {
+  const extra = fc.record({
+    features: fc.array(featureStep(), { maxLength: 6 }),
+    cold: fc.option(coldStep(), { nil: undefined, freq: 2 }),
+    flushes: fc.boolean(),
+  });
+  const given = fc.noBias(fc.record({
+    steps: history(),
+    extras: fc.array(extra, { minLength: 64, maxLength: 64 }),
+    feature: fc.oneof(feature(), feature(), copyFeature(), policyFeature()),
+    upgradeAt: fc.constantFrom(0, 0, 0, 5, 15),
+    seed: fc.nat(),
+  }));
+  const loading = new Set<string>();
+  const property = fc.asyncProperty(given, async ({ steps, extras, feature, upgradeAt, seed }) => {
+    const twins = new Twins(seed, loading), { script } = twins;
+    await twins.apply({ type: "use_version", version: SINCE.parking - 1 });
+    for (const [at, { waitMs, command }] of steps.entries()) {
+      if (at === upgradeAt) await twins.apply({ type: "use_version", version: SINCE.parking });
+      script.stampMs += waitMs;
+      await twins.apply(command);
+      const { features = [], cold, flushes } = extras[at] ?? {};
+      if (flushes) script.flush(1_000);
+      for (const choices of features) {
+        await twins.apply(featureCommand(script.state, feature, choices));
+      }
+      if (cold !== undefined) takeColdStep(script, cold);
+      await twins.follow();
+      await twins.disturb();
+    }
+  });
+  await fc.assert(property, {
+    ...isLong ? { numRuns: 3_000 } : { numRuns: 100, seed: 1 },
+    endOnFailure: true,
+  });
+  const expected = "append create delete touch expire repack trim backfill fold copy_step".split(
+    " ",
+  );
+  assert.deepEqual(expected.filter((type) => !loading.has(type)), []);
+});
