@@ -137,6 +137,7 @@ export interface CopyStep extends Partial<WorkState> {
   readonly incarnation: string;
   readonly revision: number;
   readonly tail: number;
+  readonly written_ms?: number | undefined;
   /** Opaque texts that are stored with the messages. */
   readonly progress: string;
   readonly note: string;
@@ -156,7 +157,7 @@ export interface CopyStep extends Partial<WorkState> {
   /** Turns the draft into a stream with these settings. */
   readonly publish?: CopyPublication | undefined;
   /** The draft begins at the tail of the stream, which must have these values. */
-  readonly extends?: Pick<CopyStep, "incarnation" | "revision" | "tail"> | undefined;
+  readonly extends?: Pick<CopyStep, "incarnation" | "revision" | "tail" | "written_ms"> | undefined;
   /** With `extends`: appends the draft to the stream, and applies the rest of this step to that. */
   readonly splice?: boolean | undefined;
 }

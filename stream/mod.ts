@@ -264,3 +264,4 @@ export {
 export type { RetentionClock } from "./write/retention_queue.ts";
 export { finishedStreams, RANGES_PER_FLUSH_MAX } from "./cold/flush_plan.ts";
 export { bucketOf } from "./write/buckets.ts";
+export { draftsIn } from "./copies/extension.ts";

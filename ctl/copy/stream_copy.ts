@@ -147,7 +147,7 @@ export class StreamCopy {
   async extend(
     present: CapturedStream,
     from: Progress,
-    { has_draft, can_extend: canExtend }: CapturedPath,
+    { has_draft, can_extend }: CapturedPath,
   ): Promise<Copied> {
     const { source, scheduled, target, name, retention } = this.#options, { description } = source;
     const copy = new TargetStream(target, name, present, false), before = noteOf(present);
@@ -161,7 +161,8 @@ export class StreamCopy {
       before: { ...isSameSource && before, run: before.run, digest: undefined },
       after: { ...this.#note, run: before.run },
     };
-    const update = { copy, from, change, notes, canExtend };
+    // A fork is in the group of its source, and its draft would be in that of its path.
+    const update = { copy, from, change, notes, canExtend: can_extend && !present.is_fork };
     const draft = has_draft && !isCurrent ? await this.#usableExtension(from) : undefined;
     const end = isCurrent ? from : await (draft
       ? this.#resume({

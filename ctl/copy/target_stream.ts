@@ -21,10 +21,12 @@ import type { Limits } from "./retention.ts";
 import { Changed, type SourceStream } from "./source.ts";
 import { foldRequest, type Target } from "./target.ts";
 
-type Seen = Pick<
-  CapturedStream,
-  "incarnation" | "content_type" | "revision" | "tail_position" | "tail_offset"
->;
+type Seen =
+  & Pick<
+    CapturedStream,
+    "incarnation" | "content_type" | "revision" | "tail_position" | "tail_offset"
+  >
+  & { readonly written_ms?: number };
 
 /** Changes a stream of the target, or its draft. Throws {@linkcode Changed} if somebody else has. */
 export class TargetStream {
@@ -76,7 +78,14 @@ export class TargetStream {
   }
 
   get #expected(): NonNullable<CopyStep["extends"]> {
-    return { incarnation: this.#seen.incarnation, revision: this.#revision, tail: this.#tail };
+    const { incarnation, revision, written_ms } = this.#seen;
+    const isFirst = !this.#isDraft && this.#revision === revision;
+    return {
+      incarnation,
+      revision: this.#revision,
+      tail: this.#tail,
+      ...isFirst && { written_ms },
+    };
   }
 
   /** Gives an empty draft the fold of the source, and what stands for its deleted messages. */
@@ -167,6 +176,8 @@ function asChange(error: unknown): never {
   if (!isChange) throw error;
   const message = error.code === "stream_exists"
     ? "its path is taken, for example by a deleted stream that still has forks"
+    : error.code === "offset_mismatch"
+    ? "somebody else is writing to it, perhaps another copy or restore"
     : error.message;
   throw new Changed(message, { cause: error });
 }

@@ -89,9 +89,9 @@ export class Copies {
     const access = this.#access, holds = await askAll(access, "holds", { prefix });
     if (!Array.isArray(holds)) return holds;
     const byHome = Map.groupBy(ids, (id) => groupOf(id, access.groupCount));
-    const commands = holds.flatMap(({ streams, messages }, group) => {
+    const commands = holds.flatMap(({ streams, messages, drafts = 0 }, group) => {
       const subscriptions = byHome.get(group) ?? [];
-      if (isDry || streams + messages + subscriptions.length === 0) return [];
+      if (isDry || streams + messages + drafts + subscriptions.length === 0) return [];
       return [[group, { type: "resume_copies", prefix, subscriptions }] as const];
     });
     const results = await submitToGroups(access, this.#clock, commands);

@@ -11,7 +11,7 @@ import {
   uint,
 } from "../../stream/codec/fields.ts";
 import { objectName } from "../../stream/cold/commands.ts";
-import { draftKeyOf, isDraft, messageId, SINCE } from "../../stream/mod.ts";
+import { draftKeyOf, draftsIn, isDraft, messageId, SINCE } from "../../stream/mod.ts";
 import { toLeader } from "../rpc/question.ts";
 import { captureStream } from "./capture.ts";
 import { describeStream } from "./description.ts";
@@ -119,12 +119,13 @@ export const COPY_QUESTIONS = {
     ),
     since: 13,
   },
-  /** How many streams and scheduled messages `resume_copies` would release. */
+  /** How many streams and scheduled messages `resume_copies` would release, and how many drafts it would end. */
   holds: {
     ...toLeader(
       { prefix: text },
-      record({ streams: uint, messages: uint }),
-      ({ state: { cursorSets, waiting } }, { prefix }) => ({
+      record({ streams: uint, messages: uint, drafts: optional(uint) }),
+      ({ state, state: { cursorSets, waiting } }, { prefix }) => ({
+        drafts: draftsIn(state, prefix).length,
         streams: cursorSets.holdCount(prefix),
         messages:
           waiting.held.all().filter(({ stream: { key, rare } }) =>

@@ -63,7 +63,7 @@ export function refusedFrom(state: GroupState, command: Command): number {
       return FULLNESS.fuller;
     case "copy_step": {
       const isFollowing = !isDraft(command.key) && state.streams.get(command.key)?.rare?.copy;
-      return isFollowing ? FULLNESS.fullest : FULLNESS.fuller;
+      return isFollowing || command.isExtension ? FULLNESS.fullest : FULLNESS.fuller;
     }
     case "store_state":
       return state.streams.get(command.key)?.rare?.folded ? Infinity : FULLNESS.fullest;

@@ -33,7 +33,7 @@
  * | 14 | A claim can prefer groups and a folder. A lease doesn't go on in its group after a stream that it hasn't finished. A dead letter is open or resolved. Subscriptions count the events that are deleted unprocessed. |
  * | 15 | An open dead letter is also lost with its dead-letter stream, or if a snapshot replaces its event. The pause of a retry ends if the retry is discarded or its event deleted. |
  * | 16 | A copy is built as a draft, and gets the times, writers, scheduled messages, cursors and lineage of its source. Copied jobs and subscriptions are held. Group 0 records restores and copies. A bucket can have a default TTL, and quotas for its folders. |
- * | 17 | A draft can extend a published copy. A backfill walks the streams by key, so replicas can park them. A repack can take several entries. |
+ * | 17 | A draft can extend a published copy, and ends with a delete of its path or with `resume_copies`. A step can expect the time of the last write. A backfill walks the streams by key, so replicas can park them. A repack can take several entries. |
  *
  * @module
  */
@@ -135,6 +135,7 @@ const CHANGED_IN_10 = new Set<Command["type"]>([
 
 /** Returns the lowest command version whose rules support everything in a command. */
 export function versionFor(command: Command): number {
+  if (command.type === "copy_step") return SINCE.extensions;
   if (isNewIn16(command)) return SINCE.drafts;
   if (command.type === "deliver" || command.type === "cancel_message") return SINCE.drafts;
   if (command.type === "subscribe") return SINCE.subscriptionReserve;

@@ -14,6 +14,7 @@ import { copyText } from "../text.ts";
 import { positionIn } from "../write/inputs.ts";
 import { adoptObject, publishSnapshot } from "../write/snapshot_commands.ts";
 import { type COPY_COMMANDS, COPY_INPUT } from "./commands.ts";
+import { draftsIn } from "./extension.ts";
 import { applyCopyStep } from "./step.ts";
 
 /** Above this number of records, one is removed. */
@@ -24,6 +25,7 @@ export const COPY_HANDLERS: Handlers<typeof COPY_COMMANDS> = {
   begin_copy: applyBeginCopy,
   copy_step: applyCopyStep,
   resume_copies(state, { prefix, subscriptions }) {
+    for (const draft of draftsIn(state, prefix)) state.endStream(draft);
     state.waiting.release(({ key, rare }) => rare?.copy !== undefined && key.startsWith(prefix));
     state.cursorSets.releaseAll(prefix, state.index, state.stampMs);
     for (const id of subscriptions) state.subscriptions.release(id);

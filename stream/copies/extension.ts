@@ -5,33 +5,46 @@
  * @module
  */
 
+import { SINCE } from "../codec/codec.ts";
 import type { GroupData } from "../group_data.ts";
 import { StreamLog } from "../hot/log.ts";
 import type { Outcome } from "../outcomes.ts";
 import { earliestOf, rareOf, refuse, sameMediaType, Stream, updateSize } from "../stream.ts";
-import { finalKeyOf } from "./drafts.ts";
+import { finalKeyOf, isDraft } from "./drafts.ts";
 import type { Manifest } from "./manifest.ts";
+
+/** Whether nobody has changed a stream. Scheduling a message only shows in the time of its last write. */
+export function isAsSeen(
+  { commandVersion }: GroupData,
+  { tail, rare, lastWriteAtMs }: Stream,
+  seen: Pick<Manifest, "revision" | "tail" | "written_ms">,
+): boolean {
+  return tail === seen.tail && (rare?.copy?.revision ?? 0) === seen.revision &&
+    (commandVersion < SINCE.extensions || (seen.written_ms ?? lastWriteAtMs) === lastWriteAtMs);
+}
 
 /** Returns the copy that a draft extends, or a refusal if that isn't as the sender has seen it. */
 export function extendedBy(
   state: GroupData,
   draft: Stream,
-  { incarnation, revision, tail }: NonNullable<Manifest["extends"]>,
+  seen: NonNullable<Manifest["extends"]>,
 ): Stream | Outcome {
-  const copy = state.streamFor(finalKeyOf(draft.key), incarnation);
+  const copy = state.streamFor(finalKeyOf(draft.key), seen.incarnation);
   if (!(copy instanceof Stream)) return "refused" in copy ? copy : { refused: "stream_not_found" };
   if (!sameMediaType(copy.type, draft.type.text)) return refuse("content_type_mismatch", copy);
-  const isSame = copy.tail === tail && (copy.rare?.copy?.revision ?? 0) === revision;
-  const isAdjacent = draft.tail === 0 || earliestOf(draft) === tail;
+  const isAdjacent = draft.tail === 0 || earliestOf(draft) === copy.tail;
   // Cold data can't follow hot data, so the leader flushes the copy first.
   const isInOrder = !(copy.log?.chunks && draft.log?.cold?.count);
-  return copy !== draft && isSame && isAdjacent && isInOrder
+  return copy !== draft && isAsSeen(state, copy, seen) && isAdjacent && isInOrder
     ? copy
     : refuse("offset_mismatch", copy);
 }
 
-/** Moves the start of an empty draft to the tail of its copy. */
-export function beginExtension(draft: Stream, { tail }: Stream): void {
+/** Before each step: renews the TTL of the copy, and moves the start of an empty draft to its tail. */
+export function prepareExtension(state: GroupData, draft: Stream, copy: Stream): void {
+  const { tail, rare } = copy;
+  state.exportHook?.preserve(copy);
+  if (rare?.ttlSeconds !== undefined) rare.touchedMs = state.stampMs;
   if (draft.tail > 0 || tail === 0) return;
   draft.log = StreamLog.from(tail);
   draft.tail = rareOf(draft).earliest = tail;
@@ -58,7 +71,6 @@ export function withRowsOf(state: GroupData, draft: Stream, manifest: Manifest):
 
 /** Appends the messages of an extension to its copy, and removes the extension. */
 export function splice(state: GroupData, draft: Stream, copy: Stream): Stream {
-  state.exportHook?.preserve(copy);
   const { log = new StreamLog() } = draft, { cold } = log;
   if (cold?.count) {
     for (let i = 0; i < cold.count; i++) state.cold.refer(copy, cold.range(i));
@@ -74,4 +86,12 @@ export function splice(state: GroupData, draft: Stream, copy: Stream): Stream {
   if (log.chunks > 0) state.hotFootprint += copy.log?.countTexts(log.textBytes()) ?? 0;
   state.endStream(draft);
   return copy;
+}
+
+/** Returns the drafts with a prefix. After a failover, they would only use up quotas. */
+export function draftsIn({ buckets, commandVersion }: GroupData, prefix: string): Stream[] {
+  if (commandVersion < SINCE.extensions) return [];
+  return [...buckets.records()].flatMap((bucket) =>
+    bucket.drafts > 0 ? [...bucket.inOrder(prefix).filter(({ key }) => isDraft(key))] : []
+  );
 }

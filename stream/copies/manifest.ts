@@ -60,6 +60,7 @@ const manifest = {
   incarnation: text,
   revision: uint,
   tail: uint,
+  written_ms: optional(uint),
   progress: text,
   note: text,
   times: optional(list(uint)),
@@ -86,7 +87,9 @@ const manifest = {
   live: optional(flag),
   wakes: optional(flag),
   publish: optional(record(publication)),
-  extends: optional(record({ incarnation: text, revision: uint, tail: uint })),
+  extends: optional(
+    record({ incarnation: text, revision: uint, tail: uint, written_ms: optional(uint) }),
+  ),
   splice: optional(flag),
 };
 const MANIFEST: Field<Manifest> = record(manifest);

@@ -23,7 +23,7 @@ import { INPUTS_PER_STREAM_MAX } from "../write/inputs.ts";
 import { COPY_INPUT } from "./commands.ts";
 import { installCursors, lacksSubscription } from "./cursors.ts";
 import { finalKeyOf, isDraft } from "./drafts.ts";
-import { beginExtension, extendedBy, splice, withRowsOf } from "./extension.ts";
+import { extendedBy, isAsSeen, prepareExtension, splice, withRowsOf } from "./extension.ts";
 import { type Manifest, unpackStep } from "./manifest.ts";
 import { publish, refusePublication } from "./publish.ts";
 
@@ -49,7 +49,7 @@ export function applyCopyStep(state: GroupData, command: CommandOf<"copy_step">)
   if (refusal !== undefined) return refusal;
 
   state.exportHook?.preserve(found);
-  if (copy !== undefined) beginExtension(found, copy);
+  if (copy !== undefined) prepareExtension(state, found, copy);
   const from = publication || spliced ? earliestOf(found) : found.tail;
   const stream = spliced
     ? splice(state, found, spliced)
@@ -78,13 +78,11 @@ export function applyCopyStep(state: GroupData, command: CommandOf<"copy_step">)
 function refuseStep(
   state: GroupData,
   stream: Stream,
-  { revision, tail, scheduled = [], inputs = [], cursors = [] }: Manifest,
+  manifest: Manifest,
   hasMessages: boolean,
 ): Outcome | undefined {
-  const { copy, inputs: known } = stream.rare ?? {};
-  if (tail !== stream.tail || revision !== (copy?.revision ?? 0)) {
-    return refuse("offset_mismatch", stream);
-  }
+  const { scheduled = [], inputs = [], cursors = [] } = manifest, known = stream.rare?.inputs;
+  if (!isAsSeen(state, stream, manifest)) return refuse("offset_mismatch", stream);
   if (stream.closed && (hasMessages || scheduled.length > 0)) {
     return refuse("stream_closed", stream);
   }

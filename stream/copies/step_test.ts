@@ -361,7 +361,7 @@ Deno.test("an extension reaches its copy with one step, together with its state"
   assert.equal(step(DRAFT, { extends: seen, ...rows }, "cd"), "appended tail=4");
   assert.deepEqual([stream().tail, stream().rare?.producers], [2, undefined]);
   const last = { splice: true, cancelled: [MESSAGE] };
-  for (const other of [{ tail: 1 }, { revision: 0 }, { incarnation: "f.3.0" }]) {
+  for (const other of [{ tail: 1 }, { revision: 0 }, { written_ms: 1 }, { incarnation: "f.3.0" }]) {
     assert.match(step(DRAFT, { ...last, extends: { ...seen, ...other } }, "e"), /_mismatch$/);
   }
   assert.equal(step(DRAFT, { ...last, extends: seen }, "e"), "appended tail=5");
@@ -392,15 +392,33 @@ Deno.test("an extension is flushed after its copy, and gives it its cold data", 
 });
 
 Deno.test("an extension is refused once somebody has written to its copy, or closed it", () => {
-  const { script, state, step } = given("use 17");
+  const { script, state, step, stream } = given("use 17");
   step(DRAFT, { publish: {} }, "ab");
   script.run(`put ${DRAFT} ttl=10`);
   step(DRAFT, { extends: extending(state, KEY) }, "cd");
   const splice = () => step(DRAFT, { extends: extending(state, KEY), splice: true });
   step(KEY, { closed: true });
   assert.equal(splice(), "stream_closed");
-  script.apply({ type: "delete", key: KEY });
-  script.run(`put ${KEY}`);
-  step(KEY, {}, "xyz");
+  Object.assign(stream(), { closed: false });
+  step(KEY, {}, "x");
   assert.equal(splice(), "offset_mismatch");
+});
+
+Deno.test("an extension renews the TTL of its copy, and ends with a delete or a failover", () => {
+  const ends: Command[] = [{ type: "delete", key: KEY }, {
+    type: "resume_copies",
+    prefix: "demo/",
+    subscriptions: [],
+  }];
+  for (const end of ends) {
+    const { script, state, step, resume } = given("use 17");
+    step(DRAFT, { publish: { ttl: 5 } }, "ab");
+    script.run(`now +4000\nput ${DRAFT} ttl=10`);
+    step(DRAFT, { extends: extending(state, KEY) }, "cd");
+    assert.deepEqual(state.due(script.stampMs + 4_000, 9), []);
+    resume("demo/other/");
+    assert.ok(state.streams.has(DRAFT));
+    script.apply(end);
+    assert.ok(!state.streams.has(DRAFT));
+  }
 });

@@ -4,7 +4,9 @@
  * @module
  */
 
+import { SINCE } from "../codec/codec.ts";
 import type { CommandOf, DeleteStream } from "../commands.ts";
+import { draftKeyOf } from "../copies/drafts.ts";
 import type { GroupData } from "../group_data.ts";
 import type { Outcome } from "../outcomes.ts";
 import { Stream } from "../stream.ts";
@@ -15,6 +17,8 @@ import { coarseIntervalMs, deadlineOf, isKept } from "./deadlines.ts";
 export function applyDelete(state: GroupData, command: DeleteStream): Outcome {
   const stream = state.streamFor(command.key, command.incarnation);
   if (!(stream instanceof Stream)) return stream;
+  const draft = state.streams.resident.get(draftKeyOf(stream.key));
+  if (draft !== undefined && state.commandVersion >= SINCE.extensions) retire(state, draft);
   retire(state, stream);
   return { ok: "deleted", incarnation: stream.incarnation };
 }
