@@ -37,6 +37,7 @@ import { memoryAppend } from "./scenarios/memory_append.ts";
 import { millions } from "./scenarios/millions.ts";
 import { overload } from "./scenarios/overload.ts";
 import { pages } from "./scenarios/pages.ts";
+import { parked, parkedHuge } from "./scenarios/parked.ts";
 import { proxy } from "./scenarios/proxy.ts";
 import { raftSnapshot } from "./scenarios/raft_snapshot.ts";
 import { rows } from "./scenarios/rows.ts";
@@ -77,6 +78,8 @@ const SCENARIOS: Scenario[] = [
   coldSize,
   emptyStreams,
   millions,
+  parked,
+  parkedHuge,
   threeNodes,
   threeNodesMemory,
   growing,

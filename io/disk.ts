@@ -24,6 +24,20 @@ export const systemDisk: Disk = {
     const flags = (readOnly ? O_RDONLY : O_RDWR) | (create ? O_CREAT : 0);
     return new SystemFile(path, await opened(path, flags));
   },
+  readSync(path: string, into: Uint8Array, position: number): number {
+    let handle: number | undefined, done = 0;
+    try {
+      handle = fs.openSync(path, O_RDONLY);
+      for (let count = 1; count > 0 && done < into.length; done += count) {
+        count = fs.readSync(handle, into, done, into.length - done, position + done);
+      }
+      return done;
+    } catch (error) {
+      throw diskError(path, error);
+    } finally {
+      if (handle !== undefined) fs.closeSync(handle);
+    }
+  },
   async makeDirectory(path: string): Promise<void> {
     const made: string[] = [];
     for (let at = path; await isMissing(at); at = dirname(at)) made.push(at);
@@ -88,18 +102,6 @@ class SystemFile implements DiskFile {
       done += count;
     }
     return done;
-  }
-
-  readSync(into: Uint8Array, position: number): number {
-    try {
-      let done = 0;
-      for (let count = 1; count > 0 && done < into.length; done += count) {
-        count = fs.readSync(this.#handle, into, done, into.length - done, position + done);
-      }
-      return done;
-    } catch (error) {
-      throw diskError(this.path, error);
-    }
   }
 
   async write(bytes: Uint8Array, position: number): Promise<void> {

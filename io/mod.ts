@@ -103,6 +103,8 @@ export interface Disk {
    * creates it. Otherwise, this fails with `not_found`.
    */
   open(path: string, options: { create: boolean; readOnly?: boolean }): Promise<DiskFile>;
+  /** Like {@linkcode DiskFile.read}, but blocks the event loop, and keeps no file open. */
+  readSync(path: string, into: Uint8Array, position: number): number;
   /** Creates a folder and those above it, durably. Does nothing if it exists. */
   makeDirectory(path: string): Promise<void>;
   /** Names in a folder, sorted by UTF-16 code units. Fails with `not_found` if it doesn't exist. */
@@ -129,8 +131,6 @@ export interface Disk {
 export interface DiskFile {
   /** Fills `into` with bytes from `position` on. Returns their number, which is less at the end. */
   read(into: Uint8Array, position: number): Promise<number>;
-  /** Like {@linkcode DiskFile.read}, but blocks the event loop. Throws a {@linkcode DiskError}. */
-  readSync(into: Uint8Array, position: number): number;
   /** Writes all of `bytes` at `position`, without blocking the event loop. */
   write(bytes: Uint8Array, position: number): Promise<void>;
   /**

@@ -38,7 +38,6 @@ export async function openFiles(
     try {
       return await replay(directory, number, setup, io, hooks, isAlone, snapshots, replaced);
     } catch (reason) {
-      snapshots.tables.close();
       if (!(reason instanceof LogReplaced)) throw reason;
       replaced.add(reason.group);
     }

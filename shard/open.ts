@@ -208,10 +208,7 @@ export async function openShard(
     await checkStore(tier, lanes.flatMap(({ lane }) => lane.groups), setup, io.clock);
     for (const { lane } of lanes) lane.groups.forEach((group) => hooks.onGroup?.(group));
   } catch (reason) {
-    for (const { journal, tables } of lanes) {
-      tables.close();
-      await journal?.close();
-    }
+    for (const { journal } of lanes) await journal?.close();
     tier?.close();
     throw reason;
   }
@@ -256,6 +253,7 @@ export async function openShard(
     bootstraps: new BootstrapReads(cold?.reads, io.clock, hooks.log),
     kept: bootstraps.kept,
     orders: ordersOf(lanes, setup, io, cold, peers, parking),
+    parking,
     cold,
     sweeper: tier === undefined ? new Sweeper(parts) : undefined,
     backups,
@@ -267,21 +265,19 @@ export async function openShard(
     tier,
     async stop() {
       space?.stop();
-      await Promise.all([backups?.stop(), parking.stop(), shard.stop()]);
+      await Promise.all([backups?.stop(), shard.stop()]);
       tier?.close();
-      for (const { lane, scheduler, journal, tables } of lanes) {
+      for (const { lane, scheduler, journal } of lanes) {
         await scheduler?.stop();
         // If a RaftSnapshot has just ended, its mark still has to be written.
         await lane.drain();
         lane.storeCommitIndexes();
         await journal?.close();
-        tables.close();
       }
     },
     abandon() {
       space?.stop();
       void backups?.stop();
-      void parking.stop();
       shard.abandon();
       tier?.close();
     },

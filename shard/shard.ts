@@ -33,6 +33,7 @@ import { MemoryGuard } from "./load/memory_guard.ts";
 import type { ProposalGate } from "./load/proposal_gate.ts";
 import { MemoryReserve } from "./load/reserve.ts";
 import { type MemorySetup, StateMemory } from "./load/state_memory.ts";
+import type { Parking } from "./parking/mod.ts";
 import { Elections } from "./replication/elections.ts";
 import type { Heartbeats } from "./replication/heartbeats.ts";
 import { type LeaderBalancer, LeaderChanges } from "./replication/leader_balancer.ts";
@@ -137,6 +138,7 @@ export class Shard {
   readonly bootstraps: BootstrapReads;
   readonly #kept: KeptBytes;
   readonly orders: Orders;
+  readonly parking: Parking | undefined;
   /** Saves groups for backups; undefined if this is not possible. */
   readonly backups: GroupBackups | undefined;
   readonly numbers: ObjectNumbers;
@@ -171,6 +173,7 @@ export class Shard {
     bootstraps: BootstrapReads;
     kept: KeptBytes;
     orders: Orders;
+    parking?: Parking;
     backups: GroupBackups | undefined;
     /** Forwards a `touch` to the leader. Without it, the shard proposes the command itself. */
     submitTouch?: Submit | undefined;
@@ -197,6 +200,7 @@ export class Shard {
     this.bootstraps = options.bootstraps;
     this.#kept = options.kept;
     this.orders = options.orders;
+    this.parking = options.parking;
     this.backups = options.backups;
     this.#ticks = new GroupTicks(
       options.lanes,
@@ -459,6 +463,7 @@ export class Shard {
     this.#cluster.sender.stop();
     for (const group of this.#groups.values()) group.endWatches();
     await this.#cluster.receiver.stop();
+    await this.parking?.stop();
     await this.cold?.stop();
     await this.#sweeper?.stop();
     for (const lane of this.#lanes) await lane.drain();
@@ -471,6 +476,7 @@ export class Shard {
     this.orders.stop();
     this.#cluster.sender.stop();
     this.cold?.abandon();
+    void this.parking?.stop();
     void this.#sweeper?.stop();
     this.#ticker?.cancel();
     for (const group of this.#groups.values()) group.close();

@@ -20,6 +20,8 @@ interface Place {
   readonly cores?: readonly number[];
   /** Port for operators; a free one when it is left out. */
   readonly adminPort?: number;
+  /** A data directory that outlasts the server. */
+  readonly directory?: string;
   /** More flags, and their secrets. */
   readonly flags?: readonly string[];
   readonly env?: Readonly<Record<string, string>>;
@@ -57,7 +59,7 @@ export function ours(storage: "memory" | "fsync", place: Place = {}): Peer {
           String(shards),
           ...(storage === "memory"
             ? ["--raft-memory"]
-            : ["--data-dir", scratch, "--fsync", "always"]),
+            : ["--data-dir", place.directory ?? scratch, "--fsync", "always"]),
           ...flags,
         ],
         cwd: ROOT,

@@ -5,7 +5,6 @@ import { type ColdStore, FsColdStore } from "../../storage/cold/mod.ts";
 import { type Identity, lockDirectory, readIdentity } from "../../storage/identity.ts";
 import { recover as readJournal } from "../../storage/journal/recovery.ts";
 import { RaftSnapshots } from "../../storage/raft_snapshots/mod.ts";
-import type { TableStore } from "../../storage/tables/mod.ts";
 import type { StoredGroup } from "../../storage/types.ts";
 import { decode, GroupState, newSlab } from "../../stream/mod.ts";
 import { ReadOnlyDisk } from "./read_only_disk.ts";
@@ -36,8 +35,6 @@ export class DataDirectory implements RecoverySource {
   readonly #io: DataDirectoryIo;
   readonly #lock: DiskLock;
   readonly #journals = new Map<number, Promise<ReadonlyMap<number, StoredGroup>>>();
-  /** Those of the group that was read last. */
-  #tables: TableStore | undefined;
 
   private constructor(
     path: string,
@@ -90,8 +87,7 @@ export class DataDirectory implements RecoverySource {
     const journal = journalOf(group, journalCount);
     const { disk } = this.#io;
     const snapshots = await RaftSnapshots.open(disk, `${this.name}/snapshots/${journal}`);
-    this.#tables?.close();
-    const tables = this.#tables = snapshots.tables;
+    const { tables } = snapshots;
     const options = {
       openTable: (id: string) => tables.open(group, id),
       group,
@@ -126,7 +122,6 @@ export class DataDirectory implements RecoverySource {
   }
 
   close(): void {
-    this.#tables?.close();
     this.#journals.clear();
     this.#lock.release();
   }

@@ -15,6 +15,10 @@ export class ReadOnlyDisk implements Disk {
     return new ReadOnlyFile(await this.#disk.open(path, { create: false, readOnly: true }));
   }
 
+  readSync(path: string, into: Uint8Array, position: number): number {
+    return this.#disk.readSync(path, into, position);
+  }
+
   /** Some tools don't copy empty folders, so a missing one is empty. */
   async list(path: string): Promise<string[]> {
     try {
@@ -58,10 +62,6 @@ class ReadOnlyFile implements DiskFile {
 
   read(into: Uint8Array, position: number): Promise<number> {
     return this.#file.read(into, position);
-  }
-
-  readSync(into: Uint8Array, position: number): number {
-    return this.#file.readSync(into, position);
   }
 
   size(): Promise<number> {

@@ -63,19 +63,18 @@ export async function recover(source: RecoverySource, target: RecoveryTarget): P
   const tables: SharedTables[] = [];
   for (let group = 0; group < source.groupCount; group++) {
     const { pieces, table, atMs } = await source.read(group);
-    const state = await rewrite(group, target, async (snapshots) => {
-      const state = await GroupState.import(pieces, {
-        group,
-        formation: shortId(target.formation),
-        recoveredFrom: shortId(source.formation),
-        recoveredBefore: target.others.map(shortId),
-        allocate: newSlab,
-        openTable: (id) => copyTable(table(id), snapshots.tables.create(group, id)),
-      });
-      dropUnpublished(state);
-      await bringObjects(state, source, target);
-      return state;
+    const { tables: store } = await snapshotsOf(group, target);
+    const state = await GroupState.import(pieces, {
+      group,
+      formation: shortId(target.formation),
+      recoveredFrom: shortId(source.formation),
+      recoveredBefore: target.others.map(shortId),
+      allocate: newSlab,
+      openTable: (id) => copyTable(table(id), store.create(group, id)),
     });
+    dropUnpublished(state);
+    await bringObjects(state, source, target);
+    await write(state, target);
     tables.push(sharedTables(state));
     log(`group ${group}: ${state.streamCount} streams, as of ${new Date(atMs).toISOString()}`);
     target.onGroup(tables.length);
@@ -89,39 +88,33 @@ export async function recover(source: RecoverySource, target: RecoveryTarget): P
     const isSettled = indexMin <= index &&
       [...Object.values(changed), subscriptions, cursorSets].every(({ length }) => length === 0);
     if (isSettled) continue;
-    await rewrite(group, target, async (snapshots) => {
-      const found = await snapshots.load(group);
-      if (found === undefined) throw new Error(`invariant: group ${group} was written`);
-      const state = await GroupState.import(found.chunks, {
-        group,
-        formation: shortId(target.formation),
-        allocate: newSlab,
-        openTable: (id) => snapshots.tables.open(group, id),
-      });
-      applyReconciliation(state, change);
-      return state;
-    });
+    const state = await read(group, target);
+    applyReconciliation(state, change);
+    await write(state, target);
   }
 }
 
-/** Writes the RaftSnapshot of a group. The parked streams of the result can no longer be read. */
-async function rewrite(
-  group: number,
-  { disk, directory, journalCount, voters }: RecoveryTarget,
-  stateOf: (snapshots: RaftSnapshots) => Promise<GroupState>,
-): Promise<GroupState> {
-  const snapshots = await RaftSnapshots.open(
-    disk,
-    `${directory}/snapshots/${journalOf(group, journalCount)}`,
-  );
-  try {
-    const state = await stateOf(snapshots), membership = { voters, outgoing: [], learners: [] };
-    const mark = storedMark({ index: state.index, term: TERM, membership });
-    await snapshots.write(group, mark, state.export());
-    return state;
-  } finally {
-    snapshots.tables.close();
-  }
+function snapshotsOf(group: number, { disk, directory, journalCount }: RecoveryTarget) {
+  return RaftSnapshots.open(disk, `${directory}/snapshots/${journalOf(group, journalCount)}`);
+}
+
+async function write(state: GroupState, target: RecoveryTarget): Promise<void> {
+  const snapshots = await snapshotsOf(state.group, target);
+  const membership = { voters: target.voters, outgoing: [], learners: [] };
+  const mark = storedMark({ index: state.index, term: TERM, membership });
+  await snapshots.write(state.group, mark, state.export());
+}
+
+async function read(group: number, target: RecoveryTarget): Promise<GroupState> {
+  const snapshots = await snapshotsOf(group, target), found = await snapshots.load(group);
+  if (found === undefined) throw new Error(`invariant: group ${group} was written`);
+  const formation = target.formation.slice(0, FORMATION_LETTERS);
+  return await GroupState.import(found.chunks, {
+    group,
+    formation,
+    allocate: newSlab,
+    openTable: (id) => snapshots.tables.open(group, id),
+  });
 }
 
 async function copyTable(chunks: AsyncIterable<Uint8Array>, to: NewTable): Promise<ParkedTable> {

@@ -32,7 +32,12 @@ async function recovered(states: readonly GroupState[]): Promise<GroupState[]> {
     formations: [OLD],
     groupCount: states.length,
     objects: new MemoryColdStore(),
-    read: (group) => Promise.resolve({ pieces: states[group]?.export() ?? [], atMs: 0 }),
+    read: (group) =>
+      Promise.resolve({
+        pieces: states[group]?.export() ?? [],
+        table: () => assert.fail(),
+        atMs: 0,
+      }),
     close: () => {},
   };
   await clock.until(recover(source, {

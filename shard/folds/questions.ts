@@ -10,7 +10,7 @@ import {
 } from "../../stream/codec/fields.ts";
 import { foldSettings } from "../../stream/mod.ts";
 import { groupOf } from "../assignment.ts";
-import { toLeader } from "../rpc/question.ts";
+import { scanning, toLeader } from "../rpc/question.ts";
 import type { RunningShard } from "../running_shard.ts";
 import {
   foldedBucket,
@@ -52,12 +52,12 @@ export const FOLD_QUESTIONS = {
     },
   ),
   /** Folds of buckets whose home is this group, of streams, and those that failed. */
-  folds: toLeader(
+  folds: scanning(toLeader(
     { limit: uint },
     record({ buckets: list(foldedBucket), streams: list(foldedStream) }),
     ({ id, state }, { limit }, { groupCount }) => ({
       buckets: foldedBuckets(state.folds, (bucket) => groupOf(bucket, groupCount) === id),
       streams: foldedStreams(state, limit),
     }),
-  ),
+  )),
 } as const;

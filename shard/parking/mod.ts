@@ -11,12 +11,13 @@ import {
   logFailure,
 } from "../../io/background_task.ts";
 import { DiskError } from "../../io/mod.ts";
-import { pause } from "../../io/pause.ts";
-import { holdTables, type ParkedTable, TableDamaged } from "../../stream/mod.ts";
+import { TableDamaged } from "../../stream/mod.ts";
+import { TimeSlices } from "../time_slices.ts";
 import { compact } from "./compaction.ts";
 import { DueStreams } from "./due_streams.ts";
 import { Parker } from "./parker.ts";
 import type { GroupTables, ParkingParts } from "./parts.ts";
+import { Scrubber } from "./scrubber.ts";
 
 export { GroupTables, PARKING_POLICY, type ParkingPolicy } from "./parts.ts";
 
@@ -24,12 +25,10 @@ const STEP_MS = 250;
 const STEP_MS_MIN = 10;
 const RETRY_MS = 5_000;
 
-/** After a start, it isn't known when tables were last erased or verified. */
+/** After a start, it isn't known when tables were last erased. */
 const FIRST_MS = 60_000;
 
-/** How often all tables are verified, and the pause after each part of one. */
-const VERIFY_MS = 24 * 3_600_000;
-const VERIFY_PAUSE_MS = 250;
+const SCRUB_MS = 60_000;
 
 /** Options of {@linkcode Parking}. */
 export interface ParkingOptions extends ParkingParts {
@@ -46,7 +45,9 @@ export class Parking {
   readonly #groups: readonly { tables: GroupTables; parker: Parker; due: DueStreams }[];
   readonly #parking: BackgroundTask;
   readonly #tasks: readonly BackgroundTask[];
-  readonly #logged = new WeakSet<ParkedTable>();
+  readonly #scrubber: Scrubber;
+  readonly #scanSlices: TimeSlices;
+  #scans: Promise<unknown> = Promise.resolve();
   #erasesMs: number;
 
   constructor(options: ParkingOptions) {
@@ -55,13 +56,15 @@ export class Parking {
     this.#groups = groups.map((tables) => (
       { tables, parker: new Parker(tables), due: new DueStreams(tables.group, clock) }
     ));
+    this.#scanSlices = new TimeSlices(clock);
+    this.#scrubber = new Scrubber(options);
     this.#erasesMs = clock.monotonicMs() + (eraseMs ? Math.min(eraseMs, FIRST_MS) : Infinity);
     this.#parking = this.#task("park streams", stepMs, (signal) => this.#park(signal)).start();
     this.#tasks = [
       this.#parking,
       this.#task("load due streams", stepMs, (signal) => this.#loadDue(signal)).start(0),
       this.#task("merge tables", stepMs, (signal) => this.#compact(signal)).start(),
-      this.#task("verify tables", VERIFY_MS, (signal) => this.#verify(signal)).start(FIRST_MS),
+      this.#task("verify tables", SCRUB_MS, (signal) => this.#scrub(signal)).start(),
     ];
   }
 
@@ -70,6 +73,16 @@ export class Parking {
     const { signal } = this.#parking;
     await this.#groups.find(({ tables }) => tables.group === group)?.parker.run(signal)
       .catch((error) => signal.aborted || this.#failed("park streams", error));
+  }
+
+  /** Runs scans of tables one at a time, with pauses, because a listing asks all groups at once. */
+  scan<T>(work: () => T | Promise<T>): Promise<T> {
+    const begun = this.#scans.then(async () => {
+      if (this.#scanSlices.isOver) await this.#scanSlices.rest();
+      return { result: work() };
+    });
+    this.#scans = begun.catch(() => {});
+    return begun.then(({ result }) => result);
   }
 
   async stop(): Promise<void> {
@@ -106,47 +119,21 @@ export class Parking {
     let hasMore = false;
     for (const { tables: { group }, due } of this.#groups) {
       group.isMemoryShort = isShort;
-      this.#logDamage(group);
+      this.#scrubber.logDamage(group);
       const loading = signal.aborted ? undefined : due.load();
       if (loading !== undefined && await loading) hasMore = true;
     }
     return hasMore ? 0 : undefined;
   }
 
+  async #scrub(signal: AbortSignal): Promise<void> {
+    for (const { tables: { group } } of this.#groups) await this.#scrubber.verify(group, signal);
+  }
+
   async #compact(signal: AbortSignal): Promise<void> {
     for (const { tables } of this.#groups) {
       const merging = signal.aborted ? undefined : compact(tables, signal);
       if (merging !== undefined) await merging;
-    }
-  }
-
-  /** Finds damage while backups and other replicas still have the streams. */
-  async #verify(signal: AbortSignal): Promise<void> {
-    for (const { tables: { group } } of this.#groups) {
-      for (const table of group.state.streams.tables) {
-        const isUsed = (): boolean => group.state.streams.tables.includes(table);
-        const release = holdTables([table]);
-        try {
-          for await (const _ of isUsed() ? table.chunks() : []) {
-            await pause(this.#options.clock, VERIFY_PAUSE_MS, signal);
-            if (signal.aborted) return;
-            if (!isUsed()) break;
-          }
-        } catch (error) {
-          if (!(error instanceof TableDamaged)) throw error;
-        } finally {
-          release();
-        }
-      }
-    }
-  }
-
-  #logDamage({ id, state }: Group): void {
-    for (const table of state.streams.tables) {
-      if (table.damage === undefined || this.#logged.has(table)) continue;
-      this.#logged.add(table);
-      const line = `some parked streams of group ${id} can't be read: ${table.damage.message}`;
-      this.#options.log(line, "error");
     }
   }
 }

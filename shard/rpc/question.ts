@@ -72,6 +72,21 @@ export function toLeader<F extends Fields, A>(
   };
 }
 
+/** Makes a question wait for its turn if it scans tables of parked streams. */
+export function scanning<F, A>(
+  question: Question<F, A>,
+  scans: (fields: F) => boolean = () => true,
+): Question<F, A> {
+  return {
+    ...question,
+    handle(running, group, fields) {
+      const { shard } = running, handle = () => question.handle(running, group, fields);
+      const waits = shard.group(group).state.streams.parked > 0 && scans(fields);
+      return waits && shard.parking ? shard.parking.scan(handle) : handle();
+    },
+  };
+}
+
 /** A question that only this node handles, with its replica. */
 export function toReplica<F, A>(
   resultOf: (group: Group, fields: F, shard: Shard) => MaybePromise<A | Unavailable>,

@@ -21,7 +21,7 @@ import {
 } from "../../stream/mod.ts";
 import { measureStreams } from "../../stream/write/sizes.ts";
 import { groupOf } from "../assignment.ts";
-import { toLeader } from "../rpc/question.ts";
+import { scanning, toLeader } from "../rpc/question.ts";
 import { bucketView, streamFacts } from "./fields.ts";
 
 /** A part of a sorted list. */
@@ -64,13 +64,13 @@ const leftover: Field<Leftover> = record({ bucket, id: key, revision: uint });
 /** Questions to a group's leader about its streams, buckets and forks. */
 export const STREAM_QUESTIONS = {
   /** Streams of a bucket, in byte order of their ids. */
-  streams: toLeader(
+  streams: scanning(toLeader(
     { bucket, page },
     list(record({ streamId: text, facts: streamFacts, waiting: optional(uint) })),
     (group, { bucket, page: { prefix, after, limit } }) =>
       group.state.listStreams(bucket, prefix, after || undefined, limit)
         .map((stream) => dated(group, stream)),
-  ),
+  )),
   /** Buckets whose home is this group, in byte order. Older releases tell of all. */
   buckets: toLeader(
     { page },
@@ -87,25 +87,28 @@ export const STREAM_QUESTIONS = {
    * A bucket, as this group knows it. With `measure`, also the size of its streams whose keys begin
    * with a prefix and come after a key; older releases don't tell. In the home, also a `folder`'s own quota.
    */
-  bucket: toLeader(
-    { bucket, measure: optional(record({ prefix: text, after: text })), folder: optional(text) },
-    record({
-      view: optional(bucketView),
-      quota: optional(uint),
-      size: optional(
-        record({
-          bytes: uint,
-          overhead: optional(uint),
-          last: optional(text),
-          streams: optional(uint),
-        }),
-      ),
-    }),
-    ({ state }, { bucket, measure, folder }) => ({
-      ...folder && { quota: state.buckets.get(bucket)?.quotas?.get(folder) },
-      view: state.bucket(bucket),
-      ...measure && { size: measureStreams(state, bucket, measure.prefix, measure.after) },
-    }),
+  bucket: scanning(
+    toLeader(
+      { bucket, measure: optional(record({ prefix: text, after: text })), folder: optional(text) },
+      record({
+        view: optional(bucketView),
+        quota: optional(uint),
+        size: optional(
+          record({
+            bytes: uint,
+            overhead: optional(uint),
+            last: optional(text),
+            streams: optional(uint),
+          }),
+        ),
+      }),
+      ({ state }, { bucket, measure, folder }) => ({
+        ...folder && { quota: state.buckets.get(bucket)?.quotas?.get(folder) },
+        view: state.bucket(bucket),
+        ...measure && { size: measureStreams(state, bucket, measure.prefix, measure.after) },
+      }),
+    ),
+    ({ measure }) => measure !== undefined,
   ),
   /** Unfinished work, or only links of forks that have ended. */
   errands: toLeader(

@@ -39,7 +39,6 @@ async function readSelected(
     },
     readSync: (into, position) => position < start ? 0 : blocks.readSync(into, position - start),
     size: () => Promise.resolve(files.reduce((sum, { size }) => sum + size, 0)),
-    close() {},
   }, newBlockCache());
   const last = table.blockAt(name.endsWith("/") ? name + LAST : name);
   start = table.positionOf(table.blockAt(name));

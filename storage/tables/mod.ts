@@ -7,21 +7,19 @@
  * @module
  */
 
-import { Buffer } from "node:buffer";
-import { type Disk, DiskError, type DiskFile } from "../../io/mod.ts";
+import type { Disk } from "../../io/mod.ts";
 import { holdTables, type ParkedTable, TableDamaged } from "../../stream/mod.ts";
-import { fileOf, newBlockCache, Table } from "./table.ts";
+import { fileAt, fileOf, GrowingFile, unlessMissing } from "./file.ts";
+import { newBlockCache, Table } from "./table.ts";
 
 export { BLOCK_BYTES, TableEncoder } from "./format.ts";
-export { fileOf, newBlockCache, Table, type TableFile } from "./table.ts";
+export { fileOf } from "./file.ts";
+export { newBlockCache, Table } from "./table.ts";
 
 /** Number of hex digits in the id of a table. */
 export const TABLE_ID_LENGTH = 16;
 
 const FILE_NAME = /^g(\d+)-([0-9a-f]{16})\.table$/;
-
-/** Bytes to write at once, and to sync at once. With more, a sync of the journal would have to wait. */
-const WRITE_BYTES = 512 << 10;
 
 /** The directory of a {@linkcode TableStore}. */
 export interface TablePlace {
@@ -58,10 +56,10 @@ export class TableStore {
   async open(group: number, id: string): Promise<ParkedTable> {
     const known = this.#tablesOf(group).get(id), path = this.#pathOf(group, id);
     if (known !== undefined) return known;
-    const file = await this.#place?.disk.open(path, { create: false, readOnly: true })
-      .catch(unlessMissing);
-    if (file === undefined) throw new TableDamaged(`${path}: the table is missing`);
-    return this.#add(group, await Table.open(id, path, file, this.#cache));
+    const file = this.#place && fileAt(this.#place.disk, path);
+    const table = file && await Table.open(id, path, file, this.#cache).catch(unlessMissing);
+    if (table === undefined) throw new TableDamaged(`${path}: the table is missing`);
+    return this.#add(group, table);
   }
 
   /** Begins a table. If the store has one with this id by the end, that one stays. */
@@ -96,7 +94,6 @@ export class TableStore {
         if (table.holds > 0 || used().includes(table)) continue;
         // mark: a table that nothing needs is deleted
         tables.delete(id);
-        table.close();
         await this.#place?.disk.remove(this.#pathOf(group, id)).catch(unlessMissing);
       }
     });
@@ -109,12 +106,6 @@ export class TableStore {
       if (Number(digits) !== group || this.#tablesOf(group).has(id)) continue;
       await this.#place?.disk.remove(this.#pathOf(group, id));
     }
-  }
-
-  /** Closes all files. */
-  close(): void {
-    for (const tables of this.#open.values()) for (const table of tables.values()) table.close();
-    this.#open.clear();
   }
 
   async #adopt(group: number, id: string, file: GrowingFile): Promise<ParkedTable> {
@@ -149,64 +140,4 @@ export class TableStore {
     this.#naming = done.catch(() => {});
     return done;
   }
-}
-
-/** A temporary file. Without a disk, it only collects its bytes. */
-class GrowingFile {
-  readonly #disk: Disk | undefined;
-  readonly #path: string;
-  #file: DiskFile | undefined;
-  #exists = false;
-  #chunks: Uint8Array[] = [];
-  #size = 0;
-  #written = 0;
-
-  constructor(disk: Disk | undefined, path: string) {
-    this.#disk = disk;
-    this.#path = path;
-  }
-
-  async append(chunk: Uint8Array): Promise<void> {
-    this.#chunks.push(chunk);
-    this.#size += chunk.length;
-    if (this.#size - this.#written >= WRITE_BYTES) await this.#write();
-  }
-
-  async end(): Promise<void> {
-    await this.#write();
-    this.#close();
-  }
-
-  /** Returns the bytes that aren't written yet. */
-  take(): Uint8Array {
-    return Buffer.concat(this.#chunks.splice(0));
-  }
-
-  async rename(path: string): Promise<void> {
-    await this.#disk?.rename(this.#path, path);
-    this.#exists = false;
-  }
-
-  async discard(): Promise<void> {
-    this.#close();
-    if (this.#exists) await this.#disk?.remove(this.#path).catch(unlessMissing);
-  }
-
-  async #write(): Promise<void> {
-    if (this.#disk === undefined) return;
-    this.#exists = true;
-    const file = this.#file ??= await this.#disk.open(this.#path, { create: true });
-    await file.write(this.take(), this.#written);
-    await file.sync();
-    this.#written = this.#size;
-  }
-
-  #close(): void {
-    this.#file?.close();
-    this.#file = undefined;
-  }
-}
-
-function unlessMissing(error: unknown): undefined {
-  if (!(error instanceof DiskError && error.code === "not_found")) throw error;
 }

@@ -1,17 +1,12 @@
 import { Buffer } from "node:buffer";
 import { crc32 } from "node:zlib";
-import { DiskError, type DiskFile } from "../../io/mod.ts";
+import { DiskError } from "../../io/mod.ts";
 import { Recent } from "../../io/recent.ts";
 import { type ParkedTable, type Row, SUMMARY_BYTES, TableDamaged } from "../../stream/mod.ts";
 import { decompressBlock } from "../cold/compression.ts";
+import type { TableFile } from "./file.ts";
 import { hashOf, passes } from "./filter.ts";
 import { ENTRY, FOOTER, ROW_HEAD_BYTES, TABLE_VERSION } from "./format.ts";
-
-/** Where the bytes of a table are. */
-export interface TableFile extends Pick<DiskFile, "read" | "readSync" | "size" | "close"> {
-  /** Set if they are in memory. */
-  readonly memoryBytes?: number;
-}
 
 /** Recently used blocks, decompressed. */
 export type BlockCache = Recent<Buffer>;
@@ -46,7 +41,7 @@ export class Table implements ParkedTable {
   readonly #index: Buffer;
   /** Where each block has its entry in the index. */
   readonly #entries: Uint32Array;
-  #file: TableFile | undefined;
+  readonly #file: TableFile;
 
   private constructor(id: string, path: string, file: TableFile, cache: BlockCache, index: Buffer) {
     const footer = index.length - FOOTER.end, entries: number[] = [];
@@ -69,27 +64,22 @@ export class Table implements ParkedTable {
     this.#entries = Uint32Array.from(entries);
   }
 
-  /** Reads the index. @param path for errors @throws TableDamaged, and closes the file then */
+  /** Reads the index. @param path for errors @throws TableDamaged */
   static async open(id: string, path: string, file: TableFile, cache: BlockCache): Promise<Table> {
-    try {
-      const size = await file.size(), footer = Buffer.alloc(FOOTER.end);
-      await file.read(footer, Math.max(0, size - FOOTER.end));
-      const start = footer.readUIntLE(FOOTER.index, 6);
-      if (start > size - FOOTER.end) throw new TableDamaged(`${path}: the footer is damaged`);
-      const index = Buffer.alloc(size - start);
-      await file.read(index, start);
-      if (crc32(index.subarray(0, -4), crc32(id)) !== footer.readUInt32LE(FOOTER.crc)) {
-        throw new TableDamaged(`${path}: the index is damaged`);
-      }
-      const version = footer.readUInt16LE(FOOTER.version);
-      if (version === TABLE_VERSION) return new Table(id, path, file, cache, index);
-      throw new Error(
-        `${path}: has format version ${version}, but this version of Ursula reads ${TABLE_VERSION}`,
-      );
-    } catch (error) {
-      file.close();
-      throw error;
+    const size = await file.size(), footer = Buffer.alloc(FOOTER.end);
+    await file.read(footer, Math.max(0, size - FOOTER.end));
+    const start = footer.readUIntLE(FOOTER.index, 6);
+    if (start > size - FOOTER.end) throw new TableDamaged(`${path}: the footer is damaged`);
+    const index = Buffer.alloc(size - start);
+    await file.read(index, start);
+    if (crc32(index.subarray(0, -4), crc32(id)) !== footer.readUInt32LE(FOOTER.crc)) {
+      throw new TableDamaged(`${path}: the index is damaged`);
     }
+    const version = footer.readUInt16LE(FOOTER.version);
+    if (version === TABLE_VERSION) return new Table(id, path, file, cache, index);
+    throw new Error(
+      `${path}: has format version ${version}, but this version of Ursula reads ${TABLE_VERSION}`,
+    );
   }
 
   mayHave(name: string): boolean {
@@ -157,11 +147,7 @@ export class Table implements ParkedTable {
       if (!known.equals(chunk)) this.#fail(start, "the index has changed");
       yield chunk;
     }
-  }
-
-  close(): void {
-    this.#file?.close();
-    this.#file = undefined;
+    this.damage = undefined;
   }
 
   #entryOf(block: number): number {
@@ -181,7 +167,7 @@ export class Table implements ParkedTable {
     const at = this.#entryOf(block), start = this.positionOf(block);
     const stored = new Uint8Array(this.#index.readUInt32LE(at + ENTRY.storedBytes));
     try {
-      this.#openFile().readSync(stored, start);
+      this.#file.readSync(stored, start);
     } catch (error) {
       this.#failRead(start, error);
     }
@@ -196,7 +182,7 @@ export class Table implements ParkedTable {
 
   async #read(start: number, length: number): Promise<Uint8Array> {
     const bytes = new Uint8Array(length);
-    await this.#openFile().read(bytes, start).catch((error) => this.#failRead(start, error));
+    await this.#file.read(bytes, start).catch((error) => this.#failRead(start, error));
     return bytes;
   }
 
@@ -207,12 +193,6 @@ export class Table implements ParkedTable {
     this.#fail(this.positionOf(block), "the checksum of a block is wrong");
   }
 
-  /** Work on a state that a RaftSnapshot has replaced can outlast its tables. */
-  #openFile(): TableFile {
-    if (this.#file === undefined) throw new TableDamaged(`${this.#path}: the table is closed`);
-    return this.#file;
-  }
-
   #failRead(position: number, error: unknown): never {
     if (error instanceof DiskError) this.#fail(position, error.message);
     throw error;
@@ -221,22 +201,6 @@ export class Table implements ParkedTable {
   #fail(position: number, detail: string): never {
     throw this.damage = new TableDamaged(`${this.#path}: damaged at byte ${position}: ${detail}`);
   }
-}
-
-/** A file with these bytes. */
-export function fileOf(bytes: Uint8Array): TableFile {
-  const readSync = (into: Uint8Array, position: number): number => {
-    const part = bytes.subarray(position, position + into.length);
-    into.set(part);
-    return part.length;
-  };
-  return {
-    memoryBytes: bytes.length,
-    readSync,
-    read: (into, position) => Promise.resolve(readSync(into, position)),
-    size: () => Promise.resolve(bytes.length),
-    close() {},
-  };
 }
 
 /** The last name that was looked up, because each table of a group is asked for it. */

@@ -321,7 +321,10 @@ Deno.test("no log has drafts, steps or copied subscriptions before command versi
     { type: "record_transfer", id: "" },
   ];
   for (const command of commands) {
-    assert.deepEqual([sinceOf(command), versionFor(command)], [16, 16]);
+    assert.deepEqual([sinceOf(command), versionFor(command)], [
+      16,
+      command.type === "copy_step" ? 17 : 16,
+    ]);
   }
 });
 

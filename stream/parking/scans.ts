@@ -44,7 +44,7 @@ export function* matchingStreams(
   test: SummaryTest,
 ): Generator<Stream | undefined, void, void> {
   let after: string | undefined, tables: StreamMap["tables"] = [];
-  // A merge can close the tables, so the scan then goes on in the new ones.
+  // A merge can delete the tables, so the scan then goes on in the new ones.
   while (tables !== streams.tables) {
     tables = streams.tables;
     for (const { key, value } of mergeRows(tables, { after, blocks: test })) {

@@ -26,7 +26,7 @@ export interface ParkedTable {
   readonly deletions: number;
   readonly fileBytes: number;
   readonly memoryBytes: number;
-  /** Set once a read has failed. */
+  /** Set once a read has failed, until `chunks()` finds the whole file intact. */
   readonly damage: TableDamaged | undefined;
   /** False if it certainly lacks a key, or all keys in a folder that ends with a slash. Reads nothing. */
   mayHave(name: string): boolean;

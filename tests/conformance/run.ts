@@ -51,6 +51,8 @@ interface Run {
   readonly entry?: Entry;
   /** Keeps nothing in memory, so that reads need objects. */
   readonly cold?: true;
+  /** With `cold`, on a single server: parks each stream after every write. */
+  readonly parks?: true;
   /** Whether this run is part of `--quick`. `tests/nodejs` adds one with a single server. */
   readonly quick?: true;
 }
@@ -60,6 +62,7 @@ const RUNS: readonly Run[] = [
   { runtime: "node", memory: false, cores: 2 },
   { runtime: "deno", memory: false, cores: 1, cold: true },
   { runtime: "deno", memory: true, cores: 2 },
+  { runtime: "node", memory: false, cores: 1, cold: true, parks: true, quick: true },
   { runtime: "node", memory: false, cores: 1, entry: "follower" },
   { runtime: "node", memory: true, cores: 2, entry: "follower" },
   { runtime: "node", memory: true, cores: 1, entry: "round robin", quick: true },
@@ -94,10 +97,10 @@ const QUICK_GROUPS = 3;
 /** Maximum time until the first node leads the only group. */
 const SETTLE_MS_MAX = 30_000;
 
-function nameOf({ runtime, memory, cores, entry, cold }: Run): string {
+function nameOf({ runtime, memory, cores, entry, cold, parks }: Run): string {
   const parts = [runtime, memory ? "memory" : "disk", `${cores} core${cores === 1 ? "" : "s"}`];
   if (entry !== undefined) parts.push(`cluster, ${entry}`);
-  if (cold) parts.push("all flushed");
+  if (cold) parts.push(parks ? "all parked" : "all flushed");
   return parts.join(" · ");
 }
 
@@ -123,7 +126,12 @@ async function conform(run: Run, folder: string): Promise<Verdict> {
 
 async function conformAlone(run: Run, folder: string): Promise<Verdict> {
   const args = ["--core-count", String(run.cores), ...argsOf(run)];
-  await using server = await startServer({ memory: run.memory, args });
+  // With a larger heap, the node would run in a thread that has not loaded the module.
+  if (run.parks) args.push("--max-memory", "1GiB");
+  const preload = ["--preload", import.meta.resolve("../fixtures/eager_parking.ts")];
+  const command = run.parks &&
+    [Deno.execPath(), "run", "-A", ...preload, import.meta.resolve("../../mod.ts")];
+  await using server = await startServer({ memory: run.memory, args, command });
   const report = await runSuite(
     folder,
     run.runtime,
@@ -133,6 +141,12 @@ async function conformAlone(run: Run, folder: string): Promise<Verdict> {
   );
   const verdict = judge(nameOf(run), report);
   if (!server.alive) verdict.problems.push("the server ended during the run");
+  else if (run.parks) {
+    const { groups } = await (await fetch(`${server.adminUrl}/__ursula/metrics`)).json();
+    if (groups.parked_streams < groups.streams / 2) {
+      verdict.problems.push("most streams were resident");
+    }
+  }
   if (verdict.problems.length > 0) verdict.serverLog = await server.stderr();
   return verdict;
 }

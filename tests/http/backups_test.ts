@@ -1,6 +1,7 @@
 /** Backups of one node through the admin API, with each kind of cold storage. */
 
 import assert from "node:assert/strict";
+import { Buffer } from "node:buffer";
 import { createHash } from "node:crypto";
 import {
   ADMIN_PATHS,
@@ -9,10 +10,12 @@ import {
   type BackupObjects,
   type Operation,
 } from "../../protocol/mod.ts";
+import { filesOf } from "../../storage/backups/mod.ts";
 import { objectNameOf } from "../../storage/cold/mod.ts";
 import { decodeHeader, HEADER_BYTES } from "../../storage/cold/layout.ts";
 import { GroupState, newSlab } from "../../stream/mod.ts";
 import { s3Flags, type S3Server, startS3 } from "../cold/s3_servers.ts";
+import { openTable } from "../fixtures/parking.ts";
 import { isLong } from "../long.ts";
 import type { ServerOptions } from "../server.ts";
 import { send, type Server, start } from "./client.ts";
@@ -62,15 +65,21 @@ async function checkFiles(server: Server, { groups }: BackupManifest): Promise<n
   let objectCount = 0;
   let streams = 0;
   for (const { group, files, index } of groups) {
-    const pieces: Uint8Array[] = [];
+    const read: { key: string; bytes: Uint8Array }[] = [];
     for (const { key, size, sha256 } of files) {
       const { bytes } = await send(server.adminUrl + ADMIN_PATHS.file(key), "GET");
       assert.equal(bytes.length, size);
       assert.equal(createHash("sha256").update(bytes).digest("hex"), sha256);
-      pieces.push(bytes);
+      read.push({ key, bytes });
     }
     const formation = groups[0]?.files[0]?.key.slice(0, 8) ?? "";
-    const state = await GroupState.import(pieces, { group, formation, allocate: newSlab });
+    const bytesOf = (id?: string) => Buffer.concat(filesOf(read, id).map(({ bytes }) => bytes));
+    const state = await GroupState.import([bytesOf()], {
+      group,
+      formation,
+      allocate: newSlab,
+      openTable: (id) => openTable(bytesOf(id), id),
+    });
     assert.equal(state.index, index);
     streams += state.streamCount;
     const key = files[0]?.key ?? "";

@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { RIGHTS } from "../../http/auth/stream_rights.ts";
 import { COPY_DRAFT, COPY_PATHS, type CopyStep } from "../../protocol/mod.ts";
-import { GroupState, newSlab } from "../../stream/mod.ts";
+import { beginExport } from "../fixtures/parking.ts";
 import { bearer } from "../fixtures/tokens.ts";
 import { isLong } from "../long.ts";
 import { GuardedNode } from "./guarded_node.ts";
@@ -70,12 +70,7 @@ async function given() {
   /** A replica that gets a RaftSnapshot must be able to read it. */
   const checkExports = async () => {
     for (const { state } of node.given.groups) {
-      const { group, formation } = state, hash = state.stateHash();
-      const copy = await GroupState.import([...state.export()], {
-        group,
-        formation,
-        allocate: newSlab,
-      });
+      const hash = state.stateHash(), copy = await beginExport(state)();
       assert.equal(copy.stateHash(), hash);
     }
   };

@@ -39,6 +39,7 @@ export class ClusterStage {
     const drawn = drawPlan(new SimRandom(1), 3);
     const whole: Plan = {
       ...drawn,
+      variesParking: false,
       groups: 1,
       journals: 1,
       fsync: true,

@@ -173,6 +173,14 @@ export class SimDisk implements Disk {
     });
   }
 
+  /** No fault is injected here, because the checkers also read tables. Use `rot()` instead. */
+  readSync(path: string, into: Uint8Array, position: number): number {
+    const { bytes, length } = this.#inode(path);
+    const found = bytes.subarray(position, length).subarray(0, into.length);
+    into.set(found);
+    return found.length;
+  }
+
   makeDirectory(path: string): Promise<void> {
     return this.run(undefined, path, () => {
       for (let at = path; at !== "/"; at = parentOf(at)) this.#medium.directories.add(at);
@@ -313,19 +321,11 @@ class SimFile implements DiskFile {
   }
 
   read(into: Uint8Array, position: number): Promise<number> {
-    return this.disk.run("read", this.path, () => this.#get(into, position));
-  }
-
-  readSync(into: Uint8Array, position: number): number {
-    const failure = this.disk.failing("read", this.path);
-    if (failure) throw failure;
-    return this.#get(into, position);
-  }
-
-  #get(into: Uint8Array, position: number): number {
-    const found = this.inode.bytes.subarray(position, this.inode.length).subarray(0, into.length);
-    into.set(found);
-    return found.length;
+    return this.disk.run("read", this.path, () => {
+      const found = this.inode.bytes.subarray(position, this.inode.length).subarray(0, into.length);
+      into.set(found);
+      return found.length;
+    });
   }
 
   write(bytes: Uint8Array, position: number): Promise<void> {

@@ -137,7 +137,9 @@ export class ReplicaChecker {
           ) {
             throw new Violation("replicas", `the bucket ${bucket.id} has a wrong overhead`);
           }
-          const sizes = bucket.all().filter(({ softDeleted }) => !softDeleted)
+          const sizes = [...state.streams.values()].filter((one) =>
+            one.bucket === bucket && !one.softDeleted
+          )
             .map(({ tail, rare }) => tail - (rare?.earliest ?? 0) + (rare?.snapshot?.length ?? 0));
           for (const message of state.waiting.byStream.all()) {
             if (message.stream.bucket === bucket) sizes.push(weighMessage(message));

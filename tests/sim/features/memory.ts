@@ -14,6 +14,8 @@ export const LITTLE_MEMORY_BYTES: number = 4 << 20;
 /** With a long name and a long type, a stream takes as much memory as five others. */
 const PADDING = "x".repeat(480);
 const HEAVY = { "content-type": `text/plain; padding=${PADDING}` };
+/** They are forks of this stream, because others would be parked. */
+const SOURCE = "/v1/stream/ballast/source";
 /** More of them than this can't fit into one node, even with what a full one still accepts. */
 const FITTING_MAX = 500;
 const AT_ONCE = 16;
@@ -29,7 +31,10 @@ export function fullMemory(scene: Scene): Trait {
   async function add(n: number): Promise<boolean> {
     for (;; await scene.pause(500)) {
       const request = { method: "PUT", headers: HEAVY, retryMs: 0 };
-      const result = await scene.clerk.connect().send(pathOf(n), request).catch((error) => error);
+      const fork = { ...request, headers: { ...HEAVY, "stream-forked-from": SOURCE } };
+      const server = scene.clerk.connect();
+      const result = await server.send(SOURCE, request).then(() => server.send(pathOf(n), fork))
+        .catch((error) => error);
       if (result instanceof Reply) return true;
       if (result.code === "memory_full") return false;
       if (result.status === 400) throw result;

@@ -1,0 +1,55 @@
+import type { Group } from "../../group/mod.ts";
+import { pause } from "../../io/pause.ts";
+import { holdTables, type ParkedTable, TableDamaged } from "../../stream/mod.ts";
+import type { ParkingParts } from "./parts.ts";
+
+const EVERY_MS = 24 * 3_600_000;
+
+/** This limits the reads to 1 MB/s. */
+const PAUSE_MS_PER_BYTE = 1 / 1_000;
+
+/** Reads all tables once a day, to find damage while backups and other replicas still have the streams. */
+export class Scrubber {
+  readonly #parts: ParkingParts;
+  readonly #dueMs = new WeakMap<ParkedTable, number>();
+  readonly #logged = new WeakSet<ParkedTable>();
+
+  constructor(parts: ParkingParts) {
+    this.#parts = parts;
+  }
+
+  /** Verifies the tables that are due, and the damaged ones, because an I/O error can pass. */
+  async verify(group: Group, signal: AbortSignal): Promise<void> {
+    const { clock } = this.#parts;
+    for (const table of group.state.streams.tables) {
+      const isWanted = (): boolean => !signal.aborted && group.state.streams.tables.includes(table);
+      if (!isWanted() || !table.damage && clock.monotonicMs() < (this.#dueMs.get(table) ?? 0)) {
+        continue;
+      }
+      this.#dueMs.set(table, clock.monotonicMs() + EVERY_MS);
+      const release = holdTables([table]);
+      try {
+        for await (const { length } of table.chunks()) {
+          await pause(clock, length * PAUSE_MS_PER_BYTE, signal);
+          if (!isWanted()) break;
+        }
+      } catch (error) {
+        if (!(error instanceof TableDamaged)) throw error;
+      } finally {
+        release();
+      }
+    }
+  }
+
+  /** Logs each damaged table once, also if a request has found the damage. */
+  logDamage({ id, state }: Group): void {
+    for (const table of state.streams.tables) {
+      if (table.damage === undefined || this.#logged.has(table)) continue;
+      this.#logged.add(table);
+      this.#parts.log(
+        `some parked streams of group ${id} can't be read: ${table.damage.message}`,
+        "error",
+      );
+    }
+  }
+}

@@ -1,0 +1,92 @@
+import assert from "node:assert/strict";
+import { Buffer } from "node:buffer";
+import { appendOf, bodyOf, createOf, openBucketOf } from "../../tests/fixtures/commands.ts";
+import { beginParking, openTable, park } from "../../tests/fixtures/parking.ts";
+import { newSlab } from "../hot/log.ts";
+import { GroupState } from "../state.ts";
+import { Script } from "../testing/script_test.ts";
+
+const ALL = { id: "/all", version: 1 };
+
+/** `work-2/` sorts before `work/`, but its bucket after `work`. */
+function withStreams(count: number, version = 17): Script {
+  const script = new Script();
+  script.apply({ type: "use_version", version });
+  for (const bucket of ["work", "work-2", "demo"]) {
+    script.apply(openBucketOf(bucket));
+    for (let n = 0; n < count; n++) {
+      const more =
+        [{}, { ttlSeconds: 99 }, { producer: { id: "p", epoch: 1, seq: 0 }, closed: true }][n % 3];
+      script.apply(
+        createOf(`${bucket}/${n % 2 ? "jobs" : "other"}/${n}`, { body: bodyOf("x"), ...more }),
+      );
+    }
+    script.flush(1e6);
+  }
+  return script;
+}
+
+Deno.test("a stream that is changed or deleted while its table is written isn't set back", async () => {
+  const script = withStreams(2), { state } = script, commit = beginParking(state);
+  script.apply(appendOf("demo/other/0", "y"));
+  script.flush(1e6);
+  for (const key of ["work/other/0", "work/jobs/1"]) script.apply({ type: "delete", key });
+  script.apply(createOf("work/jobs/1"));
+  const hash = state.stateHash();
+  await commit();
+  assert.deepEqual([state.stateHash(), state.streams.parked], [hash, 3]);
+  await park(state);
+  await park(state);
+  assert.deepEqual([state.stateHash(), state.streams.parked, state.streams.tombstones.size], [
+    hash,
+    5,
+    0,
+  ]);
+});
+
+for (const version of [16, 17]) {
+  Deno.test(`a backfill that began with version ${version} finds each stream once, while others are parked`, async () => {
+    const script = withStreams(600, version), { state } = script;
+    await park(state);
+    script.apply({
+      type: "open_cursors",
+      ...ALL,
+      revision: 1,
+      home: 3,
+      pattern: "*/jobs/**",
+      links: ["demo/other/0"],
+      past: 0,
+    });
+    script.apply({ type: "use_version", version: 17 });
+    const cursorSet = state.cursorSets.get(ALL.id) ?? assert.fail();
+    for (let n = 3; cursorSet.past !== undefined; n += 6) {
+      await park(state);
+      script.apply(appendOf(`work-2/jobs/${n}`, "y"));
+      script.apply({ type: "backfill", ...ALL, mark: cursorSet.past.mark });
+    }
+    await park(state);
+    assert.deepEqual([cursorSet.open, cursorSet.cursors.size, state.streams.parked], [
+      901,
+      901,
+      899,
+    ]);
+    assert.ok(cursorSet.cursors.values().every(({ position }) => position === 0));
+  });
+}
+
+Deno.test("a state and a table of command version 17 stay readable", async () => {
+  const stored = JSON.parse(
+    await Deno.readTextFile(new URL("../testdata/parked.json", import.meta.url)),
+  );
+  const state = await GroupState.import([Buffer.from(stored.state, "base64")], {
+    ...{ group: 3, formation: "f", allocate: newSlab },
+    openTable: (id) => openTable(Buffer.from(stored.table, "base64"), id),
+  });
+  const original = withStreams(4);
+  original.apply({ type: "delete", key: "demo/jobs/1" });
+  assert.deepEqual([state.stateHash(), state.streams.parked], [original.state.stateHash(), 11]);
+  for (const key of original.state.streams.keys()) {
+    assert.deepEqual(state.find(key), original.state.find(key));
+  }
+  assert.equal(state.listStreams("work", "jobs/", undefined, 9).length, 2);
+});
