@@ -98,7 +98,7 @@ const SCENARIOS: Scenario[] = [
 
 const USAGE = `usage: deno task bench [options] [scenario…]
 
-scenarios (all when none is named):
+scenarios (all but parked-huge when none is named):
 ${SCENARIOS.map(({ name, about }) => `  ${name.padEnd(18)} ${about}`).join("\n")}
 
 options:
@@ -147,7 +147,7 @@ function commandLine() {
 }
 
 function chosen(names: string[]): Scenario[] {
-  if (names.length === 0) return SCENARIOS;
+  if (names.length === 0) return SCENARIOS.filter((scenario) => scenario !== parkedHuge);
   return names.map((name) =>
     SCENARIOS.find((scenario) => scenario.name === name) ??
       fail(`there is no scenario ${name}\n\n${USAGE}`)

@@ -117,6 +117,12 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} has stopped its replica of group {{ $labels.group }}, because confirmed data was lost. Run `ursulactl status` before you restart or change anything."
           runbook: docs/alerts.md#ursulagrouphalted
+      - alert: UrsulaTableDamaged
+        expr: ursula_groups_damaged > 0
+        labels: { severity: page }
+        annotations:
+          summary: "{{ $labels.instance }} can't read parked streams of {{ $value }} groups."
+          runbook: docs/alerts.md#ursulatabledamaged
       - alert: UrsulaGroupsShort
         expr: sum by (job) (ursula_groups_short_of_replicas) > 0
         for: 30m

@@ -14,6 +14,7 @@
  * | `load/` | measurements of memory, disk and clients, and the refusal of writes |
  * | `cold/` | data in objects; `cold/work.ts` brings its parts together |
  * | `backups/` | saving the state of a group for a backup |
+ * | `parking/` | moving idle streams into tables, and merging and repairing these |
  * | `streams/` | questions about streams and buckets, reads for other nodes, and large bodies |
  * | `folds/`, `subscriptions/` | the questions of these features, and the formats of their results |
  *

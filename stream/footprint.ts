@@ -63,6 +63,11 @@ const OBJECT_BYTES = 180;
 const RANGE_BYTES = 72;
 const BUCKET_FOLD_BYTES = 400;
 
+/** For {@linkcode streamsWorth}. */
+const USUAL_STREAM_BYTES = 1_280;
+const WORTH_MIN = 16;
+const WORTH_MAX = 2_048;
+
 /** What a subscription needs for a stream with new events. */
 export const POSITION_BYTES = 128;
 
@@ -214,4 +219,9 @@ function keyBytes(key: string): number {
 
 function textBytes(text: string | undefined): number {
   return text === undefined ? 0 : TEXT_BYTES + text.length;
+}
+
+/** Returns how many streams are worth an early flush or table, if they should free a part of the state. */
+export function streamsWorth(state: GroupData, part: number): number {
+  return Math.max(WORTH_MIN, Math.min(part * stateBytesOf(state) / USUAL_STREAM_BYTES, WORTH_MAX));
 }

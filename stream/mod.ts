@@ -87,6 +87,7 @@
  * | `folds/` | which stream has which fold, and its stored states | `folds/folds.ts` |
  * | `later/` | messages that wait for their time | `later/table.ts` |
  * | `copies/` | drafts, and what a restore or a copy brings along | `copies/step.ts` |
+ * | `parking/` | idle streams as rows of tables, and which ones stay resident | `parking/stream_map.ts` |
  * | `codec/` | commands as bytes, and command versions | `codec/codec.ts` |
  * | `export/` | the state as bytes, for RaftSnapshots, hashes and recoveries | `export/records.ts` |
  * | `testing/`, `testdata/` | scripts, random histories, and the exports of older releases | `testing/script_test.ts` |
@@ -192,6 +193,7 @@ export {
   footprintOf,
   POSITION_BYTES,
   stateBytesOf,
+  streamsWorth,
   takesLessThan,
 } from "./footprint.ts";
 export { cutBefore, GAP_BYTES, type Gaps, lastCut, offsetAt, positionAt } from "./gaps.ts";
@@ -262,6 +264,6 @@ export {
   TableDamaged,
 } from "./parking/table.ts";
 export type { RetentionClock } from "./write/retention_queue.ts";
-export { finishedStreams, RANGES_PER_FLUSH_MAX } from "./cold/flush_plan.ts";
+export { finishedStreams } from "./cold/flush_plan.ts";
 export { bucketOf } from "./write/buckets.ts";
 export { draftsIn } from "./copies/extension.ts";

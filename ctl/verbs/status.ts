@@ -147,13 +147,14 @@ function fullestMemory({ nodes }: ClusterView): string | undefined {
   return `the memory of node ${fullest.id} is ${memoryFullness(fullest.memory)}`;
 }
 
-/** The streams of each group's leader; undefined if none is parked. */
+/** The streams of one replica of each group, its leader if possible; undefined if none is parked. */
 function streamCounts({ nodes }: ClusterView): { resident: number; parked: number } | undefined {
-  const led = nodes.flatMap(({ metrics }) =>
-    metrics?.raft_groups.filter(({ leads }) => leads) ?? []
-  );
+  const replicas = nodes.flatMap(({ metrics }) => metrics?.raft_groups ?? [])
+    .sort((one, other) => Number(one.leads) - Number(other.leads));
   const counts = { resident: 0, parked: 0 };
-  for (const { streams, parked_streams = 0 } of new Map(led.map((one) => [one.id, one])).values()) {
+  for (
+    const { streams, parked_streams = 0 } of new Map(replicas.map((one) => [one.id, one])).values()
+  ) {
     counts.resident += streams - parked_streams;
     counts.parked += parked_streams;
   }

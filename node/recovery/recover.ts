@@ -11,14 +11,13 @@ import {
   putObject,
 } from "../../storage/cold/mod.ts";
 import { RaftSnapshots } from "../../storage/raft_snapshots/mod.ts";
-import type { NewTable } from "../../storage/tables/mod.ts";
 import {
   applyReconciliation,
   reconcile,
   type SharedTables,
   sharedTables,
 } from "../../stream/export/reconcile.ts";
-import { GroupState, newSlab, type ParkedTable } from "../../stream/mod.ts";
+import { GroupState, newSlab } from "../../stream/mod.ts";
 import type { RecoverySource } from "./source.ts";
 
 /** Where the recovered data goes. */
@@ -70,7 +69,7 @@ export async function recover(source: RecoverySource, target: RecoveryTarget): P
       recoveredFrom: shortId(source.formation),
       recoveredBefore: target.others.map(shortId),
       allocate: newSlab,
-      openTable: (id) => copyTable(table(id), store.create(group, id)),
+      openTable: (id) => store.put(group, id, table(id)),
     });
     dropUnpublished(state);
     await bringObjects(state, source, target);
@@ -115,16 +114,6 @@ async function read(group: number, target: RecoveryTarget): Promise<GroupState> 
     allocate: newSlab,
     openTable: (id) => snapshots.tables.open(group, id),
   });
-}
-
-async function copyTable(chunks: AsyncIterable<Uint8Array>, to: NewTable): Promise<ParkedTable> {
-  try {
-    // mark: a recovery copies a table
-    for await (const chunk of chunks) await to.append(chunk);
-    return await to.finish();
-  } finally {
-    await to.close();
-  }
 }
 
 /**

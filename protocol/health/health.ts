@@ -83,6 +83,7 @@ export type HealthMetrics =
     | "disk_low"
     | "journal"
     | "memory"
+    | "warnings"
     | "cores"
     | "peers"
     | "subscriptions"
@@ -533,6 +534,18 @@ function weakened(cluster: ClusterState, groups: readonly GroupState[]): Health 
       disks(full)
     } almost full. Grow it, or delete streams or other files.`;
     return say("disk_full", sentence, full);
+  }
+  const damaged = nodes.filter(({ metrics }) =>
+    metrics?.warnings?.some(({ code }) => code === "table_damaged")
+  ).map(({ id }) => id);
+  if (damaged.length > 0) {
+    return say(
+      "stalled",
+      `Some streams can't be read on ${
+        named(damaged)
+      }, because a table is damaged. Check the disk.`,
+      damaged,
+    );
   }
   const slow = nodes.filter(({ metrics }) => metrics?.cores?.some(({ disk_slow }) => disk_slow));
   if (slow.length > 0) {

@@ -567,3 +567,11 @@ Deno.test("healthOf() knows from the others that a node without metrics has no d
   assert.match(sentence, /node 1 runs without its data.*--raft-memory/);
   assert.doesNotMatch(`${sentence} ${commands}`, /mount/i);
 });
+
+Deno.test("healthOf() names a node with a damaged table", () => {
+  const warnings = [{ code: "table_damaged", node_id: 2, message: "" }];
+  const nodes = given(THREE).nodes.map((one) =>
+    one.id === 2 && one.metrics ? { ...one, metrics: { ...one.metrics, warnings } } : one
+  );
+  assert.match(healthOf({ nodes }).sentence, /^Some streams can't be read on node 2/);
+});

@@ -4,8 +4,8 @@ import { unlessAborted } from "../../storage/cold/mod.ts";
 import {
   finishedStreams,
   type FlushOptions,
-  RANGES_PER_FLUSH_MAX,
   type StreamKey,
+  streamsWorth,
 } from "../../stream/mod.ts";
 import type { HotBytes } from "../load/hot_bytes.ts";
 import type { ColdJob } from "./jobs.ts";
@@ -19,7 +19,7 @@ const MEMORY_SHORT = 3 / 4;
 /** How often a requested flush checks whether the one in progress has ended. */
 const FLUSH_POLL_MS = 10;
 
-/** While the state is short of memory: how often to look for finished streams, and how many to flush. */
+/** While the state is short of memory: how often to look for finished streams, and which part to free. */
 const FINISHED_CHECK_MS = 500;
 const FINISHED_PART = 1 / 8;
 
@@ -148,11 +148,12 @@ export class Flusher implements ColdJob {
   #flushFinished(group: Group): void {
     const { tier: { setup }, clock } = this.#parts, { id, state, nowMs } = group;
     if (!group.leads || this.#flushes.has(id) || this.#flushes.size >= setup.flushesMax) return;
-    if (clock.monotonicMs() < (this.#finishedMs.get(id) ?? 0)) return;
-    const keys = finishedStreams(state.cold.hot.streams(), nowMs);
-    const isFull = keys.size === RANGES_PER_FLUSH_MAX;
-    this.#finishedMs.set(id, clock.monotonicMs() + (isFull ? 0 : FINISHED_CHECK_MS));
-    if (!isFull && keys.size <= state.streams.resident.size * FINISHED_PART) return;
+    const { hot } = state.cold, least = streamsWorth(state, FINISHED_PART);
+    if (hot.size < least || clock.monotonicMs() < (this.#finishedMs.get(id) ?? 0)) return;
+    const keys = finishedStreams(hot.streams(), nowMs);
+    if (keys.size < least) {
+      return void this.#finishedMs.set(id, clock.monotonicMs() + FINISHED_CHECK_MS);
+    }
     this.#start(group, { maxBytes: setup.flushMaxBytes, skips: (key) => !keys.has(key) });
   }
 

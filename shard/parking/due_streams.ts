@@ -7,8 +7,11 @@ import { TimeSlices } from "../time_slices.ts";
 const WAITING_MAX = 500;
 const WAITING_MAX_IF_SHORT = 50;
 
-/** A stream that is still due after this time, such as one with a failed fold, no longer counts. */
+/** If none of them is finished for this long, they are stuck, as with a failed fold, and no longer count. */
 const PATIENCE_MS = 30_000;
+
+/** From this part of the limit for the state on, no stream is loaded that would stay resident. */
+const GROWING_PART_MAX = 3 / 4;
 
 /** Longest time for one group, before the others get their turn. */
 const TURN_MS = 20;
@@ -18,7 +21,8 @@ export class DueStreams {
   readonly #group: Group;
   readonly #clock: Clock;
   readonly #scans = new WeakMap<GroupState, DueScan>();
-  #waiting: { readonly stream: Stream; readonly sinceMs: number }[] = [];
+  #waiting: Stream[] = [];
+  #progressMs = 0;
 
   constructor(group: Group, clock: Clock) {
     this.#group = group;
@@ -26,26 +30,31 @@ export class DueStreams {
   }
 
   /** Returns whether there is more to do at once; undefined if there is nothing to look at. */
-  load(): Promise<boolean> | undefined {
+  load(usedPart: number): Promise<boolean> | undefined {
     const group = this.#group;
-    if (group.state.streams.parked > 0 && group.leads && group.ready) return this.#load(group);
+    if (group.state.streams.parked > 0 && group.leads && group.ready) {
+      return this.#load(group, usedPart < GROWING_PART_MAX);
+    }
     this.#waiting.length = 0;
   }
 
-  async #load(group: Group): Promise<boolean> {
+  async #load(group: Group, mayGrow: boolean): Promise<boolean> {
     const { state } = group, clock = this.#clock, nowMs = clock.monotonicMs();
     const time = group.time.asOf(nowMs), slices = new TimeSlices(clock);
-    const waiting = this.#waiting = this.#waiting.filter(({ stream, sinceMs }) =>
-      !stream.ended && nowMs - sinceMs < PATIENCE_MS && dueInMs(state, stream, time) <= LOOKAHEAD_MS
+    const left = this.#waiting.filter((one) =>
+      !one.ended && dueInMs(state, one, time) <= LOOKAHEAD_MS
     );
+    if (left.length < this.#waiting.length) this.#progressMs = nowMs;
+    const waiting = this.#waiting = nowMs - this.#progressMs < PATIENCE_MS ? left : [];
+    if (waiting.length === 0) this.#progressMs = nowMs;
     const most = group.isMemoryShort ? WAITING_MAX_IF_SHORT : WAITING_MAX;
     if (waiting.length >= most) return false;
     const scan = this.#scans.get(state) ?? new DueScan(state);
     this.#scans.set(state, scan);
-    for (const loaded of scan.load(time)) {
+    for (const loaded of scan.load(time, mayGrow)) {
       for (const stream of loaded) {
         // mark: a parked stream is loaded because it is due
-        waiting.push({ stream, sinceMs: nowMs });
+        waiting.push(stream);
         group.tickDueMs = 0;
       }
       if (slices.isOver) await slices.rest();

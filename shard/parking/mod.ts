@@ -115,19 +115,19 @@ export class Parking {
   }
 
   async #loadDue(signal: AbortSignal): Promise<number | undefined> {
-    const isShort = this.#options.usedPart() >= this.#options.policy.shortPart;
+    const usedPart = this.#options.usedPart(), isShort = usedPart >= this.#options.policy.shortPart;
     let hasMore = false;
     for (const { tables: { group }, due } of this.#groups) {
       group.isMemoryShort = isShort;
       this.#scrubber.logDamage(group);
-      const loading = signal.aborted ? undefined : due.load();
+      const loading = signal.aborted ? undefined : due.load(usedPart);
       if (loading !== undefined && await loading) hasMore = true;
     }
     return hasMore ? 0 : undefined;
   }
 
   async #scrub(signal: AbortSignal): Promise<void> {
-    for (const { tables: { group } } of this.#groups) await this.#scrubber.verify(group, signal);
+    for (const { tables } of this.#groups) await this.#scrubber.verify(tables, signal);
   }
 
   async #compact(signal: AbortSignal): Promise<void> {

@@ -22,7 +22,7 @@ async function given(more: Parameters<typeof givenShard>[0] = {}) {
       ),
     );
   };
-  const files = () => disk.paths().filter((path) => path.includes(".table"));
+  const files = () => disk.paths().filter((path) => /\.(table|mirror)/.test(path));
   return { ...it, group, state, streams: state.streams, submit, create, files };
 }
 
@@ -84,7 +84,7 @@ Deno.test("a power failure at any moment of parking, merging and saving loses an
     const { state, streams, files, open } = await given({ clock, disk: before.disk.crash() });
     await clock.run(500);
     assert.deepEqual([state.stateHash(), streams.parked], [hash, 39]);
-    assert.equal(files().length, streams.tables.length);
+    assert.equal(files().length, 2 * streams.tables.length);
     await clock.until(open.stop());
   }
 });
@@ -103,18 +103,40 @@ Deno.test("streams stay resident while their table doesn't fit on the disk", asy
   await clock.until(open.stop());
 });
 
-Deno.test("a damaged block only fails the requests that need it, at every start", async () => {
+Deno.test("a node starts with a damaged or missing copy of a table that its log needs, and repairs it", async () => {
+  for (const copy of [0, 1]) {
+    for (const at of [20, -30, undefined]) {
+      const before = await given({ parking: { rowsMin: 2 } }), { clock, disk } = before;
+      await before.create(0, 100, { closed: true });
+      await clock.run(6_000);
+      await before.submit({ type: "delete", key: keyOf(0) });
+      await clock.until(before.open.stop());
+      const file = before.files()[copy] ?? "",
+        good = disk.content(file),
+        hash = before.state.stateHash();
+      if (at === undefined) await clock.until(disk.remove(file));
+      else disk.rot(file, (good.length + at) % good.length);
+      const it = await given({ clock, disk: disk.kill() });
+      assert.equal(it.state.stateHash(), hash);
+      await clock.run(62_000);
+      assert.deepEqual(it.disk.content(file), good);
+      assert.match(it.warnings.join(), /repaired a table/);
+      await clock.until(it.open.stop());
+    }
+  }
+});
+
+Deno.test("a block that is damaged in both copies only fails the requests that need it, at every start", async () => {
   let it = await given();
   const { clock } = it, damaged = { unavailable: "overloaded", isDamaged: true };
   await it.create(0, 100);
   await clock.run(1_000);
-  const [file = ""] = it.files();
-  it.disk.rot(file, 20);
+  for (const file of it.files()) it.disk.rot(file, 20);
   for (let start = 1; start <= 2; start++) {
     await clock.until(it.open.stop());
     it = await given({ clock, disk: it.disk.crash() });
     await clock.run(62_000);
-    assert.match(it.warnings.join(), /can't be read: .*table: damaged at byte 0/);
+    assert.match(it.warnings.join(), /can't be read: .*: damaged at byte 0/);
     const key = keyOf(0), fork = { source: key, subOffset: 0 };
     assert.deepEqual(
       await it.shard.read(0, { key, from: "start", maxBytes: 9, touch: true }),
@@ -133,11 +155,11 @@ Deno.test("a damaged block only fails the requests that need it, at every start"
     assert.ok("ok" in await it.submit(appendOf(keyOf(90 + start), "x")));
     assert.deepEqual(it.fatal, []);
   }
-  it.disk.rot(file, 20);
+  it.disk.rot(it.files()[0] ?? "", 20);
   await clock.run(62_000);
   assert.equal(it.group.damage, undefined);
   await clock.until(it.open.stop());
-  await clock.until(it.disk.remove(file));
+  for (const file of it.files()) await clock.until(it.disk.remove(file));
   await assert.rejects(given({ clock, disk: it.disk.kill() }), /table is missing/);
 });
 

@@ -1,3 +1,4 @@
+import { type Backoff, backoffMs } from "../../io/backoff.ts";
 import { unlessAborted } from "../../storage/cold/mod.ts";
 import {
   dueInMs,
@@ -7,6 +8,7 @@ import {
   SINCE,
   stateBytesOf,
   type StreamKey,
+  streamsWorth,
 } from "../../stream/mod.ts";
 import { TimeSlices } from "../time_slices.ts";
 import type { GroupTables } from "./parts.ts";
@@ -20,18 +22,19 @@ const ROW_BYTES = 200;
 /** The first round after a start comes early, because the log has made streams resident again. */
 const FIRST_MS = 5_000;
 
-/** While memory is short: when an open stream is idle, and which part of the streams is worth a table. */
+/** While memory is short: when an open stream is idle, and which part of the state is worth a table. */
 const SHORT_IDLE_MS = 1_000;
 const SHORT_PART = 1 / 16;
 
-/** While memory is short: the pause after a round that has parked nothing, for each resident stream. */
-const PAUSE_MS_PER_STREAM = 0.25;
+/** While memory is short: the pause for each resident stream, after rounds that have parked nothing. */
+const FRUITLESS: Backoff = { minMs: 0.125, maxMs: 2 };
 
 /** Moves the idle streams of a replica, and its tombstones, into new tables. */
 export class Parker {
   readonly #tables: GroupTables;
   #dueMs: number;
   #shortDueMs = 0;
+  #fruitless = 0;
   /** The group's command version at the last round. */
   #version = Infinity;
   #rounds: Promise<unknown> = Promise.resolve();
@@ -62,11 +65,16 @@ export class Parker {
   async #round(signal: AbortSignal, erases: boolean): Promise<void> {
     const { group, parts: { clock, policy } } = this.#tables, { state, isMemoryShort } = group;
     const { resident, tombstones } = state.streams, slices = new TimeSlices(clock);
-    let rowsMin = isMemoryShort ? resident.size * SHORT_PART : policy.rowsMin;
+    const isRegular = !isMemoryShort || clock.monotonicMs() >= this.#dueMs;
+    let rowsMin = isRegular ? policy.rowsMin : streamsWorth(state, SHORT_PART);
     if (erases && tombstones.size > 0) rowsMin = 0;
     this.#version = state.commandVersion;
-    this.#dueMs = clock.monotonicMs() + policy.idleMs;
-    this.#shortDueMs = clock.monotonicMs() + PAUSE_MS_PER_STREAM * resident.size;
+    if (isRegular) this.#dueMs = clock.monotonicMs() + policy.idleMs;
+    if (tombstones.size + resident.size - state.cold.hot.size < rowsMin) return;
+    if (isMemoryShort) {
+      this.#shortDueMs = clock.monotonicMs() +
+        backoffMs(FRUITLESS, ++this.#fruitless) * resident.size;
+    }
     const keys = new Set<StreamKey>();
     const idleMs = Math.min(policy.idleMs, isMemoryShort ? SHORT_IDLE_MS : Infinity);
     for (const key of this.#candidates(idleMs)) {
@@ -114,7 +122,7 @@ export class Parker {
     } finally {
       batch.close();
     }
-    this.#shortDueMs = 0;
+    this.#shortDueMs = this.#fruitless = 0;
     return true;
   }
 

@@ -32,7 +32,7 @@ export interface ParkingPolicy {
 export const PARKING_POLICY: ParkingPolicy = {
   idleMs: 5 * 60_000,
   rowsMin: 32,
-  shortPart: 1 / 2,
+  shortPart: 1 / 4,
   blockBytes: BLOCK_BYTES,
 };
 
@@ -64,7 +64,7 @@ export class GroupTables {
   readonly parts: ParkingParts;
   /** The tables whose deletions `--erase-interval` has to carry out. */
   readonly unerased: WeakSet<ParkedTable> = new WeakSet();
-  readonly #store: TableStore;
+  readonly store: TableStore;
   readonly #scheduler: RaftSnapshotScheduler | undefined;
   #unsavedBytes = 0;
 
@@ -76,21 +76,21 @@ export class GroupTables {
   ) {
     this.group = group;
     this.parts = parts;
-    this.#store = store;
+    this.store = store;
     this.#scheduler = scheduler;
   }
 
-  /** Whether a file of this size leaves the journal enough room, also if other shards write one. */
+  /** Whether two copies of this size leave the journal enough room, also if other shards write one. */
   hasRoomFor(bytes: number): boolean {
     const { freeBytes = Infinity, freeBytesMin = 0 } = this.parts.disk ?? {};
-    return freeBytes - freeBytesMin / 2 > 2 * bytes;
+    return freeBytes - freeBytesMin / 2 > 3 * bytes;
   }
 
   /** Writes a table in time slices. Gives up if a RaftSnapshot replaces the state meanwhile. */
   async write({ rows, deletions, commit }: TableContent, signal: AbortSignal): Promise<void> {
     const { group, parts: { clock, random, policy } } = this, { state } = group;
     const id = Buffer.from(random.bytes(TABLE_ID_LENGTH / 2)).toString("hex");
-    const file = this.#store.create(group.id, id),
+    const file = this.store.create(group.id, id),
       encoder = new TableEncoder(id, policy.blockBytes);
     const slices = new TimeSlices(clock);
     try {
@@ -130,6 +130,6 @@ export class GroupTables {
 
   /** Deletes the tables that nothing needs any more. */
   sweep(): Promise<void> | undefined {
-    return this.#store.sweep(this.group.id, () => this.group.state.streams.tables);
+    return this.store.sweep(this.group.id, () => this.group.state.streams.tables);
   }
 }

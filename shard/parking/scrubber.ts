@@ -1,14 +1,14 @@
 import type { Group } from "../../group/mod.ts";
 import { pause } from "../../io/pause.ts";
 import { holdTables, type ParkedTable, TableDamaged } from "../../stream/mod.ts";
-import type { ParkingParts } from "./parts.ts";
+import type { GroupTables, ParkingParts } from "./parts.ts";
 
 const EVERY_MS = 24 * 3_600_000;
 
-/** This limits the reads to 1 MB/s. */
+/** This limits the reads to 1 MB/s of each copy. */
 const PAUSE_MS_PER_BYTE = 1 / 1_000;
 
-/** Reads all tables once a day, to find damage while backups and other replicas still have the streams. */
+/** Reads all tables once a day, and repairs a damaged copy from the other one. */
 export class Scrubber {
   readonly #parts: ParkingParts;
   readonly #dueMs = new WeakMap<ParkedTable, number>();
@@ -18,12 +18,12 @@ export class Scrubber {
     this.#parts = parts;
   }
 
-  /** Verifies the tables that are due, and the damaged ones, because an I/O error can pass. */
-  async verify(group: Group, signal: AbortSignal): Promise<void> {
-    const { clock } = this.#parts;
+  /** Verifies the tables that are due. Those with a flaw always are. */
+  async verify(tables: GroupTables, signal: AbortSignal): Promise<void> {
+    const { clock, log } = this.#parts, { group, store } = tables;
     for (const table of group.state.streams.tables) {
       const isWanted = (): boolean => !signal.aborted && group.state.streams.tables.includes(table);
-      if (!isWanted() || !table.damage && clock.monotonicMs() < (this.#dueMs.get(table) ?? 0)) {
+      if (!isWanted() || !table.flaw && clock.monotonicMs() < (this.#dueMs.get(table) ?? 0)) {
         continue;
       }
       this.#dueMs.set(table, clock.monotonicMs() + EVERY_MS);
@@ -33,6 +33,10 @@ export class Scrubber {
           await pause(clock, length * PAUSE_MS_PER_BYTE, signal);
           if (!isWanted()) break;
         }
+        const { flaw } = table;
+        if (flaw === undefined || !isWanted() || !tables.hasRoomFor(table.fileBytes)) continue;
+        await store.put(group.id, table.id, table.chunks());
+        log(`repaired a table of group ${group.id}; check the disk: ${flaw.message}`, "warn");
       } catch (error) {
         if (!(error instanceof TableDamaged)) throw error;
       } finally {

@@ -32,14 +32,15 @@ async function readSelected(
   name: string,
 ): Promise<ParkedTable> {
   let start = 0, blocks = fileOf(new Uint8Array(0));
-  const table = await Table.open(id, files[0]?.key ?? id, {
+  const table = await Table.open(id, [{
+    path: files[0]?.key ?? id,
     async read(into, position) {
       into.set(await readRange(store, files, position, position + into.length));
       return into.length;
     },
     readSync: (into, position) => position < start ? 0 : blocks.readSync(into, position - start),
     size: () => Promise.resolve(files.reduce((sum, { size }) => sum + size, 0)),
-  }, newBlockCache());
+  }], newBlockCache());
   const last = table.blockAt(name.endsWith("/") ? name + LAST : name);
   start = table.positionOf(table.blockAt(name));
   // A filter can lack the folder, and still pass a key in it. So this doesn't ask it.

@@ -12,6 +12,7 @@ const WRITE_BYTES = 512 << 10;
 
 /** A finished file. */
 export interface TableFile extends Pick<DiskFile, "read" | "size"> {
+  readonly path: string;
   readSync(into: Uint8Array, position: number): number;
   /** Set if it is in memory. */
   readonly memoryBytes?: number;
@@ -24,6 +25,7 @@ export function fileAt(disk: Disk, path: string): TableFile {
     return await use(file).finally(() => file.close());
   };
   return {
+    path,
     readSync: (into, position) => disk.readSync(path, into, position),
     read: (into, position) => withFile((file) => file.read(into, position)),
     size: () => withFile((file) => file.size()),
@@ -38,6 +40,7 @@ export function fileOf(bytes: Uint8Array): TableFile {
     return part.length;
   };
   return {
+    path: "memory",
     memoryBytes: bytes.length,
     readSync,
     read: (into, position) => Promise.resolve(readSync(into, position)),
@@ -45,9 +48,10 @@ export function fileOf(bytes: Uint8Array): TableFile {
   };
 }
 
-/** A temporary file. Without a disk, it only collects its bytes. */
+/** A file that gets its name when it is complete. Without a disk, it only collects its bytes. */
 export class GrowingFile {
   readonly #disk: Disk | undefined;
+  readonly #finalPath: string;
   readonly #path: string;
   #file: DiskFile | undefined;
   #exists = false;
@@ -55,9 +59,12 @@ export class GrowingFile {
   #size = 0;
   #written = 0;
 
-  constructor(disk: Disk | undefined, path: string) {
+  /** @param number makes the temporary name unique */
+  constructor(disk: Disk | undefined, path: string, number: number) {
     this.#disk = disk;
-    this.#path = path;
+    this.#finalPath = path;
+    // `RaftSnapshots.open()` removes files with this suffix.
+    this.#path = `${path}-${number}.new`;
   }
 
   async append(chunk: Uint8Array): Promise<void> {
@@ -72,13 +79,16 @@ export class GrowingFile {
   }
 
   /** Returns the bytes that aren't written yet. */
-  take(): Uint8Array {
+  #take(): Uint8Array {
     return Buffer.concat(this.#chunks.splice(0));
   }
 
-  async rename(path: string): Promise<void> {
-    await this.#disk?.rename(this.#path, path);
+  /** Call this after `end()`, and then sync the directory. */
+  async publish(): Promise<TableFile> {
+    if (this.#disk === undefined) return fileOf(this.#take());
+    await this.#disk.rename(this.#path, this.#finalPath);
     this.#exists = false;
+    return fileAt(this.#disk, this.#finalPath);
   }
 
   async discard(): Promise<void> {
@@ -90,7 +100,7 @@ export class GrowingFile {
     if (this.#disk === undefined) return;
     this.#exists = true;
     const file = this.#file ??= await this.#disk.open(this.#path, { create: true });
-    await file.write(this.take(), this.#written);
+    await file.write(this.#take(), this.#written);
     await file.sync();
     this.#written = this.#size;
   }

@@ -4,12 +4,15 @@
  * A table is durable before any state uses it. It is deleted once its group's state doesn't use it and
  * nothing holds it: the newest RaftSnapshot, a transfer, a backup or a merge.
  *
+ * A table on disk has two copies. Otherwise, one bad sector could keep a single server from applying its
+ * log, and so from starting.
+ *
  * @module
  */
 
 import type { Disk } from "../../io/mod.ts";
 import { holdTables, type ParkedTable, TableDamaged } from "../../stream/mod.ts";
-import { fileAt, fileOf, GrowingFile, unlessMissing } from "./file.ts";
+import { fileAt, GrowingFile, type TableFile, unlessMissing } from "./file.ts";
 import { newBlockCache, Table } from "./table.ts";
 
 export { BLOCK_BYTES, TableEncoder } from "./format.ts";
@@ -19,7 +22,7 @@ export { newBlockCache, Table } from "./table.ts";
 /** Number of hex digits in the id of a table. */
 export const TABLE_ID_LENGTH = 16;
 
-const FILE_NAME = /^g(\d+)-([0-9a-f]{16})\.table$/;
+const FILE_NAME = /^g(\d+)-([0-9a-f]{16})\.(table|mirror)$/;
 
 /** The directory of a {@linkcode TableStore}. */
 export interface TablePlace {
@@ -54,35 +57,49 @@ export class TableStore {
 
   /** Returns a table that a RaftSnapshot names. @throws TableDamaged, also if it is missing */
   async open(group: number, id: string): Promise<ParkedTable> {
-    const known = this.#tablesOf(group).get(id), path = this.#pathOf(group, id);
+    const known = this.#tablesOf(group).get(id), disk = this.#place?.disk;
     if (known !== undefined) return known;
-    const file = this.#place && fileAt(this.#place.disk, path);
-    const table = file && await Table.open(id, path, file, this.#cache).catch(unlessMissing);
-    if (table === undefined) throw new TableDamaged(`${path}: the table is missing`);
-    return this.#add(group, table);
+    if (disk === undefined) throw new TableDamaged(`the table ${id} is missing`);
+    return await this.#add(group, id, this.#pathsOf(group, id).map((path) => fileAt(disk, path)));
   }
 
-  /** Begins a table. If the store has one with this id by the end, that one stays. */
+  /** Begins a table. If the store has one with this id, that gets the new files. */
   create(group: number, id: string): NewTable {
-    const path = this.#pathOf(group, id), disk = this.#place?.disk;
-    // `RaftSnapshots.open()` removes files with this suffix.
-    const file = new GrowingFile(disk, `${path}-${++this.#temporaries}.new`);
+    const files = this.#pathsOf(group, id).map((path) =>
+      new GrowingFile(this.#place?.disk, path, ++this.#temporaries)
+    );
     let release: (() => void) | undefined;
     return {
-      append: (chunk) => file.append(chunk),
+      async append(chunk) {
+        for (const file of files) await file.append(chunk);
+      },
       finish: async () => {
-        await file.end();
+        for (const file of files) await file.end();
         return await this.#inOrder(async () => {
-          const table = this.#tablesOf(group).get(id) ?? await this.#adopt(group, id, file);
+          const copies = await Array.fromAsync(files, (file) => file.publish());
+          await this.#place?.disk.syncDirectory(this.#place.directory);
+          const table = this.#tablesOf(group).get(id) ?? await this.#add(group, id, copies);
+          table.flaw = table.damage = undefined;
           release = holdTables([table]);
           return table;
         });
       },
-      close() {
+      async close() {
         release?.();
-        return file.discard();
+        for (const file of files) await file.discard();
       },
     };
+  }
+
+  /** Stores a whole table, which nothing holds afterwards. */
+  async put(group: number, id: string, chunks: AsyncIterable<Uint8Array>): Promise<ParkedTable> {
+    const table = this.create(group, id);
+    try {
+      for await (const chunk of chunks) await table.append(chunk);
+      return await table.finish();
+    } finally {
+      await table.close();
+    }
   }
 
   /** Deletes the tables of a group that nothing needs. @param used returns those of its state */
@@ -94,7 +111,9 @@ export class TableStore {
         if (table.holds > 0 || used().includes(table)) continue;
         // mark: a table that nothing needs is deleted
         tables.delete(id);
-        await this.#place?.disk.remove(this.#pathOf(group, id)).catch(unlessMissing);
+        for (const path of this.#pathsOf(group, id)) {
+          await this.#place?.disk.remove(path).catch(unlessMissing);
+        }
       }
     });
   }
@@ -104,21 +123,12 @@ export class TableStore {
     for (const name of names) {
       const [, digits, id = ""] = FILE_NAME.exec(name) ?? [];
       if (Number(digits) !== group || this.#tablesOf(group).has(id)) continue;
-      await this.#place?.disk.remove(this.#pathOf(group, id));
+      await this.#place?.disk.remove(`${this.#place.directory}/${name}`);
     }
   }
 
-  async #adopt(group: number, id: string, file: GrowingFile): Promise<ParkedTable> {
-    const path = this.#pathOf(group, id);
-    if (this.#place === undefined) {
-      return this.#add(group, await Table.open(id, path, fileOf(file.take()), this.#cache));
-    }
-    await file.rename(path);
-    await this.#place.disk.syncDirectory(this.#place.directory);
-    return await this.open(group, id);
-  }
-
-  #add(group: number, table: Table): Table {
+  async #add(group: number, id: string, copies: readonly TableFile[]): Promise<Table> {
+    const table = await Table.open(id, copies, this.#cache);
     this.#tablesOf(group).set(table.id, table);
     return table;
   }
@@ -129,10 +139,12 @@ export class TableStore {
     return tables;
   }
 
-  #pathOf(group: number, id: string): string {
-    const name = `g${group}-${id}.table`;
-    if (!FILE_NAME.test(name)) throw new TableDamaged(`${name} is not the name of a table`);
-    return `${this.#place?.directory ?? "memory"}/${name}`;
+  #pathsOf(group: number, id: string): string[] {
+    const name = `g${group}-${id}`, place = this.#place;
+    if (!FILE_NAME.test(`${name}.table`)) throw new TableDamaged(`${id} is not the id of a table`);
+    return place
+      ? ["table", "mirror"].map((suffix) => `${place.directory}/${name}.${suffix}`)
+      : [name];
   }
 
   #inOrder<T>(work: () => Promise<T>): Promise<T> {

@@ -25,7 +25,7 @@ export function newBlockCache(): BlockCache {
   return new Recent(CACHE_BYTES);
 }
 
-/** Reads a table, see `format.ts`. Its index stays in memory as it is stored. */
+/** Reads a table, see `format.ts`, from the first of its copies that is intact there. Its index stays in memory as it is stored. */
 export class Table implements ParkedTable {
   readonly id: string;
   readonly rowCount: number;
@@ -34,16 +34,16 @@ export class Table implements ParkedTable {
   readonly fileBytes: number;
   readonly memoryBytes: number;
   damage: TableDamaged | undefined = undefined;
+  flaw: TableDamaged | undefined = undefined;
   holds = 0;
-  readonly #path: string;
   readonly #cache: BlockCache;
   /** With the footer. */
   readonly #index: Buffer;
   /** Where each block has its entry in the index. */
   readonly #entries: Uint32Array;
-  readonly #file: TableFile;
+  readonly #copies: readonly TableFile[];
 
-  private constructor(id: string, path: string, file: TableFile, cache: BlockCache, index: Buffer) {
+  private constructor(id: string, copies: readonly TableFile[], cache: BlockCache, index: Buffer) {
     const footer = index.length - FOOTER.end, entries: number[] = [];
     for (let at = 0; at < footer;) {
       entries.push(at);
@@ -56,30 +56,22 @@ export class Table implements ParkedTable {
     this.deletions = index.readUIntLE(footer + FOOTER.deletions, 6);
     this.fileBytes = index.readUIntLE(footer + FOOTER.index, 6) + index.length;
     this.memoryBytes = TABLE_BYTES + index.length + BLOCK_PLACE_BYTES * entries.length +
-      (file.memoryBytes ?? 0);
-    this.#path = path;
-    this.#file = file;
+      (copies[0]?.memoryBytes ?? 0);
+    this.#copies = copies;
     this.#cache = cache;
     this.#index = index;
     this.#entries = Uint32Array.from(entries);
   }
 
-  /** Reads the index. @param path for errors @throws TableDamaged */
-  static async open(id: string, path: string, file: TableFile, cache: BlockCache): Promise<Table> {
-    const size = await file.size(), footer = Buffer.alloc(FOOTER.end);
-    await file.read(footer, Math.max(0, size - FOOTER.end));
-    const start = footer.readUIntLE(FOOTER.index, 6);
-    if (start > size - FOOTER.end) throw new TableDamaged(`${path}: the footer is damaged`);
-    const index = Buffer.alloc(size - start);
-    await file.read(index, start);
-    if (crc32(index.subarray(0, -4), crc32(id)) !== footer.readUInt32LE(FOOTER.crc)) {
-      throw new TableDamaged(`${path}: the index is damaged`);
+  /** Reads the index. @throws TableDamaged */
+  static async open(id: string, copies: readonly TableFile[], cache: BlockCache): Promise<Table> {
+    let flaw: TableDamaged | undefined;
+    for (const file of copies) {
+      const index = await readIndex(id, file).catch((error) => damageOf(file, error));
+      if (index instanceof TableDamaged) flaw ??= index;
+      else return Object.assign(new Table(id, copies, cache, index), { flaw });
     }
-    const version = footer.readUInt16LE(FOOTER.version);
-    if (version === TABLE_VERSION) return new Table(id, path, file, cache, index);
-    throw new Error(
-      `${path}: has format version ${version}, but this version of Ursula reads ${TABLE_VERSION}`,
-    );
+    throw flaw;
   }
 
   mayHave(name: string): boolean {
@@ -136,16 +128,30 @@ export class Table implements ParkedTable {
       const start = this.positionOf(block);
       let next = block + 1;
       while (next < this.blockCount && this.positionOf(next + 1) - start <= CHUNK_BYTES) next++;
-      const chunk = await this.#read(start, this.positionOf(next) - start);
-      for (; block < next; block++) this.#verify(block, chunk, this.positionOf(block) - start);
+      const chunk = new Uint8Array(this.positionOf(next) - start);
+      const copies = await this.#readAll(start, chunk.length);
+      for (; block < next; block++) {
+        const at = this.positionOf(block) - start, end = this.positionOf(block + 1) - start;
+        const [intact] = copies.filter(({ file, bytes }) =>
+          this.#isIntact(block, file, bytes.subarray(at, end))
+        );
+        chunk.set(intact?.bytes.subarray(at, end) ?? this.#readBlock(block), at);
+      }
       yield chunk;
     }
     for (let at = 0; at < this.#index.length; at += CHUNK_BYTES) {
       const known = this.#index.subarray(at, at + CHUNK_BYTES);
-      const start = this.positionOf(this.blockCount) + at,
-        chunk = await this.#read(start, known.length);
-      if (!known.equals(chunk)) this.#fail(start, "the index has changed");
-      yield chunk;
+      for (
+        const { file, bytes } of await this.#readAll(
+          this.positionOf(this.blockCount) + at,
+          known.length,
+        )
+      ) {
+        if (!known.equals(bytes)) {
+          this.flaw = new TableDamaged(`${file.path}: the index is damaged`);
+        }
+      }
+      yield new Uint8Array(known);
     }
     this.damage = undefined;
   }
@@ -164,43 +170,81 @@ export class Table implements ParkedTable {
   #load(block: number): Buffer {
     const name = `${block} ${this.id}`, cached = this.#cache.get(name);
     if (cached !== undefined) return cached;
-    const at = this.#entryOf(block), start = this.positionOf(block);
-    const stored = new Uint8Array(this.#index.readUInt32LE(at + ENTRY.storedBytes));
-    try {
-      this.#file.readSync(stored, start);
-    } catch (error) {
-      this.#failRead(start, error);
-    }
-    this.#verify(block, stored, 0);
-    const length = this.#index.readUInt32LE(at + ENTRY.bytes);
+    const stored = this.#readBlock(block);
+    const length = this.#index.readUInt32LE(this.#entryOf(block) + ENTRY.bytes);
     const data = length === stored.length ? stored : decompressBlock(stored, length);
-    if (data === undefined) this.#fail(start, "a block can't be decompressed");
+    if (data === undefined) {
+      throw this.damage = new TableDamaged(`table ${this.id}: a block can't be decompressed`);
+    }
     const rows = Buffer.from(data.buffer, data.byteOffset, length);
     this.#cache.set(name, rows, length + CACHE_ENTRY_BYTES);
     return rows;
   }
 
-  async #read(start: number, length: number): Promise<Uint8Array> {
-    const bytes = new Uint8Array(length);
-    await this.#file.read(bytes, start).catch((error) => this.#failRead(start, error));
-    return bytes;
+  #readBlock(block: number): Uint8Array {
+    const stored = new Uint8Array(
+      this.#index.readUInt32LE(this.#entryOf(block) + ENTRY.storedBytes),
+    );
+    for (const file of this.#copies) {
+      try {
+        file.readSync(stored, this.positionOf(block));
+        if (this.#isIntact(block, file, stored)) return stored;
+      } catch (error) {
+        this.flaw = damageOf(file, error);
+      }
+    }
+    throw this.damage = this.flaw;
   }
 
-  /** A short read leaves zeros, so this notices it, too. */
-  #verify(block: number, bytes: Uint8Array, start: number): void {
-    const at = this.#entryOf(block), length = this.#index.readUInt32LE(at + ENTRY.storedBytes);
-    if (crc32(partOf(bytes, start, length)) === this.#index.readUInt32LE(at + ENTRY.crc)) return;
-    this.#fail(this.positionOf(block), "the checksum of a block is wrong");
+  /** Leaves out the copies that can't be read. */
+  async #readAll(start: number, length: number): Promise<{ file: TableFile; bytes: Uint8Array }[]> {
+    const found = [];
+    for (const file of this.#copies) {
+      try {
+        const bytes = new Uint8Array(length);
+        await file.read(bytes, start);
+        found.push({ file, bytes });
+      } catch (error) {
+        this.flaw = damageOf(file, error);
+      }
+    }
+    return found;
   }
 
-  #failRead(position: number, error: unknown): never {
-    if (error instanceof DiskError) this.#fail(position, error.message);
-    throw error;
+  /** This also notices a short read. */
+  #isIntact(block: number, { path }: TableFile, stored: Uint8Array): boolean {
+    if (crc32(stored) === this.#index.readUInt32LE(this.#entryOf(block) + ENTRY.crc)) return true;
+    this.flaw = new TableDamaged(
+      `${path}: damaged at byte ${this.positionOf(block)}: the checksum of a block is wrong`,
+    );
+    return false;
   }
+}
 
-  #fail(position: number, detail: string): never {
-    throw this.damage = new TableDamaged(`${this.#path}: damaged at byte ${position}: ${detail}`);
+/** Returns the index with the footer. */
+async function readIndex(id: string, file: TableFile): Promise<Buffer | TableDamaged> {
+  const size = await file.size(), footer = Buffer.alloc(FOOTER.end);
+  await file.read(footer, Math.max(0, size - FOOTER.end));
+  const start = footer.readUIntLE(FOOTER.index, 6);
+  if (start > size - FOOTER.end) return new TableDamaged(`${file.path}: the footer is damaged`);
+  const index = Buffer.alloc(size - start);
+  await file.read(index, start);
+  if (crc32(index.subarray(0, -4), crc32(id)) !== footer.readUInt32LE(FOOTER.crc)) {
+    return new TableDamaged(`${file.path}: the index is damaged`);
   }
+  const version = footer.readUInt16LE(FOOTER.version);
+  if (version === TABLE_VERSION) return index;
+  throw new Error(
+    `${file.path}: has format version ${version}, but this version of Ursula reads ${TABLE_VERSION}`,
+  );
+}
+
+/** Throws an error that doesn't come from the disk. */
+function damageOf({ path }: TableFile, error: unknown): TableDamaged {
+  if (!(error instanceof DiskError)) throw error;
+  return new TableDamaged(
+    error.code === "not_found" ? `${path}: the table is missing` : error.message,
+  );
 }
 
 /** The last name that was looked up, because each table of a group is asked for it. */

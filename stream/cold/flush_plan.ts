@@ -15,14 +15,14 @@ import { PackedRanges } from "./packed_ranges.ts";
 export const RANGE_BYTES_MAX = 1024 * 1024;
 
 /** Maximum number of ranges per flush: applying 8,000 blocks the event loop for up to 55 ms. */
-export const RANGES_PER_FLUSH_MAX = 2048;
+const RANGES_PER_FLUSH_MAX = 2048;
 
 /** Maximum number of messages per flush, for the same reason. */
 export const MESSAGES_PER_FLUSH_MAX = 64 * 1024;
 
 /** For {@linkcode finishedStreams}. */
 const QUIET_MS = 1_000;
-const SCANNED_MAX = 20_000;
+const SCANNED_MAX = 4_096;
 
 /** The data for the next object. Read it before the next call of `apply`. */
 export class FlushPlan {
@@ -122,6 +122,10 @@ function rangeEnd(log: StreamLog, from: number, rangeBytes: number): number {
  */
 export class HotQueue {
   readonly #since = new Map<Stream, number>();
+
+  get size(): number {
+    return this.#since.size;
+  }
 
   /** Returns the time of the oldest hot data in ms, or undefined without any. */
   get oldestMs(): number | undefined {

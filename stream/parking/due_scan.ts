@@ -16,13 +16,17 @@ import { type ParkedTable, TableDamaged } from "./table.ts";
 /** Streams are loaded this long before they are due. */
 export const LOOKAHEAD_MS = 2_000;
 
-const DAMAGE_RETRY_MS = 60_000;
+/** When to look at a block again if it is damaged, or a stream has no room. */
+const RETRY_MS = 60_000;
 
 /** Returns the time until the leader has to do something for a stream; 0 or less if it has to now. */
 export function dueInMs({ folds }: GroupData, stream: Stream, clock: RetentionClock): number {
   if (folds.any && folds.isDue(stream)) return 0;
-  const nowMs = stream.rare?.expiresAtMs === undefined ? clock.nowMs : clock.dateMs;
-  return Math.min(deadlineOf(stream.rare) - nowMs, cutInMs(stream, clock));
+  return Math.min(expiresInMs(stream, clock), cutInMs(stream, clock));
+}
+
+function expiresInMs({ rare }: Stream, { nowMs, dateMs }: RetentionClock): number {
+  return deadlineOf(rare) - (rare?.expiresAtMs === undefined ? nowMs : dateMs);
 }
 
 /** When to look at a table and at each of its blocks again, in group time. */
@@ -43,8 +47,12 @@ export class DueScan {
     this.#state = state;
   }
 
-  /** Loads due streams, and yields those of each block. The caller can pause or stop at any time. */
-  *load(clock: RetentionClock): Generator<readonly Stream[], void, void> {
+  /**
+   * Loads due streams, and yields those of each block. The caller can pause or stop at any time.
+   *
+   * @param mayGrow whether there is memory for streams that a state of their bucket's fold keeps resident
+   */
+  *load(clock: RetentionClock, mayGrow: boolean = true): Generator<readonly Stream[], void, void> {
     const { streams } = this.#state, untilMs = clock.nowMs + LOOKAHEAD_MS;
     this.#dropOutdated(clock);
     for (const table of streams.tables) {
@@ -55,7 +63,7 @@ export class DueScan {
         if ((blocks[block] ?? 0) <= untilMs) {
           if (!streams.tables.includes(table)) return;
           const loaded: Stream[] = [];
-          blocks[block] = clock.nowMs + this.#visit(table, block, clock, loaded);
+          blocks[block] = clock.nowMs + this.#visit(table, block, clock, mayGrow, loaded);
           yield loaded;
         }
         nextMs = Math.min(nextMs, blocks[block] ?? 0);
@@ -81,7 +89,13 @@ export class DueScan {
   }
 
   /** Returns the time until the next stream of the block can be due. */
-  #visit(table: ParkedTable, block: number, clock: RetentionClock, loaded: Stream[]): number {
+  #visit(
+    table: ParkedTable,
+    block: number,
+    clock: RetentionClock,
+    mayGrow: boolean,
+    loaded: Stream[],
+  ): number {
     const { buckets, streams } = this.#state, bucket = buckets.of(table.lastKeyOf(block));
     if (bucket === undefined) return Infinity;
     const blockMs = this.#boundOf(table.summaryOf(block), bucket, clock);
@@ -93,17 +107,24 @@ export class DueScan {
         if (waitMs <= LOOKAHEAD_MS) {
           // A resident stream gets a row in a new table when it is parked again.
           const stream = streams.peek(key);
-          waitMs = stream?.isParked ? dueInMs(this.#state, stream, clock) : Infinity;
+          waitMs = stream?.isParked ? this.#waitOf(stream, clock, mayGrow) : Infinity;
         }
         const stream = waitMs <= LOOKAHEAD_MS ? streams.load(key) : undefined;
         if (stream === undefined) nextMs = Math.min(nextMs, waitMs);
         else loaded.push(stream);
       }
     } catch (error) {
-      if (error instanceof TableDamaged) return DAMAGE_RETRY_MS;
+      if (error instanceof TableDamaged) return RETRY_MS;
       throw error;
     }
     return nextMs;
+  }
+
+  #waitOf(stream: Stream, clock: RetentionClock, mayGrow: boolean): number {
+    const wouldStay = !stream.rare?.fold && this.#state.folds.of(stream)?.settings.trims === false;
+    return wouldStay && !mayGrow
+      ? Math.min(RETRY_MS, expiresInMs(stream, clock))
+      : dueInMs(this.#state, stream, clock);
   }
 
   /** Returns a lower bound of {@linkcode dueInMs} for the streams with a summary. */

@@ -5,6 +5,7 @@ import { beginParking, openTable, park } from "../../tests/fixtures/parking.ts";
 import { newSlab } from "../hot/log.ts";
 import { GroupState } from "../state.ts";
 import { Script } from "../testing/script_test.ts";
+import { DueScan } from "./due_scan.ts";
 
 const ALL = { id: "/all", version: 1 };
 
@@ -89,4 +90,23 @@ Deno.test("a state and a table of command version 17 stay readable", async () =>
     assert.deepEqual(state.find(key), original.state.find(key));
   }
   assert.equal(state.listStreams("work", "jobs/", undefined, 9).length, 2);
+});
+
+Deno.test("without room, streams that their bucket's fold would keep resident are only loaded to expire", async () => {
+  const script = withStreams(6), { state } = script;
+  await park(state);
+  const settings = {
+    fold: "any",
+    contentType: "a/b",
+    takes: "all",
+    storeEvery: 1,
+    trims: false,
+  } as const;
+  state.folds.buckets.set("demo", { version: 1, settings, isSettled: true });
+  const scan = new DueScan(state);
+  const load = (nowMs: number, mayGrow: boolean) =>
+    [...scan.load({ nowMs, dateMs: nowMs, dateOf: (ms) => ms }, mayGrow)].flat().filter((
+      { bucket },
+    ) => bucket.id === "demo").length;
+  assert.deepEqual([load(1_000, false), load(200_000, false), load(300_000, true)], [0, 2, 4]);
 });

@@ -26,8 +26,10 @@ export interface ParkedTable {
   readonly deletions: number;
   readonly fileBytes: number;
   readonly memoryBytes: number;
-  /** Set once a read has failed, until `chunks()` finds the whole file intact. */
+  /** Set once a read has failed, until `chunks()` has read every block. */
   readonly damage: TableDamaged | undefined;
+  /** Set once one of its copies has failed, until it is written again. */
+  readonly flaw: TableDamaged | undefined;
   /** False if it certainly lacks a key, or all keys in a folder that ends with a slash. Reads nothing. */
   mayHave(name: string): boolean;
   find(key: StreamKey): Uint8Array | undefined;
@@ -38,7 +40,7 @@ export interface ParkedTable {
   summaryOf(block: number): Uint8Array;
   /** @param from skips the rows before this key */
   rowsOf(block: number, from?: string): Iterable<Row>;
-  /** Reads and verifies the whole file. The caller must hold the table. */
+  /** Reads the whole file, and verifies all its copies. The caller must hold the table. */
   chunks(): AsyncIterable<Uint8Array>;
   /** The table is deleted once this is 0 and the state of its group no longer uses it. */
   holds: number;

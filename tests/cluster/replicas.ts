@@ -9,6 +9,7 @@ import { ProgressDeadline } from "../../ctl/time.ts";
 import { systemRandom } from "../../io/random.ts";
 import { DataDirectory } from "../../node/recovery/data_directory.ts";
 import type { GroupMetrics } from "../../protocol/mod.ts";
+import { TableStore } from "../../storage/tables/mod.ts";
 import { GroupState, newSlab } from "../../stream/mod.ts";
 import { pause } from "../http/expect.ts";
 import type { Cluster } from "./cluster.ts";
@@ -78,8 +79,13 @@ async function storedGroups(
     const formation = directory.formation.slice(0, FORMATION_LETTERS);
     try {
       for (const group of groups) {
-        const { pieces } = await directory.read(group);
-        const state = await GroupState.import(pieces, { group, formation, allocate: newSlab });
+        const { pieces, table } = await directory.read(group);
+        const state = await GroupState.import(pieces, {
+          group,
+          formation,
+          allocate: newSlab,
+          openTable: (id) => new TableStore().put(group, id, table(id)),
+        });
         stored.push([group, { node: node.id, index: state.index, hash: state.stateHash() }]);
       }
     } finally {

@@ -146,7 +146,8 @@ Deno.test("the checkers find a sweeper that does nothing", async () => {
   const onGroup = ({ state }: Group) => {
     state.cold.unreferenced = () => [];
   };
-  const plan = busy("shared", { sweepsOut: true });
+  const plan = (drawn: Plan) =>
+    busy("shared", { sweepsOut: true })({ ...drawn, variesParking: false });
   assert.match(await noticed({ plan, onGroup }, /./, 2), /^orphans: /);
 });
 

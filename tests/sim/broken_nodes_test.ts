@@ -79,7 +79,10 @@ Deno.test("the checkers find a node that appends twice", async () => {
     return answer;
   });
   // With earlier seeds, the ledger sees the second copy before the model of paths does.
-  assert.equal(await noticed({ plan: calm, onUp }, 6), "paths");
+  assert.equal(
+    await noticed({ plan: (plan) => ({ ...calm(plan), variesParking: false }), onUp }, 6),
+    "paths",
+  );
 });
 
 Deno.test("the checkers find a node that mixes up bytes of two appends", async () => {
@@ -107,6 +110,7 @@ Deno.test("the checkers find a node that acknowledges before it syncs", async ()
   const plan = (drawn: Plan) => ({
     ...onlyFaults("power_cut", "power_cut", "power_cut")(drawn),
     fsync: false,
+    variesParking: false,
   });
   assert.equal(await noticed({ plan }), "replicas");
 });

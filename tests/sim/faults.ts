@@ -130,8 +130,8 @@ export async function failDisk(
   await world.events(2 * EVENTS_MAX, () => fault.path !== undefined || !node.running);
   // A node can continue without a copy of an object for some time.
   const isFatal = fault.path !== undefined && !fault.path.startsWith(COLD_ROOT) &&
-    // A bad sector in a table only fails the requests that need it.
-    !(["open", "read"].includes(operation) && fault.path.endsWith(".table"));
+    // A table has a second copy.
+    !(["open", "read"].includes(operation) && /\.(table|mirror)$/.test(fault.path));
   if (isFatal) await mustEnd(world, node, `${operation} of ${fault.path} failed`);
   if (node.running) node.kill();
   const losesPower = world.plan.fsync && random.chance(0.5);

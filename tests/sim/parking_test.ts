@@ -52,7 +52,7 @@ class Given extends ClusterStage {
   }
 
   filesOf({ disk }: SimNode): string[] {
-    return disk.paths().filter((path) => path.endsWith(".table"));
+    return disk.paths().filter((path) => /\.(table|mirror)$/.test(path));
   }
 }
 
@@ -94,11 +94,11 @@ Deno.test("--erase-interval removes the name of a deleted stream from tables, al
       ...uploaded.map((key) => [key, given.store.content(key) ?? assert.fail()] as const),
     ];
     const tables = await Promise.all(
-      files.map(([name, bytes]) => openTable(bytes, /(\w{16})(-\d+)?\.table/.exec(name)?.[1])),
+      files.map(([name, bytes]) => openTable(bytes, /(\w{16})(-\d+)?\.\w+$/.exec(name)?.[1])),
     );
     return tables.filter((table) => mergeRows([table]).some(({ key }) => key === keyOf(7))).length;
   };
-  assert.equal(await holders(), 2);
+  assert.equal(await holders(), 3);
   await given.do(node, ({ streams }) => streams.delete({ type: "delete", key: keyOf(7) }));
   await given.clock.run(11 * MINUTE);
   assert.equal(await holders([]), 0);

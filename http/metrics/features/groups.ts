@@ -89,7 +89,16 @@ export const GROUP_METRICS: Section = {
       "groups.parked_streams",
       "Those of them that are parked, and take almost no memory.",
     ),
-    gauge("ursula_parked_bytes", "groups.parked_bytes", "Size of the tables with parked streams."),
+    gauge(
+      "ursula_parked_bytes",
+      "groups.parked_bytes",
+      "Size of the tables with parked streams. The disk has two copies.",
+    ),
+    gauge(
+      "ursula_groups_damaged",
+      "groups.damaged",
+      "Groups with parked streams that this node can't read.",
+    ),
     gauge(
       "ursula_bucket_bytes",
       "buckets.*",
@@ -155,6 +164,7 @@ function groupTotals(groups: readonly GroupFacts[], isPlaced: boolean): JsonObje
     cold_bytes: sum(groups, ({ coldBytes }) => coldBytes),
     streams: sum(groups, ({ streams }) => streams),
     parked_streams: sum(groups, ({ parked }) => parked?.streams ?? 0),
+    damaged: groups.filter(({ parked }) => parked?.damage).length,
     parked_bytes: sum(groups, ({ parked }) => parked?.bytes ?? 0),
   };
 }
