@@ -44,6 +44,8 @@ export function limitStorage(
 ): void {
   const users = new Ursula(urls, { token: backendToken, retryMs: Infinity }).bucket("users");
   users.create({ folderQuota: USER_QUOTA, signal }).catch((error) => {
-    if (!signal.aborted) console.error(`The users' quota isn't set: ${error.message}`);
+    // The check of URSULA_URL reports a token that the server doesn't accept.
+    if (signal.aborted || error.status === 401) return;
+    console.error(`The users' quota isn't set: ${error.message}`);
   });
 }
