@@ -32,6 +32,7 @@ interface Kind {
   /** How many must fit into 256 MiB. */
   readonly least: number;
   readonly isShort?: true;
+  readonly args?: readonly string[];
 }
 
 const TEXT = { "content-type": "text/plain" };
@@ -60,6 +61,8 @@ const KINDS: Record<string, Kind> = {
     add: createStream,
     free: (count) => times(count / 8, deleteStream),
     least: 100_000,
+    // Otherwise, they are parked, and the node never gets full.
+    args: ["--cold-backend", "none"],
     isShort: true,
   },
   positions: {
@@ -141,13 +144,25 @@ async function until(condition: () => Promise<boolean>): Promise<void> {
   while (!await condition()) await new Promise((resolve) => setTimeout(resolve, 100));
 }
 
-for (const [name, { cause, before = [], add, free, least, isShort }] of Object.entries(KINDS)) {
+for (
+  const [name, { cause, before = [], add, free, least, isShort, args = [] }] of Object.entries(
+    KINDS,
+  )
+) {
   Deno.test({
     name: `a node that is full of ${name} refuses more, starts again, and gets well by deletes`,
     ignore: !isLong && !isShort,
     async fn() {
       await using server = await startServer({
-        args: ["--profile", "tiny", "--max-memory", `${MEMORY_MIB}MiB`, "--fsync", "never"],
+        args: [
+          "--profile",
+          "tiny",
+          "--max-memory",
+          `${MEMORY_MIB}MiB`,
+          "--fsync",
+          "never",
+          ...args,
+        ],
         env: isOnNode ? { NODE_OPTIONS: HEAP.join(" ") } : { DENO_V8_FLAGS: HEAP.join() },
       });
       const checkResident = async () => {
