@@ -68,6 +68,8 @@ export function ours(storage: "memory" | "fsync", place: Place = {}): Peer {
         port,
         prefix: "/v1/stream/",
         scratch,
+        // Existing data can have a long journal.
+        patienceMs: place.directory === undefined ? undefined : 120_000,
       });
     },
   };

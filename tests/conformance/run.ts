@@ -62,7 +62,7 @@ const RUNS: readonly Run[] = [
   { runtime: "node", memory: false, cores: 2 },
   { runtime: "deno", memory: false, cores: 1, cold: true },
   { runtime: "deno", memory: true, cores: 2 },
-  { runtime: "node", memory: false, cores: 1, cold: true, parks: true, quick: true },
+  { runtime: "node", memory: false, cores: 1, cold: true, parks: true },
   { runtime: "node", memory: false, cores: 1, entry: "follower" },
   { runtime: "node", memory: true, cores: 2, entry: "follower" },
   { runtime: "node", memory: true, cores: 1, entry: "round robin", quick: true },
