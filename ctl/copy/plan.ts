@@ -5,7 +5,7 @@
  */
 
 import { type CapturedStream, formatOffset, type LineageSegment } from "../../protocol/mod.ts";
-import { isUntouched, noteOf, type Progress, progressOf } from "./progress.ts";
+import { hasOwnSchedule, isUntouched, noteOf, type Progress, progressOf } from "./progress.ts";
 import { Conflict, lostMessages, type SourceDescription } from "./source.ts";
 
 /** What to do. */
@@ -40,11 +40,11 @@ export function planFor(
   if (present.incarnation === source.incarnation) return { is: "keep" };
   const progress = progressOf(present), isOwn = progress?.origin === origin;
   const isCopy = progress?.incarnation === source.incarnation && (isOwn || isExact);
-  if (isCopy && isUntouched(present, progress)) return continuing(source, progress);
+  if (isCopy && isUntouched(present, progress)) return continuing(source, present, progress);
 
   const shared = sharedLength(source, present) ?? -1, { tail_position: tail, closed } = present;
   const isAncestor = isCopyOf(source, present) && shared === tail;
-  if (isOwn && mirrors && isUntouched(present, progress) && !isAncestor) return { is: "replace" };
+  if (isOwn && mirrors && isUntouched(present, progress) && !isAncestor) return replacing(present);
   if (shared < tail && hasOnlyDelivered(present, source, shared)) return { is: "replace" };
   if (isCopy && source.offsets === undefined) {
     return leaving(source, present, hasAll(source, progress));
@@ -57,7 +57,7 @@ export function planFor(
   }
   if (shared === tail && (!closed || source.closed && shared === source.tail_position)) {
     const { incarnation, offsets = [] } = source, offset = offsetAt(offsets, tail);
-    return continuing(source, { origin, incarnation, offset, skip: 0, tail, closed });
+    return continuing(source, present, { origin, incarnation, offset, skip: 0, tail, closed });
   }
   if ((isCopy || isOwn) && progress.tail > shared) throw lostMessages();
   return leaving(source, present, shared === source.tail_position);
@@ -74,11 +74,16 @@ function hasOnlyDelivered(
     before.ms === noteOf(source).writtenMs;
 }
 
-function continuing(source: SourceDescription, from: Progress): Plan {
+function continuing(source: SourceDescription, present: CapturedStream, from: Progress): Plan {
   const isAhead = from.offset !== source.first_offset && from.offset > source.tail_offset;
   if (isAhead || from.closed && !(source.closed && hasAll(source, from))) throw lostMessages();
   // The source has deleted messages that the copy lacks, and a stream can't have a hole.
-  return source.first_position > from.tail ? { is: "replace" } : { is: "continue", from };
+  return source.first_position > from.tail ? replacing(present) : { is: "continue", from };
+}
+
+function replacing(present: CapturedStream): Plan {
+  if (!hasOwnSchedule(present)) return { is: "replace" };
+  throw new Conflict("it has to be copied anew, but has scheduled messages of its own");
 }
 
 function leaving(source: SourceDescription, present: CapturedStream, hasAll: boolean): Plan {

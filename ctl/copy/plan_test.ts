@@ -45,3 +45,23 @@ Deno.test("planFor() only replaces the copy of a replaced stream in a mirror, an
   assert.throws(() => plan(described("copy", 3), { mirrors: false }), Conflict);
   assert.throws(() => plan(described("copy", 3), { cluster: "other" }), Conflict);
 });
+
+Deno.test("planFor() doesn't replace a copy on which somebody has scheduled a message", () => {
+  const origin = originOf("source", NAME);
+  const progress = formatProgress({
+    origin,
+    incarnation: "old",
+    offset: formatOffset(3),
+    skip: 0,
+    tail: 3,
+    closed: false,
+  });
+  const copy = { ...described("copy", 3), progress, messages_for_later: 1, copied_ms: 7 };
+  const trimmed = { ...described("old", 9), first_position: 5, first_offset: formatOffset(5) };
+  for (const description of [trimmed, described("new", 5)]) {
+    const plan = (written_ms: number) =>
+      planFor({ description, origin, isExact: true }, { ...copy, written_ms }, true);
+    assert.equal(plan(7).is, "replace");
+    assert.throws(() => plan(8), Conflict);
+  }
+});

@@ -6,7 +6,7 @@
  */
 
 import { createHash } from "node:crypto";
-import type { StreamDescription } from "../../protocol/mod.ts";
+import type { CapturedStream, StreamDescription } from "../../protocol/mod.ts";
 import type { SourceDescription } from "./source.ts";
 
 /** See the top of this file. */
@@ -87,4 +87,11 @@ export function noteOf({ note = "" }: { readonly note?: string | undefined }): N
 /** When a stream has last accepted a write. Deliveries of scheduled messages don't count. */
 export function acceptedMsOf(stream: SourceDescription): number | undefined {
   return stream.before_deliveries?.ms ?? stream.written_ms;
+}
+
+/** Whether a copy may have scheduled messages that didn't come from its source. */
+export function hasOwnSchedule(
+  { messages_for_later, written_ms, copied_ms }: CapturedStream,
+): boolean {
+  return messages_for_later > 0 && written_ms !== copied_ms;
 }

@@ -145,6 +145,7 @@ export class TargetStream {
     state: Omit<CopyStep, "incarnation" | "revision" | "tail">,
   ): Promise<void> {
     const { content_type } = this.#seen, expected = { ...this.#expected, extends: this.#extends };
+    if (!this.#isDraft && !state.shared) expected.written_ms ??= await this.#copiedMs();
     const line = JSON.stringify(
       { ...state, ...expected, times: timeRunsOf(piece) } satisfies CopyStep,
     );
@@ -156,6 +157,11 @@ export class TargetStream {
     });
     this.#revision++;
     this.#tail = Math.max(this.#tail, this.#extends?.tail ?? 0) + piece.bytes.length;
+  }
+
+  /** The time of the last write after the previous step, which only the target knows. */
+  async #copiedMs(): Promise<number | undefined> {
+    return (await this.#target.describe(this.#name)).stream?.copied_ms;
   }
 
   async #send(below: string, call: Call): Promise<void> {

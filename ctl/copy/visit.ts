@@ -9,7 +9,14 @@ import { CallError } from "../client.ts";
 import { compareCopy } from "./compare.ts";
 import type { CopyJob } from "./job.ts";
 import { isCopyOf, type Plan, planFor, sharedLength } from "./plan.ts";
-import { acceptedMsOf, isUntouched, noteOf, originOf, progressOf } from "./progress.ts";
+import {
+  acceptedMsOf,
+  hasOwnSchedule,
+  isUntouched,
+  noteOf,
+  originOf,
+  progressOf,
+} from "./progress.ts";
 import type { Outcome } from "./report.ts";
 import { inputsLostWith, remarkOn, rewind } from "./rewind.ts";
 import {
@@ -263,7 +270,9 @@ export class Visit {
     const progress = progressOf(present);
     // An empty cluster at the address of a lost one must not erase the standby.
     if (mirrors && progress?.origin === originOf(cluster, name)) {
-      if (isUntouched(present, progress)) return await this.#delete(present);
+      if (isUntouched(present, progress) && !hasOwnSchedule(present)) {
+        return await this.#delete(present);
+      }
       return staying(
         "it stays although the source has deleted it, because somebody has written to it",
       );

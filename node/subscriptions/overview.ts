@@ -77,12 +77,23 @@ export async function resumeWebhooks(
   const results = await submitToGroups(access, clock, holding.map((group) => [group, command]));
   if (!Array.isArray(results)) return results;
   if (results.some((result) => "refused" in result)) return { refused: "upgrade_unfinished" };
+  await discardDrafts(access, clock);
   return {
     subscriptions: homes.reduce((sum, home) => sum + heldSubscriptions(home), 0),
     ...heldIn(homes),
     recovered: homes.some(({ isRecovered }) => isRecovered),
     beside: paused.length > 0 ? otherLife ?? null : null,
   };
+}
+
+/** Frees the quota that an interrupted copy takes. If this fails, as with older nodes, its TTL does. */
+async function discardDrafts(access: GroupAccess, clock: Clock): Promise<void> {
+  const holds = await askAll(access, "holds", { prefix: "" });
+  const groups = Array.isArray(holds)
+    ? holds.flatMap(({ drafts }, group) => drafts ? group : [])
+    : [];
+  const command = { type: "resume_copies", prefix: "", subscriptions: [] } as const;
+  await submitToGroups(access, clock, groups.map((group) => [group, command]));
 }
 
 function statusOf(

@@ -401,3 +401,49 @@ Deno.test("an interrupted --overwrite reopens the dead letter whose result it ha
   await app.work();
   assert.equal(await textAt(to, "/jobs/done"), '["done","bad"]');
 });
+
+/** Appends more than one step of a copy takes. */
+async function addBacklog(server: WithUrl, name: string): Promise<void> {
+  for (let n = 0; n < 6; n++) await post(server, name, `"${"x".repeat(1_100_000)}"`);
+}
+
+Deno.test("an interrupted update leaves a copy as it was, and a failover discards the rest", async () => {
+  await using from = await startSmall(1);
+  await using to = await startSmall(1);
+  await using relay = new Relay(to);
+  const hasDraft = async () =>
+    (await (await fetch(`${to.url}/live/a/copy-state`)).json()).has_draft;
+  await put(from, "a", "[1]");
+  await ctlJson(["copy", from.url, to.url]);
+  await addBacklog(from, "a");
+  let steps = 0;
+  relay.intercept = async ({ method, url }, pass) =>
+    method === "POST" && url.endsWith("/copy-state") && ++steps > 1
+      ? new Response(null, { status: 502 })
+      : await pass();
+  assert.equal((await ctl(["copy", from.url, relay.url, "--timeout", "0s"])).code, 1);
+  assert.deepEqual([await textAt(to, "/live/a"), await hasDraft()], ["[1]", true]);
+  await operating(to).json("subscriptions", "resume");
+  assert.equal(await hasDraft(), false);
+});
+
+Deno.test("a message that is scheduled on a stream or a fork during a failback survives later copies", async () => {
+  await using from = await startSmall(1);
+  await using to = await startSmall(2);
+  await using relay = new Relay(to);
+  await put(to, "a", "[1]");
+  const headers = { "content-type": "application/json", "stream-forked-from": "/live/a" };
+  await (await fetch(`${to.url}/live/fork`, { method: "PUT", headers })).text();
+  await ctlJson(["copy", to.url, from.url]);
+  const names = ["a", "fork"], left = new Set(names);
+  for (const name of names) await addBacklog(from, name);
+  relay.intercept = async ({ method, url }, pass) => {
+    const response = await pass(), name = /(\w+)\/copy-state$/.exec(url)?.[1] ?? "";
+    if (method === "POST" && left.delete(name)) await post(to, `${name}/later`, '"own"', LATER);
+    return response;
+  };
+  await ctl(["copy", from.url, relay.url]);
+  for (const name of names) await post(from, name, "2");
+  await ctl(["copy", from.url, to.url]);
+  for (const name of names) assert.equal((await scheduledIn(to, name)).length, 1, name);
+});
