@@ -5,7 +5,14 @@
  */
 
 import { type CapturedStream, formatOffset, type LineageSegment } from "../../protocol/mod.ts";
-import { hasOwnSchedule, isUntouched, noteOf, type Progress, progressOf } from "./progress.ts";
+import {
+  acceptedMsOf,
+  hasOwnSchedule,
+  isUntouched,
+  noteOf,
+  type Progress,
+  progressOf,
+} from "./progress.ts";
 import { Conflict, lostMessages, type SourceDescription } from "./source.ts";
 
 /** What to do. */
@@ -44,7 +51,9 @@ export function planFor(
 
   const shared = sharedLength(source, present) ?? -1, { tail_position: tail, closed } = present;
   const isAncestor = isCopyOf(source, present) && shared === tail;
-  if (isOwn && mirrors && isUntouched(present, progress) && !isAncestor) return replacing(present);
+  if (isOwn && mirrors && isUntouched(present, progress) && !isAncestor) {
+    return replacing(source, present);
+  }
   if (shared < tail && hasOnlyDelivered(present, source, shared)) return { is: "replace" };
   if (isCopy && source.offsets === undefined) {
     return leaving(source, present, hasAll(source, progress));
@@ -78,11 +87,11 @@ function continuing(source: SourceDescription, present: CapturedStream, from: Pr
   const isAhead = from.offset !== source.first_offset && from.offset > source.tail_offset;
   if (isAhead || from.closed && !(source.closed && hasAll(source, from))) throw lostMessages();
   // The source has deleted messages that the copy lacks, and a stream can't have a hole.
-  return source.first_position > from.tail ? replacing(present) : { is: "continue", from };
+  return source.first_position > from.tail ? replacing(source, present) : { is: "continue", from };
 }
 
-function replacing(present: CapturedStream): Plan {
-  if (!hasOwnSchedule(present)) return { is: "replace" };
+function replacing(source: SourceDescription, present: CapturedStream): Plan {
+  if (!hasOwnSchedule(present) || hasSeen(source, present)) return { is: "replace" };
   throw new Conflict("it has to be copied anew, but has scheduled messages of its own");
 }
 
@@ -103,6 +112,13 @@ function hasAll(source: SourceDescription, { offset, tail }: Progress): boolean 
 /** Whether one stream was last copied from the other. If that is the source, this is a failback. */
 export function isCopyOf(copy: SourceDescription, original: SourceDescription): boolean {
   return progressOf(copy)?.incarnation === original.incarnation;
+}
+
+/** Whether the original has accepted no write since it was last copied. */
+export function hasSeen(copy: SourceDescription, original: SourceDescription): boolean {
+  const { writtenMs } = noteOf(copy);
+  return isCopyOf(copy, original) && writtenMs !== undefined &&
+    writtenMs === acceptedMsOf(original);
 }
 
 /** Up to which position two streams have the same messages; undefined if they aren't related. */

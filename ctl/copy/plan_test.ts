@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { type CapturedStream, formatOffset } from "../../protocol/mod.ts";
 import { planFor } from "./plan.ts";
-import { formatProgress, originOf } from "./progress.ts";
+import { formatNote, formatProgress, originOf } from "./progress.ts";
 import { Conflict } from "./source.ts";
 
 const NAME = "demo/a";
@@ -64,4 +64,15 @@ Deno.test("planFor() doesn't replace a copy on which somebody has scheduled a me
     assert.equal(plan(7).is, "replace");
     assert.throws(() => plan(8), Conflict);
   }
+  const description = {
+    ...trimmed,
+    progress: progress.replace(" old ", " copy "),
+    note: formatNote({ writtenMs: 8 }),
+  };
+  const afterFailback = planFor(
+    { description, origin, isExact: true },
+    { ...copy, written_ms: 8 },
+    true,
+  );
+  assert.equal(afterFailback.is, "replace");
 });

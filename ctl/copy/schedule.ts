@@ -5,8 +5,8 @@
  */
 
 import type { CapturedStream, CopiedMessage } from "../../protocol/mod.ts";
-import { isCopyOf } from "./plan.ts";
-import { acceptedMsOf, noteOf } from "./progress.ts";
+import { hasSeen, isCopyOf } from "./plan.ts";
+import { noteOf } from "./progress.ts";
 import { Conflict, type SourceDescription } from "./source.ts";
 import { type ScheduleChange, without } from "./state.ts";
 
@@ -47,13 +47,6 @@ export function doublesOf(
 ): CopiedMessage[] {
   const active = hasSeen(present, source) ? [] : scheduled.filter(({ held }) => !held);
   return without(active, without(active, known.filter(({ held }) => !held)));
-}
-
-/** Whether the original has accepted no write since it was last copied. */
-function hasSeen(copy: SourceDescription, original: SourceDescription): boolean {
-  const { writtenMs } = noteOf(copy);
-  return isCopyOf(copy, original) && writtenMs !== undefined &&
-    writtenMs === acceptedMsOf(original);
 }
 
 export function scheduleConflict(): Conflict {
