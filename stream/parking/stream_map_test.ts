@@ -1,5 +1,4 @@
 import assert from "node:assert/strict";
-import { Buffer } from "node:buffer";
 import { appendOf, bodyOf, createOf, openBucketOf } from "../../tests/fixtures/commands.ts";
 import { beginParking, openTable, park } from "../../tests/fixtures/parking.ts";
 import { newSlab } from "../hot/log.ts";
@@ -79,9 +78,9 @@ Deno.test("a state and a table of command version 17 stay readable", async () =>
   const stored = JSON.parse(
     await Deno.readTextFile(new URL("../testdata/parked.json", import.meta.url)),
   );
-  const state = await GroupState.import([Buffer.from(stored.state, "base64")], {
+  const state = await GroupState.import([Uint8Array.fromBase64(stored.state)], {
     ...{ group: 3, formation: "f", allocate: newSlab },
-    openTable: (id) => openTable(Buffer.from(stored.table, "base64"), id),
+    openTable: (id) => openTable(Uint8Array.fromBase64(stored.table), id),
   });
   const original = withStreams(4);
   original.apply({ type: "delete", key: "demo/jobs/1" });

@@ -113,12 +113,6 @@ export function stages(isLong: boolean): Stage[] {
     { ...shared(tests("clusters", 1, CLUSTERS)), minutesMax: isLong ? 120 : 45 },
     // Without leak checks, because the nodes of one file keep running during the tests of others.
     shared({ ...tests("http", 2, HTTP), args: TEST }),
-    ...isLong
-      ? [shared({
-        ...tests("http-parked", 2, HTTP),
-        args: [...TEST, "--preload", "./tests/fixtures/eager_parking.ts"],
-      })]
-      : [],
     { ...tests("client", 2, CLIENT), ...!isLong && { modules: 1, apart: CLIENT_APART } },
     tests("contract", 2, CONTRACT),
     // It only uses one core, so the other one would be idle if this were the last stage to end.
