@@ -96,6 +96,13 @@ export class CommandVersions {
       [...membersOf(membership), ...coming].every((member) => this.#versionOf(member) >= version);
   }
 
+  /** Whether the group uses a version, or this replica would begin it by itself. */
+  isAvailable(version: number, group: Leader & { status(): RaftStatus }): boolean {
+    if (group.state.commandVersion >= version) return true;
+    const { role, membership } = group.status();
+    return role === "leader" && this.mayBegin(version, membership, []);
+  }
+
   #prepare(
     wanted: number,
     leader: Leader,

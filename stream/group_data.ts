@@ -292,7 +292,7 @@ export class GroupData {
 
   /** Starts the folds of a bucket's streams again, after the bucket's fold has changed from `before`. */
   restartFolds(bucket: Bucket | undefined, before: FoldSettings | undefined): void {
-    if (bucket?.streams) this.streams.settingsChanges++;
+    if (bucket?.streams) this.streams.noteSettingsChange();
     for (const stream of bucket?.resident() ?? []) {
       if (stream.rare?.fold !== undefined) continue;
       changeFold(this, stream, before);

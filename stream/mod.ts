@@ -253,7 +253,7 @@ export { sizeOfSettings, sizeOfSubscription, sizeOfTexts } from "./subscriptions
 export { ParkingBatch } from "./parking/batch.ts";
 export { dueInMs, DueScan, LOOKAHEAD_MS } from "./parking/due_scan.ts";
 export { prefetch } from "./parking/prefetch.ts";
-export { isSelfContained } from "./parking/residency.ts";
+export { canPark } from "./parking/residency.ts";
 export { hasOwnFold, matchingStreams } from "./parking/scans.ts";
 export { addToSummary, SUMMARY_BYTES } from "./parking/summary.ts";
 export {

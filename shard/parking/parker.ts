@@ -1,8 +1,8 @@
 import { type Backoff, backoffMs } from "../../io/backoff.ts";
 import { unlessAborted } from "../../storage/cold/mod.ts";
 import {
+  canPark,
   dueInMs,
-  isSelfContained,
   LOOKAHEAD_MS,
   ParkingBatch,
   SINCE,
@@ -29,6 +29,9 @@ const SHORT_PART = 1 / 16;
 /** While memory is short: the pause for each resident stream, after rounds that have parked nothing. */
 const FRUITLESS: Backoff = { minMs: 0.125, maxMs: 2 };
 
+/** The command versions that let more streams be parked, the newest first. */
+const VERSIONS = [SINCE.parkingFoldStates, SINCE.parking];
+
 /** Moves the idle streams of a replica, and its tombstones, into new tables. */
 export class Parker {
   readonly #tables: GroupTables;
@@ -46,7 +49,7 @@ export class Parker {
 
   isDue(nowMs: number): boolean {
     const { state, isMemoryShort } = this.#tables.group;
-    if (this.#version < SINCE.parking && state.commandVersion >= SINCE.parking) return true;
+    if (this.#version < state.commandVersion && state.commandVersion >= SINCE.parking) return true;
     return nowMs >= this.#dueMs || isMemoryShort && nowMs >= this.#shortDueMs;
   }
 
@@ -75,22 +78,24 @@ export class Parker {
       this.#shortDueMs = clock.monotonicMs() +
         backoffMs(FRUITLESS, ++this.#fruitless) * resident.size;
     }
+    const version = VERSIONS.find((one) => group.versions.isAvailable(one, group));
+    if (version === undefined) return;
     const keys = new Set<StreamKey>();
     const idleMs = Math.min(policy.idleMs, isMemoryShort ? SHORT_IDLE_MS : Infinity);
-    for (const key of this.#candidates(idleMs)) {
+    for (const key of this.#candidates(idleMs, version)) {
       if (key !== undefined && keys.add(key).size >= ROWS_MAX) {
-        if (!await this.#write(keys, signal)) return;
+        if (!await this.#write(keys, version, signal)) return;
         keys.clear();
         rowsMin = 0;
       }
       if (slices.isOver) await slices.rest();
       if (signal.aborted || group.state !== state) return;
     }
-    if (keys.size > 0 && keys.size >= rowsMin) await this.#write(keys, signal);
+    if (keys.size > 0 && keys.size >= rowsMin) await this.#write(keys, version, signal);
   }
 
   /** Yields undefined for a stream that stays. */
-  *#candidates(idleMs: number): Generator<StreamKey | undefined, void, void> {
+  *#candidates(idleMs: number, version: number): Generator<StreamKey | undefined, void, void> {
     const { group, parts: { clock } } = this.#tables, { state, watches } = group;
     const { resident, tombstones } = state.streams, time = group.time.asOf(clock.monotonicMs());
     // Both can grow faster than they are written.
@@ -98,16 +103,22 @@ export class Parker {
     for (const stream of resident.values().take(resident.size)) {
       const { key, closed, lastWriteAtMs, rare } = stream;
       const usedMs = Math.max(closed ? 0 : lastWriteAtMs, rare?.touchedMs ?? 0);
-      const isIdle = time.nowMs - usedMs >= idleMs && isSelfContained(state, stream) &&
+      const isIdle = time.nowMs - usedMs >= idleMs && canPark(state, stream, version) &&
         !watches.extendsTtlOf(key) && dueInMs(state, stream, time) > 2 * LOOKAHEAD_MS;
       yield isIdle ? key : undefined;
     }
   }
 
   /** Returns false if no table can be written now. */
-  async #write(keys: ReadonlySet<StreamKey>, signal: AbortSignal): Promise<boolean> {
+  async #write(
+    keys: ReadonlySet<StreamKey>,
+    version: number,
+    signal: AbortSignal,
+  ): Promise<boolean> {
     const tables = this.#tables;
-    if (!tables.hasRoomFor(keys.size * ROW_BYTES) || !await this.#mayPark(signal)) return false;
+    if (!tables.hasRoomFor(keys.size * ROW_BYTES) || !await this.#use(version, signal)) {
+      return false;
+    }
     const { state } = tables.group, batch = new ParkingBatch(state, keys);
     try {
       await tables.write({
@@ -126,12 +137,10 @@ export class Parker {
     return true;
   }
 
-  /** A leader begins the command version for parking, unless that has to wait for an upgrade. */
-  async #mayPark(signal: AbortSignal): Promise<boolean> {
-    const { group } = this.#tables, { versions, core } = group;
-    if (group.leads && versions.mayBegin(SINCE.parking, core.membership, [])) {
-      await unlessAborted(versions.use(SINCE.parking, true, group), signal);
-    }
-    return group.state.commandVersion >= SINCE.parking;
+  /** Returns whether the group uses a command version. A leader begins it. */
+  async #use(version: number, signal: AbortSignal): Promise<boolean> {
+    const { group } = this.#tables;
+    if (group.leads) await unlessAborted(group.versions.use(version, true, group), signal);
+    return group.state.commandVersion >= version;
   }
 }

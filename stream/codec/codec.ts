@@ -34,6 +34,7 @@
  * | 15 | An open dead letter is also lost with its dead-letter stream, or if a snapshot replaces its event. The pause of a retry ends if the retry is discarded or its event deleted. |
  * | 16 | A copy is built as a draft, and gets the times, writers, scheduled messages, cursors and lineage of its source. Copied jobs and subscriptions are held. Group 0 records restores and copies. A bucket can have a default TTL, and quotas for its folders. |
  * | 17 | A draft can extend a published copy, and ends with a delete of its path or with `resume_copies`. A step can expect the time of the last write. A backfill walks the streams by key, so replicas can park them. A repack can take several entries. |
+ * | 18 | The spare state of a stream that has lost messages only names the kind of its fold, so replicas can park that stream. The draft that extends a fork is in the group of the fork. |
  *
  * @module
  */
@@ -47,7 +48,7 @@ import { CborWriter } from "./cbor.ts";
 import { HeaderReader, malformed } from "./fields.ts";
 
 /** Newest command version that this release supports. */
-export const COMMAND_VERSION = 17;
+export const COMMAND_VERSION = 18;
 
 /** Oldest supported command version. All commands except `use_version` are encoded with it. */
 export const COMMAND_VERSION_FIRST = 1;
@@ -87,6 +88,8 @@ export const SINCE = {
   drafts: 16,
   extensions: 17,
   parking: 17,
+  parkingFoldStates: 18,
+  forkExtensions: 18,
 } as const;
 
 /** Commands that do something else since command version 6. */

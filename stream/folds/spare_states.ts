@@ -64,13 +64,47 @@ export function needsSpare({ streams, folds }: GroupData, command: Command): boo
     reads((own ?? command.settings)?.fold, ofBucket.fold);
 }
 
+/**
+ * For a stream without its own fold: returns its only state as a spare one, if that survives every change
+ * of the bucket's fold. Such changes only switch it between stored and spare, so the stream can be
+ * parked with this, and {@linkcode attachLastingState} catches up with them.
+ */
+export function lastingStateOf({ folds }: GroupData, stream: Stream): SpareState | undefined {
+  const { fold: own, folded, spare } = stream.rare ?? {};
+  if (own !== undefined || !hasLostMessages(stream)) return undefined;
+  const fold = folds.of(stream)?.settings.fold;
+  if (folded === undefined) {
+    return spare && spare.fold === kindOf(spare.fold) && !reads(fold, spare.fold)
+      ? spare
+      : undefined;
+  }
+  const { stored, failure } = folded;
+  if (spare || failure || fold === undefined || stored?.position !== foldedTo(stream)) {
+    return undefined;
+  }
+  return { ...stored, fold: kindOf(fold) };
+}
+
+/** Gives the state of a stream that was parked to the current fold of its bucket, if that can read it. */
+export function attachLastingState({ folds }: GroupData, stream: Stream): void {
+  const { rare } = stream;
+  if (rare?.spare === undefined || rare.fold !== undefined) return;
+  const { fold, ...stored } = rare.spare;
+  if (!reads(folds.of(stream)?.settings.fold, fold)) return;
+  // mark: the fold of a bucket continues from the state of a parked stream
+  rare.folded = { stored };
+  rare.spare = undefined;
+}
+
 /** Returns the states of a stream that must not get lost, the one of its fold first. */
 function statesOf(state: GroupData, stream: Stream, fold: FoldSettings | undefined): SpareState[] {
   const { folded, spare } = stream.rare ?? {};
   const states = spare === undefined ? [] : [spare];
   if (state.commandVersion < SPARE_VERSION || !mayBeOnlyCopy(stream)) return states;
   if (fold === undefined || folded?.stored === undefined) return states;
-  return [{ ...folded.stored, position: foldedTo(stream), fold: fold.fold }, ...states];
+  const namesKind = state.commandVersion >= SINCE.parkingFoldStates && hasLostMessages(stream);
+  const name = namesKind ? kindOf(fold.fold) : fold.fold;
+  return [{ ...folded.stored, position: foldedTo(stream), fold: name }, ...states];
 }
 
 /** Lets the fold of a stream continue from a state that it can read, and keeps one of the others. */
@@ -89,8 +123,11 @@ function takeOver({ cold, folds }: GroupData, stream: Stream, states: readonly S
 
 /** Whether a fold can continue from the states of another one. */
 function reads(fold: string | undefined, other: string): boolean {
-  const kindOf = (name: string | undefined) => name === COMPACTING_FOLD ? "state-protocol" : name;
-  return kindOf(fold) === kindOf(other);
+  return fold !== undefined && kindOf(fold) === kindOf(other);
+}
+
+function kindOf(fold: string): string {
+  return fold === COMPACTING_FOLD ? "state-protocol" : fold;
 }
 
 /** Whether messages were deleted that no StreamSnapshot stands for. */

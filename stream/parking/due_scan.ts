@@ -122,9 +122,10 @@ export class DueScan {
 
   #waitOf(stream: Stream, clock: RetentionClock, mayGrow: boolean): number {
     const wouldStay = !stream.rare?.fold && this.#state.folds.of(stream)?.settings.trims === false;
-    return wouldStay && !mayGrow
-      ? Math.min(RETRY_MS, expiresInMs(stream, clock))
-      : dueInMs(this.#state, stream, clock);
+    if (mayGrow || !wouldStay) return dueInMs(this.#state, stream, clock);
+    // Once it is trimmed, it can be parked with one state, but not with two.
+    const cutMs = stream.rare?.spare ? Infinity : cutInMs(stream, clock);
+    return Math.min(RETRY_MS, expiresInMs(stream, clock), cutMs);
   }
 
   /** Returns a lower bound of {@linkcode dueInMs} for the streams with a summary. */

@@ -8,6 +8,7 @@
 
 import { SINCE } from "../codec/codec.ts";
 import { isDraft } from "../copies/drafts.ts";
+import { lastingStateOf } from "../folds/spare_states.ts";
 import type { GroupData } from "../group_data.ts";
 import type { Stream } from "../stream.ts";
 import { type CursorSet, isAhead } from "../subscriptions/cursor_set.ts";
@@ -15,21 +16,21 @@ import { type CursorSet, isAhead } from "../subscriptions/cursor_set.ts";
 /** Most ranges, producers and inputs of a parked stream, because each read of it decodes them all. */
 const PARTS_MAX = 1_024;
 
-/** Whether a resident stream can be parked now. */
-export function canPark(state: GroupData, stream: Stream): boolean {
-  return state.commandVersion >= SINCE.parking && isSelfContained(state, stream);
-}
-
-/** Like {@linkcode canPark}, but also before the group uses the command version for it. */
-export function isSelfContained(
-  { streams, folds, cursorSets }: GroupData,
+/** Whether a resident stream can be parked now, or once its group uses another command version. */
+export function canPark(
+  state: GroupData,
   stream: Stream,
+  version: number = state.commandVersion,
 ): boolean {
+  if (version < SINCE.parking) return false;
+  const { streams, folds, cursorSets } = state;
   const { key, log, rare, waitingBytes, ended, softDeleted } = stream;
   if (log?.chunks || waitingBytes > 0 || ended || softDeleted || isDraft(key)) return false;
   if (rare?.fork || rare?.forks || rare?.link || streams.tombstones.has(key)) return false;
-  // A new fold of the bucket changes these states.
-  if (rare?.fold === undefined && (rare?.folded || rare?.spare)) return false;
+  if (rare?.fold === undefined && (rare?.folded || rare?.spare)) {
+    // A new fold of the bucket drops other states, which changes the references to their objects.
+    if (version < SINCE.parkingFoldStates || !lastingStateOf(state, stream)) return false;
+  }
   if (folds.due.has(stream) || folds.failed.has(stream)) return false;
   const parts = (log?.cold?.count ?? 0) + (rare?.producers?.size ?? 0) + (rare?.inputs?.size ?? 0);
   if (parts > PARTS_MAX) return false;

@@ -7,7 +7,7 @@
  * | 36 | 8 | its size for quotas, as a double |
  * | 44 | 8 | its overhead, as a double |
  * | 52 | 4 | the number of the last recovery before it was parked |
- * | 56 | | its items, as in an export |
+ * | 56 | | its items, as in an export, but with the state of its bucket's fold as a spare one |
  *
  * @module
  */
@@ -19,8 +19,9 @@ import { array, damaged } from "../export/layout.ts";
 import { freeze } from "../export/stream_fields.ts";
 import { StreamReader } from "../export/stream_reader.ts";
 import { foldedTo } from "../folds/folds.ts";
+import { attachLastingState, lastingStateOf } from "../folds/spare_states.ts";
 import type { GroupData } from "../group_data.ts";
-import { earliestOf, sizeOf, type Stream } from "../stream.ts";
+import { earliestOf, rareOf, sizeOf, type Stream } from "../stream.ts";
 import { deadlineOf } from "../write/deadlines.ts";
 import { inputBytes } from "../write/inputs.ts";
 import { overheadOfStream } from "../write/overhead.ts";
@@ -35,7 +36,11 @@ const ITEMS_AT = RECOVERY_AT + 4;
 const out = new CborWriter(64 * 1024);
 
 /** Encodes a stream without hot data. */
-export function encodeRow(state: GroupData, stream: Stream): Uint8Array {
+export function encodeRow(state: GroupData, resident: Stream): Uint8Array {
+  const spare = lastingStateOf(state, resident);
+  const stream = spare
+    ? { ...resident, rare: { ...rareOf(resident), folded: undefined, spare } }
+    : resident;
   const { record, items = [] } = freeze(stream, state.commandVersion);
   out.restart(ITEMS_AT);
   for (const item of [record, ...items]) {
@@ -68,6 +73,7 @@ export function decodeRow(state: GroupData, value: Uint8Array): Stream {
   const reader = new StreamReader(state, records.shift() ?? [], recoveries);
   for (const record of records) reader.add(record);
   const stream = reader.finish();
+  attachLastingState(state, stream);
   stream.bytes = sizeOf(stream);
   stream.overhead = overheadOfStream(stream);
   stream.isParked = true;

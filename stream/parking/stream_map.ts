@@ -122,6 +122,12 @@ export class StreamMap {
     if (this.tombstones.delete(key)) this.#tombstoneBytes -= TOMBSTONE_BYTES + key.length;
   }
 
+  /** Call this after the retention or the fold of a bucket has changed. */
+  noteSettingsChange(): void {
+    this.settingsChanges++;
+    this.#last = undefined;
+  }
+
   setTables(tables: readonly ParkedTable[]): void {
     this.tables = tables;
     this.#tableBytes = tables.reduce((sum, { memoryBytes }) => sum + memoryBytes, 0);

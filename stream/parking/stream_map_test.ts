@@ -91,8 +91,9 @@ Deno.test("a state and a table of command version 17 stay readable", async () =>
   assert.equal(state.listStreams("work", "jobs/", undefined, 9).length, 2);
 });
 
-Deno.test("without room, streams that their bucket's fold would keep resident are only loaded to expire", async () => {
+Deno.test("without room, streams that their bucket's fold would keep resident are only loaded to expire or be trimmed", async () => {
   const script = withStreams(6), { state } = script;
+  script.apply({ type: "retain", key: "demo/other/0", retention: { maxAgeSeconds: 250 } });
   await park(state);
   const settings = {
     fold: "any",
@@ -107,5 +108,10 @@ Deno.test("without room, streams that their bucket's fold would keep resident ar
     [...scan.load({ nowMs, dateMs: nowMs, dateOf: (ms) => ms }, mayGrow)].flat().filter((
       { bucket },
     ) => bucket.id === "demo").length;
-  assert.deepEqual([load(1_000, false), load(200_000, false), load(300_000, true)], [0, 2, 4]);
+  assert.deepEqual([
+    load(1_000, false),
+    load(200_000, false),
+    load(300_000, false),
+    load(400_000, true),
+  ], [0, 2, 1, 3]);
 });

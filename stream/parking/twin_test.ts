@@ -6,11 +6,13 @@
 
 import assert from "node:assert/strict";
 import fc from "fast-check";
+import { appendOf, createOf, openBucketOf } from "../../tests/fixtures/commands.ts";
 import { beginExport, beginParking, mergeTables } from "../../tests/fixtures/parking.ts";
 import { isLong } from "../../tests/long.ts";
 import { SimRandom } from "../../tests/sim/random.ts";
 import { SINCE, sinceOf } from "../codec/codec.ts";
 import type { Command } from "../commands.ts";
+import { COMPACTING_FOLD } from "../folds/folds.ts";
 import { footprintOf } from "../footprint.ts";
 import type { GroupState } from "../state.ts";
 import { linkedStreams } from "../subscriptions/linked_streams.ts";
@@ -86,6 +88,10 @@ class Twins {
     this.#random = new SimRandom(seed);
     this.#loading = loading;
     this.#pace = seed % 2 ? 1 : 0.4;
+  }
+
+  get parked(): number {
+    return this.#twin.state.streams.parked;
   }
 
   async apply(command: Command | undefined): Promise<void> {
@@ -172,6 +178,9 @@ Deno.test("a state that parks its streams behaves like one that doesn't", async 
     await twins.apply({ type: "use_version", version: SINCE.parking - 1 });
     for (const [at, { waitMs, command }] of steps.entries()) {
       if (at === upgradeAt) await twins.apply({ type: "use_version", version: SINCE.parking });
+      if (at === 2 * upgradeAt) {
+        await twins.apply({ type: "use_version", version: SINCE.parkingFoldStates });
+      }
       script.stampMs += waitMs;
       await twins.apply(command);
       const { features = [], cold, flushes } = extras[at] ?? {};
@@ -192,4 +201,70 @@ Deno.test("a state that parks its streams behaves like one that doesn't", async 
     " ",
   );
   assert.deepEqual(expected.filter((type) => !loading.has(type)), []);
+});
+
+Deno.test("a stream that retention has trimmed is parked, and follows each change of its bucket's fold", async () => {
+  const key = "demo/a";
+  const folds = ["state-protocol", COMPACTING_FOLD, "yjs"];
+  const step = fc.constantFrom(...folds, "none", "none", "append", "store", "trim", "upgrade");
+  const commandOf = (state: GroupState, step: string): Command | undefined => {
+    const stream = state.streams.get(key) ?? assert.fail(), { incarnation, tail } = stream;
+    if (step === "upgrade") return { type: "use_version", version: SINCE.parkingFoldStates };
+    if (step === "append") return appendOf(key, "x");
+    if (step === "trim") return { type: "trim", cuts: [{ key, incarnation, to: tail }] };
+    if (step === "store") {
+      const object = { number: state.cold.nextNumber, term: 1, length: 3 },
+        fold = state.folds.of(stream)?.version ?? 0;
+      return {
+        type: "store_state",
+        key,
+        incarnation,
+        fold,
+        origin: 0,
+        position: tail,
+        object,
+        digest: "d",
+      };
+    }
+    const settings = {
+      fold: step,
+      contentType: "a/b",
+      takes: "all",
+      storeEvery: 3,
+      trims: false,
+    } as const;
+    return {
+      type: "fold_bucket",
+      bucket: "demo",
+      version: state.index,
+      settings: step === "none" ? undefined : settings,
+      body: undefined,
+    };
+  };
+  const parkedAfter = async (steps: readonly string[], seed: number): Promise<number> => {
+    const twins = new Twins(seed, new Set()), { script } = twins;
+    await twins.apply({ type: "use_version", version: SINCE.parking });
+    await twins.apply(openBucketOf("demo"));
+    await twins.apply(createOf(key, { retention: { maxAgeSeconds: 60 } }));
+    for (const step of steps) {
+      await twins.disturb();
+      script.flush(1_000);
+      await twins.apply(commandOf(script.state, step));
+    }
+    return twins.parked;
+  };
+  const trimmed = [COMPACTING_FOLD, "append", "store", "trim"];
+  assert.equal(await parkedAfter(trimmed, 1), 0);
+  assert.equal(await parkedAfter([...trimmed, "upgrade"], 1), 1);
+  await fc.assert(
+    fc.asyncProperty(
+      fc.nat(4),
+      fc.array(step, { minLength: 25 }),
+      fc.nat(),
+      async (first, steps, seed) => {
+        await parkedAfter([...trimmed.slice(0, first), ...steps], seed);
+      },
+    ),
+    { numRuns: isLong ? 3_000 : 100 },
+  );
 });

@@ -62,7 +62,7 @@ export function retainBucket(
     return;
   }
   queue.isUsed = true;
-  if (bucket.streams > 0) streams.settingsChanges++;
+  if (bucket.streams > 0) streams.noteSettingsChange();
   for (const stream of bucket.resident()) queue.refresh(stream, true);
 }
 
