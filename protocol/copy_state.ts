@@ -129,6 +129,8 @@ export interface CapturedPath {
   readonly has_draft: boolean;
   /** Whether a step can have `extends`. */
   readonly can_extend?: boolean | undefined;
+  /** Whether it also can if the stream is a fork. */
+  readonly can_extend_fork?: boolean | undefined;
 }
 
 /** The first line of `POST …/copy-state`. The messages follow it. */

@@ -14,8 +14,8 @@ const encoder = new TextEncoder();
 
 /**
  * The group of a stream's path or a bucket's id: FNV-1a over its UTF-8 bytes, then the last step of
- * MurmurHash3 to mix the bits, modulo the group count. This must never change. A draft is in the
- * group of its final path.
+ * MurmurHash3 to mix the bits, modulo the group count. This must never change. A draft has the
+ * same home as its final path.
  */
 export function groupOf(key: StreamKey, groupCount: number): number {
   key = finalKeyOf(key);

@@ -147,7 +147,7 @@ export class StreamCopy {
   async extend(
     present: CapturedStream,
     from: Progress,
-    { has_draft, can_extend }: CapturedPath,
+    { has_draft, can_extend, can_extend_fork }: CapturedPath,
   ): Promise<Copied> {
     const { source, scheduled, target, name, retention } = this.#options, { description } = source;
     const copy = new TargetStream(target, name, present, false), before = noteOf(present);
@@ -161,8 +161,8 @@ export class StreamCopy {
       before: { ...isSameSource && before, run: before.run, digest: undefined },
       after: { ...this.#note, run: before.run },
     };
-    // A fork is in the group of its source, and its draft would be in that of its path.
-    const update = { copy, from, change, notes, canExtend: can_extend && !present.is_fork };
+    const canExtend = present.is_fork ? can_extend_fork : can_extend;
+    const update = { copy, from, change, notes, canExtend };
     const draft = has_draft && !isCurrent ? await this.#usableExtension(from) : undefined;
     const end = isCurrent ? from : await (draft
       ? this.#resume({

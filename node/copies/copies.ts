@@ -26,14 +26,14 @@ export class Copies {
   readonly hasOlderNodes: () => boolean;
   readonly #access: GroupAccess;
   readonly #clock: Clock;
-  readonly #streams: Pick<Streams, "findGroup">;
+  readonly #streams: Pick<Streams, "groupFor">;
   readonly #tier: ColdTier | undefined;
 
   /** @param tier this shard's cold store; undefined if there is none */
   constructor(
     access: GroupAccess,
     clock: Clock,
-    streams: Pick<Streams, "findGroup">,
+    streams: Pick<Streams, "groupFor">,
     tier: ColdTier | undefined,
     hasOlderNodes: () => boolean,
   ) {
@@ -49,7 +49,7 @@ export class Copies {
     key: StreamKey,
     withModule = false,
   ): Promise<DescribedPath & { readonly group: number } | Unavailable> {
-    const group = await this.#groupOf(key);
+    const group = await this.#streams.groupFor(key);
     if (typeof group !== "number") return group;
     const found = await this.#access.ask(group, "describe", { key, withModule });
     return "unavailable" in found ? found : { ...found, group };
@@ -57,7 +57,7 @@ export class Copies {
 
   /** Like {@linkcode Copies.describe}, with the stream's state. */
   async capture(key: StreamKey, options: CaptureOptions): Promise<CapturedPath | Unavailable> {
-    const group = await this.#groupOf(key);
+    const group = await this.#streams.groupFor(key);
     if (typeof group !== "number") return group;
     const found = await this.#access.ask(group, "capture", { key, ...options });
     return "unavailable" in found ? found : JSON.parse(found.json);
@@ -122,7 +122,7 @@ export class Copies {
 
   /** Lets an empty stream begin at a position. Can be repeated. */
   async begin(command: Omit<BeginCopy, "base">, base: NewBase | undefined): Promise<CommandResult> {
-    const group = await this.#groupOf(command.key);
+    const group = await this.#streams.groupFor(command.key);
     if (typeof group !== "number") return group;
     if (base === undefined) {
       return await submitUntilKnown(this.#access, this.#clock, group, command);
@@ -143,9 +143,5 @@ export class Copies {
       if (error instanceof ColdError) return { unavailable: "cold_unavailable" };
       throw error;
     }
-  }
-
-  async #groupOf(key: StreamKey): Promise<number | Unavailable> {
-    return await this.#streams.findGroup(key) ?? groupOf(key, this.#access.groupCount);
   }
 }

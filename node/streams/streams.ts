@@ -23,13 +23,15 @@ import {
 } from "../../shard/mod.ts";
 import type { WaitingPage, WaitingQuestion } from "../../shard/later/questions.ts";
 import type { CommandOf } from "../../stream/commands.ts";
-import type {
-  CancelMessage,
-  CreateStream,
-  DeleteStream,
-  RetainStream,
-  StreamFacts,
-  StreamKey,
+import {
+  type CancelMessage,
+  type CreateStream,
+  type DeleteStream,
+  finalKeyOf,
+  isDraft,
+  type RetainStream,
+  type StreamFacts,
+  type StreamKey,
 } from "../../stream/mod.ts";
 import type { RoutedAppend } from "../routing/append_retries.ts";
 import { retryWhile } from "../routing/retry.ts";
@@ -73,8 +75,18 @@ export class Streams {
     return this.#forks.findGroup(key);
   }
 
+  /** The group that has a stream, or else its home. A draft is in the group of the stream at its path. */
+  async groupFor(key: StreamKey): Promise<number | Unavailable> {
+    return await this.findGroup(finalKeyOf(key)) ?? this.homeOf(key);
+  }
+
   /** PUT (protocol §5.1). */
   async create(command: CreateStream, missingBucket: MissingBucket): Promise<CommandResult> {
+    if (isDraft(command.key)) {
+      const group = await this.groupFor(command.key);
+      if (typeof group !== "number") return group;
+      if (group !== this.homeOf(command.key)) return await this.#access.submit(group, command);
+    }
     const found = await retryWhile(this.#clock, async () => {
       const isKnown = command.fork !== undefined ||
         await this.#buckets.isKnown(bucketOf(command.key), this.homeOf(command.key));
@@ -143,14 +155,24 @@ export class Streams {
   async change(
     command: RetainStream | CancelMessage | CommandOf<"copy_step">,
   ): Promise<CommandResult> {
+    // Other steps can publish a draft, which must only happen in the home of its path.
+    if (command.type === "copy_step" && command.isExtension) {
+      return await this.#submitToDraft(command);
+    }
     const result = await this.#access.submit(this.homeOf(command.key), command);
     return isElsewhere(result) ? await this.#forks.submit(result, command) : result;
   }
 
   /** DELETE (protocol §5.4). */
   async delete(command: DeleteStream): Promise<CommandResult> {
+    if (isDraft(command.key)) return await this.#submitToDraft(command);
     const result = await this.#access.submit(this.homeOf(command.key), command);
     return isElsewhere(result) ? await this.#forks.delete(result, command) : result;
+  }
+
+  async #submitToDraft(command: DeleteStream | CommandOf<"copy_step">): Promise<CommandResult> {
+    const group = await this.groupFor(command.key);
+    return typeof group === "number" ? await this.#access.submit(group, command) : group;
   }
 
   /** GET and HEAD. */

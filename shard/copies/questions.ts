@@ -86,8 +86,8 @@ export const COPY_QUESTIONS = {
           group: state.group,
           stream: stream?.softDeleted === false ? captureStream(state, stream, options) : null,
           has_draft: state.streams.has(draftKeyOf(key)),
-          can_extend: state.commandVersion >= SINCE.extensions ||
-            versions.mayBegin(SINCE.extensions, group.status().membership, []),
+          can_extend: versions.isAvailable(SINCE.extensions, group),
+          can_extend_fork: versions.isAvailable(SINCE.forkExtensions, group),
         };
         return { json: JSON.stringify(path) };
       },

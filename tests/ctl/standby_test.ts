@@ -3,6 +3,7 @@
 import assert from "node:assert/strict";
 import { readMultipart } from "../../client/encoding/multipart.ts";
 import { COPY_PATHS } from "../../protocol/mod.ts";
+import { groupOf } from "../../shard/assignment.ts";
 import { eventually } from "../http/expect.ts";
 import { JobApp, jobsOf, SUBSCRIPTION } from "./copied_jobs.ts";
 import {
@@ -446,4 +447,49 @@ Deno.test("a message that is scheduled on a stream or a fork during a failback s
   for (const name of names) await post(from, name, "2");
   await ctl(["copy", from.url, to.url]);
   for (const name of names) assert.equal((await scheduledIn(to, name)).length, 1, name);
+});
+
+Deno.test("an interrupted failback leaves forks as they were, in whichever group they are", async () => {
+  await using from = await startSmall(1);
+  await using to = await startSmall(3, [
+    "--cold-backend",
+    "memory",
+    "--cold-flush-min-hot-bytes",
+    "1",
+  ]);
+  await using relay = new Relay(to);
+  const forks = [0, 1, 2].map((group) => {
+    for (let n = 0;; n++) if (groupOf(`live/fork${n}`, 3) === group) return `fork${n}`;
+  });
+  const hasDraft = async (name: string) =>
+    JSON.parse((await must(to, "GET", `/live/${name}/copy-state`)).text).has_draft;
+  await put(to, "a", "[1]");
+  for (const name of forks) {
+    await must(to, "PUT", `/live/${name}`, { "stream-forked-from": "/live/a" });
+  }
+  await post(to, "a", "2");
+  await ctlJson(["copy", to.url, from.url]);
+  for (const name of forks) {
+    await addBacklog(from, name);
+    let steps = 0;
+    relay.intercept = async ({ method, url }, pass) =>
+      method === "POST" && url.endsWith("/copy-state") && ++steps > 1
+        ? new Response(null, { status: 502 })
+        : await pass();
+    const interrupted = ["copy", `${from.url}/live/${name}`, relay.url, "--timeout", "0s"];
+    assert.equal((await ctl(interrupted)).code, 1);
+    assert.ok(await textAt(to, `/live/${name}`) === "[1]", `${name} is half updated`);
+    await must(to, "DELETE", `/live/${name}/copy-draft`);
+    assert.equal(await hasDraft(name), false);
+    steps = 0;
+    await ctl(interrupted);
+    assert.equal(await hasDraft(name), true);
+  }
+  await ctlJson(["copy", from.url, to.url]);
+  for (const name of ["a", ...forks]) {
+    const messagesIn = (server: WithUrl) =>
+      Array.fromAsync(new JobApp(server).ursula.stream(`live/${name}`).open({ live: false }));
+    assert.deepEqual(await messagesIn(to), await messagesIn(from));
+    assert.equal(await hasDraft(name), false);
+  }
 });
