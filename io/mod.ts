@@ -175,6 +175,11 @@ export class DiskError extends Error {
   }
 }
 
+/** Whether an operation has failed because its file or directory doesn't exist. */
+export function isMissingFile(error: unknown): boolean {
+  return error instanceof DiskError && error.code === "not_found";
+}
+
 /** Where a process listens. */
 export interface NetworkAddress {
   /** A host name or IP address. IPv6 has no brackets. */

@@ -27,6 +27,7 @@ import {
   logFailure,
   type Network,
 } from "../io/mod.ts";
+import { Serial } from "../io/serial.ts";
 import { tcpNetwork } from "../io/tcp.ts";
 import { type TlsMode, TlsNetwork, useProblem } from "../io/tls.ts";
 import { type Config, ConfigError, isAlone } from "../node/config/mod.ts";
@@ -71,7 +72,7 @@ export class Security {
   #certificates: readonly CertificateFacts[] = [];
   readonly #certificateCheck: BackgroundTask;
   #onRenew: (setup: SecuritySetup) => Promise<void> = () => Promise.resolve();
-  #renewing: Promise<void> = Promise.resolve();
+  readonly #renewals = new Serial();
 
   private constructor(
     files: Files,
@@ -232,7 +233,7 @@ export class Security {
 
   /** Makes one change after the other, because files can change during the previous one. */
   #renew(news: Partial<SecuritySetup>): Promise<void> {
-    const renewed = this.#renewing.then(async () => {
+    return this.#renewals.run(async () => {
       const before = this.#setup;
       // Set it first, so that shards that start now get the new content.
       const setup = this.#setup = { ...before, ...news };
@@ -245,8 +246,6 @@ export class Security {
       if (news.auth === undefined) this.#certificateCheck.hurry();
       else this.#checkAuth();
     });
-    this.#renewing = renewed.catch(() => {});
-    return renewed;
   }
 }
 

@@ -5,7 +5,7 @@
  */
 
 import { crc32 } from "node:zlib";
-import { type Disk, DiskError, type DiskLock } from "../io/mod.ts";
+import { type Disk, DiskError, type DiskLock, isMissingFile } from "../io/mod.ts";
 import type { ProcessRun } from "./runs.ts";
 
 /** Version of the data directory. Other versions can't be used. */
@@ -166,7 +166,7 @@ async function readFile(disk: Disk, path: string): Promise<Identity | undefined>
   try {
     return identityFrom(path, await readText(disk, path));
   } catch (error) {
-    if (error instanceof DiskError && error.code === "not_found") return undefined;
+    if (isMissingFile(error)) return undefined;
     throw error;
   }
 }
@@ -437,7 +437,7 @@ async function namesIn(disk: Disk, folder: string): Promise<string[]> {
   try {
     return await disk.list(folder);
   } catch (error) {
-    if (error instanceof DiskError && error.code === "not_found") return [];
+    if (isMissingFile(error)) return [];
     throw error;
   }
 }

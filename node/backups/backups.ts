@@ -1,4 +1,5 @@
 import { BackgroundTask, logFailure, type LogLine } from "../../io/mod.ts";
+import { Serial } from "../../io/serial.ts";
 import {
   type BackupManifest,
   type BackupSummary,
@@ -71,7 +72,7 @@ export class Backups {
   #readMs = -Infinity;
   #tryMs = -Infinity;
   /** This node only makes one backup at a time. */
-  #tail: Promise<unknown> = Promise.resolve();
+  readonly #serial = new Serial();
   /** When the last backup was complete, in wall time; undefined if there is none, or it is unknown. */
   #lastMs: number | undefined;
   /** Why the last regular backup failed, and why old ones can't be removed. */
@@ -200,7 +201,7 @@ export class Backups {
     await store.delete(manifestKey(formation, id), signal);
     this.#removed.add(id);
     // Its states may be in use by a backup that is being made.
-    this.#tail = this.#tail.then(() => {
+    void this.#serial.run(() => {
       return this.#prune(this.#options.clock.wallMs() - SKEW_MS_MAX, signal);
     });
     return true;
@@ -307,10 +308,7 @@ export class Backups {
 
   /** Makes a backup after the one in progress, and removes old ones. */
   async #make(kind: BackupKind, onGroup?: (count: number) => void): Promise<NewBackup> {
-    const before = this.#tail;
-    const made = before.then(() => this.#makeNow(kind, onGroup));
-    this.#tail = made.catch(() => {});
-    return await made;
+    return await this.#serial.run(() => this.#makeNow(kind, onGroup));
   }
 
   async #makeNow(kind: BackupKind, onGroup?: (count: number) => void): Promise<NewBackup> {

@@ -4,7 +4,7 @@
  * @module
  */
 
-import { type Disk, DiskError } from "../../io/mod.ts";
+import { type Disk, isMissingFile } from "../../io/mod.ts";
 import { IDENTITY_FILE } from "../../storage/identity.ts";
 import { whySetAside } from "../formation/old_data.ts";
 import { type FolderPlace, noteOf } from "./notes.ts";
@@ -52,7 +52,7 @@ export async function oldFolders(
   for (const place of places) {
     const { path, wasCold } = place;
     const names: readonly string[] = await disk.list(path).catch((reason) => {
-      const isGone = reason instanceof DiskError && reason.code === "not_found";
+      const isGone = isMissingFile(reason);
       if (isGone || directory === undefined || !noted.includes(place)) return [];
       const command = `rm ${quoted(noteOf(directory, place))}`;
       found.set(

@@ -5,7 +5,7 @@
  * @module
  */
 
-import { type Disk, DiskError } from "../../io/mod.ts";
+import { type Disk, isMissingFile } from "../../io/mod.ts";
 import type { PeerAddress } from "../../peer/mod.ts";
 import { replaceFile } from "../../storage/identity.ts";
 import type { ClusterPeer } from "../config/mod.ts";
@@ -66,7 +66,7 @@ async function readJson(disk: Disk, path: string): Promise<unknown> {
     }
   } catch (reason) {
     if (reason instanceof SyntaxError) return undefined;
-    if (reason instanceof DiskError && reason.code === "not_found") return undefined;
+    if (isMissingFile(reason)) return undefined;
     throw reason;
   }
 }

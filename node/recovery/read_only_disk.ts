@@ -1,4 +1,4 @@
-import { type Disk, DiskError, type DiskFile, type DiskLock } from "../../io/mod.ts";
+import { type Disk, type DiskFile, type DiskLock, isMissingFile } from "../../io/mod.ts";
 
 /**
  * A disk that stays as it is, for the data of a lost cluster: it may be mounted read-only, or be the
@@ -24,7 +24,7 @@ export class ReadOnlyDisk implements Disk {
     try {
       return await this.#disk.list(path);
     } catch (reason) {
-      if (isMissing(reason)) return [];
+      if (isMissingFile(reason)) return [];
       throw reason;
     }
   }
@@ -42,7 +42,7 @@ export class ReadOnlyDisk implements Disk {
       return await this.#disk.lock(path, { readOnly: true });
     } catch (reason) {
       // Nobody uses the folder, or the lock was not copied with it.
-      if (isMissing(reason)) return { release() {} };
+      if (isMissingFile(reason)) return { release() {} };
       throw reason;
     }
   }
@@ -77,8 +77,4 @@ class ReadOnlyFile implements DiskFile {
   async sync(): Promise<void> {}
   syncSync(): void {}
   async truncate(): Promise<void> {}
-}
-
-function isMissing(reason: unknown): boolean {
-  return reason instanceof DiskError && reason.code === "not_found";
 }

@@ -1,4 +1,4 @@
-import { type Clock, type Disk, DiskError, type LogLine, type Random } from "../../io/mod.ts";
+import { type Clock, type Disk, isMissingFile, type LogLine, type Random } from "../../io/mod.ts";
 import {
   clustersIn,
   dateOfBackup,
@@ -291,7 +291,7 @@ async function namesIn(disk: Disk, folder: string): Promise<string[]> {
   try {
     return await disk.list(folder);
   } catch (reason) {
-    if (reason instanceof DiskError && reason.code === "not_found") return [];
+    if (isMissingFile(reason)) return [];
     throw reason;
   }
 }

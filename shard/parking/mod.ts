@@ -5,13 +5,11 @@
  */
 
 import type { Group } from "../../group/mod.ts";
-import {
-  BackgroundTask,
-  type BackgroundTaskOptions,
-  logFailure,
-} from "../../io/background_task.ts";
+import { BackgroundTask, logFailure } from "../../io/background_task.ts";
 import { DiskError } from "../../io/mod.ts";
+import { Serial } from "../../io/serial.ts";
 import { TableDamaged } from "../../stream/mod.ts";
+import { FIRST_ERASE_MS } from "../replication/raft_snapshot_scheduler.ts";
 import { TimeSlices } from "../time_slices.ts";
 import { compact } from "./compaction.ts";
 import { DueStreams } from "./due_streams.ts";
@@ -24,9 +22,6 @@ export { GroupTables, PARKING_POLICY, type ParkingPolicy } from "./parts.ts";
 const STEP_MS = 250;
 const STEP_MS_MIN = 10;
 const RETRY_MS = 5_000;
-
-/** After a start, it isn't known when tables were last erased. */
-const FIRST_MS = 60_000;
 
 const SCRUB_MS = 60_000;
 
@@ -47,7 +42,7 @@ export class Parking {
   readonly #tasks: readonly BackgroundTask[];
   readonly #scrubber: Scrubber;
   readonly #scanSlices: TimeSlices;
-  #scans: Promise<unknown> = Promise.resolve();
+  readonly #scans = new Serial();
   #erasesMs: number;
 
   constructor(options: ParkingOptions) {
@@ -58,7 +53,7 @@ export class Parking {
     ));
     this.#scanSlices = new TimeSlices(clock);
     this.#scrubber = new Scrubber(options);
-    this.#erasesMs = clock.monotonicMs() + (eraseMs ? Math.min(eraseMs, FIRST_MS) : Infinity);
+    this.#erasesMs = clock.monotonicMs() + (eraseMs ? Math.min(eraseMs, FIRST_ERASE_MS) : Infinity);
     this.#parking = this.#task("park streams", stepMs, (signal) => this.#park(signal)).start();
     this.#tasks = [
       this.#parking,
@@ -72,16 +67,16 @@ export class Parking {
   async parkNow(group: Group): Promise<void> {
     const { signal } = this.#parking;
     await this.#groups.find(({ tables }) => tables.group === group)?.parker.run(signal)
-      .catch((error) => signal.aborted || this.#failed("park streams", error));
+      .catch((error) => this.#stopIfFatal(error))
+      .catch((error) => signal.aborted || this.#log("park streams", error));
   }
 
   /** Runs scans of tables one at a time, with pauses, because a listing asks all groups at once. */
   scan<T>(work: () => T | Promise<T>): Promise<T> {
-    const begun = this.#scans.then(async () => {
+    const begun = this.#scans.run(async () => {
       if (this.#scanSlices.isOver) await this.#scanSlices.rest();
       return { result: work() };
     });
-    this.#scans = begun.catch(() => {});
     return begun.then(({ result }) => result);
   }
 
@@ -90,16 +85,30 @@ export class Parking {
     await Promise.all(this.#groups.map(({ parker }) => parker.ended()));
   }
 
-  #task(what: string, everyMs: number, step: BackgroundTaskOptions["step"]): BackgroundTask {
-    const repeat = { clock: this.#options.clock, everyMs, retryMs: () => RETRY_MS };
-    return new BackgroundTask({ step, repeat, onError: (error) => this.#failed(what, error) });
+  #task(
+    what: string,
+    everyMs: number,
+    step: (signal: AbortSignal) => Promise<number | void>,
+  ): BackgroundTask {
+    return new BackgroundTask({
+      // `onError` only gets the first error of a series.
+      step: (signal) => step(signal).catch((error) => this.#stopIfFatal(error)),
+      repeat: { clock: this.#options.clock, everyMs, retryMs: () => RETRY_MS },
+      onError: (error) => this.#log(what, error),
+    });
   }
 
-  #failed(what: string, error: Error): void {
-    if (error instanceof DiskError && error.code === "failed") this.#options.onFatal(error);
-    else if (!(error instanceof TableDamaged)) {
-      logFailure(this.#options.log, `cannot ${what}`)(error);
+  /** Throws all other errors. */
+  #stopIfFatal(error: unknown): void {
+    if (!(error instanceof DiskError && error.code === "failed") || this.#parking.signal.aborted) {
+      throw error;
     }
+    this.#options.onFatal(error);
+  }
+
+  /** The scrubber logs damage. */
+  #log(what: string, error: Error): void {
+    if (!(error instanceof TableDamaged)) logFailure(this.#options.log, `cannot ${what}`)(error);
   }
 
   async #park(signal: AbortSignal): Promise<void> {

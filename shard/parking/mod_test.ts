@@ -1,4 +1,5 @@
 import assert from "node:assert/strict";
+import { DiskError, type DiskErrorCode } from "../../io/mod.ts";
 import { type Command, copySlices, type CreateStream, stateBytesOf } from "../../stream/mod.ts";
 import { appendOf, bodyOf, createOf, openBucketOf, textOf } from "../../tests/fixtures/commands.ts";
 import { ALWAYS } from "../../tests/fixtures/parking.ts";
@@ -208,4 +209,19 @@ Deno.test("the objects of parked streams are merged, and a slow stream's ranges 
     assert.equal("plan" in read && textOf(copySlices(read.plan.slices)), "s".repeat(20));
     await clock.until(open.stop());
   }
+});
+
+Deno.test("a failed write of a table stops the node, also after attempts that found the disk full", async () => {
+  const { clock, disk, create, fatal, open } = await given({
+    parking: { ...ALWAYS, idleMs: 2_000 },
+  });
+  await create(0, 100, { closed: true });
+  const codes: DiskErrorCode[] = ["full", "failed"];
+  disk.failing = (operation, path) => {
+    const code = operation === "write" && path.includes(".table") ? codes.shift() : undefined;
+    return code && new DiskError(code, path, "made to fail");
+  };
+  await clock.run(20_000);
+  assert.equal(fatal.length, 1);
+  open.abandon();
 });

@@ -1,4 +1,5 @@
 import { type Backoff, backoffMs } from "../../io/backoff.ts";
+import { Serial } from "../../io/serial.ts";
 import { unlessAborted } from "../../storage/cold/mod.ts";
 import {
   canPark,
@@ -40,7 +41,7 @@ export class Parker {
   #fruitless = 0;
   /** The group's command version at the last round. */
   #version = Infinity;
-  #rounds: Promise<unknown> = Promise.resolve();
+  readonly #rounds = new Serial();
 
   constructor(tables: GroupTables) {
     const { clock, policy } = (this.#tables = tables).parts;
@@ -55,14 +56,12 @@ export class Parker {
 
   /** Runs a round, after the one in progress. @param erases whether to write even a single tombstone */
   run(signal: AbortSignal, erases: boolean = false): Promise<void> {
-    const round = this.#rounds.then(() => this.#round(signal, erases));
-    this.#rounds = round.catch(() => {});
-    return round;
+    return this.#rounds.run(() => this.#round(signal, erases));
   }
 
   /** Resolves when no round is in progress. */
   async ended(): Promise<void> {
-    await this.#rounds;
+    await this.#rounds.ended();
   }
 
   async #round(signal: AbortSignal, erases: boolean): Promise<void> {

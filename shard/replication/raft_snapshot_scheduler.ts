@@ -16,7 +16,7 @@ const SHORT_LOG_BYTES_MIN = 1024 * 1024;
 /** After the disk was full, so many calls of {@linkcode RaftSnapshotScheduler.consider} do nothing. */
 const FULL_CALLS = 50;
 /** After a start, it isn't known when deleted data was last erased. So that is done after this time. */
-const FIRST_ERASE_MS = 60_000;
+export const FIRST_ERASE_MS = 60_000;
 
 /** How often to replace all files, so that they have no deleted data. */
 interface Erasing {

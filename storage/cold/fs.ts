@@ -13,7 +13,7 @@
  */
 
 import { Buffer } from "node:buffer";
-import { type Disk, DiskError, type DiskFile, type Random } from "../../io/mod.ts";
+import { type Disk, DiskError, type DiskFile, isMissingFile, type Random } from "../../io/mod.ts";
 import { isFolderName, isObjectFileName } from "../../protocol/mod.ts";
 import { checkedKey, checkedPrefix } from "./keys.ts";
 import {
@@ -124,7 +124,7 @@ export class FsColdStore implements ColdStore {
     try {
       await this.options.disk.remove(this.#path(key));
     } catch (error) {
-      if (!isMissing(error)) throw this.#failure(error, key, "unavailable");
+      if (!isMissingFile(error)) throw this.#failure(error, key, "unavailable");
     }
   }
 
@@ -198,7 +198,7 @@ export class FsColdStore implements ColdStore {
     try {
       return await this.options.disk.list(`${this.options.root}/${prefix}`.slice(0, -1));
     } catch (error) {
-      if (isMissing(error)) return [];
+      if (isMissingFile(error)) return [];
       throw this.#failure(error, prefix, "unavailable");
     }
   }
@@ -222,10 +222,6 @@ export class FsColdStore implements ColdStore {
   #incomingName(): string {
     return Buffer.from(this.options.random.bytes(INCOMING_NAME_BYTES)).toString("hex");
   }
-}
-
-function isMissing(error: unknown): boolean {
-  return error instanceof DiskError && error.code === "not_found";
 }
 
 function parentOf(path: string): string {

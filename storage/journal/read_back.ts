@@ -8,7 +8,8 @@
  */
 
 import { crc32 } from "node:zlib";
-import { type Disk, DiskError, type DiskFile } from "../../io/mod.ts";
+import { type Disk, type DiskFile, isMissingFile } from "../../io/mod.ts";
+import { Serial } from "../../io/serial.ts";
 import type { StoredEntry } from "../types.ts";
 import { JournalDamaged } from "./damaged.ts";
 import type { EntryPlace } from "./entry_index.ts";
@@ -33,7 +34,7 @@ export interface ReadBackOptions {
 export class ReadBack {
   readonly options: ReadBackOptions;
   #window: Slab | undefined = undefined;
-  #before: Promise<unknown> = Promise.resolve();
+  readonly #reads = new Serial();
   #stopped = false;
 
   constructor(options: ReadBackOptions) {
@@ -47,15 +48,13 @@ export class ReadBack {
     through: number,
     bytesMax: number,
   ): Promise<readonly StoredEntry[] | undefined> {
-    const reading = this.#before.then(() => this.#read(group, from, through, bytesMax));
-    this.#before = reading.catch(() => {});
-    return reading;
+    return this.#reads.run(() => this.#read(group, from, through, bytesMax));
   }
 
   /** Ends the current read. Waiting reads return undefined. */
   async stop(): Promise<void> {
     this.#stopped = true;
-    await this.#before;
+    await this.#reads.ended();
   }
 
   async #read(
@@ -77,7 +76,7 @@ export class ReadBack {
       try {
         await this.#gather(gathering, place, end);
       } catch (error) {
-        const isGone = error instanceof DiskError && error.code === "not_found";
+        const isGone = isMissingFile(error);
         // The segment was deleted meanwhile. Search again, since the entry can be in another one.
         if (isGone && track.places.find(next)?.segment !== place.segment) continue;
         throw error;

@@ -13,7 +13,8 @@
  * @module
  */
 
-import { type Disk, DiskError, type DiskFile } from "../../io/mod.ts";
+import { type Disk, type DiskFile, isMissingFile } from "../../io/mod.ts";
+import { Serial } from "../../io/serial.ts";
 import { holdTables, type ParkedTable } from "../../stream/mod.ts";
 import { TableStore } from "../tables/mod.ts";
 import {
@@ -166,7 +167,7 @@ export class RaftSnapshots {
         return await this.#load(newest);
       } catch (error) {
         // Try again if it was replaced before it was opened.
-        if (this.#newest.get(group) === newest || !isMissing(error)) throw error;
+        if (this.#newest.get(group) === newest || !isMissingFile(error)) throw error;
       }
     }
   }
@@ -289,10 +290,6 @@ export class RaftSnapshots {
   }
 }
 
-function isMissing(error: unknown): boolean {
-  return error instanceof DiskError && error.code === "not_found";
-}
-
 /** Options of an {@linkcode IncomingRaftSnapshot}. */
 export interface IncomingOptions {
   readonly disk: Disk;
@@ -311,7 +308,7 @@ export class IncomingRaftSnapshot {
   readonly options: IncomingOptions;
   #file: DiskFile | undefined = undefined;
   #frames: FrameWriter | undefined = undefined;
-  #before: Promise<unknown> = Promise.resolve();
+  readonly #steps = new Serial();
   #isOver = false;
 
   /** Use `RaftSnapshots.receive` instead. */
@@ -324,7 +321,7 @@ export class IncomingRaftSnapshot {
    * @throws DiskError; only call {@linkcode IncomingRaftSnapshot.abort} after it
    */
   append(chunk: Uint8Array): Promise<void> {
-    return this.#inOrder(async () => {
+    return this.#steps.run(async () => {
       this.#mustGoOn();
       this.#frames ??= await this.#begin();
       await this.#frames.append(chunk);
@@ -341,7 +338,7 @@ export class IncomingRaftSnapshot {
     if (mark.meta.length > META_BYTES_MAX) {
       return Promise.reject(new RangeError(`the metadata is larger than ${META_BYTES_MAX} bytes`));
     }
-    return this.#inOrder(async () => {
+    return this.#steps.run(async () => {
       this.#mustGoOn();
       try {
         return await this.#place(mark);
@@ -354,13 +351,7 @@ export class IncomingRaftSnapshot {
 
   /** Deletes the received data, unless the RaftSnapshot has already ended. @throws DiskError */
   abort(): Promise<void> {
-    return this.#inOrder(() => this.#isOver ? Promise.resolve() : this.#drop());
-  }
-
-  #inOrder<T>(work: () => Promise<T>): Promise<T> {
-    const done = this.#before.then(work);
-    this.#before = done.catch(() => {});
-    return done;
+    return this.#steps.run(() => this.#isOver ? Promise.resolve() : this.#drop());
   }
 
   #mustGoOn(): void {
@@ -396,7 +387,7 @@ export class IncomingRaftSnapshot {
     this.#close();
     await disk.remove(path).catch((error) => {
       // The file may not exist yet, or already have its final name.
-      if (!(error instanceof DiskError && error.code === "not_found")) throw error;
+      if (!isMissingFile(error)) throw error;
     });
   }
 }

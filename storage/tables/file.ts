@@ -5,7 +5,7 @@
  */
 
 import { Buffer } from "node:buffer";
-import { type Disk, DiskError, type DiskFile } from "../../io/mod.ts";
+import { type Disk, type DiskFile, isMissingFile } from "../../io/mod.ts";
 
 /** Bytes to write at once, and to sync at once. With more, a sync of the journal would have to wait. */
 const WRITE_BYTES = 512 << 10;
@@ -113,5 +113,5 @@ export class GrowingFile {
 
 /** Throws an error, unless it says that a file is missing. */
 export function unlessMissing(error: unknown): undefined {
-  if (!(error instanceof DiskError && error.code === "not_found")) throw error;
+  if (!isMissingFile(error)) throw error;
 }

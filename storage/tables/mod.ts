@@ -11,6 +11,7 @@
  */
 
 import type { Disk } from "../../io/mod.ts";
+import { Serial } from "../../io/serial.ts";
 import { holdTables, type ParkedTable, TableDamaged } from "../../stream/mod.ts";
 import { fileAt, GrowingFile, type TableFile, unlessMissing } from "./file.ts";
 import { newBlockCache, Table } from "./table.ts";
@@ -48,7 +49,7 @@ export class TableStore {
   readonly #open = new Map<number, Map<string, Table>>();
   #temporaries = 0;
   /** Files get and lose their names one at a time, because a deleted table can be received again. */
-  #naming: Promise<unknown> = Promise.resolve();
+  readonly #naming = new Serial();
 
   /** @param place undefined keeps the tables in memory */
   constructor(place?: TablePlace) {
@@ -75,7 +76,7 @@ export class TableStore {
       },
       finish: async () => {
         for (const file of files) await file.end();
-        return await this.#inOrder(async () => {
+        return await this.#naming.run(async () => {
           const copies = await Array.fromAsync(files, (file) => file.publish());
           await this.#place?.disk.syncDirectory(this.#place.directory);
           const table = this.#tablesOf(group).get(id) ?? await this.#add(group, id, copies);
@@ -106,7 +107,7 @@ export class TableStore {
   sweep(group: number, used: () => readonly ParkedTable[]): Promise<void> | undefined {
     const tables = this.#tablesOf(group);
     if (tables.size === used().length) return undefined;
-    return this.#inOrder(async () => {
+    return this.#naming.run(async () => {
       for (const [id, table] of tables) {
         if (table.holds > 0 || used().includes(table)) continue;
         // mark: a table that nothing needs is deleted
@@ -145,11 +146,5 @@ export class TableStore {
     return place
       ? ["table", "mirror"].map((suffix) => `${place.directory}/${name}.${suffix}`)
       : [name];
-  }
-
-  #inOrder<T>(work: () => Promise<T>): Promise<T> {
-    const done = this.#naming.then(work);
-    this.#naming = done.catch(() => {});
-    return done;
   }
 }
