@@ -30,6 +30,7 @@ export const READER_BYTES: number = 68 * 1024;
 const OUTGOING_BYTES_MAX = 256 * MiB;
 const RETAINED_BYTES_MAX = 512 * MiB;
 const KEPT_BYTES_MAX = 64 * MiB;
+const TABLE_CACHE_BYTES_MAX = 64 * MiB;
 
 /** The parts of a node's memory, in bytes. Each is for the whole node, and its shards divide it. */
 export interface MemoryBudget {
@@ -68,6 +69,8 @@ export interface MemoryBudget {
   readonly outgoingBytes: number;
   /** Blocks of cold objects that were read lately. */
   readonly coldCacheBytes: number;
+  /** Blocks of the tables with parked streams. A listing needs one of each table at a time. */
+  readonly tableCacheBytes: number;
   /** Heaps of the threads that run folds. */
   readonly foldBytes: number;
   /** A number of live readers, not bytes. */
@@ -120,6 +123,7 @@ export function memoryBudgetOf(
     bodyBytes: chosenOr("maxBodyBytesInFlight", totalBytes / 4),
     outgoingBytes: Math.floor(Math.min(OUTGOING_BYTES_MAX, totalBytes / 16)),
     coldCacheBytes: chosenOr("coldCacheBytes", totalBytes / 16),
+    tableCacheBytes: Math.floor(Math.min(TABLE_CACHE_BYTES_MAX, totalBytes / 64)),
     foldBytes: Math.floor(dataBytes / 3),
     liveReaders: Math.min(options.maxLiveReaders, Math.ceil(totalBytes / 2 / READER_BYTES)),
   };

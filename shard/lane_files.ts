@@ -32,7 +32,11 @@ export async function openFiles(
   hooks: FilesHooks,
   isAlone: () => boolean,
 ): Promise<LaneFiles> {
-  const snapshots = await RaftSnapshots.open(io.disk, `${directory}/snapshots/${number}`);
+  const snapshots = await RaftSnapshots.open(
+    io.disk,
+    `${directory}/snapshots/${number}`,
+    setup.tableCacheBytes,
+  );
   const replaced = new Set<number>();
   for (;;) {
     try {

@@ -431,6 +431,6 @@ async function openLane(
     scheduler,
     journal,
     store: files?.snapshots,
-    tables: files?.snapshots.tables ?? new TableStore(),
+    tables: files?.snapshots.tables ?? new TableStore(undefined, setup.tableCacheBytes),
   };
 }

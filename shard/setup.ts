@@ -153,6 +153,8 @@ export interface ShardSetup {
   readonly keptBytesMax?: number;
   /** Limit for the entries of all groups that stay in memory for other replicas, in bytes. */
   readonly allRetainedBytesMax?: number;
+  /** Size of each lane's cache for the tables of parked streams. */
+  readonly tableCacheBytes?: number;
   /** Writes are refused if all of them wait longer than this. */
   readonly appendWaitMsMax?: number;
   /**

@@ -78,16 +78,20 @@ export class RaftSnapshots {
   /** By group: resolves when a new file got its final name. */
   #placing = new Map<number, Promise<boolean>>();
 
-  private constructor(disk: Disk, directory: string) {
+  private constructor(disk: Disk, directory: string, tableCacheBytes?: number) {
     this.disk = disk;
     this.directory = directory;
-    this.tables = new TableStore({ disk, directory });
+    this.tables = new TableStore({ disk, directory }, tableCacheBytes);
   }
 
   /** Opens a directory, which is created if missing. Removes incomplete files after a crash. */
-  static async open(disk: Disk, directory: string): Promise<RaftSnapshots> {
+  static async open(
+    disk: Disk,
+    directory: string,
+    tableCacheBytes?: number,
+  ): Promise<RaftSnapshots> {
     await disk.makeDirectory(directory);
-    const snapshots = new RaftSnapshots(disk, directory);
+    const snapshots = new RaftSnapshots(disk, directory, tableCacheBytes);
     const names = snapshots.#names = await disk.list(directory);
     // The node will rely on these files, but the previous process may have crashed before syncing
     // the directory.

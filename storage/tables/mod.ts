@@ -14,7 +14,7 @@ import type { Disk } from "../../io/mod.ts";
 import { Serial } from "../../io/serial.ts";
 import { holdTables, type ParkedTable, TableDamaged } from "../../stream/mod.ts";
 import { fileAt, GrowingFile, type TableFile, unlessMissing } from "./file.ts";
-import { newBlockCache, Table } from "./table.ts";
+import { type BlockCache, newBlockCache, Table } from "./table.ts";
 
 export { BLOCK_BYTES, TableEncoder } from "./format.ts";
 export { fileOf } from "./file.ts";
@@ -44,7 +44,7 @@ export interface NewTable {
 /** The tables of a lane's groups. */
 export class TableStore {
   readonly #place: TablePlace | undefined;
-  readonly #cache = newBlockCache();
+  readonly #cache: BlockCache;
   /** By group and id. */
   readonly #open = new Map<number, Map<string, Table>>();
   #temporaries = 0;
@@ -52,7 +52,8 @@ export class TableStore {
   readonly #naming = new Serial();
 
   /** @param place undefined keeps the tables in memory */
-  constructor(place?: TablePlace) {
+  constructor(place?: TablePlace, cacheBytesMax?: number) {
+    this.#cache = newBlockCache(cacheBytesMax);
     this.#place = place;
   }
 

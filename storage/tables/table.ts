@@ -11,6 +11,7 @@ import { ENTRY, FOOTER, ROW_HEAD_BYTES, TABLE_VERSION } from "./format.ts";
 /** Recently used blocks, decompressed. */
 export type BlockCache = Recent<Buffer>;
 
+/** For tools. A node takes the size from its memory budget. */
 const CACHE_BYTES = 1 << 20;
 const CACHE_ENTRY_BYTES = 400;
 
@@ -21,8 +22,8 @@ const CHUNK_BYTES = 256 << 10;
 const TABLE_BYTES = 1_000;
 const BLOCK_PLACE_BYTES = 12;
 
-export function newBlockCache(): BlockCache {
-  return new Recent(CACHE_BYTES);
+export function newBlockCache(bytesMax: number = CACHE_BYTES): BlockCache {
+  return new Recent(bytesMax);
 }
 
 /** Reads a table, see `format.ts`, from the first of its copies that is intact there. Its index stays in memory as it is stored. */
