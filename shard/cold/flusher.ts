@@ -22,6 +22,11 @@ const FLUSH_POLL_MS = 10;
 /** While the state is short of memory: how often to look for finished streams, and which part to free. */
 const FINISHED_CHECK_MS = 500;
 const FINISHED_PART = 1 / 8;
+/**
+ * Hot data shares its slabs with other streams, so a live stream keeps the flushed data of finished ones
+ * in memory. It is flushed with them once that could be this part of the limit for hot data.
+ */
+const PASSED_PART = 1 / 8;
 
 /** A flush in progress. */
 interface Flush {
@@ -59,6 +64,8 @@ export class Flusher implements ColdJob {
   #hot: HotBytes | undefined;
   /** By group: when to look for finished streams again. */
   readonly #finishedMs = new Map<number, number>();
+  /** By group: how much was flushed early while live streams stayed hot, at most. */
+  readonly #passedBytes = new Map<number, number>();
   #stopped = false;
 
   constructor(parts: ColdParts) {
@@ -141,12 +148,14 @@ export class Flusher implements ColdJob {
         this.#unhurried = this.#start(group);
       }
     }
-    for (const group of groups) if (group.isMemoryShort) this.#flushFinished(group);
+    const short = groups.filter(({ isMemoryShort }) => isMemoryShort)
+      .sort((a, b) => b.state.cold.hot.size - a.state.cold.hot.size);
+    for (const group of short) this.#flushFinished(group);
   }
 
   /** Flushes streams early that only their hot data keeps from being parked. */
   #flushFinished(group: Group): void {
-    const { tier: { setup }, clock } = this.#parts, { id, state, nowMs } = group;
+    const { tier: { setup }, clock, groups } = this.#parts, { id, state, nowMs } = group;
     if (!group.leads || this.#flushes.has(id) || this.#flushes.size >= setup.flushesMax) return;
     const { hot } = state.cold, least = streamsWorth(state, FINISHED_PART);
     if (hot.size < least || clock.monotonicMs() < (this.#finishedMs.get(id) ?? 0)) return;
@@ -154,7 +163,13 @@ export class Flusher implements ColdJob {
     if (keys.size < least) {
       return void this.#finishedMs.set(id, clock.monotonicMs() + FINISHED_CHECK_MS);
     }
-    this.#start(group, { maxBytes: setup.flushMaxBytes, skips: (key) => !keys.has(key) });
+    const passed = (this.#passedBytes.get(id) ?? 0) + state.hotFootprint;
+    const isPartial = passed <= PASSED_PART * (this.#hot?.bytesMax ?? 0) / groups.length;
+    this.#passedBytes.set(id, isPartial ? passed : 0);
+    this.#start(group, {
+      maxBytes: setup.flushMaxBytes,
+      skips: (key) => isPartial && !keys.has(key),
+    });
   }
 
   /**

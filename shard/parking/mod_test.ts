@@ -1,10 +1,12 @@
 import assert from "node:assert/strict";
 import { DiskError, type DiskErrorCode } from "../../io/mod.ts";
 import { type Command, copySlices, type CreateStream, stateBytesOf } from "../../stream/mod.ts";
+import { GivenStore } from "../../tests/fixtures/cold_store.ts";
 import { appendOf, bodyOf, createOf, openBucketOf, textOf } from "../../tests/fixtures/commands.ts";
 import { ALWAYS } from "../../tests/fixtures/parking.ts";
 import { coldSetupOf, followOlderRules, givenShard } from "../../tests/fixtures/shard.ts";
 import { sharedCounts } from "../load/state_memory.ts";
+import type { ColdSetup } from "../setup.ts";
 
 const keyOf = (n: number) => `demo/${1_000 + n}`;
 
@@ -224,4 +226,41 @@ Deno.test("a failed write of a table stops the node, also after attempts that fo
   await clock.run(20_000);
   assert.equal(fatal.length, 1);
   open.abandon();
+});
+
+Deno.test("early flushes reach every group, and live streams whose slabs hold much flushed data", async () => {
+  const store = new GivenStore(true), groups = [0, 1, 2];
+  const { clock, shard, open } = await given({
+    groupCount: groups.length,
+    hotBytesMax: 4 << 20,
+    parking: { shortPart: 0 },
+    cold: coldSetupOf({ backend: { kind: "s3" } as ColdSetup["backend"], flushesMax: 1 }),
+    coldStore: store,
+  });
+  const submit = (commandsOf: () => Command[]) =>
+    clock.until(
+      Promise.all(groups.flatMap((id) => commandsOf().map((one) => shard.submit(id, one)))),
+    );
+  await submit(() => [openBucketOf("demo"), createOf("demo/live")]);
+  // The store only takes one flush in each round.
+  for (let round = 0, hold = store.hold("put"); round < 18; round++) {
+    await submit(() => [
+      appendOf("demo/live", "x"),
+      ...Array.from(
+        { length: 20 },
+        (_, n) =>
+          createOf(keyOf(20 * round + n), { body: bodyOf("x".repeat(1_000)), closed: true }),
+      ),
+    ]);
+    hold.release();
+    hold = store.hold("put");
+    await clock.run(500);
+  }
+  for (const id of groups) {
+    const { streams, cold } = shard.group(id).state;
+    assert.ok(cold.hot.size < 200, `group ${id} has ${cold.hot.size} hot streams`);
+    const ranges = streams.get("demo/live")?.log?.cold?.count ?? 0;
+    assert.ok(ranges > 0 && ranges < cold.objects.count, `${ranges} ranges`);
+  }
+  await clock.until(open.stop());
 });
