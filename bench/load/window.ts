@@ -59,10 +59,10 @@ export async function quiet(share: number, patienceMs: number): Promise<void> {
   }
 }
 
-/** Resident memory of a process in bytes. */
-export function residentBytes(pid: number): number {
+/** Resident memory of a process in bytes. `VmHWM` is its peak. */
+export function residentBytes(pid: number, field: "VmRSS" | "VmHWM" = "VmRSS"): number {
   const status = readFileSync(`/proc/${pid}/status`, "utf8");
-  return Number(/^VmRSS:\s+(\d+) kB$/m.exec(status)?.[1]) * 1024;
+  return Number(new RegExp(`^${field}:\\s+(\\d+) kB$`, "m").exec(status)?.[1]) * 1024;
 }
 
 function cpuOf(pids: readonly number[]): number {

@@ -44,7 +44,7 @@ export const parked: Scenario = {
   },
 };
 
-/** Takes 20 GB of disk. */
+/** Takes 30 GB of disk, and more than an hour. */
 export const parkedHuge: Scenario = {
   name: "parked-huge",
   about: "the same beside a hundred million finished answers, in 4 GiB",
@@ -151,8 +151,12 @@ export class History implements AsyncDisposable {
 
   async fill(): Promise<Figures> {
     const beganMs = performance.now(), count = this.#count;
-    if (count === 1e6) await this.#run(false, (ursula) => this.#answer(ursula, count));
-    else if (count > 0) await addAnswers(this.#directory, count);
+    if (count === 1e6) {
+      await this.#run(false, async (ursula, { pid }) => {
+        await this.#answer(ursula, count);
+        this.sample.figures = { "peak MB while writing": residentBytes(pid, "VmHWM") / 1e6 };
+      });
+    } else if (count > 0) await addAnswers(this.#directory, count);
     return { "seconds to fill": (performance.now() - beganMs) / 1_000 };
   }
 
@@ -173,6 +177,7 @@ export class History implements AsyncDisposable {
         sizes.push((await this.#ask("metrics")).backups.stored_bytes - before + manifest.length);
       }
       return this.sample.figures = {
+        ...this.sample.figures,
         "backup kB": sizes.slice(1).reduce((sum, one) => sum + one) / BACKUPS / 1e3,
       };
     });
