@@ -72,10 +72,19 @@ function mixtureIn(round: Round, name: string): string | undefined {
 }
 
 function falseReportOf(round: Round, name: string): string | undefined {
-  const { order: { line, to, hasTroubles, beforeEnd }, code, output, least, most, after } = round;
+  const {
+    order: { line, to, hasTroubles, meanwhile, beforeEnd },
+    code,
+    output,
+    least,
+    most,
+    after,
+  } = round;
   const isSuccess = code === 0 || output.includes("the target has everything");
   // Without troubles, a command that fails names each stream that it hasn't copied.
-  if (!isSuccess && (hasTroubles || beforeEnd || output.includes(to.pathOf(name)))) return;
+  if (!isSuccess && (hasTroubles || meanwhile || beforeEnd || output.includes(to.pathOf(name)))) {
+    return;
+  }
   if (!least.has(name)) return;
   if (line.startsWith("restore") && isSame(round, name) && after.has(name)) {
     if (!mayReplace(round, name) && output.includes("left alone")) return;

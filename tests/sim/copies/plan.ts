@@ -15,7 +15,7 @@ export const NAMES = ["jobs/large", "jobs/a", "jobs/b", "jobs/chat:1", "jobs/kim
 
 /** A plan whose `nodes` and `groups` are those of the primary. */
 export interface CopiesPlan extends OperatorPlan {
-  readonly story: "restore" | "standby";
+  readonly story: "restore" | "standby" | "forks";
   readonly standby: { readonly nodes: number; readonly groups: number };
   /** Whether a stream takes several requests, or nodes have so little memory that it gets full. */
   readonly strain: "large" | "full" | "none";
@@ -40,5 +40,6 @@ export function drawCopiesPlan(random: SimRandom, nodes?: number): CopiesPlan {
     coldBackend: oneOf(random, ["none", "fs", "s3", "s3"] as const),
     commandVersion: undefined,
     isMemory: false,
+    ...strain === "large" && random.below(3) === 1 && { story: "forks" as const },
   };
 }

@@ -41,6 +41,8 @@ export interface Order {
   readonly published?: readonly string[];
   /** Streams of a restore that may or may not have finished, so that `--overwrite` can leave them. */
   readonly restored?: readonly string[];
+  /** Called when the command has started. */
+  readonly meanwhile?: (running: Running) => unknown;
   /** With `--follow`: called before Ctrl-C. */
   readonly beforeEnd?: (running: Running) => unknown;
 }
@@ -78,6 +80,7 @@ export async function runRound(order: Order): Promise<Round> {
     writing,
     free && site.until(() => running.isOver, random.next() * FULL_MS_MAX).then(free),
     hasTroubles && causeTroubles(scene, running),
+    order.meanwhile?.(running),
     watch(order, running, least, before),
     ...(busy?.target ?? []).map((name) => writeToTarget(to, name, running)),
   ]);

@@ -10,12 +10,13 @@ import { Site } from "../operator/site.ts";
 import { SimRandom } from "../random.ts";
 import type { Outcome } from "../simulation.ts";
 import { Violation } from "../violation.ts";
+import { forksStory } from "./forks.ts";
 import { drawCopiesPlan } from "./plan.ts";
 import { restoreStory } from "./restore.ts";
 import { Scene } from "./scene.ts";
 import { standbyStory } from "./standby.ts";
 
-const STORIES = { restore: restoreStory, standby: standbyStory };
+const STORIES = { restore: restoreStory, standby: standbyStory, forks: forksStory };
 const RUN_MS_MAX = 300_000;
 
 /** Runs the simulation of restores and copies for a seed. */

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { simulateCopies } from "./simulation.ts";
 
-for (const seed of [1, 2, 12, 24, 34, 49, 7005, 7075]) {
+for (const seed of [1, 2, 12, 24, 27, 34, 49, 7005, 7075]) {
   Deno.test(`restores and copies keep their promises with seed ${seed}`, async () => {
     assert.ifError((await simulateCopies(seed)).failure);
   });
