@@ -126,6 +126,8 @@ export interface CapturedPath {
   readonly cluster: string;
   readonly group: number;
   readonly stream: CapturedStream | null;
+  /** Set if a deleted stream keeps the path for its forks. */
+  readonly is_gone?: boolean | undefined;
   readonly has_draft: boolean;
   /** Whether a step can have `extends`. */
   readonly can_extend?: boolean | undefined;

@@ -13,7 +13,6 @@ import {
   type CopyStep,
   parseOffset,
 } from "../../protocol/mod.ts";
-import { CliError } from "../errors.ts";
 import { inBatches, inOneStep, NO_MESSAGES, type Piece, skipping, upTo } from "./pieces.ts";
 import { isCopyOf, type Original, planFor } from "./plan.ts";
 import {
@@ -110,14 +109,6 @@ export class StreamCopy {
   async build({ stream: old, has_draft }: CapturedPath): Promise<Copied> {
     const { source, scheduled, target, name, retention } = this.#options;
     const { ttl, has_default_ttl, expires_at } = source.description;
-    if (old?.has_forks) {
-      throw new CliError(
-        "it can't be replaced while it has forks; delete them, or use another name",
-      );
-    }
-    if (old?.is_fork) {
-      throw new CliError("a fork can't be replaced; delete it, or use another name");
-    }
     const known = has_draft ? await this.#usableDraft() : undefined;
     const draft = known
       ? new TargetStream(target, name, known, true)

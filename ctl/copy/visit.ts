@@ -6,6 +6,7 @@
 
 import type { CapturedPath, CapturedStream } from "../../protocol/mod.ts";
 import { CallError } from "../client.ts";
+import { CliError } from "../errors.ts";
 import { compareCopy } from "./compare.ts";
 import type { CopyJob } from "./job.ts";
 import { isCopyOf, type Plan, planFor, sharedLength } from "./plan.ts";
@@ -137,7 +138,7 @@ export class Visit {
     const isUnasked = mirrors || history.isPair && !renaming.from.isStream;
     if (isUnasked && !this.#overwrites && !mayHaveExpired) {
       throw new Conflict(
-        "it was deleted in the target; delete it in the source, too, or copy only this stream, without --follow",
+        "it was deleted in the target; to bring it back, copy only this stream, without --follow; if it was meant to be erased, delete it in the source, too",
         "deleted",
       );
     }
@@ -148,6 +149,7 @@ export class Visit {
     const { target, report, isDry, isLive, mirrors, renaming } = this.#job.options,
       { stream: present } = there;
     if (plan.is === "keep") return await this.#keep(opened, present);
+    if (plan.is === "create" || plan.is === "replace") checkReplaceable(there);
     const { description, omission } = opened;
     const { first_position, tail_position = first_position, tail_offset } = description;
     const isComplete = plan.is === "leave" ||
@@ -299,6 +301,15 @@ export class Visit {
     await target.delete(this.#to, present);
     return { is: "deleted" };
   }
+}
+
+/** Forks need the data of their source, and a fork can be in another group than its path. */
+function checkReplaceable({ stream, is_gone }: CapturedPath): void {
+  const refusal = (why: string): CliError =>
+    new CliError(`${why}; use another name, or see docs/copy.md#forks`);
+  if (is_gone) throw refusal("its path is taken by a deleted stream that still has forks");
+  if (stream?.has_forks) throw refusal("it can't be replaced while it has forks");
+  if (stream?.is_fork) throw refusal("a fork can't be replaced");
 }
 
 function staying(remark: string | undefined): Outcome {

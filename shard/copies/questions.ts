@@ -85,6 +85,7 @@ export const COPY_QUESTIONS = {
           cluster: state.formation,
           group: state.group,
           stream: stream?.softDeleted === false ? captureStream(state, stream, options) : null,
+          is_gone: stream?.softDeleted || undefined,
           has_draft: state.streams.has(draftKeyOf(key)),
           can_extend: versions.isAvailable(SINCE.extensions, group),
           can_extend_fork: versions.isAvailable(SINCE.forkExtensions, group),

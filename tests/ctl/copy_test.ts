@@ -252,3 +252,23 @@ Deno.test("copy sends each side only its own token, and explains what it can't u
   from.intercept = () => Promise.resolve(new Response(null, { status: 401 }));
   assert.match((await ctl(["copy", from.url, to.url])).stderr, /goes into URSULA_FROM_TOKEN/);
 });
+
+Deno.test("a dry run names the forks and sources that can't be replaced, and its advice works", async () => {
+  await using from = await startSmall(1);
+  await using to = await startSmall(3);
+  const names = ["kept", "kept-fork", "gone", "gone-fork"];
+  for (const name of names) await must(from, "PUT", `/v1/stream/chats/${name}`, JSON_TYPE, "1");
+  for (const name of ["kept", "gone"]) {
+    await must(to, "PUT", `/v1/stream/chats/${name}`, JSON_TYPE, "7");
+    await must(to, "PUT", `/chats/${name}-fork`, { "stream-forked-from": `/chats/${name}` });
+  }
+  await must(to, "DELETE", "/chats/gone");
+  const copy = (...more: string[]) => ctl(["copy", from.url, to.url, "--overwrite", ...more]);
+  for (const { code, stdout } of [await copy("--dry-run"), await copy()]) {
+    assert.equal(code, 1);
+    for (const name of names) assert.match(stdout, new RegExp(`/${name}: .*docs/copy.md#forks`));
+  }
+  for (const name of ["kept-fork", "gone-fork"]) await must(to, "DELETE", `/chats/${name}`);
+  assert.equal((await copy()).code, 0);
+  for (const name of names) assert.equal(await textAt(to, `/chats/${name}`), "[1]");
+});
