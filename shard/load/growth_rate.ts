@@ -12,10 +12,19 @@ export class GrowthRate {
     if (this.#samples.push({ atMs: nowMs, value }) > SAMPLES_MAX) this.#samples.shift();
   }
 
-  /** How long it takes to grow by this much more, in ms; undefined if it doesn't grow. */
+  /**
+   * How long it takes to grow by this much more, in ms; undefined if it doesn't grow. The slower half of
+   * the samples counts, because the state jumps after a start, and levels off once streams are parked.
+   */
   msFor(amount: number): number | undefined {
-    const first = this.#samples[0], last = this.#samples.at(-1);
-    if (first === undefined || last === undefined || last.value <= first.value) return undefined;
-    return Math.round(amount * (last.atMs - first.atMs) / (last.value - first.value));
+    const middle = this.#samples.length >> 1;
+    const perMs = Math.min(this.#rateBetween(0, middle), this.#rateBetween(middle, -1));
+    return perMs > 0 ? Math.round(amount / perMs) : undefined;
+  }
+
+  #rateBetween(from: number, to: number): number {
+    const first = this.#samples.at(from), last = this.#samples.at(to);
+    if (first === undefined || last === undefined || first === last) return 0;
+    return (last.value - first.value) / (last.atMs - first.atMs);
   }
 }

@@ -231,8 +231,10 @@ Deno.test("the state takes memory from hot data and readers, and says when it wi
   assert.deepEqual([shard.report().hotBytes.max, shard.memory.readerPart], [LIMIT, 1]);
   await clock.run(5_000);
   memory.fill(1 / 4);
+  await clock.run(10_000);
+  memory.fill(2 / 4);
   await clock.run(6_000);
-  assert.ok(Math.abs((shard.report().memory?.fullInMs ?? 0) - 30_000) < 100);
+  assert.ok(Math.abs((shard.report().memory?.fullInMs ?? 0) - 20_000) < 100);
   memory.fill(4);
   await clock.run(200);
   assert.deepEqual([shard.report().hotBytes.max, shard.memory.readerPart], [LIMIT / 4, 1 / 2]);
