@@ -106,6 +106,8 @@ export interface CapturedStream extends StreamDescription {
   readonly has_own_max_age: boolean;
   readonly has_own_max_bytes: boolean;
   readonly is_fork: boolean;
+  /** An earlier fold whose state is the only copy of deleted messages, but isn't the `base`. */
+  readonly omitted_fold?: string | undefined;
   /** Whether it is the wake stream of a subscription. */
   readonly has_wakes: boolean;
   /** The lineage that a copy gets. */

@@ -149,8 +149,9 @@ export class Visit {
     const { target, report, isDry, isLive, mirrors, renaming } = this.#job.options,
       { stream: present } = there;
     if (plan.is === "keep") return await this.#keep(opened, present);
-    if (plan.is === "create" || plan.is === "replace") checkReplaceable(there);
-    const { description, omission } = opened;
+    const isBuilt = plan.is === "create" || plan.is === "replace";
+    if (isBuilt) checkReplaceable(there);
+    const { description, omission = isBuilt ? omissionOf(description) : undefined } = opened;
     const { first_position, tail_position = first_position, tail_offset } = description;
     const isComplete = plan.is === "leave" ||
       plan.is === "continue" && plan.from.offset === tail_offset;
@@ -310,6 +311,11 @@ function checkReplaceable({ stream, is_gone }: CapturedPath): void {
   if (is_gone) throw refusal("its path is taken by a deleted stream that still has forks");
   if (stream?.has_forks) throw refusal("it can't be replaced while it has forks");
   if (stream?.is_fork) throw refusal("a fork can't be replaced");
+}
+
+function omissionOf({ omitted_fold }: SourceDescription): string | undefined {
+  return omitted_fold &&
+    `the state of its earlier fold ${omitted_fold}, which includes deleted messages, is left out`;
 }
 
 function staying(remark: string | undefined): Outcome {

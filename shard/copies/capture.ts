@@ -48,8 +48,11 @@ export function captureStream(
   options: CaptureOptions,
 ): CapturedStream {
   const { key, rare } = stream, { mayManage, since } = options;
+  const { description } = describeStream(state, stream), spare = rare?.spare?.fold;
+  const based = description.base?.fold;
   return {
-    ...describeStream(state, stream).description,
+    ...description,
+    omitted_fold: based === undefined || based === spare ? undefined : spare,
     as_of: [state.index, state.stampMs, stream.index, state.recoveries.number]
       .map((number) => number.toString(36)).join("-"),
     created_ms: stream.createdAtMs,

@@ -272,3 +272,32 @@ Deno.test("a dry run names the forks and sources that can't be replaced, and its
   assert.equal((await copy()).code, 0);
   for (const name of names) assert.equal(await textAt(to, `/chats/${name}`), "[1]");
 });
+
+Deno.test("copy names a stream whose state of an earlier fold it leaves out", async () => {
+  await using from = await startSmall(1);
+  await using to = await startSmall(1);
+  const path = "/docs/a",
+    rows = JSON.stringify(Array.from({ length: 300 }, (_, n) => ({ key: `${n}`, value: n })));
+  const bind = (builtin: string) =>
+    must(from, "PUT", `${path}/fold`, JSON_TYPE, JSON.stringify({ builtin, snapshot_every: 4096 }));
+  const isStored = (fold: string) =>
+    eventually(
+      async () =>
+        JSON.parse((await must(from, "GET", `${path}/copy-state`)).text).stream.base?.fold === fold,
+      `a state of ${fold}`,
+    );
+  await must(from, "PUT", `/v1/stream${path}`, JSON_TYPE, rows);
+  await bind("totals-by-key");
+  await must(from, "PATCH", path, { "stream-max-bytes": "500" });
+  await isStored("totals-by-key");
+  await must(from, "PATCH", path, { "stream-max-bytes": "none" });
+  await must(from, "DELETE", `${path}/fold`);
+  assert.doesNotMatch((await ctl(["copy", from.url, to.url, "--dry-run"])).stdout, /left out/);
+  await bind("latest-by-key");
+  await must(from, "POST", path, JSON_TYPE, rows);
+  await isStored("latest-by-key");
+  assert.match(
+    (await ctl(["copy", from.url, to.url])).stdout,
+    /docs\/a: .*totals-by-key.* left out/,
+  );
+});
