@@ -76,7 +76,7 @@ export class Visit {
     const remark = present ? undefined : this.#checkRevival(from.cluster, opened, there);
     try {
       const outcome = await this.#carryOut(this.#plan(opened, there), opened, there);
-      return { ...outcome, remark: outcome.remark ?? remark };
+      return { ...outcome, remark: joined(outcome.remark, remark) };
     } catch (error) {
       if (!(error instanceof Conflict)) throw error;
       // Each cluster wakes its own workers, so these streams differ without any loss.
@@ -162,7 +162,7 @@ export class Visit {
     const lost = plan.is === "replace" ? await this.#lostInputs() : [];
     const remark = isAhead
       ? "it has messages that the source lacks, which stay"
-      : remarkOn(lost, renaming.from) ?? omission;
+      : joined(remarkOn(lost, renaming.from), omission);
     if (isDry) {
       const from = plan.is === "continue" ? plan.from.tail : first_position;
       if (!isComplete) report.add(0, Math.max(0, tail_position - from));
@@ -196,7 +196,7 @@ export class Visit {
     // If the comparison has to be retried, the stream is no longer new.
     report.set(this.#to, outcome);
     const compared = await compareCopy(options.source, opened.isExact, target, this.#to);
-    return { ...outcome, remark: remark ?? compared };
+    return { ...outcome, remark: joined(remark, compared) };
   }
 
   async #lostInputs(): Promise<string[]> {
@@ -316,6 +316,10 @@ function checkReplaceable({ stream, is_gone }: CapturedPath): void {
 function omissionOf({ omitted_fold }: SourceDescription): string | undefined {
   return omitted_fold &&
     `the state of its earlier fold ${omitted_fold}, which includes deleted messages, is left out`;
+}
+
+function joined(...remarks: (string | undefined)[]): string | undefined {
+  return remarks.filter(Boolean).join("; ") || undefined;
 }
 
 function staying(remark: string | undefined): Outcome {
