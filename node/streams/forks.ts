@@ -52,6 +52,8 @@ export class Forks {
   readonly #access: GroupAccess;
   readonly #clock: Clock;
   readonly #subscriptions: SubscriptionChanges;
+  /** The links that deletes are removing, by token and key. */
+  readonly #unlinking = new Map<string, Promise<void>>();
 
   constructor(access: GroupAccess, clock: Clock) {
     this.#access = access;
@@ -97,7 +99,8 @@ export class Forks {
     const result = await this.#access.submit(target, command);
     if (!("ok" in result) || result.ok !== "deleted") return result;
     const errands = await this.#access.ask(target, "errands", { onlyUnlinks: true });
-    if (!("unavailable" in errands)) await this.removeLinks(target, errands.unlinks);
+    if ("unavailable" in errands) return result;
+    await Promise.all(errands.unlinks.map((errand) => this.#unlinkOnce(errand, target)));
     return result;
   }
 
@@ -174,6 +177,15 @@ export class Forks {
     if (!("refused" in result)) return undefined;
     if (result.refused === "stream_exists") return true;
     return result.refused === "fork_too_late" ? false : undefined;
+  }
+
+  /** Concurrent deletes find each other's links, so they share the work. */
+  #unlinkOnce({ key, token }: UnlinkErrand, target: number): Promise<void> {
+    const id = `${token} ${key}`;
+    const running = this.#unlinking.get(id) ??
+      this.#unlink(key, token, target).finally(() => this.#unlinking.delete(id));
+    this.#unlinking.set(id, running);
+    return running;
   }
 
   /** Removes the link of a fork that has ended in `target`. */

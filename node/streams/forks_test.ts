@@ -347,3 +347,12 @@ Deno.test("a fork that was made and not linked is there for whatever asks first"
   }
   for (const ask of Object.values(asks)) await ask(await made());
 });
+
+Deno.test("concurrent deletes of forks remove each link once", async () => {
+  const { clock, access, streams, put, errands } = await given();
+  const keys = Array.from({ length: 30 }, (_, n) => keyIn(1, GROUPS, `demo/fork${n}-`));
+  for (const key of keys) assert.equal(said(await put(key, SOURCE)), "created");
+  await clock.until(Promise.all(keys.map((key) => streams.delete({ type: "delete", key }))));
+  assert.equal(access.sent.filter((command) => command === "1 unlink").length, keys.length);
+  assert.deepEqual(errands().flatMap(({ unlinks }) => unlinks), []);
+});
