@@ -22,7 +22,9 @@ export function refusedFrom(state: GroupState, command: Command): number {
     case "append":
       return appendRefusedFrom(state, command);
     case "create": {
-      const { key, producer } = command;
+      const { key, producer, fork, reservation } = command;
+      // The sweep sends a fork without a source before it frees an abandoned reservation.
+      if (reservation && fork && !state.streams.has(fork.source)) return Infinity;
       const stream = state.streams.get(key);
       if (stream === undefined) return ifNew(state.paths.get(key) !== undefined);
       const isKnown = producer === undefined || stream.rare?.producers?.get(producer.id);

@@ -40,6 +40,11 @@ const cursors = (id: string, pattern: string): Extract<Command, { type: "open_cu
   }
 );
 const stamp = (id: string, seq: number) => ({ producer: { id, epoch: 0, seq } });
+const reservedFork = (key: string, source: string) =>
+  createOf(key, {
+    fork: { source, subOffset: 0 },
+    reservation: { home: 1, token: 1, deadlineMs: 2 ** 50 },
+  });
 const isRefused = (result: CommandResult) =>
   "unavailable" in result && result.fullMemory !== undefined;
 const FOLD = { fold: "f", contentType: "a/b", takes: "all", storeEvery: 1, trims: false } as const;
@@ -57,6 +62,8 @@ const COMMANDS: readonly (readonly [from: number, name: string, command: Command
   [1, "a stream", createOf("demo/new")],
   [1, "a draft", createOf(draftKeyOf("demo/a"))],
   [1, "the path of a fork", { type: "reserve", key: "demo/fork", target: 1, deadlineMs: 1 }],
+  [1, "a fork", reservedFork("demo/forked", "demo/watched")],
+  [Infinity, "the check of an abandoned reservation", reservedFork("demo/left", "/")],
   [19 / 16, "a bucket", { type: "intend_bucket", bucket: "new", action: "create" }],
   [1, "a subscription", { ...SUBSCRIBE, id: "/new" }],
   [1, "a link", { type: "relink", id: "/old", links: [{ key: "demo/a", linked: true }] }],
