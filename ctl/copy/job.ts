@@ -25,7 +25,7 @@ import { CursorDelay } from "./cursor_delay.ts";
 import { streamsIn } from "./listing.ts";
 import type { Renaming } from "./place.ts";
 import { isOutage, unless } from "./remote.ts";
-import type { Outcome, Report } from "./report.ts";
+import { joinRemarks, type Outcome, type Report } from "./report.ts";
 import type { RetentionRule } from "./retention.ts";
 import { rewind } from "./rewind.ts";
 import { Changed, Conflict, Hopeless, type Listed, type Source } from "./source.ts";
@@ -128,7 +128,7 @@ export class CopyJob {
         const isSkipped = before ? before.is === "absent" : stream?.description.has_wakes;
         if (stream === undefined || isSkipped) return before ?? { is: "absent" };
         const remark = await compareCopy(stream, isExact, target, to);
-        return { is: "absent", ...before, remark: remark ?? before?.remark };
+        return { is: "absent", ...before, remark: joinRemarks(before?.remark, remark) };
       });
     });
   }

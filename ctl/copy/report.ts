@@ -285,3 +285,12 @@ function lossText(loss: Outcome["loss"]): string {
   if (loss === undefined || loss.bytes <= 0) return "";
   return `, and lose ${loss.isAll ? "all its" : "its newer"} messages (${sizeText(loss.bytes)})`;
 }
+
+/** Adds a remark on a stream to the earlier ones, unless a previous round has added it. */
+export function joinRemarks(
+  earlier: string | undefined,
+  next: string | undefined,
+): string | undefined {
+  if (!next || earlier?.includes(next)) return earlier;
+  return earlier ? `${earlier}; ${next}` : next;
+}

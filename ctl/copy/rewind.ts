@@ -8,6 +8,7 @@
 import type { CopyJob } from "./job.ts";
 import type { Place } from "./place.ts";
 import { sharedLength } from "./plan.ts";
+import { joinRemarks } from "./report.ts";
 import type { SourceDescription } from "./source.ts";
 import { hasWork } from "./state.ts";
 import type { Target } from "./target.ts";
@@ -47,7 +48,8 @@ export async function rewind({ options, subscriptions }: CopyJob, name: string):
   const remark =
     "its jobs that the source hasn't finished run again, because their output was replaced";
   const outcome = report.outcomeOf(name);
-  if (outcome !== undefined) report.set(name, { ...outcome, hasHeldJobs: true, remark });
+  if (outcome === undefined) return;
+  report.set(name, { ...outcome, hasHeldJobs: true, remark: joinRemarks(outcome.remark, remark) });
 }
 
 /** Tells the operator what becomes of the jobs whose results an output loses. */

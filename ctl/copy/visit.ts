@@ -18,7 +18,7 @@ import {
   originOf,
   progressOf,
 } from "./progress.ts";
-import type { Outcome } from "./report.ts";
+import { joinRemarks, type Outcome } from "./report.ts";
 import { inputsLostWith, remarkOn, rewind } from "./rewind.ts";
 import {
   Changed,
@@ -76,7 +76,7 @@ export class Visit {
     const remark = present ? undefined : this.#checkRevival(from.cluster, opened, there);
     try {
       const outcome = await this.#carryOut(this.#plan(opened, there), opened, there);
-      return { ...outcome, remark: joined(outcome.remark, remark) };
+      return { ...outcome, remark: joinRemarks(outcome.remark, remark) };
     } catch (error) {
       if (!(error instanceof Conflict)) throw error;
       // Each cluster wakes its own workers, so these streams differ without any loss.
@@ -162,7 +162,7 @@ export class Visit {
     const lost = plan.is === "replace" ? await this.#lostInputs() : [];
     const remark = isAhead
       ? "it has messages that the source lacks, which stay"
-      : joined(remarkOn(lost, renaming.from), omission);
+      : joinRemarks(remarkOn(lost, renaming.from), omission);
     if (isDry) {
       const from = plan.is === "continue" ? plan.from.tail : first_position;
       if (!isComplete) report.add(0, Math.max(0, tail_position - from));
@@ -196,7 +196,7 @@ export class Visit {
     // If the comparison has to be retried, the stream is no longer new.
     report.set(this.#to, outcome);
     const compared = await compareCopy(options.source, opened.isExact, target, this.#to);
-    return { ...outcome, remark: joined(remark, compared) };
+    return { ...outcome, remark: joinRemarks(remark, compared) };
   }
 
   async #lostInputs(): Promise<string[]> {
@@ -316,10 +316,6 @@ function checkReplaceable({ stream, is_gone }: CapturedPath): void {
 function omissionOf({ omitted_fold }: SourceDescription): string | undefined {
   return omitted_fold &&
     `the state of its earlier fold ${omitted_fold}, which includes deleted messages, is left out`;
-}
-
-function joined(...remarks: (string | undefined)[]): string | undefined {
-  return remarks.filter(Boolean).join("; ") || undefined;
 }
 
 function staying(remark: string | undefined): Outcome {
