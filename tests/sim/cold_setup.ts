@@ -19,12 +19,15 @@ function livesTiming(cold: ColdPlan, groups: number): LivesTiming {
   return { showMs, rememberedMs: 10 * showMs, backupMs: backupMsMax(cold, groups) };
 }
 
-/** How long a backup can take. Groups are saved in turn, and each may read the lives again. */
+/**
+ * How long a backup can take. Groups are saved in turn. Each may read the lives again, and needs two
+ * requests for each new table.
+ */
 export function backupMsMax(
   { latencyMsMax }: ColdPlan,
   groups: number,
 ): number {
-  return Math.max(1_800, (60 + 20 * groups) * latencyMsMax);
+  return Math.max(1_800, (60 + 40 * groups) * latencyMsMax);
 }
 
 /**
@@ -33,7 +36,7 @@ export function backupMsMax(
  */
 export function keepsMs(cold: ColdPlan, groups: number): number {
   const { keepsMs, kind, latencyMsMax } = cold;
-  return Math.max(keepsMs, (kind === "shared" ? 60 + 20 * groups : 60) * latencyMsMax);
+  return Math.max(keepsMs, (kind === "shared" ? 60 + 40 * groups : 60) * latencyMsMax);
 }
 
 /** Directory for objects on the disk of a node with its own store. */

@@ -45,10 +45,11 @@ export class ColdWatch implements ReplicaLook {
       latest: (group) => world.replicas().latest(group),
       live: (group) =>
         world.nodes().flatMap(({ id, groups }) =>
-          groups.filter((found) => found.id === group).map(({ state, core }) => ({
+          groups.filter((found) => found.id === group).map(({ state, core, leads }) => ({
             node: id,
             state,
             isRemoved: core.dropped,
+            voters: leads ? core.membership.voters.length : undefined,
           }))
         ),
     });

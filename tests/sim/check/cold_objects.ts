@@ -36,6 +36,8 @@ interface LiveState {
   readonly state: GroupState;
   /** Whether the group has moved to other nodes, and the node has dropped its state. */
   readonly isRemoved?: boolean;
+  /** The number of voters, if the node leads the group. Replicas that lost their data don't vote. */
+  readonly voters?: number | undefined;
 }
 
 /** The node number of the shared store. */
@@ -133,7 +135,9 @@ export class ColdObjects {
     }
     // Other commands contain the bytes, so that every replica has them.
     if (command.type !== "repack") return;
-    const { nodes, replicas } = this.#world;
+    const { nodes } = this.#world;
+    const voters = [...this.#world.live(group)].map(({ voters }) => voters ?? Infinity);
+    const replicas = Math.min(this.#world.replicas, ...voters);
     let holders = 0;
     const storages = this.#storages.get(key);
     for (let node = 1; node <= nodes; node++) {

@@ -13,6 +13,7 @@ import { clientUrl } from "./site.ts";
 import { Writer } from "./users.ts";
 
 const READ_MS_MAX = 4_000;
+const CONTINUING = "continuing an unfinished restore";
 
 /** Copies the streams within the cluster. */
 export async function copy(operator: Operator): Promise<void> {
@@ -43,11 +44,17 @@ export async function resumeCopy(operator: Operator): Promise<void> {
 export async function restore(operator: Operator): Promise<void> {
   const beganMs = operator.site.nowMs;
   const isShared = operator.site.options.coldBackend === "s3";
-  const { code } = await operator.ctl(isShared ? "backup" : "backup --to restorable");
+  const backup = await operator.ctl(isShared ? "backup" : "backup --to restorable");
   const line = `restore /writers --as /restored --timeout 10s --yes${
     isShared ? "" : " --from restorable"
   }`;
-  await check(operator, "restored", code === 0 ? beganMs : -Infinity, await operator.ctl(line));
+  let restored = await operator.ctl(line);
+  if (restored.code === 0 && restored.stdout.includes(CONTINUING)) {
+    // That has finished an interrupted restore, from its older backup.
+    await check(operator, "restored", -Infinity, restored);
+    restored = await operator.ctl(line);
+  }
+  await check(operator, "restored", backup.code === 0 ? beganMs : -Infinity, restored);
 }
 
 /** @param beganMs after a success, the copies have all that was acknowledged before this time */
