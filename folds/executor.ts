@@ -9,6 +9,9 @@ import type { CheckedModule, FoldFailure, FoldRequest, FoldResult } from "./type
 const LONG_TURN_MS = 100;
 const STOPS = "the server stops";
 
+/** A call has failed because the node is shutting down. */
+export class ExecutorClosed extends Error {}
+
 /** What a {@linkcode FoldExecutor} needs. */
 export interface FoldExecutorOptions {
   readonly clock: Pick<Clock, "setTimer" | "monotonicMs">;
@@ -72,13 +75,13 @@ export class FoldExecutor {
     this.#main.end(STOPS);
     this.#quick.end(STOPS);
     this.#dropWaiting((job) => {
-      job.fail(new Error(STOPS));
+      job.fail(new ExecutorClosed(STOPS));
       return true;
     });
   }
 
   #add(job: Job): void {
-    if (this.#isClosed) return job.fail(new Error(STOPS));
+    if (this.#isClosed) return job.fail(new ExecutorClosed(STOPS));
     this.#waiting.add(ownerOf(job.key), job);
     this.#next();
   }
@@ -108,7 +111,7 @@ export class FoldExecutor {
         this.#watch?.cancel();
         this.#isTurnLong = false;
       }
-      if (this.#isClosed) job.fail(new Error(STOPS));
+      if (this.#isClosed) job.fail(new ExecutorClosed(STOPS));
       else if (!job.receive(outcome, isQuick)) this.#waiting.add(ownerOf(job.key), job);
       turn.end(this.#clock.monotonicMs() - beganMs);
       this.#next();

@@ -11,7 +11,7 @@ import {
   RETURN_MESSAGE,
 } from "../tests/folds/modules.ts";
 import { framed } from "../tests/http/documents.ts";
-import { FoldExecutor, type FoldExecutorOptions } from "./executor.ts";
+import { ExecutorClosed, FoldExecutor, type FoldExecutorOptions } from "./executor.ts";
 import { foldMemoryOf } from "./memory.ts";
 import { ModuleRefusal } from "./module_reader.ts";
 import type { Fold, FoldModule, FoldResult } from "./types.ts";
@@ -395,5 +395,6 @@ Deno.test("FoldExecutor.close() ends all calls", async () => {
   executor.close();
   for (const call of [...calls, executor.fold(request)]) {
     await assert.rejects(call, /the server stops/);
+    await assert.rejects(call, ExecutorClosed);
   }
 });

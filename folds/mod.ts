@@ -19,7 +19,7 @@
  */
 
 export * from "./bounds.ts";
-export { FoldExecutor, type FoldExecutorOptions } from "./executor.ts";
+export { ExecutorClosed, FoldExecutor, type FoldExecutorOptions } from "./executor.ts";
 export { foldMemoryOf, hasMoreMemory } from "./memory.ts";
 export { ModuleRefusal } from "./module_reader.ts";
 export * from "./types.ts";

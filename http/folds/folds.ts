@@ -7,6 +7,7 @@
 import {
   BUILTIN_FOLDS,
   type BuiltinFold,
+  ExecutorClosed,
   MODULE_BYTES_MAX,
   ModuleRefusal,
 } from "../../folds/mod.ts";
@@ -266,6 +267,7 @@ async function readFold(
       return { fold: await context.folds.check(bytes, key), storeEvery, trims };
     } catch (reason) {
       if (reason instanceof ModuleRefusal) return notValid(`the module: ${reason.message}`);
+      if (reason instanceof ExecutorClosed) return respondError("shutting_down");
       throw reason;
     }
   }
