@@ -1,5 +1,6 @@
 import type { Group } from "../../group/mod.ts";
 import type { Clock, LogLine } from "../../io/mod.ts";
+import { pause } from "../../io/pause.ts";
 import type { MemberId } from "../../raft/mod.ts";
 import {
   checkObject,
@@ -45,6 +46,9 @@ const AGAIN_MS = 1_000;
 const REPLICATE_MS_MAX = 60_000;
 /** How long a learner's reply is valid. */
 const FRESH_MS = 3_000;
+/** How long a replica waits until it has applied the log index of a request, and how often it checks. */
+const APPLY_MS_MAX = 1_000;
+const APPLY_POLL_MS = 20;
 
 /** Options of {@linkcode OwnCopies}. */
 export interface OwnCopiesParts {
@@ -180,9 +184,7 @@ export class OwnCopies implements ColdJob {
       case "part":
         return await this.#part(group, request);
       case "whole":
-        return group.status().appliedIndex >= request.index && this.#hasAll(group)
-          ? REPLY_YES
-          : REPLY_NO;
+        return await this.#hasAllAt(group, request.index) ? REPLY_YES : REPLY_NO;
       case "copy":
         return await this.#copy(group, from, request) ? REPLY_YES : REPLY_NO;
       case "lost":
@@ -198,6 +200,16 @@ export class OwnCopies implements ColdJob {
 
   #hasAll({ id }: Group): boolean {
     return this.#isAlone || this.#parts.stored.isListed(id) && this.missing(id) === 0;
+  }
+
+  /** Under steady writes, a slower replica is behind whenever the leader asks, so this waits for it. */
+  async #hasAllAt(group: Group, index: number): Promise<boolean> {
+    const { signal } = this.#stopping;
+    for (let ms = 0; group.status().appliedIndex < index; ms += APPLY_POLL_MS) {
+      if (ms >= APPLY_MS_MAX || signal.aborted) return false;
+      await pause(this.#parts.clock, APPLY_POLL_MS, signal);
+    }
+    return this.#hasAll(group);
   }
 
   async #repair(object: ColdObject, key: string): Promise<RepairOutcome> {

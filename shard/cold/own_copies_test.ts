@@ -18,7 +18,7 @@ import { COLD_FORMATION } from "../../tests/fixtures/shard.ts";
 import { type GivenNode, GivenShards } from "../../tests/fixtures/shards.ts";
 import { SimRandom } from "../../tests/sim/random.ts";
 import type { OwnCopies } from "./own_copies.ts";
-import { decodeRequest, encodeRequest } from "./requests.ts";
+import { decodeRequest, encodeRequest, REPLY_NO, REPLY_YES } from "./requests.ts";
 
 const KEY = "demo/a";
 /**
@@ -463,5 +463,25 @@ Deno.test("on disk a wiped node gets all again, and one that kept its data asks 
   await stage.until(() => back.open.shard.facts(0).caughtUp);
   assert.equal(back.open.shard.facts(0).coldLacking, 0);
   for (const object of objects) assert.deepEqual(partsAsked(stage, object), []);
+  await stage.stop();
+});
+
+Deno.test("a replica that is always a few entries behind confirms that it has all objects", async () => {
+  const stage = new GivenShards([1, 2, 3]);
+  for (const id of stage.nodeIds) await stage.startOnDisk(id);
+  await stage.elected();
+  await stage.clock.run(2_000);
+  const { leader } = stage;
+  const follower = stage.nodeIds.map((id) => stage.at(id)).find((node) => node !== leader);
+  assert.ok(follower);
+  const askAhead = (entries: number) => {
+    const index = leader.group.status().commitIndex + entries;
+    const request = encodeRequest({ ask: "whole", group: 0, index });
+    return ownOf(follower).handle(follower.group, leader.group.member, request);
+  };
+  const replies = Promise.all([askAhead(1), askAhead(1_000)]);
+  await stage.clock.run(300);
+  await stage.submit(openBucketOf("demo"));
+  assert.deepEqual(await stage.clock.until(replies), [REPLY_YES, REPLY_NO]);
   await stage.stop();
 });
