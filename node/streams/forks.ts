@@ -150,6 +150,7 @@ export class Forks {
   /** Removes the links of forks that have ended in a group. One delete can end several forks. */
   async removeLinks(group: number, errands: readonly UnlinkErrand[]): Promise<void> {
     for (const { key, token } of errands) {
+      // Not `#unlinkOnce()`: the sweep is the fallback for an unlink that hangs.
       // mark: the sweep removes the link to a fork
       await this.#unlink(key, token, group);
     }

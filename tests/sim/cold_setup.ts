@@ -27,7 +27,11 @@ export function backupMsMax(
   { latencyMsMax }: ColdPlan,
   groups: number,
 ): number {
-  return Math.max(1_800, (60 + 40 * groups) * latencyMsMax);
+  return Math.max(1_800, backupRequests(groups) * latencyMsMax);
+}
+
+function backupRequests(groups: number): number {
+  return 60 + 40 * groups;
 }
 
 /**
@@ -36,7 +40,7 @@ export function backupMsMax(
  */
 export function keepsMs(cold: ColdPlan, groups: number): number {
   const { keepsMs, kind, latencyMsMax } = cold;
-  return Math.max(keepsMs, (kind === "shared" ? 60 + 40 * groups : 60) * latencyMsMax);
+  return Math.max(keepsMs, backupRequests(kind === "shared" ? groups : 0) * latencyMsMax);
 }
 
 /** Directory for objects on the disk of a node with its own store. */
