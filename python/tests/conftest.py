@@ -20,6 +20,12 @@ def url() -> str:
 
 
 @pytest.fixture
+def guarded_url() -> str:
+    """A server with a host name, and the tokens of `tests/python/package_test.ts`."""
+    return os.environ["URSULA_GUARDED_URL"].replace("127.0.0.1", "localhost")
+
+
+@pytest.fixture
 def bucket() -> str:
     return f"test-{uuid.uuid4().hex[:8]}"
 

@@ -1,33 +1,47 @@
-"""Runs the commands of `tests/contract/protocol.ts` with the client for asyncio."""
+"""Runs the commands of `tests/contract/protocol.ts` in a mode of `contract_clients.py`."""
 
 import asyncio
 import json
 import logging
-import ssl
 import sys
-from collections.abc import AsyncIterator
+import threading
 from dataclasses import asdict, dataclass, field
 from datetime import timedelta
 from typing import Any, TypeAlias
 
+from contract_clients import (
+    IS_ASYNC,
+    MODE,
+    Event,
+    Running,
+    callback,
+    collect,
+    done,
+    finish,
+    source_of,
+)
 from contract_jobs import Reports, on_report, run_on_subscription, run_webhook
 
-from ursula import AsyncBucket, AsyncEvents, AsyncStream, AsyncUrsula, UrsulaError
+from ursula import AsyncBucket, AsyncEvents, AsyncStream, AsyncUrsula, Ursula, UrsulaError
 
 Json: TypeAlias = dict[str, Any]
 
-FEATURES = ["call control", "timed waits", "workers"]
+FEATURES = ["listings", "multi-writes", "timed waits", "workers"]
+if MODE != "threads":
+    FEATURES.append("call control")
+writing = threading.Lock()
 
 
 @dataclass
 class Call:
     id: int
-    resumed: asyncio.Event = field(default_factory=asyncio.Event)
-    stop: asyncio.Event = field(default_factory=asyncio.Event)
-    task: asyncio.Task[Json] = field(init=False)
+    resumed: asyncio.Event = field(default_factory=Event)
+    stop: asyncio.Event = field(default_factory=Event)
+    task: Running = field(init=False)
 
     def write(self, **fields: object) -> None:
-        print(json.dumps({"id": self.id, **fields}, default=bytes.decode), flush=True)
+        with writing:
+            print(json.dumps({"id": self.id, **fields}, default=bytes.decode), flush=True)
 
 
 @dataclass
@@ -40,7 +54,7 @@ class Token:
         if self.value == "throw":
             raise RuntimeError("the login is down")
         if self.value == "hang":
-            await asyncio.Event().wait()
+            await done(Event().wait())
         return self.value
 
 
@@ -54,8 +68,11 @@ class Driver:
 
     def start(self, command: Json) -> None:
         call = self.calls[command["id"]] = Call(command["id"])
-        call.task = asyncio.create_task(self.outcome_of(command, call))
-        call.task.add_done_callback(lambda t: self.calls.pop(call.id).write(outcome=t.result()))
+        call.task = Running(self.answer(command, call))
+
+    async def answer(self, command: Json, call: Call) -> None:
+        call.write(outcome=await self.outcome_of(command, call))
+        del self.calls[call.id]
 
     async def outcome_of(self, command: Json, call: Call) -> Json:
         on_report.set(lambda code: call.write(event={"report": code}))
@@ -76,30 +93,31 @@ class Driver:
             case "connect":
                 self.connect(command)
             case "reset":
-                others = [other.task for other in self.calls.values() if other is not call]
-                for task in others:
-                    task.cancel()
-                await asyncio.gather(*others)
-                await self.client.aclose()
+                others = [other for other in list(self.calls.values()) if other is not call]
+                for other in others:
+                    other.task.cancel()
+                # Threads end with their next request.
+                if MODE != "threads":
+                    for other in others:
+                        await other.task.result()
+                await done(getattr(self.client, "aclose" if IS_ASYNC else "close")())
                 self.streams.clear()
             case "setToken":
                 self.token.value, self.token.calls = command["token"], 0
             case "tokenCalls":
                 return self.token.calls
             case "cancel":
-                if other := self.calls.get(command["call"]):
-                    other.task.cancel()
+                if found := self.calls.get(command["call"]):
+                    found.task.cancel()
             case "resume":
                 self.calls[command["call"]].resumed.set()
             case "stop":
                 self.calls[command["call"]].stop.set()
             case "together":
-                return await asyncio.gather(
-                    *(self.outcome_of(c, call) for c in command["commands"])
-                )
+                return await self.run_together(command["commands"], call)
             case "work":
                 subscription = self.client.subscription(command["subscription"])
-                await subscription.work(echo, output=command["output"])
+                await done(subscription.work(callback(echo), output=command["output"]))
             case "webhook":
                 await run_webhook(self.client, command)
             case _ if "bucket" in command:
@@ -112,14 +130,26 @@ class Driver:
                 return await run_on_stream(stream, command, call)
         return None
 
+    async def run_together(self, commands: list[Json], call: Call) -> list[Json]:
+        tasks: list[Running] = []
+        for index, command in enumerate(commands):
+            # Calls of different threads have no order.
+            if (
+                MODE == "threads"
+                and index
+                and command.get("stream") == commands[index - 1].get("stream")
+            ):
+                await tasks[-1].result()
+            tasks.append(Running(self.outcome_of(command, call)))
+        return [await task.result() for task in tasks]
+
     def connect(self, settings: Json) -> None:
         self.token = Token(settings["token"])
-        self.client = AsyncUrsula(
+        kind: Any = AsyncUrsula if IS_ASYNC else Ursula
+        self.client = kind(
             settings["urls"],
-            token=self.token.get if settings.get("tokenFunction") else self.token.value,
+            token=callback(self.token.get) if settings.get("tokenFunction") else self.token.value,
             retry_for=timedelta(milliseconds=settings.get("retryMs", 30_000)),
-            # Loading the system's certificates takes longer than most scenarios.
-            tls=ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT),
         )
 
 
@@ -128,11 +158,13 @@ async def run_on_bucket(bucket: AsyncBucket, command: Json) -> object:
         case "configure":
             seconds = command.get("defaultTtlSeconds")
             ttl = None if seconds is None else timedelta(seconds=seconds)
-            await bucket.create(default_ttl=ttl, folder_quota=command.get("folderQuota"))
+            await done(bucket.create(default_ttl=ttl, folder_quota=command.get("folderQuota")))
         case "setQuota":
-            await bucket.set_quota(command["folder"], command["quota"])
+            await done(bucket.set_quota(command["folder"], command["quota"]))
+        case "list":
+            return [stream.name for stream in await collect(bucket.streams())]
         case "usage":
-            return asdict(await bucket.usage(command["folder"]))
+            return asdict(await done(bucket.usage(command["folder"])))
         case unknown:
             raise NotImplementedError(unknown)
     return None
@@ -141,38 +173,44 @@ async def run_on_bucket(bucket: AsyncBucket, command: Json) -> object:
 async def run_on_stream(stream: AsyncStream[Any], command: Json, call: Call) -> object:
     match command["op"]:
         case "create" | "close" | "delete" as method:
-            await getattr(stream, method)()
+            await done(getattr(stream, method)())
         case "append":
-            return await stream.append(
-                command["message"], if_match=command.get("ifMatch"), seq=command.get("seq")
+            return await done(
+                stream.append(
+                    command["message"], if_match=command.get("ifMatch"), seq=command.get("seq")
+                )
             )
         case "appendSource":
-            await stream.extend(source_of(command))
+            await done(stream.extend(source_of(command["messages"], command.get("fails", False))))
         case "read":
             await read(stream, command, call)
         case "last":
-            return (await stream.last(command["count"])).messages
+            return (await done(stream.last(command["count"]))).messages
         case "state":
-            return (await stream.state()).state
+            return (await done(stream.state())).state
         case unknown:
             raise NotImplementedError(unknown)
     return None
 
 
 async def read(stream: AsyncStream[Any], settings: Json, call: Call) -> None:
-    batches = stream.batches(
+    timeout = timedelta(milliseconds=settings["timeoutMs"]) if "timeoutMs" in settings else None
+    batches: Any = stream.batches(
+        timeout=None if IS_ASYNC else timeout,
         start=settings.get("from"),
         live=settings.get("live", True),
         max_bytes=settings.get("maxBytes"),
         on_wait=lambda reason: call.write(event={"wait": reason and reason.code}),
     )
-    timeout = settings["timeoutMs"] / 1000 if "timeoutMs" in settings else None
     count = 0
     while count != settings.get("stopAfter"):
         try:
-            async with asyncio.timeout(timeout):
-                batch = await anext(batches)
-        except StopAsyncIteration:
+            if IS_ASYNC:
+                async with asyncio.timeout(timeout.total_seconds() if timeout else None):
+                    batch = await anext(batches)
+            else:
+                batch = next(batches)
+        except (StopIteration, StopAsyncIteration):
             return
         except TimeoutError:
             call.write(event={"timeout": True})
@@ -181,27 +219,26 @@ async def read(stream: AsyncStream[Any], settings: Json, call: Call) -> None:
         call.write(event={"batch": {**fields, "snapshot": batch.snapshot and batch.snapshot.state}})
         count += 1
         if count == settings.get("pauseAfter"):
-            await call.resumed.wait()
-
-
-async def source_of(command: Json) -> AsyncIterator[object]:
-    for message in command["messages"]:
-        yield message
-        await asyncio.sleep(0.005)
-    if command.get("fails"):
-        raise RuntimeError("the source has failed")
+            await done(call.resumed.wait())
 
 
 async def echo(events: AsyncEvents[object]) -> list[object]:
     return events.messages
 
 
+async def next_line() -> Any:
+    read = sys.stdin.buffer.readline
+    if MODE == "gevent":
+        return sys.modules["gevent"].get_hub().threadpool.apply(read)
+    return await asyncio.to_thread(read) if IS_ASYNC else read()
+
+
 async def main() -> None:
     logging.getLogger("ursula").addHandler(Reports())
     driver = Driver()
-    while line := await asyncio.to_thread(sys.stdin.buffer.readline):
+    while line := await next_line():
         driver.start(json.loads(line))
 
 
 if __name__ == "__main__":
-    asyncio.run(main())
+    (asyncio.run if IS_ASYNC else finish)(main())

@@ -9,6 +9,7 @@ from datetime import timedelta
 from typing import Any
 
 import httpx
+from contract_clients import IS_ASYNC, callback, collect, done
 
 from ursula import AsyncEvent, AsyncEvents, AsyncUrsula, GiveUp, RetryLater, UrsulaError
 
@@ -39,8 +40,11 @@ class Service:
     async def _post(self, id: str, message: object, attempt: int) -> None:
         text = message.decode() if isinstance(message, bytes) else message
         body = {"id": id, "message": text, "attempt": attempt}
-        async with httpx.AsyncClient(verify=False, trust_env=False, timeout=None) as http:
-            response = await http.post(self.url, json=body)
+        if IS_ASYNC:
+            async with httpx.AsyncClient(verify=False, trust_env=False, timeout=None) as http:
+                response = await http.post(self.url, json=body)
+        else:
+            response = httpx.post(self.url, json=body, verify=False, trust_env=False, timeout=None)  # noqa: ASYNC210
         if response.status_code == 429:
             raise RetryLater(PAUSE, counts=False)
         if response.status_code == 400:
@@ -50,12 +54,12 @@ class Service:
 
 async def run_webhook(client: AsyncUrsula, command: dict[str, Any]) -> None:
     headers = {"webhook-signature": command["signature"]}
-    wake = await client.webhook(command["body"].encode(), headers)
+    wake = await done(client.webhook(command["body"].encode(), headers))
     service = Service(command["service"])
     if command.get("batches"):
-        await wake.process(service.send_all, batch_size=command.get("batchSize"))
+        await done(wake.process(callback(service.send_all), batch_size=command.get("batchSize")))
     else:
-        await wake.consume(service.send)
+        await done(wake.consume(callback(service.send)))
 
 
 async def run_on_subscription(
@@ -64,31 +68,33 @@ async def run_on_subscription(
     subscription = client.subscription(command["subscription"])
     match command["op"]:
         case "subscribe":
-            await subscription.create(
-                pattern=command["pattern"],
-                lease=timedelta(milliseconds=command["leaseMs"]),
-                webhook=command.get("webhook", ""),
-                dead_letter_stream=command.get("deadLetterStream"),
+            await done(
+                subscription.create(
+                    pattern=command["pattern"],
+                    lease=timedelta(milliseconds=command["leaseMs"]),
+                    webhook=command.get("webhook", ""),
+                    dead_letter_stream=command.get("deadLetterStream"),
+                )
             )
         case "unsubscribe":
-            await subscription.delete()
+            await done(subscription.delete())
         case "failed":
             return [
                 {"id": event.id, "status": event.status, "message": event.message}
-                async for event in subscription.failed()
+                for event in await collect(subscription.failed())
             ]
         case "retry":
-            return (await subscription.retry(replay=command.get("replay", False))).events
+            return (await done(subscription.retry(replay=command.get("replay", False)))).events
         case "discard":
-            return await subscription.discard(command["event"])
+            return await done(subscription.discard(command["event"]))
         case "lost":
-            info = await subscription.info()
+            info = await done(subscription.info())
             return info and info.lost
         case "consume" if command.get("batches"):
-            handler = Service(command["service"]).send_all
-            await subscription.work(handler, batch_size=command.get("batchSize"), stop=stop)
+            handler = callback(Service(command["service"]).send_all)
+            await done(subscription.work(handler, batch_size=command.get("batchSize"), stop=stop))
         case "consume":
-            await subscription.consume(Service(command["service"]).send, stop=stop)
+            await done(subscription.consume(callback(Service(command["service"]).send), stop=stop))
         case unknown:
             raise NotImplementedError(unknown)
     return None

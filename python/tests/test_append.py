@@ -232,7 +232,7 @@ async def test_a_fast_source_waits_for_the_connection(url: str, bucket: str) -> 
         await stream.delete()
 
 
-async def test_many_writers_send_more_at_once(url: str, bucket: str) -> None:
+async def test_without_multi_writes_many_writers_send_more_at_once(url: str, bucket: str) -> None:
     async def at_once(request: httpx.Request, forward: Forward) -> httpx.Response:
         return httpx.Response(200, headers={"stream-next-offset": "9" * 9})
 

@@ -5,7 +5,7 @@ import httpx
 import pytest
 from network import Forward, Proxy, content
 
-from ursula import AsyncUrsula, Scheduled, UrsulaError
+from ursula import AsyncUrsula, OffsetMismatchError, Scheduled, Ursula, UrsulaError
 
 pytestmark = pytest.mark.anyio
 DAY = timedelta(days=1)
@@ -69,3 +69,16 @@ async def test_an_older_server_appends_nothing(url: str, bucket: str) -> None:
         with pytest.raises(UrsulaError, match="upgrade it"):
             await stream.schedule(1, DAY)
         assert await content(stream) == []
+
+
+def test_a_scheduled_message_can_be_conditional(plain: Ursula, bucket: str) -> None:
+    stream, day = plain.stream(f"{bucket}/a"), timedelta(1)
+    stream.create()
+    stale, end = stream.append(1), stream.append(2)
+    stream.schedule("expired", day, key="decision", seq="deadline")
+    stream.schedule("approved", day, key="decision", if_match=end)
+    with pytest.raises(UrsulaError, match="stream_seq_conflict"):
+        stream.schedule("expired", day, key="decision", seq="deadline")
+    with pytest.raises(OffsetMismatchError):
+        stream.schedule("rejected", day, key="decision", if_match=stale)
+    assert [waiting.messages for waiting in stream.waiting()] == [["approved"]]

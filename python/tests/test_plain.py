@@ -5,18 +5,16 @@ import contextvars
 import inspect
 import os
 import sqlite3
-import subprocess
-import sys
 import threading
 import time
 from collections.abc import Iterator
 from concurrent.futures import CancelledError, ThreadPoolExecutor
 from contextlib import closing
 from datetime import timedelta
-from pathlib import Path
 from typing import Any, assert_type
 
 import pytest
+from programs import run
 
 import ursula
 from ursula import Events, Stream, StreamClosedError, Subscription, Ursula
@@ -31,14 +29,8 @@ def subscribe(plain: Ursula, bucket: str, names: str, **settings: Any) -> Subscr
     return subscription
 
 
-def run(program: str, *args: str) -> str:
-    env = os.environ | {"PYTHONPATH": str(Path(ursula.__file__).parents[1])}
-    command = [sys.executable, "-c", inspect.cleandoc(program), *args]
-    return subprocess.run(command, env=env, stdout=subprocess.PIPE, timeout=60).stdout.decode()
-
-
 @pytest.mark.parametrize(
-    "name", ["Ursula", "Stream", "Writer", "Subscription", "Event", "Events", "Wake"]
+    "name", ["Ursula", "Bucket", "Stream", "Writer", "Subscription", "Event", "Events", "Wake"]
 )
 def test_both_clients_have_the_same_methods(name: str) -> None:
     def methods(of: type) -> dict[str, list[str]]:

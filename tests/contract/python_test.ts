@@ -1,11 +1,17 @@
-/** Runs all scenarios with the Python client. */
+/** Runs all scenarios with both Python clients. */
 
 import { ENV, PACKAGE, pythonTest } from "../python/environment.ts";
 import { inProcess } from "./launchers/process.ts";
 import { runScenarios } from "./runner.ts";
 import { SCENARIOS } from "./scenarios/mod.ts";
 
-pythonTest("the Python client keeps the contract", async (python, test) => {
-  const launch = inProcess([python, `${PACKAGE}/tests/contract_driver.py`], ENV);
-  await runScenarios(test, launch, SCENARIOS, 8);
-});
+/** The arguments of Python for each mode of the driver. */
+const MODES = { asyncio: [], threads: [], gevent: ["-m", "gevent.monkey"] };
+
+for (const [mode, args] of Object.entries(MODES)) {
+  pythonTest(`the Python client keeps the contract with ${mode}`, async (python, test) => {
+    const env = { ...ENV, PYTHONPATH: `${PACKAGE}/src:${PACKAGE}/tests` };
+    const launch = inProcess([python, ...args, `${PACKAGE}/tests/contract_driver.py`, mode], env);
+    await runScenarios(test, launch, SCENARIOS, 8);
+  });
+}

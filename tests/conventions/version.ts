@@ -18,6 +18,7 @@ export const COPIES: Readonly<Record<string, RegExp>> = {
   "package.json": OF_PACKAGE,
   "package-lock.json": OF_PACKAGE,
   "python/pyproject.toml": /(?<=^version = ")[^"]+/gm,
+  "python/src/ursula/_connection.py": /(?<="ursula-python\/)[^"]+/g,
   "deploy/compose.minio.yaml": OF_IMAGE,
   "deploy/Dockerfile": OF_IMAGE,
   "deploy/compose.yaml": OF_IMAGE,

@@ -15,7 +15,18 @@ import { isLong } from "../long.ts";
 export const PACKAGE: string = fileURLToPath(new URL("../../python", import.meta.url));
 const REQUIREMENTS = `${PACKAGE}/requirements-test.txt`;
 /** The short run only installs these, without the large packages of the recipes. */
-const NEEDED = ["cryptography", "flit-core", "httpx", "mypy", "pytest", "ruff"];
+const NEEDED = [
+  "cryptography",
+  "django",
+  "flit-core",
+  "gevent",
+  "gunicorn",
+  "httpx",
+  "mypy",
+  "pydantic",
+  "pytest",
+  "ruff",
+];
 const MISSING = missing("Python 3.11 with venv");
 
 /** Programs import the package from this checkout, and leave no files in it. */

@@ -1,8 +1,9 @@
 /** The checks and tests in `python/`. */
 
 import { createHash } from "node:crypto";
+import { cached } from "../cached.ts";
 import { start } from "../http/client.ts";
-import { ENV, PACKAGE, pythonTest, run } from "./environment.ts";
+import { ENV, longPythonTest, PACKAGE, pythonTest, run } from "./environment.ts";
 
 const ARGS = ["--core-count", "1"];
 const sha256 = (token: string) => createHash("sha256").update(token).digest("hex");
@@ -12,15 +13,32 @@ const TOKENS = [
 ];
 
 pythonTest("Ruff accepts the Python package", async (python) => {
-  await run([python, "-m", "ruff", "format", "--no-cache", "--diff"]);
-  await run([python, "-m", "ruff", "check", "--no-cache"]);
+  const files = ["--no-cache", "--config", "pyproject.toml", ".", "../bench"];
+  await run([python, "-m", "ruff", "format", "--diff", ...files]);
+  await run([python, "-m", "ruff", "check", ...files]);
 });
 
 pythonTest("mypy accepts the Python package in strict mode", async (python) => {
   await run([python, "-m", "mypy", "--cache-dir", python.replace(/bin\/python$/, "mypy")]);
 });
 
-pythonTest("the tests of the Python package pass", async (python) => {
+pythonTest("the tests of the Python package pass", (python) => runTests(python, ""));
+
+longPythonTest("they pass with the lowest versions of its dependencies", async (python) => {
+  const project = await Deno.readTextFile(`${PACKAGE}/pyproject.toml`);
+  const declared = project.slice(project.indexOf("dependencies =")).matchAll(/"(\w+)>=([\d.]+)/g);
+  const lowest = Array.from(declared, ([, name, version]) => `${name}==${version}`);
+  const folder = await cached(
+    `python-lowest-${sha256(python + lowest).slice(0, 12)}`,
+    async (folder) => {
+      await run([python, "-m", "pip", "install", "--quiet", "--target", folder, ...lowest]);
+    },
+  );
+  await runTests(python, folder);
+});
+
+/** @param packages a folder with packages that replace the installed ones */
+async function runTests(python: string, packages: string): Promise<void> {
   await using resources = new AsyncDisposableStack();
   const file = resources.adopt(await Deno.makeTempFile(), (path) => Deno.remove(path));
   await Deno.writeTextFile(file, JSON.stringify({ tokens: TOKENS }));
@@ -29,11 +47,17 @@ pythonTest("the tests of the Python package pass", async (python) => {
   const guarded = resources.use(await start({ memory: true, args }));
   // Each client would load the system's certificates, which takes longer than most tests.
   const noAuthorities = { SSL_CERT_FILE: "", SSL_CERT_DIR: PACKAGE };
-  const env = { ...ENV, ...noAuthorities, URSULA_URL: open.url, URSULA_GUARDED_URL: guarded.url };
+  const env = {
+    ...ENV,
+    ...noAuthorities,
+    PYTHONPATH: packages,
+    URSULA_URL: open.url,
+    URSULA_GUARDED_URL: guarded.url,
+  };
   const pytest = (...args: string[]) =>
     run([python, "-m", "pytest", "-q", "--tb=short", "-p", "no:cacheprovider", ...args], { env });
   // These tests mostly wait.
   const halves = [pytest("tests/test_work.py"), pytest("--ignore", "tests/test_work.py")];
   await Promise.allSettled(halves);
   await Promise.all(halves);
-});
+}

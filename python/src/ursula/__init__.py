@@ -24,6 +24,7 @@ from ._errors import (
 )
 from ._events import AsyncEvent, AsyncEvents
 from ._later import Scheduled, Waiting
+from ._listing import Deletion, ListedStream
 from ._reader import Batch, Page, Snapshot
 from ._stream import AsyncStream, StreamInfo
 from ._subscription import AsyncSubscription, SubscriptionInfo
@@ -41,6 +42,7 @@ __all__ = [
     "AsyncWriter",
     "Batch",
     "Bucket",
+    "Deletion",
     "Event",
     "Events",
     "FailedEvent",
@@ -48,6 +50,7 @@ __all__ = [
     "GiveUp",
     "InvalidSignatureError",
     "JobCancelledError",
+    "ListedStream",
     "OffsetMismatchError",
     "Page",
     "Retried",

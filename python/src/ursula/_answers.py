@@ -1,19 +1,19 @@
 """Stores what handlers write and return."""
 
-import asyncio
 from collections.abc import AsyncIterator, Awaitable, Callable
 from contextlib import asynccontextmanager, suppress
 from dataclasses import dataclass
 from typing import Any, Protocol, TypeAlias
 
-import httpx
-
 from ._cancellation import Cancellation, deleting
-from ._connection import Fields, offset_of
-from ._content import JSON_TYPE, Message, is_json, json_array, to_offset
+from ._connection import Fields
+from ._content import JSON_TYPE, Message, is_json, is_record, json_array, to_offset
 from ._errors import GONE, StreamClosedError, UrsulaError, ignoring
+from ._http import Response
 from ._lease import Lease
+from ._responses import offset_of
 from ._stream import AsyncStream, StreamSettings
+from ._tasks import Task, spawn_quietly, wait_any
 from ._writer import AsyncWriter
 
 PRODUCER_ID_MAX = 256
@@ -50,10 +50,11 @@ class Answers:
     ) -> AsyncIterator[AsyncWriter[Any]]:
         stream = self._resolve(to)
         await self._cancellation.check()
-        beginning = asyncio.create_task(self._begin(stream, settings))
+        beginning = spawn_quietly(self._begin(stream, settings))
         writer = None
         try:
-            response = await asyncio.shield(beginning)
+            await wait_any([beginning])
+            response = beginning.result()
             # Check again: a deletion just before the answer existed has missed it.
             await self._cancellation.check()
             async with stream._writer_after(response) as writer:
@@ -77,7 +78,7 @@ class Answers:
             await _delete(stream, incarnation)
             self._unfinished.pop(stream.name, None)
 
-    async def _after_failure(self, beginning: asyncio.Task[Any], error: BaseException) -> None:
+    async def _after_failure(self, beginning: Task[Any], error: BaseException) -> None:
         # The source or the writer may have failed because everything is being deleted.
         if isinstance(error, Exception):
             with suppress(Exception):
@@ -89,7 +90,7 @@ class Answers:
                 await beginning
                 await self.discard()
 
-    async def _begin(self, stream: AsyncStream[Any], settings: StreamSettings) -> httpx.Response:
+    async def _begin(self, stream: AsyncStream[Any], settings: StreamSettings) -> Response:
         """Empties the stream, and locks out workers with earlier leases."""
         sequence = 0
         for _ in range(REPLACEMENTS_MAX):
@@ -105,7 +106,7 @@ class Answers:
                 with deleting(stream._paths):
                     response = await stream._put(settings, headers)
             except StreamClosedError:
-                return httpx.Response(409, headers={"stream-closed": "true"})
+                return Response(409, headers={"stream-closed": "true"})
             if response.status_code == 201:
                 self._unfinished[stream.name] = stream, response.headers.get("stream-incarnation")
                 return response
@@ -137,7 +138,7 @@ class Target:
 
     @staticmethod
     async def find(stream: AsyncStream[Any], input_path: str, job: Cancellation) -> "Target":
-        async def ask() -> httpx.Response:
+        async def ask() -> Response:
             query = {"input": input_path}
             return await stream._connection.send("HEAD", stream._paths.flat, query=query)
 
@@ -170,8 +171,12 @@ class Target:
         self.position, self.created, self.sent = position, None, None
 
     def _encode(self, answer: object) -> Encoded:
-        values = [] if answer is None else answer if isinstance(answer, list | tuple) else [answer]
-        bodies = [Message(value).encode(self.content_type) for value in values]
+        values = [] if answer is None else [answer]
+        if isinstance(answer, list | tuple) and not is_record(answer):
+            values = list(answer)
+        bodies = [
+            Message(value, self.stream.by_alias).encode(self.content_type) for value in values
+        ]
         body = json_array(bodies) if is_json(self.content_type) else b"".join(bodies)
         return Encoded(body if bodies else None)
 

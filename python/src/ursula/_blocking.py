@@ -1,14 +1,16 @@
-"""The client for plain code. It only passes calls on to the one for asyncio."""
+"""The blocking client. It runs the coroutines of `AsyncUrsula` without an event loop."""
 
 import functools
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from typing import Any, Self, Unpack
 
 from ._blocking_stream import Stream
 from ._blocking_subscription import Subscription, Wake
-from ._bridge import Wrapper, blocking, in_thread, wait_for
+from ._bridge import Wrapper, blocking, iterate, wait_for
 from ._bucket import AsyncBucket
 from ._client import AsyncUrsula, ConnectOptions
+from ._listing import ListedStream
+from ._offload import in_thread
 from ._webhook import Headers
 
 
@@ -18,6 +20,12 @@ class Bucket(Wrapper[AsyncBucket]):
     create = blocking(AsyncBucket.create)
     set_quota = blocking(AsyncBucket.set_quota)
     usage = blocking(AsyncBucket.usage)
+    set_fold = blocking(AsyncBucket.set_fold)
+    delete_streams = blocking(AsyncBucket.delete_streams)
+
+    def streams(self, prefix: str = "", *, after: str | None = None) -> Iterator[ListedStream]:
+        """Yields its streams, sorted by name. See `AsyncBucket`."""
+        return iterate(self._inner.streams(prefix, after=after))
 
 
 class Ursula(Wrapper[AsyncUrsula]):
@@ -39,9 +47,11 @@ class Ursula(Wrapper[AsyncUrsula]):
         inner = functools.partial(in_thread, token) if callable(token) else token
         super().__init__(AsyncUrsula(url, token=inner, **options))
 
-    def stream(self, name: str, *, content_type: str | None = None) -> Stream[Any]:
+    def stream(
+        self, name: str, *, content_type: str | None = None, by_alias: bool | None = None
+    ) -> Stream[Any]:
         """Returns a stream, such as `shop/orders`, without a request. See `AsyncUrsula`."""
-        return Stream(self._inner.stream(name, content_type=content_type))
+        return Stream(self._inner.stream(name, content_type=content_type, by_alias=by_alias))
 
     def bucket(self, name: str) -> Bucket:
         """Returns a bucket without a request. It doesn't have to exist."""

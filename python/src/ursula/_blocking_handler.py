@@ -1,8 +1,8 @@
 """Runs handlers that aren't async."""
 
-import asyncio
 import concurrent.futures
 import threading
+from asyncio import CancelledError
 from collections.abc import Awaitable, Callable, Coroutine, Iterable, Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass, field
@@ -10,12 +10,15 @@ from typing import Any, TypeAlias, TypeVar, Unpack
 
 from ._answers import Named
 from ._blocking_stream import Writer
-from ._bridge import Caller, Threads, enter
+from ._bridge import enter
+from ._caller import Caller
 from ._events import AsyncAnswering, NewEvent, NewEvents
 from ._handler_call import check_result
 from ._processor import OnSnapshot, check_handler
 from ._routine import ProcessOptions
 from ._stream import StreamSettings
+from ._tasks import new_future, race
+from ._threads import Threads
 from ._writer import check_source
 
 T = TypeVar("T")
@@ -69,13 +72,13 @@ class HandlerRunner:
     """Calls the program in this thread if it can, where objects such as those of sqlite3 work.
 
     Attributes:
-        options: Those for the client for asyncio.
+        options: Those for the async methods.
     """
 
     def __init__(self, options: ProcessOptions) -> None:
         needs_threads = options.get("concurrency", 1) > 1 or options.get("timeout") is not None
         self._caller = Caller()
-        self._threads = Threads() if needs_threads else None
+        self._threads = Threads("ursula handler") if needs_threads else None
         self.is_interrupted = False
         self.options = options
         if callable(output := options.get("output")):
@@ -93,7 +96,7 @@ class HandlerRunner:
             argument = kind(**public, cancelled=threading.Event(), _inner=inner)
             try:
                 return await self._call(lambda: check_result(handler(argument)))
-            except asyncio.CancelledError:
+            except CancelledError:
                 argument.cancelled.set()
                 raise
 
@@ -117,14 +120,11 @@ class HandlerRunner:
             if self._threads:
                 self._threads.wait_until_idle(grace)
 
-        try:
-            self._caller.wait_for(coroutine, on_interrupt)
-        finally:
-            if self._threads:
-                self._threads.close()
+        # As a task, it keeps running while a handler occupies this thread.
+        self._caller.run(race(coroutine), on_interrupt=on_interrupt)
 
     async def _call(self, function: Callable[[], T]) -> T:
         if self.is_interrupted:
             # Nobody would wait for its result. The cancellation follows.
-            await asyncio.Event().wait()
+            await new_future()
         return await self._caller.call(function, self._threads)

@@ -5,10 +5,12 @@ from contextlib import contextmanager, suppress
 from datetime import datetime, timedelta
 from typing import Any, TypeVar, Unpack
 
-from ._bridge import Caller, Wrapper, blocking, enter, iterate, wait_for
+from ._bridge import Wrapper, blocking, enter, iterate, wait_for
+from ._caller import Caller
 from ._iterators import ReadIterator
 from ._later import Scheduled, Waiting
 from ._reader import Batch, Page
+from ._scheduler import find_scheduler
 from ._stream import AsyncStream, ReadOptions
 from ._writer import AsyncWriter, check_source
 
@@ -21,6 +23,7 @@ class Writer(Wrapper[AsyncWriter[T]]):
     def __init__(self, inner: AsyncWriter[T], check: Callable[[], None] = lambda: None) -> None:
         super().__init__(inner)
         self._check = check
+        self._scheduler = find_scheduler()
 
     @property
     def offset(self) -> str:
@@ -34,14 +37,14 @@ class Writer(Wrapper[AsyncWriter[T]]):
             StreamClosedError: Somebody has closed the stream. Any earlier error is raised, too.
         """
         self._check()
-        wait_for(self._inner.write(message))
+        wait_for(self._inner.write(message), self._scheduler)
 
     def extend(self, source: Iterable[T]) -> None:
         """Writes all messages of a source. If the stream ends first, it closes the source."""
         check_source(source)
         if isinstance(source, list | tuple):
             self._check()
-            return wait_for(self._inner.extend(source))
+            return wait_for(self._inner.extend(source), self._scheduler)
         try:
             # A generator must not begin its work for a stream that has already ended.
             self.flush()
@@ -52,7 +55,9 @@ class Writer(Wrapper[AsyncWriter[T]]):
                 getattr(source, "close", lambda: None)()
             raise
 
-    flush = blocking(AsyncWriter[Any].flush)
+    def flush(self) -> None:
+        """Waits until all messages are stored."""
+        wait_for(self._inner.flush(), self._scheduler)
 
 
 class Stream(Wrapper[AsyncStream[T]]):
@@ -67,6 +72,11 @@ class Stream(Wrapper[AsyncStream[T]]):
     def content_type(self) -> str | None:
         """The type that `Ursula.stream()` was called with."""
         return self._inner.content_type
+
+    @property
+    def by_alias(self) -> bool | None:
+        """What `Ursula.stream()` was called with."""
+        return self._inner.by_alias
 
     def __repr__(self) -> str:
         return f"Stream({self.name!r})"
@@ -98,10 +108,16 @@ class Stream(Wrapper[AsyncStream[T]]):
             yield Writer(writer)
 
     def schedule(
-        self, message: T, when: datetime | timedelta, *, key: str | None = None
+        self,
+        message: T,
+        when: datetime | timedelta,
+        *,
+        key: str | None = None,
+        if_match: str | None = None,
+        seq: str | None = None,
     ) -> Scheduled:
         """Stores a message now, which appears at a time, or after a delay. See `AsyncStream`."""
-        return wait_for(self._inner.schedule(message, when, key=key))
+        return wait_for(self._inner.schedule(message, when, key=key, if_match=if_match, seq=seq))
 
     def waiting(self, *, key: str | None = None) -> Iterator[Waiting[T]]:
         """Yields the messages that wait, in the order in which they will appear."""

@@ -1,19 +1,19 @@
 """Subscriptions and webhooks, for plain code."""
 
-import asyncio
 import threading
 from collections.abc import Iterator
 from datetime import timedelta
 from typing import TypeVar, Unpack
 
 from ._blocking_handler import Event, EventHandler, Events, Handler, HandlerRunner
-from ._bridge import TICK, Wrapper, blocking, iterate
+from ._bridge import Wrapper, blocking, iterate
 from ._content import to_seconds
 from ._dead_letters import FailedEvent
 from ._processor import OnSnapshot
 from ._routine import ProcessOptions
 from ._subscription import GRACE, AsyncSubscription
-from ._tasks import race
+from ._tasks import sleep
+from ._threads import TICK
 from ._webhook import AsyncWake
 
 T = TypeVar("T")
@@ -64,7 +64,7 @@ class Subscription(Wrapper[AsyncSubscription]):
             name=name,
             **runner.options,
         )
-        runner.run(race(work, inner.follow()), seconds)
+        runner.run(work, seconds)
 
     def work(
         self,
@@ -87,25 +87,22 @@ class Subscription(Wrapper[AsyncSubscription]):
             name=name,
             **runner.options,
         )
-        runner.run(race(work, inner.follow()))
+        runner.run(work)
 
 
-class _Stop(asyncio.Event):
+class _Stop:
     """Is set when an event of threads is, and after Ctrl-C."""
 
     def __init__(self, outer: threading.Event | None, runner: HandlerRunner) -> None:
-        super().__init__()
         self._outer = outer or threading.Event()
         self._runner = runner
 
     def is_set(self) -> bool:
         return self._outer.is_set() or self._runner.is_interrupted
 
-    async def follow(self) -> None:
-        while True:
-            if self.is_set():
-                self.set()
-            await asyncio.sleep(TICK)
+    async def wait(self) -> None:
+        while not self.is_set():
+            await sleep(TICK)
 
 
 class Wake(Wrapper[AsyncWake]):

@@ -1,12 +1,15 @@
-"""The settings of a bucket, and how much its folders use."""
+"""A bucket, for asyncio."""
 
+from collections.abc import AsyncIterator
 from dataclasses import dataclass
 from datetime import timedelta
 from urllib.parse import quote
 
 from ._connection import Connection
-from ._content import whole_seconds
+from ._content import to_text, whole_seconds
 from ._errors import UrsulaError
+from ._listing import Deletion, ListedStream, delete_streams, list_streams
+from ._stream import put_fold
 
 
 @dataclass(frozen=True)
@@ -22,6 +25,7 @@ class AsyncBucket:
 
     def __init__(self, connection: Connection, name: str) -> None:
         self._connection = connection
+        self._name = to_text(name)
         self._path = f"/{quote(name, safe='')}"
 
     async def create(
@@ -61,6 +65,33 @@ class AsyncBucket:
         if "folder" not in found:
             raise _unsupported()
         return FolderUsage(found["bytes"], found.get("folder_quota"))
+
+    async def set_fold(
+        self, fold: str | bytes, *, snapshot_every: int | None = None, trim: bool = False
+    ) -> bool:
+        """Sets the fold for all its streams without their own. See `AsyncStream.set_fold()`."""
+        return await put_fold(self._connection, f"{self._path}/streams", fold, snapshot_every, trim)
+
+    def streams(self, prefix: str = "", *, after: str | None = None) -> AsyncIterator[ListedStream]:
+        """Yields its streams, sorted by name.
+
+        Args:
+            prefix: Only those whose name within the bucket starts with this, such as `kim/`.
+            after: Only those after this name within the bucket.
+        """
+        return list_streams(self._connection, self._name, prefix, after)
+
+    async def delete_streams(self, prefix: str) -> Deletion:
+        """Deletes all that `streams(prefix)` yields, also those that are created meanwhile.
+
+        If it is interrupted, call it again.
+
+        Raises:
+            UrsulaError: `forbidden` if the token can't delete one. The others are deleted first.
+        """
+        if not isinstance(prefix, str):
+            raise TypeError('delete_streams() needs a prefix; "" means all streams')
+        return await delete_streams(self._connection, self._name, prefix)
 
     async def _put(self, settings: dict[str, int | None], folder: str | None) -> bool:
         headers = {name: "none" if value == 0 else value for name, value in settings.items()}

@@ -1,6 +1,5 @@
 """Notices that a job is cancelled: somebody other than its handler has deleted its stream."""
 
-import asyncio
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from contextvars import ContextVar
@@ -8,6 +7,7 @@ from contextvars import ContextVar
 from ._connection import Connection
 from ._content import Paths
 from ._errors import JobCancelledError, StreamNotFoundError, UrsulaError
+from ._tasks import Flag, sleep
 
 INTERVAL = 1.0
 """In seconds. Shorter jobs cost no request."""
@@ -27,7 +27,7 @@ class Cancellation:
         self, connection: Connection, paths: Paths, incarnation: str | None, is_enabled: bool
     ) -> None:
         self.incarnation = incarnation
-        self.has_happened = asyncio.Event()
+        self.has_happened = Flag()
         self._connection = connection
         self._paths = paths
         self._is_exempt = not is_enabled
@@ -36,7 +36,7 @@ class Cancellation:
 
     async def watch(self) -> None:
         while True:
-            await asyncio.sleep(INTERVAL)
+            await sleep(INTERVAL)
             # An outage cancels nothing.
             with suppress(Exception):
                 await self.check()
@@ -55,7 +55,9 @@ class Cancellation:
         # Only a read starts a TTL again, and a stream must not expire because its job takes long.
         method, query = ("GET", {"offset": "now"}) if self._has_ttl else ("HEAD", None)
         try:
-            response = await self._connection.send(method, self._paths.flat, query=query)
+            response = await self._connection.send(
+                method, self._paths.flat, query=query, collect=not self._has_ttl
+            )
         except StreamNotFoundError:
             return True
         self._has_ttl |= "stream-ttl" in response.headers

@@ -5,8 +5,6 @@ from collections.abc import Mapping, Sequence
 from datetime import timedelta
 from typing import Any, Self, TypedDict, Unpack
 
-import httpx
-
 from ._answers import Named
 from ._bucket import AsyncBucket
 from ._connection import Connection
@@ -14,8 +12,9 @@ from ._content import to_seconds
 from ._producer import Producers
 from ._stream import AsyncStream, check_names
 from ._subscription import AsyncSubscription
-from ._tasks import PerLoop
+from ._tasks import PerRuntime
 from ._token import AsyncToken
+from ._transport import CustomTransport
 from ._webhook import AsyncWake, Headers, Keys
 
 
@@ -28,8 +27,8 @@ class ConnectOptions(TypedDict, total=False):
     """Added to every request."""
     tls: ssl.SSLContext | None
     """For your own authority, or a certificate of the client."""
-    transport: httpx.AsyncBaseTransport | None
-    """Sends the requests instead, for example in tests."""
+    transport: CustomTransport | None
+    """An httpx transport that sends the requests instead, for example in tests."""
 
 
 class AsyncUrsula:
@@ -56,19 +55,23 @@ class AsyncUrsula:
             tls=options.get("tls"),
             transport=options.get("transport"),
         )
-        self._producers = PerLoop(lambda: Producers(connection))
+        self._producers = PerRuntime(lambda: Producers(connection))
         self._keys = Keys(connection)
         self._reported_losses: dict[str, int] = {}
         """By subscription, how many lost events its webhooks have reported."""
 
-    def stream(self, name: str, *, content_type: str | None = None) -> AsyncStream[Any]:
+    def stream(
+        self, name: str, *, content_type: str | None = None, by_alias: bool | None = None
+    ) -> AsyncStream[Any]:
         """Returns a stream, such as `shop/orders`, without a request. It doesn't have to exist.
 
         Args:
             content_type: The type with which to create it, by default JSON. A token that can't
                 read also needs it to append to other streams.
+            by_alias: Passed to Pydantic's `model_dump()`. By default, a field keeps its name unless
+                `model_validate()` only accepts its alias.
         """
-        return AsyncStream(self._connection, self._producers, name, content_type)
+        return AsyncStream(self._connection, self._producers, name, content_type, by_alias)
 
     def bucket(self, name: str) -> AsyncBucket:
         """Returns a bucket without a request. It doesn't have to exist."""
@@ -100,4 +103,5 @@ class AsyncUrsula:
     def _resolve(self, stream: Named | str) -> AsyncStream[Any]:
         if isinstance(stream, str):
             return self.stream(stream)
-        return self.stream(stream.name, content_type=stream.content_type)
+        by_alias = getattr(stream, "by_alias", None)
+        return self.stream(stream.name, content_type=stream.content_type, by_alias=by_alias)

@@ -1,38 +1,56 @@
 """Converts messages, names and times to what the server takes, and back."""
 
 import dataclasses
+import functools
 import json
 import math
+from collections.abc import Mapping
+from contextlib import suppress
 from datetime import UTC, datetime, timedelta
 from typing import Any
 from urllib.parse import quote
 
 from ._errors import UrsulaError
+from ._models import dump_model, is_model
 
 JSON_TYPE = "application/json"
 BYTES_TYPE = "application/octet-stream"
 JSON_HEADERS = {"content-type": JSON_TYPE}
 
 
+@functools.lru_cache
 def is_json(content_type: str) -> bool:
     return content_type.partition(";")[0].strip().lower() == JSON_TYPE
 
 
-def to_json(value: object) -> bytes:
+def to_json(value: object, by_alias: bool | None = None) -> bytes:
     """Returns JSON without white space, which is also how the server stores it."""
-    text = json.dumps(
-        value, separators=(",", ":"), allow_nan=False, ensure_ascii=False, default=_to_plain
-    )
     # Half a character has no UTF-8, but this escape is valid JSON.
-    return text.encode(errors="backslashreplace")
+    return _encoder(by_alias).encode(value).encode(errors="backslashreplace")
 
 
-def _to_plain(value: Any) -> object:
-    if hasattr(type(value), "model_dump"):
-        return value.model_dump(mode="json")
-    if dataclasses.is_dataclass(type(value)):
-        return dataclasses.asdict(value)
-    raise TypeError(f"JSON can't hold a {type(value).__name__}: convert it to a plain value first")
+@functools.cache
+def _encoder(by_alias: bool | None) -> json.JSONEncoder:
+    def to_plain(value: Any) -> object:
+        if is_model(value):
+            return dump_model(value, by_alias)
+        if dataclasses.is_dataclass(type(value)):
+            return {field.name: getattr(value, field.name) for field in dataclasses.fields(value)}
+        what = type(value).__name__
+        raise TypeError(f"JSON can't hold a {what}: convert it to a plain value first")
+
+    return json.JSONEncoder(
+        separators=(",", ":"), allow_nan=False, ensure_ascii=False, default=to_plain
+    )
+
+
+def is_record(value: object) -> bool:
+    """Whether a value is one message, even if Python can iterate over its fields."""
+    if isinstance(value, tuple):
+        return hasattr(value, "_fields")
+    # A model with its own `__iter__`, such as a page of an API client, yields items instead.
+    iterate = getattr(type(value), "__iter__", None)
+    return isinstance(value, Mapping) or getattr(iterate, "__module__", "").startswith("pydantic.")
 
 
 def from_bytes(content_type: str, body: bytes, end: str | None = None) -> Any:
@@ -50,13 +68,13 @@ def from_bytes(content_type: str, body: bytes, end: str | None = None) -> Any:
 class Message:
     """A value as it was when the program appended it. A text fits into any kind of stream."""
 
-    def __init__(self, value: object) -> None:
+    def __init__(self, value: object, by_alias: bool | None) -> None:
         self._json: bytes | None = None
         self._raw: str | bytes | None = None
         if isinstance(value, bytes | bytearray | memoryview):
             self._raw = bytes(value)
         else:
-            self._json = to_json(value)
+            self._json = to_json(value, by_alias)
             self._raw = value if isinstance(value, str) else None
         self.size = len(self._json or self._raw or b"")
         self.needs_json = self._raw is None
@@ -120,12 +138,17 @@ def milliseconds(duration: timedelta | None) -> int | None:
     return None if duration is None else math.ceil(round(to_seconds(duration) * 1000, 3))
 
 
-def to_time(time: datetime) -> str:
+def to_time(time: datetime, *, rounds_up: bool = False) -> str:
+    """The server counts milliseconds."""
     if not isinstance(time, datetime):
         raise TypeError(f"expected a datetime, not {time!r}")
     if time.utcoffset() is None:
         raise ValueError(f"{time} has no time zone: use datetime.now(UTC), or astimezone()")
-    return time.astimezone(UTC).isoformat(timespec="milliseconds").replace("+00:00", "Z")
+    # First to UTC: arithmetic drops `fold`, which marks the repeated hour at the end of DST.
+    time = time.astimezone(UTC)
+    with suppress(OverflowError):
+        time += timedelta(microseconds=999 * rounds_up)
+    return time.isoformat(timespec="milliseconds").replace("+00:00", "Z")
 
 
 def to_since(since: datetime | timedelta) -> str:
@@ -135,3 +158,16 @@ def to_since(since: datetime | timedelta) -> str:
 
 def to_offset(position: int) -> str:
     return f"{position:020}"
+
+
+def to_text(value: object) -> str:
+    """For a member of `class Kind(str, Enum)`, `str()` would return its name, not its value."""
+    return str.__str__(value) if isinstance(value, str) else str(value)
+
+
+def to_header(name: str, value: str | int) -> str:
+    """h11 would fail as if there was no server, and show the value, which can be a secret."""
+    text = value if type(value) is str else to_text(value)
+    if not (text.isascii() and text.isprintable()) or text != text.strip():
+        raise ValueError(f"{name} must be printable ASCII, without spaces around it")
+    return text

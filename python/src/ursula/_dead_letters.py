@@ -5,10 +5,11 @@ from dataclasses import dataclass
 from typing import Any, Literal
 
 from ._answers import Resolve
-from ._connection import Connection, json_of
+from ._connection import Connection
 from ._content import JSON_HEADERS, to_json
 from ._errors import DELETED, ignoring
 from ._lineage import event_id
+from ._responses import json_of
 
 
 @dataclass(frozen=True, kw_only=True)

@@ -7,11 +7,12 @@ import json
 from dataclasses import dataclass, field, replace
 from typing import Any
 
-from ._connection import Fields, offset_of
+from ._connection import Fields
 from ._content import to_offset
 from ._errors import UrsulaError, altered
 from ._lineage import Lineage, original_id
 from ._reader import RECOVERY_STEP, Reader, Snapshot, messages_in
+from ._responses import offset_of
 
 
 @dataclass(frozen=True, kw_only=True)

@@ -1,6 +1,5 @@
 """Calls a handler, and stops waiting for it when its time is up."""
 
-import asyncio
 import inspect
 from collections.abc import AsyncGenerator, Coroutine, Generator
 from contextvars import copy_context
@@ -8,6 +7,7 @@ from typing import Any
 
 from ._cancellation import Cancellation, current
 from ._connection import in_worker
+from ._tasks import spawn_quietly, wait_any
 
 END = 1.0
 """How many seconds a cancelled handler can take to end."""
@@ -21,8 +21,7 @@ class HandlerCall:
         context.run(current.set, job)
         # A handler can use other tokens, whose refusal has to count as a failure of its event.
         context.run(in_worker.set, False)
-        self._task = asyncio.create_task(call, context=context)
-        self._task.add_done_callback(lambda task: task.cancelled() or task.exception())
+        self._task = spawn_quietly(call, context)
 
     @property
     def has_finished(self) -> bool:
@@ -37,11 +36,11 @@ class HandlerCall:
     async def wait(self, timeout: float | None) -> None:
         """Raises the handler's error. Cancelling this cancels the handler."""
         try:
-            await asyncio.wait([self._task], timeout=timeout)
+            await wait_any([self._task], timeout)
         finally:
             # A handler that ignores this must not hold up the worker.
             if is_late := self._task.cancel():
-                await asyncio.wait([self._task], timeout=END)
+                await wait_any([self._task], END)
         if is_late:
             raise TimeoutError(f"the handler has not finished within {timeout} s")
         if self._task.cancelled():

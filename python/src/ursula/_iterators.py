@@ -3,14 +3,28 @@
 A generator function would be finished then, and the next wait would end as if the stream had.
 """
 
+import copy
+import time
 from collections import deque
 from collections.abc import AsyncGenerator, Awaitable, Callable, Generator, Iterable
-from typing import Any, Generic, TypeVar
+from datetime import timedelta
+from typing import Any, Generic, TypeAlias, TypeVar
 
-from ._bridge import Caller
+from ._caller import Caller
+from ._content import to_seconds
 from ._reader import Batch, Reader
+from ._tasks import Task, Timer, can_block, cancel_all, runtime, spawn_quietly, wait_any
 
 T = TypeVar("T")
+
+Fetch: TypeAlias = Task[tuple[Batch[Any] | None, Reader[Any]]]
+
+LINGER = 1.0
+"""How many seconds a reader's request continues after its wait has timed out or was cancelled.
+
+If each wait started over, short ones would never get a slow response, or fail over from a node
+that hangs.
+"""
 
 
 class ReadBuffer(Generic[T]):
@@ -21,11 +35,17 @@ class ReadBuffer(Generic[T]):
     """
 
     def __init__(
-        self, reader: Reader[Any], unpack: Callable[[Batch[Any]], Awaitable[Iterable[T]]]
+        self,
+        reader: Reader[Any],
+        unpack: Callable[[Batch[Any]], Awaitable[Iterable[T]]],
+        timeout: timedelta | None,
     ) -> None:
         self.items: deque[T] = deque()
         self._reader = reader
         self._unpack = unpack
+        self._timeout = None if timeout is None else to_seconds(timeout)
+        self._fetch: Fetch | None = None
+        self._expiry: Timer | None = None
         self._batch: Batch[Any] | None = None
         self._is_filling = False
         self._is_closed = False
@@ -34,14 +54,14 @@ class ReadBuffer(Generic[T]):
         """Waits until there are items. Returns False at the end."""
         if self._is_filling:
             raise RuntimeError("another task or thread is already waiting for this reader")
-        self._is_filling = True
+        deadline = None if self._timeout is None else time.monotonic() + self._timeout
         try:
+            self._is_filling = True
             while not self.items and not self._is_closed:
-                self._batch = self._batch or await self._reader.next()
+                self._batch = self._batch or await self._next(deadline)
                 if not self._batch:
                     break
-                self.items.extend(await self._unpack(self._batch))
-                self._batch = None
+                self.items, self._batch = deque(await self._unpack(self._batch)), None
         finally:
             self._is_filling = False
         return bool(self.items)
@@ -49,6 +69,51 @@ class ReadBuffer(Generic[T]):
     def close(self) -> None:
         self._is_closed = True
         self.items.clear()
+
+    async def abort(self) -> None:
+        """Ends a request for which nobody is waiting."""
+        if self._fetch and not self._is_filling and self._fetch.get_loop() is runtime():
+            await cancel_all([self._fetch])
+
+    async def _next(self, deadline: float | None) -> Batch[Any] | None:
+        if deadline is None and can_block():
+            return await self._reader.next()
+        while True:
+            fetch = self._resume()
+            try:
+                if not fetch.done():
+                    await wait_any([fetch], deadline and deadline - time.monotonic())
+            finally:
+                if not fetch.done():
+                    self._reader._connection.idle_reads.get().add(fetch)
+                    self._expiry = runtime().call_later(LINGER, fetch.cancel)
+            if not fetch.done():
+                raise TimeoutError(f"nothing has arrived within {self._timeout} s")
+            if fetch.cancelled():
+                continue
+            if fetch.exception():
+                self._fetch = None
+            (batch, self._reader), self._fetch = fetch.result(), None
+            return batch
+
+    def _resume(self) -> Fetch:
+        """Returns the request of the previous wait, or a new one."""
+        fetch, idle = self._fetch, self._reader._connection.idle_reads.get()
+        if self._expiry:
+            self._expiry.cancel()
+        if fetch and not fetch.done() and fetch.get_loop() is not runtime():
+            # It belongs to an earlier event loop, or to the parent process, and can't be awaited.
+            fetch = None
+        if not fetch or fetch.cancelled():
+            fetch = self._fetch = spawn_quietly(_advanced(copy.copy(self._reader)))
+            fetch.add_done_callback(idle.discard)
+        idle.discard(fetch)
+        return fetch
+
+
+async def _advanced(reader: Reader[T]) -> tuple[Batch[T] | None, Reader[T]]:
+    """Gets a copy of the reader, so that a task whose result nobody takes skips no batch."""
+    return await reader.next(), reader
 
 
 class AsyncReadIterator(AsyncGenerator[T, None]):
@@ -64,6 +129,7 @@ class AsyncReadIterator(AsyncGenerator[T, None]):
 
     async def athrow(self, error: Any, value: Any = None, traceback: Any = None, /) -> T:
         self._buffer.close()
+        await self._buffer.abort()
         raise value or error
 
 
@@ -75,9 +141,12 @@ class ReadIterator(Generator[T, None, None]):
         self._caller = caller
 
     def send(self, _: None, /) -> T:
-        if not self._buffer.items and not self._caller.wait_for(self._buffer.fill()):
+        if not self._buffer.items and not self._caller.run(self._buffer.fill()):
             raise StopIteration
-        return self._buffer.items.popleft()
+        # Python handles signals after each call, so Ctrl-C could lose the result of popleft().
+        item = self._buffer.items[0]
+        del self._buffer.items[0]
+        return item
 
     def throw(self, error: Any, value: Any = None, traceback: Any = None, /) -> T:
         self._buffer.close()

@@ -1,7 +1,7 @@
 """Passes the leased events of one stream to the handler, in order, and stores its results."""
 
-import asyncio
 import time
+from asyncio import CancelledError
 from collections.abc import Awaitable
 from dataclasses import replace
 
@@ -226,7 +226,7 @@ class Job:
             await call.wait(self._routine.timeout)
             is_of_handler = False
             return await self._complete(events, call.result)
-        except asyncio.CancelledError:
+        except CancelledError:
             # The next worker must not repeat its side effects.
             if call.has_finished:
                 await clean_up(self._complete(events, call.result), LAST_STORE)

@@ -7,11 +7,10 @@ from dataclasses import dataclass
 from datetime import datetime, timedelta
 from typing import Any, Generic, TypeVar
 
-import httpx
-
 from ._connection import Fields
 from ._content import from_bytes, is_json, milliseconds, to_time
 from ._errors import UrsulaError, altered
+from ._http import Response
 
 T = TypeVar("T")
 
@@ -47,11 +46,10 @@ def headers_for(when: datetime | timedelta, key: str | None) -> Fields:
         return {"stream-delay": f"{delay / 1000:.3f}", "stream-message-key": key}
     if not isinstance(when, datetime):
         raise TypeError(f"expected a timedelta or a datetime, not {when!r}")
-    time = to_time(when + timedelta(microseconds=-when.microsecond % 1000))
-    return {"stream-deliver-at": time, "stream-message-key": key}
+    return {"stream-deliver-at": to_time(when, rounds_up=True), "stream-message-key": key}
 
 
-def scheduled_in(response: httpx.Response) -> Scheduled:
+def scheduled_in(response: Response) -> Scheduled:
     # The server has had the message already.
     if response.status_code == 204:
         return Scheduled(id=None, deliver_at=None)

@@ -1,14 +1,15 @@
 """The right of one worker to process some events."""
 
-import asyncio
 import time
 from dataclasses import dataclass
 from typing import Any
 
-from ._connection import SILENCE, Connection, json_of
+from ._connection import SILENCE, Connection
 from ._content import JSON_HEADERS, to_json
 from ._errors import UrsulaError
 from ._lineage import Lineage
+from ._responses import json_of
+from ._tasks import Semaphore, sleep
 
 RETRY_MIN = 30.0
 """Even a short lease may still exist while the server doesn't respond, because it is busy."""
@@ -88,7 +89,7 @@ class Lease:
         self._wake_id = body["wake_id"]
         self._duration: float = body.get("lease_ttl_ms", 1000) / 1000
         self._extended = time.monotonic() if claimed is None else claimed
-        self._extending = asyncio.Lock()
+        self._extending = Semaphore(1)
         self._finished_calls = 0
 
     @property
@@ -137,7 +138,7 @@ class Lease:
             interval = min(interval, WEBHOOK_HEARTBEAT_MAX)
         while True:
             due = self._extended + interval
-            await asyncio.sleep(min(due - time.monotonic(), CHECKPOINT_INTERVAL / 2))
+            await sleep(min(due - time.monotonic(), CHECKPOINT_INTERVAL / 2))
             async with self._extending:
                 if self.needs_checkpoint or time.monotonic() >= self._extended + interval:
                     await self._extend()

@@ -1,7 +1,7 @@
 """Processes one lease: keeps it, runs its streams, and acknowledges what became of them."""
 
-import asyncio
 import dataclasses
+from asyncio import CancelledError
 from collections.abc import Iterator
 from contextlib import contextmanager
 
@@ -25,7 +25,7 @@ async def process(lease: Lease, routine: Routine) -> None:
     """
     try:
         await _run_and_acknowledge(lease, routine)
-    except asyncio.CancelledError:
+    except CancelledError:
         # Another worker can continue at once.
         seconds = LAST_CHECKPOINT if lease.offsets else RELEASE
         await clean_up(lease.acknowledge(done=True, failed=lease.failure), seconds)

@@ -1,23 +1,22 @@
 """Appends that are stored exactly once, in the order of the calls."""
 
-import asyncio
 import contextvars
 import secrets
-import time
+from asyncio import Future
 from collections import OrderedDict, deque
+from collections.abc import Iterable
 from dataclasses import dataclass, field
 
-import httpx
-
-from ._connection import Connection, Fields, offset_of
+from ._connection import Connection, Fields
 from ._content import JSON_TYPE, Message, Paths, is_json, json_array, to_offset
-from ._errors import GONE, UrsulaError, ignoring, truncated
+from ._errors import GONE, UnreachableError, UrsulaError, ignoring, truncated
+from ._http import Response
+from ._responses import offset_of
+from ._tasks import Task, can_block, new_future, reject, resolve, runtime, spawn
 
 MESSAGES_MAX = 512
 """How many messages a batch can have on a server with default settings."""
 BYTES_MAX = 1024 * 1024
-WRITES_PER_SECOND = 300
-"""For all writers together. A request takes over a millisecond of CPU time, however short it is."""
 STREAMS_MAX = 10_000
 FORGOTTEN = ("producer_epoch_start", "producer_gap")
 """The server doesn't know the producer any more, for example after a recovery."""
@@ -33,13 +32,13 @@ class Series:
     error: Exception | None = None
 
 
-@dataclass(frozen=True)
+@dataclass(slots=True)
 class Stored:
     offset: str
-    response: httpx.Response
+    response: Response
 
 
-@dataclass(eq=False)
+@dataclass(eq=False, slots=True)
 class Append:
     message: Message | None
     """None closes the stream."""
@@ -51,36 +50,24 @@ class Append:
     """Where to send it, if not to the stream itself."""
     series: Series | None = None
     context: contextvars.Context = field(default_factory=contextvars.copy_context)
-    result: asyncio.Future[Stored] = field(default_factory=asyncio.Future)
-
-
-class Pace:
-    """Has many writers send more messages at once, so that they don't fill the event loop."""
-
-    def __init__(self) -> None:
-        self._turn = asyncio.Lock()
-        self._next = 0.0
-
-    async def wait(self) -> None:
-        # A loop that is late doesn't catch up, which would make it later.
-        async with self._turn:
-            if (early := self._next - time.monotonic()) > 0:
-                await asyncio.sleep(early)
-            self._next = time.monotonic() + 1 / WRITES_PER_SECOND
+    result: Future[Stored] = field(default_factory=new_future)
 
 
 class Producer:
     """Sends the appends of a client to one stream. Those that wait share the next request."""
 
-    def __init__(self, connection: Connection, paths: Paths, pace: Pace) -> None:
+    def __init__(self, connection: Connection, paths: Paths) -> None:
         self._connection = connection
-        self._pace = pace
         self._paths = paths
         self._id = secrets.token_urlsafe(16)
         self._epoch = 0
         self._sequence = 0
         self._waiting: deque[Append] = deque()
-        self._task: asyncio.Task[None] | None = None
+        self._sending: list[Append] = []
+        self._task: Task[None] | None = None
+        self._is_due = False
+        self._needs_epoch = False
+        """Whether the server may have used up the sequence number."""
         self._last: Fields | None = None
         """Where the last append has ended."""
         self._is_sure = True
@@ -90,23 +77,65 @@ class Producer:
 
     @property
     def is_idle(self) -> bool:
-        return not self._task or self._task.done()
+        return not self._sending and not self._waiting
 
-    def add(self, append: Append) -> asyncio.Future[Stored]:
+    async def store(self, append: Append) -> Stored:
+        """Waits until an append is stored."""
+        if can_block() and self.is_idle:
+            try:
+                self._sending = [append]
+                await self._send(self._sending)
+            finally:
+                self._sending = []
+                self._continue()
+            return append.result.result()
+        try:
+            return await self.add(append)
+        except BaseException:
+            self.cancel([append.result])
+            raise
+
+    def add(self, append: Append) -> Future[Stored]:
+        """Has an append stored in the background."""
         self._waiting.append(append)
-        if self.is_idle:
-            self._task = asyncio.create_task(self._send_all())
+        self._continue()
         return append.result
 
-    async def _send_all(self) -> None:
-        while self._waiting:
-            if self._waiting[0].series:
-                await self._pace.wait()
-            appends = self._take()
+    def cancel(self, results: Iterable[Future[Stored]]) -> None:
+        """Gives up appends, and aborts their request unless others share it."""
+        for result in results:
+            result.cancel()
+        if self._task and self._sending and all(one.result.done() for one in self._sending):
+            self._task.cancel()
+
+    def _continue(self) -> None:
+        if self._waiting and not self._sending and not self._is_due:
+            # Appends that are made at the same moment share the request.
+            runtime().call_soon(self._start)
+            self._is_due = True
+
+    def _start(self) -> None:
+        self._is_due = False
+        while self._waiting and self._waiting[0].result.done():
+            self._waiting.popleft()
+        if self._waiting and not self._sending:
+            self._sending = self._take()
             # A function for the token sees the context variables of the caller.
-            request = asyncio.create_task(self._send(appends), context=appends[0].context)
-            _cancel_when_unwanted(request, appends)
-            await asyncio.wait([request])
+            self._task = spawn(self._send(self._sending), self._sending[0].context)
+            self._task.add_done_callback(self._on_sent)
+
+    def _on_sent(self, _: object) -> None:
+        for append in self._sending:
+            # The program has cancelled all tasks, for example. Later messages would leave a gap.
+            if not append.result.done():
+                _fail(
+                    [append],
+                    UnreachableError(
+                        "unreachable", "the request was cancelled", maybe_applied=True
+                    ),
+                )
+        self._sending, self._task = [], None
+        self._continue()
 
     def _take(self) -> list[Append]:
         appends = [first := self._waiting.popleft()]
@@ -137,22 +166,19 @@ class Producer:
                 await self._send(appends[: len(appends) // 2])
                 await self._send(appends[len(appends) // 2 :])
                 return
-            if series:
-                series.error = series.error or error
-            for append in appends:
-                if not append.result.done():
-                    append.result.set_exception(error)
+            _fail(appends, error)
         else:
             for append, stored in zip(appends, results, strict=True):
-                if not append.result.done():
-                    append.result.set_result(stored)
+                resolve(append.result, stored)
 
     async def _store(self, appends: list[Append]) -> list[Stored]:
         first = appends[0]
         if not first.message:
             # Without a producer, because the stream may already be closed.
             headers = {"stream-closed": "true", **_pin(first.series)}
-            response = await self._connection.send("POST", self._paths.flat, headers=headers)
+            response = await self._connection.send(
+                "POST", self._paths.flat, headers=headers, collect=True
+            )
             return [Stored(offset_of(response), response)]
         if first.content_type:
             return await self._store_as(first.content_type, appends)
@@ -166,7 +192,7 @@ class Producer:
         self.content_type = JSON_TYPE
         # If the token can only append, or the stream doesn't exist, the append explains that.
         with ignoring("forbidden", "unauthorized", "stream_not_found", "stream_gone"):
-            head = await self._connection.send("HEAD", self._paths.flat)
+            head = await self._connection.send("HEAD", self._paths.flat, collect=True)
             self.content_type = head.headers.get("content-type", JSON_TYPE)
         return await self._store_as(self.content_type or JSON_TYPE, appends)
 
@@ -179,7 +205,7 @@ class Producer:
         elif len(bodies) > 1:
             path, body = self._paths.batch, b"".join(len(one).to_bytes(4) + one for one in bodies)
         headers = {"content-type": content_type, **first.headers, **_pin(first.series)}
-        response = await self._post(path, headers, body)
+        response = await self._post(path, headers, body, first.series is not None)
         self.content_type = content_type
         if first.series:
             first.series.incarnation = response.headers.get("stream-incarnation")
@@ -193,40 +219,46 @@ class Producer:
                 end -= len(one) + is_json(content_type)
         return results[::-1]
 
-    async def _post(self, path: str, headers: Fields, body: bytes) -> httpx.Response:
+    async def _post(self, path: str, headers: Fields, body: bytes, is_of_writer: bool) -> Response:
+        if self._needs_epoch:
+            self._begin_epoch()
         await self._confirm_last()
         numbers: Fields = {
             "producer-id": self._id,
             "producer-epoch": self._epoch,
             "producer-seq": self._sequence,
         }
+        # Set in advance, because a signal can interrupt the blocking client at any line.
+        self._needs_epoch = True
         try:
             response = await self._connection.send(
-                "POST", path, headers={**headers, **numbers}, body=body
+                "POST",
+                path,
+                headers={**headers, **numbers},
+                body=body,
+                collect=True,
+                is_of_writer=is_of_writer,
             )
         except UrsulaError as error:
             if error.code in PROOFS:
                 error.maybe_applied = False
             is_forgotten = error.code in FORGOTTEN and self._sequence > 0
-            if is_forgotten or error.maybe_applied:
-                self._begin_epoch()
+            self._needs_epoch = is_forgotten or error.maybe_applied
             if not is_forgotten or error.maybe_applied:
                 raise
-        except BaseException:
-            self._begin_epoch()
-            raise
         else:
             self._sequence += 1
+            self._needs_epoch = False
             incarnation = response.headers.get("stream-incarnation")
             self._last = {"offset": offset_of(response), "incarnation": incarnation}
             return response
-        return await self._post(path, headers, body)
+        return await self._post(path, headers, body, is_of_writer)
 
     def _begin_epoch(self) -> None:
         """The next append must not look like a repetition of this one, or be overtaken by it."""
         self._epoch += 1
         self._sequence = 0
-        self._is_sure = False
+        self._is_sure = self._needs_epoch = False
 
     async def _confirm_last(self) -> None:
         if self._is_sure or not self._last:
@@ -247,18 +279,24 @@ class Producers:
 
     def __init__(self, connection: Connection) -> None:
         self._connection = connection
-        self._pace = Pace()
-        self._known: OrderedDict[Paths, Producer] = OrderedDict()
+        self._known: OrderedDict[str, Producer] = OrderedDict()
 
     def of(self, paths: Paths) -> Producer:
-        if paths not in self._known:
+        if paths.flat not in self._known:
             if len(self._known) >= STREAMS_MAX:
                 unused = next((key for key, one in self._known.items() if one.is_idle), None)
                 if unused:
                     del self._known[unused]
-            self._known[paths] = Producer(self._connection, paths, self._pace)
-        self._known.move_to_end(paths)
-        return self._known[paths]
+            self._known[paths.flat] = Producer(self._connection, paths)
+        self._known.move_to_end(paths.flat)
+        return self._known[paths.flat]
+
+
+def _fail(appends: list[Append], error: Exception) -> None:
+    for append in appends:
+        if append.series:
+            append.series.error = append.series.error or error
+        reject(append.result, error)
 
 
 def _pin(series: Series | None) -> Fields:
@@ -277,16 +315,3 @@ def _concerns_message(error: Exception) -> bool:
     if isinstance(error, UrsulaError):
         return error.status in (400, 413) and not error.maybe_applied
     return isinstance(error, TypeError | UnicodeError)
-
-
-def _cancel_when_unwanted(request: asyncio.Task[None], appends: list[Append]) -> None:
-    wanted = len(appends)
-
-    def leave(result: asyncio.Future[Stored]) -> None:
-        nonlocal wanted
-        wanted -= result.cancelled()
-        if not wanted:
-            request.cancel()
-
-    for append in appends:
-        append.result.add_done_callback(leave)

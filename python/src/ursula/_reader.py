@@ -7,11 +7,11 @@ from dataclasses import dataclass, field
 from datetime import datetime
 from typing import Any, Generic, TypeVar
 
-import httpx
-
-from ._connection import Connection, Fields, offset_of
+from ._connection import Connection, Fields
 from ._content import Paths, from_bytes, is_json, to_segment
 from ._errors import UrsulaError, altered, ignoring, malformed, replaced, truncated
+from ._http import Response
+from ._responses import offset_of
 from ._tasks import notify
 
 T = TypeVar("T")
@@ -76,6 +76,19 @@ class Page(Generic[T]):
     incarnation: str | None
 
 
+@dataclass
+class WaitReports:
+    """Calls `on_wait` when the reason to wait changes. All copies of a reader share this."""
+
+    on_wait: Callable[[UrsulaError | None], object] | None
+    code: str | None = None
+
+    async def report(self, reason: UrsulaError | None) -> None:
+        previous, self.code = self.code, reason.code if reason else None
+        if self.on_wait and self.code != previous:
+            await notify(self.on_wait, reason)
+
+
 class Reader(Generic[T]):
     """A position in one incarnation of a stream. It holds no connection between two batches."""
 
@@ -98,8 +111,7 @@ class Reader(Generic[T]):
         self._incarnation = incarnation
         self._live = live
         self._max_bytes = max_bytes
-        self._on_wait = on_wait
-        self._wait_code: str | None = None
+        self._waits = WaitReports(on_wait)
         self._cursor: str | None = None
         self._idle = 0
         self._is_connected = False
@@ -112,7 +124,7 @@ class Reader(Generic[T]):
             batch = await self._fetch()
             is_news = batch.messages or batch.snapshot or batch.truncated_offset or batch.closed
             has_caught_up = batch.up_to_date and not self._is_up_to_date
-            self._offset = batch.offset
+            self._offset, self._since = batch.offset, None
             self._is_up_to_date = batch.up_to_date
             self._is_over = batch.closed or (batch.up_to_date and not self._live)
             if is_news or batch.skipped or has_caught_up:
@@ -163,7 +175,6 @@ class Reader(Generic[T]):
                 continue
             if offset.isdigit() and int(beginning.offset) <= int(offset):
                 break
-            self._since = None
             return self._batch_of(beginning)
         raise altered()
 
@@ -190,7 +201,7 @@ class Reader(Generic[T]):
         if self._is_up_to_date:
             query = {**query, "live": "long-poll", "cursor": self._cursor}
         began = time.monotonic()
-        wait = PROBE if self._wait_code or skipped else POLL
+        wait = PROBE if self._waits.code or skipped else POLL
         response = await self._get(self._paths.flat, query, wait=wait * self._is_up_to_date)
         headers, end = response.headers, offset_of(response)
         if self._since and "stream-first-offset" not in headers:
@@ -203,7 +214,7 @@ class Reader(Generic[T]):
         self._idle = self._idle + 1 if is_idle and not closed else 0
         if self._idle >= IDLE_MAX:
             raise altered("Stream-Cursor or Stream-Closed" if up_to_date else "Stream-Up-To-Date")
-        self._since, self._cursor = None, cursor
+        self._cursor = cursor
         return Batch(
             messages=messages,
             offset=end,
@@ -222,7 +233,7 @@ class Reader(Generic[T]):
         *,
         method: str = "GET",
         wait: float = 0,
-    ) -> httpx.Response:
+    ) -> Response:
         response = await self._connection.send(
             method,
             path,
@@ -230,9 +241,9 @@ class Reader(Generic[T]):
             headers=headers,
             wait=wait,
             retry_for=math.inf if self._is_connected else None,
-            on_wait=self._report_wait,
+            on_wait=self._waits.report,
         )
-        await self._report_wait(None)
+        await self._waits.report(None)
         incarnation = response.headers.get("stream-incarnation", self._incarnation)
         if self._incarnation not in (None, incarnation):
             raise replaced()
@@ -240,12 +251,7 @@ class Reader(Generic[T]):
         self._is_connected = True
         return response
 
-    async def _report_wait(self, reason: UrsulaError | None) -> None:
-        previous, self._wait_code = self._wait_code, reason.code if reason else None
-        if self._on_wait and self._wait_code != previous:
-            await notify(self._on_wait, reason)
-
-    def _snapshot_in(self, response: httpx.Response) -> Snapshot:
+    def _snapshot_in(self, response: Response) -> Snapshot:
         offset = offset_of(response)
         # A state can be empty, but then the server says so.
         is_empty = response.status_code == 204 or response.headers.get("content-length") == "0"
@@ -271,14 +277,14 @@ def check_complete(batch: Batch[Any], *, takes_snapshots: bool) -> None:
         raise UrsulaError("snapshot_ignored", message)
 
 
-def _type_of(response: httpx.Response) -> str:
+def _type_of(response: Response) -> str:
     content_type: str = response.headers.get("content-type", "")
     if response.content and not content_type:
         raise altered("Content-Type")
     return content_type
 
 
-def messages_in(response: httpx.Response, start: str) -> list[Any]:
+def messages_in(response: Response, start: str) -> list[Any]:
     """Returns the messages of a read from `start`, if they are all that its offsets promise."""
     content_type, body = _type_of(response), response.content
     if not is_json(content_type) or response.status_code == 204:
@@ -296,7 +302,7 @@ def messages_in(response: httpx.Response, start: str) -> list[Any]:
     return messages
 
 
-def _check_size(response: httpx.Response, start: str, size: int, *, is_exact: bool = True) -> None:
+def _check_size(response: Response, start: str, size: int, *, is_exact: bool = True) -> None:
     if start == "-1":
         start = response.headers.get("stream-first-offset", "0")
     # After a recovery has lost `start`, the messages begin somewhere else.
@@ -309,7 +315,7 @@ def _check_size(response: httpx.Response, start: str, size: int, *, is_exact: bo
         raise malformed()
 
 
-def _parts_of(response: httpx.Response) -> list[tuple[dict[str, str], bytes]]:
+def _parts_of(response: Response) -> list[tuple[dict[str, str], bytes]]:
     """Splits `multipart/mixed`. The parser of `email` would change line breaks in the data."""
     boundary = response.headers.get("content-type", "").partition("boundary=")[2].strip('"')
     _, *parts = (b"\r\n" + response.content).split(f"\r\n--{boundary}".encode())

@@ -6,10 +6,8 @@ from dataclasses import dataclass
 from datetime import datetime, timedelta
 from typing import Any, Generic, TypedDict, TypeVar, Unpack
 
-import httpx
-
 from ._cancellation import deleting
-from ._connection import Connection, Fields, json_of, offset_of
+from ._connection import Connection, Fields
 from ._content import (
     BYTES_TYPE,
     JSON_TYPE,
@@ -22,11 +20,13 @@ from ._content import (
     whole_seconds,
 )
 from ._errors import UrsulaError, altered, closed, ignoring
+from ._http import Response
 from ._iterators import AsyncReadIterator, ReadBuffer
 from ._later import Scheduled, Waiting, explained, headers_for, scheduled_in, waiting_in
 from ._producer import Append, Producer, Producers, Series
 from ._reader import Batch, Page, Reader, Snapshot, check_complete
-from ._tasks import PerLoop, notify
+from ._responses import json_of, offset_of
+from ._tasks import PerRuntime, notify
 from ._writer import AsyncWriter, running
 
 T = TypeVar("T")
@@ -58,6 +58,8 @@ class ReadOptions(TypedDict, total=False):
     """Whether to wait for new messages until the stream is closed, which is the default."""
     max_bytes: int | None
     """The size of a batch with more than one message, by default 4 MiB."""
+    timeout: timedelta | None
+    """Raise `TimeoutError` after waiting this long for the next item. You can then wait again."""
     on_wait: Callable[[UrsulaError | None], object] | None
     """Called with the reason when the reader has to wait, and with None when it continues."""
 
@@ -85,9 +87,10 @@ class AsyncStream(Generic[T]):
     def __init__(
         self,
         connection: Connection,
-        producers: PerLoop[Producers],
+        producers: PerRuntime[Producers],
         name: str,
         content_type: str | None,
+        by_alias: bool | None = None,
     ) -> None:
         self.name = name
         self._connection = connection
@@ -95,6 +98,7 @@ class AsyncStream(Generic[T]):
         self._paths = Paths.of(name)
         self._later = f"{self._paths.bucketed}/later"
         self.content_type = content_type
+        self.by_alias = by_alias
 
     def __repr__(self) -> str:
         return f"AsyncStream({self.name!r})"
@@ -151,8 +155,8 @@ class AsyncStream(Generic[T]):
         """
         conditions = {"if-match": if_match, "stream-seq": seq}
         headers = {name: value for name, value in conditions.items() if value is not None}
-        append = Append(Message(message), self.content_type, headers)
-        return (await self._producer().add(append)).offset
+        append = Append(Message(message, self.by_alias), self.content_type, headers)
+        return (await self._producer().store(append)).offset
 
     async def extend(self, source: AsyncIterable[T] | Iterable[T]) -> str:
         """Appends the messages of a source as they come, and returns the offset after them.
@@ -172,22 +176,31 @@ class AsyncStream(Generic[T]):
         head = None
         # A token that can only append.
         with ignoring("forbidden"):
-            head = await self._connection.send("HEAD", self._paths.flat)
+            head = await self._connection.send("HEAD", self._paths.flat, collect=True)
         async with self._writer_after(head) as writer:
             yield writer
 
     async def schedule(
-        self, message: T, when: datetime | timedelta, *, key: str | None = None
+        self,
+        message: T,
+        when: datetime | timedelta,
+        *,
+        key: str | None = None,
+        if_match: str | None = None,
+        seq: str | None = None,
     ) -> Scheduled:
         """Stores a message now, which appears exactly once at a time, or after a delay.
 
         Args:
             key: Replaces the waiting message with this key. Up to 256 printable ASCII characters.
+            if_match: As for `append()`. It is checked now, not when the message appears.
+            seq: As for `append()`, and also checked now.
         """
+        headers = {**headers_for(when, key), "if-match": if_match, "stream-seq": seq}
         # At the path of the stream, an older server would ignore the time.
-        append = Append(Message(message), self.content_type, headers_for(when, key), self._later)
+        append = Append(Message(message, self.by_alias), self.content_type, headers, self._later)
         with explained():
-            return scheduled_in((await self._producer().add(append)).response)
+            return scheduled_in((await self._producer().store(append)).response)
 
     async def cancel(self, key: str | None = None, *, id: str | None = None) -> bool:
         """Cancels a waiting message. Returns False if there is none, as after it has appeared."""
@@ -217,7 +230,7 @@ class AsyncStream(Generic[T]):
 
         Its readers end, and its writers are stopped. It may already be closed.
         """
-        return (await self._producer().add(Append(None))).offset
+        return (await self._producer().store(Append(None))).offset
 
     async def delete(self) -> bool:
         """Deletes the stream. Returns False if it doesn't exist."""
@@ -231,7 +244,7 @@ class AsyncStream(Generic[T]):
     ) -> AsyncIterator[T]:
         """Yields each message once, and waits for new ones. It outlasts any outage once connected.
 
-        After a cancelled wait, as by `asyncio.timeout()`, the iterator continues where it was.
+        After a `timeout` or a cancelled wait, the iterator continues where it was.
 
         Args:
             on_snapshot: Called with the state if a snapshot has replaced the next messages.
@@ -280,7 +293,7 @@ class AsyncStream(Generic[T]):
                 "PUT",
                 f"{self._paths.bucketed}/snapshot/{to_segment(offset)}",
                 headers={"content-type": content_type, "stream-incarnation": incarnation},
-                body=Message(state).encode(content_type),
+                body=Message(state, self.by_alias).encode(content_type),
             )
             return True
         return False
@@ -295,14 +308,7 @@ class AsyncStream(Generic[T]):
             snapshot_every: Store the state after this many bytes of messages, by default 1 MiB.
             trim: Publish the state as a snapshot, which deletes the messages before it.
         """
-        response = await self._connection.send(
-            "PUT",
-            f"{self._paths.bucketed}/fold",
-            query={"snapshot_every": snapshot_every, "trim": "true" if trim else None},
-            headers={"content-type": JSON_TYPE if isinstance(fold, str) else "application/wasm"},
-            body=to_json({"builtin": fold}) if isinstance(fold, str) else fold,
-        )
-        return response.status_code == 201
+        return await put_fold(self._connection, self._paths.bucketed, fold, snapshot_every, trim)
 
     async def state(self) -> Snapshot:
         """Returns the state of the stream's fold, with all messages that were stored before."""
@@ -320,13 +326,13 @@ class AsyncStream(Generic[T]):
                 await notify(on_snapshot, batch.snapshot.state)
             return batch.messages
 
-        return ReadBuffer(self._reader(options), unpack)
+        return ReadBuffer(self._reader(options), unpack, options.get("timeout"))
 
     def _batch_buffer(self, options: ReadOptions) -> ReadBuffer[Batch[T]]:
         async def whole(batch: Batch[T]) -> list[Batch[T]]:
             return [batch]
 
-        return ReadBuffer(self._reader(options), whole)
+        return ReadBuffer(self._reader(options), whole, options.get("timeout"))
 
     def _reader(self, options: ReadOptions) -> Reader[T]:
         check_names(options, ReadOptions)
@@ -344,24 +350,42 @@ class AsyncStream(Generic[T]):
             on_wait=options.get("on_wait"),
         )
 
-    async def _put(self, settings: StreamSettings, own: Fields) -> httpx.Response:
+    async def _put(self, settings: StreamSettings, own: Fields) -> Response:
         headers = {"content-type": self.content_type or JSON_TYPE, **_headers_for(settings), **own}
-        response = await self._connection.send("PUT", self._paths.flat, headers=headers)
+        response = await self._connection.send(
+            "PUT", self._paths.flat, headers=headers, collect=True
+        )
         self._producer().content_type = response.headers.get("content-type")
         return response
 
     def _writer_after(
-        self, response: httpx.Response | None
+        self, response: Response | None
     ) -> AbstractAsyncContextManager[AsyncWriter[T]]:
         """Returns a writer for the incarnation that a response describes."""
-        headers = response.headers if response else httpx.Headers()
+        headers = response.headers if response else {}
         content_type = headers.get("content-type") or self.content_type or JSON_TYPE
         series = Series(headers.get("stream-incarnation"))
         if "stream-closed" in headers:
             series.error = closed()
         offset = headers.get("stream-next-offset", "-1")
-        writer: AsyncWriter[T] = AsyncWriter(self._producer, content_type, series, offset)
+        writer: AsyncWriter[T] = AsyncWriter(
+            self._producer, content_type, series, offset, self.by_alias
+        )
         return running(writer, self._connection, self._paths)
+
+
+async def put_fold(
+    connection: Connection, path: str, fold: str | bytes, snapshot_every: int | None, trim: bool
+) -> bool:
+    """Sets the fold of a stream, or of all streams of a bucket."""
+    response = await connection.send(
+        "PUT",
+        f"{path}/fold",
+        query={"snapshot_every": snapshot_every, "trim": "true" if trim else None},
+        headers={"content-type": JSON_TYPE if isinstance(fold, str) else "application/wasm"},
+        body=to_json({"builtin": fold}) if isinstance(fold, str) else fold,
+    )
+    return response.status_code == 201
 
 
 def check_names(options: Iterable[str], known: type) -> None:
@@ -383,7 +407,7 @@ def _headers_for(settings: StreamSettings) -> Fields:
     }
 
 
-def _info_in(response: httpx.Response) -> StreamInfo:
+def _info_in(response: Response) -> StreamInfo:
     headers = response.headers
 
     def parsed(name: str, parse: Callable[[str], T]) -> T | None:

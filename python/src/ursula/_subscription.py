@@ -1,6 +1,5 @@
 """A subscription, for asyncio."""
 
-import asyncio
 import os
 import socket
 from collections.abc import AsyncIterator, Sequence
@@ -8,13 +7,12 @@ from dataclasses import dataclass
 from datetime import datetime, timedelta
 from typing import Any, Literal, TypedDict, TypeVar, Unpack
 
-import httpx
-
 from ._answers import Resolve
-from ._connection import Connection, json_of
+from ._connection import Connection
 from ._content import JSON_HEADERS, milliseconds, to_json, to_seconds, to_segment, to_since
 from ._dead_letters import DeadLetters, FailedEvent, Retried
 from ._errors import UrsulaError, ignoring
+from ._http import Response
 from ._processor import (
     AsyncEventHandler,
     AsyncHandler,
@@ -23,11 +21,13 @@ from ._processor import (
     OnSnapshot,
     Processor,
 )
+from ._responses import json_of
 from ._routine import ProcessOptions, routine_of
 from ._stream import check_names
+from ._tasks import Flag
 from ._wake_stream import create_wake_stream, is_picked, pick_wake_stream
 from ._watch import read_settings
-from ._worker import Worker
+from ._worker import Stop, Worker
 
 T = TypeVar("T")
 
@@ -196,7 +196,7 @@ class AsyncSubscription:
         handler: AsyncEventHandler[T],
         *,
         on_snapshot: OnSnapshot | None = None,
-        stop: asyncio.Event | None = None,
+        stop: Stop | None = None,
         grace: timedelta = GRACE,
         name: str | None = None,
         **options: Unpack[ProcessOptions],
@@ -210,7 +210,8 @@ class AsyncSubscription:
         Args:
             on_snapshot: Called with the state and the name of the stream if a snapshot has replaced
                 unprocessed events. Without it, `events_lost` is logged.
-            stop: Set this to begin nothing new, and return when running handlers have ended.
+            stop: An `asyncio.Event`. Set it to begin nothing new, and return when running handlers
+                have ended.
             grace: How long they can take then, before they are cancelled.
             name: What operators see of this worker, by default its host and process.
         """
@@ -221,7 +222,7 @@ class AsyncSubscription:
         handler: AsyncHandler[T],
         *,
         batch_size: int | None = None,
-        stop: asyncio.Event | None = None,
+        stop: Stop | None = None,
         grace: timedelta = GRACE,
         name: str | None = None,
         **options: Unpack[ProcessOptions],
@@ -237,14 +238,14 @@ class AsyncSubscription:
     async def _run(
         self,
         processor: Processor,
-        stop: asyncio.Event | None,
+        stop: Stop | None,
         grace: timedelta,
         name: str | None,
         options: ProcessOptions,
     ) -> None:
         routine = routine_of(processor, options, self._resolve)
         name = name or f"{socket.gethostname()}:{os.getpid()}"
-        worker = Worker(self._connection, self._path, name, routine, stop or asyncio.Event())
+        worker = Worker(self._connection, self._path, name, routine, stop or Flag())
         await worker.run(to_seconds(grace))
 
     async def _prepare(self, options: SubscribeOptions) -> dict[str, object]:
@@ -284,7 +285,7 @@ class AsyncSubscription:
         given = {name: value for name, value in fields.items() if value is not None}
         return (await self._send("PUT", given)).status_code == 201
 
-    async def _send(self, method: str, fields: object, path: str = "") -> httpx.Response:
+    async def _send(self, method: str, fields: object, path: str = "") -> Response:
         return await self._connection.send(
             method, self._path + path, headers=JSON_HEADERS, body=to_json(fields)
         )

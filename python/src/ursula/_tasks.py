@@ -1,33 +1,163 @@
-"""What asyncio lacks."""
+"""Concurrency for the client's logic, on asyncio's event loop or the blocking client's scheduler.
+
+The logic uses these functions instead of asyncio's, which need a running event loop.
+"""
 
 import asyncio
 import inspect
-from collections.abc import Callable, Coroutine
+import threading
+from asyncio import CancelledError, Future
+from collections import deque
+from collections.abc import Callable, Collection, Coroutine
 from contextlib import suppress
-from typing import Any, Generic, TypeVar
+from contextvars import Context
+from typing import Any, Generic, TypeAlias, TypeVar
+
+from ._scheduler import ScheduledTask, Scheduler, holders
+from ._scheduler import Timer as ScheduledTimer
 
 T = TypeVar("T")
 
+Runtime: TypeAlias = asyncio.AbstractEventLoop | Scheduler
+Task: TypeAlias = asyncio.Task[T] | ScheduledTask[T]
+Timer: TypeAlias = asyncio.TimerHandle | ScheduledTimer
 
-class PerLoop(Generic[T]):
-    """A value for each event loop.
 
-    Connections and tasks only work in the loop that has made them, but a program can use one client
-    in several calls of `asyncio.run()`, or in the processes that it forks.
+def runtime() -> Runtime:
+    """Returns what runs the current coroutine."""
+    return holders.get(threading.get_ident()) or asyncio.get_running_loop()
+
+
+def can_block() -> bool:
+    """Whether this runs in the thread of a blocking call, where I/O needs no other thread."""
+    scheduler = holders.get(threading.get_ident())
+    return scheduler is not None and scheduler.is_in_caller
+
+
+class PerRuntime(Generic[T]):
+    """A value for each runtime.
+
+    Connections and tasks only work where they were created, but a program can use one client in
+    several calls of `asyncio.run()`, or in the processes that it forks.
     """
 
     def __init__(self, create: Callable[[], T]) -> None:
         self._create = create
-        self._values: dict[asyncio.AbstractEventLoop, T] = {}
+        self._values: dict[Runtime, T] = {}
 
     def get(self) -> T:
-        loop = asyncio.get_running_loop()
-        if loop not in self._values:
+        current = runtime()
+        if current not in self._values:
             for other in list(self._values):
                 if other.is_closed():
                     self._values.pop(other, None)
-            self._values[loop] = self._create()
-        return self._values[loop]
+            self._values[current] = self._create()
+        return self._values[current]
+
+
+def new_future() -> Future[Any]:
+    return runtime().create_future()
+
+
+def resolve(future: Future[T], value: T) -> None:
+    """Sets a result, unless the future has one or was cancelled."""
+    if not future.done():
+        future.set_result(value)
+
+
+def reject(future: Future[Any], error: BaseException) -> None:
+    """Like `resolve()`. The error isn't logged if the future's waiter is cancelled meanwhile."""
+    if not future.done():
+        future.set_exception(error)
+        future.exception()
+
+
+def spawn(coroutine: Coroutine[Any, Any, T], context: Context | None = None) -> Task[T]:
+    return runtime().create_task(coroutine, context=context)
+
+
+def spawn_quietly(coroutine: Coroutine[Any, Any, T], context: Context | None = None) -> Task[T]:
+    """Starts a task whose error isn't logged if nobody asks for its result."""
+    task = spawn(coroutine, context)
+    task.add_done_callback(lambda _: task.cancelled() or task.exception())
+    return task
+
+
+async def wait_any(futures: Collection[Future[Any]], timeout: float | None = None) -> None:
+    """Waits until one is done, or for a time. Neither that nor a cancellation affects them."""
+    woken = new_future()
+
+    def wake(_: object = None) -> None:
+        resolve(woken, None)
+
+    timer = None if timeout is None else runtime().call_later(timeout, wake)
+    for future in futures:
+        future.add_done_callback(wake)
+    try:
+        await woken
+    finally:
+        if timer:
+            timer.cancel()
+        for future in futures:
+            future.remove_done_callback(wake)
+
+
+async def sleep(seconds: float) -> None:
+    await wait_any((), seconds)
+
+
+class Flag:
+    """Like `asyncio.Event`."""
+
+    def __init__(self) -> None:
+        self._set = new_future()
+
+    def is_set(self) -> bool:
+        return self._set.done()
+
+    def set(self) -> None:
+        resolve(self._set, None)
+
+    def clear(self) -> None:
+        if self.is_set():
+            self._set = new_future()
+
+    async def wait(self) -> None:
+        if not self.is_set():
+            await wait_any([self._set])
+
+
+class Semaphore:
+    """Like `asyncio.Semaphore`."""
+
+    def __init__(self, count: int) -> None:
+        self._free = count
+        self._turns: deque[Future[None]] = deque()
+
+    async def acquire(self) -> None:
+        if self._free:
+            self._free -= 1
+            return
+        self._turns.append(turn := new_future())
+        try:
+            await turn
+        except CancelledError:
+            if not turn.cancelled():
+                self.release()
+            raise
+
+    def release(self) -> None:
+        while self._turns:
+            if not (turn := self._turns.popleft()).done():
+                turn.set_result(None)
+                return
+        self._free += 1
+
+    async def __aenter__(self) -> None:
+        await self.acquire()
+
+    async def __aexit__(self, *_: object) -> None:
+        self.release()
 
 
 async def notify(callback: Callable[[T], object], value: T) -> None:
@@ -36,28 +166,41 @@ async def notify(callback: Callable[[T], object], value: T) -> None:
         await result
 
 
+async def cancel_all(tasks: Collection[Future[Any]]) -> None:
+    """Cancels tasks and waits for their end, even if this is cancelled meanwhile."""
+    cancellation = None
+    for task in [task for task in tasks if task.cancel()]:
+        while not task.done():
+            try:
+                await wait_any([task])
+            except CancelledError as error:
+                cancellation = error
+    if cancellation:
+        raise cancellation
+
+
 async def together(*coroutines: Coroutine[Any, Any, object]) -> None:
     """Runs all to their end. The first error cancels the others, and is raised as it is."""
+    tasks = [spawn_quietly(coroutine) for coroutine in coroutines]
     try:
-        async with asyncio.TaskGroup() as group:
-            for coroutine in coroutines:
-                group.create_task(coroutine)
-        return
-    except BaseExceptionGroup as errors:
-        first = errors.exceptions[0]
-    raise first
+        while tasks:
+            await wait_any(tasks)
+            for task in [task for task in tasks if task.done()]:
+                tasks.remove(task)
+                task.result()
+    finally:
+        await cancel_all(tasks)
 
 
 async def race(*coroutines: Coroutine[Any, Any, object]) -> None:
     """Runs all until one of them ends or fails, and cancels the others."""
-    tasks = [asyncio.create_task(coroutine) for coroutine in coroutines]
+    tasks = [spawn_quietly(coroutine) for coroutine in coroutines]
     try:
-        done, _ = await asyncio.wait(tasks, return_when=asyncio.FIRST_COMPLETED)
+        await wait_any(tasks)
+        first = next(task for task in tasks if task.done())
     finally:
-        for task in tasks:
-            task.cancel()
-        await asyncio.gather(*tasks, return_exceptions=True)
-    next(task for task in tasks if task in done).result()
+        await cancel_all(tasks)
+    first.result()
 
 
 async def clean_up(coroutine: Coroutine[Any, Any, object], seconds: float) -> None:
@@ -66,11 +209,9 @@ async def clean_up(coroutine: Coroutine[Any, Any, object], seconds: float) -> No
     Further cancellations don't interrupt it: when `asyncio.run()` ends, it cancels all tasks, and
     then each task cancels its children again.
     """
-    task = asyncio.create_task(coroutine)
-    timer = asyncio.get_running_loop().call_later(seconds, task.cancel)
+    task = spawn_quietly(coroutine)
+    timer = runtime().call_later(seconds, task.cancel)
     while not task.done():
-        with suppress(asyncio.CancelledError):
-            await asyncio.wait([task])
+        with suppress(CancelledError):
+            await wait_any([task])
     timer.cancel()
-    if not task.cancelled():
-        task.exception()  # so that asyncio doesn't log it

@@ -1,14 +1,23 @@
 """Gets tokens from a program's function, which can fail or hang."""
 
-import asyncio
 import inspect
 from collections.abc import Awaitable, Callable
 from typing import TypeAlias
+
+from ._content import to_header
+from ._tasks import Task, runtime, spawn_quietly, wait_any
 
 AsyncToken: TypeAlias = str | Callable[[], str | Awaitable[str]]
 
 CALL_MAX = 120.0
 """After so many seconds, a call of the function is cancelled."""
+
+
+class NoTokenError(Exception):
+    """The function has failed, or has no result in time."""
+
+    def __init__(self, cause: Exception) -> None:
+        self.cause = cause
 
 
 class TokenCalls:
@@ -20,9 +29,17 @@ class TokenCalls:
 
     def __init__(self, token: AsyncToken) -> None:
         self._token = token
-        self._calls: set[asyncio.Task[str]] = set()
+        self._calls: set[Task[str]] = set()
 
-    async def get(self, timeout: float) -> str:
+    async def header(self, timeout: float) -> str:
+        """Returns the value of `Authorization`. Raises `NoTokenError`."""
+        token = await self._get(timeout)
+        try:
+            return f"Bearer {to_header('the token', token.strip())}"
+        except (AttributeError, ValueError) as cause:
+            raise NoTokenError(cause) from None
+
+    async def _get(self, timeout: float) -> str:
         """Calls the function. A late result of an earlier call counts, too."""
         # The result of a slow function may have come during the pause between two attempts.
         late = [call for call in self._calls if call.done()]
@@ -30,17 +47,26 @@ class TokenCalls:
         for call in late:
             if not call.cancelled() and not call.exception():
                 return call.result()
-        token = self._token() if callable(self._token) else self._token
-        if not inspect.isawaitable(token):
+        try:
+            token = self._token() if callable(self._token) else self._token
+        except Exception as cause:
+            raise NoTokenError(cause) from None
+        if isinstance(token, str) or not inspect.isawaitable(token):
             return token
-        call = asyncio.create_task(asyncio.wait_for(token, CALL_MAX))
-        # Keeps asyncio from logging the error of a call that nobody waits for any more.
-        call.add_done_callback(lambda _: call.cancelled() or call.exception())
-        self._calls.add(call)
-        done, self._calls = await asyncio.wait(
-            self._calls, timeout=timeout, return_when=asyncio.FIRST_COMPLETED
-        )
+        self._calls.add(call := spawn_quietly(_result_of(token)))
+        limit = runtime().call_later(CALL_MAX, call.cancel)
+        call.add_done_callback(lambda _: limit.cancel())
+        await wait_any(self._calls, timeout)
+        done = [call for call in self._calls if call.done()]
+        self._calls.difference_update(done)
         for ended in done:
             if not ended.cancelled():
                 return ended.result()
-        raise TimeoutError("no result")
+        raise NoTokenError(TimeoutError("no result"))
+
+
+async def _result_of(token: Awaitable[str]) -> str:
+    try:
+        return await token
+    except Exception as cause:
+        raise NoTokenError(cause) from None

@@ -4,17 +4,17 @@ It follows the wake stream, and polls for what causes no wake event: the deletio
 subscription, and the loss of events.
 """
 
-import asyncio
 import random
 from collections.abc import Callable
 from contextlib import suppress
 from typing import Any
 
 from ._answers import Resolve
-from ._connection import Connection, json_of
+from ._connection import Connection
 from ._errors import StreamNotFoundError, UrsulaError
 from ._reports import report, report_loss
-from ._tasks import race
+from ._responses import json_of
+from ._tasks import race, sleep
 from ._wake_stream import create_wake_stream, is_picked
 
 # In seconds.
@@ -72,7 +72,8 @@ class SubscriptionWatch:
         try:
             try:
                 # The first batch comes at once, for the events that are already waiting.
-                async for _ in self._resolve(name).batches(start="now"):
+                reader = self._resolve(name)._reader({"start": "now"})
+                while await reader.next():
                     self._on_wake()
                 raise UrsulaError("stream_closed", f"the wake stream {name} is closed")
             except StreamNotFoundError:
@@ -82,19 +83,19 @@ class SubscriptionWatch:
         except UrsulaError as error:
             if not error.is_transient and error.code not in FORGOTTEN:
                 raise
-            await asyncio.sleep(random.random() * PAUSE_MAX)
+            await sleep(random.random() * PAUSE_MAX)
 
     async def _restore_wake_stream(self, name: str) -> None:
         """Erasing a folder also deletes the wake stream in it."""
         # If the whole bucket is being deleted, the subscription follows soon.
-        await asyncio.sleep(RESTORE_DELAY)
+        await sleep(RESTORE_DELAY)
         await self._poll()
         if self.known.get("wake_stream") == name:
             await create_wake_stream(self._resolve, name)
 
     async def _poll_until_replaced(self, known: dict[str, Any]) -> None:
         while self.known.get("created_at") == known.get("created_at"):
-            await asyncio.sleep(POLL_INTERVAL)
+            await sleep(POLL_INTERVAL)
             # The reader of the wake stream deals with outages and tokens.
             with suppress(UrsulaError):
                 await self._poll()

@@ -9,7 +9,7 @@ from collections.abc import Iterable
 from typing import Protocol, TypeVar, Unpack
 
 from ._answers import Resolve
-from ._connection import Connection, json_of
+from ._connection import Connection
 from ._errors import InvalidSignatureError
 from ._job import EventFailedError
 from ._lease import Lease
@@ -23,6 +23,7 @@ from ._processor import (
     Processor,
 )
 from ._reports import report_loss
+from ._responses import json_of
 from ._routine import ProcessOptions, routine_of
 
 T = TypeVar("T")

@@ -1,22 +1,24 @@
 """Claims the events of a subscription whenever it has some."""
 
-import asyncio
 import dataclasses
 import math
 import random
 import time
+from asyncio import Future
 from collections.abc import Iterator
 from contextlib import contextmanager
+from typing import Protocol
 
-from ._connection import Connection, in_worker, json_of
+from ._connection import Connection, in_worker
 from ._content import JSON_HEADERS, to_json
 from ._errors import UrsulaError
 from ._job import EventFailedError
 from ._lease import Lease
 from ._lease_run import process
 from ._reports import log
+from ._responses import json_of
 from ._routine import Routine
-from ._tasks import race
+from ._tasks import Flag, Semaphore, cancel_all, race, sleep, spawn, wait_any
 from ._watch import SubscriptionWatch
 
 # All times are in seconds.
@@ -28,21 +30,29 @@ REST = 0.012
 MISSES_MAX = 5
 
 
+class Stop(Protocol):
+    """The event with which a program shuts its worker down."""
+
+    def is_set(self) -> bool: ...
+    async def wait(self) -> object: ...
+
+
 class Worker:
     """One call of `consume()` or `work()`."""
 
     def __init__(
-        self, connection: Connection, path: str, name: str, routine: Routine, stop: asyncio.Event
+        self, connection: Connection, path: str, name: str, routine: Routine, stop: Stop
     ) -> None:
         self._connection = connection
         self._path = path
         self._name = name
         self._routine = dataclasses.replace(routine, is_stopping=self._is_stopping)
         self._stop = stop
-        self._wake = asyncio.Event()
+        self._wake = Flag()
         self._watch = SubscriptionWatch(connection, path, routine.resolve, self._wake.set)
-        self._error: Exception | None = None
-        self._has_failed = asyncio.Event()
+        self._jobs: set[Future[None]] = set()
+        self._error: BaseException | None = None
+        self._has_failed = Flag()
 
     async def run(self, grace: float) -> None:
         await race(self._work(), self._end_after(grace))
@@ -58,43 +68,51 @@ class Worker:
         try:
             yield
         except Exception as error:
-            if self._error is None:
-                self._error = error
-            self._has_failed.set()
+            self._fail(error)
+
+    def _fail(self, error: BaseException) -> None:
+        if self._error is None:
+            self._error = error
+        self._has_failed.set()
 
     async def _end_after(self, grace: float) -> None:
         await race(self._stop.wait(), self._has_failed.wait())
         self._wake.set()
-        await asyncio.sleep(grace)
+        await sleep(grace)
 
     async def _work(self) -> None:
         await self._watch.connect()
         in_worker.set(True)
         # Without this setting, only one worker at a time gets events.
         places = self._routine.concurrency if self._watch.known.get("concurrency") else 1
-        async with asyncio.TaskGroup() as tasks:
-            listening = tasks.create_task(self._listen())
+        listening = spawn(self._listen())
+        try:
             with self._stopping_on_error():
-                await self._dispatch(tasks, asyncio.Semaphore(places))
+                await self._dispatch(Semaphore(places))
             listening.cancel()
+            while self._jobs:
+                await wait_any([next(iter(self._jobs))])
+        finally:
+            await cancel_all([listening, *self._jobs])
 
     async def _listen(self) -> None:
         with self._stopping_on_error():
             await self._watch.run()
 
-    async def _dispatch(self, jobs: asyncio.TaskGroup, places: asyncio.Semaphore) -> None:
+    async def _dispatch(self, places: Semaphore) -> None:
         misses = 0
         while await self._is_due(places):
             if lease := await self._claim():
                 misses = max(misses - 1, 0)
-                jobs.create_task(self._occupy(places, lease))
+                self._jobs.add(job := spawn(self._process(lease)))
+                job.add_done_callback(lambda job: self._on_job_end(job, places))
                 continue
             places.release()
             if misses:
-                await asyncio.sleep(REST * 2**misses * random.uniform(0.5, 1))
+                await sleep(REST * 2**misses * random.uniform(0.5, 1))
             misses = min(misses + 1, MISSES_MAX)
 
-    async def _is_due(self, places: asyncio.Semaphore) -> bool:
+    async def _is_due(self, places: Semaphore) -> bool:
         await places.acquire()
         await self._wake.wait()
         self._wake.clear()
@@ -122,9 +140,10 @@ class Worker:
             self._wake.set()
         return Lease(self._connection, f"{self._path}/ack", claim["token"], claim, began)
 
-    async def _occupy(self, places: asyncio.Semaphore, lease: Lease) -> None:
-        with self._stopping_on_error():
-            await self._process(lease)
+    def _on_job_end(self, job: Future[None], places: Semaphore) -> None:
+        self._jobs.remove(job)
+        if not job.cancelled() and (error := job.exception()) is not None:
+            self._fail(error)
         places.release()
         self._wake.set()
 
@@ -141,6 +160,6 @@ class Worker:
                 log.warning("a lease of %s has ended, so its events may come again", self._path)
             elif error.is_transient:
                 log.warning("events of %s will come again after %s", self._path, error)
-                await asyncio.sleep(random.random() * PAUSE_MAX)
+                await sleep(random.random() * PAUSE_MAX)
             else:
                 raise

@@ -3,12 +3,13 @@
 import asyncio
 import inspect
 import math
+from asyncio import Future
 from collections.abc import AsyncIterable, AsyncIterator, Callable, Iterable
 from contextlib import asynccontextmanager, suppress
 from typing import Generic, TypeVar
 
 from ._connection import Connection
-from ._content import Message, Paths
+from ._content import Message, Paths, is_record
 from ._errors import (
     StreamClosedError,
     StreamNotFoundError,
@@ -17,6 +18,7 @@ from ._errors import (
     closed,
 )
 from ._producer import Append, Producer, Series, Stored
+from ._tasks import cancel_all, sleep, spawn, wait_any
 
 T = TypeVar("T")
 
@@ -38,13 +40,19 @@ class AsyncWriter(Generic[T]):
     """
 
     def __init__(
-        self, producer: Callable[[], Producer], content_type: str, series: Series, offset: str
+        self,
+        producer: Callable[[], Producer],
+        content_type: str,
+        series: Series,
+        offset: str,
+        by_alias: bool | None,
     ) -> None:
         self.offset = offset
         self._producer = producer
         self._content_type = content_type
         self._series = series
-        self._pending: dict[asyncio.Future[Stored], int] = {}
+        self._by_alias = by_alias
+        self._pending: dict[Future[Stored], int] = {}
         self._pending_bytes = 0
         self._is_active = False
         self._has_stored = False
@@ -57,60 +65,74 @@ class AsyncWriter(Generic[T]):
             StreamClosedError: Somebody has closed the stream. Any earlier error is raised, too.
         """
         self._check()
-        kept = Message(message)
+        kept = Message(message, self._by_alias)
         if not kept.encode(self._content_type):
             return
         self._is_active = True
-        result = self._producer().add(Append(kept, self._content_type, series=self._series))
-        self._pending[result] = kept.size
-        self._pending_bytes += kept.size
-        result.add_done_callback(self._on_result)
+        append = Append(kept, self._content_type, series=self._series)
+        try:
+            self._pending[append.result] = kept.size
+            self._pending_bytes += kept.size
+            self._producer().add(append).add_done_callback(self._on_result)
+        except BaseException:
+            # A signal has interrupted the blocking client, so flush() must not wait for this one.
+            self._pending_bytes -= self._pending.pop(append.result, 0)
+            append.result.cancel()
+            raise
         if self._pending_bytes >= BYTES_MAX or len(self._pending) >= MESSAGES_MAX:
             await self.flush()
 
     async def flush(self) -> None:
         """Waits until all messages are stored."""
         if self._pending:
-            await asyncio.wait([next(reversed(self._pending))])
+            await wait_any([next(reversed(self._pending))])
         self._check()
 
     async def extend(self, source: AsyncIterable[T] | Iterable[T]) -> None:
         """Writes all messages of a source. If the stream ends first, it interrupts the source."""
         check_source(source)
+        try:
+            self._check()
+            if isinstance(source, AsyncIterable):
+                await self._write_async(source)
+            else:
+                for message in source:
+                    await self.write(message)
+        except BaseException:
+            await _close(source)
+            raise
+        self._check()
+
+    async def _write_async(self, source: AsyncIterable[T]) -> None:
+        """Only `AsyncUrsula` takes such a source, so this can use asyncio."""
         scope = asyncio.timeout(None)
 
         def interrupt() -> None:
             scope.reschedule(0)
 
         try:
-            self._check()
             async with scope:
                 self._interrupts.add(interrupt)
-                if isinstance(source, AsyncIterable):
-                    async for message in source:
-                        await self.write(message)
-                else:
-                    for message in source:
-                        await self.write(message)
-        except BaseException as error:
-            self._interrupts.discard(interrupt)
-            await _close(source)
-            if not (isinstance(error, TimeoutError) and scope.expired()):
+                async for message in source:
+                    await self.write(message)
+        except TimeoutError:
+            if not scope.expired():
                 raise
-        self._interrupts.discard(interrupt)
+        finally:
+            self._interrupts.discard(interrupt)
         self._check()
 
     async def _close_stream(self) -> None:
         """Closes this incarnation of the stream, if all messages are stored."""
         await self.flush()
-        await self._producer().add(Append(None, series=self._series))
+        await self._producer().store(Append(None, series=self._series))
 
     def _check(self) -> None:
         if self._series.error:
             raise self._series.error.with_traceback(None)
 
-    def _on_result(self, result: asyncio.Future[Stored]) -> None:
-        self._pending_bytes -= self._pending.pop(result)
+    def _on_result(self, result: Future[Stored]) -> None:
+        self._pending_bytes -= self._pending.pop(result, 0)
         if result.cancelled():
             return
         if isinstance(error := result.exception(), Exception):
@@ -127,9 +149,9 @@ class AsyncWriter(Generic[T]):
     async def _watch(self, connection: Connection, paths: Paths) -> None:
         """Notices a stop while the source is silent. Otherwise, the next append does."""
         try:
-            while True:
+            while not self._series.error:
                 self._is_active = False
-                await asyncio.sleep(SILENT)
+                await sleep(SILENT)
                 if self._is_active:
                     continue
                 incarnation = self._series.incarnation
@@ -154,7 +176,7 @@ async def running(
     writer: AsyncWriter[T], connection: Connection, paths: Paths
 ) -> AsyncIterator[AsyncWriter[T]]:
     """Stores what a block has written, even if it fails, but not if it is cancelled."""
-    watch = asyncio.create_task(writer._watch(connection, paths))
+    watch = spawn(writer._watch(connection, paths))
     try:
         try:
             yield writer
@@ -168,14 +190,13 @@ async def running(
         raise
     finally:
         writer._fail(RuntimeError("the block of this writer has ended"))
-        for result in list(writer._pending):
-            result.cancel()
-        watch.cancel()
-        await asyncio.wait([watch])
+        writer._producer().cancel(writer._pending)
+        await cancel_all([watch])
 
 
 def check_source(source: object) -> None:
-    if isinstance(source, str | bytes | dict) or not isinstance(source, AsyncIterable | Iterable):
+    is_message = isinstance(source, str | bytes | bytearray | memoryview) or is_record(source)
+    if is_message or not isinstance(source, AsyncIterable | Iterable):
         what = type(source).__name__
         raise TypeError(f"expected messages, such as a generator or a list, but got a {what}")
 

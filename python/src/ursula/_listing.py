@@ -1,0 +1,135 @@
+"""Lists the streams of a bucket, and deletes many of them."""
+
+from collections.abc import AsyncIterator, Iterator
+from contextlib import suppress
+from dataclasses import dataclass
+from datetime import UTC, datetime, timedelta
+from typing import Any
+
+from ._cancellation import deleting
+from ._connection import Connection
+from ._content import Paths, to_offset, to_segment
+from ._errors import StreamNotFoundError, UrsulaError, altered, malformed
+from ._responses import json_of
+from ._tasks import together
+
+DELETIONS_MAX = 16
+"""How many streams to delete at a time. More would delay the requests of others."""
+ROUNDS_MAX = 10
+"""How often to look for streams that were created meanwhile."""
+
+
+@dataclass(frozen=True, kw_only=True)
+class ListedStream:
+    """A stream in a listing."""
+
+    name: str
+    """With its bucket, such as `shop/orders`."""
+    content_type: str
+    offset: str
+    """The end of the stream."""
+    bytes: int
+    """The size of the messages that it keeps."""
+    closed: bool
+    created_at: datetime
+    last_write_at: datetime
+    waiting: int
+    """The number of scheduled messages."""
+
+
+@dataclass(frozen=True, kw_only=True)
+class Deletion:
+    """The result of `delete_streams()`."""
+
+    deleted: int
+    left: list[ListedStream]
+    """Streams that were created meanwhile, faster than they could be deleted."""
+    erased_by: datetime | None
+    """When the last copy will be gone. None without `--erase-interval`, or with `old_data`."""
+    old_data: list[str]
+    """Describes copies that stay until an operator removes them, such as after a recovery."""
+
+
+async def list_streams(
+    connection: Connection, bucket: str, prefix: str, after: str | None = None
+) -> AsyncIterator[ListedStream]:
+    while True:
+        query = {"prefix": prefix or None, "after": after or None}
+        response = await connection.send("GET", f"/{to_segment(bucket)}/streams", query=query)
+        page = json_of(response, "streams", "next_cursor")
+        for stream in _streams_in(page, bucket):
+            name = stream.name.removeprefix(f"{bucket}/")
+            # If a proxy drops the query, other streams must not be deleted.
+            if not name.startswith(prefix) or name <= (after or ""):
+                raise altered()
+            yield stream
+        if not page["next_cursor"]:
+            return
+        if page["next_cursor"] == after:
+            raise altered()
+        after = page["next_cursor"]
+
+
+def _streams_in(page: Any, bucket: str) -> list[ListedStream]:
+    try:
+        return [
+            ListedStream(
+                name=f"{bucket}/{stream['stream_id']}",
+                content_type=stream["content_type"],
+                offset=to_offset(stream["tail_offset"]),
+                bytes=stream.get("bytes", stream["tail_offset"]),
+                closed=stream["status"] == "Closed",
+                created_at=datetime.fromtimestamp(stream["created_at_ms"] / 1000, UTC),
+                last_write_at=datetime.fromtimestamp(stream["last_write_at_ms"] / 1000, UTC),
+                waiting=stream.get("messages_for_later", 0),
+            )
+            for stream in page["streams"]
+        ]
+    except (LookupError, TypeError) as cause:
+        raise malformed() from cause
+
+
+async def delete_streams(connection: Connection, bucket: str, prefix: str) -> Deletion:
+    deleted = 0
+    refusals: list[UrsulaError] = []
+
+    async def find() -> list[ListedStream]:
+        return [stream async for stream in list_streams(connection, bucket, prefix)]
+
+    async def delete_each(streams: Iterator[ListedStream]) -> None:
+        nonlocal deleted
+        for stream in streams:
+            paths = Paths.of(stream.name)
+            try:
+                with suppress(StreamNotFoundError), deleting(paths):
+                    await connection.send("DELETE", paths.flat)
+                deleted += 1
+            except UrsulaError as error:
+                if error.is_transient:
+                    raise
+                refusals.append(error)
+
+    left = await find()
+    try:
+        for _ in range(ROUNDS_MAX):
+            if not left:
+                break
+            shared = iter(left)
+            await together(*(delete_each(shared) for _ in range(DELETIONS_MAX)))
+            if refusals:
+                raise refusals[0]
+            left = await find()
+    except UrsulaError as error:
+        error.maybe_applied |= deleted > 0 or error.is_transient
+        raise
+    about = {}
+    # A token for some of the streams can't read the bucket.
+    with suppress(UrsulaError):
+        about = json_of(await connection.send("GET", f"/{to_segment(bucket)}"))
+    delay = about.get("erased_within_ms")
+    return Deletion(
+        deleted=deleted,
+        left=left,
+        erased_by=None if delay is None else datetime.now(UTC) + timedelta(milliseconds=delay),
+        old_data=about.get("old_data", []),
+    )

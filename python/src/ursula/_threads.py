@@ -1,0 +1,71 @@
+"""The client's own threads, so that it never waits for an executor that the program has filled."""
+
+# These modules are used by attribute, because gevent may patch them after this import.
+import queue
+import sys
+import threading
+import time
+from collections.abc import Callable
+
+IDLE = 2.0
+"""A thread ends after this many seconds without work."""
+TICK = 0.2
+"""Waits are split into parts of this many seconds, because Windows ignores Ctrl-C during one."""
+
+
+class NoThreadError(RuntimeError):
+    """Python can't start a thread, as at interpreter shutdown."""
+
+
+def start_thread(name: str, run: Callable[[], object]) -> None:
+    """Starts a thread that doesn't keep the process alive."""
+    try:
+        if sys.is_finalizing():
+            # Before Python 3.12, start() would hang.
+            raise RuntimeError("the interpreter is shutting down")
+        threading.Thread(target=run, name=name, daemon=True).start()
+    except RuntimeError as cause:
+        raise NoThreadError(f"this call needs a thread: {cause}") from cause
+
+
+class Threads:
+    """As many threads as there are calls, so that a call that hangs delays no other."""
+
+    def __init__(self, name: str) -> None:
+        self._name = name
+        self._calls: queue.SimpleQueue[Callable[[], None]] = queue.SimpleQueue()
+        self._lock = threading.Lock()
+        self._idle = 0
+        self._running = 0
+
+    def start(self, call: Callable[[], None]) -> None:
+        """Runs a function that raises nothing."""
+        with self._lock:
+            if self._idle > 0:
+                self._idle -= 1
+            else:
+                start_thread(self._name, self._serve)
+            self._running += 1
+            self._calls.put(call)
+
+    def wait_until_idle(self, seconds: float) -> None:
+        deadline = time.monotonic() + seconds
+        while self._running and time.monotonic() < deadline:
+            time.sleep(0.01)
+
+    def _serve(self) -> None:
+        while call := self._next():
+            call()
+            with self._lock:
+                self._running -= 1
+                self._idle += 1
+
+    def _next(self) -> Callable[[], None] | None:
+        while True:
+            try:
+                return self._calls.get(timeout=IDLE)
+            except queue.Empty:
+                with self._lock:
+                    if self._idle > 0:
+                        self._idle -= 1
+                        return None

@@ -1,0 +1,59 @@
+"""The writes of many streams share requests. The contract has the faults."""
+
+import asyncio
+import contextvars
+from collections.abc import AsyncIterator
+
+import httpx
+import pytest
+from network import Forward, Proxy, content
+
+from ursula import AsyncUrsula
+
+pytestmark = pytest.mark.anyio
+
+
+async def test_many_answers_share_requests(url: str, bucket: str) -> None:
+    async with AsyncUrsula(url, transport=(proxy := Proxy())) as ursula:
+        streams = [ursula.stream(f"{bucket}/ü {n}") for n in range(50)]
+        await ursula.bucket(bucket).create()
+        await asyncio.gather(*(stream.create() for stream in streams))
+        await asyncio.gather(*(stream.extend([stream.name, 1]) for stream in streams))
+        await asyncio.gather(*(stream.close() for stream in streams))
+        assert len(proxy.requests) < len(streams)
+        for stream in streams:
+            assert await content(stream) == [stream.name, 1]
+
+
+async def test_a_slow_item_delays_no_other(url: str, bucket: str) -> None:
+    release = asyncio.Event()
+
+    async def hold_last(request: httpx.Request, forward: Forward) -> httpx.Response:
+        response = await forward(request)
+
+        async def parts() -> AsyncIterator[bytes]:
+            yield response.content[:-5]
+            await release.wait()
+            yield response.content[-5:]
+
+        return httpx.Response(response.status_code, headers=response.headers, content=parts())
+
+    async with AsyncUrsula(url, transport=Proxy(hold_last)) as ursula, asyncio.timeout(30):
+        first, last = asyncio.as_completed([ursula.stream(f"{bucket}/{n}").create() for n in "ab"])
+        assert await first
+        release.set()
+        assert await last
+
+
+async def test_items_keep_their_own_tokens(guarded_url: str, bucket: str) -> None:
+    user = contextvars.ContextVar[str]("user")
+
+    async with AsyncUrsula(guarded_url, token=user.get) as ursula:
+
+        async def create(n: int, token: str) -> bool:
+            user.set(token)
+            return await ursula.stream(f"{bucket}/{n}").create()
+
+        calls = map(create, range(6), ["owner", "stranger", "appender"] * 2)
+        results = await asyncio.gather(*calls, return_exceptions=True)
+        assert [getattr(result, "status", 201) for result in results] == [201, 401, 403] * 2
