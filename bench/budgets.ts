@@ -33,6 +33,8 @@ export const BUDGETS = {
   answersWriter: atMost("the same, the writer's CPU per token : official client", 0.5, 0.3),
   answers100: atMost("median ms to the reader, 100 answers of 20 tokens/s", 18, 15),
   answers400: atMost("the same, 400 answers of 25 tokens/s", 100, 50),
+  pythonAnswers: atMost("median ms to the reader, 100 answers of 20 tokens/s", 40, 25),
+  pythonWriter: atMost("the same, the writer's CPU per token : redis-py", 1.5, 1),
   plainPost: atMost("server CPU per plain POST, 64 connections : official Rust", 3, 2.3),
   loneWriter: atMost("median wait of a lone writer : the same without collecting", 1.2, 1.05),
   memoryToBare: atLeast("appends/s, memory : bare Deno.serve", 0.55, 0.7),

@@ -31,7 +31,7 @@ import { coldSize, history } from "./scenarios/history.ts";
 import { idle } from "./scenarios/idle.ts";
 import { jobQueue } from "./scenarios/jobs.ts";
 import { liveSpread } from "./scenarios/live_spread.ts";
-import { manyAnswers } from "./scenarios/many_answers.ts";
+import { manyAnswers, manyAnswersPython } from "./scenarios/many_answers.ts";
 import { manyStreams } from "./scenarios/many_streams.ts";
 import { memoryAppend } from "./scenarios/memory_append.ts";
 import { millions } from "./scenarios/millions.ts";
@@ -58,6 +58,7 @@ const SCENARIOS: Scenario[] = [
   appendBatch,
   manyStreams,
   manyAnswers,
+  manyAnswersPython,
   chatChunks,
   snapshots,
   subscriptions,

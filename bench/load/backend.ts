@@ -4,9 +4,11 @@
  * @module
  */
 
-import { fork } from "node:child_process";
+import { fork, spawn } from "node:child_process";
 import { once } from "node:events";
+import { join } from "node:path";
 import process from "node:process";
+import { createInterface } from "node:readline";
 import { setTimeout } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 import { answer, type BackendPlan, type BackendResult, planOf } from "./plan.ts";
@@ -14,38 +16,73 @@ import { cpuMs, Window } from "./window.ts";
 import { createWriters, tokenOf, wallMicros } from "./writers.ts";
 
 const plan = planOf<BackendPlan>();
-const perMs = plan.streams * (plan.perSecond ?? 1) / 1000;
-const writers = await createWriters(plan);
+const backend = await (plan.python ? inPython() : inThisProcess());
 const program = fileURLToPath(new URL("backend_readers.ts", import.meta.url));
 const readers = fork(program, [JSON.stringify(plan)]);
 
-/** Spreads the tokens evenly over streams and time. Returns their number. */
-async function write(seconds: number, isMeasured: boolean): Promise<number> {
-  const total = Math.round(seconds * 1000 * perMs);
-  const startMs = performance.now();
-  for (let count = 0; count < total; await setTimeout(1)) {
-    const due = Math.min(total, (performance.now() - startMs) * perMs);
-    for (; count < due; count++) {
-      writers[count % writers.length]?.[1](tokenOf(isMeasured ? wallMicros() : 0));
-    }
-  }
-  return total;
+/** The process that writes. */
+interface Backend {
+  readonly pid: number;
+  readonly names: readonly string[];
+  /** Spreads the tokens evenly over streams and time. Returns their number. */
+  write(seconds: number, isMeasured: boolean): Promise<number>;
 }
 
-readers.send(writers.map(([name]) => name));
+async function inThisProcess(): Promise<Backend> {
+  const perMs = plan.streams * (plan.perSecond ?? 1) / 1000;
+  const writers = await createWriters(plan);
+  return {
+    pid: process.pid,
+    names: writers.map(([name]) => name),
+    async write(seconds, isMeasured) {
+      const total = Math.round(seconds * 1000 * perMs);
+      const startMs = performance.now();
+      for (let count = 0; count < total; await setTimeout(1)) {
+        const due = Math.min(total, (performance.now() - startMs) * perMs);
+        for (; count < due; count++) {
+          writers[count % writers.length]?.[1](tokenOf(isMeasured ? wallMicros() : 0));
+        }
+      }
+      return total;
+    },
+  };
+}
+
+async function inPython(): Promise<Backend> {
+  const pathOf = (name: string) => fileURLToPath(new URL(name, import.meta.url));
+  const args = [pathOf("backend.py"), JSON.stringify(plan)];
+  const child = spawn(join(plan.modules, "../python/bin/python"), args, {
+    env: { ...process.env, PYTHONPATH: pathOf("../../python/src") },
+    stdio: ["pipe", "pipe", "inherit"],
+  });
+  const lines = createInterface(child.stdout)[Symbol.asyncIterator]();
+  const reply = async () => JSON.parse((await lines.next()).value ?? "");
+  return {
+    pid: child.pid ?? 0,
+    names: await reply(),
+    write(...round) {
+      child.stdin.write(`${JSON.stringify(round)}\n`);
+      return reply();
+    },
+  };
+}
+
+readers.send(backend.names);
 await once(readers, "message");
-await write(plan.warmSeconds, false);
+await backend.write(plan.warmSeconds, false);
 const window = new Window(plan.pids);
 const readersBeforeMs = cpuMs(readers.pid ?? 0);
-const count = await write(plan.seconds, true);
+const writerBeforeMs = cpuMs(backend.pid);
+const count = await backend.write(plan.seconds, true);
 readers.send(count);
 const [{ missing, p50Ms }] = await once(readers, "message");
-const { serverCpuMs, loadShare, wallMs, othersShare } = window.end();
+const writerMs = cpuMs(backend.pid) - writerBeforeMs;
+const { serverCpuMs, wallMs, othersShare } = window.end(writerMs);
 if (missing !== 0) throw new Error(`readers are missing ${missing} of ${count} tokens`);
 answer(
   {
     serverMicros: serverCpuMs * 1000 / count,
-    writerMicros: loadShare * wallMs * 1000 / count,
+    writerMicros: writerMs * 1000 / count,
     p50Ms,
     othersShare: Math.max(0, othersShare - (cpuMs(readers.pid ?? 0) - readersBeforeMs) / wallMs),
   } satisfies BackendResult,

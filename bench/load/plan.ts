@@ -381,6 +381,8 @@ export interface BackendPlan {
   client: "ursula" | "official" | "redis" | "plain";
   /** See `ConnectOptions`. */
   collect?: boolean;
+  /** Has `backend.ts` write from Python, with the async or the blocking client. */
+  python?: "asyncio" | "threads";
   streams: number;
   /** Tokens per second for each stream; only for `backend.ts`. */
   perSecond?: number;
