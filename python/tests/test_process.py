@@ -79,13 +79,13 @@ def test_the_client_works_at_shutdown(guarded_url: str, bucket: str, when: str) 
 
 def test_an_alarm_interrupts_a_reader(url: str, bucket: str) -> None:
     program = """
-        import signal, sys
+        import functools, signal, sys
         from ursula import Ursula
         stream = Ursula(sys.argv[1]).stream(sys.argv[2])
         stream.create()
         def alarm(*_):
             raise TimeoutError("alarm")
-        signal.signal(signal.SIGALRM, alarm)
+        signal.signal(signal.SIGALRM, functools.partial(alarm, 1))
         signal.setitimer(signal.ITIMER_REAL, 0.3)
         try:
             next(reader := stream.read())
@@ -134,3 +134,73 @@ def test_gevent_can_patch_after_the_first_call(guarded_url: str, bucket: str, fo
         print(*reader.get())
     """
     assert run(program, guarded_url, f"{bucket}/a", forks) == "0 1 2\n"
+
+
+@pytest.mark.parametrize("patches_threads", ["", "yes"])
+def test_greenlets_and_native_threads_share_a_client(
+    url: str, bucket: str, patches_threads: str
+) -> None:
+    program = """
+        import gevent.monkey, sys
+        gevent.monkey.patch_all(thread=bool(sys.argv[3]))
+        from ursula import Ursula
+        stream = Ursula(sys.argv[1], token=lambda: "owner").stream(sys.argv[2])
+        stream.create()
+        def write(n):
+            stream.append(n)
+            stream.extend([n + 1])
+        jobs = [gevent.get_hub().threadpool.spawn(write, n) for n in range(2, 40, 2)]
+        write(0)
+        gevent.wait(jobs)
+        print(sorted(stream.read(live=False)) == list(range(40)))
+    """
+    assert run(program, url, f"{bucket}/a", patches_threads) == "True\n"
+
+
+def test_a_signal_handler_closes_a_stream_after_earlier_writes(url: str, bucket: str) -> None:
+    program = """
+        import httpx, signal, sys, threading, time
+        from ursula import Ursula
+        signalled = threading.Event()
+        class Held(httpx.HTTPTransport):
+            def handle_request(self, request):
+                if b"work" in request.content:
+                    signalled.wait()
+                    time.sleep(0.1)
+                return super().handle_request(request)
+        stream = Ursula(sys.argv[1], transport=Held()).stream(sys.argv[2])
+        stream.create()
+        def stop(_, frame):
+            if frame.f_code.co_name == "_wait":
+                signal.setitimer(signal.ITIMER_REAL, 0)
+                signalled.set()
+                stream.close()
+        signal.signal(signal.SIGALRM, stop)
+        with stream.writer() as writer:
+            writer.write("work")
+            signal.setitimer(signal.ITIMER_REAL, 0.05, 0.05)
+        print(*stream.read())
+    """
+    assert run(program, url, f"{bucket}/a") == "work\n"
+
+
+def test_a_log_handler_can_append(url: str, bucket: str) -> None:
+    program = """
+        import logging, sys, threading
+        from ursula import GiveUp, Ursula
+        ursula, stop = Ursula(sys.argv[1]), threading.Event()
+        jobs, logs = (ursula.stream(f"{sys.argv[2]}/{name}") for name in ("jobs", "logs"))
+        jobs.create(), logs.create()
+        class Appending(logging.Handler):
+            def emit(self, record):
+                logs.extend([record.levelname])
+                stop.set()
+        logging.getLogger().addHandler(Appending())
+        def fail(_):
+            raise GiveUp
+        ursula.subscription(sys.argv[2]).create(streams=[jobs.name])
+        jobs.append(1)
+        ursula.subscription(sys.argv[2]).consume(fail, stop=stop)
+        print(*logs.read(live=False))
+    """
+    assert run(program, url, bucket) == "ERROR\n"

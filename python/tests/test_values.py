@@ -6,12 +6,21 @@ import threading
 from collections import defaultdict
 from datetime import UTC, datetime, timedelta
 from types import MappingProxyType
-from typing import Any, NamedTuple
+from typing import Annotated, Any, NamedTuple
 from zoneinfo import ZoneInfo
 
 import pydantic
 import pytest
-from pydantic import AliasChoices, AliasPath, BaseModel, ConfigDict, Field, RootModel, TypeAdapter
+from pydantic import (
+    AfterValidator,
+    AliasChoices,
+    AliasPath,
+    BaseModel,
+    ConfigDict,
+    Field,
+    RootModel,
+    TypeAdapter,
+)
 from pydantic.alias_generators import to_camel
 from typing_extensions import TypedDict
 
@@ -77,6 +86,25 @@ class Holder:
     inner: Aliased
 
 
+class Derived(BaseModel):
+    email: str | None = Field(default=None, validation_alias=AliasPath("customer", "email"))
+    customer: str | dict[str, str]
+    slug: Annotated[str, AfterValidator(str.lower)] = Field(validation_alias="name")
+    name: str
+
+
+@dataclasses.dataclass
+class Counter:
+    count: Annotated[int, Field(serialization_alias="n")] = 0
+
+
+class Translating(Aliased):
+    @pydantic.model_validator(mode="before")
+    @classmethod
+    def take_name(cls, data: Any) -> Any:
+        return {"userId": data.get("user_id"), **data}
+
+
 @pytest.fixture
 def stream(plain: Ursula, bucket: str) -> Stream[Any]:
     plain.stream(f"{bucket}/a").create()
@@ -87,6 +115,10 @@ def stream(plain: Ursula, bucket: str) -> Stream[Any]:
     ("kind", "stored"),
     [
         (Aliased, {"userId": 7}),
+        (Aliased, {"userId": 0}),
+        (Translating, {"user_id": 7}),
+        (Derived, {"email": None, "customer": "c1", "slug": "kim", "name": "Kim"}),
+        (RootModel[Counter], {"count": 7}),
         (ByName, {"user_id": 7}),
         (OutputAlias, {"user_id": 7}),
         (TwoAliases, {"in": 7}),

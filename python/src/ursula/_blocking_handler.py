@@ -9,6 +9,7 @@ from dataclasses import dataclass, field
 from typing import Any, TypeAlias, TypeVar, Unpack
 
 from ._answers import Named
+from ._blocking_log import flush_log
 from ._blocking_stream import Writer
 from ._bridge import enter
 from ._caller import Caller
@@ -121,7 +122,10 @@ class HandlerRunner:
                 self._threads.wait_until_idle(grace)
 
         # As a task, it keeps running while a handler occupies this thread.
-        self._caller.run(race(coroutine), on_interrupt=on_interrupt)
+        try:
+            self._caller.run(race(coroutine), on_interrupt=on_interrupt)
+        finally:
+            flush_log()
 
     async def _call(self, function: Callable[[], T]) -> T:
         if self.is_interrupted:

@@ -7,6 +7,7 @@ from typing import Any, TypeVar, Unpack
 
 from ._bridge import Wrapper, blocking, enter, iterate, wait_for
 from ._caller import Caller
+from ._content import Message
 from ._iterators import ReadIterator
 from ._later import Scheduled, Waiting
 from ._reader import Batch, Page
@@ -37,7 +38,7 @@ class Writer(Wrapper[AsyncWriter[T]]):
             StreamClosedError: Somebody has closed the stream. Any earlier error is raised, too.
         """
         self._check()
-        wait_for(self._inner.write(message), self._scheduler)
+        wait_for(self._inner.write(_encoded(message, self._inner._by_alias)), self._scheduler)
 
     def extend(self, source: Iterable[T]) -> None:
         """Writes all messages of a source. If the stream ends first, it closes the source."""
@@ -93,7 +94,9 @@ class Stream(Wrapper[AsyncStream[T]]):
 
     def append(self, message: T, *, if_match: str | None = None, seq: str | None = None) -> str:
         """Stores a message exactly once, and returns the offset after it. See `AsyncStream`."""
-        return wait_for(self._inner.append(message, if_match=if_match, seq=seq))
+        return wait_for(
+            self._inner.append(_encoded(message, self.by_alias), if_match=if_match, seq=seq)
+        )
 
     def extend(self, source: Iterable[T]) -> str:
         """Appends the messages of a source as they come. See `AsyncStream`."""
@@ -117,7 +120,11 @@ class Stream(Wrapper[AsyncStream[T]]):
         seq: str | None = None,
     ) -> Scheduled:
         """Stores a message now, which appears at a time, or after a delay. See `AsyncStream`."""
-        return wait_for(self._inner.schedule(message, when, key=key, if_match=if_match, seq=seq))
+        return wait_for(
+            self._inner.schedule(
+                _encoded(message, self.by_alias), when, key=key, if_match=if_match, seq=seq
+            )
+        )
 
     def waiting(self, *, key: str | None = None) -> Iterator[Waiting[T]]:
         """Yields the messages that wait, in the order in which they will appear."""
@@ -148,3 +155,8 @@ class Stream(Wrapper[AsyncStream[T]]):
         """Returns the newest messages, or those `before` the `start` of another page."""
         page = self._inner.last(count, before=before, incarnation=incarnation, max_bytes=max_bytes)
         return wait_for(page)
+
+
+def _encoded(message: object, by_alias: bool | None) -> Any:
+    """A model's serializers can block, so they run before the scheduler's lock is taken."""
+    return Message(message, by_alias)

@@ -15,7 +15,7 @@ from typing import Any, Generic, TypeAlias, TypeVar
 
 from ._scheduler import Scheduler, find_scheduler, holders, resume
 from ._tasks import new_future, resolve, runtime
-from ._threads import TICK, Threads
+from ._threads import TICK, Threads, new_queue
 
 T = TypeVar("T")
 Inbox: TypeAlias = "queue.SimpleQueue[Callable[[], object] | None]"
@@ -29,7 +29,7 @@ class Caller:
     """A thread that runs a coroutine, and the program's functions that it or its tasks call."""
 
     def __init__(self) -> None:
-        self._inbox: Inbox = queue.SimpleQueue()
+        self._inbox: Inbox = new_queue()
 
     def run(
         self,
@@ -46,10 +46,9 @@ class Caller:
         thread, scheduler = threading.get_ident(), scheduler or find_scheduler()
         if holders.get(thread) is scheduler:
             coroutine.close()
-            raise RuntimeError("the client can't be used in its own thread, as by a log handler")
-        call, is_nested = _Call(scheduler, coroutine, self._inbox), thread in scheduler.callers
+            raise RuntimeError("reentrant call: a signal or __del__ has interrupted the client")
+        call = _Call(scheduler, coroutine, self._inbox)
         try:
-            scheduler.callers.add(thread)
             return call.finish()
         except BaseException:
             if inspect.getcoroutinestate(coroutine) != inspect.CORO_CLOSED:
@@ -58,9 +57,6 @@ class Caller:
                 finally:
                     call.cancel()
             raise
-        finally:
-            if not is_nested:
-                scheduler.callers.discard(thread)
 
     async def call(self, function: Callable[[], T], threads: Threads | None = None) -> T:
         """Runs a function of the program in the waiting thread, or in one of `threads`."""
@@ -122,7 +118,7 @@ class _Call(Generic[T]):
 
     def cancel(self) -> None:
         """Lets the coroutine clean up. No function of the program runs any more."""
-        self._inbox = queue.SimpleQueue()
+        self._inbox = new_queue()
         self._must_cancel, self._deadline = True, time.monotonic() + END
         with suppress(CancelledError, Exception):
             self.finish()
@@ -153,10 +149,7 @@ class _Call(Generic[T]):
             except queue.Empty:
                 continue
             if call:
-                # The program's own calls in a handler don't interrupt this one.
-                self._scheduler.callers.discard(threading.get_ident())
                 call()
-                self._scheduler.callers.add(threading.get_ident())
 
 
 def _throw(error: BaseException) -> None:

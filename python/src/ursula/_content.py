@@ -79,6 +79,10 @@ class Message:
         self.size = len(self._json or self._raw or b"")
         self.needs_json = self._raw is None
 
+    @staticmethod
+    def of(value: object, by_alias: bool | None) -> "Message":
+        return value if isinstance(value, Message) else Message(value, by_alias)
+
     def encode(self, content_type: str) -> bytes:
         if is_json(content_type):
             if self._json is None:

@@ -4,6 +4,7 @@ Pydantic dumps a field under its name, but by default only validates it under it
 `by_alias=True` doesn't solve that either: it uses the aliases for serialization, which can differ.
 """
 
+import json
 from collections import deque
 from collections.abc import Mapping
 from contextlib import suppress
@@ -28,7 +29,31 @@ def dump_model(model: Any, by_alias: bool | None) -> object:
     aliased = dumped
     with suppress(TypeError):
         aliased = _dump(model, by_alias=True)
-    return _accepted(model, dumped, aliased, {})
+    renamed = _accepted(model, dumped, aliased, {})
+    return dumped if renamed == dumped else _choose(model, dumped, renamed)
+
+
+def _choose(model: Any, dumped: object, renamed: object) -> object:
+    """Validators and serializers can change what the aliases suggest, so this tries both forms."""
+    from_dumped = _validated(model, dumped)
+    # A field that merely has its default doesn't count, or its name would depend on its value.
+    with suppress(Exception):
+        if (
+            from_dumped == model
+            and from_dumped.model_dump(mode="json", exclude_unset=True) == dumped
+        ):
+            return dumped
+
+    def score(copy: object) -> int:
+        return 0 if copy is None else 2 if _dump(copy) == dumped else 1
+
+    return dumped if score(from_dumped) > score(_validated(model, renamed)) else renamed
+
+
+def _validated(model: Any, plain: object) -> Any:
+    with suppress(Exception):
+        return model.__pydantic_validator__.validate_json(json.dumps(plain))
+    return None
 
 
 def _dump(model: Any, **options: bool) -> Any:
@@ -65,7 +90,7 @@ def _renamed(
         names = {field.serialization_alias: name for name, field in fields.items()}
     # Keys such as numbers have become text.
     by_key = dict(zip(dumped, value.values(), strict=False)) if isinstance(value, Mapping) else None
-    result: dict[str, Any] = {}
+    moves: list[tuple[str, Path, object]] = []
     for (key, part), (aliased_key, aliased_part) in zip(
         dumped.items(), aliased.items(), strict=True
     ):
@@ -78,7 +103,13 @@ def _renamed(
             inner = getattr(value, name, None) if isinstance(part, dict | list) else None
         paths = _paths_of(name, alias, config)
         part = _accepted(inner, part, aliased_part, config)
-        _insert(result, [key] if [key] in paths else paths[0], part)
+        moves.append((key, [key] if [key] in paths else paths[0], part))
+    # A field whose alias points into another field is derived from that, and must not replace it.
+    owners = {path[0]: key for key, path, _ in reversed(moves) if len(path) == 1}
+    owners |= {key: key for key, path, _ in moves if path == [key]}
+    result: dict[str, Any] = {}
+    for key, path, part in moves:
+        _insert(result, path if owners.get(path[0], key) == key else [key], part)
     return result
 
 
@@ -87,8 +118,10 @@ def _paths_of(name: str, alias: Any, config: Mapping[str, Any]) -> list[Path]:
     if not alias or config.get("validate_by_alias") is False:
         return [[name]]
     paths = [getattr(choice, "path", [choice]) for choice in getattr(alias, "choices", [alias])]
+    # An index from the end could be that of another field.
+    paths = [path for path in paths if all(isinstance(at, str) or at >= 0 for at in path)]
     takes_name = config.get("validate_by_name") or config.get("populate_by_name")
-    return [*paths, [name]] if takes_name else paths
+    return [*paths, [name]] if takes_name or not paths else paths
 
 
 def _insert(parent: Any, path: Path, value: object) -> Any:
@@ -96,11 +129,11 @@ def _insert(parent: Any, path: Path, value: object) -> Any:
     if not path:
         return value
     step, *rest = path
-    if isinstance(step, int) and not isinstance(parent, dict):
-        parent = parent or []
-        parent += [None] * (max(step + 1, -step) - len(parent))
+    if isinstance(step, int) and isinstance(parent, list | None):
+        parent = list(parent or [])
+        parent += [None] * (step + 1 - len(parent))
         parent[step] = _insert(parent[step], rest, value)
-    else:
+    elif isinstance(parent, dict | None):
         parent = {} if parent is None else parent
         parent[step] = _insert(parent.get(step), rest, value)
     return parent

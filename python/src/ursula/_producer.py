@@ -2,6 +2,7 @@
 
 import contextvars
 import secrets
+import threading
 from asyncio import Future
 from collections import OrderedDict, deque
 from collections.abc import Iterable
@@ -12,6 +13,7 @@ from ._content import JSON_TYPE, Message, Paths, is_json, json_array, to_offset
 from ._errors import GONE, UnreachableError, UrsulaError, ignoring, truncated
 from ._http import Response
 from ._responses import offset_of
+from ._scheduler import holders
 from ._tasks import Task, can_block, new_future, reject, resolve, runtime, spawn
 
 MESSAGES_MAX = 512
@@ -82,11 +84,14 @@ class Producer:
     async def store(self, append: Append) -> Stored:
         """Waits until an append is stored."""
         if can_block() and self.is_idle:
+            senders = holders[thread := threading.get_ident()].senders
             try:
+                senders.add(thread)
                 self._sending = [append]
                 await self._send(self._sending)
             finally:
                 self._sending = []
+                senders.discard(thread)
                 self._continue()
             return append.result.result()
         try:

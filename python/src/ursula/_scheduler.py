@@ -20,7 +20,7 @@ from dataclasses import dataclass, field
 from typing import Any, TypeVar, cast
 
 from ._reports import log
-from ._threads import IDLE, NoThreadError, start_thread
+from ._threads import IDLE, NoThreadError, are_greenlets, new_queue, start_thread
 
 T = TypeVar("T")
 
@@ -45,19 +45,19 @@ class Scheduler:
     Its thread only exists while there are tasks or timers to run.
 
     Attributes:
-        callers: The threads that are in a blocking call.
+        senders: The threads that are sending an append, for which others of its stream wait.
         is_in_caller: Whether the running coroutine is that of a blocking call, and not of a task.
     """
 
     def __init__(self) -> None:
-        self.callers: set[int] = set()
+        self.senders: set[int] = set()
         self.is_in_caller = False
         self._process = os.getpid()
         self._lock = threading.Lock()
         self._ready: deque[tuple[Context, Callable[..., object], tuple[object, ...]]] = deque()
         self._timers: list[Timer] = []
         self._timers_max = 0
-        self._wakeups: queue.SimpleQueue[None] = queue.SimpleQueue()
+        self._wakeups: queue.SimpleQueue[None] = new_queue()
         self._has_thread = False
         self._is_asleep = False
 
@@ -220,8 +220,10 @@ _schedulers: dict[object, tuple[Scheduler, Scheduler]] = {}
 
 def find_scheduler() -> Scheduler:
     """Returns the scheduler for a blocking call of this thread."""
-    # Earlier threads and locks are useless after a fork, after gevent's patch, and at finalization.
-    key = os.getpid(), threading.Lock, sys.is_finalizing()
+    # gevent's greenlets and sockets can't be shared with the native threads of its thread pool.
+    hub = threading.get_native_id() if are_greenlets() else None
+    # Earlier threads and locks are useless after a fork, and at finalization.
+    key, thread = (os.getpid(), hub, sys.is_finalizing()), threading.get_ident()
     usual, nested = _schedulers.get(key) or _schedulers.setdefault(key, (Scheduler(), Scheduler()))
-    # A signal handler must not queue behind the append that it has interrupted.
-    return nested if threading.get_ident() in usual.callers else usual
+    # A signal handler or `__del__` must not wait for the code that it has interrupted.
+    return nested if thread in holders or thread in usual.senders else usual

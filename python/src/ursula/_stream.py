@@ -155,7 +155,7 @@ class AsyncStream(Generic[T]):
         """
         conditions = {"if-match": if_match, "stream-seq": seq}
         headers = {name: value for name, value in conditions.items() if value is not None}
-        append = Append(Message(message, self.by_alias), self.content_type, headers)
+        append = Append(Message.of(message, self.by_alias), self.content_type, headers)
         return (await self._producer().store(append)).offset
 
     async def extend(self, source: AsyncIterable[T] | Iterable[T]) -> str:
@@ -198,7 +198,7 @@ class AsyncStream(Generic[T]):
         """
         headers = {**headers_for(when, key), "if-match": if_match, "stream-seq": seq}
         # At the path of the stream, an older server would ignore the time.
-        append = Append(Message(message, self.by_alias), self.content_type, headers, self._later)
+        append = Append(Message.of(message, self.by_alias), self.content_type, headers, self._later)
         with explained():
             return scheduled_in((await self._producer().store(append)).response)
 
@@ -320,7 +320,7 @@ class AsyncStream(Generic[T]):
     def _message_buffer(
         self, options: ReadOptions, on_snapshot: Callable[[Any], object] | None
     ) -> ReadBuffer[T]:
-        async def unpack(batch: Batch[T]) -> list[T]:
+        async def unpack(batch: "Batch[T]") -> list[T]:
             check_complete(batch, takes_snapshots=on_snapshot is not None)
             if batch.snapshot and on_snapshot:
                 await notify(on_snapshot, batch.snapshot.state)
@@ -329,7 +329,7 @@ class AsyncStream(Generic[T]):
         return ReadBuffer(self._reader(options), unpack, options.get("timeout"))
 
     def _batch_buffer(self, options: ReadOptions) -> ReadBuffer[Batch[T]]:
-        async def whole(batch: Batch[T]) -> list[Batch[T]]:
+        async def whole(batch: "Batch[T]") -> "list[Batch[T]]":
             return [batch]
 
         return ReadBuffer(self._reader(options), whole, options.get("timeout"))

@@ -1,11 +1,13 @@
 """The client's own threads, so that it never waits for an executor that the program has filled."""
 
 # These modules are used by attribute, because gevent may patch them after this import.
+import _queue
 import queue
 import sys
 import threading
 import time
 from collections.abc import Callable
+from typing import Any
 
 IDLE = 2.0
 """A thread ends after this many seconds without work."""
@@ -15,6 +17,16 @@ TICK = 0.2
 
 class NoThreadError(RuntimeError):
     """Python can't start a thread, as at interpreter shutdown."""
+
+
+def are_greenlets() -> bool:
+    """Whether gevent has replaced threads."""
+    return threading.get_ident.__module__ != "_thread"
+
+
+def new_queue() -> "queue.SimpleQueue[Any]":
+    """gevent patches `queue` even if it leaves threads alone, which can't share its queues."""
+    return queue.SimpleQueue() if are_greenlets() else _queue.SimpleQueue()
 
 
 def start_thread(name: str, run: Callable[[], object]) -> None:
@@ -33,13 +45,12 @@ class Threads:
 
     def __init__(self, name: str) -> None:
         self._name = name
-        self._calls: queue.SimpleQueue[Callable[[], None]] = queue.SimpleQueue()
+        self._calls: queue.SimpleQueue[Callable[[], None]] = new_queue()
         self._lock = threading.Lock()
         self._idle = 0
         self._running = 0
 
     def start(self, call: Callable[[], None]) -> None:
-        """Runs a function that raises nothing."""
         with self._lock:
             if self._idle > 0:
                 self._idle -= 1
@@ -55,9 +66,12 @@ class Threads:
 
     def _serve(self) -> None:
         while call := self._next():
-            call()
+            try:
+                call()
+            finally:
+                with self._lock:
+                    self._running -= 1
             with self._lock:
-                self._running -= 1
                 self._idle += 1
 
     def _next(self) -> Callable[[], None] | None:

@@ -34,9 +34,11 @@ class TokenCalls:
     async def header(self, timeout: float) -> str:
         """Returns the value of `Authorization`. Raises `NoTokenError`."""
         token = await self._get(timeout)
+        if not isinstance(token, str):
+            raise NoTokenError(TypeError(f"a token must be a str, not a {type(token).__name__}"))
         try:
             return f"Bearer {to_header('the token', token.strip())}"
-        except (AttributeError, ValueError) as cause:
+        except ValueError as cause:
             raise NoTokenError(cause) from None
 
     async def _get(self, timeout: float) -> str:

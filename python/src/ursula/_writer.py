@@ -65,7 +65,7 @@ class AsyncWriter(Generic[T]):
             StreamClosedError: Somebody has closed the stream. Any earlier error is raised, too.
         """
         self._check()
-        kept = Message(message, self._by_alias)
+        kept = Message.of(message, self._by_alias)
         if not kept.encode(self._content_type):
             return
         self._is_active = True

@@ -37,5 +37,6 @@ def transports(tls: ssl.SSLContext | None, custom: CustomTransport | None) -> Pe
 def _blocking_channel(endpoints: Endpoints, node: str) -> Transport:
     url = httpx.URL(node)
     if proxy := proxy_for(url):
-        return BlockingCustom(httpx.HTTPTransport(endpoints.tls_for(url) or True, proxy=proxy))
+        # Without TLS, there is no need to load certificates.
+        return BlockingCustom(httpx.HTTPTransport(endpoints.tls_for(url) or False, proxy=proxy))
     return BlockingChannel(endpoints, node)

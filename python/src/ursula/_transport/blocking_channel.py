@@ -6,6 +6,7 @@ such as Ctrl-C or Celery's time limit.
 
 import socket
 import ssl
+import threading
 import time
 from contextlib import suppress
 
@@ -26,6 +27,7 @@ class BlockingChannel:
         self._url = httpx.URL(node)
         self._socket: socket.socket | None = None
         self._reusable_until = 0.0
+        self._thread = 0
         self._is_busy = False
         self._is_closed = False
 
@@ -61,7 +63,10 @@ class BlockingChannel:
                 self._disconnect()
 
     def _reusable(self) -> socket.socket | None:
-        if (sock := self._socket) and time.monotonic() < self._reusable_until:
+        # A socket of gevent only works in the native thread that has created it.
+        is_foreign = hasattr(self._socket, "hub") and self._thread != threading.get_native_id()
+        self._thread = threading.get_native_id()
+        if (sock := self._socket) and not is_foreign and time.monotonic() < self._reusable_until:
             try:
                 # An idle socket is only readable if the server has closed it.
                 sock.settimeout(0)

@@ -1,7 +1,7 @@
 """Converts requests, responses and errors to and from those of httpcore and httpx."""
 
 import asyncio
-import signal
+import inspect
 import traceback
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
@@ -131,7 +131,10 @@ def _network_error(cause: Exception) -> NetworkError:
 def raised_by_signal(error: Exception) -> Exception | None:
     """Finds the `TimeoutError` of a program's alarm, which looks like that of a socket."""
     original = next((one for one in error.args if isinstance(one, Exception)), error)
-    handler = signal.getsignal(signal.SIGALRM) if hasattr(signal, "SIGALRM") else None
-    code = getattr(handler, "__code__", None)
-    frames = traceback.walk_tb(original.__traceback__)
-    return original if any(frame.f_code is code for frame, _ in frames) else None
+    for frame, _ in traceback.walk_tb(original.__traceback__):
+        # A signal handler is recognized by its argument: the frame that it has interrupted.
+        names, rest, _keywords, values = inspect.getargvalues(frame)
+        arguments = [*map(values.get, names), *values.get(rest or "", ())]
+        if any(map(inspect.isframe, arguments)):
+            return original
+    return None

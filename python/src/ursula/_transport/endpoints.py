@@ -19,6 +19,8 @@ class Endpoints:
     """
 
     def __init__(self, tls: ssl.SSLContext | None) -> None:
+        if isinstance(tls, str):
+            raise TypeError("tls takes a context, such as ssl.create_default_context(cafile=…)")
         self.working: dict[str, str] = {}
         self._tls = tls
         self._default_tls: ssl.SSLContext | None = None
