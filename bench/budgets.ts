@@ -70,7 +70,7 @@ export const BUDGETS = {
   backupsPause: atMost("ms that backups add to the longest append, fsync", 50, 10),
   parkedStart: atMost("CPU of a start, ten million idle streams : 100,000", 2, 1.5),
   parkedP99: atMost("p99 of appends, ten million idle streams : none", 1.5, 1.1),
-  parkedBackup: atMost("bytes of a backup, ten million idle streams : a million", 2, 1.5),
+  parkedBackup: atMost("bytes of a backup, ten million idle streams : 100,000", 2, 1.5),
   followIdle: atMost(
     "CPU of copy --follow and both servers, 100,000 idle streams : 10,000",
     1.5,

@@ -32,13 +32,13 @@ export const parked: Scenario = {
   about: "light work beside no, 100,000, a million and ten million finished answers, in 1 GiB",
   async run(settings) {
     const samples = await compareHistories([0, 1e5, 1e6, 1e7], "1GiB", settings);
-    const [none, few, million, many] = samples;
+    const [none, few, , many] = samples;
     return {
       samples,
       verdicts: [
         ratio(BUDGETS.parkedStart, "start CPU ms", many, few),
         ratio(BUDGETS.parkedP99, "p99 ms", many, none),
-        ratio(BUDGETS.parkedBackup, "backup kB", many, million),
+        ratio(BUDGETS.parkedBackup, "backup kB", many, few),
       ],
     };
   },
