@@ -3,6 +3,7 @@
 import asyncio
 import contextvars
 from collections.abc import AsyncIterator
+from typing import Any
 
 import httpx
 import pytest
@@ -45,10 +46,16 @@ async def test_a_slow_item_delays_no_other(url: str, bucket: str) -> None:
         assert await last
 
 
-async def test_items_keep_their_own_tokens(guarded_url: str, bucket: str) -> None:
+@pytest.mark.parametrize("source", ["token", "transport"])
+async def test_items_keep_their_own_tokens(guarded_url: str, bucket: str, source: str) -> None:
     user = contextvars.ContextVar[str]("user")
 
-    async with AsyncUrsula(guarded_url, token=user.get) as ursula:
+    async def authorize(request: httpx.Request, forward: Forward) -> httpx.Response:
+        request.headers["authorization"] = f"Bearer {user.get()}"
+        return await forward(request)
+
+    options: dict[str, Any] = {source: user.get if source == "token" else Proxy(authorize)}
+    async with AsyncUrsula(guarded_url, **options) as ursula:
 
         async def create(n: int, token: str) -> bool:
             user.set(token)

@@ -2,6 +2,7 @@
 
 import asyncio
 import socket
+import time
 from contextlib import suppress
 from datetime import timedelta
 
@@ -92,3 +93,21 @@ async def test_closing_the_client_leaves_no_task(url: str, bucket: str) -> None:
         with pytest.raises(TimeoutError):
             await anext(client.stream(f"{bucket}/a").read(timeout=SHORT))
     assert asyncio.all_tasks() <= before
+
+
+def test_a_reader_that_pauses_between_waits_fails_over(
+    url: str, plain: Ursula, bucket: str
+) -> None:
+    plain.stream(f"{bucket}/a").create()
+    plain.stream(f"{bucket}/a").append("tea")
+    with (
+        socket.create_server(("127.0.0.1", 0)) as silent,
+        Ursula([f"http://127.0.0.1:{silent.getsockname()[1]}", url]) as client,
+    ):
+        reader = client.stream(f"{bucket}/a").read(timeout=SHORT)
+        for _ in range(20):
+            with suppress(TimeoutError):
+                assert next(reader) == "tea"
+                return
+            time.sleep(1.2)
+    pytest.fail("the reader has stayed with the silent node")

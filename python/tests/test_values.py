@@ -6,7 +6,7 @@ import threading
 from collections import defaultdict
 from datetime import UTC, datetime, timedelta
 from types import MappingProxyType
-from typing import Annotated, Any, NamedTuple
+from typing import Annotated, Any, NamedTuple, cast
 from zoneinfo import ZoneInfo
 
 import pydantic
@@ -98,11 +98,10 @@ class Counter:
     count: Annotated[int, Field(serialization_alias="n")] = 0
 
 
-class Translating(Aliased):
-    @pydantic.model_validator(mode="before")
-    @classmethod
-    def take_name(cls, data: Any) -> Any:
-        return {"userId": data.get("user_id"), **data}
+class Mixed(BaseModel):
+    either: list[ByName | TwoAliases]
+    unset: int = Field(default=cast(int, None), alias="Unset")
+    next_one: "Mixed | None" = Field(alias="nextOne")
 
 
 @pytest.fixture
@@ -116,7 +115,14 @@ def stream(plain: Ursula, bucket: str) -> Stream[Any]:
     [
         (Aliased, {"userId": 7}),
         (Aliased, {"userId": 0}),
-        (Translating, {"user_id": 7}),
+        (
+            Mixed,
+            {
+                "either": [{"in": 1}],
+                "unset": None,
+                "nextOne": {"either": [{"user_id": 2}], "Unset": 3, "nextOne": None},
+            },
+        ),
         (Derived, {"email": None, "customer": "c1", "slug": "kim", "name": "Kim"}),
         (RootModel[Counter], {"count": 7}),
         (ByName, {"user_id": 7}),
@@ -216,3 +222,14 @@ def test_a_dataclass_can_hold_any_dict(stream: Stream[Any]) -> None:
 def test_extend_does_not_take_a_message_apart(stream: Stream[Any], value: Any) -> None:
     with pytest.raises(TypeError, match="expected messages"):
         stream.extend(value)
+
+
+def test_an_append_runs_no_validator(stream: Stream[Any]) -> None:
+    calls: list[int] = []
+
+    class Counted(Aliased):
+        def model_post_init(self, _: object) -> None:
+            calls.append(self.user_id)
+
+    stream.append(Counted(userId=7))
+    assert (calls, stream.last(1).messages) == ([7], [{"userId": 7}])

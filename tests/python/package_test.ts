@@ -22,7 +22,7 @@ pythonTest("mypy accepts the Python package in strict mode", async (python) => {
   await run([python, "-m", "mypy", "--cache-dir", python.replace(/bin\/python$/, "mypy")]);
 });
 
-pythonTest("the tests of the Python package pass", (python) => runTests(python, ""));
+pythonTest("the tests of the Python package pass", (python) => runTests(python, {}));
 
 longPythonTest("they pass with the lowest versions of its dependencies", async (python) => {
   const project = await Deno.readTextFile(`${PACKAGE}/pyproject.toml`);
@@ -34,11 +34,11 @@ longPythonTest("they pass with the lowest versions of its dependencies", async (
       await run([python, "-m", "pip", "install", "--quiet", "--target", folder, ...lowest]);
     },
   );
-  await runTests(python, folder);
+  // Older versions of anyio leave a socket to the garbage collector if connecting is cancelled.
+  await runTests(python, { PYTHONPATH: folder, PYTEST_ADDOPTS: "-W ignore::ResourceWarning" });
 });
 
-/** @param packages a folder with packages that replace the installed ones */
-async function runTests(python: string, packages: string): Promise<void> {
+async function runTests(python: string, variables: Record<string, string>): Promise<void> {
   await using resources = new AsyncDisposableStack();
   const file = resources.adopt(await Deno.makeTempFile(), (path) => Deno.remove(path));
   await Deno.writeTextFile(file, JSON.stringify({ tokens: TOKENS }));
@@ -50,7 +50,7 @@ async function runTests(python: string, packages: string): Promise<void> {
   const env = {
     ...ENV,
     ...noAuthorities,
-    PYTHONPATH: packages,
+    ...variables,
     URSULA_URL: open.url,
     URSULA_GUARDED_URL: guarded.url,
   };

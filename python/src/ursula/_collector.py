@@ -5,6 +5,7 @@ This replaces the transport for one attempt. Retries and failover remain with `_
 
 import time
 from asyncio import Future
+from contextvars import Context, copy_context
 
 from ._http import Request, Response, Transport
 from ._multi_write import Item, MultiWrite, partition
@@ -13,6 +14,7 @@ from ._tasks import (
     Timer,
     can_block,
     cancel_all,
+    identity_of,
     new_future,
     resolve,
     runtime,
@@ -34,11 +36,17 @@ LANES_MAX = 256
 
 
 class Collector:
-    """Sends the writes of one client, together where that helps."""
+    """Sends the writes of one client, together where that helps.
 
-    def __init__(self, transport: Transport) -> None:
+    Args:
+        is_custom: Whether the transport is the program's. It may take credentials from context
+            variables, so only callers with the same ones can share a request.
+    """
+
+    def __init__(self, transport: Transport, is_custom: bool) -> None:
+        self._is_custom = is_custom
         self._transport = transport
-        self._lanes: dict[tuple[str, str | None], Lane] = {}
+        self._lanes: dict[object, Lane] = {}
         self._turn = Semaphore(1)
         self._next_turn = 0.0
 
@@ -69,12 +77,13 @@ class Collector:
         await cancel_all([task for lane in self._lanes.values() for task in lane.abandoned()])
 
     def _lane_for(self, request: Request) -> "Lane":
-        key = request.node, request.headers.get("authorization")
+        context = copy_context() if self._is_custom else Context()
+        key = request.node, request.headers.get("authorization"), identity_of(context)
         if key not in self._lanes:
             if len(self._lanes) >= LANES_MAX:
                 # A lane that is still in use finishes its writes.
                 del self._lanes[next(iter(self._lanes))]
-            self._lanes[key] = Lane(self._transport)
+            self._lanes[key] = Lane(self._transport, context)
         return self._lanes[key]
 
     async def _wait_for_turn(self) -> None:
@@ -95,7 +104,8 @@ class Lane:
       fewer connections, but a request that hangs doesn't stop the next ones.
     """
 
-    def __init__(self, transport: Transport) -> None:
+    def __init__(self, transport: Transport, context: Context) -> None:
+        self._context = context
         self._transport = transport
         self._waiting: list[Item] = []
         self._in_flight: dict[int, int] = {}
@@ -159,7 +169,7 @@ class Lane:
                     resolve(item.response, None)
                 continue
             self.begin(id(items), len(items))
-            self._tasks[task := spawn(self._send(items))] = items
+            self._tasks[task := spawn(self._send(items), self._context.copy())] = items
             task.add_done_callback(lambda task: self.end(id(self._tasks.pop(task))))
 
     async def _send(self, items: list[Item]) -> None:

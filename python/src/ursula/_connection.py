@@ -56,12 +56,14 @@ class Connection:
         if not self._urls:
             raise ValueError("a client needs the URL of a server")
         self.token = token
+        self.depends_on_caller = callable(token) or transport is not None
+        """Whether context variables can decide on the credentials of a request."""
         self._retry_for = retry_for
         self._headers = {"accept-encoding": "gzip", "user-agent": USER_AGENT}
         self._headers |= {name.lower(): to_header(name, value) for name, value in headers.items()}
         self._can_collect = not any(map(ITEM_HEADER.match, self._headers))
         found = self._transports = transports(tls, transport)
-        self._collectors = PerRuntime(lambda: Collector(found.get()))
+        self._collectors = PerRuntime(lambda: Collector(found.get(), transport is not None))
         self.idle_reads: PerRuntime[set[Future[Any]]] = PerRuntime(set)
         """The requests of readers for which nobody is waiting at the moment."""
         self._current = 0
@@ -105,6 +107,8 @@ class Connection:
         own = {k: to_header(k, v) for k, v in (headers or {}).items() if v is not None}
         maybe_applied = False
         for count in itertools.count(1):
+            if self._is_closed and maybe_applied:
+                raise UnreachableError("unreachable", "the client is closed", maybe_applied=True)
             if self._is_closed:
                 raise RuntimeError("the client is closed")
             # After a failure, an immediate response shows that the connection works again.

@@ -25,6 +25,8 @@ LINGER = 1.0
 If each wait started over, short ones would never get a slow response, or fail over from a node
 that hangs.
 """
+POLLING_LINGER = 60.0
+"""The same for a reader that has come back after a longer pause. It exceeds a long-poll."""
 
 
 class ReadBuffer(Generic[T]):
@@ -45,6 +47,7 @@ class ReadBuffer(Generic[T]):
         self._unpack = unpack
         self._timeout = None if timeout is None else to_seconds(timeout)
         self._fetch: Fetch | None = None
+        self._linger = LINGER
         self._expiry: Timer | None = None
         self._batch: Batch[Any] | None = None
         self._is_filling = False
@@ -86,7 +89,7 @@ class ReadBuffer(Generic[T]):
             finally:
                 if not fetch.done():
                     self._reader._connection.idle_reads.get().add(fetch)
-                    self._expiry = runtime().call_later(LINGER, fetch.cancel)
+                    self._expiry = runtime().call_later(self._linger, fetch.cancel)
             if not fetch.done():
                 raise TimeoutError(f"nothing has arrived within {self._timeout} s")
             if fetch.cancelled():
@@ -104,7 +107,9 @@ class ReadBuffer(Generic[T]):
         if fetch and not fetch.done() and fetch.get_loop() is not runtime():
             # It belongs to an earlier event loop, or to the parent process, and can't be awaited.
             fetch = None
-        if not fetch or fetch.cancelled():
+        if fetch and fetch.cancelled():
+            fetch, self._linger = None, POLLING_LINGER
+        if not fetch:
             fetch = self._fetch = spawn_quietly(_advanced(copy.copy(self._reader)))
             fetch.add_done_callback(idle.discard)
         idle.discard(fetch)

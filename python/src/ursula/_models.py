@@ -2,16 +2,18 @@
 
 Pydantic dumps a field under its name, but by default only validates it under its alias. Its
 `by_alias=True` doesn't solve that either: it uses the aliases for serialization, which can differ.
+So this renames the keys of a dump by the core schema with which the model is validated.
 """
 
-import json
-from collections import deque
-from collections.abc import Mapping
-from contextlib import suppress
+from collections.abc import Collection, Mapping
 from typing import Any, TypeAlias
 
+Schema: TypeAlias = Mapping[str, Any]
 Path: TypeAlias = list[Any]
 """Keys of objects, and indexes of arrays."""
+
+ANY: Schema = {"type": "any"}
+"""Without a declared type, the class of each value decides."""
 
 
 def is_model(value: object) -> bool:
@@ -22,38 +24,7 @@ def dump_model(model: Any, by_alias: bool | None) -> object:
     """Without `by_alias`, renames only those fields that the model wouldn't accept back."""
     if by_alias is not None:
         return _dump(model, by_alias=by_alias)
-    if not hasattr(model, "__pydantic_serializer__"):
-        return _dump(model)
-    dumped = _dump(model)
-    # The program's own `model_dump()` may pass `by_alias` itself.
-    aliased = dumped
-    with suppress(TypeError):
-        aliased = _dump(model, by_alias=True)
-    renamed = _accepted(model, dumped, aliased, {})
-    return dumped if renamed == dumped else _choose(model, dumped, renamed)
-
-
-def _choose(model: Any, dumped: object, renamed: object) -> object:
-    """Validators and serializers can change what the aliases suggest, so this tries both forms."""
-    from_dumped = _validated(model, dumped)
-    # A field that merely has its default doesn't count, or its name would depend on its value.
-    with suppress(Exception):
-        if (
-            from_dumped == model
-            and from_dumped.model_dump(mode="json", exclude_unset=True) == dumped
-        ):
-            return dumped
-
-    def score(copy: object) -> int:
-        return 0 if copy is None else 2 if _dump(copy) == dumped else 1
-
-    return dumped if score(from_dumped) > score(_validated(model, renamed)) else renamed
-
-
-def _validated(model: Any, plain: object) -> Any:
-    with suppress(Exception):
-        return model.__pydantic_validator__.validate_json(json.dumps(plain))
-    return None
+    return _Renamer().rename(ANY, model, _dump(model), {})
 
 
 def _dump(model: Any, **options: bool) -> Any:
@@ -62,62 +33,122 @@ def _dump(model: Any, **options: bool) -> Any:
     return model.__pydantic_serializer__.to_python(model, mode="json", **options)
 
 
-def _accepted(value: Any, dumped: Any, aliased: Any, config: Mapping[str, Any]) -> Any:
-    """Walks through a value and its two dumps, because each nested model has its own rules."""
-    if not isinstance(dumped, dict | list):
-        return dumped
-    # A custom serializer can return anything.
-    if type(aliased) is not type(dumped) or len(aliased) != len(dumped):
-        aliased = dumped
-    kind = type(value)
-    config = getattr(kind, "model_config", getattr(kind, "__pydantic_config__", config))
-    if getattr(kind, "__pydantic_root_model__", False):
-        return _accepted(value.root, dumped, aliased, config)
-    if isinstance(dumped, dict):
-        return _renamed(value, dumped, aliased, config)
-    if isinstance(value, list | tuple | set | frozenset | deque) and len(value) == len(dumped):
-        return [_accepted(*parts, config) for parts in zip(value, dumped, aliased, strict=True)]
-    return dumped
+class _Renamer:
+    """Walks through a schema, a value and its dump. It runs none of the program's validators."""
+
+    def __init__(self) -> None:
+        self._definitions: dict[str, Schema] = {}
+
+    def rename(self, schema: Schema, value: Any, dumped: Any, config: Schema) -> Any:
+        if not isinstance(dumped, dict | list):
+            return dumped
+        schema = self._unwrapped(schema)
+        if "choices" in schema:
+            schema = self._choice(schema, value)
+        if schema["type"] == "any":
+            schema = self._unwrapped(getattr(type(value), "__pydantic_core_schema__", ANY))
+        config = schema.get("config", config)
+        if schema["type"] in ("model", "dataclass"):
+            inner = getattr(value, "root", None) if schema.get("root_model") else value
+            return self.rename(schema["schema"], inner, dumped, config)
+        if isinstance(dumped, list):
+            item = schema.get("items_schema", ANY)
+            items = (item or [ANY]) if isinstance(item, list) else [item]
+            return [
+                self.rename(items[min(at, len(items) - 1)], one, dumped[at], config)
+                for at, one in enumerate(_values_in(value, len(dumped)))
+            ]
+        if "fields" in schema:
+            return self._rename_fields(_fields_of(schema), value, dumped, config)
+        item = schema.get("values_schema", ANY)
+        pairs = zip(dumped, _values_in(value, len(dumped)), strict=True)
+        return {key: self.rename(item, one, dumped[key], config) for key, one in pairs}
+
+    def _unwrapped(self, schema: Schema) -> Schema:
+        """Skips references, defaults and validators."""
+        while schema["type"] not in ("model", "dataclass"):
+            self._definitions |= {one["ref"]: one for one in schema.get("definitions", ())}
+            if "schema_ref" in schema:
+                schema = self._definitions.get(schema["schema_ref"], ANY)
+            elif (
+                inner := schema.get("schema")
+                or schema.get("json_schema")
+                or schema.get("lax_schema")
+            ):
+                schema = inner
+            else:
+                break
+        return schema
+
+    def _choice(self, union: Schema, value: Any) -> Schema:
+        """Returns the member of a union that a value belongs to."""
+        choices = union["choices"]
+        if isinstance(choices, dict):
+            choices = choices.values()
+        members = [self._unwrapped(one[0] if isinstance(one, tuple) else one) for one in choices]
+        for kind in type(value).__mro__:
+            for member in members:
+                if member.get("cls") is kind:
+                    return member
+        for member in members if isinstance(value, dict) else ():
+            if member["type"] == "typed-dict" and value.keys() <= member["fields"].keys():
+                return member
+        alike = [member for member in members if member["type"] == type(value).__name__]
+        return alike[0] if len(alike) == 1 else ANY
+
+    def _rename_fields(
+        self, fields: dict[str, Schema], value: Any, dumped: dict[str, Any], config: Schema
+    ) -> dict[str, Any]:
+        names = {field.get("serialization_alias", name): name for name, field in fields.items()}
+        # The program's own `model_dump()` can also ask for aliases.
+        has_aliases = len(dumped.keys() & names) > len(dumped.keys() & fields)
+        if not has_aliases and not config.get("serialize_by_alias"):
+            names = {name: name for name in fields}
+        values = value if isinstance(value, Mapping) else getattr(value, "__dict__", None)
+        moves: list[tuple[str, Path, object]] = []
+        for key, part in dumped.items():
+            paths = [[key]]
+            if (name := names.get(key)) and not _is_invalid_default(fields[name]["schema"], part):
+                inner = values.get(name) if values else getattr(value, name, None)
+                part = self.rename(fields[name]["schema"], inner, part, config)
+                paths = _paths_of(name, fields[name].get("validation_alias"), config)
+            moves.append((key, [key] if [key] in paths else paths[0], part))
+        # A field whose alias points into another field is derived from it, and must not replace it.
+        owners = {path[0]: key for key, path, _ in reversed(moves) if len(path) == 1}
+        owners |= {key: key for key, path, _ in moves if path == [key]}
+        result: dict[str, Any] = {}
+        for key, path, part in moves:
+            _insert(result, path if owners.get(path[0], key) == key else [key], part)
+        return result
 
 
-def _renamed(
-    value: Any, dumped: dict[str, Any], aliased: dict[str, Any], config: Mapping[str, Any]
-) -> dict[str, Any]:
-    kind = type(value)
-    fields = getattr(kind, "__pydantic_fields__", None) or getattr(kind, "model_fields", {})
-    names = {}
-    if config.get("serialize_by_alias"):
-        names = {field.serialization_alias: name for name, field in fields.items()}
-    # Keys such as numbers have become text.
-    by_key = dict(zip(dumped, value.values(), strict=False)) if isinstance(value, Mapping) else None
-    moves: list[tuple[str, Path, object]] = []
-    for (key, part), (aliased_key, aliased_part) in zip(
-        dumped.items(), aliased.items(), strict=True
-    ):
-        name = names.get(key, key)
-        # A TypedDict or a standard dataclass has no `fields`: only the dump shows its aliases.
-        alias = getattr(fields.get(name), "validation_alias", None) if fields else aliased_key
-        if by_key is not None:
-            inner = value.get(key, by_key.get(key))
-        else:
-            inner = getattr(value, name, None) if isinstance(part, dict | list) else None
-        paths = _paths_of(name, alias, config)
-        part = _accepted(inner, part, aliased_part, config)
-        moves.append((key, [key] if [key] in paths else paths[0], part))
-    # A field whose alias points into another field is derived from that, and must not replace it.
-    owners = {path[0]: key for key, path, _ in reversed(moves) if len(path) == 1}
-    owners |= {key: key for key, path, _ in moves if path == [key]}
-    result: dict[str, Any] = {}
-    for key, path, part in moves:
-        _insert(result, path if owners.get(path[0], key) == key else [key], part)
-    return result
+def _fields_of(schema: Schema) -> dict[str, Schema]:
+    fields = schema["fields"]
+    return fields if isinstance(fields, dict) else {field["name"]: field for field in fields}
 
 
-def _paths_of(name: str, alias: Any, config: Mapping[str, Any]) -> list[Path]:
+def _values_in(container: object, count: int) -> Collection[object]:
+    """Returns None for each if a serializer has changed their number."""
+    if isinstance(container, Collection) and len(container) == count:
+        return container.values() if isinstance(container, Mapping) else container
+    return [None] * count
+
+
+def _is_invalid_default(schema: Schema, dumped: object) -> bool:
+    """With `n: int = Field(None, alias=…)`, validation would refuse None under the alias."""
+    is_default = dumped is None and schema.get("default", ...) is None
+    while is_default and schema["type"] not in ("nullable", "model") and "schema" in schema:
+        schema = schema["schema"]
+    return is_default and schema["type"] not in ("nullable", "none", "any")
+
+
+def _paths_of(name: str, alias: Any, config: Schema) -> list[Path]:
     """Returns where validation looks for a field."""
     if not alias or config.get("validate_by_alias") is False:
         return [[name]]
-    paths = [getattr(choice, "path", [choice]) for choice in getattr(alias, "choices", [alias])]
+    paths = (
+        [[alias]] if isinstance(alias, str) else alias if isinstance(alias[0], list) else [alias]
+    )
     # An index from the end could be that of another field.
     paths = [path for path in paths if all(isinstance(at, str) or at >= 0 for at in path)]
     takes_name = config.get("validate_by_name") or config.get("populate_by_name")

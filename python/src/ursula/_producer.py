@@ -14,7 +14,7 @@ from ._errors import GONE, UnreachableError, UrsulaError, ignoring, truncated
 from ._http import Response
 from ._responses import offset_of
 from ._scheduler import holders
-from ._tasks import Task, can_block, new_future, reject, resolve, runtime, spawn
+from ._tasks import Task, can_block, identity_of, new_future, reject, resolve, runtime, spawn
 
 MESSAGES_MAX = 512
 """How many messages a batch can have on a server with default settings."""
@@ -151,7 +151,9 @@ class Producer:
                 break
             size += other.message.size
             is_alike = (other.content_type, other.series) == (first.content_type, first.series)
-            has_same_token = not callable(self._connection.token) or _is_same_caller(first, other)
+            has_same_token = not self._connection.depends_on_caller or identity_of(
+                first.context
+            ) == identity_of(other.context)
             if size > BYTES_MAX or not is_alike or not has_same_token:
                 break
             appends.append(self._waiting.popleft())
@@ -306,13 +308,6 @@ def _fail(appends: list[Append], error: Exception) -> None:
 
 def _pin(series: Series | None) -> Fields:
     return {"stream-incarnation": series.incarnation if series else None}
-
-
-def _is_same_caller(one: Append, other: Append) -> bool:
-    return len(one.context) == len(other.context) and all(
-        name in other.context and other.context[name] is value
-        for name, value in one.context.items()
-    )
 
 
 def _concerns_message(error: Exception) -> bool:

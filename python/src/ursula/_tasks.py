@@ -55,6 +55,11 @@ class PerRuntime(Generic[T]):
         return self._values[current]
 
 
+def identity_of(context: Context) -> object:
+    """Is equal for contexts with the same values, as long as those exist."""
+    return frozenset((variable, id(value)) for variable, value in context.items())
+
+
 def new_future() -> Future[Any]:
     return runtime().create_future()
 
