@@ -5,6 +5,7 @@ Pydantic dumps a field under its name, but by default only validates it under it
 So this renames the keys of a dump by the core schema with which the model is validated.
 """
 
+import functools
 from collections.abc import Collection, Mapping
 from typing import Any, TypeAlias
 
@@ -24,7 +25,23 @@ def dump_model(model: Any, by_alias: bool | None) -> object:
     """Without `by_alias`, renames only those fields that the model wouldn't accept back."""
     if by_alias is not None:
         return _dump(model, by_alias=by_alias)
-    return _Renamer().rename(ANY, model, _dump(model), {})
+    dumped = _dump(model)
+    return (
+        _Renamer().rename(ANY, model, dumped, {}) if _can_have_aliases(model.__class__) else dumped
+    )
+
+
+@functools.lru_cache
+def _can_have_aliases(kind: type) -> bool:
+    """Most models can't, and renaming takes several times as long as a dump."""
+
+    def search(part: object) -> bool:
+        if isinstance(part, Mapping):
+            has_alias = "validation_alias" in part or "serialization_alias" in part
+            return has_alias or part.get("type") == "any" or search(list(part.values()))
+        return isinstance(part, list | tuple) and any(map(search, part))
+
+    return search(getattr(kind, "__pydantic_core_schema__", None))
 
 
 def _dump(model: Any, **options: bool) -> Any:

@@ -20,7 +20,7 @@ from dataclasses import dataclass, field
 from typing import Any, TypeVar, cast
 
 from ._reports import log
-from ._threads import IDLE, NoThreadError, are_greenlets, new_queue, start_thread
+from ._threads import IDLE, NoThreadError, are_greenlets, new_queue, start_thread, with_lock
 
 T = TypeVar("T")
 
@@ -53,7 +53,7 @@ class Scheduler:
         self.senders: set[int] = set()
         self.is_in_caller = False
         self._process = os.getpid()
-        self._lock = threading.Lock()
+        self._lock = threading.RLock()
         self._ready: deque[tuple[Context, Callable[..., object], tuple[object, ...]]] = deque()
         self._timers: list[Timer] = []
         self._timers_max = 0
@@ -69,8 +69,7 @@ class Scheduler:
             return function(*args)
         try:
             holders[thread] = self
-            with self._lock:
-                return function(*args)
+            return with_lock(self._lock, function, *args)
         finally:
             if outer:
                 holders[thread] = outer

@@ -7,7 +7,9 @@ import sys
 import threading
 import time
 from collections.abc import Callable
-from typing import Any
+from typing import Any, TypeVar
+
+T = TypeVar("T")
 
 IDLE = 2.0
 """A thread ends after this many seconds without work."""
@@ -29,6 +31,19 @@ def new_queue() -> "queue.SimpleQueue[Any]":
     return queue.SimpleQueue() if are_greenlets() else _queue.SimpleQueue()
 
 
+def with_lock(lock: "threading.RLock", function: Callable[..., T], *args: object) -> T:
+    """In Python 3.14, a signal at the start of `with lock` would leave it locked."""
+    try:
+        lock.acquire()
+        return function(*args)
+    finally:
+        try:  # noqa: SIM105
+            lock.release()
+        except RuntimeError:
+            # The signal came before this thread had the lock.
+            pass
+
+
 def start_thread(name: str, run: Callable[[], object]) -> None:
     """Starts a thread that doesn't keep the process alive."""
     try:
@@ -46,23 +61,25 @@ class Threads:
     def __init__(self, name: str) -> None:
         self._name = name
         self._calls: queue.SimpleQueue[Callable[[], None]] = new_queue()
-        self._lock = threading.Lock()
+        self._lock = threading.RLock()
         self._idle = 0
         self._running = 0
 
     def start(self, call: Callable[[], None]) -> None:
-        with self._lock:
-            if self._idle > 0:
-                self._idle -= 1
-            else:
-                start_thread(self._name, self._serve)
-            self._running += 1
-            self._calls.put(call)
+        with_lock(self._lock, self._start, call)
 
     def wait_until_idle(self, seconds: float) -> None:
         deadline = time.monotonic() + seconds
         while self._running and time.monotonic() < deadline:
             time.sleep(0.01)
+
+    def _start(self, call: Callable[[], None]) -> None:
+        if self._idle > 0:
+            self._idle -= 1
+        else:
+            start_thread(self._name, self._serve)
+        self._running += 1
+        self._calls.put(call)
 
     def _serve(self) -> None:
         while call := self._next():
