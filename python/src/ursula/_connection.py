@@ -146,7 +146,7 @@ class Connection:
                 pause = _backoff(count)
             else:
                 response.method = method
-                if is_from_server(response, method, path):
+                if is_from_server(response, path):
                     self._has_responded = True
                     return response
                 error = refusal(request, response)

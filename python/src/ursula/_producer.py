@@ -110,7 +110,7 @@ class Producer:
         """Gives up appends, and aborts their request unless others share it."""
         for result in results:
             result.cancel()
-        if self._task and self._sending and all(one.result.done() for one in self._sending):
+        if self._task and all(one.result.done() for one in self._sending):
             self._task.cancel()
 
     def _continue(self) -> None:
@@ -130,30 +130,24 @@ class Producer:
             self._task.add_done_callback(self._on_sent)
 
     def _on_sent(self, _: object) -> None:
-        for append in self._sending:
-            # The program has cancelled all tasks, for example. Later messages would leave a gap.
-            if not append.result.done():
-                _fail(
-                    [append],
-                    UnreachableError(
-                        "unreachable", "the request was cancelled", maybe_applied=True
-                    ),
-                )
+        # The program has cancelled all tasks, for example. Later messages would leave a gap.
+        if left := [append for append in self._sending if not append.result.done()]:
+            error = UnreachableError("unreachable", "the request was cancelled", maybe_applied=True)
+            _fail(left, error)
         self._sending, self._task = [], None
         self._continue()
 
     def _take(self) -> list[Append]:
         appends = [first := self._waiting.popleft()]
         size = first.message.size if first.message else 0
+        caller = identity_of(first.context) if self._connection.depends_on_caller else None
         while self._waiting and len(appends) < MESSAGES_MAX:
             other = self._waiting[0]
             if not first.message or not other.message or first.headers or other.headers:
                 break
             size += other.message.size
             is_alike = (other.content_type, other.series) == (first.content_type, first.series)
-            has_same_token = not self._connection.depends_on_caller or identity_of(
-                first.context
-            ) == identity_of(other.context)
+            has_same_token = caller is None or identity_of(other.context) == caller
             if size > BYTES_MAX or not is_alike or not has_same_token:
                 break
             appends.append(self._waiting.popleft())

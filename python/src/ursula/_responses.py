@@ -40,7 +40,7 @@ def offset_of(response: Response) -> str:
     return offset
 
 
-def is_from_server(response: Response, method: str, path: str) -> bool:
+def is_from_server(response: Response, path: str) -> bool:
     """Whether this is a success, and not the page of a proxy or of a network."""
     if not response.is_success:
         return False
@@ -48,8 +48,8 @@ def is_from_server(response: Response, method: str, path: str) -> bool:
         return True
     if "html" in response.headers.get("content-type", ""):
         return False
-    if HAS_OFFSET.match(path) and method not in ("DELETE", "PATCH"):
-        raise altered("Stream-Next-Offset", maybe_applied=method not in READS)
+    if HAS_OFFSET.match(path) and response.method not in ("DELETE", "PATCH"):
+        raise altered("Stream-Next-Offset", maybe_applied=response.method not in READS)
     return True
 
 
