@@ -262,7 +262,7 @@ export const CREATE_STREAM: Description = {
     ...["stream_closed", "precondition_failed", "path_reserved", "invalid_fork"] as const,
     ...["invalid_offset", "fork_source_not_found", "fork_source_gone", "fork_too_late"] as const,
     ...["fork_offset_beyond_tail", "fork_sub_offset_invalid", "offset_trimmed"] as const,
-    "offset_not_boundary",
+    ...["offset_not_boundary", "subscription_busy"] as const,
   ],
 };
 

@@ -30,6 +30,7 @@ const RESERVATION_MS = 10_000;
 
 const NOT_FOUND: { readonly refused: "stream_not_found" } = { refused: "stream_not_found" };
 const RESERVED: CommandResult = { refused: "path_reserved" };
+const BUSY: CommandResult = { refused: "subscription_busy" };
 
 /** A source that never exists, because its bucket has an empty name. */
 const MISSING_SOURCE: StreamKey = "/";
@@ -228,7 +229,11 @@ export class Forks {
       const failure = isNamed === undefined
         ? undefined
         : await this.#relinkSubscriptions(key, isNamed ? [home, target] : [target]);
-      return failure ?? await this.#createReserved(command, target, { home, token, deadlineMs });
+      if (failure === undefined) {
+        return await this.#createReserved(command, target, { home, token, deadlineMs });
+      }
+      if ("refused" in failure) await this.#submit(home, { type: "unlink", key, token });
+      return failure;
     }
     // No fork is created in either case. If the path was reserved, the reservation expires.
     return isUnknown(reserved) ? RESERVED : reserved;
@@ -239,11 +244,12 @@ export class Forks {
    * there.
    *
    * @param groups some may know of links that are gone
+   * @returns why one of them would miss the fork's messages
    */
   async #relinkSubscriptions(
     key: StreamKey,
     groups: readonly number[],
-  ): Promise<Unavailable | undefined> {
+  ): Promise<CommandResult | undefined> {
     const results = await Promise.all(
       groups.map((group) => this.#access.ask(group, "naming", { key })),
     );
@@ -256,6 +262,7 @@ export class Forks {
       const links = [{ key, linked: false }];
       const relinked = await this.#subscriptions.change({ type: "relink", id, links, again: true });
       if ("unavailable" in relinked) return relinked;
+      if ("refused" in relinked && relinked.refused !== "subscription_not_found") return BUSY;
     }
     return undefined;
   }

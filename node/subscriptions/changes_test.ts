@@ -120,6 +120,24 @@ const step = fc.record({
   atMs: fc.nat(60),
 });
 
+Deno.test("a fork isn't created until its subscriptions can follow it", async () => {
+  const { clock, shard, access, changes, subscribe, link, fork, hearing } = await given();
+  const [key = "", other = ""] = PATHS;
+  await clock.until(subscribe("/named", [key]));
+  access.refuses = (_, { type }) => type === "settle_subscription";
+  await clock.until(link("/named", other, true));
+  access.refuses = () => false;
+  assert.deepEqual(await clock.until(fork(key)), { refused: "subscription_busy" });
+
+  const home = groupOf("/named", GROUPS);
+  const found = await access.ask(home, "subscription", { id: "/named" });
+  assert.ok("subscription" in found && found.subscription);
+  await clock.until(changes.propagate(found.subscription, false));
+  assert.equal(shard.group(groupOf(key, GROUPS)).state.paths.get(key), undefined);
+  assert.ok("ok" in await clock.until(fork(key)));
+  assert.deepEqual(hearing(key), ["/named"]);
+});
+
 Deno.test("subscriptions hear of the streams that they name, whatever happens at once", async () => {
   const property = fc.asyncProperty(
     fc.array(step, { minLength: 2, maxLength: 14 }),
