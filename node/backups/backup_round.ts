@@ -40,6 +40,8 @@ const BACKOFF: Backoff = { minMs: 20, maxMs: 1_000 };
 const FAILURES_MAX = 3;
 /** How long a group may be without a leader. */
 const LEADERLESS_MS_MAX = 60_000;
+/** Less than the time between backups, so that the clock catches up with their ids. */
+const ID_STEP_MS_MAX = 1_000;
 
 /** What ends a backup: later ones, an operator, or the end of its holds. */
 export type BackupKind = "automatic" | "kept" | "temporary";
@@ -103,7 +105,7 @@ export async function makeBackup(
     ...retentionMs > 0 && { retention_ms: retentionMs },
     groups,
   };
-  const id = idAfter(newest, clock.wallMs());
+  const id = idAfter(newest, parts);
   if (store === undefined) return { id, manifest };
   await writeManifest(store, id, manifest, signal);
   await checkFiles(store, { id, manifest }, signal);
@@ -240,10 +242,14 @@ async function checkFiles(
   }
 }
 
-/** Ids are in order, even if a clock was set back. */
-function idAfter(newest: string | undefined, wallMs: number): string {
-  const id = backupIdAt(wallMs);
-  return newest === undefined || newest < id ? id : backupIdAt(timeOfBackup(newest) + 1);
+/**
+ * Ids are in order, even if a clock was set back. The step is then random: a concurrent or withdrawn
+ * backup follows the same `newest`, and nodes cache manifests by id.
+ */
+function idAfter(newest: string | undefined, { clock, random }: BackupParts): string {
+  const id = backupIdAt(clock.wallMs());
+  if (newest === undefined || newest < id) return id;
+  return backupIdAt(timeOfBackup(newest) + 1 + Math.floor(random.next() * ID_STEP_MS_MAX));
 }
 
 function isoTime(ms: number): string {

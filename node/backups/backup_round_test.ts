@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import type { Unavailable } from "../../group/mod.ts";
 import { pause } from "../../io/mod.ts";
 import type { BackupStep, GroupAccess } from "../../shard/mod.ts";
-import { listBackups, readManifest, statePartKey } from "../../storage/backups/mod.ts";
+import { listBackups, manifestKey, readManifest, statePartKey } from "../../storage/backups/mod.ts";
 import { MemoryColdStore } from "../../storage/cold/mod.ts";
 import { SimClock } from "../../tests/sim/clock.ts";
 import { SimRandom } from "../../tests/sim/random.ts";
@@ -78,6 +78,15 @@ Deno.test("a backup has all groups, and later ones have later names", async () =
   const second = await make();
   assert.ok(second.id > first.id);
   assert.equal((await ids()).length, 2);
+});
+
+Deno.test("a withdrawn backup's id isn't reused while the clock is behind", async () => {
+  const { clock, store, make } = given();
+  await make();
+  clock.wallOffsetMs -= 3_600_000;
+  const withdrawn = await make();
+  await store.delete(manifestKey(FORMATION, withdrawn.id));
+  assert.notEqual((await make()).id, withdrawn.id);
 });
 
 Deno.test("there is no backup if one of its files was deleted meanwhile", async () => {
