@@ -46,6 +46,22 @@ async def test_a_slow_item_delays_no_other(url: str, bucket: str) -> None:
         assert await last
 
 
+async def test_items_outlive_a_cancelled_multi_write(url: str, bucket: str) -> None:
+    """A host that shuts down cancels all tasks, also those that haven't started."""
+    cancelled: list[bool] = []
+
+    def start(loop: asyncio.AbstractEventLoop, coroutine: Any, **options: Any) -> asyncio.Task[Any]:
+        task = asyncio.Task(coroutine, loop=loop, **options)
+        if coroutine.__qualname__ == "Lane._send" and not cancelled:
+            cancelled.append(task.cancel())
+        return task
+
+    asyncio.get_running_loop().set_task_factory(start)
+    async with AsyncUrsula(url) as ursula, asyncio.timeout(30):
+        assert all(await asyncio.gather(*(ursula.stream(f"{bucket}/{n}").create() for n in "ab")))
+    assert cancelled
+
+
 @pytest.mark.parametrize("source", ["token", "transport"])
 async def test_items_keep_their_own_tokens(guarded_url: str, bucket: str, source: str) -> None:
     user = contextvars.ContextVar[str]("user")

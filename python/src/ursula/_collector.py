@@ -170,7 +170,13 @@ class Lane:
                 continue
             self.begin(id(items), len(items))
             self._tasks[task := spawn(self._send(items), self._context.copy())] = items
-            task.add_done_callback(lambda task: self.end(id(self._tasks.pop(task))))
+            task.add_done_callback(self._on_done)
+
+    def _on_done(self, task: Future[None]) -> None:
+        self.end(id(items := self._tasks.pop(task)))
+        # Items are only left if the task was cancelled before it could send them.
+        for item in items:
+            resolve(item.response, None)
 
     async def _send(self, items: list[Item]) -> None:
         began = time.monotonic()
