@@ -104,6 +104,25 @@ class Mixed(BaseModel):
     next_one: "Mixed | None" = Field(alias="nextOne")
 
 
+class Reshaped(BaseModel, alias_generator=to_camel):
+    newest_parts: list[Aliased | Line]
+    names_or_lines: list[str] | list[Line]
+
+    @pydantic.field_serializer("newest_parts")
+    def newest(self, parts: list[Aliased | Line]) -> list[Aliased | Line]:
+        return parts[-1:]
+
+
+class Enveloped(Aliased):
+    @pydantic.model_serializer(mode="wrap")
+    def wrap(self, handler: pydantic.SerializerFunctionWrapHandler) -> object:
+        return {"data": handler(self)}
+
+
+class Strict(BaseModel, extra="forbid"):
+    json_data: pydantic.JsonValue = Field(default=None, validation_alias="jsonData")
+
+
 @pytest.fixture
 def stream(plain: Ursula, bucket: str) -> Stream[Any]:
     plain.stream(f"{bucket}/a").create()
@@ -126,6 +145,7 @@ def stream(plain: Ursula, bucket: str) -> Stream[Any]:
         (Derived, {"email": None, "customer": "c1", "slug": "kim", "name": "Kim"}),
         (RootModel[Counter], {"count": 7}),
         (ByName, {"user_id": 7}),
+        (Strict, {"jsonData": None}),
         (OutputAlias, {"user_id": 7}),
         (TwoAliases, {"in": 7}),
         (Choices, {"a": 1, "y": 2, "deep": [None, {"c": 3}]}),
@@ -143,6 +163,13 @@ def stream(plain: Ursula, bucket: str) -> Stream[Any]:
 def test_a_model_is_stored_as_it_validates(stream: Stream[Any], kind: type, stored: object) -> None:
     stream.append(TypeAdapter[Any](kind).validate_python(stored))
     assert stream.last(1).messages == [stored]
+
+
+def test_aliases_survive_serializers_that_reshape(stream: Stream[Any]) -> None:
+    stored = {"newestParts": [{"userId": 2}], "namesOrLines": [{"unitPrice": 3}]}
+    stream.append(Reshaped.model_validate(stored | {"newestParts": [{"userId": 1}, {"userId": 2}]}))
+    stream.append(Enveloped(userId=7))
+    assert stream.last(2).messages == [stored, {"data": {"userId": 7}}]
 
 
 @pytest.mark.parametrize(("by_alias", "key"), [(True, "userId"), (False, "user_id")])

@@ -6,7 +6,7 @@ So this renames the keys of a dump by the core schema with which the model is va
 """
 
 import functools
-from collections.abc import Collection, Mapping
+from collections.abc import Collection, Iterator, Mapping
 from typing import Any, TypeAlias
 
 Schema: TypeAlias = Mapping[str, Any]
@@ -25,6 +25,8 @@ def dump_model(model: Any, by_alias: bool | None) -> object:
     """Without `by_alias`, renames only those fields that the model wouldn't accept back."""
     if by_alias is not None:
         return _dump(model, by_alias=by_alias)
+    if _needs_alias_dump(model.__class__):
+        return _dump(model, by_alias=True)
     dumped = _dump(model)
     return (
         _Renamer().rename(ANY, model, dumped, {}) if _can_have_aliases(model.__class__) else dumped
@@ -34,14 +36,46 @@ def dump_model(model: Any, by_alias: bool | None) -> object:
 @functools.lru_cache
 def _can_have_aliases(kind: type) -> bool:
     """Most models can't, and renaming takes several times as long as a dump."""
+    return any(
+        "validation_alias" in part or "serialization_alias" in part or part.get("type") == "any"
+        for part in _parts_of(getattr(kind, "__pydantic_core_schema__", None))
+    )
 
-    def search(part: object) -> bool:
-        if isinstance(part, Mapping):
-            has_alias = "validation_alias" in part or "serialization_alias" in part
-            return has_alias or part.get("type") == "any" or search(list(part.values()))
-        return isinstance(part, list | tuple) and any(map(search, part))
 
-    return search(getattr(kind, "__pydantic_core_schema__", None))
+@functools.lru_cache
+def _needs_alias_dump(kind: type) -> bool:
+    """Whether renaming may miss fields in a dump, and Pydantic's aliases are the right keys.
+
+    A serializer, for example, can reorder, filter or wrap values.
+    """
+    # The program's own `model_dump()` may not take `by_alias`.
+    if hasattr(kind, "model_dump") and not kind.model_dump.__module__.startswith("pydantic."):
+        return False
+    parts = list(_parts_of(getattr(kind, "__pydantic_core_schema__", None)))
+    opaque = ("function-plain", "function-wrap", "generator", "union")
+    return (
+        any("validation_alias" in part for part in parts)
+        and any(part.get("type") in opaque for part in parts)
+        and all(map(_takes_aliases, parts))
+    )
+
+
+def _takes_aliases(part: Schema) -> bool:
+    """Whether `by_alias=True` gives this part of a schema the same keys as renaming would."""
+    if part.get("type") == "computed-field":
+        return part.get("alias") in (None, part.get("property_name"))
+    if (alias := part.get("validation_alias")) != part.get("serialization_alias"):
+        return False
+    takes_names = part.get("validate_by_name") or part.get("populate_by_name")
+    return not takes_names and not (alias and _is_invalid_default(part.get("schema", ANY), None))
+
+
+def _parts_of(schema: object) -> Iterator[Schema]:
+    if isinstance(schema, Mapping):
+        yield schema
+        schema = list(schema.values())
+    for part in schema if isinstance(schema, list | tuple) else ():
+        yield from _parts_of(part)
 
 
 def _dump(model: Any, **options: bool) -> Any:
@@ -122,10 +156,12 @@ class _Renamer:
         if not has_aliases and not config.get("serialize_by_alias"):
             names = {name: name for name in fields}
         values = value if isinstance(value, Mapping) else getattr(value, "__dict__", None)
+        forbids_extras = config.get("extra_fields_behavior") == "forbid"
         moves: list[tuple[str, Path, object]] = []
         for key, part in dumped.items():
             paths = [[key]]
-            if (name := names.get(key)) and not _is_invalid_default(fields[name]["schema"], part):
+            name = names.get(key)
+            if name and (forbids_extras or not _is_invalid_default(fields[name]["schema"], part)):
                 inner = values.get(name) if values else getattr(value, name, None)
                 part = self.rename(fields[name]["schema"], inner, part, config)
                 paths = _paths_of(name, fields[name].get("validation_alias"), config)
