@@ -5,6 +5,7 @@ import socket
 import time
 from contextlib import suppress
 from datetime import timedelta
+from typing import Any
 
 import httpx
 import pytest
@@ -111,3 +112,16 @@ def test_a_reader_that_pauses_between_waits_fails_over(
                 return
             time.sleep(1.2)
     pytest.fail("the reader has stayed with the silent node")
+
+
+async def test_closing_a_reader_ends_its_wait(url: str, bucket: str) -> None:
+    async with AsyncUrsula(url) as client:
+        await (stream := client.stream(f"{bucket}/a")).create()
+        await stream.append("first")
+        reader: Any = stream.read()
+        assert await anext(reader) == "first"
+        waiting = asyncio.ensure_future(anext(reader, "end"))
+        await asyncio.sleep(0)
+        await reader.aclose()
+        await stream.append("late")
+        assert await waiting == "end"

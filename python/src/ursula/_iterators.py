@@ -62,7 +62,7 @@ class ReadBuffer(Generic[T]):
             self._is_filling = True
             while not self.items and not self._is_closed:
                 self._batch = self._batch or await self._next(deadline)
-                if not self._batch:
+                if not self._batch or self._is_closed:
                     break
                 self.items, self._batch = deque(await self._unpack(self._batch)), None
         finally:
@@ -74,14 +74,14 @@ class ReadBuffer(Generic[T]):
         self.items.clear()
 
     async def abort(self) -> None:
-        """Ends a request for which nobody is waiting."""
-        if self._fetch and not self._is_filling and self._fetch.get_loop() is runtime():
+        """Ends the request of a closed reader, and any wait for it."""
+        if self._fetch and self._fetch.get_loop() is runtime():
             await cancel_all([self._fetch])
 
     async def _next(self, deadline: float | None) -> Batch[Any] | None:
         if deadline is None and can_block():
             return await self._reader.next()
-        while True:
+        while not self._is_closed:
             fetch = self._resume()
             try:
                 if not fetch.done():
@@ -98,6 +98,7 @@ class ReadBuffer(Generic[T]):
                 self._fetch = None
             (batch, self._reader), self._fetch = fetch.result(), None
             return batch
+        return None
 
     def _resume(self) -> Fetch:
         """Returns the request of the previous wait, or a new one."""
