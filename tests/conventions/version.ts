@@ -19,6 +19,8 @@ export const COPIES: Readonly<Record<string, RegExp>> = {
   "package-lock.json": OF_PACKAGE,
   "python/pyproject.toml": /(?<=^version = ")[^"]+/gm,
   "python/src/ursula/_connection.py": /(?<="ursula-python\/)[^"]+/g,
+  "rust/Cargo.toml": /(?<=^version = ")[^"]+/gm,
+  "rust/Cargo.lock": /(?<=name = "ursula-client"\nversion = ")[^"]+/g,
   "deploy/compose.minio.yaml": OF_IMAGE,
   "deploy/Dockerfile": OF_IMAGE,
   "deploy/compose.yaml": OF_IMAGE,

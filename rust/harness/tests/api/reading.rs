@@ -1,0 +1,102 @@
+use std::{
+    sync::atomic::{AtomicU64, Ordering::Relaxed},
+    time::Duration,
+};
+
+use futures::stream;
+use serde_json::{Value, json};
+use ursula_client::Position;
+
+use super::{mock::*, *};
+
+const COMPLETE: [&str; 2] = ["stream-up-to-date: true", "stream-closed: true"];
+
+#[tokio::test]
+async fn live_text_arrives_byte_for_byte() -> Result<()> {
+    let stream = client().bytes(unique())?.with_content_type("text/plain")?;
+    stream.create().await?;
+    stream.append("old").await?;
+    let reader = stream.read().start_at_end().await?;
+    let chunks = tokio::spawn(reader.try_collect::<Vec<_>>());
+    let text = "é🐻\r\n\r \n".as_bytes();
+    stream.append_all(stream::iter(text.chunks(1).chain([&[][..]]))).await?;
+    stream.close().await?;
+    assert_eq!(chunks.await.unwrap()?.concat(), text);
+    assert_eq!(code(client().json::<u8>(stream.name())?.read().await), "content_type_mismatch");
+    Ok(())
+}
+
+#[tokio::test]
+async fn a_reader_reports_what_it_cannot_yield_and_continues() -> Result<()> {
+    let stream = created::<Value>().await;
+    stream.publish_snapshot(&0, &stream.append(json!(1)).await?).await?;
+    stream.append_all(stream::iter([json!("two"), json!(3)])).await?;
+    let mut reader = client().json::<u8>(stream.name())?.read().await?;
+    assert_eq!(code(reader.try_next().await), "snapshot_ignored");
+    assert_eq!(code(reader.try_next().await), "unreadable_message");
+    assert_eq!(reader.try_next().await?, Some(3));
+    Ok(())
+}
+
+#[tokio::test]
+async fn a_bootstrap_has_the_snapshot_and_later_messages() -> Result<()> {
+    let numbers = created::<u8>().await;
+    assert_eq!(numbers.bootstrap().await?.snapshot, None);
+    assert!(numbers.last(1).await?.messages.is_empty());
+    let first = numbers.append(1).await?;
+    let end = numbers.append_all(stream::iter([2, 3, 4])).await?;
+    let after_two: Position = format!("{}_1", first.offset()).parse()?;
+    assert!(numbers.publish_snapshot_bytes("\r\n--", &after_two).await?);
+    assert!(!numbers.publish_snapshot(&1, &first).await?);
+    let found = numbers.bootstrap().await?;
+    assert_eq!(found.snapshot.unwrap().data, "\r\n--");
+    assert_eq!((found.messages, found.position), (vec![3, 4], end));
+    Ok(())
+}
+
+#[tokio::test]
+async fn a_fold_has_the_state_at_the_end() -> Result<()> {
+    let stream = created::<Value>().await;
+    stream.set_fold("json-merge-patch").await?;
+    let end = stream.append_all(stream::iter([json!({ "a": 1 }), json!({ "b": 2 })])).await?;
+    let state = stream.state().await?;
+    assert_eq!((state.json()?, state.position), (json!({ "a": 1, "b": 2 }), end));
+    Ok(())
+}
+
+#[tokio::test]
+async fn positions_resume_within_a_response_that_spans_a_recovery() -> Result<()> {
+    let recovered = mock(|_| response(200, (1 << 40) + 6, &COMPLETE, "[1,2,3]")).await;
+    let numbers = recovered.build()?.json::<u8>("a")?;
+    let mut saved = json!(Position::default());
+    for expected in 1..=3 {
+        let mut reader = numbers.read().start_at(serde_json::from_value(saved).unwrap()).await?;
+        assert_eq!(reader.try_next().await?, Some(expected));
+        saved = json!(reader.position());
+    }
+    Ok(())
+}
+
+#[tokio::test]
+async fn a_reader_reports_messages_that_a_recovery_has_lost() -> Result<()> {
+    let recovered = mock(|_| response(200, (1 << 40) + 4, &["stream-truncated-offset: 2"], "[7]"));
+    let numbers = recovered.await.build()?.json::<u8>("a")?;
+    let mut reader = numbers.read().start_at("00000000000000000008".parse()?).await?;
+    assert_eq!(code(reader.try_next().await), "stream_truncated");
+    assert_eq!(reader.position().offset(), "00000000000000000002");
+    assert_eq!(reader.try_next().await?, Some(7));
+    Ok(())
+}
+
+#[tokio::test]
+async fn a_reader_fetches_nothing_ahead_of_a_slow_consumer() -> Result<()> {
+    static END: AtomicU64 = AtomicU64::new(0);
+    let endless = mock(|_| response(200, END.fetch_add(2, Relaxed) + 2, &[], "[1]")).await;
+    let mut reader = endless.build()?.json::<u8>("a")?.read().await?;
+    for count in 1..=3 {
+        reader.try_next().await?;
+        tokio::time::sleep(Duration::from_millis(50)).await;
+        assert_eq!(END.load(Relaxed), 2 * count);
+    }
+    Ok(())
+}

@@ -1,0 +1,130 @@
+//! Creates streams and buckets.
+
+use std::{
+    sync::Arc,
+    time::{Duration, SystemTime},
+};
+
+use futures::future::BoxFuture;
+use jiff::Timestamp;
+use reqwest::Method;
+
+use crate::{
+    Bucket, DurableStream, Error, Format, Result,
+    format::BYTES_TYPE,
+    stream::Remote,
+    transport::{Request, seconds},
+};
+
+impl<F: Format> DurableStream<F> {
+    /// Creates the stream, and its bucket if necessary. Resolves to false if it already exists,
+    /// which includes a retry after a lost response.
+    ///
+    /// # Errors
+    ///
+    /// `stream_exists` if it is closed, or has another content type or lifetime.
+    pub fn create(&self) -> CreateStream {
+        let request = Request::new(Method::PUT, &self.remote.paths.stream)
+            .header("content-type", self.content_type.as_deref().or(Some(BYTES_TYPE)));
+        CreateStream { remote: self.remote.clone(), request, expires_at: None }
+    }
+}
+
+/// The settings for [`DurableStream::create`]. Durations are rounded up to whole seconds.
+#[derive(Clone, Debug)]
+#[must_use = "nothing is created until you await this"]
+pub struct CreateStream {
+    remote: Arc<Remote>,
+    request: Request,
+    expires_at: Option<SystemTime>,
+}
+
+impl CreateStream {
+    /// Deletes the stream after this time without a read or an append.
+    pub fn ttl(self, ttl: Duration) -> Self {
+        self.with("stream-ttl", seconds(ttl))
+    }
+
+    /// Deletes the stream at this time.
+    pub fn expires_at(self, time: SystemTime) -> Self {
+        Self { expires_at: Some(time), ..self }
+    }
+
+    /// Deletes messages that are older than this.
+    pub fn max_age(self, age: Duration) -> Self {
+        self.with("stream-max-age", seconds(age))
+    }
+
+    /// Deletes the oldest messages when the stream exceeds this size.
+    pub fn max_bytes(self, bytes: u64) -> Self {
+        self.with("stream-max-bytes", bytes)
+    }
+
+    fn with(self, name: &'static str, value: u64) -> Self {
+        Self { request: self.request.header(name, Some(value)), ..self }
+    }
+}
+
+impl IntoFuture for CreateStream {
+    type Output = Result<bool>;
+    type IntoFuture = BoxFuture<'static, Result<bool>>;
+
+    fn into_future(self) -> Self::IntoFuture {
+        Box::pin(async move {
+            let time = self.expires_at.map(Timestamp::try_from).transpose();
+            let time = time.map_err(|_| Error::invalid("expires_at is out of range"))?;
+            let request = self.request.header("stream-expires-at", time.map(|t| format!("{t:.3}")));
+            Ok(self.remote.write(&request).await?.status == 201)
+        })
+    }
+}
+
+impl Bucket {
+    /// Creates the bucket, or changes its settings. Resolves to false if it already exists.
+    pub fn create(&self) -> CreateBucket {
+        CreateBucket { bucket: self.clone(), request: Request::new(Method::PUT, &self.path) }
+    }
+}
+
+/// The settings for [`Bucket::create`]. `None` removes one, and those that you leave out stay.
+#[derive(Clone, Debug)]
+#[must_use = "nothing is created until you await this"]
+pub struct CreateBucket {
+    bucket: Bucket,
+    request: Request,
+}
+
+impl CreateBucket {
+    /// The TTL of new streams that are created without a lifetime.
+    pub fn default_ttl(self, ttl: impl Into<Option<Duration>>) -> Self {
+        self.with("stream-default-ttl", ttl.into().map(seconds))
+    }
+
+    /// How many bytes each top-level folder can store.
+    pub fn folder_quota(self, bytes: impl Into<Option<u64>>) -> Self {
+        self.with("stream-folder-quota", bytes.into())
+    }
+
+    /// The retention by age, for streams without their own.
+    pub fn max_age(self, age: impl Into<Option<Duration>>) -> Self {
+        self.with("stream-max-age", age.into().map(seconds))
+    }
+
+    /// The retention by size, for streams without their own.
+    pub fn max_bytes(self, bytes: impl Into<Option<u64>>) -> Self {
+        self.with("stream-max-bytes", bytes.into())
+    }
+
+    fn with(self, name: &'static str, value: Option<u64>) -> Self {
+        Self { request: self.request.limit(name, value), ..self }
+    }
+}
+
+impl IntoFuture for CreateBucket {
+    type Output = Result<bool>;
+    type IntoFuture = BoxFuture<'static, Result<bool>>;
+
+    fn into_future(self) -> Self::IntoFuture {
+        Box::pin(async move { self.bucket.put(&self.request).await })
+    }
+}

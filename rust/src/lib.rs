@@ -1,0 +1,33 @@
+#![doc = include_str!("../README.md")]
+#![forbid(unsafe_code)]
+#![warn(missing_docs, missing_debug_implementations)]
+// No response may cause a panic.
+#![warn(clippy::unwrap_used, clippy::expect_used, clippy::indexing_slicing, clippy::panic)]
+
+mod bucket;
+mod client;
+mod create;
+mod error;
+mod format;
+mod listing;
+mod position;
+mod read;
+mod snapshot;
+mod stream;
+mod transport;
+mod write;
+
+pub use bucket::{Bucket, BucketInfo};
+pub use bytes::Bytes;
+pub use client::{Client, ClientBuilder};
+pub use create::{CreateBucket, CreateStream};
+pub use error::{Error, Result};
+pub use format::{Decode, Encode, Format, Json, Raw};
+pub use listing::ListedStream;
+pub use position::Position;
+pub use read::{Event, Events, Read, Reader};
+/// The version of `reqwest` that [`ClientBuilder::http_client`] takes.
+pub use reqwest;
+pub use snapshot::{Bootstrap, Page, Snapshot};
+pub use stream::{ByteStream, DurableStream, JsonStream, StreamInfo};
+pub use write::Condition;

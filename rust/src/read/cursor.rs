@@ -1,0 +1,213 @@
+//! Follows one incarnation of a stream with long-polls.
+//!
+//! Unlike server-sent events, they return text byte for byte, and hold no data for a slow consumer.
+
+use std::{mem, time::Duration};
+
+use bytes::Bytes;
+use futures::Stream;
+use reqwest::Method;
+use tokio::time::{Instant, sleep, sleep_until};
+
+use super::{Event, POLL, Settings, messages::Messages};
+use crate::{
+    Error, Position, Result, Snapshot,
+    transport::{Call, Request, Response},
+};
+
+/// A poll without news takes at least this long, so that no proxy can cause a busy loop.
+const IDLE_MIN: Duration = Duration::from_millis(250);
+/// So many identical responses in a row, each without waiting, are not from the server.
+const REPEATS_MAX: u32 = 10;
+/// How often to follow a beginning that retention or new snapshots keep moving, before a backoff.
+const TRIMS_MAX: usize = 3;
+
+/// An event, and the position after it.
+pub(super) type Step = (Event<Bytes>, Position);
+
+pub(super) struct Cursor {
+    settings: Settings,
+    /// Where the reader was opened.
+    start: Position,
+    /// The position after `fetched`.
+    position: Position,
+    fetched: Fetched,
+    /// `Stream-Cursor`, which lets a cache serve many readers with one response.
+    cache_key: Option<String>,
+    repeats: u32,
+    is_up_to_date: bool,
+    is_over: bool,
+}
+
+/// The result of one fetch.
+#[derive(Default)]
+struct Fetched {
+    /// What happened before the messages.
+    notices: Vec<Step>,
+    messages: Messages,
+    has_caught_up: bool,
+}
+
+impl Cursor {
+    /// Makes the first fetch. Without `start`, the reader starts at the end.
+    pub async fn open(settings: Settings, start: Option<Position>) -> Result<Self> {
+        let remote = settings.remote.clone();
+        let start = match start {
+            Some(position) => position,
+            None => remote.send(&remote.request(Method::HEAD)).await?.end()?,
+        };
+        let mut cursor = Self {
+            settings,
+            position: start.clone(),
+            start,
+            fetched: Fetched::default(),
+            cache_key: None,
+            repeats: 0,
+            is_up_to_date: false,
+            is_over: false,
+        };
+        let mut call = Call::new(&remote.transport);
+        while let Err(error) = cursor.fetch(&mut call).await {
+            sleep(call.backoff(error)?).await;
+        }
+        Ok(cursor)
+    }
+
+    pub fn start(&self) -> Position {
+        Position { incarnation: self.position.incarnation.clone(), ..self.start }
+    }
+
+    pub fn into_steps(mut self) -> impl Stream<Item = Result<Step>> {
+        let transport = self.settings.remote.transport.clone();
+        async_stream::try_stream! {
+            loop {
+                let Fetched { notices, messages, has_caught_up } = mem::take(&mut self.fetched);
+                for notice in notices {
+                    yield notice;
+                }
+                for (message, position) in messages {
+                    yield (Event::Message(message), position);
+                }
+                let position = self.position.clone();
+                if has_caught_up {
+                    yield (Event::UpToDate, position.clone());
+                }
+                if self.is_over {
+                    break;
+                }
+                let mut call = Call::endless(&transport);
+                let mut reported = String::new();
+                while let Err(error) = self.fetch(&mut call).await {
+                    let pause = sleep(call.backoff(error.clone())?);
+                    if reported != error.code() {
+                        reported = error.code().into();
+                        yield (Event::Disconnected(error), position.clone());
+                    }
+                    pause.await;
+                }
+                if call.has_failed() {
+                    yield (Event::Reconnected, position);
+                }
+            }
+        }
+    }
+
+    /// Fills `fetched`. The offset only moves if this succeeds.
+    async fn fetch(&mut self, call: &mut Call<'_>) -> Result<()> {
+        let mut from = self.position.offset;
+        for _ in 0..TRIMS_MAX {
+            match self.read(call, from).await {
+                Err(error) if error.code() == "offset_trimmed" => {}
+                result => return result,
+            }
+            let head = self.send(call, self.settings.remote.request(Method::HEAD)).await?;
+            match head.optional("stream-snapshot-offset")? {
+                None => from = head.optional("stream-earliest-offset")?,
+                Some(offset) => match self.load_snapshot(call, offset).await {
+                    Err(error) if error.code() == "snapshot_not_found" => {}
+                    result => return result,
+                },
+            }
+        }
+        let mut error = Error::new("offset_trimmed", "the beginning of the stream keeps moving");
+        error.0.is_transient = true;
+        Err(error)
+    }
+
+    async fn load_snapshot(&mut self, call: &mut Call<'_>, offset: u64) -> Result<()> {
+        let resource = format!("snapshot/{offset:020}");
+        let request = self.settings.remote.request_for(Method::GET, &resource);
+        let snapshot = Snapshot::parse(self.send(call, request).await?)?;
+        if snapshot.position.offset <= self.position.offset {
+            return Err(Error::unexpected("has an outdated snapshot"));
+        }
+        self.position = self.position.moved_to(snapshot.position.offset);
+        self.is_up_to_date = false;
+        self.fetched.notices.push((Event::Snapshot(snapshot), self.position.clone()));
+        Ok(())
+    }
+
+    async fn read(&mut self, call: &mut Call<'_>, from: Option<u64>) -> Result<()> {
+        let Settings { remote, max_bytes, .. } = &self.settings;
+        let mut request = remote
+            .request(Method::GET)
+            .query("offset", Some(self.position.moved_to(from).offset()))
+            .query("max_bytes", *max_bytes);
+        // A gap, or the end of an outage, is reported without waiting for a message.
+        let waits = self.is_up_to_date && from == self.position.offset && !call.has_failed();
+        if waits {
+            request = request.long_poll(POLL).query("cursor", self.cache_key.as_ref());
+        }
+        let earliest_end = Instant::now() + IDLE_MIN;
+        let response = self.send(call, request).await?;
+        self.accept(&response, from)?;
+
+        let cache_key = response.optional("stream-cursor")?;
+        let is_stuck = self.position.offset == from && (waits || !self.is_up_to_date);
+        if is_stuck && !self.is_over && Instant::now() < earliest_end {
+            self.repeats += u32::from(cache_key == self.cache_key);
+            if self.repeats >= REPEATS_MAX {
+                return Err(Error::unexpected("neither advances nor waits"));
+            }
+            sleep_until(earliest_end).await;
+        } else {
+            self.repeats = 0;
+        }
+        self.cache_key = cache_key;
+        Ok(())
+    }
+
+    fn accept(&mut self, response: &Response, from: Option<u64>) -> Result<()> {
+        let cut = response.cut()?;
+        let start = cut.as_ref().map_or(from, |cut| cut.offset);
+        let mut messages = Messages::parse(response, start, self.settings.is_json)?;
+        let has_gap = self.position.offset.is_some() && from != self.position.offset;
+        let notices: Vec<Step> = [cut.map(Event::Truncated), has_gap.then_some(Event::Gap)]
+            .into_iter()
+            .filter_map(|event| Some((event?, messages.position().clone())))
+            .collect();
+        let mut skip = if notices.is_empty() { self.position.skip } else { 0 };
+        skip -= messages.by_ref().take(skip).count();
+
+        self.position = Position { skip, ..self.position.moved_to(response.end()?.offset) };
+        let is_up_to_date = response.has("stream-up-to-date");
+        let has_caught_up = is_up_to_date && !self.is_up_to_date;
+        self.fetched = Fetched { notices, messages, has_caught_up };
+        self.is_up_to_date = is_up_to_date;
+        self.is_over = is_up_to_date && (response.has("stream-closed") || !self.settings.is_live);
+        Ok(())
+    }
+
+    /// Sends a request once. The first response pins the incarnation.
+    async fn send(&mut self, call: &mut Call<'_>, request: Request) -> Result<Response> {
+        let request = request.query("incarnation", self.position.incarnation());
+        let response = call.attempt(&request).await?;
+        if let Some(found) = response.header("stream-incarnation")
+            && **self.position.incarnation.get_or_insert_with(|| found.into()) != *found
+        {
+            let message = "the stream was deleted and created again";
+            return Err(Error::new("incarnation_mismatch", message));
+        }
+        Ok(response)
+    }
+}

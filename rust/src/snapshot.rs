@@ -1,0 +1,178 @@
+//! Catches up without reading all history: snapshots, bootstraps, folds and the newest messages.
+
+use bytes::Bytes;
+use reqwest::Method;
+use serde::{
+    Serialize,
+    de::{DeserializeOwned, IgnoredAny},
+};
+use serde_json::value::RawValue;
+
+use crate::{
+    Decode, DurableStream, Error, Format, Position, Result,
+    format::{BYTES_TYPE, JSON_TYPE, check_format, from_json, is_json, to_json},
+    transport::Response,
+};
+
+/// The state that results from all messages before a position.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Snapshot {
+    /// The state.
+    pub data: Bytes,
+    /// Where to continue reading.
+    pub position: Position,
+    /// Why a fold can't process the next message, so that its state no longer advances.
+    pub fold_error: Option<String>,
+}
+
+impl Snapshot {
+    /// Deserializes the state. An empty one counts as `null`.
+    ///
+    /// # Errors
+    ///
+    /// `unreadable_message` if it isn't an `S`.
+    pub fn json<S: DeserializeOwned>(&self) -> Result<S> {
+        from_json(if self.data.is_empty() { b"null" } else { &self.data })
+    }
+
+    pub(crate) fn parse(response: Response) -> Result<Self> {
+        // The server says so if a state is empty.
+        let is_empty = response.status == 204 || response.header("content-length") == Some("0");
+        if !is_empty && is_json(&response.required::<String>("content-type")?) {
+            response.json::<IgnoredAny>()?;
+        }
+        Ok(Self {
+            position: response.end()?,
+            fold_error: response.optional("stream-fold-error")?,
+            data: response.body,
+        })
+    }
+}
+
+/// The result of [`DurableStream::bootstrap`].
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Bootstrap<T> {
+    /// The stream's snapshot, if it has one.
+    pub snapshot: Option<Snapshot>,
+    /// The messages after the snapshot.
+    pub messages: Vec<T>,
+    /// Where to continue reading.
+    pub position: Position,
+}
+
+/// The result of [`DurableStream::last`].
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Page<T> {
+    /// Consecutive messages, oldest first.
+    pub messages: Vec<T>,
+    /// Where to continue reading.
+    pub position: Position,
+}
+
+impl<F: Format> DurableStream<F> {
+    /// Stores a JSON snapshot, and **deletes all messages before `position`**. Returns false if
+    /// there is another snapshot at this position or a later one.
+    pub async fn publish_snapshot<S>(&self, state: &S, position: &Position) -> Result<bool>
+    where
+        S: Serialize + ?Sized,
+    {
+        is_published(self.put_snapshot(JSON_TYPE, to_json(state)?.into(), position).await)
+    }
+
+    /// Like [`publish_snapshot`](Self::publish_snapshot), for a binary state.
+    pub async fn publish_snapshot_bytes(
+        &self,
+        state: impl Into<Bytes>,
+        position: &Position,
+    ) -> Result<bool> {
+        is_published(self.put_snapshot(BYTES_TYPE, state.into(), position).await)
+    }
+
+    /// Has the server keep the stream's state with a built-in fold, such as `json-merge-patch`.
+    pub async fn set_fold(&self, builtin: &str) -> Result<()> {
+        let body = to_json(&serde_json::json!({ "builtin": builtin }))?;
+        let request = self.remote.request_for(Method::PUT, "fold").body(JSON_TYPE, body);
+        self.remote.send(&request).await.map(drop)
+    }
+
+    /// Returns the state of the stream's fold, including all appends that have finished.
+    pub async fn state(&self) -> Result<Snapshot> {
+        Snapshot::parse(self.remote.send(&self.remote.request_for(Method::GET, "state")).await?)
+    }
+
+    async fn put_snapshot(&self, content_type: &str, data: Bytes, at: &Position) -> Result<()> {
+        let offset = self.exact(at).await?.offset();
+        let request = self.remote.request_for(Method::PUT, &format!("snapshot/{offset}"));
+        let request = request.header("stream-incarnation", at.incarnation());
+        self.remote.send(&request.body(content_type, data)).await.map(drop)
+    }
+
+    /// Looks up the offset of a position that counts messages.
+    async fn exact(&self, at: &Position) -> Result<Position> {
+        if at.offset.is_none() {
+            return Err(Error::invalid("a snapshot needs the position after a message"));
+        }
+        let mut at = at.clone();
+        while at.skip > 0 {
+            let request = self.remote.request(Method::GET).query("offset", Some(at.offset()));
+            let request = request.query("incarnation", at.incarnation());
+            let all = self.remote.send(&request).await?;
+            let skipped = all.json::<Vec<&RawValue>>()?.into_iter().take(at.skip);
+            let size: usize = skipped.map(|message| message.get().len() + 1).sum();
+            let response = self.remote.send(&request.query("max_bytes", Some(size))).await?;
+            let count = response.json::<Vec<IgnoredAny>>()?.len();
+            if !(1..=at.skip).contains(&count) {
+                return Err(Error::unexpected("has the wrong number of messages"));
+            }
+            at = Position { skip: at.skip - count, ..response.end()? };
+        }
+        Ok(at)
+    }
+}
+
+fn is_published(result: Result<()>) -> Result<bool> {
+    match result {
+        Err(error) if matches!(error.code(), "snapshot_conflict" | "offset_trimmed") => Ok(false),
+        result => result.map(|()| true),
+    }
+}
+
+impl<F: Decode> DurableStream<F> {
+    /// Loads the snapshot and all later messages into memory, with one request. For a long stream,
+    /// [`Reader::events`](crate::Reader::events) yields the same piece by piece.
+    pub async fn bootstrap(&self) -> Result<Bootstrap<F::Message>> {
+        let response = self.remote.send(&self.remote.request_for(Method::GET, "bootstrap")).await?;
+        let mut parts = response.parts().await?.into_iter();
+        let first = parts.next().ok_or_else(|| Error::unexpected("has no parts"))?;
+        let snapshot = match response.header("stream-snapshot-offset") {
+            Some("-1") => None,
+            _ => Some(Snapshot {
+                data: first.body,
+                position: response.position("stream-snapshot-offset")?,
+                fold_error: None,
+            }),
+        };
+        let messages = parts.map(decode::<F>).collect::<Result<_>>()?;
+        Ok(Bootstrap { snapshot, messages, position: response.end()? })
+    }
+
+    /// Returns the newest `count` messages, or fewer if they exceed 4 MiB.
+    pub async fn last(&self, count: usize) -> Result<Page<F::Message>> {
+        let request = self.remote.request(Method::GET).query("last", Some(count));
+        let response = self.remote.send(&request.header("accept", Some("multipart/mixed"))).await?;
+        let parts = response.parts().await?;
+        if parts.len() > count {
+            return Err(Error::unexpected("has too many messages"));
+        }
+        let messages = parts.into_iter().map(decode::<F>).collect::<Result<_>>()?;
+        Ok(Page { messages, position: response.end()? })
+    }
+}
+
+fn decode<F: Decode>(part: Response) -> Result<F::Message> {
+    check_format(&part.required::<String>("content-type")?, F::IS_JSON)?;
+    F::decode(part.body)
+}

@@ -1,0 +1,160 @@
+//! The attempts of one call.
+
+use std::{sync::atomic::Ordering::Relaxed, time::Duration};
+
+use reqwest::header::{AUTHORIZATION, CACHE_CONTROL, HeaderMap, HeaderValue};
+use tokio::time::{Instant, error::Elapsed, timeout};
+
+use super::{Request, Response, Token, Transport};
+use crate::{Error, Result, error::BoxError};
+
+const BACKOFF_MIN: Duration = Duration::from_millis(100);
+const BACKOFF_MAX: Duration = Duration::from_secs(5);
+/// After this time without a byte, the node may be dead. It doubles with each timeout.
+const TIMEOUT_MIN: Duration = Duration::from_secs(3);
+const TIMEOUT_MAX: Duration = Duration::from_secs(24);
+/// reqwest doesn't report the progress of an upload, so each such part adds one timeout.
+const UPLOAD_STEP_BYTES: f64 = 256.0 * 1024.0;
+/// Keeps an endless response from filling the memory.
+const RESPONSE_BYTES_MAX: usize = 1 << 30;
+
+pub(crate) struct Call<'a> {
+    transport: &'a Transport,
+    started: Instant,
+    is_endless: bool,
+    node: usize,
+    failures: usize,
+    timeout: Duration,
+    maybe_applied: bool,
+}
+
+impl<'a> Call<'a> {
+    pub fn new(transport: &'a Transport) -> Self {
+        Self {
+            transport,
+            started: Instant::now(),
+            is_endless: false,
+            node: 0,
+            failures: 0,
+            timeout: TIMEOUT_MIN,
+            maybe_applied: false,
+        }
+    }
+
+    /// A call that outlasts any outage, and expired tokens from a provider.
+    pub fn endless(transport: &'a Transport) -> Self {
+        Self { is_endless: true, ..Self::new(transport) }
+    }
+
+    pub fn has_failed(&self) -> bool {
+        self.failures > 0
+    }
+
+    /// Sends a request once, to the current node.
+    pub async fn attempt(&mut self, request: &Request) -> Result<Response> {
+        let Transport { token, has_responded, current, .. } = self.transport;
+        self.node = current.load(Relaxed);
+        let response = match self.exchange(self.build(request).await?, request).await {
+            Ok(response) => response,
+            Err(cause) => return Err(self.network_error(request, cause)),
+        };
+        if response.is_success() {
+            has_responded.store(true, Relaxed);
+            return Ok(response);
+        }
+        let mut error = response.to_error(request);
+        // A network's login page goes away again, but a wrong URL doesn't.
+        let is_login_page = response.status < 400 && has_responded.load(Relaxed);
+        let awaits_token = self.is_endless && matches!(token, Some(Token::Provided(_)));
+        error.0.is_transient |= is_login_page || (response.status == 401 && awaits_token);
+        Err(error)
+    }
+
+    /// Fails over, and returns the pause before the next attempt, or the call's final error.
+    pub fn backoff(&mut self, error: Error) -> Result<Duration> {
+        let Transport { nodes, current, retry_for, .. } = self.transport;
+        let error = error.maybe_applied_if(self.maybe_applied);
+        self.maybe_applied = error.maybe_applied();
+        if !error.is_transient() {
+            return Err(error);
+        }
+        self.failures += 1;
+        // Another call may have failed over already.
+        let next = (self.node + 1) % nodes.len();
+        let _ = current.compare_exchange(self.node, next, Relaxed, Relaxed);
+        if self.failures < nodes.len() && error.status() != Some(429) {
+            return Ok(Duration::ZERO);
+        }
+        let rounds = (self.failures / nodes.len()).min(10);
+        let ceiling = BACKOFF_MAX.min(BACKOFF_MIN * (1 << rounds));
+        let pause = ceiling.mul_f64(fastrand::f64()).max(error.0.retry_after);
+        let left = retry_for.saturating_sub(self.started.elapsed());
+        match self.is_endless {
+            true => Ok(pause),
+            false if left > error.0.retry_after => Ok(pause.min(left)),
+            false => Err(error),
+        }
+    }
+
+    fn url_of(&self, request: &Request) -> String {
+        self.transport.nodes.get(self.node).cloned().unwrap_or_default() + &request.target
+    }
+
+    async fn build(&self, request: &Request) -> Result<reqwest::Request> {
+        let mut headers = HeaderMap::new();
+        for (name, value) in &request.headers {
+            let valid = HeaderValue::try_from(value).ok();
+            let valid = valid.filter(|_| value.is_ascii() && value.trim() == value);
+            let rule = "must be printable ASCII, without spaces around it";
+            headers.insert(*name, valid.ok_or_else(|| Error::invalid(format!("{name} {rule}")))?);
+        }
+        if let Some(token) = &self.transport.token {
+            headers.insert(AUTHORIZATION, token.header().await?);
+        }
+        let mut builder = self.transport.http.request(request.method.clone(), self.url_of(request));
+        if request.is_write() {
+            // Some gateways refuse an empty POST without this header.
+            headers.insert("content-length", request.body.len().into());
+            builder = builder.body(request.body.clone());
+        } else if !request.target.contains("incarnation=") {
+            // A cache can have the data of an earlier stream with this name.
+            headers.insert(CACHE_CONTROL, HeaderValue::from_static("no-cache"));
+        }
+        let built = builder.headers(headers).build();
+        built.map_err(|cause| Error::invalid("the request is invalid").caused_by(cause))
+    }
+
+    async fn exchange(
+        &self,
+        built: reqwest::Request,
+        request: &Request,
+    ) -> Result<Response, BoxError> {
+        let url = built.url().clone();
+        let upload = self.timeout.mul_f64(request.body.len() as f64 / UPLOAD_STEP_BYTES);
+        let limit = self.timeout + upload + request.wait;
+        let mut response = timeout(limit, self.transport.http.execute(built)).await??;
+        // A custom client follows redirects, which can turn an append into a successful read.
+        if request.is_write() && *response.url() != url {
+            return Err("the write was redirected: use the final URL of the server".into());
+        }
+        let mut body = Vec::new();
+        while let Some(chunk) = timeout(self.timeout, response.chunk()).await?? {
+            if body.len() + chunk.len() > RESPONSE_BYTES_MAX {
+                return Err("the response is larger than 1 GiB".into());
+            }
+            body.extend_from_slice(&chunk);
+        }
+        let headers = std::mem::take(response.headers_mut());
+        Ok(Response { status: response.status().as_u16(), headers, body: body.into() })
+    }
+
+    fn network_error(&mut self, request: &Request, cause: BoxError) -> Error {
+        if cause.is::<Elapsed>() {
+            self.timeout = TIMEOUT_MAX.min(self.timeout * 2);
+        }
+        let was_sent = !cause.downcast_ref().is_some_and(reqwest::Error::is_connect);
+        Error::unreachable(format!("{} {} failed", request.method, self.url_of(request)))
+            .maybe_applied_if(was_sent && request.is_write())
+            .caused_by(cause)
+    }
+}

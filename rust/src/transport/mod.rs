@@ -1,0 +1,44 @@
+//! Sends requests, with timeouts, retries and failover.
+
+mod call;
+mod request;
+mod response;
+mod token;
+
+use std::{
+    sync::atomic::{AtomicBool, AtomicUsize},
+    time::Duration,
+};
+
+pub(crate) use call::Call;
+pub(crate) use request::{Paths, Request, encode_name, seconds};
+pub(crate) use response::Response;
+pub(crate) use token::Token;
+
+use crate::Result;
+
+/// The nodes of a cluster. One of them gets all requests until it fails.
+#[derive(Debug)]
+pub(crate) struct Transport {
+    pub http: reqwest::Client,
+    /// Base URLs, at least one.
+    pub nodes: Vec<String>,
+    pub token: Option<Token>,
+    pub retry_for: Duration,
+    /// The index of the node in use.
+    pub current: AtomicUsize,
+    pub has_responded: AtomicBool,
+}
+
+impl Transport {
+    /// Sends an idempotent request until it succeeds, is refused, or `retry_for` is over.
+    pub async fn send(&self, request: &Request) -> Result<Response> {
+        let mut call = Call::new(self);
+        loop {
+            match call.attempt(request).await {
+                Ok(response) => return Ok(response),
+                Err(error) => tokio::time::sleep(call.backoff(error)?).await,
+            }
+        }
+    }
+}

@@ -1,0 +1,127 @@
+//! Parses responses, without trusting them: a proxy can cut or replace any part.
+
+use std::{convert::Infallible, str::FromStr, time::Duration};
+
+use bytes::Bytes;
+use reqwest::{Method, header::HeaderMap};
+use serde::Deserialize;
+
+use super::Request;
+use crate::{Error, Position, Result};
+
+const RETRY_AFTER_SECONDS_MAX: u64 = 60;
+
+/// A complete response, or one part of a multipart response.
+pub(crate) struct Response {
+    pub status: u16,
+    pub headers: HeaderMap,
+    pub body: Bytes,
+}
+
+#[derive(Deserialize)]
+struct Refusal {
+    error: Reason,
+}
+
+#[derive(Deserialize)]
+struct Reason {
+    code: String,
+    message: String,
+}
+
+impl Response {
+    pub fn has(&self, name: &str) -> bool {
+        self.headers.contains_key(name)
+    }
+
+    pub fn header(&self, name: &str) -> Option<&str> {
+        str::from_utf8(self.headers.get(name)?.as_bytes()).ok()
+    }
+
+    pub fn required<T: FromStr>(&self, name: &str) -> Result<T> {
+        let value = self.header(name).and_then(|text| text.parse().ok());
+        value.ok_or_else(|| Error::unexpected(format!("has no valid {name}")))
+    }
+
+    pub fn optional<T: FromStr>(&self, name: &str) -> Result<Option<T>> {
+        self.has(name).then(|| self.required(name)).transpose()
+    }
+
+    /// The position in a header that has an offset.
+    pub fn position(&self, name: &str) -> Result<Position> {
+        let incarnation = self.header("stream-incarnation").map(Into::into);
+        Ok(Position { offset: Some(self.required(name)?), incarnation, skip: 0 })
+    }
+
+    /// The end of the messages in the response, or else of the stream.
+    pub fn end(&self) -> Result<Position> {
+        self.position("stream-next-offset")
+    }
+
+    /// Where a recovery has cut the stream, if the request was for a later offset.
+    pub fn cut(&self) -> Result<Option<Position>> {
+        let name = "stream-truncated-offset";
+        self.has(name).then(|| self.position(name)).transpose()
+    }
+
+    pub fn json<'a, T: Deserialize<'a>>(&'a self) -> Result<T> {
+        serde_json::from_slice(&self.body).map_err(Error::malformed)
+    }
+
+    pub async fn parts(&self) -> Result<Vec<Response>> {
+        let content_type: mime::Mime = self.required("content-type")?;
+        let boundary = content_type.get_param(mime::BOUNDARY);
+        let boundary = boundary.ok_or_else(|| Error::unexpected("isn't multipart"))?;
+        let body = futures::stream::iter([Ok::<_, Infallible>(self.body.clone())]);
+        let mut multipart = multer::Multipart::new(body, boundary.as_str());
+        let mut parts = Vec::new();
+        while let Some(part) = multipart.next_field().await.map_err(Error::malformed)? {
+            let headers = part.headers().clone();
+            let body = part.bytes().await.map_err(Error::malformed)?;
+            parts.push(Response { status: self.status, headers, body });
+        }
+        Ok(parts)
+    }
+
+    /// Whether the status is 2xx, and this isn't the login page of a network.
+    pub(super) fn is_success(&self) -> bool {
+        let is_html = self.header("content-type").is_some_and(|name| name.contains("html"));
+        (200..300).contains(&self.status) && (!is_html || self.has("stream-next-offset"))
+    }
+
+    pub(super) fn to_error(&self, request: &Request) -> Error {
+        let status = self.status;
+        let (mut error, is_unknown) = match self.json() {
+            Ok(Refusal { error: Reason { code, message } }) => {
+                // The server refuses with 503 and 507. A gateway can use the same JSON.
+                let is_of_gateway = status >= 500 && !matches!(status, 503 | 507);
+                (Error::new(&code, message), is_of_gateway || code == "outcome_unknown")
+            }
+            Err(_) => (error_without_code(request, status), !(400..500).contains(&status)),
+        };
+        error.0.is_transient = match error.code() {
+            "bucket_busy" | "path_reserved" | "outcome_unknown" => true,
+            "bucket_full" | "cold_damaged" => false,
+            _ => matches!(status, 408 | 429 | 500..),
+        };
+        let retry_after: u64 = self.required("retry-after").unwrap_or(0);
+        error.0.retry_after = Duration::from_secs(retry_after.min(RETRY_AFTER_SECONDS_MAX));
+        error.0.status = Some(status);
+        error.0.position = self.end().ok();
+        error.maybe_applied_if(is_unknown && request.is_write())
+    }
+}
+
+fn error_without_code(request: &Request, status: u16) -> Error {
+    let problem = format!("to {} {} has status {status}", request.method, request.target);
+    // A response to HEAD never has a body.
+    let code = match (&request.method, status) {
+        (&Method::HEAD, 401) => "unauthorized",
+        (&Method::HEAD, 403) => "forbidden",
+        (&Method::HEAD, 404) => "stream_not_found",
+        (&Method::HEAD, 410) => "stream_gone",
+        (&Method::HEAD, 412) => "incarnation_mismatch",
+        _ => return Error::unexpected(problem),
+    };
+    Error::new(code, format!("the response {problem}"))
+}

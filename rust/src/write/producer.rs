@@ -1,0 +1,160 @@
+//! The queue of a client's writes to one stream. A task sends them, one request at a time.
+
+use std::{
+    collections::{BTreeMap, HashMap},
+    sync::{Arc, Mutex, MutexGuard, PoisonError},
+};
+
+use tokio::sync::oneshot;
+
+use super::{
+    batch::{Batch, Capacity},
+    session::Session,
+};
+use crate::{Error, Position, Result, stream::Remote};
+
+/// Unused producers are kept up to about this number, because a stream stores each producer id.
+const IDLE_MAX: usize = 10_000;
+
+type Reply = oneshot::Sender<Result<Position>>;
+
+/// The producers of a client, so that all handles to a stream share one order.
+#[derive(Default)]
+pub(crate) struct Producers(Mutex<Registry>);
+
+#[derive(Default)]
+struct Registry {
+    by_path: HashMap<String, Arc<Producer>>,
+    /// How many were left after the last eviction.
+    kept: usize,
+}
+
+impl Producers {
+    pub fn of(&self, remote: &Arc<Remote>) -> Arc<Producer> {
+        let Registry { by_path, kept } = &mut *lock(&self.0);
+        if by_path.len() >= *kept + IDLE_MAX {
+            by_path.retain(|_, producer| {
+                Arc::strong_count(producer) > 1
+                    || producer.session.try_lock().is_ok_and(|session| session.must_fence())
+            });
+            *kept = by_path.len();
+        }
+        let create = || {
+            let session = Session::new(remote.clone()).into();
+            Arc::new(Producer { queue: Mutex::default(), session })
+        };
+        by_path.entry(remote.paths.bucketed.clone()).or_insert_with(create).clone()
+    }
+}
+
+pub(crate) struct Producer {
+    queue: Mutex<Queue>,
+    session: tokio::sync::Mutex<Session>,
+}
+
+#[derive(Default)]
+struct Queue {
+    /// By ticket. Each belongs to a live future, so callers bound the queue's memory.
+    waiting: BTreeMap<u64, (Batch, Reply)>,
+    last_ticket: u64,
+    has_task: bool,
+}
+
+impl Producer {
+    /// Queues a batch on the first poll, and returns the position after it.
+    pub(super) async fn write(self: &Arc<Self>, batch: Batch) -> Result<Position> {
+        let (reply, result) = oneshot::channel();
+        let _ticket = self.enqueue(batch, reply);
+        result.await.unwrap_or_else(|_| {
+            Err(Error::unreachable("the Tokio runtime has shut down").maybe_applied_if(true))
+        })
+    }
+
+    fn enqueue(self: &Arc<Self>, batch: Batch, reply: Reply) -> Ticket<'_> {
+        let mut queue = lock(&self.queue);
+        queue.last_ticket += 1;
+        let number = queue.last_ticket;
+        queue.waiting.insert(number, (batch, reply));
+        let had_task = std::mem::replace(&mut queue.has_task, true);
+        drop(queue);
+        if !had_task {
+            tokio::spawn(Task { producer: self.clone(), is_done: false }.run());
+        }
+        Ticket { producer: self, number }
+    }
+
+    /// Takes the batches for the next request. If there are none, the task has to end.
+    fn dequeue(&self) -> Option<(Vec<Batch>, Vec<Reply>)> {
+        let mut queue = lock(&self.queue);
+        queue.has_task = !queue.waiting.is_empty();
+        let (_, (first, reply)) = queue.waiting.pop_first()?;
+        let mut capacity = Capacity::new(&first.options);
+        let mut fits = |batch: &Batch| batch.messages.iter().all(|message| capacity.take(message));
+        let has_room = fits(&first);
+        let (mut batches, mut replies) = (vec![first], vec![reply]);
+        while has_room
+            && let Some(entry) = queue.waiting.first_entry()
+            && batches.last().is_some_and(|last| last.combines_with(&entry.get().0))
+            && fits(&entry.get().0)
+        {
+            let (batch, reply) = entry.remove();
+            batches.push(batch);
+            replies.push(reply);
+        }
+        Some((batches, replies))
+    }
+}
+
+/// Removes a batch from the queue when its future is dropped.
+struct Ticket<'a> {
+    producer: &'a Producer,
+    number: u64,
+}
+
+impl Drop for Ticket<'_> {
+    fn drop(&mut self) {
+        lock(&self.producer.queue).waiting.remove(&self.number);
+    }
+}
+
+struct Task {
+    producer: Arc<Producer>,
+    is_done: bool,
+}
+
+impl Task {
+    async fn run(mut self) {
+        let mut session = self.producer.session.lock().await;
+        while let Some((batches, mut replies)) = self.producer.dequeue() {
+            let all_dropped = async {
+                for reply in &mut replies {
+                    reply.closed().await;
+                }
+            };
+            let results = tokio::select! {
+                results = session.store(&batches) => results,
+                () = all_dropped => continue,
+            };
+            for (reply, result) in replies.into_iter().zip(results) {
+                // This only fails if the caller has dropped its future.
+                let _ = reply.send(result);
+            }
+        }
+        self.is_done = true;
+    }
+}
+
+impl Drop for Task {
+    /// A runtime that shuts down drops the task, but the client can live on in another runtime.
+    fn drop(&mut self) {
+        if !self.is_done {
+            let mut queue = lock(&self.producer.queue);
+            queue.has_task = false;
+            queue.waiting.clear();
+        }
+    }
+}
+
+fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
+}

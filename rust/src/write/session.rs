@@ -1,0 +1,201 @@
+//! The producer protocol: numbered requests, so that the server recognizes retries.
+
+use std::{sync::Arc, time::Duration};
+
+use reqwest::Method;
+use tokio::time::Instant;
+use uuid::Uuid;
+
+use super::batch::{Batch, Options};
+use crate::{
+    Condition, Error, Position, Result,
+    format::{BYTES_TYPE, check_format},
+    position::RECOVERY_STEP,
+    stream::Remote,
+    transport::{Request, Response},
+};
+
+/// How long an abandoned request may still reach the server.
+const IN_FLIGHT_MAX: Duration = Duration::from_secs(600);
+
+pub(super) struct Session {
+    remote: Arc<Remote>,
+    id: Uuid,
+    epoch: u64,
+    sequence: u64,
+    /// Set while the server may have used up `sequence`. The next write then needs a new epoch.
+    unsettled_since: Option<Instant>,
+    /// The end of the last append, to notice if a recovery has lost it.
+    last: Option<Position>,
+    /// For bytes of any type: the last known type of the stream.
+    byte_type: String,
+}
+
+impl Session {
+    pub fn new(remote: Arc<Remote>) -> Self {
+        Self {
+            remote,
+            id: Uuid::new_v4(),
+            epoch: 0,
+            sequence: 0,
+            unsettled_since: None,
+            last: None,
+            byte_type: BYTES_TYPE.into(),
+        }
+    }
+
+    /// Whether an abandoned request could be stored after the writes of another session.
+    pub fn must_fence(&self) -> bool {
+        self.unsettled_since.is_some_and(|since| since.elapsed() < IN_FLIGHT_MAX)
+    }
+
+    /// Stores batches with the same options, and returns a result for each. Safe to cancel.
+    pub async fn store(&mut self, batches: &[Batch]) -> Vec<Result<Position>> {
+        let Some(Batch { options, .. }) = batches.first() else { return Vec::new() };
+        let messages: Vec<&[u8]> =
+            batches.iter().flat_map(|batch| &batch.messages).map(Vec::as_slice).collect();
+        let previous = self.last.clone();
+        let stored = match (batches, &*messages) {
+            (_, []) => self.close().await,
+            ([_], _) => self.append_in_parts(options, &messages).await,
+            _ => self.append(options, &messages).await,
+        };
+        match stored.and_then(|response| positions(batches, &response, previous)) {
+            Ok(positions) => positions.into_iter().map(Ok).collect(),
+            // One caller's message must not fail the others.
+            Err(error) if batches.len() > 1 && depends_on_body(&error) => {
+                let (first, second) = batches.split_at(batches.len() / 2);
+                let mut results = Box::pin(self.store(first)).await;
+                results.extend(Box::pin(self.store(second)).await);
+                results
+            }
+            Err(error) => vec![Err(error); batches.len()],
+        }
+    }
+
+    /// Sends no producer headers, because the stream may already be closed.
+    async fn close(&self) -> Result<Response> {
+        let request = self.remote.request(Method::POST).header("stream-closed", Some(true));
+        self.remote.write(&request).await
+    }
+
+    /// Splits a request that is refused for its body, and stops at the first refused message.
+    async fn append_in_parts(&mut self, options: &Options, messages: &[&[u8]]) -> Result<Response> {
+        match self.append(options, messages).await {
+            Err(error) if messages.len() > 1 && depends_on_body(&error) => {
+                let (first, second) = messages.split_at(messages.len() / 2);
+                let end = Box::pin(self.append_in_parts(options, first)).await?.end()?;
+                let options = Options { incarnation: end.incarnation, ..options.clone() };
+                let result = Box::pin(self.append_in_parts(&options, second)).await;
+                result.map_err(|error| error.maybe_applied_if(true))
+            }
+            result => result,
+        }
+    }
+
+    async fn append(&mut self, options: &Options, messages: &[&[u8]]) -> Result<Response> {
+        let content_type = options.content_type.as_deref().unwrap_or(&self.byte_type);
+        let request = options.request(&self.remote.paths, content_type, messages)?;
+        match self.post(request).await {
+            Err(error) if error.code() == "content_type_mismatch" => {
+                if options.content_type.is_some() {
+                    return Err(error);
+                }
+                let head = self.remote.send(&self.remote.request(Method::HEAD)).await;
+                let found: String =
+                    head.map_err(|cause| error.caused_by(cause))?.required("content-type")?;
+                check_format(&found, false)?;
+                self.byte_type = found;
+                self.post(options.request(&self.remote.paths, &self.byte_type, messages)?).await
+            }
+            result => result,
+        }
+    }
+
+    async fn post(&mut self, request: Request) -> Result<Response> {
+        loop {
+            if self.unsettled_since.is_some() {
+                self.confirm_last().await?;
+                // The new epoch fences the unsettled request, so that it can't arrive after this one.
+                (self.epoch, self.sequence) = (self.epoch + 1, 0);
+            }
+            let numbered = request
+                .clone()
+                .header("producer-id", Some(self.id.simple()))
+                .header("producer-epoch", Some(self.epoch))
+                .header("producer-seq", Some(self.sequence));
+            // Set in advance, because this future can be dropped during the request.
+            let earlier = self.unsettled_since.replace(Instant::now());
+            let mut error = match self.remote.write(&numbered).await {
+                Ok(response) => {
+                    self.sequence += 1;
+                    self.unsettled_since = None;
+                    self.last = response.end().ok();
+                    return Ok(response);
+                }
+                Err(error) => error,
+            };
+            let is_unsettled = error.maybe_applied();
+            match error.code() {
+                // The server has forgotten the producer, as after a recovery or in a new stream.
+                "producer_gap" | "producer_epoch_start" if self.sequence > 0 && !is_unsettled => {
+                    continue;
+                }
+                // The server looks for duplicates before these checks, so no attempt was stored.
+                "content_type_mismatch" | "offset_mismatch" | "stream_seq_conflict" => {
+                    error.0.maybe_applied = false;
+                }
+                _ => {}
+            }
+            if !is_unsettled {
+                self.unsettled_since = earlier;
+            }
+            return Err(error);
+        }
+    }
+
+    /// Fails once if a recovery has lost the last append. A new epoch would hide that.
+    async fn confirm_last(&mut self) -> Result<()> {
+        let Some(last) = &self.last else { return Ok(()) };
+        let request = self.remote.request(Method::HEAD).query("offset", Some(last.offset()));
+        let cut = match self.remote.send(&request.query("incarnation", last.incarnation())).await {
+            // The token may only be able to append.
+            Err(error) if error.is_gone() || matches!(error.status(), Some(401 | 403)) => None,
+            response => response?.cut()?,
+        };
+        let Some(cut) = cut else { return Ok(()) };
+        self.last = None;
+        Err(Error::truncated(cut))
+    }
+}
+
+/// Whether nothing was stored, and one message or the size of all may be the reason.
+fn depends_on_body(error: &Error) -> bool {
+    matches!(error.status(), Some(400 | 413)) && !error.maybe_applied()
+}
+
+/// The position after each batch. `previous` is the end of the session's append before them.
+fn positions(
+    batches: &[Batch],
+    response: &Response,
+    previous: Option<Position>,
+) -> Result<Vec<Position>> {
+    let end = response.end()?;
+    let tail = end.offset.unwrap_or(0);
+    let start = tail.saturating_sub(batches.iter().map(Batch::stored_size).sum());
+    // A duplicate gets 204 and the current tail, which can include the appends of others.
+    let is_exact =
+        response.status == 200 || start == 0 || previous == Some(end.moved_to(Some(start)));
+    let mut offset = match batches.first().and_then(|batch| batch.options.condition.as_ref()) {
+        _ if is_exact => start,
+        Some(Condition::EndsAt(expected)) => {
+            start - start.saturating_sub(expected.offset.unwrap_or(0)) % RECOVERY_STEP
+        }
+        _ => return Ok(vec![end; batches.len()]),
+    };
+    let ends = batches.iter().map(|batch| {
+        offset += batch.stored_size();
+        end.moved_to(Some(offset.min(tail)))
+    });
+    Ok(ends.collect())
+}
