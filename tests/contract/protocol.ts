@@ -38,6 +38,8 @@ export interface Target {
   readonly stream: string;
   /** Whether messages are strings with their exact JSON. */
   readonly jsonText?: boolean;
+  /** Whether the stream holds bytes, for clients that have a separate type for those. */
+  readonly bytes?: boolean;
 }
 
 /** How to read. A reader emits a `batch` for each batch, and a `wait` for each reason to wait. */

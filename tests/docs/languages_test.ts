@@ -1,7 +1,4 @@
-/**
- * Tests the recipes for other languages. Installing the official clients needs a network. That for
- * Rust is on no registry: set `URSULA_TEST_OFFICIAL` to a clone of `durable-streams/durable-streams`.
- */
+/** Tests the recipes for other languages. Installing the official clients needs a network. */
 
 import assert from "node:assert/strict";
 import { readProjectFile } from "../conventions/source.ts";
@@ -11,7 +8,6 @@ import { missing } from "./programs.ts";
 
 const PAGE = "docs/recipes/languages.md";
 const INSTALL_MS_MAX = 900_000;
-const OFFICIAL = Deno.env.get("URSULA_TEST_OFFICIAL");
 
 const START = `ursula --listen 127.0.0.1:5437 --admin-listen 127.0.0.1:5438 --core-count 1 \\
   --profile tiny --data-dir data >server.log 2>&1 & SERVER=$!
@@ -57,13 +53,8 @@ const WORKER = example([
   "timeout 20 .venv/bin/python worker.py && echo exited",
 ], "packing milk\npacking cups\nexited");
 
-const noRust = OFFICIAL === undefined
-  ? " (skipped: URSULA_TEST_OFFICIAL isn't set)"
-  : missing("Rust");
-
 const RECIPES = [
   { heading: "Go", skipped: missing("Go 1.23"), more: FORGED + TOTAL },
-  { heading: "Rust", skipped: noRust, more: TOTAL },
   {
     heading: "The official Python client",
     skipped: missing("Python 3.11 with venv"),
@@ -81,8 +72,7 @@ for (const { heading, skipped, more } of RECIPES) {
       const section = sections.find((text) => text.startsWith(`${heading}\n`));
       assert.ok(section !== undefined, "the page has this section");
       const page = section
-        .replaceAll("127.0.0.1:4437", "127.0.0.1:5437")
-        .replace(/--git \S+ \\\n\s+--rev \w+/, `--path '${OFFICIAL}/packages/client-rust'`);
+        .replaceAll("127.0.0.1:4437", "127.0.0.1:5437");
       await runExamples(example([START]) + page + more, `${PAGE}, ${heading}`, INSTALL_MS_MAX);
     },
   });

@@ -11,7 +11,7 @@ const CHECKS = {
   nginx: "command -v nginx",
   "Python 3.11 with venv":
     "python3 -c 'import ensurepip, sys; sys.exit(sys.version_info < (3, 11))'",
-  Rust: "cargo --version",
+  "Rust 1.88": "cargo --version | grep -E ' 1\\.(8[89]|9[0-9]|[0-9]{3})\\.'",
   "Go 1.23": "go version | grep -E 'go1\\.(2[3-9]|[3-9][0-9])'",
 };
 

@@ -75,6 +75,8 @@ const INSTALL = ["tests/install"];
 const NODE = ["tests/nodejs"];
 /** The package in `python/`. */
 const PYTHON = ["tests/python"];
+/** The crate in `rust/`. */
+const RUST = ["tests/rust"];
 /** Tests that take long, or measure gaps in a cluster's writes. */
 const LONG = ["tests/long", "tests/disasters"];
 
@@ -121,6 +123,7 @@ export function stages(isLong: boolean): Stage[] {
     tests("install", 1, INSTALL),
     tests("node", 2, NODE),
     { ...shared(tests("python", 2, PYTHON)), needs: "Python 3.11 with venv" },
+    { ...shared(tests("rust", 1, RUST)), needs: "Rust 1.88" },
     program("conformance", "tests/conformance/run.ts", ...conformance),
     { ...tests("unit", 2, UNITS), modules: 2 },
     check("types", "check", "--quiet", "--config", TESTS_CONFIG, "."),

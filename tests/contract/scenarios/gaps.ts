@@ -65,7 +65,8 @@ export const GAPS: Scenario[] = [
         async run({ client, server, stream }) {
           const offsets = await server.create(stream, ["a", "b"], type);
           await server.expire(stream);
-          const read = { op: "read", stream, from: from(offsets), live: false } as const;
+          const bytes = type === TEXT_TYPE;
+          const read = { op: "read", stream, bytes, from: from(offsets), live: false } as const;
           async function assertHistory(messages: string[]) {
             for (const settings of [{}, { snapshots: true }, { maxBytes: 1 }]) {
               const reader = client.start({ ...read, ...settings });

@@ -73,7 +73,8 @@ function reading(skip: number, jsonText = false): Query["prepare"] {
 function readingBytes(skip: number): Query["prepare"] {
   return async ({ server, stream }) => {
     const offsets = await server.create(stream, MESSAGES, TEXT_TYPE);
-    const command = { op: "read", stream, from: offsets[skip - 1], live: false } as const;
+    const from = offsets[skip - 1];
+    const command = { op: "read", stream, bytes: true, from, live: false } as const;
     return { command, expected: [MESSAGES.slice(skip).join("")] };
   };
 }

@@ -24,7 +24,7 @@ export const READS: Scenario[] = [
       await server.create(stream, messages, type);
       await server.close(stream);
       network.inject(reads, inTurn(cutConnection, pass, dropRequest, pass, respond(502), pass));
-      const reader = client.start({ op: "read", stream, maxBytes: 6 });
+      const reader = client.start({ op: "read", stream, bytes: type === TEXT_TYPE, maxBytes: 6 });
       await reader.succeeds();
       assert.equal(reader.messages.join(""), messages.join(""));
     },

@@ -65,9 +65,10 @@ export const WRITES: Scenario[] = [
       await server.create(stream, [], type);
       network.inject(writes, inTurn(dropResponse, pass, dropRequest, afterApplying(pass)), 12);
       const messages = numbered("é", 60);
-      const appends = messages.map((message) => ({ op: "append", stream, message } as const));
+      const target = { stream, bytes: type === TEXT_TYPE };
+      const appends = messages.map((message) => ({ op: "append", ...target, message } as const));
       await client.runTogether(appends.slice(0, 20));
-      await client.run({ op: "appendSource", stream, messages: messages.slice(20, 40) });
+      await client.run({ op: "appendSource", ...target, messages: messages.slice(20, 40) });
       await client.runTogether([...appends.slice(40), { op: "close", stream }]);
       const expected = type === JSON_TYPE ? JSON.stringify(messages) : messages.join("");
       assert.equal(await server.text(stream), expected);
