@@ -35,6 +35,8 @@ export const BUDGETS = {
   answers400: atMost("the same, 400 answers of 25 tokens/s", 100, 50),
   pythonAnswers: atMost("median ms to the reader, 100 answers of 20 tokens/s", 40, 25),
   pythonWriter: atMost("the same, the writer's CPU per token : redis-py", 1.5, 1),
+  rustRate: atLeast("messages/s of one writer, Rust client : TypeScript client", 1, 2),
+  rustWriter: atMost("the writer's CPU per message, Rust client : TypeScript client", 1, 0.5),
   plainPost: atMost("server CPU per plain POST, 64 connections : official Rust", 3, 2.3),
   loneWriter: atMost("median wait of a lone writer : the same without collecting", 1.2, 1.05),
   memoryToBare: atLeast("appends/s, memory : bare Deno.serve", 0.55, 0.7),

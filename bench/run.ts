@@ -35,6 +35,7 @@ import { manyAnswers, manyAnswersPython } from "./scenarios/many_answers.ts";
 import { manyStreams } from "./scenarios/many_streams.ts";
 import { memoryAppend } from "./scenarios/memory_append.ts";
 import { millions } from "./scenarios/millions.ts";
+import { oneWriter } from "./scenarios/one_writer.ts";
 import { overload } from "./scenarios/overload.ts";
 import { pages } from "./scenarios/pages.ts";
 import { parked, parkedHuge } from "./scenarios/parked.ts";
@@ -59,6 +60,7 @@ const SCENARIOS: Scenario[] = [
   manyStreams,
   manyAnswers,
   manyAnswersPython,
+  oneWriter,
   chatChunks,
   snapshots,
   subscriptions,

@@ -157,7 +157,7 @@ async function run(
 /**
  * Runs a program of this folder.
  *
- * @param program its file name
+ * @param program its file name, or the path of a native one
  * @param plan what {@linkcode planOf} gives it
  * @param niceness 0 to 19: how far it gives way to the other programs on its core
  * @param modules a folder with npm packages that it needs
@@ -171,7 +171,7 @@ export async function runLoad<T>(
     niceness?: number;
     modules?: string | undefined;
     hasTestPackages?: boolean;
-    runtime?: "Deno" | "Node";
+    runtime?: "Deno" | "Node" | "native";
   } = {},
 ): Promise<T> {
   const script = new URL(program, import.meta.url).pathname;
@@ -180,7 +180,7 @@ export async function runLoad<T>(
     resolution.push("--config", new URL("../../tests/deno.json", import.meta.url).pathname);
   }
   const start = runtime === "Node" ? [await node24()] : ["deno", "run", "-A", ...resolution];
-  const pinned = ["taskset", "-c", String(LOAD_CORE), ...start, script];
+  const pinned = ["taskset", "-c", String(LOAD_CORE), ...runtime === "native" ? [] : start, script];
   const output = await new Deno.Command("nice", {
     args: ["-n", String(niceness), ...pinned, JSON.stringify(plan)],
     cwd: modules && `${modules}/..`,
