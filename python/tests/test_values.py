@@ -172,6 +172,18 @@ def test_aliases_survive_serializers_that_reshape(stream: Stream[Any]) -> None:
     assert stream.last(2).messages == [stored, {"data": {"userId": 7}}]
 
 
+def test_serializers_see_the_names_of_fields(stream: Stream[Any]) -> None:
+    class Redacted(Aliased, alias_generator=to_camel):
+        api_key: str = "secret"
+
+        @pydantic.model_serializer(mode="wrap")
+        def redact(self, handler: pydantic.SerializerFunctionWrapHandler) -> object:
+            return {key: value for key, value in handler(self).items() if key != "api_key"}
+
+    stream.append(Redacted(userId=7))
+    assert stream.last(1).messages == [{"userId": 7}]
+
+
 @pytest.mark.parametrize(("by_alias", "key"), [(True, "userId"), (False, "user_id")])
 def test_by_alias_applies_to_all_writes(
     plain: Ursula, bucket: str, stream: Stream[Any], by_alias: bool, key: str

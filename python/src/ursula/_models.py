@@ -6,7 +6,7 @@ So this renames the keys of a dump by the core schema with which the model is va
 """
 
 import functools
-from collections.abc import Collection, Iterator, Mapping
+from collections.abc import Collection, Mapping
 from typing import Any, TypeAlias
 
 Schema: TypeAlias = Mapping[str, Any]
@@ -14,6 +14,7 @@ Path: TypeAlias = list[Any]
 """Keys of objects, and indexes of arrays."""
 
 ANY: Schema = {"type": "any"}
+UNTYPED = ("any", "function-plain")
 """Without a declared type, the class of each value decides."""
 
 
@@ -25,8 +26,6 @@ def dump_model(model: Any, by_alias: bool | None) -> object:
     """Without `by_alias`, renames only those fields that the model wouldn't accept back."""
     if by_alias is not None:
         return _dump(model, by_alias=by_alias)
-    if _needs_alias_dump(model.__class__):
-        return _dump(model, by_alias=True)
     dumped = _dump(model)
     return (
         _Renamer().rename(ANY, model, dumped, {}) if _can_have_aliases(model.__class__) else dumped
@@ -36,46 +35,14 @@ def dump_model(model: Any, by_alias: bool | None) -> object:
 @functools.lru_cache
 def _can_have_aliases(kind: type) -> bool:
     """Most models can't, and renaming takes several times as long as a dump."""
-    return any(
-        "validation_alias" in part or "serialization_alias" in part or part.get("type") == "any"
-        for part in _parts_of(getattr(kind, "__pydantic_core_schema__", None))
-    )
 
+    def search(part: object) -> bool:
+        if isinstance(part, Mapping):
+            has_alias = "validation_alias" in part or "serialization_alias" in part
+            return has_alias or part.get("type") in UNTYPED or search(list(part.values()))
+        return isinstance(part, list | tuple) and any(map(search, part))
 
-@functools.lru_cache
-def _needs_alias_dump(kind: type) -> bool:
-    """Whether renaming may miss fields in a dump, and Pydantic's aliases are the right keys.
-
-    A serializer, for example, can reorder, filter or wrap values.
-    """
-    # The program's own `model_dump()` may not take `by_alias`.
-    if hasattr(kind, "model_dump") and not kind.model_dump.__module__.startswith("pydantic."):
-        return False
-    parts = list(_parts_of(getattr(kind, "__pydantic_core_schema__", None)))
-    opaque = ("function-plain", "function-wrap", "generator", "union")
-    return (
-        any("validation_alias" in part for part in parts)
-        and any(part.get("type") in opaque for part in parts)
-        and all(map(_takes_aliases, parts))
-    )
-
-
-def _takes_aliases(part: Schema) -> bool:
-    """Whether `by_alias=True` gives this part of a schema the same keys as renaming would."""
-    if part.get("type") == "computed-field":
-        return part.get("alias") in (None, part.get("property_name"))
-    if (alias := part.get("validation_alias")) != part.get("serialization_alias"):
-        return False
-    takes_names = part.get("validate_by_name") or part.get("populate_by_name")
-    return not takes_names and not (alias and _is_invalid_default(part.get("schema", ANY), None))
-
-
-def _parts_of(schema: object) -> Iterator[Schema]:
-    if isinstance(schema, Mapping):
-        yield schema
-        schema = list(schema.values())
-    for part in schema if isinstance(schema, list | tuple) else ():
-        yield from _parts_of(part)
+    return search(getattr(kind, "__pydantic_core_schema__", None))
 
 
 def _dump(model: Any, **options: bool) -> Any:
@@ -95,8 +62,8 @@ class _Renamer:
             return dumped
         schema = self._unwrapped(schema)
         if "choices" in schema:
-            schema = self._choice(schema, value)
-        if schema["type"] == "any":
+            schema = self._choice(schema, value, dumped)
+        if schema["type"] in UNTYPED:
             schema = self._unwrapped(getattr(type(value), "__pydantic_core_schema__", ANY))
         config = schema.get("config", config)
         if schema["type"] in ("model", "dataclass"):
@@ -131,21 +98,39 @@ class _Renamer:
                 break
         return schema
 
-    def _choice(self, union: Schema, value: Any) -> Schema:
+    def _choice(self, union: Schema, value: Any, dumped: Any) -> Schema:
         """Returns the member of a union that a value belongs to."""
         choices = union["choices"]
         if isinstance(choices, dict):
             choices = choices.values()
         members = [self._unwrapped(one[0] if isinstance(one, tuple) else one) for one in choices]
-        for kind in type(value).__mro__:
+        own = [one for kind in type(value).__mro__ for one in members if one.get("cls") is kind]
+        if isinstance(dumped, dict) and (own or value is None):
+            if own and dumped.keys() <= (self._names_in(own[0]) or dumped.keys()):
+                return own[0]
+            # After a serializer has filtered or sorted a container, only the keys tell.
             for member in members:
-                if member.get("cls") is kind:
+                if self._names_in(member) == dumped.keys():
                     return member
+        if own:
+            return own[0]
         for member in members if isinstance(value, dict) else ():
             if member["type"] == "typed-dict" and value.keys() <= member["fields"].keys():
                 return member
         alike = [member for member in members if member["type"] == type(value).__name__]
+        if len(alike) > 1 and isinstance(value, list):
+            items = [member.get("items_schema", ANY) for member in alike]
+            return {"type": "list", "items_schema": {"type": "union", "choices": items}}
         return alike[0] if len(alike) == 1 else ANY
+
+    def _names_in(self, member: Schema) -> set[str] | None:
+        """Returns the keys in the dump of a model, dataclass or `TypedDict`."""
+        inner = self._unwrapped(member.get("schema", member))
+        if "fields" not in inner:
+            return None
+        computed = {field["property_name"] for field in inner.get("computed_fields", ())}
+        fields = _fields_of(inner).items()
+        return computed | {name for name, field in fields if not field.get("serialization_exclude")}
 
     def _rename_fields(
         self, fields: dict[str, Schema], value: Any, dumped: dict[str, Any], config: Schema
@@ -165,6 +150,13 @@ class _Renamer:
                 inner = values.get(name) if values else getattr(value, name, None)
                 part = self.rename(fields[name]["schema"], inner, part, config)
                 paths = _paths_of(name, fields[name].get("validation_alias"), config)
+            elif (
+                isinstance(part, dict)
+                and part.keys() >= fields.keys()
+                and dumped.keys().isdisjoint(names)
+            ):
+                # A serializer has wrapped the fields in an envelope.
+                part = self._rename_fields(fields, value, part, config)
             moves.append((key, [key] if [key] in paths else paths[0], part))
         # A field whose alias points into another field is derived from it, and must not replace it.
         owners = {path[0]: key for key, path, _ in reversed(moves) if len(path) == 1}
