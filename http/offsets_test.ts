@@ -289,6 +289,15 @@ Deno.test("a snapshot can be published and found with offsets on both sides of t
   await close();
 });
 
+Deno.test("a snapshot that includes lost messages is refused, and deletes nothing", async () => {
+  const { ask, close } = await recovered();
+  const refused = await ask("PUT", `${PATH}/snapshot/7`, "state");
+  assert.equal(refused.status, 409);
+  assert.equal((await refused.json()).error.code, "snapshot_beyond_tail");
+  assert.equal((await ask("HEAD", PATH)).headers.get("stream-snapshot-offset"), null);
+  await close();
+});
+
 Deno.test("the ETag of a lost snapshot doesn't match another one at its offset", async () => {
   const given = await recovered();
   const { ask, close } = given;

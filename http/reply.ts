@@ -230,7 +230,8 @@ export function refusalMessage(why: RefusalDetails, requested: RequestValues): s
     case "offset_trimmed":
       return `data before offset ${offsetText(facts, facts.earliest)} is no longer available`;
     case "snapshot_beyond_tail":
-      return `the stream ends at ${tail}, before the offset of the snapshot`;
+      return `the stream ends at ${tail}, before the offset of the snapshot` +
+        (facts.gaps === undefined ? "" : ", or a recovery has lost messages before that offset");
   }
 }
 

@@ -9,14 +9,15 @@ import {
   type ObjectGroup,
 } from "../../shard/mod.ts";
 import { ColdError } from "../../storage/cold/mod.ts";
-import type {
-  Command,
-  ObjectName,
-  PublishSnapshot,
-  Refusal,
-  StreamFacts,
-  StreamKey,
-  StreamSnapshot,
+import {
+  type Command,
+  cutBefore,
+  type ObjectName,
+  type PublishSnapshot,
+  type Refusal,
+  type StreamFacts,
+  type StreamKey,
+  type StreamSnapshot,
 } from "../../stream/mod.ts";
 import { retryWhile, submitUntilKnown } from "../routing/retry.ts";
 import { completeLink, findLink, isMoved, isStreamMissing, type Moved } from "./forks.ts";
@@ -102,6 +103,13 @@ export class StreamSnapshots {
     // Check it before anything is replicated. The log checks it again.
     const { group, result } = await this.#rehearse(publication);
     if (!isCondemned(result)) return result;
+    const { key, offset } = publication;
+    const found = await this.#access.read(group, { key, from: "now", maxBytes: 0, touch: false });
+    if ("unavailable" in found) return found;
+    // The log would move the snapshot to the cut, although its state includes the lost messages.
+    if ("plan" in found && cutBefore(found.plan.facts.gaps, offset) !== undefined) {
+      return { refused: "snapshot_beyond_tail", facts: found.plan.facts };
+    }
     try {
       const made = await createObject(
         { tier: this.#tier, clock: this.#clock },
