@@ -16,7 +16,8 @@ const USER_AGENT: &str = concat!("ursula-rust/", env!("CARGO_PKG_VERSION"));
 
 /// A client for one Ursula cluster. Clones are cheap, and share connections and append queues.
 ///
-/// Its futures must run on a Tokio runtime with I/O and time enabled.
+/// Its futures must run on a Tokio runtime with I/O and time enabled. As with `reqwest`, don't share
+/// it with a runtime that stays alive without running.
 #[derive(Clone)]
 pub struct Client {
     pub(crate) transport: Arc<Transport>,
@@ -115,6 +116,7 @@ impl ClientBuilder {
     }
 
     /// How long a request is retried, by default 30 seconds. An open reader retries forever.
+    /// This is no deadline: the last attempt, and appends ahead in the queue, add to it.
     pub fn retry_for(self, retry_for: Duration) -> Self {
         Self { retry_for, ..self }
     }

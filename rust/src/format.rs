@@ -21,7 +21,7 @@ pub trait Format: private::Sealed {}
 
 /// A format that can store an `M`: `T` or `&T` for [`Json<T>`], and any `AsRef<[u8]>` for [`Raw`].
 pub trait Encode<M>: Format {
-    #[doc(hidden)]
+    /// Returns the bytes of the message, which must be compact JSON for [`Json`].
     fn encode(message: M) -> Result<Vec<u8>>;
 }
 
@@ -30,7 +30,7 @@ pub trait Decode: Format {
     /// `T` for [`Json<T>`], and [`Bytes`] for [`Raw`].
     type Message;
 
-    #[doc(hidden)]
+    /// Parses a message.
     fn decode(bytes: Bytes) -> Result<Self::Message>;
 }
 

@@ -27,7 +27,7 @@ pub struct Position {
     /// None is the beginning.
     pub(crate) offset: Option<u64>,
     pub(crate) incarnation: Option<Arc<str>>,
-    /// Messages after `offset` that were read too. Only needed where their offsets are unknown.
+    /// Messages after `offset` that were read too. Only needed if a proxy rewrites JSON.
     pub(crate) skip: usize,
 }
 
@@ -40,6 +40,16 @@ impl Position {
     /// Identifies the stream. A new stream with the same name has another incarnation.
     pub fn incarnation(&self) -> Option<&str> {
         self.incarnation.as_deref()
+    }
+
+    /// The number of recoveries before the data at this position was written.
+    pub(crate) fn recoveries(&self) -> u64 {
+        self.offset.unwrap_or(0) / RECOVERY_STEP
+    }
+
+    /// Whether this is an offset with no bytes before it.
+    pub(crate) fn is_first(&self) -> bool {
+        self.offset == Some(self.recoveries() * RECOVERY_STEP)
     }
 
     /// Another position in the same incarnation.

@@ -6,7 +6,6 @@ use serde::{
     Serialize,
     de::{DeserializeOwned, IgnoredAny},
 };
-use serde_json::value::RawValue;
 
 use crate::{
     Decode, DurableStream, Error, Format, Position, Result,
@@ -79,7 +78,7 @@ impl<F: Format> DurableStream<F> {
     where
         S: Serialize + ?Sized,
     {
-        is_published(self.put_snapshot(JSON_TYPE, to_json(state)?.into(), position).await)
+        self.put_snapshot(JSON_TYPE, to_json(state)?.into(), position).await
     }
 
     /// Like [`publish_snapshot`](Self::publish_snapshot), for a binary state.
@@ -88,11 +87,15 @@ impl<F: Format> DurableStream<F> {
         state: impl Into<Bytes>,
         position: &Position,
     ) -> Result<bool> {
-        is_published(self.put_snapshot(BYTES_TYPE, state.into(), position).await)
+        self.put_snapshot(BYTES_TYPE, state.into(), position).await
     }
 
     /// Has the server keep the stream's state with a built-in fold, such as `json-merge-patch`.
     pub async fn set_fold(&self, builtin: &str) -> Result<()> {
+        if self.remote.paths.bucketed.ends_with("/streams") {
+            // That path would set the fold of the whole bucket.
+            return Err(Error::invalid("a stream named `streams` can't have a fold of its own"));
+        }
         let body = to_json(&serde_json::json!({ "builtin": builtin }))?;
         let request = self.remote.request_for(Method::PUT, "fold").body(JSON_TYPE, body);
         self.remote.send(&request).await.map(drop)
@@ -103,40 +106,19 @@ impl<F: Format> DurableStream<F> {
         Snapshot::parse(self.remote.send(&self.remote.request_for(Method::GET, "state")).await?)
     }
 
-    async fn put_snapshot(&self, content_type: &str, data: Bytes, at: &Position) -> Result<()> {
-        let offset = self.exact(at).await?.offset();
+    async fn put_snapshot(&self, content_type: &str, data: Bytes, at: &Position) -> Result<bool> {
+        if at.offset.is_none() || at.skip > 0 {
+            return Err(Error::invalid("this position has no exact offset: use a later one"));
+        }
+        let offset = at.offset();
         let request = self.remote.request_for(Method::PUT, &format!("snapshot/{offset}"));
         let request = request.header("stream-incarnation", at.incarnation());
-        self.remote.send(&request.body(content_type, data)).await.map(drop)
-    }
-
-    /// Looks up the offset of a position that counts messages.
-    async fn exact(&self, at: &Position) -> Result<Position> {
-        if at.offset.is_none() {
-            return Err(Error::invalid("a snapshot needs the position after a message"));
-        }
-        let mut at = at.clone();
-        while at.skip > 0 {
-            let request = self.remote.request(Method::GET).query("offset", Some(at.offset()));
-            let request = request.query("incarnation", at.incarnation());
-            let all = self.remote.send(&request).await?;
-            let skipped = all.json::<Vec<&RawValue>>()?.into_iter().take(at.skip);
-            let size: usize = skipped.map(|message| message.get().len() + 1).sum();
-            let response = self.remote.send(&request.query("max_bytes", Some(size))).await?;
-            let count = response.json::<Vec<IgnoredAny>>()?.len();
-            if !(1..=at.skip).contains(&count) {
-                return Err(Error::unexpected("has the wrong number of messages"));
+        match self.remote.send(&request.body(content_type, data)).await {
+            Err(error) if matches!(error.code(), "snapshot_conflict" | "offset_trimmed") => {
+                Ok(false)
             }
-            at = Position { skip: at.skip - count, ..response.end()? };
+            response => response.map(|_| true),
         }
-        Ok(at)
-    }
-}
-
-fn is_published(result: Result<()>) -> Result<bool> {
-    match result {
-        Err(error) if matches!(error.code(), "snapshot_conflict" | "offset_trimmed") => Ok(false),
-        result => result.map(|()| true),
     }
 }
 

@@ -102,7 +102,15 @@ impl<F: Format> DurableStream<F> {
 
     /// Deletes the stream, if it exists.
     pub async fn delete(&self) -> Result<()> {
-        match self.remote.send(&self.remote.request(Method::DELETE)).await {
+        // With the incarnation, a retry can't delete a stream that was created meanwhile.
+        let incarnation = match self.info().await {
+            Ok(Some(info)) => info.end.incarnation,
+            Ok(None) => return Ok(()),
+            Err(error) if error.code() == "forbidden" => None,
+            Err(error) => return Err(error),
+        };
+        let request = self.remote.request(Method::DELETE).header("stream-incarnation", incarnation);
+        match self.remote.send(&request).await {
             Err(error) if !error.is_gone() => Err(error),
             _ => Ok(()),
         }

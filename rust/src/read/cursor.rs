@@ -120,7 +120,12 @@ impl Cursor {
                 Err(error) if error.code() == "offset_trimmed" => {}
                 result => return result,
             }
-            let head = self.send(call, self.settings.remote.request(Method::HEAD)).await?;
+            let head = self.send(call, self.request(Method::HEAD, self.position.offset)).await?;
+            if let Some(cut) = head.cut()?.filter(|cut| cut.offset < self.position.offset) {
+                self.position = self.position.moved_to(cut.offset);
+                self.fetched.notices.push((Event::Truncated(cut), self.position.clone()));
+                return Ok(());
+            }
             match head.optional("stream-snapshot-offset")? {
                 None => from = head.optional("stream-earliest-offset")?,
                 Some(offset) => match self.load_snapshot(call, offset).await {
@@ -148,19 +153,27 @@ impl Cursor {
     }
 
     async fn read(&mut self, call: &mut Call<'_>, from: Option<u64>) -> Result<()> {
-        let Settings { remote, max_bytes, .. } = &self.settings;
-        let mut request = remote
-            .request(Method::GET)
-            .query("offset", Some(self.position.moved_to(from).offset()))
-            .query("max_bytes", *max_bytes);
+        let mut request =
+            self.request(Method::GET, from).query("max_bytes", self.settings.max_bytes);
         // A gap, or the end of an outage, is reported without waiting for a message.
         let waits = self.is_up_to_date && from == self.position.offset && !call.has_failed();
         if waits {
             request = request.long_poll(POLL).query("cursor", self.cache_key.as_ref());
         }
         let earliest_end = Instant::now() + IDLE_MIN;
-        let response = self.send(call, request).await?;
-        self.accept(&response, from)?;
+        let mut limit = usize::MAX;
+        let (response, messages) = loop {
+            let response = self.send(call, request).await?;
+            let messages = Messages::parse(&response, from, self.settings.is_json)?;
+            if !messages.spans_recovery() || limit <= 1 {
+                break (response, messages);
+            }
+            // Fetch less, until each message has a known offset. In a stream that was created
+            // after the recovery, the jump is at the beginning.
+            limit = from.map_or(1, |_| limit.min(response.body.len()) / 2);
+            request = self.request(Method::GET, from).query("max_bytes", Some(limit));
+        };
+        self.accept(&response, messages, from)?;
 
         let cache_key = response.optional("stream-cursor")?;
         let is_stuck = self.position.offset == from && (waits || !self.is_up_to_date);
@@ -177,10 +190,13 @@ impl Cursor {
         Ok(())
     }
 
-    fn accept(&mut self, response: &Response, from: Option<u64>) -> Result<()> {
+    fn accept(
+        &mut self,
+        response: &Response,
+        mut messages: Messages,
+        from: Option<u64>,
+    ) -> Result<()> {
         let cut = response.cut()?;
-        let start = cut.as_ref().map_or(from, |cut| cut.offset);
-        let mut messages = Messages::parse(response, start, self.settings.is_json)?;
         let has_gap = self.position.offset.is_some() && from != self.position.offset;
         let notices: Vec<Step> = [cut.map(Event::Truncated), has_gap.then_some(Event::Gap)]
             .into_iter()
@@ -196,6 +212,11 @@ impl Cursor {
         self.is_up_to_date = is_up_to_date;
         self.is_over = is_up_to_date && (response.has("stream-closed") || !self.settings.is_live);
         Ok(())
+    }
+
+    fn request(&self, method: Method, from: Option<u64>) -> Request {
+        let offset = self.position.moved_to(from).offset();
+        self.settings.remote.request(method).query("offset", Some(offset))
     }
 
     /// Sends a request once. The first response pins the incarnation.

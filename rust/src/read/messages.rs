@@ -25,6 +25,7 @@ impl Messages {
     /// Checks that the body has all messages from `start` to the response's offset.
     pub fn parse(response: &Response, start: Option<u64>, is_json: bool) -> Result<Self> {
         let end = response.end()?;
+        let start = response.cut()?.map_or(start, |cut| cut.offset);
         let ranges = split(response, is_json)?;
         // The server stores a comma after each JSON message.
         let size: u64 = ranges.iter().map(|one| one.len() as u64 + u64::from(is_json)).sum();
@@ -46,6 +47,12 @@ impl Messages {
             end,
             is_exact: missing == Some(0),
         })
+    }
+
+    /// Whether offsets jump at an unknown place among the messages.
+    pub fn spans_recovery(&self) -> bool {
+        let has_offsets = self.position.offset.is_some();
+        has_offsets && self.ranges.len() > 1 && self.position.recoveries() != self.end.recoveries()
     }
 
     pub fn position(&self) -> &Position {

@@ -11,6 +11,7 @@ use futures::{
     Stream, StreamExt,
     stream::{BoxStream, FusedStream},
 };
+use sync_wrapper::SyncWrapper;
 
 use super::cursor::{Cursor, Step};
 use crate::{Decode, Error, Position, Result, Snapshot};
@@ -32,7 +33,7 @@ pub struct Reader<F>(Events<F>);
 #[must_use = "streams do nothing unless polled"]
 pub struct Events<F> {
     /// None after the last item.
-    steps: Option<BoxStream<'static, Result<Step>>>,
+    steps: Option<SyncWrapper<BoxStream<'static, Result<Step>>>>,
     position: Position,
     format: PhantomData<fn() -> F>,
 }
@@ -60,7 +61,11 @@ pub enum Event<T> {
 impl<F> Reader<F> {
     pub(super) fn new(cursor: Cursor) -> Self {
         let position = cursor.start();
-        Self(Events { steps: Some(cursor.into_steps().boxed()), position, format: PhantomData })
+        Self(Events {
+            steps: Some(cursor.into_steps().boxed().into()),
+            position,
+            format: PhantomData,
+        })
     }
 
     /// The position after the last item. A reader that starts there gets the next message.
@@ -86,7 +91,7 @@ impl<F: Decode> Stream for Events<F> {
 
     fn poll_next(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<Option<Self::Item>> {
         let Some(steps) = &mut self.steps else { return Poll::Ready(None) };
-        let (event, position) = match ready!(steps.poll_next_unpin(cx)) {
+        let (event, position) = match ready!(steps.get_mut().poll_next_unpin(cx)) {
             Some(Ok(step)) => step,
             end => {
                 self.steps = None;

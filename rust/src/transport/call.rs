@@ -26,6 +26,7 @@ pub(crate) struct Call<'a> {
     failures: usize,
     timeout: Duration,
     maybe_applied: bool,
+    was_unauthorized: bool,
 }
 
 impl<'a> Call<'a> {
@@ -38,6 +39,7 @@ impl<'a> Call<'a> {
             failures: 0,
             timeout: TIMEOUT_MIN,
             maybe_applied: false,
+            was_unauthorized: false,
         }
     }
 
@@ -63,10 +65,17 @@ impl<'a> Call<'a> {
             return Ok(response);
         }
         let mut error = response.to_error(request);
-        // A network's login page goes away again, but a wrong URL doesn't.
-        let is_login_page = response.status < 400 && has_responded.load(Relaxed);
-        let awaits_token = self.is_endless && matches!(token, Some(Token::Provided(_)));
-        error.0.is_transient |= is_login_page || (response.status == 401 && awaits_token);
+        let is_temporary = match response.status {
+            // A network's login page, or an ingress without a backend.
+            200..=399 | 404 => error.code() == "unexpected_response",
+            // The token may have expired on its way, so any call asks the provider once more.
+            401 if matches!(token, Some(Token::Provided(_))) => {
+                !std::mem::replace(&mut self.was_unauthorized, true) || self.is_endless
+            }
+            _ => false,
+        };
+        // Before the first success, the URL or the token is probably wrong.
+        error.0.is_transient |= is_temporary && has_responded.load(Relaxed);
         Err(error)
     }
 

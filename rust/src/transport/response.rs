@@ -7,7 +7,7 @@ use reqwest::{Method, header::HeaderMap};
 use serde::Deserialize;
 
 use super::Request;
-use crate::{Error, Position, Result};
+use crate::{Error, Position, Result, format::is_json};
 
 const RETRY_AFTER_SECONDS_MAX: u64 = 60;
 
@@ -97,7 +97,7 @@ impl Response {
                 let is_of_gateway = status >= 500 && !matches!(status, 503 | 507);
                 (Error::new(&code, message), is_of_gateway || code == "outcome_unknown")
             }
-            Err(_) => (error_without_code(request, status), !(400..500).contains(&status)),
+            Err(_) => (self.error_without_code(request), !(400..500).contains(&status)),
         };
         error.0.is_transient = match error.code() {
             "bucket_busy" | "path_reserved" | "outcome_unknown" => true,
@@ -110,18 +110,21 @@ impl Response {
         error.0.position = self.end().ok();
         error.maybe_applied_if(is_unknown && request.is_write())
     }
-}
 
-fn error_without_code(request: &Request, status: u16) -> Error {
-    let problem = format!("to {} {} has status {status}", request.method, request.target);
-    // A response to HEAD never has a body.
-    let code = match (&request.method, status) {
-        (&Method::HEAD, 401) => "unauthorized",
-        (&Method::HEAD, 403) => "forbidden",
-        (&Method::HEAD, 404) => "stream_not_found",
-        (&Method::HEAD, 410) => "stream_gone",
-        (&Method::HEAD, 412) => "incarnation_mismatch",
-        _ => return Error::unexpected(problem),
-    };
-    Error::new(code, format!("the response {problem}"))
+    fn error_without_code(&self, request: &Request) -> Error {
+        let status = self.status;
+        let problem = format!("to {} {} has status {status}", request.method, request.target);
+        // A response to HEAD never has a body.
+        let code = match (&request.method, status) {
+            (&Method::HEAD, 401) => "unauthorized",
+            (&Method::HEAD, 403) => "forbidden",
+            (&Method::HEAD, 404) if self.header("content-type").is_some_and(is_json) => {
+                "stream_not_found"
+            }
+            (&Method::HEAD, 410) => "stream_gone",
+            (&Method::HEAD, 412) => "incarnation_mismatch",
+            _ => return Error::unexpected(problem),
+        };
+        Error::new(code, format!("the response {problem}"))
+    }
 }

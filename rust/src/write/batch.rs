@@ -3,9 +3,10 @@
 use std::sync::Arc;
 
 use reqwest::Method;
+use tokio::time::Instant;
 
 use crate::{
-    Condition, Error, Result,
+    Condition, Error, Position, Result,
     format::is_json,
     transport::{Paths, Request},
 };
@@ -21,6 +22,8 @@ const BYTE_MESSAGES_MAX: usize = 512;
 pub(super) struct Batch {
     pub messages: Vec<Vec<u8>>,
     pub options: Options,
+    /// The end of its writer's previous batch, which must still exist, and when that was queued.
+    pub follows: Option<(Position, Instant)>,
 }
 
 #[derive(Clone, Default, PartialEq)]

@@ -78,6 +78,8 @@ impl<F: Format> DurableStream<F> {
             _ => None,
         };
         let options = Options { content_type: self.content_type.clone(), incarnation, condition };
-        Box::pin(async move { producer.write(Batch { messages: vec![message?], options }).await })
+        Box::pin(async move {
+            producer.write(Batch { messages: vec![message?], options, follows: None }).await
+        })
     }
 }

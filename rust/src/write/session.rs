@@ -27,6 +27,8 @@ pub(super) struct Session {
     unsettled_since: Option<Instant>,
     /// The end of the last append, to notice if a recovery has lost it.
     last: Option<Position>,
+    /// Where the latest recovery has cut the stream, and when that was noticed.
+    lost: Option<(Position, Instant)>,
     /// For bytes of any type: the last known type of the stream.
     byte_type: String,
 }
@@ -40,6 +42,7 @@ impl Session {
             sequence: 0,
             unsettled_since: None,
             last: None,
+            lost: None,
             byte_type: BYTES_TYPE.into(),
         }
     }
@@ -55,15 +58,17 @@ impl Session {
         let messages: Vec<&[u8]> =
             batches.iter().flat_map(|batch| &batch.messages).map(Vec::as_slice).collect();
         let previous = self.last.clone();
-        let stored = match (batches, &*messages) {
-            (_, []) => self.close().await,
-            ([_], _) => self.append_in_parts(options, &messages).await,
+        let cut = batches.iter().find_map(|batch| self.cut_before(batch));
+        let stored = match (&cut, batches, &*messages) {
+            (Some(cut), ..) => Err(Error::truncated(cut.clone())),
+            (.., []) => self.close().await,
+            (_, [_], _) => self.append_in_parts(options, &messages).await,
             _ => self.append(options, &messages).await,
         };
         match stored.and_then(|response| positions(batches, &response, previous)) {
             Ok(positions) => positions.into_iter().map(Ok).collect(),
             // One caller's message must not fail the others.
-            Err(error) if batches.len() > 1 && depends_on_body(&error) => {
+            Err(error) if batches.len() > 1 && (cut.is_some() || depends_on_body(&error)) => {
                 let (first, second) = batches.split_at(batches.len() / 2);
                 let mut results = Box::pin(self.store(first)).await;
                 results.extend(Box::pin(self.store(second)).await);
@@ -74,7 +79,9 @@ impl Session {
     }
 
     /// Sends no producer headers, because the stream may already be closed.
-    async fn close(&self) -> Result<Response> {
+    async fn close(&mut self) -> Result<Response> {
+        // Readers would take a truncated stream for complete.
+        self.confirm_last(None).await?;
         let request = self.remote.request(Method::POST).header("stream-closed", Some(true));
         self.remote.write(&request).await
     }
@@ -108,6 +115,16 @@ impl Session {
                 self.byte_type = found;
                 self.post(options.request(&self.remote.paths, &self.byte_type, messages)?).await
             }
+            // After a recovery, an empty stream doesn't end at offset 0.
+            Err(error) if error.code() == "offset_mismatch" => {
+                let (Some(Condition::EndsAt(Position { offset: None, .. })), Some(end)) =
+                    (&options.condition, error.position().filter(|end| end.is_first()))
+                else {
+                    return Err(error);
+                };
+                let condition = Some(Condition::EndsAt(end.clone()));
+                Box::pin(self.append(&Options { condition, ..options.clone() }, messages)).await
+            }
             result => result,
         }
     }
@@ -115,7 +132,7 @@ impl Session {
     async fn post(&mut self, request: Request) -> Result<Response> {
         loop {
             if self.unsettled_since.is_some() {
-                self.confirm_last().await?;
+                self.confirm_last(None).await?;
                 // The new epoch fences the unsettled request, so that it can't arrive after this one.
                 (self.epoch, self.sequence) = (self.epoch + 1, 0);
             }
@@ -138,8 +155,12 @@ impl Session {
             let is_unsettled = error.maybe_applied();
             match error.code() {
                 // The server has forgotten the producer, as after a recovery or in a new stream.
-                "producer_gap" | "producer_epoch_start" if self.sequence > 0 && !is_unsettled => {
-                    continue;
+                "producer_gap" | "producer_epoch_start" if self.sequence > 0 => {
+                    let confirmed = self.confirm_last(error.position()).await;
+                    confirmed.map_err(|error| error.maybe_applied_if(is_unsettled))?;
+                    if !is_unsettled {
+                        continue;
+                    }
                 }
                 // The server looks for duplicates before these checks, so no attempt was stored.
                 "content_type_mismatch" | "offset_mismatch" | "stream_seq_conflict" => {
@@ -155,17 +176,29 @@ impl Session {
     }
 
     /// Fails once if a recovery has lost the last append. A new epoch would hide that.
-    async fn confirm_last(&mut self) -> Result<()> {
+    ///
+    /// `tail` is the end of a stream that has forgotten this producer.
+    async fn confirm_last(&mut self, tail: Option<&Position>) -> Result<()> {
         let Some(last) = &self.last else { return Ok(()) };
         let request = self.remote.request(Method::HEAD).query("offset", Some(last.offset()));
         let cut = match self.remote.send(&request.query("incarnation", last.incarnation())).await {
-            // The token may only be able to append.
-            Err(error) if error.is_gone() || matches!(error.status(), Some(401 | 403)) => None,
+            Err(error) if error.is_gone() => None,
+            // A token that can only append sees that there was a recovery, but not where it has cut.
+            Err(error) if matches!(error.status(), Some(401 | 403)) => tail
+                .filter(|tail| tail.incarnation == last.incarnation)
+                .filter(|tail| tail.offset < last.offset || tail.recoveries() > last.recoveries())
+                .map(|_| last.moved_to(None)),
             response => response?.cut()?,
         };
         let Some(cut) = cut else { return Ok(()) };
-        self.last = None;
+        (self.last, self.lost) = (None, Some((cut.clone(), Instant::now())));
         Err(Error::truncated(cut))
+    }
+
+    /// The cut that has lost a writer's previous batch. Another caller may have got the error for it.
+    fn cut_before(&self, batch: &Batch) -> Option<Position> {
+        let ((cut, noticed), (end, queued)) = self.lost.as_ref().zip(batch.follows.as_ref())?;
+        (queued <= noticed && cut.offset < end.offset).then(|| cut.clone())
     }
 }
 

@@ -4,6 +4,7 @@ use std::{convert::Infallible, future::pending, mem, pin::pin, time::Duration};
 
 use futures::{Stream, StreamExt};
 use reqwest::Method;
+use tokio::time::Instant;
 
 use super::batch::{Batch, Capacity, Options};
 use crate::{
@@ -20,7 +21,7 @@ impl<F: Format> DurableStream<F> {
     /// Appends the messages of a source as they come, such as the tokens of a model. Returns the
     /// position after the last one, and leaves the stream open.
     ///
-    /// It buffers about 1 MiB, and doesn't poll the source while that is full. Empty chunks of bytes
+    /// It buffers at most 1 MiB, and doesn't poll the source while that is full. Empty chunks of bytes
     /// are skipped.
     ///
     /// # Errors
@@ -75,6 +76,7 @@ impl<F: Format> DurableStream<F> {
         let mut options = Options { content_type: self.content_type.clone(), ..Options::default() };
         let capacity = Capacity::new(&options);
         let mut buffer = Buffer { source, messages: Vec::new(), capacity, end: None };
+        let mut follows = None;
         loop {
             tokio::select! {
                 biased;
@@ -85,14 +87,19 @@ impl<F: Format> DurableStream<F> {
                 return buffer.end.unwrap_or(Ok(()));
             }
             buffer.capacity = Capacity::new(&options);
-            let batch =
-                Batch { messages: mem::take(&mut buffer.messages), options: options.clone() };
+            let batch = Batch {
+                messages: mem::take(&mut buffer.messages),
+                options: options.clone(),
+                follows,
+            };
+            let queued = Instant::now();
             let position = tokio::select! {
                 biased;
                 result = self.producer.write(batch) => result?,
                 never = buffer.fill() => match never {},
             };
             options.incarnation.clone_from(&position.incarnation);
+            follows = Some((position.clone(), queued));
             *last = Some(position);
         }
     }
@@ -148,7 +155,7 @@ async fn watch(remote: &Remote, incarnation: Option<&str>) -> Error {
             }
             Err(error) if error.is_gone() => return error,
             // The token may only be able to append. The next append reports any real problem.
-            Err(error) if !error.is_transient() => return pending().await,
+            Err(error) if error.code() == "forbidden" => return pending().await,
             _ => {}
         }
     }

@@ -3,6 +3,7 @@
 mod managing;
 mod mock;
 mod reading;
+mod recoveries;
 mod responses;
 mod writing;
 

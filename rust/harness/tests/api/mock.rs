@@ -33,3 +33,8 @@ pub fn response(status: u16, end: u64, headers: &[&str], body: &str) -> Vec<u8> 
         .join("\r\n")
         .into()
 }
+
+pub fn refusal(status: u16, end: u64, code: &str) -> Vec<u8> {
+    let body = serde_json::json!({ "error": { "code": code, "message": "" } });
+    response(status, end, &[], &body.to_string())
+}

@@ -5,7 +5,6 @@ use std::{
 
 use futures::stream;
 use serde_json::{Value, json};
-use ursula_client::Position;
 
 use super::{mock::*, *};
 
@@ -44,8 +43,8 @@ async fn a_bootstrap_has_the_snapshot_and_later_messages() -> Result<()> {
     assert_eq!(numbers.bootstrap().await?.snapshot, None);
     assert!(numbers.last(1).await?.messages.is_empty());
     let first = numbers.append(1).await?;
-    let end = numbers.append_all(stream::iter([2, 3, 4])).await?;
-    let after_two: Position = format!("{}_1", first.offset()).parse()?;
+    let after_two = numbers.append(2).await?;
+    let end = numbers.append_all(stream::iter([3, 4])).await?;
     assert!(numbers.publish_snapshot_bytes("\r\n--", &after_two).await?);
     assert!(!numbers.publish_snapshot(&1, &first).await?);
     let found = numbers.bootstrap().await?;
@@ -65,26 +64,15 @@ async fn a_fold_has_the_state_at_the_end() -> Result<()> {
 }
 
 #[tokio::test]
-async fn positions_resume_within_a_response_that_spans_a_recovery() -> Result<()> {
-    let recovered = mock(|_| response(200, (1 << 40) + 6, &COMPLETE, "[1,2,3]")).await;
-    let numbers = recovered.build()?.json::<u8>("a")?;
-    let mut saved = json!(Position::default());
+async fn positions_resume_within_json_that_a_proxy_has_shortened() -> Result<()> {
+    let proxy = mock(|_| response(200, 60, &COMPLETE, "[1,2,3]")).await;
+    let numbers = proxy.build()?.json::<u8>("a")?;
+    let mut saved = json!("0".repeat(20));
     for expected in 1..=3 {
         let mut reader = numbers.read().start_at(serde_json::from_value(saved).unwrap()).await?;
         assert_eq!(reader.try_next().await?, Some(expected));
         saved = json!(reader.position());
     }
-    Ok(())
-}
-
-#[tokio::test]
-async fn a_reader_reports_messages_that_a_recovery_has_lost() -> Result<()> {
-    let recovered = mock(|_| response(200, (1 << 40) + 4, &["stream-truncated-offset: 2"], "[7]"));
-    let numbers = recovered.await.build()?.json::<u8>("a")?;
-    let mut reader = numbers.read().start_at("00000000000000000008".parse()?).await?;
-    assert_eq!(code(reader.try_next().await), "stream_truncated");
-    assert_eq!(reader.position().offset(), "00000000000000000002");
-    assert_eq!(reader.try_next().await?, Some(7));
     Ok(())
 }
 

@@ -84,3 +84,25 @@ async fn a_redirected_append_is_no_success() -> Result<()> {
     assert_eq!(code(stream.append(1).await), "unreachable");
     Ok(())
 }
+
+#[tokio::test]
+async fn an_append_outlasts_an_expired_token_and_an_ingress_without_backends() -> Result<()> {
+    let mut statuses = [200, 404, 401, 200, 401, 401].into_iter();
+    let server = mock(move |_| response(statuses.next().unwrap(), 2, &[], "")).await;
+    let builder = server.token_provider(async || Result::<String>::Ok("token".into()));
+    let stream = builder.retry_for(std::time::Duration::MAX).build()?.json::<u8>("a")?;
+    stream.append(1).await?;
+    stream.append(2).await?;
+    assert_eq!(stream.append(3).await.unwrap_err().status(), Some(401));
+    Ok(())
+}
+
+#[tokio::test]
+async fn a_delete_names_the_incarnation_that_it_has_seen() -> Result<()> {
+    let server = mock(|head| match head {
+        _ if head.starts_with("HEAD") => response(200, 0, &["stream-incarnation: old"], ""),
+        _ if head.contains("incarnation: old") => refusal(412, 0, "incarnation_mismatch"),
+        _ => refusal(400, 0, "deleted_the_new_stream"),
+    });
+    server.await.build()?.bytes("a")?.delete().await
+}

@@ -120,16 +120,3 @@ async fn a_retried_conditional_append_returns_its_own_end() -> Result<()> {
     assert_eq!(end.offset(), "00000000000000000012");
     Ok(())
 }
-
-#[tokio::test]
-async fn a_producer_reports_appends_that_a_recovery_has_lost() -> Result<()> {
-    let recovered = mock(|head| match head {
-        _ if head.starts_with("HEAD") => response(200, 0, &["stream-truncated-offset: 0"], ""),
-        _ if head.contains("producer-seq: 0") => response(200, 2, &[], ""),
-        _ => response(409, 0, &[], r#"{"error":{"code":"producer_gap","message":""}}"#),
-    });
-    let stream = recovered.await.build()?.json::<u8>("a")?;
-    stream.append(1).await?;
-    assert_eq!(code(stream.append(2).await), "stream_truncated");
-    stream.append(1).await.map(drop)
-}
