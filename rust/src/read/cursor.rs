@@ -35,6 +35,8 @@ pub(super) struct Cursor {
     /// `Stream-Cursor`, which lets a cache serve many readers with one response.
     cache_key: Option<String>,
     repeats: u32,
+    /// Replaces `max_bytes` while the offsets just ahead jump because of a recovery.
+    limit: Option<usize>,
     is_up_to_date: bool,
     is_over: bool,
 }
@@ -63,6 +65,7 @@ impl Cursor {
             fetched: Fetched::default(),
             cache_key: None,
             repeats: 0,
+            limit: None,
             is_up_to_date: false,
             is_over: false,
         };
@@ -153,26 +156,33 @@ impl Cursor {
     }
 
     async fn read(&mut self, call: &mut Call<'_>, from: Option<u64>) -> Result<()> {
-        let mut request =
-            self.request(Method::GET, from).query("max_bytes", self.settings.max_bytes);
+        let mut request = self
+            .request(Method::GET, from)
+            .query("max_bytes", self.limit.or(self.settings.max_bytes));
         // A gap, or the end of an outage, is reported without waiting for a message.
         let waits = self.is_up_to_date && from == self.position.offset && !call.has_failed();
         if waits {
             request = request.long_poll(POLL).query("cursor", self.cache_key.as_ref());
         }
         let earliest_end = Instant::now() + IDLE_MIN;
-        let mut limit = usize::MAX;
         let (response, messages) = loop {
             let response = self.send(call, request).await?;
             let messages = Messages::parse(&response, from, self.settings.is_json)?;
+            let limit = self.limit.unwrap_or(response.body.len());
             if !messages.spans_recovery() || limit <= 1 {
                 break (response, messages);
             }
             // Fetch less, until each message has a known offset. In a stream that was created
             // after the recovery, the jump is at the beginning.
-            limit = from.map_or(1, |_| limit.min(response.body.len()) / 2);
-            request = self.request(Method::GET, from).query("max_bytes", Some(limit));
+            self.limit = Some(from.map_or(1, |_| limit / 2));
+            request = self.request(Method::GET, from).query("max_bytes", self.limit);
         };
+        if from.is_none()
+            || messages.position().recoveries() != response.end()?.recoveries()
+            || from != self.position.offset
+        {
+            self.limit = None;
+        }
         self.accept(&response, messages, from)?;
 
         let cache_key = response.optional("stream-cursor")?;

@@ -22,8 +22,21 @@ const BYTE_MESSAGES_MAX: usize = 512;
 pub(super) struct Batch {
     pub messages: Vec<Vec<u8>>,
     pub options: Options,
-    /// The end of its writer's previous batch, which must still exist, and when that was queued.
-    pub follows: Option<(Position, Instant)>,
+    pub sender: Sender,
+}
+
+/// The end of a stored batch, and a time before it was stored.
+pub(super) type Receipt = (Position, Instant);
+
+/// Each sender is told if a recovery has lost its previous batch.
+#[derive(Default)]
+pub(super) enum Sender {
+    /// Single appends and closes count as one sender.
+    #[default]
+    Client,
+    Writer {
+        previous: Option<Receipt>,
+    },
 }
 
 #[derive(Clone, Default, PartialEq)]

@@ -79,7 +79,7 @@ impl<F: Format> DurableStream<F> {
         };
         let options = Options { content_type: self.content_type.clone(), incarnation, condition };
         Box::pin(async move {
-            producer.write(Batch { messages: vec![message?], options, follows: None }).await
+            producer.write(Batch { messages: vec![message?], options, ..Batch::default() }).await
         })
     }
 }

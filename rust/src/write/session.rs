@@ -6,7 +6,7 @@ use reqwest::Method;
 use tokio::time::Instant;
 use uuid::Uuid;
 
-use super::batch::{Batch, Options};
+use super::batch::{Batch, Options, Receipt, Sender};
 use crate::{
     Condition, Error, Position, Result,
     format::{BYTES_TYPE, check_format},
@@ -27,8 +27,10 @@ pub(super) struct Session {
     unsettled_since: Option<Instant>,
     /// The end of the last append, to notice if a recovery has lost it.
     last: Option<Position>,
-    /// Where the latest recovery has cut the stream, and when that was noticed.
-    lost: Option<(Position, Instant)>,
+    /// The previous batch of [`Sender::Client`].
+    previous: Option<Receipt>,
+    /// Where recoveries have cut the stream, and when that was noticed.
+    cuts: Vec<(Position, Instant)>,
     /// For bytes of any type: the last known type of the stream.
     byte_type: String,
 }
@@ -42,7 +44,8 @@ impl Session {
             sequence: 0,
             unsettled_since: None,
             last: None,
-            lost: None,
+            previous: None,
+            cuts: Vec::new(),
             byte_type: BYTES_TYPE.into(),
         }
     }
@@ -57,7 +60,7 @@ impl Session {
         let Some(Batch { options, .. }) = batches.first() else { return Vec::new() };
         let messages: Vec<&[u8]> =
             batches.iter().flat_map(|batch| &batch.messages).map(Vec::as_slice).collect();
-        let previous = self.last.clone();
+        let (last, began) = (self.last.clone(), Instant::now());
         let cut = batches.iter().find_map(|batch| self.cut_before(batch));
         let stored = match (&cut, batches, &*messages) {
             (Some(cut), ..) => Err(Error::truncated(cut.clone())),
@@ -65,17 +68,27 @@ impl Session {
             (_, [_], _) => self.append_in_parts(options, &messages).await,
             _ => self.append(options, &messages).await,
         };
-        match stored.and_then(|response| positions(batches, &response, previous)) {
+        let results = match stored.and_then(|response| positions(batches, &response, last)) {
             Ok(positions) => positions.into_iter().map(Ok).collect(),
             // One caller's message must not fail the others.
             Err(error) if batches.len() > 1 && (cut.is_some() || depends_on_body(&error)) => {
                 let (first, second) = batches.split_at(batches.len() / 2);
                 let mut results = Box::pin(self.store(first)).await;
                 results.extend(Box::pin(self.store(second)).await);
-                results
+                return results;
             }
             Err(error) => vec![Err(error); batches.len()],
+        };
+        for (batch, result) in batches.iter().zip(&results) {
+            match (&batch.sender, result) {
+                (Sender::Client, Ok(end)) => self.previous = Some((end.clone(), began)),
+                (Sender::Client, Err(error)) if error.code() == "stream_truncated" => {
+                    self.previous = None
+                }
+                _ => {}
+            }
         }
+        results
     }
 
     /// Sends no producer headers, because the stream may already be closed.
@@ -83,7 +96,9 @@ impl Session {
         // Readers would take a truncated stream for complete.
         self.confirm_last(None).await?;
         let request = self.remote.request(Method::POST).header("stream-closed", Some(true));
-        self.remote.write(&request).await
+        let response = self.remote.write(&request).await?;
+        self.confirm_after(&response).await?;
+        Ok(response)
     }
 
     /// Splits a request that is refused for its body, and stops at the first refused message.
@@ -145,6 +160,9 @@ impl Session {
             let earlier = self.unsettled_since.replace(Instant::now());
             let mut error = match self.remote.write(&numbered).await {
                 Ok(response) => {
+                    if self.sequence == 0 {
+                        self.confirm_after(&response).await?;
+                    }
                     self.sequence += 1;
                     self.unsettled_since = None;
                     self.last = response.end().ok();
@@ -177,7 +195,7 @@ impl Session {
 
     /// Fails once if a recovery has lost the last append. A new epoch would hide that.
     ///
-    /// `tail` is the end of a stream that has forgotten this producer.
+    /// `tail` is the end of a stream that may have forgotten this producer.
     async fn confirm_last(&mut self, tail: Option<&Position>) -> Result<()> {
         let Some(last) = &self.last else { return Ok(()) };
         let request = self.remote.request(Method::HEAD).query("offset", Some(last.offset()));
@@ -191,14 +209,28 @@ impl Session {
             response => response?.cut()?,
         };
         let Some(cut) = cut else { return Ok(()) };
-        (self.last, self.lost) = (None, Some((cut.clone(), Instant::now())));
+        self.last = None;
+        self.cuts.push((cut.clone(), Instant::now()));
         Err(Error::truncated(cut))
     }
 
-    /// The cut that has lost a writer's previous batch. Another caller may have got the error for it.
+    /// Checks again if a write without a sequence check shows that there was a recovery.
+    async fn confirm_after(&mut self, response: &Response) -> Result<()> {
+        let end = response.end()?;
+        if self.last.as_ref().is_some_and(|last| last.recoveries() < end.recoveries()) {
+            self.confirm_last(Some(&end)).await.map_err(|error| error.maybe_applied_if(true))?;
+        }
+        Ok(())
+    }
+
+    /// The cut that has lost the sender's previous batch, if another sender has noticed it.
     fn cut_before(&self, batch: &Batch) -> Option<Position> {
-        let ((cut, noticed), (end, queued)) = self.lost.as_ref().zip(batch.follows.as_ref())?;
-        (queued <= noticed && cut.offset < end.offset).then(|| cut.clone())
+        let (end, time) = match &batch.sender {
+            Sender::Client => self.previous.as_ref()?,
+            Sender::Writer { previous } => previous.as_ref()?,
+        };
+        let mut later = self.cuts.iter().filter(|(_, noticed)| time <= noticed).map(|(cut, _)| cut);
+        later.find(|cut| cut.offset < end.offset).cloned()
     }
 }
 

@@ -6,7 +6,7 @@ use futures::{Stream, StreamExt};
 use reqwest::Method;
 use tokio::time::Instant;
 
-use super::batch::{Batch, Capacity, Options};
+use super::batch::{Batch, Capacity, Options, Sender};
 use crate::{
     DurableStream, Encode, Error, Format, Position, Result, error::BoxError, read::POLL,
     stream::Remote,
@@ -76,7 +76,7 @@ impl<F: Format> DurableStream<F> {
         let mut options = Options { content_type: self.content_type.clone(), ..Options::default() };
         let capacity = Capacity::new(&options);
         let mut buffer = Buffer { source, messages: Vec::new(), capacity, end: None };
-        let mut follows = None;
+        let mut previous = None;
         loop {
             tokio::select! {
                 biased;
@@ -90,7 +90,7 @@ impl<F: Format> DurableStream<F> {
             let batch = Batch {
                 messages: mem::take(&mut buffer.messages),
                 options: options.clone(),
-                follows,
+                sender: Sender::Writer { previous },
             };
             let queued = Instant::now();
             let position = tokio::select! {
@@ -99,7 +99,7 @@ impl<F: Format> DurableStream<F> {
                 never = buffer.fill() => match never {},
             };
             options.incarnation.clone_from(&position.incarnation);
-            follows = Some((position.clone(), queued));
+            previous = Some((position.clone(), queued));
             *last = Some(position);
         }
     }

@@ -85,3 +85,28 @@ async fn a_reader_reports_messages_that_a_recovery_has_lost() -> Result<()> {
     assert_eq!(reader.try_next().await?, Some(7));
     Ok(())
 }
+
+#[tokio::test]
+async fn an_append_fails_even_if_a_writer_notices_the_loss() -> Result<()> {
+    let numbers = losing(200).await?;
+    numbers.append(1).await?;
+    assert_eq!(code(numbers.append_all(stream::iter([2])).await), "stream_truncated");
+    assert_eq!(code(numbers.append(3).await), "stream_truncated");
+    numbers.append(1).await.map(drop)
+}
+
+#[tokio::test]
+async fn a_new_epoch_hides_no_recovery_from_a_token_that_cannot_read() -> Result<()> {
+    let server = mock(|head| match head {
+        _ if head.starts_with("HEAD") => response(403, 0, &[], ""),
+        _ if head.contains("producer-seq: 1") => Vec::new(),
+        _ if head.contains("producer-epoch: 0") => response(200, 2, &[], ""),
+        _ => response(200, STEP + 2, &[], ""),
+    });
+    let numbers = server.await.build()?.json::<u8>("a")?;
+    numbers.append(1).await?;
+    assert_eq!(code(numbers.append(2).await), "unreachable");
+    let error = numbers.append(3).await.unwrap_err();
+    assert_eq!((error.code(), error.maybe_applied()), ("stream_truncated", true));
+    Ok(())
+}
