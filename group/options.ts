@@ -80,6 +80,7 @@ export type GroupCore = Pick<
   | "term"
   | "purge"
   | "beReluctant"
+  | "setGrace"
   | "caughtUp"
   | "installing"
   | "markAt"

@@ -122,6 +122,8 @@ export class Core<P extends Payload> {
   /** When this member last asked whether it was removed. */
   askedMs = -Infinity;
 
+  /** See {@linkcode Raft.setGrace}. */
+  graceMs = 0;
   /** Whether this member leaves elections to others at first. */
   reluctant = false;
   /** Whether another member has tried to become the leader, but its log is behind this one. */

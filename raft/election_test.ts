@@ -206,3 +206,14 @@ Deno.test("a reluctant member campaigns soon if the others need its log", () => 
   b.pass(200).flush();
   assert.equal(grants(b, preVote("b", 2, 1, 1)), true, "it votes as ever");
 });
+
+Deno.test("a grace delays a follower's election, but not its vote", () => {
+  const a = new Member();
+  a.raft.setGrace(300);
+  a.hear(heartbeat(1)).flush();
+  for (let ms = 0; ms < 399; ms++) a.pass(1).flush();
+  assert.equal(a.raft.role, "follower");
+  assert.equal(grants(a, preVote("c", 2)), true);
+  for (let ms = 0; ms < 62; ms++) a.pass(1).flush();
+  assert.equal(a.raft.role, "pre_candidate");
+});

@@ -321,6 +321,14 @@ export class Raft<P extends Payload> {
   }
 
   /**
+   * Waits this much longer for a silent leader before an election, and for a silent majority before
+   * stepping down. Leases and votes keep their timing, so safety doesn't depend on it.
+   */
+  setGrace(ms: number): void {
+    this.#core.graceMs = ms;
+  }
+
+  /**
    * The mark of a member that was removed and can drop its state. Make it durable as a RaftSnapshot
    * without a state, and then call {@linkcode drop}. Undefined if there is nothing to drop.
    */

@@ -1,6 +1,6 @@
 import { quorumMs } from "./contact.ts";
 import type { Core } from "./core.ts";
-import { heardLately, holdsBack, preCampaign } from "./election.ts";
+import { holdsBack, preCampaign } from "./election.ts";
 import { resendForwardedReads } from "./read_index.ts";
 import { askForMembership, membershipAskDueMs } from "./removal.ts";
 import { dropReleased } from "./retention.ts";
@@ -13,8 +13,11 @@ export function tick<P extends Payload>(core: Core<P>): void {
     return;
   }
   if (core.nowMs >= core.campaignDueMs) {
-    if (heardLately(core)) core.resetElectionTimer(core.heardMs);
-    else if (core.promotable && !holdsBack(core)) preCampaign(core);
+    const awaitsLeader = core.leader !== undefined && !core.isNeeded;
+    const silentFromMs = core.heardMs + (awaitsLeader ? core.graceMs : 0);
+    if (core.nowMs - silentFromMs < core.config.electionTimeoutMs) {
+      core.resetElectionTimer(silentFromMs);
+    } else if (core.promotable && !holdsBack(core)) preCampaign(core);
     else core.resetElectionTimer();
   }
   if (core.nowMs >= core.reads.resendDueMs) resendForwardedReads(core);
@@ -27,7 +30,7 @@ function tickLeader<P extends Payload>(core: Core<P>): void {
   if (nowMs >= core.quorumDueMs) {
     // Check-quorum (dissertation §6.2): a leader without a majority must not keep its clients.
     core.quorumDueMs = quorumMs(core) + config.electionTimeoutMs;
-    if (nowMs >= core.quorumDueMs) {
+    if (nowMs >= core.quorumDueMs + core.graceMs) {
       core.becomeFollower(core.term, undefined);
       return;
     }

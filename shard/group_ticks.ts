@@ -40,8 +40,12 @@ export class GroupTicks {
     this.#changeBytesMax = changeBytesMax;
   }
 
-  /** Call this every 20 ms. Returns whether it has checked all groups. */
-  tick(nowMs: number): boolean {
+  /**
+   * Call this every 20 ms. Returns whether it has checked all groups.
+   *
+   * @param graceMs see `Stalls`
+   */
+  tick(nowMs: number, graceMs: number): boolean {
     const wallMs = this.#wall.nowMs();
     const all = nowMs - this.#checkedMs >= CHECK_MS;
     if (all) this.#checkedMs = nowMs;
@@ -50,6 +54,7 @@ export class GroupTicks {
         this.#count(group);
         // A RaftSnapshot can have replaced the state.
         if (all) group.state.changes.limitTo(this.#changeBytesMax);
+        group.core.setGrace(graceMs);
         if (group.tickDueMs <= nowMs) this.#tickGroup(group, nowMs, wallMs);
         if (group.tickDueMs < nowMs + CHECK_MS) active.add(group);
         else active.delete(group);

@@ -47,6 +47,7 @@ import type { Removals } from "./replication/removals.ts";
 import type { StalledFollowers } from "./replication/stalled_followers.ts";
 import type { EarlyBodies } from "./rpc/early_bodies.ts";
 import type { Peers } from "./rpc/peers.ts";
+import { Stalls } from "./load/stalls.ts";
 import type { ShardHooks, Submit } from "./setup.ts";
 import type { Wall } from "./wall_clock.ts";
 
@@ -117,6 +118,7 @@ export class Shard {
   #appendBytes = 0;
   #reads = 0;
   readonly #elections = new Elections();
+  readonly #stalls = new Stalls();
   readonly #loopDelay = new Durations();
   /** Limits writes from outside. Ask it first, and tell it when they are finished. */
   readonly admission: Admission;
@@ -508,6 +510,7 @@ export class Shard {
     const nowMs = this.#clock.monotonicMs();
     const lateMs = nowMs - this.#dueMs;
     this.#loopDelay.record(lateMs);
+    this.#stalls.tick(nowMs, lateMs);
     this.admission.tick(nowMs, lateMs);
     this.#contention?.tick(nowMs);
     const receivesFirst = nowMs - this.#tickedMs > LATE_MS && !this.#receivedFirst;
@@ -521,7 +524,7 @@ export class Shard {
 
   #work(nowMs: number): void {
     this.#cluster.heartbeats.tick(nowMs);
-    const all = this.#ticks.tick(nowMs);
+    const all = this.#ticks.tick(nowMs, this.#stalls.graceMs);
     if (all) { for (const one of this.#schedulers) one.consider(this.#disk?.freeBytes); }
     const hotBytes = this.#ticks.hotBytes + (this.cold?.memoryBytes ?? 0);
     this.memory.observe(nowMs, this.#ticks.stateBytes, hotBytes);

@@ -4,9 +4,11 @@
  */
 
 import assert from "node:assert/strict";
+import { random } from "../crash/random.ts";
 import { ctl, ctlJson } from "../ctl/ctl.ts";
 import { withOperatedCluster } from "../ctl/ctl_case.ts";
 import { eventually, pause } from "../http/expect.ts";
+import { isLong } from "../long.ts";
 import type { Cluster } from "./cluster.ts";
 import { GAP_MS_MAX } from "./gap_limits.ts";
 import { Load } from "./load.ts";
@@ -14,6 +16,7 @@ import { simulate, withoutRepeats } from "./simulation.ts";
 
 const OPTIONS = { groups: 3 };
 const LOAD = { streams: 4, readers: 0, paceMs: 50 };
+const STARVED_MS = 60_000;
 
 /** Waits until each node leads a group. Otherwise, stopping one could have no effect. */
 function spread(cluster: Cluster): Promise<void> {
@@ -65,3 +68,33 @@ Deno.test("during ursulactl restart, clients only repeat requests to a node that
         }));
     })
   ));
+
+for (const seed of isLong ? [1, 2, 3] : [1]) {
+  Deno.test(`nodes that are paused for most of the time keep their leaders (seed ${seed})`, () =>
+    simulate(() =>
+      withOperatedCluster(OPTIONS, async (cluster) => {
+        await spread(cluster);
+        const terms = async () => (await cluster.node(1).groups()).map(({ term }) => term);
+        // Groups first return to their preferred leaders.
+        await pause(10_000);
+        await Load.during(cluster, LOAD, async (load) => {
+          const next = random(seed);
+          const appends = () => load.writers.reduce((sum, one) => sum + one.acknowledged, 0);
+          const before = { terms: await terms(), appends: appends() };
+          const endMs = performance.now() + STARVED_MS;
+          await Promise.all(cluster.nodes.map(async (node) => {
+            while (performance.now() < endMs) {
+              node.pause();
+              await pause(600 * next());
+              node.continue();
+              await pause(300 * next());
+            }
+          }));
+          assert.deepEqual(await terms(), before.terms);
+          // Each node runs for a third of the time, so a leader and a follower both do for 5/27.
+          const share = (appends() - before.appends) / (LOAD.streams * STARVED_MS / LOAD.paceMs);
+          assert.ok(share > 0.8 * 5 / 27, `${share} of the usual appends`);
+        });
+      })
+    ));
+}

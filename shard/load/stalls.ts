@@ -1,0 +1,25 @@
+/** Shorter delays of a tick are normal under load, and don't endanger a leader. */
+const STALL_MS_MIN = 100;
+/** How long a stall counts. */
+const WINDOW_MS = 5_000;
+/** Limits by how much a starved cluster's failover is slower. */
+const GRACE_MS_MAX = 1_500;
+
+/**
+ * Adds up how long a shard's thread has recently been stalled, as under a container's CPU limit.
+ * Its peers are then probably stalled, too, and their silence is no reason for an election.
+ */
+export class Stalls {
+  readonly #recent: { readonly atMs: number; readonly lateMs: number }[] = [];
+
+  /** Call this on each tick. */
+  tick(nowMs: number, lateMs: number): void {
+    if (lateMs >= STALL_MS_MIN) this.#recent.push({ atMs: nowMs, lateMs });
+    while (nowMs - (this.#recent[0]?.atMs ?? nowMs) > WINDOW_MS) this.#recent.shift();
+  }
+
+  /** How much longer than the election timeout to wait for other nodes. 0 on a healthy node. */
+  get graceMs(): number {
+    return Math.min(GRACE_MS_MAX, this.#recent.reduce((sum, { lateMs }) => sum + lateMs, 0));
+  }
+}
