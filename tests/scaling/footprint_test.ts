@@ -318,10 +318,18 @@ const KINDS: Record<string, Kind> = {
   },
 };
 
+/** Otherwise, the first test would count half a megabyte of compiled code as state. */
+function warmUp(): void {
+  const state = emptyState();
+  for (let n = 0; n < COUNT; n++) apply(state, create(n));
+  flush(state);
+}
+
 for (const [name, kind] of Object.entries(KINDS)) {
   const { count = COUNT, isVariant, before = [], add, remove } = kind;
   const test = isVariant ? longTest : Deno.test;
   test(`footprintOf() is close to the heap with ${name}`, () => {
+    if (name === "streams") warmUp();
     const state = emptyState();
     for (const command of before) apply(state, command);
     const empty = { heap: heapBytes(), counted: stateBytesOf(state) };
