@@ -73,6 +73,8 @@ export class Checks {
       if (url.port === `${CLIENT_PORT}` && url.pathname !== "/readyz") {
         this.health.responded(url.hostname, response);
       }
+      // A node that only runs between two samples can still report its health correctly.
+      if (url.pathname === "/__ursula/metrics") this.health.sample();
       if (response.status === 500) {
         this.#site.fail(new Violation("requests", `${method} ${url} got 500 ${response.code}`));
       }
