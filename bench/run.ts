@@ -23,6 +23,7 @@ import { emptyStreams } from "./scenarios/empty_streams.ts";
 import { foldedStreams } from "./scenarios/folded_streams.ts";
 import { folds } from "./scenarios/folds.ts";
 import { follow } from "./scenarios/follow.ts";
+import { latency } from "./scenarios/latency.ts";
 import { later } from "./scenarios/later.ts";
 import { fsyncAppend } from "./scenarios/fsync_append.ts";
 import { greedy, limits } from "./scenarios/greedy.ts";
@@ -84,6 +85,7 @@ const SCENARIOS: Scenario[] = [
   parked,
   parkedHuge,
   threeNodes,
+  latency,
   threeNodesMemory,
   growing,
   catchUpNode,

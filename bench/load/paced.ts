@@ -22,18 +22,50 @@ const plan = planOf<PacedPlan>();
 const body = "x".repeat(plan.messageBytes);
 const poller = new Poller();
 const connections = new Map<number, Connection>();
-const idle: Connection[] = [];
-/** When those were due that found no connection idle, the first of them at `#begun`. */
-const waiting: number[] = [];
-let begun = 0;
+const streams = Array.from({ length: plan.streams }, (_, n) => n);
+const nodes = plan.nodes ?? [{ port: plan.port, pid: plan.pid, streams }];
 let answered = 0;
 const latencies = new Latencies(plan.perSecond * plan.seconds);
 /** By how much this program itself was late. */
 const lateness = new Latencies(plan.seconds * 1e6 / TICK_MICROS);
 
+/** The connections to one node. */
+class Pool {
+  readonly streams: readonly number[];
+  readonly #idle: Connection[] = [];
+  /** The due times of appends that found no idle connection. The first `#begun` have one now. */
+  readonly #waiting: number[] = [];
+  #begun = 0;
+
+  constructor(port: number, streams: readonly number[]) {
+    this.streams = streams;
+    for (let i = 0; i < plan.connections; i++) {
+      const fd = connect(port);
+      const connection = new Connection(fd, this);
+      connections.set(fd, connection);
+      this.#idle.push(connection);
+      poller.add(fd);
+    }
+  }
+
+  append(dueMicros: number): void {
+    const connection = this.#idle.pop();
+    if (connection === undefined) this.#waiting.push(dueMicros);
+    else connection.append(dueMicros);
+  }
+
+  release(connection: Connection): void {
+    const next = this.#waiting[this.#begun];
+    if (next === undefined) return void this.#idle.push(connection);
+    if (++this.#begun === this.#waiting.length) this.#waiting.length = this.#begun = 0;
+    connection.append(next);
+  }
+}
+
 /** Takes one append at a time. */
 class Connection {
   readonly #fd: number;
+  readonly #pool: Pool;
   #dueMicros = 0;
   readonly #responses = new ResponseReader({
     onHead(status, head) {
@@ -43,20 +75,19 @@ class Connection {
     onEnd: () => {
       latencies.add(nowMicros() - this.#dueMicros);
       answered++;
-      const next = waiting[begun];
-      if (next === undefined) return void idle.push(this);
-      begun++;
-      this.append(next);
+      this.#pool.release(this);
     },
   });
 
-  constructor(fd: number) {
+  constructor(fd: number, pool: Pool) {
+    this.#pool = pool;
     this.#fd = fd;
   }
 
   append(dueMicros: number): void {
     this.#dueMicros = dueMicros;
-    const stream = Math.floor(Math.random() * plan.streams);
+    const { streams } = this.#pool;
+    const stream = streams[Math.floor(Math.random() * streams.length)];
     sendText(this.#fd, appendRequest(`${plan.prefix}s${stream}`, body));
   }
 
@@ -100,31 +131,19 @@ function appendFor(seconds: number): void {
       tick++;
       lateness.add(now - (begin + tick * TICK_MICROS));
       const until = Math.floor(count * tick / ticks);
-      for (; due < until; due++) {
-        const at = begin + tick * TICK_MICROS;
-        const connection = idle.pop();
-        if (connection === undefined) waiting.push(at);
-        else connection.append(at);
-      }
+      for (; due < until; due++) pools[due % pools.length]?.append(begin + tick * TICK_MICROS);
     }
-    if (begun === waiting.length) waiting.length = begun = 0;
     if (nowMicros() > begin + seconds * 1e6 + PATIENCE_MS * 1000) {
       throw new Error(`of ${count} appends ${count - answered} were not answered`);
     }
   }
 }
 
-for (let i = 0; i < plan.connections; i++) {
-  const fd = connect(plan.port);
-  const connection = new Connection(fd);
-  connections.set(fd, connection);
-  idle.push(connection);
-  poller.add(fd);
-}
+const pools = nodes.map(({ port, streams }) => new Pool(port, streams));
 appendFor(plan.warmSeconds);
 latencies.clear();
 lateness.clear();
-const window = new Window(plan.pid);
+const window = new Window(nodes.map(({ pid }) => pid));
 appendFor(plan.seconds);
 const span = window.end();
 const { count } = latencies;

@@ -45,6 +45,8 @@ export interface LaterResult {
 
 /** For `paced.ts`: appends to `s0` to `s{streams-1}`, so many a second. */
 export interface PacedPlan extends Place {
+  /** For a cluster: the streams that each node gets. Each has `connections` of its own. */
+  nodes?: readonly { port: number; pid: number; streams: readonly number[] }[];
   connections: number;
   streams: number;
   messageBytes: number;
