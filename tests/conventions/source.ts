@@ -14,7 +14,7 @@ export interface SourceFile {
 }
 
 const ROOT = new URL("../../", import.meta.url);
-const SKIPPED = new Set(["node_modules", "ursula-data", "coverage", "dist", "npm"]);
+const SKIPPED = new Set(["node_modules", "ursula-data", "coverage", "dist", "npm", "target"]);
 
 /** Folders whose files belong neither to the server nor to its tests. */
 const OTHER_FOLDERS = new Set(["console", "docs", "deploy"]);

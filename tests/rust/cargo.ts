@@ -6,12 +6,16 @@
 
 import assert from "node:assert/strict";
 import { fileURLToPath } from "node:url";
+import { cached } from "../cached.ts";
 import { missing } from "../docs/programs.ts";
 
 /** The folder of the crate. */
 export const CRATE: string = fileURLToPath(new URL("../../rust", import.meta.url));
-/** All builds share this folder, so that dependencies are compiled once. */
-const TARGET = Deno.env.get("CARGO_TARGET_DIR") ?? `${CRATE}/target`;
+/**
+ * All builds share this folder, so that dependencies are compiled once. It is outside the checkout,
+ * which other tests walk while Cargo creates and deletes folders.
+ */
+const TARGET = Deno.env.get("CARGO_TARGET_DIR") ?? await cached("rust-target", () => {});
 
 /** Adds a test that is skipped if the machine has no Rust. */
 export function rustTest(name: string, fn: (test: Deno.TestContext) => Promise<void>): void {
