@@ -1,6 +1,7 @@
 /**
- * Closes connections of this process. `Deno.serve` can't do that: while a client reads nothing, it
- * doesn't look at the response's body, and so doesn't notice that the body has ended.
+ * Operations on the sockets of this process that `Deno.serve` doesn't offer. It can't close a
+ * connection: while a client reads nothing, it doesn't look at the response's body, and so doesn't
+ * notice that the body has ended. And with TLS, it leaves Nagle's algorithm on.
  *
  * @module
  */
@@ -24,6 +25,8 @@ export interface Connections {
 const HANDLES_FOLDER = "/proc/self/fd";
 /** Constants from Linux's `sys/socket.h` and `asm-generic/socket.h`. */
 const [AF_INET, AF_INET6, SOL_SOCKET, SO_LINGER, SHUT_RDWR] = [2, 10, 1, 13, 2];
+/** Constants from `netinet/in.h` and `netinet/tcp.h`. */
+const [IPPROTO_TCP, TCP_NODELAY] = [6, 1];
 /** Returns the number of bytes that were not sent or acknowledged yet (`tcp(7)`, SIOCOUTQ). */
 const SIOCOUTQ = 0x5411n;
 /** Length of a `sockaddr_in6`, which is longer than a `sockaddr_in`. */
@@ -35,6 +38,7 @@ const AT_ONCE = new Int32Array([1, 0]);
 function openLibrary() {
   return Deno.dlopen("libc.so.6", {
     getpeername: { parameters: ["i32", "buffer", "buffer"], result: "i32" },
+    getsockname: { parameters: ["i32", "buffer", "buffer"], result: "i32" },
     setsockopt: { parameters: ["i32", "i32", "i32", "buffer", "u32"], result: "i32" },
     ioctl: { parameters: ["i32", "u64", "buffer"], result: "i32" },
     shutdown: { parameters: ["i32", "i32"], result: "i32" },
@@ -73,6 +77,26 @@ export function untakenBytes(remotes: readonly RemoteAddress[]): Map<RemoteAddre
   return untaken;
 }
 
+/**
+ * Sets `TCP_NODELAY` on the sockets of a local port, where the system allows it. New connections
+ * inherit it from their listener.
+ */
+export function setNoDelay(port: number): void {
+  if (!canCloseConnections()) return;
+  const address = new Uint8Array(ADDRESS_BYTES), view = new DataView(address.buffer);
+  const on = new Int32Array([1]);
+  try {
+    eachHandle(({ getsockname, setsockopt }, handle) => {
+      const isSocket = getsockname(handle, address, new Uint32Array([ADDRESS_BYTES])) === 0;
+      if (isSocket && view.getUint16(2) === port) {
+        setsockopt(handle, IPPROTO_TCP, TCP_NODELAY, on, on.byteLength);
+      }
+    });
+  } catch {
+    // Without glibc or access to `/proc`, the server is slower, but works.
+  }
+}
+
 /** Calls `visit` with the file handle of each connection from these addresses. */
 function eachFrom(
   remotes: readonly RemoteAddress[],
@@ -83,17 +107,19 @@ function eachFrom(
   const ports = new Set(remotes.map(({ port }) => port));
   const address = new Uint8Array(ADDRESS_BYTES);
   const view = new DataView(address.buffer);
+  eachHandle((system, handle) => {
+    if (system.getpeername(handle, address, new Uint32Array([ADDRESS_BYTES])) !== 0) return;
+    const port = view.getUint16(2);
+    const hostname = ports.has(port) ? hostnameIn(view) : undefined;
+    const remote = hostname && byName.get(nameOf({ hostname, port }));
+    if (remote) visit(system, remote, handle);
+  });
+}
+
+function eachHandle(visit: (system: System, handle: number) => void): void {
   const library = openLibrary();
   try {
-    const system = library.symbols;
-    for (const handle of readdirSync(HANDLES_FOLDER).map(Number)) {
-      const length = new Uint32Array([ADDRESS_BYTES]);
-      if (system.getpeername(handle, address, length) !== 0) continue;
-      const port = view.getUint16(2);
-      const hostname = ports.has(port) ? hostnameIn(view) : undefined;
-      const remote = hostname && byName.get(nameOf({ hostname, port }));
-      if (remote) visit(system, remote, handle);
-    }
+    for (const handle of readdirSync(HANDLES_FOLDER)) visit(library.symbols, Number(handle));
   } finally {
     library.close();
   }

@@ -322,7 +322,7 @@ class EmbeddedNode implements UrsulaNode {
     }
     const listener = this.#listener = await this.#listenOn(
       this.#plane?.handle ?? this.#handle,
-      { hostname, port, shared, flag: "--listen" },
+      { hostname, port, shared, isForClients: true, flag: "--listen" },
     );
     if (this.#plane !== undefined) await this.#listenEverywhere();
     return this.#addressOf(listener);
@@ -407,7 +407,7 @@ class EmbeddedNode implements UrsulaNode {
 
   async #listenOn(
     handle: Handler,
-    { flag, ...options }: Pick<ListenOptions, "hostname" | "port" | "shared"> & { flag: string },
+    { flag, ...options }: Omit<ListenOptions, "log"> & { flag: string },
   ): Promise<Listener> {
     try {
       return await this.#machine.listen(handle, {

@@ -108,7 +108,7 @@ async function obey(order: ToWorker): Promise<void> {
       if (plane !== undefined) {
         const settle = () => plane?.settle();
         const options = { hostname, port, tls, shared: true, joins: true, log, settle, handles };
-        listener = await listen(plane.handle, options);
+        listener = await listen(plane.handle, { ...options, isForClients: true });
       }
       return postToMain({ type: "listening" });
     }

@@ -35,6 +35,11 @@ export class FileHandleMonitor {
     this.#use = use;
   }
 
+  /** How many handles the process may open; undefined if the system doesn't tell. */
+  get limit(): number | undefined {
+    return this.#use()?.max;
+  }
+
   /** Whether there are so few left that clients should not use another one for long. */
   get scarce(): boolean {
     const nowMs = this.#clock.monotonicMs();

@@ -4,9 +4,10 @@
  * @module
  */
 
+import { once } from "node:events";
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from "node:http";
 import { createSecureServer, type Http2SecureServer, type ServerHttp2Session } from "node:http2";
-import type { AddressInfo, Socket } from "node:net";
+import { type AddressInfo, Server as TcpServer, type Socket } from "node:net";
 import { type Backoff, backoffMs } from "../../io/mod.ts";
 import type { Handler } from "../handler.ts";
 import { send } from "./nodejs_reply.ts";
@@ -68,6 +69,8 @@ class NodejsServer implements HttpServer {
   readonly #handle: Handler;
   readonly #scheme: string;
   readonly #server: Server | Http2SecureServer;
+  /** Further sockets on the same port, which pass their connections to the server. */
+  readonly #acceptors: TcpServer[] = [];
   /** The last request of each connection with HTTP/1; before the first, when it was opened. */
   readonly #connections = new Map<Socket, NodejsRequest | number>();
   readonly #sessions = new Set<ServerHttp2Session>();
@@ -83,6 +86,8 @@ class NodejsServer implements HttpServer {
     const server = this.#server = tls === undefined ? createServer(LIMITS) : createSecureServer({
       ...HTTP2_LIMITS,
       allowHTTP1: true,
+      // Otherwise, the parts of a response over HTTP/1 wait 40 ms for the client's delayed ACK.
+      noDelay: true,
       cert: tls.certificate,
       key: tls.key,
     });
@@ -110,7 +115,7 @@ class NodejsServer implements HttpServer {
     this.finished = new Promise((_, reject) => server.on("error", reject));
   }
 
-  async listen({ hostname, port, reusePort }: ServerOptions): Promise<void> {
+  async listen({ hostname, port, reusePort, sockets, tls }: ServerOptions): Promise<void> {
     const listening = new Promise<void>((resolve) => {
       this.#server.listen({ host: hostname, port, ...(reusePort ? { reusePort } : {}) }, resolve);
     });
@@ -118,27 +123,42 @@ class NodejsServer implements HttpServer {
     const address = this.#server.address() as AddressInfo;
     this.hostname = address.address;
     this.port = address.port;
+    try {
+      for (let count = 1; count < sockets; count++) await this.#addAcceptor(tls === undefined);
+    } catch {
+      // Without spare file handles, fewer sockets will do.
+    }
   }
 
-  shutdown(): Promise<void> {
+  async shutdown(): Promise<void> {
     this.#isLeaving = true;
     const sinceMs = performance.now();
-    return new Promise((resolve) => {
-      let timer: ReturnType<typeof setTimeout>;
-      const closeUnused = (round: number) => {
-        this.#closeUnused(sinceMs);
-        timer = setTimeout(closeUnused, backoffMs(CLOSE_BACKOFF, round), round + 1);
-      };
-      closeUnused(1);
-      this.#server.close(() => {
-        clearTimeout(timer);
-        resolve();
-      });
-      for (const session of this.#sessions) session.close();
-      for (const last of this.#connections.values()) {
-        if (typeof last !== "number") last.breakOff();
-      }
-    });
+    let timer: ReturnType<typeof setTimeout> | undefined;
+    const closeUnused = (round: number) => {
+      this.#closeUnused(sinceMs);
+      timer = setTimeout(closeUnused, backoffMs(CLOSE_BACKOFF, round), round + 1);
+    };
+    closeUnused(1);
+    const closed = [this.#server, ...this.#acceptors].map((server) =>
+      new Promise((resolve) => server.close(resolve))
+    );
+    for (const session of this.#sessions) session.close();
+    for (const last of this.#connections.values()) {
+      if (typeof last !== "number") last.breakOff();
+    }
+    await Promise.all(closed);
+    clearTimeout(timer);
+  }
+
+  /** @param allowHalfOpen as Node sets it for the server's own connections: only without TLS */
+  async #addAcceptor(allowHalfOpen: boolean): Promise<void> {
+    const server: TcpServer = this.#server;
+    const acceptor = new TcpServer({ allowHalfOpen, noDelay: true });
+    acceptor.on("connection", (socket) => server.emit("connection", socket));
+    acceptor.listen({ host: this.hostname, port: this.port, reusePort: true });
+    await once(acceptor, "listening");
+    acceptor.on("error", (error) => server.emit("error", error));
+    this.#acceptors.push(acceptor);
   }
 
   #accept(message: IncomingMessage, to: ServerResponse, isAwaited: boolean): void {

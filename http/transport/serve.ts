@@ -1,4 +1,5 @@
 import { type Backoff, backoffMs, type CertifiedKey, type LogLine } from "../../io/mod.ts";
+import { isDeno } from "../../io/runtime.ts";
 import { canSharePort } from "../../io/socket.ts";
 import { tcpNetwork } from "../../io/tcp.ts";
 import type { Handler } from "../handler.ts";
@@ -15,6 +16,8 @@ export interface ListenOptions {
   readonly shared: boolean;
   /** Whether another shard already listens, so that the port belongs to this process. */
   readonly joins?: boolean;
+  /** Whether this is the port for clients, which can open many connections at once. */
+  readonly isForClients?: boolean;
   /** Certificate for HTTPS. By default, HTTP is used. */
   readonly tls?: CertifiedKey | undefined;
   readonly log: LogLine;
@@ -49,6 +52,9 @@ const CHECK_MS = 1_000;
 const LINE_MS = 60_000;
 /** Maximum number of checks before connections are closed again. Doubles if that doesn't help. */
 const CHECKS_MAX = 32;
+/** Most listening sockets of a shard, and the part of the process's file handles that they may take. */
+const SOCKETS_MAX = 32;
+const SOCKETS_PART = 1 / 1_024;
 
 /** Listens and handles requests. @throws if the address is in use or doesn't exist */
 export async function listen(handle: Handler, options: ListenOptions): Promise<Listener> {
@@ -70,6 +76,7 @@ class ServedPlane implements Listener {
   readonly #log: LogLine;
   readonly #settle: ListenOptions["settle"];
   readonly #handles: FileHandleMonitor | undefined;
+  readonly #sockets: number;
   #tls: CertifiedKey | undefined;
   /** The current server. Undefined for moments while it is being replaced. */
   #server: HttpServer | undefined;
@@ -87,6 +94,7 @@ class ServedPlane implements Listener {
     this.#log = options.log;
     this.#settle = options.settle;
     this.#handles = options.handles;
+    this.#sockets = socketCount(options);
     this.#tls = options.tls;
     this.shared = options.shared;
     this.hostname = options.hostname;
@@ -169,13 +177,14 @@ class ServedPlane implements Listener {
   }
 
   get #reusesPort(): boolean {
-    return this.shared || (this.#tls !== undefined && canSharePort());
+    return this.shared || this.#sockets > 1 || (this.#tls !== undefined && canSharePort());
   }
 
   async #serve(port: number): Promise<HttpServer> {
     const { hostname } = this;
     const isFull = () => this.#isFull;
-    const options = { hostname, port, reusePort: this.#reusesPort, tls: this.#tls, isFull };
+    const reusePort = this.#reusesPort;
+    const options = { hostname, port, reusePort, sockets: this.#sockets, tls: this.#tls, isFull };
     const sinceMs = performance.now();
     const server = await serve(this.#handle, options);
     server.finished.catch((reason) => {
@@ -215,6 +224,15 @@ class ServedPlane implements Listener {
     this.#saidMs = performance.now();
     this.#log(`${line}: ${reason instanceof Error ? reason.message : reason}`, "warn");
   }
+}
+
+/**
+ * Node accepts one connection per listening socket in each turn of the event loop. Under load, turns
+ * take milliseconds and clients open more connections, which would wait for seconds on one socket.
+ */
+function socketCount({ isForClients, handles }: ListenOptions): number {
+  if (isDeno || !isForClients || !canSharePort()) return 1;
+  return Math.min(SOCKETS_MAX, Math.ceil((handles?.limit ?? 1) * SOCKETS_PART));
 }
 
 /**
