@@ -9,40 +9,33 @@ import { wrkIsAbsent } from "./load/run.ts";
 import { machineIsUnfit } from "./peers/cores.ts";
 import { stopAll } from "./peers/process.ts";
 import { allKept, type Chapter, markdown } from "./report.ts";
+import { readResults, ROUNDS_MIN, saveResult } from "./results.ts";
 import { appendBatch } from "./scenarios/append_batch.ts";
-import { backups } from "./scenarios/backups.ts";
+import { background } from "./scenarios/background.ts";
 import { bootstrap } from "./scenarios/bootstrap.ts";
 import { catchUp } from "./scenarios/catch_up.ts";
-import { catchUpNode } from "./scenarios/catch_up_node.ts";
 import { chatChunks } from "./scenarios/chat_chunks.ts";
-import { connecting } from "./scenarios/connecting.ts";
-import { copy, restore } from "./scenarios/copies.ts";
 import { cores } from "./scenarios/cores.ts";
-import { cursorMoves } from "./scenarios/cursors.ts";
 import { emptyStreams } from "./scenarios/empty_streams.ts";
+import { failover } from "./scenarios/failover.ts";
 import { foldedStreams } from "./scenarios/folded_streams.ts";
-import { folds } from "./scenarios/folds.ts";
 import { follow } from "./scenarios/follow.ts";
 import { latency } from "./scenarios/latency.ts";
 import { later } from "./scenarios/later.ts";
 import { fsyncAppend } from "./scenarios/fsync_append.ts";
-import { greedy, limits } from "./scenarios/greedy.ts";
+import { greedy } from "./scenarios/greedy.ts";
 import { growing } from "./scenarios/growing.ts";
 import { coldSize, history } from "./scenarios/history.ts";
-import { idle } from "./scenarios/idle.ts";
 import { jobQueue } from "./scenarios/jobs.ts";
 import { liveSpread } from "./scenarios/live_spread.ts";
-import { manyAnswers, manyAnswersPython } from "./scenarios/many_answers.ts";
+import { manyAnswers, manyAnswersPython, multiWrite } from "./scenarios/many_answers.ts";
 import { manyStreams } from "./scenarios/many_streams.ts";
 import { memoryAppend } from "./scenarios/memory_append.ts";
-import { millions } from "./scenarios/millions.ts";
 import { oneWriter } from "./scenarios/one_writer.ts";
 import { overload } from "./scenarios/overload.ts";
 import { pages } from "./scenarios/pages.ts";
 import { parked, parkedHuge } from "./scenarios/parked.ts";
-import { proxy } from "./scenarios/proxy.ts";
-import { raftSnapshot } from "./scenarios/raft_snapshot.ts";
-import { rows } from "./scenarios/rows.ts";
+import { restore } from "./scenarios/restore.ts";
 import type { Scenario, Settings } from "./scenarios/scenario.ts";
 import { snapshots } from "./scenarios/snapshots.ts";
 import { sseFanOut } from "./scenarios/sse_fan_out.ts";
@@ -59,6 +52,7 @@ const SCENARIOS: Scenario[] = [
   cores,
   appendBatch,
   manyStreams,
+  multiWrite,
   manyAnswers,
   manyAnswersPython,
   oneWriter,
@@ -67,38 +61,28 @@ const SCENARIOS: Scenario[] = [
   subscriptions,
   jobQueue,
   tokens,
-  proxy,
-  backups,
-  copy,
+  background,
   follow,
   restore,
   sseFanOut,
   liveSpread,
-  connecting,
   pages,
-  cursorMoves,
   catchUp,
   history,
   coldSize,
   emptyStreams,
-  millions,
   parked,
   parkedHuge,
   threeNodes,
   latency,
+  failover,
   threeNodesMemory,
   growing,
-  catchUpNode,
   bootstrap,
-  idle,
-  raftSnapshot,
-  folds,
   foldedStreams,
   overload,
-  rows,
   later,
   greedy,
-  limits,
 ];
 
 const USAGE = `usage: deno task bench [options] [scenario…]
@@ -107,9 +91,10 @@ scenarios (all but parked-huge when none is named):
 ${SCENARIOS.map(({ name, about }) => `  ${name.padEnd(18)} ${about}`).join("\n")}
 
 options:
-  --rounds N    measurements of each server, of which the median counts (3)
+  --rounds N    measurements of each server, of which the median counts (${ROUNDS_MIN})
   --seconds N   length of one measurement (5)
   --patience N  seconds to wait for other processes to leave the cores alone (30)
+  --save        write bench/results.json; without scenarios, repeat those that it has
   --json        print JSON instead of Markdown
   --check       exit 1 when a budget that could be measured is not kept
   --help        this text`;
@@ -138,9 +123,10 @@ function commandLine() {
       args: Deno.args,
       allowPositionals: true,
       options: {
-        rounds: { type: "string", default: "3" },
+        rounds: { type: "string", default: `${ROUNDS_MIN}` },
         seconds: { type: "string", default: "5" },
         patience: { type: "string", default: "30" },
+        save: { type: "boolean", default: false },
         json: { type: "boolean", default: false },
         check: { type: "boolean", default: false },
         help: { type: "boolean", default: false },
@@ -162,7 +148,8 @@ function chosen(names: string[]): Scenario[] {
 async function main(): Promise<void> {
   const { values, positionals } = commandLine();
   if (values.help) return console.log(USAGE);
-  const scenarios = chosen(positionals);
+  const isRepeat = values.save && positionals.length === 0;
+  const scenarios = chosen(isRepeat ? Object.keys(readResults()) : positionals);
   const unfit = machineIsUnfit() ?? await wrkIsAbsent();
   if (unfit !== undefined) fail(unfit);
 
@@ -172,15 +159,22 @@ async function main(): Promise<void> {
     patienceMs: seconds("patience", values.patience) * 1000,
     progress: (line) => console.error(`  ${line}`),
   };
-  const chapters: Chapter[] = [];
+  if (values.save && settings.rounds < ROUNDS_MIN) {
+    fail(`--save needs ${ROUNDS_MIN} rounds or more`);
+  }
+  const chapters: Chapter[] = [], unsaved: string[] = [];
   for (const scenario of scenarios) {
     console.error(`${scenario.name}: ${scenario.about}`);
-    chapters.push({ scenario, findings: await scenario.run(settings) });
+    const findings = await scenario.run(settings);
+    chapters.push({ scenario, findings });
+    const problem = values.save && await saveResult(scenario.name, settings, findings.samples);
+    if (problem) unsaved.push(`${scenario.name} was not saved: ${problem}`);
   }
   if (values.json) {
     const named = chapters.map(({ scenario, findings }) => ({ ...findings, name: scenario.name }));
     console.log(JSON.stringify(named, null, 2));
   } else console.log(markdown(chapters));
+  if (unsaved.length > 0) fail(unsaved.join("\n"));
   if (values.check && !allKept(chapters)) Deno.exit(1);
 }
 

@@ -152,13 +152,19 @@ export class Poller {
 export class Ticker {
   readonly fd: number = libc.timerfd_create(CLOCK_MONOTONIC, 0);
   readonly #expirations = new Uint8Array(8);
+  readonly #spec: Uint8Array<ArrayBuffer>;
 
   /** @param micros the interval, below a second */
   constructor(micros: number) {
     // `struct itimerspec`: the interval, then the first time, each in seconds and nanoseconds.
     const nanos = BigInt(micros) * 1000n;
-    const spec = new Uint8Array(new BigInt64Array([0n, nanos, 0n, nanos]).buffer);
-    libc.timerfd_settime(this.fd, 0, spec, null);
+    this.#spec = new Uint8Array(new BigInt64Array([0n, nanos, 0n, nanos]).buffer);
+    this.restart();
+  }
+
+  /** Begins an interval now. */
+  restart(): void {
+    libc.timerfd_settime(this.fd, 0, this.#spec, null);
   }
 
   /** Makes it wait for the next time. Blocks where none has passed. */

@@ -7,6 +7,7 @@
  * @module
  */
 
+import { randomBytes } from "node:crypto";
 import { ResponseReader } from "./http_response.ts";
 import { connect, Poller, receive, sendText, Ticker } from "./libc.ts";
 import { answer, type PacedPlan, type PacedResult, planOf } from "./plan.ts";
@@ -19,7 +20,8 @@ const TICK_MICROS = 1000;
 const PATIENCE_MS = 10_000;
 
 const plan = planOf<PacedPlan>();
-const body = "x".repeat(plan.messageBytes);
+/** Bodies are random parts of this text, so that compressing them takes work. */
+const text = randomBytes(1 << 20).toString("hex");
 const poller = new Poller();
 const connections = new Map<number, Connection>();
 const streams = Array.from({ length: plan.streams }, (_, n) => n);
@@ -88,6 +90,8 @@ class Connection {
     this.#dueMicros = dueMicros;
     const { streams } = this.#pool;
     const stream = streams[Math.floor(Math.random() * streams.length)];
+    const start = Math.floor(Math.random() * (text.length - plan.messageBytes));
+    const body = text.slice(start, start + plan.messageBytes);
     sendText(this.#fd, appendRequest(`${plan.prefix}s${stream}`, body));
   }
 
@@ -123,6 +127,8 @@ function appendFor(seconds: number): void {
   const count = Math.floor(plan.perSecond * seconds);
   const ticks = Math.ceil(seconds * 1e6 / TICK_MICROS);
   const begin = nowMicros();
+  // A ticker that is out of phase would add up to a tick to every latency.
+  ticker.restart();
   answered = 0;
   let due = 0;
   for (let tick = 0; answered < count;) {

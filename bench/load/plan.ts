@@ -73,25 +73,6 @@ export interface PacedResult {
   othersShare: number;
 }
 
-/** For `connect.ts`: readers that all connect at once. */
-export interface ConnectPlan extends Place {
-  readers: number;
-  streams: number;
-  /** How many of the streams each reader has. */
-  each: number;
-}
-
-/** From `connect.ts`. */
-export interface ConnectResult {
-  /** The longest time in which `/healthz` wasn't answered. */
-  slowestMs: number;
-  /** Until all readers were up to date. */
-  allMs: number;
-  cpuMs: number;
-  /** What other processes took of the two cores, as a share of one. */
-  othersShare: number;
-}
-
 /** For `tokens.ts`: appends the answer of a language model, token by token. */
 export interface TokensPlan extends Place {
   contentType: string;
@@ -311,35 +292,6 @@ export function answer(result: unknown): void {
   console.log(JSON.stringify(result));
 }
 
-/** For `cursors.ts`. */
-export interface CursorsPlan extends Place {
-  /** Whether the server is that of y-websocket. */
-  isYWebsocket: boolean;
-  /** How many move their cursor, and in how many documents. */
-  people: number;
-  documents: number;
-  /** How often each of them moves it in a second. */
-  hz: number;
-  /** Appends per second to other streams, whose time counts instead of that of the cursors. */
-  appendsPerSecond: number;
-  seconds: number;
-}
-
-/** From `cursors.ts`. */
-export interface CursorsResult {
-  /** Of a movement until somebody sees it, or of an append. */
-  p50Ms: number;
-  p99Ms: number;
-  /** The share of movements that were seen, or of appends that were answered. */
-  deliveredShare: number;
-  /** Server CPU per cursor that somebody has seen, or per append, in microseconds. */
-  cpuMicros: number;
-  /** The load generator's share of its core, 0 to 1. */
-  loadShare: number;
-  /** What other processes took of the two cores, as a share of one. */
-  othersShare: number;
-}
-
 /** For `polite.ts`. */
 export interface PolitePlan extends Place {
   clients: number;
@@ -354,24 +306,6 @@ export interface PoliteResult {
   p99Ms: number;
   refused: number;
   greedyPerSecond: number;
-}
-
-/** For `rows.ts`. */
-export interface RowsPlan extends Place {
-  rows: number;
-  changes: number;
-  compact: boolean;
-}
-
-/** What `rows.ts` has measured until the client had all rows. */
-export interface RowsResult {
-  ms: number;
-  requests: number;
-  bytes: number;
-  /** Bytes of the last change of each row. */
-  needed: number;
-  /** The server's time for each further read of these rows. */
-  cpuMicros: number;
 }
 
 /** For `waiting.ts` and `backend.ts`: a backend that appends tokens to many JSON streams. */

@@ -97,11 +97,6 @@ export class OurNodes implements RunningNodes {
     return this.#ports[0] ?? 0;
   }
 
-  /** Where the nodes talk to each other. */
-  get peerPorts(): readonly number[] {
-    return this.#peerPorts;
-  }
-
   /** Starts a node, by its place from 0, and resolves once it answers anything. */
   async startNode(at: number): Promise<void> {
     const peers = this.#ports.flatMap((port, other) => [
@@ -128,13 +123,6 @@ export class OurNodes implements RunningNodes {
       port: this.#ports[at] ?? 0,
       prefix: this.prefix,
     });
-  }
-
-  /** SIGKILL. */
-  async killNode(at: number): Promise<void> {
-    const node = this.#nodes[at];
-    this.#nodes[at] = undefined;
-    await node?.stop();
   }
 
   /** What a node says of its groups; undefined while it does not answer, or is not ready. */

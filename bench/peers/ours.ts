@@ -11,11 +11,16 @@ import { START } from "./start_task.ts";
 
 const ROOT = new URL("../../", import.meta.url).pathname;
 
+/** What the server can run on. */
+export const RUNTIMES = ["Node", "Deno"] as const;
+/** One of {@linkcode RUNTIMES}. */
+export type Runtime = typeof RUNTIMES[number];
+
 /** What is not as usual. */
 interface Place {
   readonly shards?: number;
   /** What it runs on. @default "Deno" */
-  readonly runtime?: "Deno" | "Node";
+  readonly runtime?: Runtime;
   /** The cores that it may use; that of all servers when they are left out. */
   readonly cores?: readonly number[];
   /** Port for operators; a free one when it is left out. */

@@ -1,5 +1,6 @@
 /** The chat adapter's CPU time for each kind of chunk. @module */
 
+import { BUDGETS } from "../budgets.ts";
 import { CHUNK_KINDS } from "../load/chunk_kinds.ts";
 import { runLoad } from "../load/run.ts";
 import { oursMemory } from "../peers/ours.ts";
@@ -16,6 +17,10 @@ export const chatChunks: Scenario = {
       peer: oursMemory,
       measure: ({ port }) => runLoad("chat_chunks.ts", { port, kind }, { hasTestPackages: true }),
     }));
-    return { samples: await interleave(subjects, settings), verdicts: [] };
+    const samples = await interleave(subjects, settings);
+    const growth = samples.map(({ figures }) =>
+      (figures["with a page µs, 10,000"] ?? NaN) / (figures["with a page µs, 1,000"] ?? NaN)
+    );
+    return { samples, verdicts: [{ budget: BUDGETS.chatChunks, value: Math.max(...growth) }] };
   },
 };

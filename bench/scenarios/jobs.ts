@@ -1,12 +1,13 @@
 /** Jobs of a queue, one by one and in batches, beside pg-boss. @module */
 
+import { BUDGETS } from "../budgets.ts";
 import type { JobsPlan, JobsResult } from "../load/plan.ts";
 import { runLoad } from "../load/run.ts";
 import { oursFsync } from "../peers/ours.ts";
 import type { Peer } from "../peers/peer.ts";
 import { MODULES, postgres } from "../peers/postgres.ts";
 import { interleave, type Subject } from "../samples.ts";
-import type { Scenario, Settings } from "./scenario.ts";
+import { ratio, type Scenario, type Settings } from "./scenario.ts";
 
 const WORKERS = [1, 10, 100];
 
@@ -30,7 +31,10 @@ function jobs(peer: Peer, workers: number, { seconds }: Settings, modules?: stri
   };
 }
 
-/** The latency is that of single jobs, from sending one to its handler. */
+/**
+ * Each job, or each batch of 100, has a stream of its own. For a batch, pg-boss updates a row per job,
+ * and Ursula stores one position. The latency is that of single jobs, from sending one to its handler.
+ */
 export const jobQueue: Scenario = {
   name: "jobs",
   about: "jobs that 1, 10 and 100 workers take, each synced, and how soon they get one",
@@ -39,6 +43,8 @@ export const jobQueue: Scenario = {
       jobs(oursFsync, workers, settings),
       jobs(postgres, workers, settings, MODULES),
     ]);
-    return { samples: await interleave(subjects, settings), verdicts: [] };
+    const samples = await interleave(subjects, settings);
+    const [, , ours, theirs] = samples;
+    return { samples, verdicts: [ratio(BUDGETS.jobs, "jobs/s", ours, theirs)] };
   },
 };

@@ -1,29 +1,31 @@
 /** The latency of synced appends on three nodes, at fixed rates. @module */
 
 import { execFileSync } from "node:child_process";
-import { BUDGETS, type Verdict } from "../budgets.ts";
+import { type Budget, BUDGETS, type Verdict } from "../budgets.ts";
 import type { PacedPlan, PacedResult } from "../load/plan.ts";
 import { runLoad } from "../load/run.ts";
 import { CORES } from "../peers/cores.ts";
 import { createStreams, type RunningNodes } from "../peers/nodes.ts";
 import { ourNodes } from "../peers/our_nodes.ts";
+import { RUNTIMES } from "../peers/ours.ts";
 import { ursulaNodes } from "../peers/ursula_nodes.ts";
-import { type Figures, interleave, OTHERS, type Sample, type Subject } from "../samples.ts";
+import { type Figures, interleave, type Sample, type Subject } from "../samples.ts";
 import { STREAMS } from "./append.ts";
-import { ratio, type Scenario } from "./scenario.ts";
+import { absolute, labelled, ratio, type Scenario } from "./scenario.ts";
 
-const RUNTIMES = ["Node", "Deno"] as const;
-const HIGH_RATE = 2_000;
-const LOW_RATE = 500;
+/** Appends a second, in the order in which they are measured. */
+export const RATES: readonly number[] = [3_000, 2_000, 1_000, 500];
+/** The rates that have budgets. */
+const [LOW_RATE, HIGH_RATE] = [500, 2_000];
 const COLD_SECONDS = 8;
-/** Before each rate. The runtimes keep compiling long after the first appends. */
-const WARM_SECONDS = 8;
+/** After the cold start. The runtimes keep compiling long after the first appends. */
+const WARM_SECONDS = 12;
 const COLD_START = "cold : warm p99";
 
 /** See the budgets `latency…`. */
 export const latency: Scenario = {
   name: "latency",
-  about: "256 B appends at 500 and 2,000 a second, on three nodes that share both cores",
+  about: "256 B appends at 500 to 3,000 a second, on three nodes that share both cores",
   async run(settings) {
     const peers = [ursulaNodes, ...RUNTIMES.map((runtime) => ourNodes(runtime, { runtime }))];
     const subjects = peers.map((peer): Subject<RunningNodes> => ({
@@ -44,14 +46,15 @@ async function measure(cluster: RunningNodes, seconds: number): Promise<Figures>
   const load = (pace: Pick<PacedPlan, "perSecond" | "warmSeconds" | "seconds">) =>
     runLoad<PacedResult>("paced.ts", { ...work, ...pace } satisfies PacedPlan);
   const cold = await load({ perSecond: HIGH_RATE, warmSeconds: 0, seconds: COLD_SECONDS });
-  const high = await load({ perSecond: HIGH_RATE, warmSeconds: WARM_SECONDS, seconds });
-  const low = await load({ perSecond: LOW_RATE, warmSeconds: WARM_SECONDS, seconds });
-  return {
-    ...figuresAt(LOW_RATE, low),
-    ...figuresAt(HIGH_RATE, high),
-    [COLD_START]: cold.p99Ms / high.p99Ms,
-    [OTHERS]: Math.max(low.othersShare, high.othersShare),
-  };
+  const figures: Figures = { "cold p99 ms": cold.p99Ms };
+  for (const perSecond of RATES) {
+    const warmSeconds = perSecond === RATES[0] ? WARM_SECONDS : 1;
+    const result = await load({ perSecond, warmSeconds, seconds });
+    Object.assign(figures, figuresAt(perSecond, result));
+    if (perSecond === HIGH_RATE) figures[COLD_START] = cold.p99Ms / result.p99Ms;
+  }
+  // "others share" is left out, because it would count the kernel's threads for the nodes' syncs.
+  return figures;
 }
 
 function figuresAt(rate: number, { p50Ms, p99Ms, maxMs, cpuMicros }: PacedResult): Figures {
@@ -64,23 +67,15 @@ function figuresAt(rate: number, { p50Ms, p99Ms, maxMs, cpuMicros }: PacedResult
 }
 
 function verdictsOf(own: Sample, theirs: Sample | undefined): Verdict[] {
-  const named = (verdict: Verdict, rate: number): Verdict => ({
-    ...verdict,
-    budget: { ...verdict.budget, work: `${own.subject}, ${rate}/s: ${verdict.budget.work}` },
-  });
-  const rows = { p50: BUDGETS.latencyP50, p99: BUDGETS.latencyP99, max: BUDGETS.latencyMax };
-  const cold = {
-    budget: BUDGETS.latencyCold,
-    value: own.figures[COLD_START],
-    missing: own.missing,
-  };
+  const at = (rate: number, budget: Budget, figure: string): Verdict =>
+    ratio(labelled(`${own.subject}, ${rate}/s`, budget), `${rate}/s ${figure}`, own, theirs);
   return [
-    ...[LOW_RATE, HIGH_RATE].flatMap((rate) =>
-      Object.entries(rows).map(([name, budget]) =>
-        named(ratio(budget, `${rate}/s ${name} ms`, own, theirs), rate)
-      )
-    ),
-    named(ratio(BUDGETS.latencyCpu, `${LOW_RATE}/s CPU µs`, own, theirs), LOW_RATE),
-    named(cold, HIGH_RATE),
+    ...[LOW_RATE, HIGH_RATE].flatMap((rate) => [
+      at(rate, BUDGETS.latencyP50, "p50 ms"),
+      at(rate, BUDGETS.latencyP99, "p99 ms"),
+      at(rate, BUDGETS.latencyMax, "max ms"),
+    ]),
+    at(LOW_RATE, BUDGETS.latencyCpu, "CPU µs"),
+    absolute(labelled(own.subject, BUDGETS.latencyCold), COLD_START, own),
   ];
 }

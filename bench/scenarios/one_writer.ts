@@ -7,7 +7,7 @@ import type { OneWriterPlan } from "../load/one_writer.ts";
 import { runLoad } from "../load/run.ts";
 import { ours } from "../peers/ours.ts";
 import { type Figures, interleave, type Subject } from "../samples.ts";
-import { ratio, type Scenario } from "./scenario.ts";
+import { labelled, ratio, type Scenario } from "./scenario.ts";
 
 const WINDOWS = { "one by one": 1, "256 at a time": 256, "a source": 0 };
 
@@ -37,10 +37,9 @@ export const oneWriter: Scenario = {
     const samples = await interleave(subjects, settings);
     const rows = [[BUDGETS.rustRate, "messages/s"], [BUDGETS.rustWriter, "writer µs"]] as const;
     const verdicts = Object.keys(WINDOWS).flatMap((how, at) =>
-      rows.map(([budget, figure]) => {
-        const named = { ...budget, work: `${how}: ${budget.work}` };
-        return ratio(named, figure, samples[2 * at], samples[2 * at + 1]);
-      })
+      rows.map(([budget, figure]) =>
+        ratio(labelled(how, budget), figure, samples[2 * at], samples[2 * at + 1])
+      )
     );
     return { samples, verdicts };
   },

@@ -6,12 +6,13 @@ import { pause } from "../../ctl/time.ts";
 import { BUDGETS } from "../budgets.ts";
 import { addAnswers, answerOf } from "../load/parked_history.ts";
 import { cpuMs, residentBytes } from "../load/window.ts";
+import { admin, backUp } from "../peers/admin.ts";
 import { type Bucket, minioIsAbsent, startMinio } from "../peers/minio.ts";
 import { ours } from "../peers/ours.ts";
 import type { Running } from "../peers/peer.ts";
 import { freePort, scratchFolder } from "../peers/process.ts";
 import { brief, type Figures, median, medians, type Sample } from "../samples.ts";
-import { ratio, type Scenario, type Settings } from "./scenario.ts";
+import { each, ratio, type Scenario, type Settings } from "./scenario.ts";
 
 const GROUPS = 64;
 /** Enough for each group to park some. */
@@ -48,10 +49,10 @@ export const parked: Scenario = {
 export const parkedHuge: Scenario = {
   name: "parked-huge",
   about: "the same beside a hundred million finished answers, in 4 GiB",
-  run: async (settings) => ({
-    samples: await compareHistories([1e8], "4GiB", settings),
-    verdicts: [],
-  }),
+  async run(settings) {
+    const samples = await compareHistories([1e8], "4GiB", settings);
+    return { samples, verdicts: each(BUDGETS.hugeMemory, "process MB", samples) };
+  },
 };
 
 async function compareHistories(
@@ -167,14 +168,11 @@ export class History implements AsyncDisposable {
       for (let round = 0; round <= BACKUPS; round++) {
         await this.#answer(ursula, ANSWERS_PER_BACKUP);
         await this.#park();
-        const before = (await this.#ask("metrics")).backups.stored_bytes;
-        let operation = await this.#ask("backups", "POST");
-        for (; operation.state === "running"; await pause(100)) {
-          operation = await this.#ask(`operations/${operation.id}`);
-        }
-        if (operation.state !== "done") throw new Error(operation.error);
-        const manifest = JSON.stringify(operation.backup.manifest, null, 2);
-        sizes.push((await this.#ask("metrics")).backups.stored_bytes - before + manifest.length);
+        const before = (await admin(this.#adminPort, "metrics")).backups.stored_bytes;
+        const manifest = JSON.stringify(await backUp(this.#adminPort), null, 2);
+        sizes.push(
+          (await admin(this.#adminPort, "metrics")).backups.stored_bytes - before + manifest.length,
+        );
       }
       return this.sample.figures = {
         ...this.sample.figures,
@@ -206,7 +204,7 @@ export class History implements AsyncDisposable {
         first.push(await time(name));
         second.push(await time(name));
       }
-      const { memory, groups } = await this.#ask("metrics");
+      const { memory, groups } = await admin(this.#adminPort, "metrics");
       const figures = {
         "start CPU ms": startMs,
         "p99 ms": all.sort((one, other) => one - other)[Math.floor(all.length * 0.99)] ?? NaN,
@@ -241,15 +239,9 @@ export class History implements AsyncDisposable {
 
   /** A RaftSnapshot that an operator asks for runs the round that would otherwise come every five minutes. */
   async #park(): Promise<void> {
-    while ((await this.#ask("metrics")).cold.hot_bytes > 0) await pause(100);
-    for (let group = 0; group < GROUPS; group++) await this.#ask(`raft/${group}/snapshot`, "POST");
-  }
-
-  async #ask(path: string, method: string = "GET"): ReturnType<Response["json"]> {
-    const response = await fetch(`http://127.0.0.1:${this.#adminPort}/__ursula/${path}`, {
-      method,
-    });
-    if (!response.ok) throw new Error(`${path}: ${await response.text()}`);
-    return await response.json();
+    while ((await admin(this.#adminPort, "metrics")).cold.hot_bytes > 0) await pause(100);
+    for (let group = 0; group < GROUPS; group++) {
+      await admin(this.#adminPort, `raft/${group}/snapshot`, "POST");
+    }
   }
 }

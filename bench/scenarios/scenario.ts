@@ -43,3 +43,18 @@ export function ratio(
   }
   return { budget, value: (ours?.figures[figure] ?? NaN) / (peer?.figures[figure] ?? NaN) };
 }
+
+/** Says which runtime or load a budget is applied to. */
+export function labelled(label: string, budget: Budget): Budget {
+  return { ...budget, work: `${label}: ${budget.work}` };
+}
+
+/** Compares one figure of a sample with a budget that isn't a ratio. */
+export function absolute(budget: Budget, figure: string, sample: Sample | undefined): Verdict {
+  return { budget, value: sample?.figures[figure], missing: sample?.missing };
+}
+
+/** Applies {@linkcode absolute} to each sample. */
+export function each(budget: Budget, figure: string, samples: readonly Sample[]): Verdict[] {
+  return samples.map((sample) => absolute(labelled(sample.subject, budget), figure, sample));
+}

@@ -2,7 +2,7 @@
 
 import { BUDGETS } from "../budgets.ts";
 import { officialMemory } from "../peers/official.ts";
-import { oursMemory } from "../peers/ours.ts";
+import { oursMemory, oursMemoryNode } from "../peers/ours.ts";
 import { ursulaUnsynced } from "../peers/ursula.ts";
 import { interleave } from "../samples.ts";
 import { liveReaders, type LiveShape } from "./live.ts";
@@ -23,7 +23,9 @@ export const sseFanOut: Scenario = {
       seconds: settings.seconds,
     };
     const samples = await interleave(
-      [oursMemory, officialMemory, ursulaUnsynced].map((peer) => liveReaders(peer, shape)),
+      [oursMemory, officialMemory, ursulaUnsynced, oursMemoryNode].map((peer) =>
+        liveReaders(peer, shape)
+      ),
       settings,
     );
     const [ours, official, ursula] = samples;

@@ -104,7 +104,7 @@ export class Load {
       load.#stopReading.abort();
       await Promise.allSettled([load.#writing, load.#reading]);
     }
-    console.log(`  ${load.summary}`);
+    console.error(`  ${load.summary}`);
   }
 
   /** A summary of all writes in one line. */

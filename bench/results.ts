@@ -1,0 +1,90 @@
+/**
+ * `results.json` has every round behind the published figures. `deno task docs` makes the tables and
+ * the chart from it.
+ *
+ * @module
+ */
+
+import { execFileSync } from "node:child_process";
+import { cpus, totalmem } from "node:os";
+import { node24 } from "../tests/nodejs/install.ts";
+import type { Sample } from "./samples.ts";
+import type { Settings } from "./scenarios/scenario.ts";
+
+/** Rounds that a published figure needs. */
+export const ROUNDS_MIN = 5;
+
+const FILE = new URL("results.json", import.meta.url);
+
+/** For each subject and figure, its value in each round. */
+export type Values = Record<string, Record<string, number[]>>;
+
+/** A run of one scenario. */
+export interface Result {
+  readonly date: string;
+  readonly commit: string;
+  readonly machine: string;
+  /** Length of a measurement. */
+  readonly seconds: number;
+  readonly values: Values;
+}
+
+/** The published results, by scenario. */
+export function readResults(): Record<string, Result> {
+  return JSON.parse(Deno.readTextFileSync(FILE));
+}
+
+/** Replaces the published result of a scenario, or returns why this run can't be published. */
+export async function saveResult(
+  scenario: string,
+  { seconds }: Pick<Settings, "seconds">,
+  samples: readonly Sample[],
+): Promise<string | undefined> {
+  const problem = problemOf(samples);
+  if (problem !== undefined) return problem;
+  const result: Result = {
+    date: new Date().toISOString().slice(0, 10),
+    commit: outputOf("git", "rev-parse", "--short", "HEAD"),
+    machine: `${cpus().length} cores of ${cpus()[0]?.model}, ` +
+      `${Math.round(totalmem() / 2 ** 30)} GiB, ` +
+      `Node ${outputOf(await node24(), "--version").slice(1)}, Deno ${Deno.version.deno}`,
+    seconds,
+    values: valuesOf(samples),
+  };
+  const text = JSON.stringify({ ...readResults(), [scenario]: result }, null, 2);
+  // One line for the rounds of each figure.
+  const compact = text.replace(
+    /\[\s+([^\]]*?)\s+\]/g,
+    (_, list) => `[${list.split(/\s+/).join(" ")}]`,
+  );
+  await Deno.writeTextFile(FILE, `${compact}\n`);
+}
+
+/** Why samples can't be published. Leaving out a failed round would flatter its server. */
+export function problemOf(samples: readonly Sample[]): string | undefined {
+  if (samples.length === 0) return "nothing was measured";
+  for (const { subject, missing, failures, rounds, figures } of samples) {
+    const failure = missing ?? failures[0];
+    if (failure !== undefined) return `${subject}: ${failure}`;
+    if (rounds.length < ROUNDS_MIN) return `${subject} has fewer than ${ROUNDS_MIN} rounds`;
+    const numbers = [figures, ...rounds].flatMap(Object.values);
+    if (!numbers.every(Number.isFinite)) return `${subject} has a figure that is not a number`;
+  }
+}
+
+/** A figure that is measured outside the rounds has a single value. */
+export function valuesOf(samples: readonly Sample[]): Values {
+  const values: Values = {};
+  for (const { subject, figures, rounds } of samples) {
+    const own: Values[string] = values[subject] = {};
+    for (const [name, value] of Object.entries(figures)) {
+      const all = rounds.flatMap((round) => round[name] ?? []);
+      own[name] = (all.length > 0 ? all : [value]).map((one) => Number(one.toPrecision(4)));
+    }
+  }
+  return values;
+}
+
+function outputOf(program: string, ...args: string[]): string {
+  return execFileSync(program, args, { encoding: "utf8" }).trim();
+}

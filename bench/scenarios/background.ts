@@ -1,0 +1,115 @@
+/** The latency of appends while a node flushes, merges, takes RaftSnapshots and backs up. @module */
+
+import { pause } from "../../ctl/time.ts";
+import { BUDGETS } from "../budgets.ts";
+import type { CreatePlan, PacedPlan, PacedResult } from "../load/plan.ts";
+import { runLoad } from "../load/run.ts";
+import { admin, backUp } from "../peers/admin.ts";
+import { CORES } from "../peers/cores.ts";
+import { type Bucket, minioIsAbsent, startMinio } from "../peers/minio.ts";
+import { ours, type Runtime, RUNTIMES } from "../peers/ours.ts";
+import type { Peer, Running } from "../peers/peer.ts";
+import { freePort } from "../peers/process.ts";
+import { type Figures, interleave, type Subject } from "../samples.ts";
+import { BYTES, CONNECTIONS, STREAMS } from "./append.ts";
+import { labelled, ratio, type Scenario } from "./scenario.ts";
+
+const GROUPS = 16;
+const RATE = 2_000;
+const WARM_SECONDS = 15;
+const SNAPSHOT_PAUSE_MS = 1_000;
+/** The load generator starts and warms up before this. */
+const BACKUP_DELAY_MS = 2_000;
+/** Each group flushes every four seconds, and soon has enough objects for a merge. */
+const EARLY_FLUSHES = ["--cold-flush-min-hot-bytes", "128KiB"];
+const NO_FLUSHES = ["--cold-backend", "none"];
+
+/** See the budget `backgroundP99`. */
+export const background: Scenario = {
+  name: "background",
+  about: "2,000 synced appends a second, with and without flushes, merges, snapshots and backups",
+  async run(settings) {
+    const budget = BUDGETS.backgroundP99, missing = await minioIsAbsent();
+    if (missing) return { samples: [], verdicts: [{ budget, missing }] };
+    await using resources = new AsyncDisposableStack();
+    const bucket = resources.adopt(await startMinio(), (bucket) => bucket.stop());
+    const subjects: Subject[] = [];
+    for (const runtime of RUNTIMES) {
+      for (const store of [undefined, bucket]) {
+        subjects.push(await subjectOf(runtime, store, settings.seconds, resources));
+      }
+    }
+    const samples = await interleave(subjects, settings);
+    const verdicts = RUNTIMES.map((runtime, at) =>
+      ratio(labelled(runtime, budget), "p99 ms", samples[2 * at + 1], samples[2 * at])
+    );
+    return { samples, verdicts };
+  },
+};
+
+/** Starts a node for all rounds, because merges only begin after a minute. */
+async function subjectOf(
+  runtime: Runtime,
+  bucket: Bucket | undefined,
+  seconds: number,
+  resources: AsyncDisposableStack,
+): Promise<Subject> {
+  const adminPort = freePort();
+  const flags = [
+    ...["--raft-group-count", `${GROUPS}`, "--backup-interval", "0"],
+    ...bucket ? [...bucket.flags, "--cold-root", runtime, ...EARLY_FLUSHES] : NO_FLUSHES,
+  ];
+  const peer = ours("fsync", { runtime, adminPort, flags, env: bucket?.env, cores: CORES });
+  const server = resources.adopt(await peer.start(), (server) => server.stop());
+  const { port, pid, prefix } = server;
+  await runLoad("create.ts", { port, pid, prefix, count: STREAMS } satisfies CreatePlan);
+  const measure = (seconds: number): Promise<Figures> => {
+    const load = append(server, seconds);
+    return bucket ? withBackgroundWork(adminPort, load) : load;
+  };
+  await measure(WARM_SECONDS);
+  return {
+    name: `${runtime}, ${bucket ? "background work" : "none"}`,
+    peer: suspended(peer, server),
+    measure: () => measure(seconds),
+  };
+}
+
+/** Lets a server only run while it is measured, so that its merges don't disturb the others. */
+function suspended(peer: Peer, server: Running): Peer {
+  const stop = (): Promise<void> => Promise.resolve(Deno.kill(server.pid, "SIGSTOP"));
+  void stop();
+  return {
+    ...peer,
+    start() {
+      Deno.kill(server.pid, "SIGCONT");
+      return Promise.resolve({ ...server, stop });
+    },
+  };
+}
+
+async function append({ port, pid, prefix }: Running, seconds: number): Promise<Figures> {
+  const work = { streams: STREAMS, connections: CONNECTIONS, messageBytes: BYTES, perSecond: RATE };
+  const plan: PacedPlan = { port, pid, prefix, ...work, warmSeconds: 1, seconds };
+  const { p50Ms, p99Ms, maxMs } = await runLoad<PacedResult>("paced.ts", plan);
+  return { "p50 ms": p50Ms, "p99 ms": p99Ms, "max ms": maxMs };
+}
+
+/** Makes a backup and RaftSnapshots during a load, and adds counts of the work to its figures. */
+async function withBackgroundWork(port: number, load: Promise<Figures>): Promise<Figures> {
+  let isOver = false, snapshots = 0;
+  const takeSnapshots = async (): Promise<void> => {
+    for (; !isOver; await pause(SNAPSHOT_PAUSE_MS)) {
+      await admin(port, `raft/${snapshots++ % GROUPS}/snapshot`, "POST");
+    }
+  };
+  const [figures, { cold: before }] = await Promise.all([
+    load.finally(() => isOver = true),
+    admin(port, "metrics"),
+    pause(BACKUP_DELAY_MS).then(() => backUp(port)),
+    takeSnapshots(),
+  ]);
+  const { cold } = await admin(port, "metrics");
+  const flushes = cold.flushes - before.flushes, merges = cold.merges - before.merges;
+  return { ...figures, snapshots, flushes, merges };
+}
