@@ -24,7 +24,7 @@ const STEP_BYTES = 512 * 1024;
  */
 const BODIES_MAX = 2;
 
-/** The fastest usual levels. `bench/README.md` shows that higher ones aren't worth their time. */
+/** The fastest usual levels. On the events of models, higher ones take longer and save little. */
 const GZIP = { level: constants.Z_BEST_SPEED };
 
 function zstdFor(length: number) {

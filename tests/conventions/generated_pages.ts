@@ -6,6 +6,8 @@
  * @module
  */
 
+import { latencyChart } from "../../bench/published/chart.ts";
+import { benchmarksPage, readmePage } from "../../bench/published/tables.ts";
 import { clientCodes } from "./client_codes.ts";
 import { configurationPage } from "./configuration_page.ts";
 import { errorsPage } from "./errors_page.ts";
@@ -16,6 +18,9 @@ import { adminApiPage, routesPage } from "./routes_pages.ts";
 
 /** The path of each file, and its text before formatting. */
 export const PAGES: Readonly<Record<string, () => string>> = {
+  "README.md": readmePage,
+  "bench/README.md": benchmarksPage,
+  "bench/latency.svg": latencyChart,
   "client/codes.ts": clientCodes,
   "docs/admin-api.md": adminApiPage,
   "docs/configuration.md": configurationPage,

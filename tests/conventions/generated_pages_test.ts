@@ -3,8 +3,9 @@ import { formatted, PAGES, pageUrl } from "./generated_pages.ts";
 
 Deno.test("generated files say so, in their text and in .gitattributes", async () => {
   const attributes = await Deno.readTextFile(pageUrl(".gitattributes"));
-  // Only a table of this page is generated.
-  for (const path of Object.keys(PAGES).filter((path) => path !== "docs/operations.md")) {
+  // Only tables of these pages are generated.
+  const partly = ["README.md", "bench/README.md", "docs/operations.md"];
+  for (const path of Object.keys(PAGES).filter((path) => !partly.includes(path))) {
     assert.match(await Deno.readTextFile(pageUrl(path)), /`deno task docs`/, path);
     assert.ok(attributes.includes(`\n${path} linguist-generated`), path);
   }

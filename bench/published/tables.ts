@@ -1,0 +1,206 @@
+/** The tables of `bench/README.md` and of the project's README. @module */
+
+import { withTable } from "../../tests/conventions/page_table.ts";
+import { readResults } from "../results.ts";
+import { median } from "../samples.ts";
+import { cellOf, CLUSTERS, format, roundsOf } from "./figures.ts";
+
+/** A table with a row for each subject of a scenario, and a column for each figure. */
+interface Table {
+  /** The section of the page. */
+  readonly heading: string;
+  readonly scenario: string;
+  /** Title of the first column. */
+  readonly corner: string;
+  /** Labels, and their subjects in the results. */
+  readonly rows: Readonly<Record<string, string>>;
+  /** Titles, and their figures in the results. */
+  readonly columns: Readonly<Record<string, string>>;
+}
+
+const OFFICIAL = "Official Rust server";
+const REDIS = "Redis Streams, appendfsync always";
+const ON_NODE = "this server on Node, fsync", ON_DENO = "this server, fsync";
+const PERCENTILES = { "Median, ms": "p50 ms", "p99, ms": "p99 ms" };
+
+const SINGLE_NODES = {
+  "On Node": `${ON_NODE}, 64 connections`,
+  "On Deno": `${ON_DENO}, 64 connections`,
+  "Ursula in Rust": "Ursula in Rust, fsync, 64 connections",
+  [OFFICIAL]: "official Rust, WAL, 64 connections",
+};
+
+const TABLES: readonly Table[] = [
+  latencyAt(500),
+  latencyAt(2_000, { "p99 of the first 8 s, ms": "cold p99 ms" }),
+  {
+    heading: "Background work",
+    scenario: "background",
+    corner: "Server",
+    rows: asNamed("Node, none", "Node, background work", "Deno, none", "Deno, background work"),
+    columns: { ...PERCENTILES, "Slowest, ms": "max ms" },
+  },
+  {
+    heading: "Failover",
+    scenario: "failover",
+    corner: "Pause, ms",
+    rows: { "On Node": "Node", "On Deno": "Deno" },
+    columns: {
+      "No fault": "no fault ms",
+      "Graceful stop": "stop ms",
+      "Node returns": "return ms",
+      "Crash": "crash ms",
+      "Hang": "hang ms",
+    },
+  },
+  {
+    heading: "Throughput",
+    scenario: "fsync-append",
+    corner: "Plain requests",
+    rows: SINGLE_NODES,
+    columns: { "Appends a second": "appends/s", "CPU per append, µs": "CPU µs" },
+  },
+  {
+    heading: "Throughput",
+    scenario: "multi-write",
+    corner: "64 streams",
+    rows: {
+      "On Node": `64 waiting: ${ON_NODE}; ursula client on Node`,
+      "On Deno": `64 waiting: ${ON_DENO}; ursula client on Deno`,
+      [OFFICIAL]: "64 waiting: official Rust, WAL; plain client on Node",
+      "Redis": `64 waiting: ${REDIS}; redis client on Node`,
+    },
+    columns: { "Server CPU per append, µs": "server µs", "Median, ms": "p50 ms" },
+  },
+  {
+    heading: "Live reads",
+    scenario: "sse-fan-out",
+    corner: "Server",
+    rows: {
+      "On Node": "this server on Node, memory",
+      "On Deno": "this server, memory",
+      "Ursula in Rust": "Ursula in Rust, no fsync",
+      [OFFICIAL]: "official Rust, memory",
+    },
+    columns: { "CPU per delivery, µs": "CPU µs/delivery", ...PERCENTILES },
+  },
+  {
+    heading: "History",
+    scenario: "history",
+    corner: "Server and data",
+    rows: {
+      ...asNamed("Node, hot", "Node, hot, an append for each event", "Node, cold"),
+      ...asNamed("Deno, hot", "Deno, hot, an append for each event", "Deno, cold"),
+      [OFFICIAL]: "official Rust, memory",
+    },
+    columns: { "CPU per MB, µs": "µs/MB identity" },
+  },
+  {
+    heading: "History",
+    scenario: "cold-size",
+    corner: "Events",
+    rows: asNamed("OpenAI", "AI SDK"),
+    columns: { "Compression ratio": "times smaller" },
+  },
+  {
+    heading: "Idle streams",
+    scenario: "parked",
+    corner: "History",
+    rows: asNamed("0 answers", "100,000 answers", "1,000,000 answers", "10,000,000 answers"),
+    columns: {
+      "State, MB": "state MB",
+      "Process, MB": "process MB",
+      "Tables, MB": "tables MB",
+      "CPU of a start, ms": "start CPU ms",
+      "p99, ms": "p99 ms",
+      "Backup, kB": "backup kB",
+    },
+  },
+  {
+    heading: "Clients",
+    scenario: "many-answers-python",
+    corner: "Python writer",
+    rows: Object.fromEntries(["asyncio", "threads"].flatMap((host) => [
+      [`Ursula, ${host}`, `100 answers of 20/s: ${ON_NODE}; ursula client on Python with ${host}`],
+      [`redis-py, ${host}`, `100 answers of 20/s: ${REDIS}; redis client on Python with ${host}`],
+    ])),
+    columns: { "Writer CPU per token, µs": "writer µs", "Median to the reader, ms": "p50 ms" },
+  },
+  {
+    heading: "Clients",
+    scenario: "one-writer",
+    corner: "Appends and client",
+    rows: asNamed(
+      ...["one by one", "256 at a time", "a source"]
+        .flatMap((how) => [`${how}: Rust`, `${how}: TypeScript`]),
+    ),
+    columns: {
+      "Messages a second": "messages/s",
+      "Writer CPU per message, µs": "writer µs",
+      "Peak memory, MB": "peak MB",
+    },
+  },
+];
+
+/** The text of `bench/README.md` with the current tables. */
+export function benchmarksPage(): string {
+  let page = Deno.readTextFileSync(new URL("../README.md", import.meta.url));
+  for (const { heading, scenario, corner, rows, columns } of TABLES) {
+    const cells = Object.entries(rows).map(([label, subject]) => [
+      label,
+      ...Object.values(columns).map((figure) => cellOf(roundsOf(scenario, subject, figure))),
+    ]);
+    page = withTable(page, heading, [corner, ...Object.keys(columns)], cells);
+  }
+  return withTable(page, "Method", ["Machine", "Date", "Seconds a round", "Scenarios"], runs());
+}
+
+/** The text of the project's README with the current headline figures. */
+export function readmePage(): string {
+  const latency = (rate: number): string[] => {
+    const [node, deno, rust] = Object.values(CLUSTERS).map((subject) =>
+      ["p50", "p99"].map((one) => medianOf("latency", subject, `${rate}/s ${one} ms`)).join(" / ")
+    );
+    const work = `Three nodes, ${format(rate)} appends a second: median / p99`;
+    return [work, `${node} ms`, `${deno} ms`, `${rust} ms`, "no replication"];
+  };
+  const rates = Object.values(SINGLE_NODES).map((one) => medianOf("fsync-append", one, "appends/s"));
+  return withTable(
+    Deno.readTextFileSync(new URL("../../README.md", import.meta.url)),
+    "Performance",
+    ["Load", ...Object.keys(SINGLE_NODES)],
+    [latency(500), latency(2_000), ["One node on one core: appends a second", ...rates]],
+  );
+}
+
+/** A row for the scenarios that were measured in the same way. */
+function runs(): string[][] {
+  const alike = Map.groupBy(
+    Object.entries(readResults()),
+    ([, { machine, date, seconds }]) => [machine, date, seconds].join("\n"),
+  );
+  return Array.from(alike, ([how, results]) => [
+    ...how.split("\n"),
+    results.map(([name]) => `\`${name}\``).join(", "),
+  ]);
+}
+
+function latencyAt(rate: number, more: Table["columns"] = {}): Table {
+  const columns = {
+    "Median, ms": `${rate}/s p50 ms`,
+    "p99, ms": `${rate}/s p99 ms`,
+    "Slowest, ms": `${rate}/s max ms`,
+    "CPU per append, µs": `${rate}/s CPU µs`,
+    ...more,
+  };
+  const corner = `${format(rate)} a second`;
+  return { heading: "Latency", scenario: "latency", corner, rows: CLUSTERS, columns };
+}
+
+function asNamed(...subjects: string[]): Table["rows"] {
+  return Object.fromEntries(subjects.map((subject) => [subject, subject]));
+}
+
+function medianOf(scenario: string, subject: string, figure: string): string {
+  return format(median(roundsOf(scenario, subject, figure)));
+}
