@@ -164,7 +164,9 @@ export function readmePage(): string {
     const work = `Three nodes, ${format(rate)} appends a second: median / p99`;
     return [work, `${node} ms`, `${deno} ms`, `${rust} ms`, "no replication"];
   };
-  const rates = Object.values(SINGLE_NODES).map((one) => medianOf("fsync-append", one, "appends/s"));
+  const rates = Object.values(SINGLE_NODES).map((one) =>
+    medianOf("fsync-append", one, "appends/s")
+  );
   return withTable(
     Deno.readTextFileSync(new URL("../../README.md", import.meta.url)),
     "Performance",

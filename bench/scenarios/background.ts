@@ -20,14 +20,14 @@ const WARM_SECONDS = 15;
 const SNAPSHOT_PAUSE_MS = 1_000;
 /** The load generator starts and warms up before this. */
 const BACKUP_DELAY_MS = 2_000;
-/** Each group flushes every four seconds, and soon has enough objects for a merge. */
+/** Each group flushes every four or five seconds. Merges need more than five rounds of that. */
 const EARLY_FLUSHES = ["--cold-flush-min-hot-bytes", "128KiB"];
 const NO_FLUSHES = ["--cold-backend", "none"];
 
 /** See the budget `backgroundP99`. */
 export const background: Scenario = {
   name: "background",
-  about: "2,000 synced appends a second, with and without flushes, merges, snapshots and backups",
+  about: "2,000 synced appends a second, with and without flushes, snapshots and backups",
   async run(settings) {
     const budget = BUDGETS.backgroundP99, missing = await minioIsAbsent();
     if (missing) return { samples: [], verdicts: [{ budget, missing }] };
