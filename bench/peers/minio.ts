@@ -32,8 +32,8 @@ export async function minioIsAbsent(): Promise<string | undefined> {
 }
 
 /** Starts one with an empty bucket. It gives way to the load generator, whose core it shares. */
-export async function startMinio(): Promise<Bucket> {
-  const folder = await scratchFolder();
+export async function startMinio(parentFolder?: string): Promise<Bucket> {
+  const folder = await scratchFolder(parentFolder);
   await Deno.mkdir(`${folder}/${BUCKET}`);
   const address = `127.0.0.1:${freePort()}`;
   const child = new Deno.Command("nice", {

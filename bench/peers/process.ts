@@ -110,9 +110,9 @@ export function freePort(): number {
   return port;
 }
 
-/** A fresh folder for one server's data, on the disk that holds the temporary files. */
-export function scratchFolder(): Promise<string> {
-  return Deno.makeTempDir({ prefix: "ursula-bench-" });
+/** A fresh folder for one server's data, by default on the disk that holds the temporary files. */
+export function scratchFolder(dir?: string): Promise<string> {
+  return Deno.makeTempDir({ dir, prefix: "ursula-bench-" });
 }
 
 /** The path of a peer's program, where `cargo install` put it. */

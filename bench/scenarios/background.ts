@@ -14,13 +14,16 @@ import { type Figures, interleave, type Subject } from "../samples.ts";
 import { BYTES, CONNECTIONS, STREAMS } from "./append.ts";
 import { labelled, ratio, type Scenario } from "./scenario.ts";
 
+type Pace = Pick<PacedPlan, "seconds" | "messageBytes">;
+
 const GROUPS = 16;
 const RATE = 2_000;
-const WARM_SECONDS = 15;
+/** With these larger messages, each group gets enough objects for a merge. */
+const WARM_UP: Pace = { seconds: 22, messageBytes: 1_280 };
 const SNAPSHOT_PAUSE_MS = 1_000;
 /** The load generator starts and warms up before this. */
 const BACKUP_DELAY_MS = 2_000;
-/** Each group flushes every four or five seconds. Merges need more than five rounds of that. */
+/** Each group flushes every four or five seconds. */
 const EARLY_FLUSHES = ["--cold-flush-min-hot-bytes", "128KiB"];
 const NO_FLUSHES = ["--cold-backend", "none"];
 
@@ -32,7 +35,8 @@ export const background: Scenario = {
     const budget = BUDGETS.backgroundP99, missing = await minioIsAbsent();
     if (missing) return { samples: [], verdicts: [{ budget, missing }] };
     await using resources = new AsyncDisposableStack();
-    const bucket = resources.adopt(await startMinio(), (bucket) => bucket.stop());
+    // A real S3 doesn't compete for the node's disk.
+    const bucket = resources.adopt(await startMinio("/dev/shm"), (bucket) => bucket.stop());
     const subjects: Subject[] = [];
     for (const runtime of RUNTIMES) {
       for (const store of [undefined, bucket]) {
@@ -40,6 +44,9 @@ export const background: Scenario = {
       }
     }
     const samples = await interleave(subjects, settings);
+    for (const { rounds, failures } of samples) {
+      if (rounds.every(({ merges }) => merges === 0)) failures.push("no round had a merge");
+    }
     const verdicts = RUNTIMES.map((runtime, at) =>
       ratio(labelled(runtime, budget), "p99 ms", samples[2 * at + 1], samples[2 * at])
     );
@@ -63,15 +70,15 @@ async function subjectOf(
   const server = resources.adopt(await peer.start(), (server) => server.stop());
   const { port, pid, prefix } = server;
   await runLoad("create.ts", { port, pid, prefix, count: STREAMS } satisfies CreatePlan);
-  const measure = (seconds: number): Promise<Figures> => {
-    const load = append(server, seconds);
+  const measure = (pace: Pace): Promise<Figures> => {
+    const load = append(server, pace);
     return bucket ? withBackgroundWork(adminPort, load) : load;
   };
-  await measure(WARM_SECONDS);
+  await measure(WARM_UP);
   return {
     name: `${runtime}, ${bucket ? "background work" : "none"}`,
     peer: suspended(peer, server),
-    measure: () => measure(seconds),
+    measure: () => measure({ seconds, messageBytes: BYTES }),
   };
 }
 
@@ -88,9 +95,9 @@ function suspended(peer: Peer, server: Running): Peer {
   };
 }
 
-async function append({ port, pid, prefix }: Running, seconds: number): Promise<Figures> {
-  const work = { streams: STREAMS, connections: CONNECTIONS, messageBytes: BYTES, perSecond: RATE };
-  const plan: PacedPlan = { port, pid, prefix, ...work, warmSeconds: 1, seconds };
+async function append({ port, pid, prefix }: Running, pace: Pace): Promise<Figures> {
+  const work = { streams: STREAMS, connections: CONNECTIONS, perSecond: RATE };
+  const plan: PacedPlan = { port, pid, prefix, ...work, warmSeconds: 1, ...pace };
   const { p50Ms, p99Ms, maxMs } = await runLoad<PacedResult>("paced.ts", plan);
   return { "p50 ms": p50Ms, "p99 ms": p99Ms, "max ms": maxMs };
 }
