@@ -4,6 +4,8 @@
  * @module
  */
 
+import { GAP_MS_MAX } from "../tests/cluster/gap_limits.ts";
+
 /** One row of the budgets. */
 export interface Budget {
   /** What is compared. */
@@ -39,9 +41,10 @@ export const BUDGETS = {
   latencyMax: atMost("slowest append on three nodes : Ursula in Rust", 1, 0.7),
   latencyCpu: atMost("CPU of three nodes : Ursula in Rust", 0.6, 0.5),
   latencyCold: atMost("p99 of the first 8 s : later", 3, 2),
-  stopPause: atMost("ms without writes when a node stops gracefully", 150, 100),
-  crashPause: atMost("ms without writes when a node crashes", 1_000, 500),
-  hangPause: atMost("ms without writes when a node hangs", 2_500, 1_500),
+  stopPause: atMost("ms without writes when a node stops gracefully", GAP_MS_MAX.stop, 50),
+  returnPause: atMost("ms without writes when a node returns", GAP_MS_MAX.stop, 50),
+  crashPause: atMost("ms without writes when a node crashes", GAP_MS_MAX.kill, 500),
+  hangPause: atMost("ms without writes when a node hangs", GAP_MS_MAX.pause, 1_500),
   jobs: atLeast("jobs/s, one by one, 10 workers : pg-boss", 1, 2),
   chatChunks: atMost("CPU per chunk, 10,000 chunks : 1,000, the worst kind", 1.5, 1),
   greedy: atMost("p99 ms of the other clients", 100, 50),
@@ -81,6 +84,7 @@ export const BUDGETS = {
   snapshotsMemory: atMost("p99 of appends, memory, while 128 MiB are published : alone", 2, 1.2),
   snapshotsFsync: atMost("p99 of appends, fsync, while 128 MiB are published : alone", 2, 1.2),
   backgroundP99: atMost("p99 of appends with background work : without", 1.5, 1.2),
+  backgroundPause: atMost("ms of the slowest append with background work", 50, 10),
   parkedStart: atMost("CPU of a start, ten million idle streams : 100,000", 2, 1.5),
   parkedP99: atMost("p99 of appends, ten million idle streams : none", 1.5, 1.1),
   parkedBackup: atMost("bytes of a backup, ten million idle streams : 100,000", 2, 1.5),

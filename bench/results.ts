@@ -8,7 +8,7 @@
 import { execFileSync } from "node:child_process";
 import { cpus, totalmem } from "node:os";
 import { node24 } from "../tests/nodejs/install.ts";
-import type { Sample } from "./samples.ts";
+import { OTHERS, OTHERS_SHARE_MAX, type Sample } from "./samples.ts";
 import type { Settings } from "./scenarios/scenario.ts";
 
 /** Rounds that a published figure needs. */
@@ -67,6 +67,8 @@ export function problemOf(samples: readonly Sample[]): string | undefined {
     const failure = missing ?? failures[0];
     if (failure !== undefined) return `${subject}: ${failure}`;
     if (rounds.length < ROUNDS_MIN) return `${subject} has fewer than ${ROUNDS_MIN} rounds`;
+    const isDisturbed = rounds.some((round) => (round[OTHERS] ?? 0) > OTHERS_SHARE_MAX);
+    if (isDisturbed) return `${subject} was disturbed by other processes`;
     const numbers = [figures, ...rounds].flatMap(Object.values);
     if (!numbers.every(Number.isFinite)) return `${subject} has a figure that is not a number`;
   }

@@ -23,14 +23,17 @@ export function cpuMs(pid: number | "self"): number {
 }
 
 /**
- * Time that a core spent on processes, or was taken away from this machine, in milliseconds.
+ * A clock in ms that runs while a core works for processes, or is taken away from this machine.
  * Interrupts are left out: the packets of the measurement itself cause them.
+ *
+ * Linux measures idle time exactly, but samples a core's user and system time at each timer tick. A
+ * paced load can run in step with the ticks, and would then seem to use much more.
  */
 function coreMs(core: number): number {
   const stat = readFileSync("/proc/stat", "utf8");
   const line = new RegExp(`^cpu${core} (.*)$`, "m").exec(stat)?.[1] ?? "";
-  const [user, nice, system, , , , , steal] = line.split(" ").map(Number);
-  return ((user ?? 0) + (nice ?? 0) + (system ?? 0) + (steal ?? 0)) * TICK_MS;
+  const [, , , idle = 0, ioWait = 0, irq = 0, softIrq = 0] = line.split(" ").map(Number);
+  return performance.now() - (idle + ioWait + irq + softIrq) * TICK_MS;
 }
 
 /** CPU time of a process and its children, in ms. */

@@ -3,6 +3,8 @@
 import { readResults } from "../results.ts";
 import { median } from "../samples.ts";
 
+const RESULTS = readResults();
+
 /** The servers of `latency`: each label, and its subject in the results. */
 export const CLUSTERS = {
   "On Node": "this server, Node",
@@ -12,7 +14,7 @@ export const CLUSTERS = {
 
 /** The value of a figure in each round. @throws if the results don't have it */
 export function roundsOf(scenario: string, subject: string, figure: string): number[] {
-  const rounds = readResults()[scenario]?.values[subject]?.[figure];
+  const rounds = RESULTS[scenario]?.values[subject]?.[figure];
   if (rounds !== undefined) return rounds;
   throw new Error(
     `results.json has no "${figure}" for "${subject}": run \`deno task bench --save ${scenario}\``,

@@ -12,7 +12,7 @@ import type { Peer, Running } from "../peers/peer.ts";
 import { freePort } from "../peers/process.ts";
 import { type Figures, interleave, type Subject } from "../samples.ts";
 import { BYTES, CONNECTIONS, STREAMS } from "./append.ts";
-import { labelled, ratio, type Scenario } from "./scenario.ts";
+import { each, labelled, ratio, type Scenario } from "./scenario.ts";
 
 type Pace = Pick<PacedPlan, "seconds" | "messageBytes">;
 
@@ -27,7 +27,7 @@ const BACKUP_DELAY_MS = 2_000;
 const EARLY_FLUSHES = ["--cold-flush-min-hot-bytes", "128KiB"];
 const NO_FLUSHES = ["--cold-backend", "none"];
 
-/** See the budget `backgroundP99`. */
+/** See the budgets `background…`. */
 export const background: Scenario = {
   name: "background",
   about: "2,000 synced appends a second, with and without flushes, snapshots and backups",
@@ -50,6 +50,8 @@ export const background: Scenario = {
     const verdicts = RUNTIMES.map((runtime, at) =>
       ratio(labelled(runtime, budget), "p99 ms", samples[2 * at + 1], samples[2 * at])
     );
+    const working = samples.filter((_, at) => at % 2 === 1);
+    verdicts.push(...each(BUDGETS.backgroundPause, "max ms", working));
     return { samples, verdicts };
   },
 };

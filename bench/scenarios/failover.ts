@@ -9,13 +9,11 @@ import { BUDGETS } from "../budgets.ts";
 import { GROUPS } from "../peers/our_nodes.ts";
 import { type Runtime, RUNTIMES } from "../peers/ours.ts";
 import { brief, type Figures, medians, type Sample } from "../samples.ts";
-import { each, type Scenario, type Settings } from "./scenario.ts";
+import { each, type Scenario } from "./scenario.ts";
 
 const PACE_MS = 10;
-const WARM_MS = 5_000;
+const WARM_MS = 10_000;
 const HANG_MS = 3_000;
-/** How long writes are observed after a fault. */
-const AFTER_MS = 1_000;
 const POLL_MS = 200;
 const ROUND_MS_MAX = 300_000;
 
@@ -24,10 +22,20 @@ export const failover: Scenario = {
   name: "failover",
   about: "the longest pause in writes when one of three nodes stops, returns, crashes or hangs",
   async run(settings) {
-    const samples: Sample[] = [];
-    for (const runtime of RUNTIMES) samples.push(await measure(runtime, settings));
+    const rounds: Record<Runtime, Figures[]> = { Node: [], Deno: [] };
+    for (let round = 0; round < settings.rounds; round++) {
+      for (const runtime of round % 2 === 0 ? RUNTIMES : RUNTIMES.toReversed()) {
+        const figures = await measure(runtime, round);
+        settings.progress(`${round + 1}/${settings.rounds} ${runtime}: ${brief(figures)}`);
+        rounds[runtime].push(figures);
+      }
+    }
+    const samples = RUNTIMES.map((subject): Sample => (
+      { subject, rounds: rounds[subject], figures: medians(rounds[subject]), failures: [] }
+    ));
     const verdicts = [
       ...each(BUDGETS.stopPause, "stop ms", samples),
+      ...each(BUDGETS.returnPause, "return ms", samples),
       ...each(BUDGETS.crashPause, "crash ms", samples),
       ...each(BUDGETS.hangPause, "hang ms", samples),
     ];
@@ -35,33 +43,22 @@ export const failover: Scenario = {
   },
 };
 
-async function measure(runtime: Runtime, settings: Settings): Promise<Sample> {
+async function measure(runtime: Runtime, round: number): Promise<Figures> {
   const command = runtime === "Node" ? await onNode() : ON_DENO;
   const cluster = await Cluster.prepare({ cores: 1, groups: GROUPS });
   for (const node of cluster.nodes) node.command = command;
-  const rounds: Figures[] = [];
+  let figures: Figures = {};
   const body = async (load: Load): Promise<void> => {
     await pause(WARM_MS);
-    for (let round = 0; round < settings.rounds; round++) {
-      const figures = await faults(cluster, load, round % cluster.nodes.length + 1);
-      settings.progress(`${round + 1}/${settings.rounds} ${runtime}: ${brief(figures)}`);
-      rounds.push(figures);
-    }
+    figures = await faults(cluster, load, round % cluster.nodes.length + 1);
   };
-  const msMax = ROUND_MS_MAX * settings.rounds;
-  await runOn(cluster, () => Load.during(cluster, { paceMs: PACE_MS }, body), msMax);
-  return { subject: runtime, rounds, figures: medians(rounds), failures: [] };
+  await runOn(cluster, () => Load.during(cluster, { paceMs: PACE_MS }, body), ROUND_MS_MAX);
+  return figures;
 }
 
 async function faults(cluster: Cluster, load: Load, id: number): Promise<Figures> {
   const node = cluster.node(id);
-  const pauseOf = async (fault: () => Promise<unknown>): Promise<number> => {
-    const fromMs = performance.now();
-    await fault();
-    await pause(AFTER_MS);
-    await load.progress();
-    return load.longestGap(fromMs).ms;
-  };
+  const pauseOf = async (fault: () => unknown): Promise<number> => (await load.gapOf(fault)).ms;
   const restart = (): Promise<void> => node.start().then(() => balanced(cluster));
   await balanced(cluster);
   const figures = {

@@ -157,20 +157,25 @@ export class Load {
       .reduce((worst, luck) => luck.length > worst.length ? luck : worst);
   }
 
-  /**
-   * Does something to the cluster, continues to write for a while, and prints the longest gap. The
-   * limit is high because the machine may be busy. Tests on simulated time set strict ones.
-   */
-  async fault(
-    what: string,
-    act: () => Promise<void> | void,
-    { gapMsMax = 5_000, afterMs = 1_000 } = {},
-  ): Promise<Gap> {
+  /** Does something to the cluster, continues to write for a while, and returns the longest gap. */
+  async gapOf(act: () => unknown, afterMs = 1_000): Promise<Gap> {
     const fromMs = performance.now();
     await act();
     await pause(afterMs);
     await this.progress();
-    const gap = this.longestGap(fromMs);
+    return this.longestGap(fromMs);
+  }
+
+  /**
+   * Prints and checks {@linkcode Load.gapOf}. The default limit is high because the machine may be
+   * busy. Tests on simulated time set strict ones.
+   */
+  async fault(
+    what: string,
+    act: () => Promise<void> | void,
+    { gapMsMax = 5_000, afterMs }: { gapMsMax?: number; afterMs?: number } = {},
+  ): Promise<Gap> {
+    const gap = await this.gapOf(act, afterMs);
     console.log(`  ${what}: longest gap ${Math.round(gap.ms)} ms`);
     assert.ok(
       gap.ms <= gapMsMax,
