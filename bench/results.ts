@@ -67,7 +67,7 @@ export function problemOf(samples: readonly Sample[]): string | undefined {
     const failure = missing ?? failures[0];
     if (failure !== undefined) return `${subject}: ${failure}`;
     if (rounds.length < ROUNDS_MIN) return `${subject} has fewer than ${ROUNDS_MIN} rounds`;
-    const isDisturbed = rounds.some((round) => (round[OTHERS] ?? 0) > OTHERS_SHARE_MAX);
+    const isDisturbed = (figures[OTHERS] ?? 0) > OTHERS_SHARE_MAX;
     if (isDisturbed) return `${subject} was disturbed by other processes`;
     const numbers = [figures, ...rounds].flatMap(Object.values);
     if (!numbers.every(Number.isFinite)) return `${subject} has a figure that is not a number`;

@@ -18,8 +18,8 @@ Deno.test("problemOf() only accepts runs in which every server has five good rou
   assert.equal(after(sampleOf([], { missing: "not installed" })), "a: not installed");
   assert.equal(after(sampleOf(FIVE, { failures: ["got 503"] })), "a: got 503");
   assert.equal(after(sampleOf([...FIVE, Infinity])), "a has a figure that is not a number");
-  const rounds = FIVE.map((ms) => ({ ms, "others share": ms === 2 ? 0.3 : 0 }));
-  assert.equal(after(sampleOf(FIVE, { rounds })), "a was disturbed by other processes");
+  const figures = { ms: 3, "others share": 0.3 };
+  assert.equal(after(sampleOf(FIVE, { figures })), "a was disturbed by other processes");
   assert.equal(problemOf([]), "nothing was measured");
 });
 

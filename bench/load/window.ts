@@ -26,8 +26,7 @@ export function cpuMs(pid: number | "self"): number {
  * A clock in ms that runs while a core works for processes, or is taken away from this machine.
  * Interrupts are left out: the packets of the measurement itself cause them.
  *
- * Linux measures idle time exactly, but samples a core's user and system time at each timer tick. A
- * paced load can run in step with the ticks, and would then seem to use much more.
+ * Linux measures idle time exactly, but only samples a core's user and system time at timer ticks.
  */
 function coreMs(core: number): number {
   const stat = readFileSync("/proc/stat", "utf8");
