@@ -10,6 +10,7 @@
  */
 
 import { createHash } from "node:crypto";
+import { joinBytes } from "../stream/bytes.ts";
 import { MEMORY_PAGES_MAX, MODULE_BYTES_MAX, TABLE_ELEMENTS_MAX } from "./bounds.ts";
 import {
   type FunctionType,
@@ -155,7 +156,7 @@ function bound(bytes: Uint8Array, pagesMax = MEMORY_PAGES_MAX): Uint8Array<Array
     output.push(written === undefined ? bytes.subarray(at, end) : Uint8Array.from(written));
   }
   checkExports(contents);
-  return joined(output);
+  return joinBytes(output);
 }
 
 /** Reads a section. Returns its new content if it changes. */
@@ -349,10 +350,10 @@ function readCode(section: ModuleReader, contents: Contents): Uint8Array | undef
     contents.work += readBody(body, type, { functions, types, onGrow });
     if (contents.work > WORK_MAX) throw tooComplex();
     if (!isLowered) return;
-    const code = joined([...parts, body.bytes.subarray(copied, body.end)]);
+    const code = joinBytes([...parts, body.bytes.subarray(copied, body.end)]);
     bodies.push(Uint8Array.from(unsigned(code.length)), code);
   });
-  return isLowered ? joined([Uint8Array.from(unsigned(bodies.length / 2)), ...bodies]) : undefined;
+  return isLowered ? joinBytes([Uint8Array.from(unsigned(bodies.length / 2)), ...bodies]) : undefined;
 }
 
 /** Writes an unsigned number. */
@@ -364,12 +365,3 @@ function unsigned(value: number): number[] {
   return bytes;
 }
 
-function joined(parts: readonly Uint8Array[]): Uint8Array<ArrayBuffer> {
-  const whole = new Uint8Array(parts.reduce((sum, part) => sum + part.length, 0));
-  let at = 0;
-  for (const part of parts) {
-    whole.set(part, at);
-    at += part.length;
-  }
-  return whole;
-}

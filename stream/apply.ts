@@ -6,15 +6,15 @@
 
 import { SINCE } from "./codec/codec.ts";
 import { COLD_HANDLERS } from "./cold/apply.ts";
-import type { Command, COMMANDS, Handlers } from "./commands.ts";
+import type { Command, COMMANDS } from "./commands.ts";
 import { COPY_HANDLERS } from "./copies/apply.ts";
 import { noteChanges } from "./copies/changes.ts";
 import { FOLD_HANDLERS } from "./folds/apply.ts";
 import type { GroupData } from "./group_data.ts";
+import type { Handlers } from "./handlers.ts";
 import { LATER_HANDLERS } from "./later/apply.ts";
+import { PLACEMENT_HANDLERS, SIZE_HANDLERS } from "./membership.ts";
 import type { Outcome } from "./outcomes.ts";
-import { SIZE_HANDLERS } from "./group_size.ts";
-import { PLACEMENT_HANDLERS } from "./placement.ts";
 import { SUBSCRIPTION_HANDLERS } from "./subscriptions/apply.ts";
 import { repairCursorSets } from "./subscriptions/strays.ts";
 import { WRITE_HANDLERS } from "./write/apply.ts";

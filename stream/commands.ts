@@ -10,10 +10,8 @@ import { type Flat, uint } from "./codec/fields.ts";
 import { COLD_COMMANDS } from "./cold/commands.ts";
 import { COPY_COMMANDS } from "./copies/commands.ts";
 import { FOLD_COMMANDS } from "./folds/commands.ts";
-import type { GroupData } from "./group_data.ts";
 import { SIZE_COMMANDS } from "./group_size.ts";
 import { LATER_COMMANDS } from "./later/commands.ts";
-import type { Outcome } from "./outcomes.ts";
 import { PLACEMENT_COMMANDS } from "./placement.ts";
 import { SUBSCRIPTION_COMMANDS } from "./subscriptions/commands.ts";
 import { WRITE_COMMANDS } from "./write/commands.ts";
@@ -51,11 +49,6 @@ export type CommandOf<T extends keyof Kinds> = Kinds[T] extends CommandKind<infe
 
 /** Any command in a group's log. */
 export type Command = { [T in keyof Kinds]: CommandOf<T> }[keyof Kinds];
-
-/** A function for each of these rows. It applies the command, completely or not at all. */
-export type Handlers<Rows> = {
-  readonly [T in keyof Rows & keyof Kinds]: (state: GroupData, command: CommandOf<T>) => Outcome;
-};
 
 export type CreateStream = CommandOf<"create">;
 export type AppendStream = CommandOf<"append">;

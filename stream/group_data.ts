@@ -13,17 +13,18 @@ import { finalKeyOf, isDraft } from "./copies/drafts.ts";
 import { Recoveries } from "./export/recoveries.ts";
 import { FoldTable } from "./folds/folds.ts";
 import { changeFold } from "./folds/spare_states.ts";
-import { weighStream } from "./footprint.ts";
 import { overheadOf, StreamLog } from "./hot/log.ts";
 import { WaitingTable } from "./later/table.ts";
 import type { Outcome } from "./outcomes.ts";
 import type { GroupSize } from "./group_size.ts";
+import { decodeRow } from "./parking/row.ts";
 import { StreamMap } from "./parking/stream_map.ts";
 import { NO_PLACEMENT, type Placement } from "./placement.ts";
 import { ContentTypes, type ExportHook, rareOf, refuse, Stream, updateSize } from "./stream.ts";
 import { CursorTable } from "./subscriptions/cursor_table.ts";
 import { SubscriptionTable } from "./subscriptions/subscriptions.ts";
 import type { Slice, StreamKey } from "./types.ts";
+import { weighStream } from "./weights.ts";
 import { type Bucket, BucketTable } from "./write/buckets.ts";
 import { deadlineOf, DeadlineQueue } from "./write/deadlines.ts";
 import { inputBytes, setPosition } from "./write/inputs.ts";
@@ -36,7 +37,7 @@ import { RetentionQueue } from "./write/retention_queue.ts";
 export class GroupData {
   readonly group: number;
   readonly formation: string;
-  readonly streams: StreamMap = new StreamMap(this);
+  readonly streams: StreamMap = new StreamMap(this, (row) => decodeRow(this, row));
   readonly buckets: BucketTable = new BucketTable((id) => {
     if (this.commandVersion >= SINCE.bucketFoldTombstones && this.folds.buckets.has(id)) {
       this.removeBucketFold(id);

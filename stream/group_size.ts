@@ -7,7 +7,6 @@
 
 import { command } from "./codec/command_kind.ts";
 import { uint } from "./codec/fields.ts";
-import type { Handlers } from "./commands.ts";
 
 /** The size of a group. */
 export interface GroupSize {
@@ -22,10 +21,3 @@ export const SIZE_COMMANDS = {
   resize: command(48, { voters: uint, copies: uint }),
 };
 
-/** What that command does. */
-export const SIZE_HANDLERS: Handlers<typeof SIZE_COMMANDS> = {
-  resize(state, { voters, copies }) {
-    state.intendedSize = { voters, copies };
-    return { ok: "done" };
-  },
-};

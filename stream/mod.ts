@@ -70,12 +70,13 @@
  *
  * ## Where to begin reading
  *
- * Begin with `stream.ts`, which is one stream, and `group_data.ts`, which has all tables of a group.
- * Then follow an append: its row in `write/commands.ts`, and what it does in `write/append.ts`.
+ * `commands.ts` and `outcomes.ts` are the vocabulary, and depend on no state. Then come `stream.ts`, which
+ * is one stream, and `group_data.ts`, which has all tables of a group.
+ * Next, follow an append: its row in `write/commands.ts`, and what it does in `write/append.ts`.
  * `state.ts` adds what other folders ask of a group.
  *
  * A feature has the rows of its commands in `commands.ts`, and their handlers in `apply.ts`. The two
- * files with these names here join them, and `outcomes.ts` has what commands return.
+ * files with these names here join them.
  *
  * | folder | holds | begin with |
  * | --- | --- | --- |
@@ -118,13 +119,8 @@ export {
   type PendingEvents,
   pendingIn,
 } from "./subscriptions/linked_streams.ts";
-export {
-  CHANGED_STATES,
-  LETTER_STATES,
-  type LetterAction,
-  type LetterState,
-  letterStates,
-} from "./subscriptions/letter_commands.ts";
+export { CHANGED_STATES, type LetterAction, letterStates } from "./subscriptions/letter_commands.ts";
+export { LETTER_STATES, type LetterState } from "./subscriptions/letter_states.ts";
 export { LETTER_HOLD_MS, type OpenLetter } from "./subscriptions/letters.ts";
 export type { Queue } from "./subscriptions/queue.ts";
 export { type CursorSet, pathIn } from "./subscriptions/cursor_set.ts";
@@ -188,14 +184,8 @@ export type { WaitingTable } from "./later/table.ts";
 export { coarseIntervalMs } from "./write/deadlines.ts";
 export type { StreamSeek } from "./write/retention_queue.ts";
 export { EXPORT_PIECE_BYTES } from "./export/export.ts";
-export {
-  type Footprint,
-  footprintOf,
-  POSITION_BYTES,
-  stateBytesOf,
-  streamsWorth,
-  takesLessThan,
-} from "./footprint.ts";
+export { type Footprint, footprintOf, stateBytesOf, streamsWorth, takesLessThan } from "./footprint.ts";
+export { POSITION_BYTES } from "./weights.ts";
 export { cutBefore, GAP_BYTES, type Gaps, lastCut, offsetAt, positionAt } from "./gaps.ts";
 export type { ImportOptions } from "./export/import.ts";
 export {
@@ -254,7 +244,7 @@ export { ParkingBatch } from "./parking/batch.ts";
 export { dueInMs, DueScan, LOOKAHEAD_MS } from "./parking/due_scan.ts";
 export { prefetch } from "./parking/prefetch.ts";
 export { canPark } from "./parking/residency.ts";
-export { hasOwnFold, matchingStreams } from "./parking/scans.ts";
+export { hasOwnFold, matchingStreams } from "./parking/matching.ts";
 export { addToSummary, SUMMARY_BYTES } from "./parking/summary.ts";
 export {
   holdTables,
@@ -267,3 +257,4 @@ export type { RetentionClock } from "./write/retention_queue.ts";
 export { finishedStreams } from "./cold/flush_plan.ts";
 export { bucketOf } from "./write/buckets.ts";
 export { draftsIn } from "./copies/extension.ts";
+export { joinBytes } from "./bytes.ts";

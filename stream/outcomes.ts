@@ -15,7 +15,7 @@ import type {
 } from "./commands.ts";
 import type { Ancestor } from "./copies/lineage.ts";
 import type { Gaps } from "./gaps.ts";
-import type { LetterState } from "./subscriptions/letter_commands.ts";
+import type { LetterState } from "./subscriptions/letter_states.ts";
 import type { Refusal, StreamKey } from "./types.ts";
 
 /** Facts about a stream for responses. `tail` and `earliest` are positions. */

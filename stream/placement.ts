@@ -7,8 +7,6 @@
 
 import { command } from "./codec/command_kind.ts";
 import { text, uint } from "./codec/fields.ts";
-import type { Handlers } from "./commands.ts";
-import { copyText } from "./text.ts";
 
 /** The table of nodes and groups. */
 export interface Placement {
@@ -29,12 +27,3 @@ export const PLACEMENT_COMMANDS = {
   place: command(40, { version: uint }, { table: text }),
 };
 
-/** What that command does. */
-export const PLACEMENT_HANDLERS: Handlers<typeof PLACEMENT_COMMANDS> = {
-  place(state, { version, table }) {
-    if (version === state.placement.version) {
-      state.placement = { version: version + 1, table: copyText(table) };
-    }
-    return { ok: "done" };
-  },
-};

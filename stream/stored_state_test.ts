@@ -7,7 +7,7 @@
 
 import assert from "node:assert/strict";
 import { decodeCbor } from "./codec/cbor.ts";
-import { readItems } from "./export/import.ts";
+import { readItems } from "./export/framing.ts";
 import { newSlab } from "./hot/log.ts";
 import { GroupState } from "./state.ts";
 import { applyHistory } from "./testing/stored_history_test.ts";

@@ -4,8 +4,9 @@
  * @module
  */
 
-import type { CommandOf, FlushedRange, Handlers, ObjectName, RepackedRange } from "../commands.ts";
+import type { CommandOf, FlushedRange, ObjectName, RepackedRange } from "../commands.ts";
 import type { GroupData } from "../group_data.ts";
+import type { Handlers } from "../handlers.ts";
 import type { StreamLog } from "../hot/log.ts";
 import type { Outcome } from "../outcomes.ts";
 import type { Stream } from "../stream.ts";

@@ -4,7 +4,7 @@
  * @module
  */
 
-import { matchingStreams, usingObjects } from "../parking/scans.ts";
+import { matchingStreams, usingObjects } from "../parking/matching.ts";
 import type { StreamMap } from "../parking/stream_map.ts";
 import type { Stream } from "../stream.ts";
 import type { StreamKey } from "../types.ts";

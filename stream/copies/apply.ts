@@ -4,9 +4,10 @@
  * @module
  */
 
-import type { CommandOf, Handlers } from "../commands.ts";
+import type { CommandOf } from "../commands.ts";
 import { changeFold } from "../folds/spare_states.ts";
 import type { GroupData } from "../group_data.ts";
+import type { Handlers } from "../handlers.ts";
 import { StreamLog } from "../hot/log.ts";
 import type { Outcome } from "../outcomes.ts";
 import { factsOf, rareOf, refuse, Stream } from "../stream.ts";

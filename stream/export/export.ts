@@ -1,9 +1,6 @@
 /**
  * Exports and hashes the state of a group. Both use the same items (`items.ts`).
  *
- * The parts of an export form one sequence of bytes. Each item consists of its tag (1 byte), its
- * length (4 bytes, big-endian) and its content. Records are CBOR.
- *
  * @module
  */
 
@@ -13,20 +10,13 @@ import type { GroupData } from "../group_data.ts";
 import { waitingItems } from "../later/items.ts";
 import { parkedItems, totalItems } from "../parking/items.ts";
 import type { ExportHook, Stream } from "../stream.ts";
+import { TAG_RECORD, TAG_RAW, ITEM_HEADER_BYTES } from "./framing.ts";
 import { pinnedItems, tableItems } from "./items.ts";
 import { type Item, recordOf } from "./records.ts";
 import { freeze, type FrozenStream } from "./stream_fields.ts";
 
 /** Size of a part. Only a larger single record exceeds it. */
 export const EXPORT_PIECE_BYTES = 256 * 1024;
-
-/** Tags of items. They are part of the format. */
-export const TAG_RECORD = 1;
-/** Raw data. */
-export const TAG_RAW = 2;
-
-/** Size of an item without its content. */
-export const ITEM_HEADER_BYTES = 5;
 
 /** Collects items and returns parts of the export. */
 class PieceWriter {

@@ -4,6 +4,7 @@
  * @module
  */
 
+import { joinBytes } from "../bytes.ts";
 import { decodeCbor } from "../codec/cbor.ts";
 import { COMMAND_VERSION } from "../codec/codec.ts";
 import type { PinnedRange } from "../cold/state.ts";
@@ -17,14 +18,11 @@ import { SubscriptionReader } from "../subscriptions/items.ts";
 import type { Slab, Slice } from "../types.ts";
 import { setPolicy } from "../write/bucket_policy.ts";
 import { retainBucket } from "../write/retention.ts";
-import { ITEM_HEADER_BYTES, TAG_RAW, TAG_RECORD } from "./export.ts";
+import { readItems } from "./framing.ts";
 import { EXPORT_MAGIC, EXPORT_VERSION, EXPORT_VERSION_HOT } from "./items.ts";
 import { damaged } from "./layout.ts";
 import { readRecord, type RecordOf, type RecordReaders, RECORDS } from "./records.ts";
 import { countImported, StreamReader } from "./stream_reader.ts";
-
-/** Maximum size of an item. Exports write much smaller ones. */
-export const ITEM_BYTES_MAX: number = 4 * 1024 * 1024;
 
 /** Maximum size of a single append. */
 const CHUNK_BYTES_MAX = 1024 * 1024 * 1024;
@@ -53,49 +51,12 @@ export async function importState(
   const builder = new Builder(options, state);
   let rest: Uint8Array = new Uint8Array(0);
   for await (const chunk of chunks) {
-    const bytes = joined(rest, chunk);
+    const bytes: Uint8Array = rest.length === 0 ? chunk : joinBytes([rest, chunk]);
     const used = readItems(bytes, builder);
     rest = bytes.slice(used);
   }
   if (rest.length > 0) throw damaged("ends within an item");
   await builder.finish();
-}
-
-export interface ItemSink {
-  record(content: Uint8Array): void;
-  raw(bytes: Uint8Array): void;
-}
-
-/** Passes the complete items at the start of `bytes` to `sink`. Returns their length. */
-export function readItems(bytes: Uint8Array, sink: ItemSink): number {
-  let at = 0;
-  while (bytes.length - at >= ITEM_HEADER_BYTES) {
-    const tag = bytes[at], length = readUint32(bytes, at + 1);
-    if (length > ITEM_BYTES_MAX) throw damaged(`an item of ${length} bytes`);
-    const from = at + ITEM_HEADER_BYTES;
-    if (from + length > bytes.length) break;
-    const content = bytes.subarray(from, from + length);
-    if (tag === TAG_RAW) sink.raw(content);
-    else if (tag === TAG_RECORD) sink.record(content);
-    else throw damaged(`an item of kind ${tag}`);
-    at = from + length;
-  }
-  return at;
-}
-
-/** A `DataView` for each item would take longer than most items do. */
-export function readUint32(bytes: Uint8Array, at: number): number {
-  let value = 0;
-  for (let i = at; i < at + 4; i++) value = value * 256 + (bytes[i] ?? 0);
-  return value;
-}
-
-export function joined(a: Uint8Array, b: Uint8Array): Uint8Array {
-  if (a.length === 0) return b;
-  const both = new Uint8Array(a.length + b.length);
-  both.set(a);
-  both.set(b, a.length);
-  return both;
 }
 
 /** Reserves memory in slabs of {@linkcode SLAB_BYTES}. Larger data gets its own slab. */

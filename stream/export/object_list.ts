@@ -4,9 +4,10 @@
  * @module
  */
 
+import { joinBytes } from "../bytes.ts";
 import { decodeCbor } from "../codec/cbor.ts";
 import type { ObjectName } from "../commands.ts";
-import { joined, readItems } from "./import.ts";
+import { readItems } from "./framing.ts";
 import { EXPORT_MAGIC } from "./items.ts";
 import { damaged } from "./layout.ts";
 import { fieldsOf, RECORDS } from "./records.ts";
@@ -26,7 +27,7 @@ export async function objectsIn(
   const list = new ObjectList();
   let rest: Uint8Array = new Uint8Array(0);
   for await (const piece of pieces) {
-    const bytes = joined(rest, piece);
+    const bytes: Uint8Array = rest.length === 0 ? piece : joinBytes([rest, piece]);
     rest = bytes.slice(readItems(bytes, list));
     if (list.isOver) return list.objects;
   }

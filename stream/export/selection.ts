@@ -2,7 +2,7 @@ import { itemsOfRow } from "../parking/row.ts";
 import type { Row } from "../parking/table.ts";
 import { bucketOf } from "../write/buckets.ts";
 import { encodeItem } from "./export.ts";
-import { readItems } from "./import.ts";
+import { readItems } from "./framing.ts";
 import { fieldsOf, recordOf } from "./records.ts";
 import { LABELS, labelsOf, needsOf, type PlacedRecord, recordsIn } from "./units.ts";
 

@@ -11,8 +11,8 @@
 
 import { decodeCbor } from "../codec/cbor.ts";
 import { bucketOf } from "../write/buckets.ts";
-import { encodeItem, ITEM_HEADER_BYTES, TAG_RECORD } from "./export.ts";
-import { ITEM_BYTES_MAX, readItems, readUint32 } from "./import.ts";
+import { encodeItem } from "./export.ts";
+import { ITEM_BYTES_MAX, ITEM_HEADER_BYTES, TAG_RECORD, readItems, readUint32 } from "./framing.ts";
 import { damaged } from "./layout.ts";
 import { fieldsOf, nameOf, type RecordName, type RecordOf, recordOf } from "./records.ts";
 import { keyOf, referencesOf } from "./stream_fields.ts";

@@ -5,8 +5,9 @@
  */
 
 import { SINCE } from "../codec/codec.ts";
-import type { CommandOf, FoldSettings, Handlers, StoreState } from "../commands.ts";
+import type { CommandOf, FoldSettings, StoreState } from "../commands.ts";
 import type { GroupData } from "../group_data.ts";
+import type { Handlers } from "../handlers.ts";
 import type { Outcome } from "../outcomes.ts";
 import { earliestOf, factsOf, rareOf, refuse, Stream, type StreamFold } from "../stream.ts";
 import { countLosses } from "../subscriptions/losses.ts";

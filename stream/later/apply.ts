@@ -5,8 +5,9 @@
  */
 
 import { SINCE } from "../codec/codec.ts";
-import type { CommandOf, Handlers } from "../commands.ts";
+import type { CommandOf } from "../commands.ts";
 import type { GroupData } from "../group_data.ts";
+import type { Handlers } from "../handlers.ts";
 import { newSlab } from "../hot/log.ts";
 import { messageEnds } from "../hot/message_ends.ts";
 import type { Outcome } from "../outcomes.ts";

@@ -8,11 +8,17 @@
  * @module
  */
 
-import type { GroupData } from "../group_data.ts";
 import type { Stream } from "../stream.ts";
 import type { StreamKey } from "../types.ts";
-import { decodeRow } from "./row.ts";
 import { mergeRows, type ParkedTable, type Row, type RowRange, TableDamaged } from "./table.ts";
+
+/** What the map uses of its `GroupData` when it loads or evicts a stream. */
+export interface StreamOwner {
+  readonly exports: number;
+  readonly folds: { parkedOwn: number };
+  register(stream: Stream): void;
+  unregister(stream: Stream): void;
+}
 
 /** Memory for a tombstone, besides its characters. */
 const TOMBSTONE_BYTES = 64;
@@ -34,14 +40,17 @@ export class StreamMap {
   writing: Map<StreamKey, boolean> | undefined = undefined;
   /** Counts the changes of buckets that can make parked streams due. */
   settingsChanges = 0;
-  readonly #state: GroupData;
+  readonly #state: StreamOwner;
+  readonly #decode: (row: Uint8Array) => Stream;
   #tableBytes = 0;
   #tombstoneBytes = 0;
   /** A request looks up the same key several times. */
   #last: { readonly key: StreamKey; readonly value?: Uint8Array; stream?: Stream } | undefined;
 
-  constructor(state: GroupData) {
+  /** @param decode turns the value of a row into a stream that isn't resident */
+  constructor(state: StreamOwner, decode: (row: Uint8Array) => Stream) {
     this.#state = state;
+    this.#decode = decode;
   }
 
   /** Number of streams, resident or parked. */
@@ -67,7 +76,7 @@ export class StreamMap {
   peek(key: StreamKey): Stream | undefined {
     const stream = this.resident.get(key), value = stream ? undefined : this.#find(key);
     if (value === undefined || this.#last === undefined) return stream;
-    return this.#last.stream ??= decodeRow(this.#state, value);
+    return this.#last.stream ??= this.#decode(value);
   }
 
   /** Makes a stream resident, so that it can be changed. */
@@ -145,7 +154,7 @@ export class StreamMap {
   /** Yields all streams for reading. This decodes all tables. */
   *values(): Generator<Stream, void, void> {
     yield* this.resident.values();
-    for (const { value } of this.parkedRows()) yield decodeRow(this.#state, value);
+    for (const { value } of this.parkedRows()) yield this.#decode(value);
   }
 
   keys(): IteratorObject<StreamKey> {

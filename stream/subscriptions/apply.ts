@@ -4,7 +4,7 @@
  * @module
  */
 
-import type { Handlers } from "../commands.ts";
+import type { Handlers } from "../handlers.ts";
 import type { SUBSCRIPTION_COMMANDS } from "./commands.ts";
 import {
   applyAck,

@@ -18,12 +18,12 @@
  * @module
  */
 
-import { weighCursorSet, weighPositions } from "../footprint.ts";
 import { lastBoundary, noneKnown, segmentAt } from "../read/boundaries.ts";
 import { olderThan } from "../read/times.ts";
 import { earliestOf, type Stream } from "../stream.ts";
 import { Tally } from "../tally.ts";
 import type { StreamKey } from "../types.ts";
+import { weighCursorSet, weighPositions } from "../weights.ts";
 import { CursorIndex } from "./cursor_index.ts";
 import { type CursorSet, enqueue, isAhead } from "./cursor_set.ts";
 import { Queue } from "./queue.ts";

@@ -3,7 +3,8 @@ import type { Command, LetterEvent, StreamReturn } from "../commands.ts";
 import { newSlab, sliceOf } from "../hot/log.ts";
 import { GroupState } from "../state.ts";
 import type { CursorSet } from "./cursor_set.ts";
-import { type LetterAction, type LetterState, letterStates } from "./letter_commands.ts";
+import { type LetterAction, letterStates } from "./letter_commands.ts";
+import type { LetterState } from "./letter_states.ts";
 
 const GROUP = { group: 0, formation: "f0000000" };
 const OWN = { id: "/bot", version: 1 };

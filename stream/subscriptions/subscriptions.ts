@@ -22,10 +22,10 @@
  */
 
 import type { LinkChange, Loss } from "../commands.ts";
-import { weighSubscription } from "../footprint.ts";
 import type { LeasePhase, SubscriptionSettings, SubscriptionView } from "../outcomes.ts";
 import { Tally } from "../tally.ts";
 import type { StreamKey } from "../types.ts";
+import { weighSubscription } from "../weights.ts";
 import { DELIVERIES } from "./deliveries.ts";
 
 /**

@@ -5,9 +5,10 @@
  */
 
 import { SINCE } from "../codec/codec.ts";
-import type { CommandOf, Handlers } from "../commands.ts";
+import type { CommandOf } from "../commands.ts";
 import { forgetBucketFold } from "../folds/apply.ts";
 import type { GroupData } from "../group_data.ts";
+import type { Handlers } from "../handlers.ts";
 import type { Outcome } from "../outcomes.ts";
 import { factsOf } from "../stream.ts";
 import { copyText } from "../text.ts";

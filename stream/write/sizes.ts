@@ -1,7 +1,8 @@
 import { isDraft } from "../copies/drafts.ts";
 import type { GroupData } from "../group_data.ts";
+import { hasOwnFold } from "../parking/matching.ts";
 import { sizesOfRow } from "../parking/row.ts";
-import { hasOwnFold, inKeyOrder, streamOf } from "../parking/scans.ts";
+import { inKeyOrder, streamOf } from "../parking/scans.ts";
 import type { Stream } from "../stream.ts";
 import type { StreamKey } from "../types.ts";
 import { inputBytes } from "./inputs.ts";

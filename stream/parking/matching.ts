@@ -1,0 +1,40 @@
+/** Finds parked streams by the summaries of their rows, without making any resident. @module */
+
+import { firstOf } from "../read/times.ts";
+import type { Stream } from "../stream.ts";
+import type { StreamMap } from "./stream_map.ts";
+import { lowerBound, SUMMARY, upperBound } from "./summary.ts";
+import { mergeRows, type SummaryTest } from "./table.ts";
+
+/**
+ * Yields the streams that have a row whose summary passes a test, as they are now. For other rows that it
+ * reads, it yields undefined. The caller can pause at any time, and the state can change meanwhile.
+ */
+export function* matchingStreams(
+  streams: StreamMap,
+  test: SummaryTest,
+): Generator<Stream | undefined, void, void> {
+  let after: string | undefined, tables: StreamMap["tables"] = [];
+  // A merge can delete the tables, so the scan then goes on in the new ones.
+  while (tables !== streams.tables) {
+    tables = streams.tables;
+    for (const { key, value } of mergeRows(tables, { after, blocks: test })) {
+      yield test(value) ? streams.peek(key) : undefined;
+      after = key;
+      if (tables !== streams.tables) break;
+    }
+  }
+}
+
+/** Finds the streams with a fold of their own. */
+export const hasOwnFold: SummaryTest = (summary) => lowerBound(summary, SUMMARY.ownFold) === 0;
+
+/** Finds the streams with a range in one of these objects. */
+export function usingObjects(numbers: ReadonlySet<number>): SummaryTest {
+  const sorted = Float64Array.from(numbers).sort();
+  return (summary) => {
+    const first = lowerBound(summary, SUMMARY.firstObject);
+    const next = sorted[firstOf(sorted.length, (i) => (sorted[i] ?? first) >= first)];
+    return next !== undefined && next <= upperBound(summary, SUMMARY.lastObject);
+  };
+}
