@@ -53,9 +53,15 @@ export const bytes: Type<Uint8Array> = {
   },
 };
 
-/** One of these texts. */
-export function oneOf<T extends string>(): Type<T> {
-  return text as Type<string> as Type<T>;
+/** One of these texts. Never remove one that a release has stored. */
+export function oneOf<const T extends string>(...values: readonly T[]): Type<T> {
+  return {
+    read(item) {
+      const value = values.find((one) => one === item);
+      if (value === undefined) throw damaged(`a text is none of ${values.join(", ")}`);
+      return value;
+    },
+  };
 }
 
 /** A value or undefined. */

@@ -14,41 +14,9 @@
  * @module
  */
 
-import type {
-  BucketPhase,
-  BucketPolicy,
-  FoldSettings,
-  Loss,
-  ParallelSettings,
-  ProducerStamp,
-  Retention,
-} from "../commands.ts";
-import type { LeasePhase } from "../outcomes.ts";
-import type { DeliveryKind } from "../subscriptions/deliveries.ts";
-import type { Decision } from "../subscriptions/queue.ts";
-import type { BucketIntent } from "../write/buckets.ts";
-import {
-  bytes,
-  damaged,
-  flag,
-  group,
-  Layout,
-  list,
-  number,
-  oneOf,
-  optional,
-  or,
-  type Rows,
-  rows,
-  since,
-  text,
-  type Type,
-  type Types,
-  type TypesOf,
-  type Values,
-  values,
-  type ValuesOf,
-} from "./layout.ts";
+import type { BucketPolicy, FoldSettings, Loss, ParallelSettings, ProducerStamp, Retention } from "../commands.ts";
+import { DELIVERY_KINDS } from "../subscriptions/deliveries.ts";
+import { bytes, damaged, flag, group, Layout, list, number, oneOf, optional, or, type Rows, rows, since, text, type Type, type Types, type TypesOf, type Values, values, type ValuesOf } from "./layout.ts";
 
 /** A request of a producer. */
 export const producer = { id: text, epoch: number, seq: number } satisfies TypesOf<ProducerStamp>;
@@ -57,7 +25,7 @@ export const producer = { id: text, epoch: number, seq: number } satisfies Types
 export const foldSettings = {
   fold: text,
   contentType: text,
-  takes: oneOf<FoldSettings["takes"]>(),
+  takes: oneOf("json", "bytes", "all"),
   storeEvery: number,
   trims: flag,
 } satisfies TypesOf<FoldSettings>;
@@ -105,9 +73,9 @@ export const RECORDS = {
   }),
   bucket: record(1, {
     id: text,
-    phase: oneOf<BucketPhase>(),
+    phase: oneOf("open", "closed"),
     version: number,
-    action: optional(oneOf<BucketIntent["action"]>()),
+    action: optional(oneOf("create", "delete", "end", "retain")),
     intentVersion: number,
     groups: since(6, optional(list(number))),
     retention: since(6, optional(retention)),
@@ -182,7 +150,7 @@ export const RECORDS = {
     version: number,
     createdAtMs: number,
     digest: text,
-    delivery: oneOf<DeliveryKind>(),
+    delivery: oneOf(...DELIVERY_KINDS),
     pattern: optional(text),
     url: optional(text),
     wakeStream: optional(text),
@@ -195,7 +163,7 @@ export const RECORDS = {
     generation: number,
     wakeId: text,
     finishedId: text,
-    phase: oneOf<LeasePhase>(),
+    phase: oneOf("idle", "waking", "held"),
     worker: text,
     untilMs: number,
     failures: number,
@@ -337,7 +305,7 @@ export const RECORDS = {
 
   // Since command version 12.
   /** What workers have decided about the failed events of the last cursor set. */
-  decisions: record(40, { rows: rows(300, { key: text, decision: oneOf<Decision>() }) }),
+  decisions: record(40, { rows: rows(300, { key: text, decision: oneOf("pause", "give_up") }) }),
   /** Messages for later, after all streams. `stream` is the index of their stream. */
   waiting: record(35, {
     isHeld: flag,
