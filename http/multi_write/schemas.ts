@@ -28,7 +28,7 @@ export const MULTI_WRITE_SCHEMAS: Feature = {
           },
         },
       },
-      errors: ["bad_request", "batch_too_large"],
+      errors: ["bad_request", "payload_too_large"],
     },
   },
 };
