@@ -8,6 +8,7 @@
  * @module
  */
 
+import { messageOf } from "../io/errors.ts";
 import { MESSAGE_MS, STATE_BYTES_MAX } from "./bounds.ts";
 import { guarded } from "./guard.ts";
 import { OutOfMemory } from "./module_reducer.ts";
@@ -173,5 +174,5 @@ function fitting(before: number, after: number, messages: number): number {
 
 function failureOf(error: unknown): FoldFailure {
   if (error instanceof FoldError) return error.failure;
-  return { reason: "trapped", detail: error instanceof Error ? error.message : String(error) };
+  return { reason: "trapped", detail: messageOf(error) };
 }

@@ -1,3 +1,4 @@
+import { messageOf } from "../io/errors.ts";
 import { Recent } from "../io/recent.ts";
 import { foldQuickly, foldSome, type Surroundings } from "./attempts.ts";
 import { MEMORY_PAGES_MAX } from "./bounds.ts";
@@ -15,7 +16,7 @@ const OUT_OF_MEMORY = { reason: "out_of_memory", detail: "" } as const;
 
 /** The reply to an order that can't be carried out now. */
 export function failed(error: unknown): WorkerReply {
-  return { type: "failed", reason: error instanceof Error ? error.message : String(error) };
+  return { type: "failed", reason: messageOf(error) };
 }
 
 type Thread = Omit<Surroundings, "open" | "keep">;
@@ -108,7 +109,7 @@ export class OrderDesk {
       return { type: "checked", module: { module, contentType } };
     } catch (error) {
       if (error instanceof OutOfMemory) throw error;
-      const reason = error instanceof Error ? error.message : String(error);
+      const reason = messageOf(error);
       if (error instanceof ModuleRefusal) return { type: "refused", reason };
       return this.#isFull(reason) ? tooLarge : { type: "refused", reason: `it fails: ${reason}` };
     }

@@ -1,3 +1,5 @@
+import { isObject } from "../protocol/mod.ts";
+
 /**
  * Parses the JSON object in a body; undefined if it isn't one.
  *
@@ -9,8 +11,7 @@ export function parseObject(
 ): Readonly<Record<string, unknown>> | undefined {
   try {
     const value: unknown = JSON.parse(new TextDecoder().decode(bytes), reviver);
-    const isObject = typeof value === "object" && value !== null && !Array.isArray(value);
-    return isObject ? value as Readonly<Record<string, unknown>> : undefined;
+    return isObject(value) ? value : undefined;
   } catch {
     return undefined;
   }

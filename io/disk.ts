@@ -8,6 +8,7 @@ import * as fs from "node:fs";
 import { access, mkdir, readdir, rename, stat, statfs, unlink } from "node:fs/promises";
 import { dirname } from "node:path";
 import process from "node:process";
+import { messageOf } from "./errors.ts";
 import { lockedFile } from "./lock.ts";
 import { type Disk, DiskError, type DiskErrorCode, type DiskFile, type DiskLock } from "./mod.ts";
 import { isGranted } from "./runtime.ts";
@@ -207,7 +208,7 @@ async function mapped<T>(path: string, outcome: Promise<T>): Promise<T> {
 }
 
 function diskError(path: string, error: unknown): DiskError {
-  const detail = error instanceof Error ? error.message : String(error);
+  const detail = messageOf(error);
   return new DiskError(kindOf(codeOf(error)), path, detail);
 }
 

@@ -266,6 +266,7 @@ export class NetworkError extends Error {
 
 export { BackgroundTask, logFailure } from "./background_task.ts";
 export { type Backoff, backoffMs } from "./backoff.ts";
+export { messageOf } from "./errors.ts";
 export { formatHostPort } from "./host_port.ts";
 export { pause } from "./pause.ts";
 export { noProxyOf, proxyFor } from "./egress/proxies.ts";

@@ -1,4 +1,4 @@
-import type { Clock, Random } from "../io/mod.ts";
+import { messageOf, type Clock, type Random } from "../io/mod.ts";
 import type { Operation } from "../protocol/mod.ts";
 import { newId } from "./formation/store.ts";
 
@@ -75,7 +75,7 @@ export class Operations {
     void work(update).then(
       (result) => update({ state: "done", ...result }),
       (reason) => {
-        const error = reason instanceof Error ? reason.message : String(reason);
+        const error = messageOf(reason);
         update({ state: "failed", error });
       },
     ).finally(() => entry.endedMs = this.#clock.monotonicMs());

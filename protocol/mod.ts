@@ -41,6 +41,7 @@ export * from "./admin/jsonc.ts";
 export * from "./admin/keys.ts";
 export * from "./admin/lag.ts";
 export * from "./admin/peer_checks.ts";
+export * from "./json.ts";
 export * from "./names.ts";
 export * from "./offset.ts";
 export * from "./path.ts";

@@ -22,7 +22,7 @@ import {
 import { trustAuthorities } from "../io/authorities.ts";
 import { proxyWarning } from "../io/fetch.ts";
 import { availableCores } from "../io/machine.ts";
-import { formatHostPort, type LogLine, type Network } from "../io/mod.ts";
+import { formatHostPort, messageOf, type LogLine, type Network } from "../io/mod.ts";
 import { isDeno } from "../io/runtime.ts";
 import {
   adminProblem,
@@ -418,7 +418,7 @@ class EmbeddedNode implements UrsulaNode {
         handles: this.#handles,
       });
     } catch (reason) {
-      const detail = reason instanceof Error ? reason.message : String(reason);
+      const detail = messageOf(reason);
       throw new Error(
         `cannot listen on ${formatHostPort(options.hostname, options.port)} (${flag}): ${detail}`,
       );

@@ -1,5 +1,5 @@
 import { readFile, stat } from "node:fs/promises";
-import { BackgroundTask, type Clock, logFailure } from "../io/mod.ts";
+import { BackgroundTask, logFailure, messageOf, type Clock } from "../io/mod.ts";
 import type { Log } from "../node/log.ts";
 
 /** How often to check the files. */
@@ -100,7 +100,7 @@ export class FileWatch<T> {
         this.#content = content;
         return { isNew: true };
       } catch (reason) {
-        return { isNew: false, problem: reason instanceof Error ? reason.message : String(reason) };
+        return { isNew: false, problem: messageOf(reason) };
       }
     });
     this.#reading = read;

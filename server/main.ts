@@ -12,7 +12,7 @@ import { trustAuthorities } from "../io/authorities.ts";
 import { proxyWarning } from "../io/fetch.ts";
 import { heapLimitBytes } from "../io/heap.ts";
 import { availableCores, availableMemoryBytes } from "../io/machine.ts";
-import { noProxyOf } from "../io/mod.ts";
+import { messageOf, noProxyOf } from "../io/mod.ts";
 import { endWithNpm } from "../io/npm.ts";
 import { isDeno } from "../io/runtime.ts";
 import { telemetryWarning } from "../io/telemetry.ts";
@@ -100,7 +100,7 @@ export async function main(): Promise<void> {
     admin = await node.listenAdmin();
     address = await node.listen();
   } catch (reason) {
-    const detail = reason instanceof Error ? reason.message : String(reason);
+    const detail = messageOf(reason);
     const hint = reason instanceof Error && reason.name === "NotCapable"
       ? ", or with -A for all that it needs"
       : "";
@@ -180,7 +180,7 @@ function stopOnSignals(node: ProgramNode): void {
     exitWithin(STOP_MS, EXIT_FAILED);
     setTimeout(() => isLater = true, SAME_SIGNAL_MS);
     node.close().catch((reason) => {
-      console.error(`ursula: ${reason instanceof Error ? reason.message : reason}`);
+      console.error(`ursula: ${messageOf(reason)}`);
       exit(exitCodeOf(reason));
     });
   };

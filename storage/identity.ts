@@ -6,6 +6,7 @@
 
 import { crc32 } from "node:zlib";
 import { type Disk, DiskError, type DiskLock, isMissingFile } from "../io/mod.ts";
+import { isObject } from "../protocol/mod.ts";
 import type { ProcessRun } from "./runs.ts";
 
 /** Version of the data directory. Other versions can't be used. */
@@ -353,10 +354,6 @@ function formationFrom(value: Record<string, unknown>): FormationRecord | undefi
 
 function isObjectsIn(value: unknown): value is ObjectsIn | undefined {
   return value === undefined || value === "s3" || value === "fs" || value === "memory";
-}
-
-function isObject(value: unknown): value is Record<string, unknown> {
-  return typeof value === "object" && value !== null;
 }
 
 function isRun(value: unknown): value is ProcessRun {

@@ -4,6 +4,8 @@
  * @module
  */
 
+import { isObject } from "../../protocol/mod.ts";
+
 /** A value that a claim can be required to have. */
 export type ClaimValue = string | number | boolean;
 
@@ -50,8 +52,4 @@ export function readRequiredClaims(raw: unknown, depth: number = 0): RequiredCla
 
 function isClaimValue(value: unknown): value is ClaimValue {
   return typeof value === "string" ? value !== "" : ["number", "boolean"].includes(typeof value);
-}
-
-function isObject(value: unknown): value is Readonly<Record<string, unknown>> {
-  return typeof value === "object" && value !== null && !Array.isArray(value);
 }

@@ -1,4 +1,4 @@
-import { DEFAULT_BUCKET } from "../../protocol/mod.ts";
+import { DEFAULT_BUCKET, isObject } from "../../protocol/mod.ts";
 import { isPattern, pathIn, Pattern } from "../../stream/mod.ts";
 
 /** Rights for streams. None includes another. Tokens contain these words, so they can't change. */
@@ -110,10 +110,6 @@ export class StreamRights {
   #patterns(right: Right): Pattern[] {
     return this.#rows.filter(({ rights }) => rights.has(right)).map(({ pattern }) => pattern);
   }
-}
-
-function isObject(value: unknown): value is object {
-  return typeof value === "object" && value !== null && !Array.isArray(value);
 }
 
 function commonPrefix(one: string, other: string): string {

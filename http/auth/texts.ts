@@ -6,6 +6,7 @@
 
 import { readFile } from "node:fs/promises";
 import { dirname, resolve } from "node:path";
+import { messageOf } from "../../io/mod.ts";
 import { decodeText } from "../../protocol/mod.ts";
 import { parseAuthFile } from "./auth_file.ts";
 import { AuthFileError } from "./field_reader.ts";
@@ -44,7 +45,7 @@ async function textOf(what: string, path: string, read: ReadFile): Promise<strin
   try {
     text = decodeText(await read(path));
   } catch (reason) {
-    const detail = reason instanceof Error ? reason.message : String(reason);
+    const detail = messageOf(reason);
     throw new AuthFileError(`cannot read the ${what} ${path}: ${detail}`);
   }
   return text;

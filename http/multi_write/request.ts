@@ -9,6 +9,7 @@
  * @module
  */
 
+import { isObject } from "../../protocol/mod.ts";
 import type { RequestProblem } from "../reply.ts";
 
 /** Most items of a request. */
@@ -118,10 +119,6 @@ function normalizeHeaders(headers: Record<string, unknown>, room: number): strin
     }
   }
   if (room < 0) return `has more than ${HEAD_LENGTH_MAX} characters in its path and headers`;
-}
-
-function isObject(value: unknown): value is Record<string, unknown> {
-  return typeof value === "object" && value !== null && !Array.isArray(value);
 }
 
 function invalid(message: string): RequestProblem {

@@ -5,6 +5,7 @@
  */
 
 import { readFile } from "node:fs/promises";
+import { messageOf } from "../../io/mod.ts";
 import { decodeText } from "../../protocol/mod.ts";
 
 /** A block in a PEM file. */
@@ -23,7 +24,7 @@ export async function readPem(path: string): Promise<PemBlock[]> {
   try {
     bytes = await readFile(path);
   } catch (reason) {
-    throw new Error(`cannot read ${path}: ${reason instanceof Error ? reason.message : reason}`);
+    throw new Error(`cannot read ${path}: ${messageOf(reason)}`);
   }
   // DER begins with an ASN.1 sequence. Its length isn't an ASCII character.
   if (bytes[0] === 0x30 && (bytes[1] ?? 0) >= 0x80) {

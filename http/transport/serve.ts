@@ -1,4 +1,4 @@
-import { type Backoff, backoffMs, type CertifiedKey, type LogLine } from "../../io/mod.ts";
+import { backoffMs, messageOf, type Backoff, type CertifiedKey, type LogLine } from "../../io/mod.ts";
 import { isDeno } from "../../io/runtime.ts";
 import { canSharePort } from "../../io/socket.ts";
 import { tcpNetwork } from "../../io/tcp.ts";
@@ -222,7 +222,7 @@ class ServedPlane implements Listener {
   #say(line: string, reason: unknown): void {
     if (performance.now() - this.#saidMs < LINE_MS) return;
     this.#saidMs = performance.now();
-    this.#log(`${line}: ${reason instanceof Error ? reason.message : reason}`, "warn");
+    this.#log(`${line}: ${messageOf(reason)}`, "warn");
   }
 }
 

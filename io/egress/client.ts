@@ -1,5 +1,6 @@
 import type { IncomingMessage } from "node:http";
 import { brotliDecompressSync, unzipSync } from "node:zlib";
+import { messageOf } from "../errors.ts";
 import { ownerOf } from "../fair_queue.ts";
 import { type ConnectionOptions, Sockets } from "./connection.ts";
 import { type Destinations, EgressError } from "./destinations.ts";
@@ -57,7 +58,7 @@ export class HttpWebhookClient implements WebhookClient {
       }
     } catch (reason) {
       if (reason instanceof EgressError) return { failure: reason.kind, detail: reason.message };
-      return { failure: "broken", detail: reason instanceof Error ? reason.message : `${reason}` };
+      return { failure: "broken", detail: messageOf(reason) };
     }
   }
 

@@ -1,4 +1,4 @@
-import { BackgroundTask, logFailure, type LogLine } from "../../io/mod.ts";
+import { BackgroundTask, logFailure, messageOf, type LogLine } from "../../io/mod.ts";
 import { Serial } from "../../io/serial.ts";
 import {
   type BackupManifest,
@@ -350,10 +350,6 @@ export class Backups {
       this.#options.log(`${this.#problems.pruned}; will try again after the next backup`, "warn");
     }
   }
-}
-
-function messageOf(reason: unknown): string {
-  return reason instanceof Error ? reason.message : String(reason);
 }
 
 /** The first shard leads group 0, if its node does, and serves operators. */

@@ -4,6 +4,7 @@
  * @module
  */
 
+import { messageOf } from "../../io/mod.ts";
 import { DuplicateKey, parseJsonc } from "../../protocol/mod.ts";
 import { adminListenOf } from "./admin.ts";
 import { clusterFileEntries, clusterOf } from "./cluster.ts";
@@ -235,7 +236,7 @@ async function readJson(
   try {
     text = await readFile(path);
   } catch (error) {
-    throw new ConfigError(`cannot read the ${what} ${path}: ${reason(error)}`);
+    throw new ConfigError(`cannot read the ${what} ${path}: ${messageOf(error)}`);
   }
   let content: unknown;
   try {
@@ -243,7 +244,7 @@ async function readJson(
   } catch (error) {
     if (error instanceof DuplicateKey) throw new ConfigError(`${what} ${path}: ${error.message}`);
     // Only repeat the position: the parser's message quotes the file, which may contain secrets.
-    const place = /line \d+ column \d+/.exec(reason(error))?.[0];
+    const place = /line \d+ column \d+/.exec(messageOf(error))?.[0];
     throw new ConfigError(`${what} ${path} is not valid JSON${place ? `, at ${place}` : ""}`);
   }
   if (typeof content !== "object" || content === null || Array.isArray(content)) {
@@ -338,10 +339,6 @@ function unknown(
 function show(raw: unknown): string {
   const text = typeof raw === "string" ? raw : JSON.stringify(raw) ?? String(raw);
   return text.length > 80 ? `${text.slice(0, 80)}…` : text === "" ? '""' : text;
-}
-
-function reason(error: unknown): string {
-  return error instanceof Error ? error.message : String(error);
 }
 
 /** A value in quotes. */

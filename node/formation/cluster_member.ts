@@ -1,4 +1,4 @@
-import type { Clock, LogLine, Network, NetworkAddress, Random } from "../../io/mod.ts";
+import { messageOf, type Clock, type LogLine, type Network, type NetworkAddress, type Random } from "../../io/mod.ts";
 import {
   causeOf,
   GUEST,
@@ -148,7 +148,7 @@ export class ClusterMember {
       if (shared) await requireFree(io.network, this.#listen);
       await this.connections.listen();
     } catch (reason) {
-      const detail = reason instanceof Error ? reason.message : String(reason);
+      const detail = messageOf(reason);
       const problem = `cannot listen for other nodes (--cluster-listen): ${detail}`;
       if (!isAlone(cluster)) throw new Error(problem);
       log(`${problem}; no node can join this one`, "warn");

@@ -1,4 +1,4 @@
-import { type Clock, type Disk, isMissingFile, type LogLine, type Random } from "../../io/mod.ts";
+import { isMissingFile, messageOf, type Clock, type Disk, type LogLine, type Random } from "../../io/mod.ts";
 import {
   clustersIn,
   dateOfBackup,
@@ -173,7 +173,7 @@ export class Recovery {
       }
       this.#source = found;
     } catch (reason) {
-      return `cannot recover from ${recover}: ${reason instanceof Error ? reason.message : reason}`;
+      return `cannot recover from ${recover}: ${messageOf(reason)}`;
     }
   }
 
@@ -249,7 +249,7 @@ export class Recovery {
     try {
       await this.#folder?.put(`${USED}${formation}.json`, bytes.length, [bytes]);
     } catch (reason) {
-      const detail = reason instanceof Error ? reason.message : reason;
+      const detail = messageOf(reason);
       this.#options.log(`remove --recover from the options after this start: ${detail}`, "warn");
     }
   }

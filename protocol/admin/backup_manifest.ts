@@ -5,6 +5,7 @@
  * @module
  */
 
+import { isObject } from "../json.ts";
 import type { BackupFile, BackupGroup, BackupManifest, BackupSummary } from "./api.ts";
 import { isFolderName, isStoreKey } from "./keys.ts";
 
@@ -171,10 +172,6 @@ class Reader {
       value === undefined ? `${path} is missing` : `${path} is not valid`,
     );
   }
-}
-
-function isObject(value: unknown): value is Values {
-  return typeof value === "object" && value !== null && !Array.isArray(value);
 }
 
 function isText(value: unknown): value is string {

@@ -13,7 +13,7 @@
 
 import { Buffer } from "node:buffer";
 import type { Group } from "../../group/mod.ts";
-import type { Clock, Random } from "../../io/mod.ts";
+import { messageOf, type Clock, type Random } from "../../io/mod.ts";
 import type { BackupFile, BackupObjects } from "../../protocol/mod.ts";
 import {
   lifeInKey,
@@ -173,7 +173,7 @@ export class GroupBackups {
       try {
         saving.step = await this.#save(group, tables);
       } catch (reason) {
-        const error = reason instanceof Error ? reason.message : String(reason);
+        const error = messageOf(reason);
         saving.step = this.#stepOf(group, { progress: "failed", error });
       }
     });

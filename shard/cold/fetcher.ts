@@ -1,5 +1,5 @@
 import type { Group } from "../../group/mod.ts";
-import { type Backoff, backoffMs, type Clock, type LogLine } from "../../io/mod.ts";
+import { backoffMs, messageOf, type Backoff, type Clock, type LogLine } from "../../io/mod.ts";
 import {
   checkedParts,
   type ColdObject,
@@ -241,7 +241,7 @@ export class ColdFetcher {
     const nowMs = this.#parts.clock.monotonicMs();
     if (this.#stopping.signal.aborted || nowMs - this.#loggedMs < LOG_MS) return;
     this.#loggedMs = nowMs;
-    const what = error instanceof Error ? error.message : error;
+    const what = messageOf(error);
     this.#parts.log(`cannot copy cold objects from other nodes: ${what}`, "warn");
   }
 }
@@ -359,5 +359,5 @@ async function sent(
 }
 
 function blameSource(error: unknown): never {
-  throw new BadSource(error instanceof Error ? error.message : String(error));
+  throw new BadSource(messageOf(error));
 }

@@ -1,5 +1,5 @@
 import type { Unavailable } from "../../group/mod.ts";
-import type { LogLine } from "../../io/mod.ts";
+import { messageOf, type LogLine } from "../../io/mod.ts";
 import {
   ColdError,
   type ColdObject,
@@ -173,7 +173,7 @@ export class ReadFailures {
 
   /** Logs why a read failed, unless the log had the same a short time ago. */
   report(reason: unknown, nowMs: number): void {
-    const what = reason instanceof Error ? reason.message : String(reason);
+    const what = messageOf(reason);
     this.#last = { text: what, atMs: nowMs };
     this.errors.add(isDamage(reason) ? "cold_damaged" : "cold_unavailable", nowMs);
     const subject = isDamage(reason) ? reason.key : "";

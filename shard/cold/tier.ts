@@ -1,5 +1,5 @@
 import type { Group } from "../../group/mod.ts";
-import type { Clock, LogLine, Random, Tracer } from "../../io/mod.ts";
+import { messageOf, type Clock, type LogLine, type Random, type Tracer } from "../../io/mod.ts";
 import {
   ColdError,
   ColdMove,
@@ -143,7 +143,7 @@ export class StoreHealth {
     const isFirst = this.#failure === undefined;
     const text = this.#failure = reason instanceof ColdError
       ? reason.message
-      : `${this.store}: ${reason instanceof Error ? reason.message : reason}`;
+      : `${this.store}: ${messageOf(reason)}`;
     if (isFirst) this.log(`cold store ${text}; trying again, the data stays in memory`, "warn");
   }
 
