@@ -1,6 +1,6 @@
 /** The tables of `bench/README.md` and of the project's README. @module */
 
-import { withTable } from "../../tests/conventions/page_table.ts";
+import { withTable } from "../../docs/generators/page_table.ts";
 import { readResults } from "../results.ts";
 import { median } from "../samples.ts";
 import { cellOf, CLUSTERS, format, roundsOf } from "./figures.ts";

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { formatted, PAGES, pageUrl } from "./generated_pages.ts";
+import { formatted, PAGES, pageUrl } from "../../docs/generators/generated_pages.ts";
 
 Deno.test("generated files say so, in their text and in .gitattributes", async () => {
   const attributes = await Deno.readTextFile(pageUrl(".gitattributes"));

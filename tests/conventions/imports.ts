@@ -123,6 +123,8 @@ function pathComplaint(from: string, to: string): string | undefined {
       : "nothing imports mod.ts";
   }
   if (fromFolder === toFolder) return undefined;
+  // The manual is generated from the tables of all folders, and from the benchmarks.
+  if (from.startsWith("docs/generators/")) return undefined;
   if (
     isTestFile(from) && (toFolder === "tests" || fromFolder === "tests" || fromFolder === "bench")
   ) {

@@ -6,7 +6,7 @@ import { documentOf, type OperationObject } from "../../http/openapi/document.ts
 import { errorsOf } from "../../http/openapi/errors.ts";
 import { routeOf } from "../../http/routes.ts";
 import { ALLOWED_REQUEST_HEADERS, ERROR_CODES, EXPOSED_HEADERS } from "../../protocol/mod.ts";
-import { listedErrors } from "./errors_page.ts";
+import { listedErrors } from "../../docs/generators/errors_page.ts";
 import { importsOf } from "./imports.ts";
 import { isTestFile, readProjectFile, sourceFiles } from "./source.ts";
 
