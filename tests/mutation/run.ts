@@ -1,0 +1,68 @@
+/**
+ * Plants bugs in a file, one at a time, and lists those that its tests don't notice.
+ *
+ * ```sh
+ * deno task mutate group/member_guard.ts        # with group/member_guard_test.ts
+ * deno task mutate FILE TEST...                 # with these test files or folders
+ * ```
+ *
+ * Stryker works on a copy of the checkout.
+ *
+ * @module
+ */
+
+import { execFileSync } from "node:child_process";
+import { existsSync } from "node:fs";
+import { fileURLToPath } from "node:url";
+import { cached } from "../cached.ts";
+import { node24 } from "../nodejs/install.ts";
+
+const ROOT = fileURLToPath(new URL("../../", import.meta.url));
+const STRYKER_VERSION = "9.0.1";
+/** Fixes the versions of Stryker's dependencies. */
+const PUBLISHED_BEFORE = "2026-11-20";
+const TEST = ["test", "-A", "--no-check", "--fail-fast", "--config", "tests/deno.json"];
+const EXIT_USAGE = 64;
+
+/** Returns the path of Stryker's program. */
+async function stryker(): Promise<string> {
+  const folder = await cached(`stryker-${STRYKER_VERSION}`, (into) => {
+    const flags = ["--prefix", into, "--before", PUBLISHED_BEFORE, "--ignore-scripts"];
+    execFileSync("npm", ["install", ...flags, `@stryker-mutator/core@${STRYKER_VERSION}`]);
+  });
+  return `${folder}/node_modules/@stryker-mutator/core/bin/stryker.js`;
+}
+
+/** Returns Stryker's exit code. */
+async function mutate(file: string, tests: readonly string[]): Promise<number> {
+  const folder = await Deno.makeTempDir({ prefix: "ursula-mutants-" });
+  const command = [Deno.execPath(), ...TEST, ...tests].map((word) => `"${word}"`).join(" ");
+  const config = {
+    mutate: [file],
+    commandRunner: { command },
+    concurrency: navigator.hardwareConcurrency,
+    reporters: ["clear-text", "progress"],
+    clearTextReporter: { reportTests: false },
+    ignorePatterns: ["/dist", "/rust", "/python", "/ursula-*"],
+    disableTypeChecks: false,
+    tempDirName: `${folder}/copy`,
+  };
+  try {
+    await Deno.writeTextFile(`${folder}/config.json`, JSON.stringify(config));
+    const args = [await stryker(), "run", `${folder}/config.json`];
+    const env = { AWS_EC2_METADATA_DISABLED: "true" };
+    return (await new Deno.Command(await node24(), { args, cwd: ROOT, env }).spawn().status).code;
+  } finally {
+    await Deno.remove(folder, { recursive: true });
+  }
+}
+
+const [file = "", ...named] = Deno.args;
+const tests = named.length > 0 ? named : [file.replace(/\.ts$/, "_test.ts")];
+const missing = [file, ...tests].find((path) => !existsSync(ROOT + path));
+if (missing !== undefined || !file.endsWith(".ts")) {
+  if (missing !== undefined) console.error(`${missing} doesn't exist in the checkout`);
+  console.error("usage: deno task mutate FILE.ts [TEST...]");
+  Deno.exit(EXIT_USAGE);
+}
+Deno.exit(await mutate(file, tests));
