@@ -227,26 +227,6 @@ export interface CopiedSubscriptions {
   readonly subscriptions: readonly CopiedSubscription[];
 }
 
-/** What a cluster remembers of an unfinished restore, or of the last copy into a prefix. */
-export interface Transfer {
-  readonly kind: "restore" | "copy";
-  /** The prefixes in this cluster, and in the source. */
-  readonly to: string;
-  readonly from: string;
-  /** The name of the backup, or the id of the source's cluster. */
-  readonly source: string;
-  /** The server sets this. */
-  readonly updated_ms?: number | undefined;
-  /** Of a restore: marks the streams that it has published. */
-  readonly run?: string | undefined;
-  /** Of a restore: its `--before`. */
-  readonly before?: string | undefined;
-  /** Of a copy: it has had all streams that the source had at this time. */
-  readonly synced_ms?: number | undefined;
-  /** Of a copy: `--follow` hasn't ended with a switch. */
-  readonly following?: boolean | undefined;
-}
-
 /** The folders with a quota of their own. */
 export interface CopiedQuotas {
   readonly cluster: string;

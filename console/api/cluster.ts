@@ -4,20 +4,12 @@
  * @module
  */
 
-import {
-  ADMIN_PATHS,
-  type BackupList,
-  type DeadLetter,
-  type DeadLetterList,
-  type EventsRetried,
-  type NodeList,
-  type NodeMetrics,
-  type NodeSample,
-  type NodeSamples,
-  type SubscriptionList,
-  type SubscriptionStatus,
-} from "../../protocol/admin/api.ts";
-import { type BusyStreamList, mergeBusy } from "../../protocol/admin/busy.ts";
+import { ADMIN_PATHS, type NodeMetrics } from "../../protocol/admin/api.ts";
+import { mergeBusy } from "../../protocol/admin/busy.ts";
+import type { BackupList } from "../../protocol/admin/schemas/backups.ts";
+import type { BusyStreamList, NodeSample, NodeSamples } from "../../protocol/admin/schemas/monitoring.ts";
+import type { NodeList } from "../../protocol/admin/schemas/nodes.ts";
+import type { DeadLetter, DeadLetterList, EventsRetried, SubscriptionList, SubscriptionStatus } from "../../protocol/admin/schemas/subscriptions.ts";
 import { send, sendForJson } from "./server.ts";
 
 /** A value and its limit. */

@@ -6,7 +6,7 @@
 
 import type { UrsulaError } from "../../client/mod.ts";
 import { ADMIN_PATHS } from "../../protocol/admin/api.ts";
-import type { Health } from "../../protocol/health/health.ts";
+import type { Health } from "../../protocol/admin/schemas/monitoring.ts";
 import { createStore } from "../ui/store.ts";
 import { connection, isServerUp, markUnavailable, sendForJson, token } from "./server.ts";
 

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import type { NodeSample } from "../../protocol/admin/api.ts";
+import type { NodeSample } from "../../protocol/admin/schemas/monitoring.ts";
 import { chartData, lastOf } from "./series.ts";
 
 /** A sample at a time in seconds. */

@@ -14,7 +14,7 @@ import {
   type ParameterObject,
 } from "../../http/openapi/document.ts";
 import { GENERAL_ERRORS } from "../../http/openapi/errors.ts";
-import { type Schema, SCHEMAS } from "../../http/openapi/schema.ts";
+import { type Schema, SCHEMAS } from "../../protocol/schema.ts";
 
 const TYPES = "Types";
 const HEADERS = "Headers of responses";

@@ -4,41 +4,15 @@
  * @module
  */
 
-import type {
-  FoldJson,
-  PathDescription,
-  StreamBase,
-  StreamDescription,
-} from "../../protocol/mod.ts";
+import type { FoldJson, PathDescription, StreamBase, StreamDescription } from "../../protocol/mod.ts";
 import { type Feature, header, inPath, inQuery, json, required } from "../openapi/description.ts";
-import {
-  about,
-  anyJson,
-  BYTES,
-  flag,
-  integer,
-  named,
-  nullable,
-  object,
-  optional,
-  text,
-  time,
-} from "../openapi/schema.ts";
-import {
-  ANY_DATA,
-  CERTAIN_TAIL,
-  IF_INCARNATION,
-  NO_STREAM,
-  OFFSET,
-  position,
-  TRUNCATED_OFFSET,
-  UP_TO_DATE,
-} from "../openapi/terms.ts";
+import { BYTES, OFFSET, about, anyJson, flag, integer, named, nullable, objectFor, optional, text, time } from "../../protocol/schema.ts";
+import { ANY_DATA, CERTAIN_TAIL, IF_INCARNATION, NO_STREAM, position, TRUNCATED_OFFSET, UP_TO_DATE } from "../openapi/terms.ts";
 import { DRAFT, STATE_SCHEMAS } from "./schemas/state.ts";
 
 const STREAM = named(
   "StreamDescription",
-  object<StreamDescription>({
+  objectFor<StreamDescription>({
     incarnation: text("Identifies the stream."),
     content_type: text("The type of its messages."),
     closed: flag("Nothing will follow."),
@@ -51,7 +25,7 @@ const STREAM = named(
     max_age: optional(integer("Its `Stream-Max-Age`, or that of its bucket.")),
     max_bytes: optional(integer("Its `Stream-Max-Bytes`, or that of its bucket.")),
     seq: optional(text("The last `Stream-Seq`.")),
-    fold: optional(object<FoldJson>({
+    fold: optional(objectFor<FoldJson>({
       builtin: optional(text("The name of a built-in fold.")),
       compact: optional(flag("Readers from the beginning get the current rows.")),
       module: optional(text("The SHA-256 of a WebAssembly module.")),
@@ -61,7 +35,7 @@ const STREAM = named(
     has_own_fold: flag("The fold is its own."),
     has_forks: flag("Forks would keep its path taken if it was deleted."),
     messages_for_later: integer("How many messages wait."),
-    base: optional(object<StreamBase>({
+    base: optional(objectFor<StreamBase>({
       position: integer("It contains all messages before this position."),
       offset: about(OFFSET, "The same as an offset."),
       content_type: optional(text("The type of a snapshot.")),
@@ -86,7 +60,7 @@ export const COPY_SCHEMAS: Feature = {
       responses: {
         200: json(
           "What is at the path.",
-          object<PathDescription>({
+          objectFor<PathDescription>({
             cluster: text("Differs between clusters, also after a recovery."),
             stream: nullable(STREAM),
           }),

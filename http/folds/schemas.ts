@@ -5,41 +5,11 @@
  */
 
 import { BUILTIN_FOLDS } from "../../folds/mod.ts";
+import { FOLD_FAILURE } from "../../protocol/admin/schemas/folds.ts";
 import { DRAFT } from "../copies/schemas/state.ts";
-import {
-  type Description,
-  type Feature,
-  header,
-  inQuery,
-  json,
-  type Outcome,
-  type Parameter,
-} from "../openapi/description.ts";
-import {
-  about,
-  BYTES,
-  choice,
-  flag,
-  integer,
-  named,
-  nullable,
-  object,
-  optional,
-  type Schema,
-  text,
-} from "../openapi/schema.ts";
-import {
-  ANY_DATA,
-  CERTAIN_TAIL,
-  ETAG,
-  IF_INCARNATION,
-  IF_NONE_MATCH,
-  NO_STREAM,
-  OFFSET,
-  position,
-  SAFE,
-  UP_TO_DATE,
-} from "../openapi/terms.ts";
+import { type Description, type Feature, header, inQuery, json, type Outcome, type Parameter } from "../openapi/description.ts";
+import { BYTES, OFFSET, about, choice, flag, integer, named, object, optional, text, type Schema } from "../../protocol/schema.ts";
+import { ANY_DATA, CERTAIN_TAIL, ETAG, IF_INCARNATION, IF_NONE_MATCH, NO_STREAM, position, SAFE, UP_TO_DATE } from "../openapi/terms.ts";
 import { STORE_EVERY } from "./folds.ts";
 
 const BUILTIN = choice(Object.keys(BUILTIN_FOLDS), "The name of a built-in fold.");
@@ -61,15 +31,6 @@ const SETTINGS = {
 };
 const FOLD = named("Fold", object(SETTINGS));
 
-/** The message that a fold has failed at. */
-export const FOLD_FAILURE: Schema = nullable(named(
-  "FoldFailure",
-  object({
-    offset: about(OFFSET, "The offset of the message that can't be folded."),
-    reason: text("The kind of failure, for programs."),
-    message: text("The details, for people."),
-  }),
-));
 
 function foldOrModule(fold: Schema): Outcome {
   return {

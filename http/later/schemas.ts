@@ -5,17 +5,7 @@
  */
 
 import { type Feature, inQuery, json } from "../openapi/description.ts";
-import {
-  flag,
-  integer,
-  list,
-  named,
-  nullable,
-  object,
-  optional,
-  text,
-  time,
-} from "../openapi/schema.ts";
+import { flag, integer, list, named, nullable, object, optional, text, time } from "../../protocol/schema.ts";
 import { IF_INCARNATION, INCARNATION, NO_STREAM, PAGE_LIMIT } from "../openapi/terms.ts";
 import { APPEND_OR_WAIT, WAITS } from "../streams/schemas.ts";
 

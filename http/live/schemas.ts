@@ -5,17 +5,7 @@
  */
 
 import { type Description, type Feature, inQuery } from "../openapi/description.ts";
-import {
-  choice,
-  flag,
-  integer,
-  list,
-  named,
-  object,
-  optional,
-  type Schema,
-  text,
-} from "../openapi/schema.ts";
+import { choice, flag, integer, list, named, object, objectFor, optional, text, type Schema } from "../../protocol/schema.ts";
 import { events, LAST_EVENT_ID, LAST_EVENT_ID_IN_URL, TIMEOUT } from "../openapi/terms.ts";
 import type { Control } from "./multiplex/events.ts";
 import { PATTERNS_MAX } from "./multiplex/request.ts";
@@ -52,7 +42,7 @@ const FIELDS: Readonly<Record<string, Schema>> = {
 
 const EVENT = named(
   "LiveEvent",
-  object<Control & { readonly encoding?: string; readonly data?: unknown }>({
+  objectFor<Control & { readonly encoding?: string; readonly data?: unknown }>({
     stream: optional(text("The stream that the event is about.")),
     offset: optional(text("Where that stream continues. Send it as `from`.")),
     encoding: optional(choice(["json", "text", "base64"], "The form of `data`.")),

@@ -1,5 +1,5 @@
 import type { Feature } from "../openapi/description.ts";
-import { about, BYTES, text } from "../openapi/schema.ts";
+import { BYTES, about, text } from "../../protocol/schema.ts";
 
 /** Describes multi-writes for OpenAPI. */
 export const MULTI_WRITE_SCHEMAS: Feature = {

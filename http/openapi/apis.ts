@@ -26,7 +26,7 @@ import { BUCKET_SCHEMAS, SNAPSHOT_SCHEMAS, STREAM_SCHEMAS } from "../streams/sch
 import { SUBSCRIPTION_SCHEMAS } from "../subscriptions/schemas.ts";
 import { YJS_SCHEMAS } from "../yjs/schemas.ts";
 import type { Alias, Api, Endpoint } from "./document.ts";
-import { about } from "./schema.ts";
+import { about } from "../../protocol/schema.ts";
 
 /** The API at `--listen`. */
 export const CLIENT_API: Api = {

@@ -6,7 +6,7 @@
  */
 
 import type { ErrorCode } from "../../protocol/mod.ts";
-import type { Schema } from "./schema.ts";
+import type { Schema } from "../../protocol/schema.ts";
 
 /** A parameter or a header. Its meaning is the description of its schema. */
 export interface Parameter {

@@ -6,7 +6,7 @@
 
 import type { Content, Description, Feature, Outcome, Parameter } from "./description.ts";
 import { ERROR, type ErrorFacts, errorsOf, headersOf } from "./errors.ts";
-import { type Schema, SCHEMAS } from "./schema.ts";
+import { type Schema, SCHEMAS } from "../../protocol/schema.ts";
 import { BUCKET, STREAM } from "./terms.ts";
 
 /** A method on a path. */

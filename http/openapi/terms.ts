@@ -5,14 +5,10 @@
  */
 
 import { STREAM_KEY_BYTES_MAX } from "../../protocol/names.ts";
-import { OFFSET_DIGITS } from "../../protocol/offset.ts";
 import type { ErrorCode } from "../../protocol/mod.ts";
 import { LIST_LIMIT_MAX, TIMEOUT_MS_MAX } from "../../protocol/query.ts";
 import { type Content, header, inPath, inQuery, type Parameter, required } from "./description.ts";
-import { about, BYTES, choice, flag, integer, type Schema, text } from "./schema.ts";
-
-/** An offset in a response. */
-export const OFFSET: Schema = text(undefined, { pattern: `^[0-9]{${OFFSET_DIGITS}}$` });
+import { BYTES, OFFSET, about, choice, flag, integer, text, type Schema } from "../../protocol/schema.ts";
 
 /** Matches an offset in a request, or the `id` of an event. */
 export const POSITION = "([0-9]{1,20}|[0-9]{16}_[0-9]{16})(~[^~]*)?!?";

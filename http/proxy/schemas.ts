@@ -4,17 +4,8 @@
  * @module
  */
 
-import {
-  type Description,
-  type Feature,
-  header,
-  inPath,
-  inQuery,
-  type Parameter,
-  required,
-  type SentError,
-} from "../openapi/description.ts";
-import { anyJson, choice, integer, text } from "../openapi/schema.ts";
+import { type Description, type Feature, header, inPath, inQuery, type Parameter, required, type SentError } from "../openapi/description.ts";
+import { anyJson, choice, integer, text } from "../../protocol/schema.ts";
 import { ANY_DATA, INCARNATION, NO_STREAM } from "../openapi/terms.ts";
 import { HEAD_STREAM, READ_STREAM } from "../streams/schemas.ts";
 import { type RefusalCode, REFUSALS } from "./refusals.ts";

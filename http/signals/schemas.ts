@@ -1,5 +1,5 @@
 import { type Feature, inPath } from "../openapi/description.ts";
-import { anyJson, text } from "../openapi/schema.ts";
+import { anyJson, text } from "../../protocol/schema.ts";
 import { ANY_DATA, events, NO_STREAM } from "../openapi/terms.ts";
 import { CHANNEL_BYTES_MAX } from "./send.ts";
 

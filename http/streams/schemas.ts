@@ -5,56 +5,9 @@
  */
 
 import type { ErrorCode } from "../../protocol/mod.ts";
-import {
-  type Content,
-  type Description,
-  type Feature,
-  header,
-  inPath,
-  inQuery,
-  json,
-  type Outcome,
-  type Parameter,
-  required,
-} from "../openapi/description.ts";
-import {
-  about,
-  anyJson,
-  BYTES,
-  choice,
-  flag,
-  integer,
-  list,
-  named,
-  nullable,
-  object,
-  optional,
-  text,
-  time,
-} from "../openapi/schema.ts";
-import {
-  ANY_DATA,
-  CERTAIN_TAIL,
-  CURSOR,
-  EARLIEST_OFFSET,
-  ETAG,
-  events,
-  IF_INCARNATION,
-  IF_NONE_MATCH,
-  INCARNATION,
-  LAST_EVENT_ID,
-  LAST_EVENT_ID_IN_URL,
-  LIVE,
-  NO_STREAM,
-  OFFSET,
-  PAGE_LIMIT,
-  position,
-  SAFE,
-  TAIL,
-  TIMEOUT,
-  TRUNCATED_OFFSET,
-  UP_TO_DATE,
-} from "../openapi/terms.ts";
+import { type Content, type Description, type Feature, header, inPath, inQuery, json, type Outcome, type Parameter, required } from "../openapi/description.ts";
+import { BYTES, OFFSET, about, anyJson, choice, flag, integer, list, named, nullable, object, optional, text, time } from "../../protocol/schema.ts";
+import { ANY_DATA, CERTAIN_TAIL, CURSOR, EARLIEST_OFFSET, ETAG, events, IF_INCARNATION, IF_NONE_MATCH, INCARNATION, LAST_EVENT_ID, LAST_EVENT_ID_IN_URL, LIVE, NO_STREAM, PAGE_LIMIT, position, SAFE, TAIL, TIMEOUT, TRUNCATED_OFFSET, UP_TO_DATE } from "../openapi/terms.ts";
 
 const POLICY = [
   header(

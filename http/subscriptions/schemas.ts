@@ -5,36 +5,14 @@
  */
 
 import { STREAMS_PER_WAKE_MAX } from "../../node/subscriptions/subscriptions.ts";
-import type { DeadLetter, DeadLetterList, ErrorCode, EventsRetried } from "../../protocol/mod.ts";
-import { DELIVERY_KINDS, PATTERN_LENGTH_MAX } from "../../stream/mod.ts";
-import {
-  type Description,
-  type Feature,
-  header,
-  inPath,
-  inQuery,
-  json,
-  jsonBody,
-  required,
-  type SentError,
-} from "../openapi/description.ts";
+import { DEAD_LETTER_LIST, EVENTS_RETRIED, EVENT_ID, LOST } from "../../protocol/admin/schemas/subscriptions.ts";
+import { DELIVERY_KINDS } from "../../protocol/delivery_kinds.ts";
+import type { ErrorCode } from "../../protocol/mod.ts";
+import { PATTERN_LENGTH_MAX } from "../../stream/mod.ts";
+import { type Description, type Feature, header, inPath, inQuery, json, jsonBody, required, type SentError } from "../openapi/description.ts";
 import { sentError } from "../openapi/errors.ts";
-import {
-  about,
-  choice,
-  flag,
-  integer,
-  list,
-  named,
-  nullable,
-  number,
-  object,
-  optional,
-  type Schema,
-  text,
-  time,
-} from "../openapi/schema.ts";
-import { OFFSET, position } from "../openapi/terms.ts";
+import { OFFSET, about, choice, flag, integer, list, named, nullable, number, object, optional, text, time, type Schema } from "../../protocol/schema.ts";
+import { position } from "../openapi/terms.ts";
 import { PROTOCOL_CODES, TEXT_LENGTH_MAX } from "./requests.ts";
 import { CONCURRENCY_MAX } from "./settings.ts";
 
@@ -149,12 +127,6 @@ const SUMMARY = {
   description: nullable(DESCRIPTION),
 };
 
-/** What a subscription has lost, also in webhooks and the admin API. */
-export const LOST = {
-  messages_lost: optional(integer("Messages that a limit or an expiry has deleted unprocessed.")),
-  last_lost_at: optional(nullable(time("When the last one was lost."))),
-  last_lost_stream: optional(nullable(text("The path of its stream."))),
-};
 
 const SUBSCRIPTION = named(
   "Subscription",
@@ -247,52 +219,12 @@ const ACKNOWLEDGE: Omit<Description, "id"> = {
   errors: [...USUAL, ...errors("unauthorized", "subscription_fenced", "offset_beyond_tail")],
 };
 
-const PAGE = {
-  next_offset: text("Send it as `from` while there are `more`."),
-  more: flag("Whether the `dead_letter_stream` has more events."),
-};
 
-/** The id of an event. */
-export const EVENT_ID: Schema = text("The id of the event.");
 
-/** A page of dead letters, also in the admin API. */
-export const LETTERS: Schema = named(
-  "DeadLetterList",
-  object<DeadLetterList>({
-    letters: list(named(
-      "DeadLetter",
-      object<DeadLetter>({
-        id: EVENT_ID,
-        status: choice(
-          ["open", "resolved"],
-          "Resolved by a retry that succeeds, a discard, or the deletion of the event.",
-        ),
-        retryable: flag("Whether a replay would run it now."),
-        stream: text("The path of the event's stream."),
-        incarnation: text("The incarnation of that stream."),
-        offset: about(OFFSET, "Where the event begins."),
-        end_offset: about(OFFSET, "Where it ends."),
-        attempts: integer("How often it was tried before it was given up."),
-        error: text("Why it was given up."),
-      }),
-    )),
-    ...PAGE,
-  }),
-);
 
 /** Whether a retry includes resolved letters. */
 export const REPLAY: Schema = flag("Also runs the events of resolved letters.");
 
-/** The result of a retry or a discard, also in the admin API. */
-export const RETRIED: Schema = named(
-  "EventsRetried",
-  object<EventsRetried>({
-    events: integer("Events that workers get again, or that are discarded."),
-    gone: integer("Events that don't exist any more, or wait already."),
-    resolved: optional(integer("Letters that were resolved before. Absent during an upgrade.")),
-    ...PAGE,
-  }),
-);
 
 /** Where a retry begins. */
 export const RETRY_FROM: Schema = position(
@@ -407,14 +339,14 @@ export const SUBSCRIPTION_SCHEMAS: Feature = {
     "GET /__ds/subscriptions/{id}/failed": {
       id: "listDeadLetters",
       parameters: [ID, inQuery("from", RETRY_FROM)],
-      responses: { 200: json("A page of letters, oldest first.", LETTERS) },
+      responses: { 200: json("A page of letters, oldest first.", DEAD_LETTER_LIST) },
       errors: [...USUAL, ...OF_PAGES],
     },
     "POST /__ds/subscriptions/{id}/retry": {
       id: "retryEvents",
       parameters: [ID],
       body: jsonBody(object({ from: optional(RETRY_FROM), replay: optional(REPLAY) })),
-      responses: { 200: json("Workers get the events again.", RETRIED) },
+      responses: { 200: json("Workers get the events again.", EVENTS_RETRIED) },
       errors: [
         ...USUAL,
         ...OF_PAGES,
@@ -425,7 +357,7 @@ export const SUBSCRIPTION_SCHEMAS: Feature = {
       id: "discardDeadLetter",
       parameters: [ID],
       body: jsonBody(object({ id: EVENT_ID, from: optional(RETRY_FROM) })),
-      responses: { 200: json("The letter is resolved if it is in this page.", RETRIED) },
+      responses: { 200: json("The letter is resolved if it is in this page.", EVENTS_RETRIED) },
       errors: [
         ...USUAL,
         ...OF_PAGES,

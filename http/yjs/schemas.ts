@@ -7,15 +7,9 @@
 
 import { YJS_PATTERN } from "../../protocol/mod.ts";
 import { type Description, type Feature, header, inQuery } from "../openapi/description.ts";
-import { about, BYTES, text } from "../openapi/schema.ts";
+import { BYTES, about, text } from "../../protocol/schema.ts";
 import { CURSOR, POSITION, UP_TO_DATE } from "../openapi/terms.ts";
-import {
-  APPEND_TO_STREAM,
-  CREATE_STREAM,
-  DELETE_STREAM,
-  HEAD_STREAM,
-  READ_STREAM,
-} from "../streams/schemas.ts";
+import { APPEND_TO_STREAM, CREATE_STREAM, DELETE_STREAM, HEAD_STREAM, READ_STREAM } from "../streams/schemas.ts";
 import { documentCode } from "./errors.ts";
 
 const AWARENESS = inQuery(

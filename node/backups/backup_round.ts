@@ -1,5 +1,5 @@
 import { type Backoff, backoffMs, type Clock, pause, type Random } from "../../io/mod.ts";
-import type { BackupFile } from "../../protocol/admin/api.ts";
+import type { BackupFile } from "../../protocol/admin/schemas/backups.ts";
 import type { BackupGroup, BackupManifest } from "../../protocol/mod.ts";
 import type { BackupSetup, BackupStep, GroupAccess } from "../../shard/mod.ts";
 import {

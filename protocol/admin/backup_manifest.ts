@@ -6,8 +6,8 @@
  */
 
 import { isObject } from "../json.ts";
-import type { BackupFile, BackupGroup, BackupManifest, BackupSummary } from "./api.ts";
 import { isFolderName, isStoreKey } from "./keys.ts";
+import type { BackupFile, BackupGroup, BackupManifest, BackupSummary } from "./schemas/backups.ts";
 
 /** Version of the format. */
 const FORMAT = 1;

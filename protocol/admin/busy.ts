@@ -1,19 +1,4 @@
-/** The streams and senders that keep a node busiest, among the clients that are connected to it. */
-export interface BusyStreamList {
-  readonly streams: readonly BusyStreamStatus[];
-  /** Older releases don't tell. */
-  readonly senders?: readonly BusySender[];
-}
-
-/** How busy a stream is. Rates are those of the last 5 to 10 seconds, or since somebody last asked. */
-export interface BusyStreamStatus {
-  /** Bucket and name, such as `demo/events`. */
-  readonly stream: string;
-  readonly appends_per_second: number;
-  /** Older releases don't tell. */
-  readonly bytes_per_second?: number;
-  readonly live_readers: number;
-}
+import type { BusySender, BusyStreamList } from "./schemas/monitoring.ts";
 
 /** Why a sender is refused: one of its limits, or more than its share of an overloaded node. */
 export const LIMIT_NAMES = [
@@ -27,19 +12,6 @@ export const LIMIT_NAMES = [
 
 /** One of {@linkcode LIMIT_NAMES}. */
 export type LimitName = typeof LIMIT_NAMES[number];
-
-/** What a user, token or address uses. */
-export interface BusySender {
-  /** Such as `user alice (login)`, `token ingest` or `address 192.0.2.1`. */
-  readonly sender: string;
-  /** Its live reads. */
-  readonly connections: number;
-  readonly requests_per_second: number;
-  /** Bodies of requests and responses. */
-  readonly bytes_per_second: number;
-  /** Its refused requests, by the reason. They are forgotten 15 minutes after its last request. */
-  readonly refused: Readonly<Partial<Record<LimitName, number>>>;
-}
 
 /** Bytes that count as much as a request, for the order of lists. */
 const BYTES_PER_REQUEST = 4_096;

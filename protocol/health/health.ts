@@ -10,17 +10,9 @@
  */
 
 import type { FormationProblem, GroupMetrics, NodeMetrics } from "../admin/api.ts";
-import type { HealthCode, Severity } from "./codes.ts";
-import {
-  areInMemory,
-  ctlCommand,
-  isInMemory,
-  mountCommands,
-  recoverCommands,
-  replaceCommands,
-  restoreCommands,
-  startCommands,
-} from "./commands.ts";
+import type { Health } from "../admin/schemas/monitoring.ts";
+import type { HealthCode } from "./codes.ts";
+import { areInMemory, ctlCommand, isInMemory, mountCommands, recoverCommands, replaceCommands, restoreCommands, startCommands } from "./commands.ts";
 import { count, groupsOf, type GroupState, type VoterState } from "./groups.ts";
 import { areSpare, brokenLinks, haveQuorums, runningTwice, unstableLinks } from "./links.ts";
 import { lockoutOf, lockoutWords } from "./lockouts.ts";
@@ -31,24 +23,6 @@ import { disks, has, IF_REMOVED, inOrder, is, named, say, utc, writes } from "./
 
 /** What a cluster does for clients, and what can fail because of their programs. */
 export type Failing = "subscriptions" | "folds";
-
-/** Health of a cluster. */
-export interface Health {
-  readonly code: HealthCode;
-  readonly severity: Severity;
-  /** For people. Contains no addresses, paths or names of streams. */
-  readonly sentence: string;
-  /**
-   * What to run if the cluster was set up as in `docs/deploy.md`. Each command works by itself. Run
-   * the first one and check the health again. Only run the next one if the sentence is still the
-   * same.
-   */
-  readonly commands: readonly string[];
-  /** Ids of the nodes that the sentence is about. */
-  readonly nodes: readonly number[];
-  /** What fails although the cluster works. Left out if nothing does. */
-  readonly failing?: readonly Failing[];
-}
 
 /**
  * Why there are no metrics of a node: it doesn't respond, it refuses the token, its certificate

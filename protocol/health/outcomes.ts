@@ -4,7 +4,8 @@
  * @module
  */
 
-import type { Health, NodeState } from "./health.ts";
+import type { Health } from "../admin/schemas/monitoring.ts";
+import type { NodeState } from "./health.ts";
 import { named, say } from "./words.ts";
 
 /** For how many seconds nodes report their failed requests. */

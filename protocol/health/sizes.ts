@@ -5,9 +5,10 @@
  * @module
  */
 
+import type { Health } from "../admin/schemas/monitoring.ts";
 import { ctlCommand, startCommands } from "./commands.ts";
 import type { GroupState } from "./groups.ts";
-import type { ClusterState, Health } from "./health.ts";
+import type { ClusterState } from "./health.ts";
 import { has, inOrder, named, say, some } from "./words.ts";
 
 /** With this many voters, a group survives the loss of one. */

@@ -4,8 +4,8 @@
  * @module
  */
 
+import type { Health } from "../admin/schemas/monitoring.ts";
 import { HEALTH_CODES, type HealthCode } from "./codes.ts";
-import type { Health } from "./health.ts";
 
 /** A report with the severity of its code. */
 export function say(

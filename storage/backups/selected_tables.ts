@@ -1,4 +1,4 @@
-import type { BackupFile, BackupGroup } from "../../protocol/admin/api.ts";
+import type { BackupFile, BackupGroup } from "../../protocol/admin/schemas/backups.ts";
 import type { ParkedTable } from "../../stream/mod.ts";
 import type { ColdStore } from "../cold/store.ts";
 import { fileOf, newBlockCache, Table } from "../tables/mod.ts";

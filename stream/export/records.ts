@@ -14,8 +14,8 @@
  * @module
  */
 
+import { DELIVERY_KINDS } from "../../protocol/delivery_kinds.ts";
 import type { BucketPolicy, FoldSettings, Loss, ParallelSettings, ProducerStamp, Retention } from "../commands.ts";
-import { DELIVERY_KINDS } from "../subscriptions/deliveries.ts";
 import { bytes, damaged, flag, group, Layout, list, number, oneOf, optional, or, type Rows, rows, since, text, type Type, type Types, type TypesOf, type Values, values, type ValuesOf } from "./layout.ts";
 
 /** A request of a producer. */

@@ -4,6 +4,7 @@
  * @module
  */
 
+import { DELIVERY_KINDS } from "../../protocol/delivery_kinds.ts";
 import { command } from "../codec/command_kind.ts";
 import {
   flag,
@@ -17,7 +18,6 @@ import {
   text,
   uint,
 } from "../codec/fields.ts";
-import { DELIVERY_KINDS } from "./deliveries.ts";
 
 /** `bucket/id`. The bucket is empty for a subscription of all buckets. */
 const subscription = key;

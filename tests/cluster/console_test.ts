@@ -3,12 +3,8 @@
 import assert from "node:assert/strict";
 import { fileURLToPath } from "node:url";
 import { isDeepStrictEqual } from "node:util";
-import {
-  ADMIN_PATHS,
-  type GroupMetrics,
-  type NodeList,
-  type NodeMetrics,
-} from "../../protocol/admin/api.ts";
+import { ADMIN_PATHS, type GroupMetrics, type NodeMetrics } from "../../protocol/admin/api.ts";
+import type { NodeList } from "../../protocol/admin/schemas/nodes.ts";
 import { send as sendOnce } from "../http/client.ts";
 import { assertError, assertStatus, eventually } from "../http/expect.ts";
 import { Cluster } from "./cluster.ts";

@@ -5,7 +5,8 @@
  */
 
 import assert from "node:assert/strict";
-import { ADMIN_PATHS, type SubscriptionList } from "../../protocol/admin/api.ts";
+import { ADMIN_PATHS } from "../../protocol/admin/api.ts";
+import type { SubscriptionList } from "../../protocol/admin/schemas/subscriptions.ts";
 import { random, SEED } from "../crash/random.ts";
 import { eventually, pause } from "../http/expect.ts";
 import { longTest } from "../long.ts";

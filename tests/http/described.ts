@@ -16,7 +16,7 @@ import {
   type OperationObject,
   type ResponseObject,
 } from "../../http/openapi/document.ts";
-import { type Schema, SCHEMAS } from "../../http/openapi/schema.ts";
+import { type Schema, SCHEMAS } from "../../protocol/schema.ts";
 import { routeOf } from "../../http/routes.ts";
 
 /** A response. Without `text`, its body isn't checked. */

@@ -1,7 +1,8 @@
 /** How workers notice that their subscription doesn't work any more. */
 
 import assert from "node:assert/strict";
-import { ADMIN_PATHS, type SubscriptionStatus } from "../../protocol/admin/api.ts";
+import { ADMIN_PATHS } from "../../protocol/admin/api.ts";
+import type { SubscriptionStatus } from "../../protocol/admin/schemas/subscriptions.ts";
 import { fresh, serve } from "./client.ts";
 import { assertStatus, eventually } from "./expect.ts";
 

@@ -1,13 +1,9 @@
 /** Commands of operators for three real nodes, while clients write. */
 
 import assert from "node:assert/strict";
-import {
-  ADMIN_PATHS,
-  type LeaderTransferred,
-  type LogPurged,
-  type Maintenance,
-  type RaftSnapshotTaken,
-} from "../../protocol/admin/api.ts";
+import { ADMIN_PATHS } from "../../protocol/admin/api.ts";
+import type { Maintenance } from "../../protocol/admin/schemas/nodes.ts";
+import type { LeaderTransferred, LogPurged, RaftSnapshotTaken } from "../../protocol/admin/schemas/raft.ts";
 import { eventually, pause } from "../http/expect.ts";
 import type { Cluster } from "../cluster/cluster.ts";
 import { clusterTest } from "../cluster/cluster_case.ts";

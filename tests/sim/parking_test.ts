@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { BackupGroupReader } from "../../ctl/copy/backup_group.ts";
 import type { Place } from "../../ctl/copy/place.ts";
-import type { BackupManifest } from "../../protocol/admin/api.ts";
+import type { BackupManifest } from "../../protocol/admin/schemas/backups.ts";
 import { mergeRows } from "../../stream/mod.ts";
 import type { ConfigInput } from "../../node/mod.ts";
 import { bodyOf, textOf } from "../fixtures/commands.ts";

@@ -4,29 +4,9 @@
  * @module
  */
 
-import type {
-  BackupFile,
-  BackupGroup,
-  BackupHeld,
-  BackupManifest,
-  BackupObjects,
-  BackupSummary,
-  ColdFlushed,
-  Operation,
-} from "../../../protocol/admin/api.ts";
+import { BACKUP_DELETED, BACKUP_HELD, BACKUP_LIST, BACKUP_OBJECTS, COLD_FLUSHED, LIFE_FORGOTTEN, OPERATION_STATUS } from "../../../protocol/admin/schemas/backups.ts";
 import { type Feature, header, inPath, inQuery, json } from "../../openapi/description.ts";
-import {
-  BYTES,
-  choice,
-  flag,
-  integer,
-  list,
-  named,
-  object,
-  optional,
-  text,
-  time,
-} from "../../openapi/schema.ts";
+import { BYTES, choice, flag, integer, object, text } from "../../../protocol/schema.ts";
 
 const HEX = { pattern: "^[0-9a-f]{1,64}$" };
 const BACKUP = inPath("backup", text("The id of a backup.", { pattern: "^[0-9a-z-]{1,64}$" }));
@@ -37,69 +17,10 @@ const READER = inPath(
     { pattern: "^(restore)?[0-9a-f]{1,32}$" },
   ),
 );
-const KEPT = flag("Whether it stays until an operator deletes it.");
 
-const FILE = named(
-  "BackupFile",
-  object<BackupFile>({
-    key: text("Its key in the store, or its path in a folder."),
-    size: integer("In bytes."),
-    sha256: text("Its checksum, in hex."),
-  }),
-);
 
-const MANIFEST = named(
-  "BackupManifest",
-  object<BackupManifest>({
-    format: integer("The version of this format."),
-    cluster_id: text("The name of the cluster."),
-    formation: text("The folder of the cluster's objects in the store."),
-    older_formations: list(text(), "The folders of clusters that it was recovered from."),
-    group_count: integer("How many groups it has."),
-    version: text("The release that made the backup."),
-    began_at: time(),
-    ended_at: time(),
-    kept: KEPT,
-    temporary: optional(flag("Set if it was only made to be copied.")),
-    retention_ms: optional(integer("The `--backup-retention` that it was made with.")),
-    groups: list(object<BackupGroup>({
-      group: integer(),
-      at: time("The backup has no later changes of this group."),
-      index: integer("The last log entry in its state."),
-      stamp_ms: optional(integer("The time of that entry, on the clock of the group.")),
-      streams: integer(),
-      files: list(FILE, "Its state, then its tables of parked streams."),
-      saved_by: optional(integer("The node whose tables these are.")),
-      node_id: optional(integer("The node that has the files, if nodes don't share a store.")),
-    })),
-    objects: optional(list(FILE, "All objects, if the backup is in a folder of its own.")),
-  }),
-);
 
-const OPERATION = named(
-  "Operation",
-  object<Operation>({
-    id: text("Ask the same node for it until it has ended."),
-    state: choice(["running", "done", "failed"]),
-    done: integer("Its progress, in groups or bytes."),
-    total: integer("Its size, in the same unit."),
-    error: optional(text("Why it has failed.")),
-    backup: optional(object({ id: text(), manifest: MANIFEST }, "The backup, once it exists.")),
-    problems: optional(list(text(), "What is wrong with the files of a backup.")),
-  }),
-);
 
-const SUMMARY = named(
-  "Backup",
-  object<BackupSummary>({
-    id: text("Its id."),
-    formation: text("The folder of the cluster's objects in the store."),
-    at: time("The time of its oldest part."),
-    kept: KEPT,
-    streams: integer("How many streams it has."),
-    bytes: integer("Its size without the objects, which it shares with the cluster."),
-  }),
-);
 
 /** Backups and cold storage. */
 export const BACKUP_SCHEMAS: Feature = {
@@ -107,7 +28,7 @@ export const BACKUP_SCHEMAS: Feature = {
   routes: {
     "GET /__ursula/backups": {
       id: "listBackups",
-      responses: { 200: json("The backups, newest first.", object({ backups: list(SUMMARY) })) },
+      responses: { 200: json("The backups, newest first.", BACKUP_LIST) },
     },
     "POST /__ursula/backups": {
       id: "beginBackup",
@@ -126,18 +47,18 @@ export const BACKUP_SCHEMAS: Feature = {
           ),
         ),
       ],
-      responses: { 202: json("The backup has begun.", OPERATION) },
+      responses: { 202: json("The backup has begun.", OPERATION_STATUS) },
     },
     "DELETE /__ursula/backups/{backup}": {
       id: "deleteBackup",
       errors: ["backup_held"],
       parameters: [BACKUP],
-      responses: { 200: json("The backup is deleted.", object({ id: text("Its id.") })) },
+      responses: { 200: json("The backup is deleted.", BACKUP_DELETED) },
     },
     "POST /__ursula/backups/{backup}/verify": {
       id: "verifyBackup",
       parameters: [BACKUP],
-      responses: { 202: json("The check has begun.", OPERATION) },
+      responses: { 202: json("The check has begun.", OPERATION_STATUS) },
     },
     "POST /__ursula/backups/{backup}/holds/{reader}": {
       id: "holdBackup",
@@ -146,7 +67,7 @@ export const BACKUP_SCHEMAS: Feature = {
       responses: {
         200: json(
           "The backup stays.",
-          object<BackupHeld>({ id: text("Its id."), manifest: MANIFEST }),
+          BACKUP_HELD,
         ),
       },
     },
@@ -161,7 +82,7 @@ export const BACKUP_SCHEMAS: Feature = {
       id: "getOperation",
       details: "A node forgets an operation an hour after its end, and when it restarts.",
       parameters: [inPath("operation", text("The `id` of an operation.", HEX))],
-      responses: { 200: json("The operation.", OPERATION) },
+      responses: { 200: json("The operation.", OPERATION_STATUS) },
     },
     "GET /__ursula/files/{key}": {
       id: "getBackupFile",
@@ -179,9 +100,7 @@ export const BACKUP_SCHEMAS: Feature = {
           meaning: "The file, or the list of objects.",
           content: {
             "application/octet-stream": BYTES,
-            "application/json": object<BackupObjects>({
-              objects: list(object({ key: text(), size: integer() })),
-            }),
+            "application/json": BACKUP_OBJECTS,
           },
         },
         206: {
@@ -201,10 +120,7 @@ export const BACKUP_SCHEMAS: Feature = {
       responses: {
         200: json(
           "All that could be moved is in cold storage.",
-          object<ColdFlushed>({
-            group: integer("The group of the stream."),
-            flushed_bytes: integer("How much this request has moved."),
-          }),
+          COLD_FLUSHED,
         ),
       },
       errors: ["stream_not_found", "stream_gone", "not_leader", "no_cold_store"],
@@ -213,7 +129,7 @@ export const BACKUP_SCHEMAS: Feature = {
       id: "forgetCopy",
       parameters: [inPath("life", text("The id of the copy, from the warning about it.", HEX))],
       responses: {
-        200: json("The store keeps nothing for it any more.", object({ life: text("Its id.") })),
+        200: json("The store keeps nothing for it any more.", LIFE_FORGOTTEN),
       },
       errors: ["no_cold_store"],
     },

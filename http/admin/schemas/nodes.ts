@@ -4,35 +4,10 @@
  * @module
  */
 
-import type {
-  Maintenance,
-  NodeList,
-  PlacedNodeReport,
-  PlacementMove,
-  PlacementReport,
-  UpgradeFinished,
-} from "../../../protocol/admin/api.ts";
-import type { PeerCheck, SecretComparison } from "../../../protocol/admin/peer_checks.ts";
-import {
-  type Description,
-  type Feature,
-  inPath,
-  inQuery,
-  json,
-  type Parameter,
-  required,
-} from "../../openapi/description.ts";
-import {
-  choice,
-  flag,
-  integer,
-  list,
-  named,
-  nullable,
-  object,
-  optional,
-  text,
-} from "../../openapi/schema.ts";
+import { MAINTENANCE, NODE_LIST, PLACEMENT_REPORT, UPGRADE_FINISHED } from "../../../protocol/admin/schemas/nodes.ts";
+import { SECRET_CHECK, TLS_CHECK } from "../../../protocol/admin/schemas/peer_checks.ts";
+import { type Description, type Feature, inPath, inQuery, json, type Parameter, required } from "../../openapi/description.ts";
+import { integer } from "../../../protocol/schema.ts";
 
 /** `{node}` in a path. */
 export const NODE: Parameter = inPath(
@@ -40,62 +15,19 @@ export const NODE: Parameter = inPath(
   integer("The id of a node.", { minimum: 1, maximum: 0xffff_ffff, examples: [1] }),
 );
 
-const PLACEMENT = named(
-  "Placement",
-  object<PlacementReport>({
-    replicas: nullable(integer("The voters of each group; `null` if all nodes have all groups.")),
-    replace_after_ms: nullable(integer("When the groups of a lost node get new replicas.")),
-    nodes: list(
-      object<PlacedNodeReport>({
-        node_id: integer(),
-        url: text("Its address for clients."),
-        zone: text("Its `--zone`."),
-        role: choice(["full", "reader"]),
-        state: choice(
-          ["active", "absent", "lost", "leaving", "removable"],
-          "`absent`: no node reaches it. `lost`: others have got its groups. `leaving`: its " +
-            "groups are moving. `removable`: it has none left, so its machine can go.",
-        ),
-        groups: integer("Groups that it has."),
-        groups_planned: integer("Groups that it should have."),
-        leads: integer("Groups that it leads."),
-      }),
-      "Empty if all nodes have all groups.",
-    ),
-    moving: integer("Groups that are on their way to other nodes."),
-    moves: optional(list(
-      object<PlacementMove>({ reason: text("For people."), groups: integer() }),
-      "What these groups are doing.",
-    )),
-    groups_short: integer("Groups with fewer voters than `replicas`."),
-    groups_in_one_zone: integer(
-      "Groups with several voters in one zone, although there are others.",
-    ),
-    nodes_max: integer("How many nodes can have replicas."),
-  }),
-);
 
 const PLACED: Omit<Description, "id"> = {
-  responses: { 200: json("Where the groups are.", PLACEMENT) },
+  responses: { 200: json("Where the groups are.", PLACEMENT_REPORT) },
   errors: ["no_cluster", "invalid_node", "too_few_nodes", "node_outdated", "membership_busy"],
 };
 
 const DRAINED = {
   200: json(
     "How far the node is.",
-    named(
-      "Maintenance",
-      object<Maintenance>({
-        node_id: integer(),
-        draining: flag("Whether it gives its groups to other leaders."),
-        leaderships: integer("Groups that it still leads."),
-      }),
-    ),
+    MAINTENANCE,
   ),
 };
 
-const CHECK = { node_id: integer(), problem: nullable(text("Why the check has failed.")) };
-const MATCHES = ["secret", "other_secret", "none"];
 
 /** The nodes of a cluster. */
 export const NODE_SCHEMAS: Feature = {
@@ -106,17 +38,7 @@ export const NODE_SCHEMAS: Feature = {
       responses: {
         200: json(
           "The nodes.",
-          named(
-            "NodeList",
-            object<NodeList>({
-              node_id: integer("The node that responds."),
-              nodes: list(object<NodeList["nodes"][number]>({
-                node_id: integer(),
-                reachable: flag("Whether the responding node has a connection to it."),
-                problem: nullable(text("Why it has none, if that is known.")),
-              })),
-            }),
-          ),
+          NODE_LIST,
         ),
       },
     },
@@ -141,10 +63,7 @@ export const NODE_SCHEMAS: Feature = {
       responses: {
         200: json(
           "All groups use the newest formats.",
-          object<UpgradeFinished>({
-            command_version: integer("The newest version of log entries."),
-            groups: integer("Groups that used an older one before."),
-          }),
+          UPGRADE_FINISHED,
         ),
       },
       errors: ["node_absent", "node_outdated", "node_unreachable"],
@@ -154,15 +73,7 @@ export const NODE_SCHEMAS: Feature = {
       responses: {
         200: json(
           "The result for each other node.",
-          object({
-            nodes: list(object<SecretComparison>({
-              ...CHECK,
-              secret: nullable(choice(MATCHES, "What this node's secret is to the other node.")),
-              other_secret: nullable(
-                choice(MATCHES, "What its next or previous secret is to the other node."),
-              ),
-            })),
-          }),
+          SECRET_CHECK,
         ),
       },
     },
@@ -171,7 +82,7 @@ export const NODE_SCHEMAS: Feature = {
       responses: {
         200: json(
           "The result for each other node.",
-          object({ nodes: list(object<PeerCheck>(CHECK)) }),
+          TLS_CHECK,
         ),
       },
     },

@@ -4,25 +4,12 @@
  * @module
  */
 
-import type {
-  GroupMembers,
-  LeaderTransferred,
-  LogPurged,
-  RaftSnapshotTaken,
-} from "../../../protocol/admin/api.ts";
-import {
-  type Description,
-  type Feature,
-  inPath,
-  inQuery,
-  json,
-  required,
-} from "../../openapi/description.ts";
-import { integer, list, named, object, text } from "../../openapi/schema.ts";
+import { GROUP_MEMBERS, LEADER_TRANSFERRED, LOG_PURGED, RAFT_SNAPSHOT_TAKEN } from "../../../protocol/admin/schemas/raft.ts";
+import { type Description, type Feature, inPath, inQuery, json, required } from "../../openapi/description.ts";
+import { integer, text } from "../../../protocol/schema.ts";
 import { NODE } from "./nodes.ts";
 
 const GROUP = inPath("group", integer("The number of a group, from 0.", { examples: [0] }));
-const group = integer("The number of the group.");
 const TO_LEADER = "Send it to the leader of the group. Other nodes respond with `not_leader`.";
 
 const CHANGE: Omit<Description, "id"> = {
@@ -32,14 +19,7 @@ const CHANGE: Omit<Description, "id"> = {
   responses: {
     200: json(
       "The members after the change.",
-      named(
-        "GroupMembers",
-        object<GroupMembers>({
-          group,
-          voters: list(integer(), "The nodes that vote."),
-          learners: list(integer(), "The nodes that have a replica, but don't vote."),
-        }),
-      ),
+      GROUP_MEMBERS,
     ),
   },
   errors: [
@@ -59,7 +39,7 @@ export const RAFT_SCHEMAS: Feature = {
       responses: {
         200: json(
           "This node has written the snapshot.",
-          object<RaftSnapshotTaken>({ group, index: integer("The last log entry in it.") }),
+          RAFT_SNAPSHOT_TAKEN,
         ),
       },
       errors: ["invalid_group", "not_leader"],
@@ -70,7 +50,7 @@ export const RAFT_SCHEMAS: Feature = {
       responses: {
         200: json(
           "This node has removed the entries.",
-          object<LogPurged>({ group, first_index: integer("The first entry that is left.") }),
+          LOG_PURGED,
         ),
       },
       errors: ["invalid_group", "not_leader"],
@@ -82,7 +62,7 @@ export const RAFT_SCHEMAS: Feature = {
       responses: {
         200: json(
           "The node leads the group.",
-          object<LeaderTransferred>({ group, leader_id: integer("The new leader.") }),
+          LEADER_TRANSFERRED,
         ),
       },
       errors: [

@@ -5,26 +5,10 @@
  * @module
  */
 
-import type {
-  CapturedPath,
-  CopiedSubscriptions,
-  CopyChanges,
-  CopyHolds,
-  Transfer,
-} from "../../../protocol/mod.ts";
+import { TRANSFER } from "../../../protocol/admin/schemas/backups.ts";
+import type { CapturedPath, CopiedSubscriptions, CopyChanges, CopyHolds } from "../../../protocol/mod.ts";
 import { type Feature, header, inQuery, json } from "../../openapi/description.ts";
-import {
-  anyJson,
-  choice,
-  flag,
-  integer,
-  list,
-  named,
-  object,
-  optional,
-  type Schema,
-  text,
-} from "../../openapi/schema.ts";
+import { anyJson, flag, integer, list, named, object, objectFor, optional, text } from "../../../protocol/schema.ts";
 import { ANY_DATA, CERTAIN_TAIL, IF_INCARNATION, NO_STREAM } from "../../openapi/terms.ts";
 
 /** Selects the draft of a stream. */
@@ -33,21 +17,6 @@ export const DRAFT: ReturnType<typeof header> = header(
   flag("The request is for the hidden draft in which `ursulactl` builds a copy."),
 );
 
-/** A record of a restore or a copy. */
-export const TRANSFER: Schema = named(
-  "Transfer",
-  object<Transfer>({
-    kind: choice(["restore", "copy"], "The command."),
-    to: text("The prefix in this cluster."),
-    from: text("The prefix in the source."),
-    source: text("The name of the backup, or the id of the source's cluster."),
-    updated_ms: optional(integer("When it was stored, in Unix time.")),
-    run: optional(text("Marks the streams that a restore has published.")),
-    before: optional(text("The `--before` of a restore.")),
-    synced_ms: optional(integer("The copy has had all streams that its source had at this time.")),
-    following: optional(flag("`--follow` hasn't ended with a switch.")),
-  }),
-);
 
 const CLUSTER = text("Differs between clusters, also after a recovery.");
 const PREFIX = inQuery(
@@ -59,7 +28,7 @@ const DONE = { 204: { meaning: "It is done." } };
 const FOR_PREFIX = { parameters: [PREFIX], errors: ["upgrade_unfinished"] } as const;
 const HOLDS = named(
   "CopyHolds",
-  object<CopyHolds>({
+  objectFor<CopyHolds>({
     subscriptions: integer("Copied subscriptions."),
     streams: integer("Streams with open jobs or dead letters, once for each subscription."),
     messages: integer("Scheduled messages."),
@@ -90,7 +59,7 @@ export const STATE_SCHEMAS: Feature["routes"] = {
     responses: {
       200: json(
         "What is at the path, as of one log entry.",
-        object<CapturedPath>({
+        objectFor<CapturedPath>({
           cluster: CLUSTER,
           group: integer("The Raft group of the stream."),
           stream: anyJson("The stream with its lineage and its state, or null."),
@@ -125,7 +94,7 @@ export const STATE_SCHEMAS: Feature["routes"] = {
     responses: {
       200: json(
         "What has changed.",
-        object<CopyChanges>({
+        objectFor<CopyChanges>({
           cluster: CLUSTER,
           cursor: text("For the next request."),
           times: list(integer(), "The time of each group."),
@@ -144,7 +113,7 @@ export const STATE_SCHEMAS: Feature["routes"] = {
     responses: {
       200: json(
         "Those that the token covers.",
-        object<CopiedSubscriptions>({
+        objectFor<CopiedSubscriptions>({
           cluster: CLUSTER,
           with_cursors: flag("The token also gets their cursors."),
           subscriptions: list(anyJson(), "Their settings and streams."),

@@ -1,0 +1,97 @@
+/** Schemas and types for health, load and tokens. @module */
+
+import { HEALTH_CODES, type HealthCode } from "../../health/codes.ts";
+import { added, choice, integer, list, map, named, nullable, number, object, optional, text, type Infer } from "../../schema.ts";
+
+/** What a node has done since the last sample. */
+export type NodeSample = Infer<typeof NODE_SAMPLE>;
+export const NODE_SAMPLE = named(
+  "Sample",
+  object({
+    at_ms: number("When it was taken, in Unix time."),
+    appends: integer("Successful appends since the previous sample. A batch counts once."),
+    /** Older releases count errors in `appends` and `reads`. */
+    append_errors: added(integer("Appends that failed.")),
+    reads: integer("Successful reads."),
+    read_errors: added(integer("Reads that failed.")),
+    append_ms_p50: nullable(number("The median duration of appends.")),
+    append_ms_p99: nullable(number("The 99th percentile of their durations.")),
+    live_readers: integer("Open live reads."),
+    memory_bytes: integer("The memory of the process."),
+    cpu: number("CPU cores in use."),
+  }),
+);
+
+/** What a node has done lately. Lost when the node restarts. */
+export type NodeSamples = Infer<typeof NODE_SAMPLES>;
+export const NODE_SAMPLES = object({
+            every_ms: integer("The time between two samples."),
+            samples: list(NODE_SAMPLE),
+          });
+
+/** How busy a stream is. Rates are those of the last 5 to 10 seconds, or since somebody last asked. */
+export type BusyStreamStatus = Infer<typeof BUSY_STREAM_STATUS>;
+export const BUSY_STREAM_STATUS = object({
+      stream: text("Its bucket and name."),
+      appends_per_second: number(),
+      bytes_per_second: added(number()),
+      live_readers: integer(),
+    });
+
+/** What a user, token or address uses. */
+export type BusySender = Infer<typeof BUSY_SENDER>;
+export const BUSY_SENDER = object({
+      sender: text("A user, token or address."),
+      connections: integer("Its live reads."),
+      requests_per_second: number(),
+      bytes_per_second: number(),
+      refused: map(integer(), "Its refused requests, by the name of the limit."),
+    });
+
+/** The streams and senders that keep a node busiest, among the clients that are connected to it. */
+export type BusyStreamList = Infer<typeof BUSY_STREAM_LIST>;
+export const BUSY_STREAM_LIST = named(
+  "BusyStreams",
+  object({
+    streams: list(BUSY_STREAM_STATUS),
+    senders: added(list(BUSY_SENDER)),
+  }),
+);
+
+/** A token or an issuer of tokens. Days look like `2030-01-31` and are in UTC. */
+export type TokenStatus = Infer<typeof TOKEN_STATUS>;
+export const TOKEN_STATUS = named(
+  "TokenStatus",
+  object({
+    name: text("Its name in the auth file."),
+    id: text("The first digits of the token's hash, or the `iss` of an issuer."),
+    type: choice(["token", "issuer"]),
+    since: text("The day on which the node first had it.", { format: "date" }),
+    last_used: nullable(text("The day on which a client last used it here.", { format: "date" })),
+  }),
+);
+
+/** Access tokens in the auth file of a node. */
+export type TokenList = Infer<typeof TOKEN_LIST>;
+export const TOKEN_LIST = object({ tokens: list(TOKEN_STATUS) });
+
+/** Health of a cluster. */
+export type Health = Infer<typeof HEALTH>;
+export const HEALTH = named(
+  "Health",
+  object({
+    code: choice(Object.keys(HEALTH_CODES) as HealthCode[], "The situation, for programs."),
+    severity: choice(
+      [...new Set(Object.values(HEALTH_CODES).map(({ severity }) => severity))],
+      "How urgent it is.",
+    ),
+    /** Contains no addresses, paths or stream names, because clients can read it. */
+    sentence: text("The situation, for people."),
+    /** Each works by itself. The next one is only needed if the sentence stays the same. */
+    commands: list(text(), "What to run, one after the other. Empty at the address for clients."),
+    nodes: list(integer(), "The nodes that the sentence is about."),
+    failing: optional(
+      list(choice(["subscriptions", "folds"]), "What fails although the cluster works."),
+    ),
+  }),
+);

@@ -1,0 +1,37 @@
+/** Schemas and types for checks of secrets and certificates between nodes. @module */
+
+import { choice, integer, list, nullable, number, object, text, type Infer } from "../../schema.ts";
+
+/** `problem` continues a sentence that begins with the node. */
+const CHECK = { node_id: integer(), problem: nullable(text("Why the check has failed.")) };
+
+/**
+ * What a secret of one node is to another one: the `secret` that it uses, the `other_secret` that it
+ * also accepts (the next or the previous one), or `none` of them.
+ */
+export type SecretMatch = typeof MATCHES[number];
+const MATCHES = ["secret", "other_secret", "none"] as const;
+
+/** The result for one other node. */
+export type PeerCheck = Infer<typeof PEER_CHECK>;
+export const PEER_CHECK = object(CHECK);
+
+/** How the secrets of the responding node compare with those of one other node. */
+export type SecretComparison = Infer<typeof SECRET_COMPARISON>;
+export const SECRET_COMPARISON = object({
+              ...CHECK,
+              secret: nullable(choice(MATCHES, "What this node's secret is to the other node.")),
+              other_secret: nullable(
+                choice(MATCHES, "What its next or previous secret is to the other node."),
+              ),
+            });
+
+/** How the secrets of a node compare with those of all others. */
+export type SecretCheck = Infer<typeof SECRET_CHECK>;
+export const SECRET_CHECK = object({
+            nodes: list(SECRET_COMPARISON),
+          });
+
+/** Whether a node can open a new connection with TLS to each other node. */
+export type TlsCheck = Infer<typeof TLS_CHECK>;
+export const TLS_CHECK = object({ nodes: list(PEER_CHECK) });

@@ -1,0 +1,116 @@
+/** Schemas and types for subscriptions and dead letters. @module */
+
+import { DELIVERY_KINDS } from "../../delivery_kinds.ts";
+import { about, added, choice, flag, integer, list, named, nullable, number, object, optional, text, time, OFFSET, type Infer, type ObjectOf } from "../../schema.ts";
+
+const PAGE = {
+  next_offset: text("Send it as `from` while there are `more`."),
+  more: flag("Whether the `dead_letter_stream` has more events."),
+};
+/** The id of an event. */
+export const EVENT_ID = text("The id of the event.");
+/** What a subscription has lost, also in webhooks and the admin API. */
+export const LOST = {
+  messages_lost: optional(integer("Messages that a limit or an expiry has deleted unprocessed.")),
+  last_lost_at: optional(nullable(time("When the last one was lost."))),
+  last_lost_stream: optional(nullable(text("The path of its stream."))),
+};
+
+/** What limits and expiries have deleted before the workers of a subscription had processed it. */
+export type LostMessages = Required<ObjectOf<typeof LOST>>;
+
+/** An event that was given up. */
+export type DeadLetter = Infer<typeof DEAD_LETTER>;
+export const DEAD_LETTER = named(
+      "DeadLetter",
+      object({
+        id: EVENT_ID,
+        status: choice(
+          ["open", "resolved"],
+          "Resolved by a retry that succeeds, a discard, or the deletion of the event.",
+        ),
+        retryable: flag("Whether a replay would run it now."),
+        stream: text("The path of the event's stream."),
+        incarnation: text("The incarnation of that stream."),
+        offset: about(OFFSET, "Where the event begins."),
+        end_offset: about(OFFSET, "Where it ends."),
+        attempts: integer("How often it was tried before it was given up."),
+        error: text("Why it was given up."),
+      }),
+    );
+
+/** The letters of a subscription in one page of its dead-letter stream. */
+export type DeadLetterList = Infer<typeof DEAD_LETTER_LIST>;
+export const DEAD_LETTER_LIST = named(
+  "DeadLetterList",
+  object({
+    letters: list(DEAD_LETTER),
+    ...PAGE,
+  }),
+);
+
+/** So many `events` are retried or discarded. Those that are `gone` are deleted, or wait already. */
+export type EventsRetried = Infer<typeof EVENTS_RETRIED>;
+export const EVENTS_RETRIED = named(
+  "EventsRetried",
+  object({
+    events: integer("Events that workers get again, or that are discarded."),
+    gone: integer("Events that don't exist any more, or wait already."),
+    resolved: optional(integer("Letters that were resolved before. Absent during an upgrade.")),
+    ...PAGE,
+  }),
+);
+
+const HELD_STREAMS = optional(integer("Streams with jobs that a restore or a copy has held."));
+const HELD = optional(integer("Messages for later that are held, if there are any."));
+
+/** A subscription, and what its workers do. Older releases leave out its losses. */
+export type SubscriptionStatus = Infer<typeof SUBSCRIPTION_STATUS>;
+export const SUBSCRIPTION_STATUS = named(
+  "SubscriptionStatus",
+  object({
+    bucket: nullable(text("Its bucket; `null` if it can have streams of all buckets.")),
+    id: text("Its name."),
+    type: choice(DELIVERY_KINDS),
+    state: choice(
+      ["idle", "waking", "working", "failing", "paused"],
+      "`paused` means that its webhooks wait until an operator resumes them.",
+    ),
+    streams_pending: integer("Streams with new events."),
+    messages_waiting: optional(integer("Messages that no worker has begun.")),
+    messages_running: optional(integer("Messages that workers have now.")),
+    oldest_event_ms: number("How long the oldest event has been waiting."),
+    holder: nullable(text("The worker that has the lease.")),
+    lease_until: nullable(time("When the lease ends, unless the worker extends it.")),
+    next_attempt_at: nullable(time("When a wake that has failed is repeated.")),
+    last_error: nullable(text("Why the last wake or event has failed.")),
+    failing_since: added(nullable(time("Since when wakes or events have been failing."))),
+    url: added(nullable(text("Where webhooks go."))),
+    creator: added(nullable(text("The name of the token that created it."))),
+    concurrency: optional(integer("How many workers it can have.")),
+    workers: optional(integer("How many of them have a stream.")),
+    ...LOST,
+    streams_failing: optional(integer("Streams whose next event fails.")),
+    given_up: optional(integer("Events that were given up.")),
+  }),
+);
+
+/** All subscriptions of the cluster. */
+export type SubscriptionList = Infer<typeof SUBSCRIPTION_LIST>;
+export const SUBSCRIPTION_LIST = object({ subscriptions: list(SUBSCRIPTION_STATUS), held_messages: HELD, held_streams: HELD_STREAMS });
+
+/** Webhooks are being sent again. */
+export type WebhooksResumed = Infer<typeof WEBHOOKS_RESUMED>;
+export const WEBHOOKS_RESUMED = object({
+            subscriptions: integer("Subscriptions that waited for this."),
+            held_streams: HELD_STREAMS,
+            held_messages: optional(
+              integer("Messages for later that were held, if there were any."),
+            ),
+            recovered: flag("Whether they waited because of a recovery from a backup."),
+            beside: nullable(text("The id of a copy of the cluster that they waited for.")),
+          });
+
+/** The node signs webhooks with a new key. */
+export type WebhookKeyRotated = Infer<typeof WEBHOOK_KEY_ROTATED>;
+export const WEBHOOK_KEY_ROTATED = object({ kid: text("The id of the new key.") });
