@@ -1,5 +1,5 @@
 /**
- * A row of the table of routes: what a request does, and the facts from which `guards.ts` checks it.
+ * A row of the table of routes: its handler, its schema, and the facts from which `guards.ts` checks it.
  *
  * @module
  */
@@ -8,6 +8,7 @@ import type { Query, Route } from "../protocol/mod.ts";
 import type { MaybePromise } from "../shard/mod.ts";
 import type { Need } from "./auth/mod.ts";
 import type { Exchange } from "./exchange.ts";
+import type { Documentation } from "./openapi/description.ts";
 import type { Reply } from "./reply.ts";
 import type { HttpHeaders } from "./request.ts";
 import type { Precondition } from "./streams/write_request.ts";
@@ -16,9 +17,10 @@ import type { Precondition } from "./streams/write_request.ts";
 export type Access = Pick<Need, "scopes" | "rights">;
 
 /** What a method does on a path. `Context` is the part of the context that its handler uses. */
-export interface Action<Context> {
-  /** For the documentation, with links to its sections. */
-  readonly purpose: string;
+export interface Action<Context> extends Handling<Context>, Documentation {}
+
+/** How a request is checked and handled. */
+export interface Handling<Context> {
   /**
    * Whose data it touches: the permissions for the bucket and stream in the path. A function if its
    * protocol has other credentials; it sets those of the exchange, and returns the refusal, if any.
@@ -62,7 +64,7 @@ export interface Action<Context> {
 }
 
 /** A row that a parameter or header selects. */
-export interface Variant<Context> extends Omit<Action<Context>, "purpose" | "variant"> {
+export interface Variant<Context> extends Omit<Handling<Context>, "variant"> {
   /** What its requests have, such as `?awareness`. */
   readonly name: string;
   readonly isAsked: (query: Query, headers: HttpHeaders) => boolean;

@@ -12,14 +12,8 @@
  * @module
  */
 
-import {
-  bucketOf,
-  parseStreamReference,
-  type Query,
-  type Route,
-  STREAM_FORKED_FROM,
-} from "../protocol/mod.ts";
-import { type Action, READ } from "./action.ts";
+import { bucketOf, parseStreamReference, type Query, type Route, STREAM_FORKED_FROM } from "../protocol/mod.ts";
+import { READ, type Handling } from "./action.ts";
 import { type Need, refusalOf, type Visitor } from "./auth/mod.ts";
 import type { SharedContext } from "./context.ts";
 import { type Exchange, OPERATION } from "./exchange.ts";
@@ -28,8 +22,7 @@ import { type Reply, respondError } from "./reply.ts";
 import type { HttpHeaders } from "./request.ts";
 import { readFields, refusePrecondition } from "./streams/write_request.ts";
 
-/** What the guards use of a row or its variant. */
-type Row<Context> = Omit<Action<Context>, "purpose">;
+
 
 /**
  * Leads a request through all guards to its handler. The response goes to the exchange.
@@ -44,7 +37,7 @@ export function guard<Context extends SharedContext>(
   exchange: Exchange,
   route: Route,
   query: Query,
-  row: Row<Context>,
+  row: Handling<Context>,
   sender?: Visitor,
 ): void {
   const { variant } = row;
@@ -74,7 +67,7 @@ export function guard<Context extends SharedContext>(
 
 /** Type of a request for metrics. Live reads have types of their own. */
 export function operationOf(
-  { operation }: Pick<Action<never>, "operation">,
+  { operation }: Pick<Handling<never>, "operation">,
   live: string | undefined,
 ): number {
   if (operation === OPERATION.sse && live === "long-poll") return OPERATION.long_poll;
@@ -84,7 +77,7 @@ export function operationOf(
 
 /** What a token needs for a request; empty if it needs none, or the row has its own check. */
 export function needsFor(
-  { access, operation }: Pick<Action<never>, "access" | "operation">,
+  { access, operation }: Pick<Handling<never>, "access" | "operation">,
   route: Route,
   headers: HttpHeaders,
 ): Need[] {
@@ -111,7 +104,7 @@ function limit<Context extends SharedContext>(
   exchange: Exchange,
   route: Route,
   query: Query,
-  action: Row<Context>,
+  action: Handling<Context>,
   refusal?: Reply,
 ): void {
   const { limiter } = context;
@@ -138,7 +131,7 @@ function serve<Context extends SharedContext>(
   exchange: Exchange,
   route: Route,
   query: Query,
-  action: Row<Context>,
+  action: Handling<Context>,
 ): void {
   if (exchange.method !== "GET" && exchange.method !== "HEAD") {
     const { request, arrival } = exchange;

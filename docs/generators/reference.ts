@@ -58,7 +58,7 @@ function requestsOf({ endpoints }: Api, { route }: Endpoint): string[] {
 }
 
 /** The first link of a purpose. One without a page is into `http-api.md`. */
-function guideOf({ purpose }: Endpoint): string | undefined {
+function guideOf({ action: { purpose } }: Endpoint): string | undefined {
   return /\]\(([^)]+)\)/.exec(purpose)?.[1]?.replace(/^#/, "http-api.md#");
 }
 

@@ -1,33 +1,19 @@
 import type { Backups } from "../../node/backups/backups.ts";
 import type { FileFailure } from "../../node/backups/stored_files.ts";
-import {
-  type BackupDeleted,
-  type BackupHeld,
-  type BackupList,
-  CONTENT_RANGE,
-  CONTENT_SECURITY_POLICY,
-  type ErrorCode,
-  type Operation,
-  parseDecimal,
-} from "../../protocol/mod.ts";
+import { BACKUP_DELETED, BACKUP_HELD, BACKUP_LIST, BACKUP_OBJECTS, OPERATION_STATUS } from "../../protocol/admin/schemas/backups.ts";
+import { type BackupDeleted, type BackupHeld, type BackupList, CONTENT_RANGE, CONTENT_SECURITY_POLICY, type ErrorCode, type Operation, parseDecimal } from "../../protocol/mod.ts";
+import { BYTES, choice, flag, integer, object, text } from "../../protocol/schema.ts";
 import type { MaybePromise } from "../../shard/mod.ts";
 import { ColdError } from "../../storage/cold/mod.ts";
 import { BACKUP_NEED } from "../auth/mod.ts";
-import {
-  CLIENT_DATA_CSP,
-  type Reply,
-  respond,
-  respondError,
-  respondFailure,
-  respondJson,
-} from "../reply.ts";
-import { type AdminRoute, type OnNode, type Segments, withParameters } from "./route.ts";
+import { header, inPath, inQuery, json } from "../openapi/description.ts";
+import { CLIENT_DATA_CSP, type Reply, respond, respondError, respondFailure, respondJson } from "../reply.ts";
+import { HEX_ID, type AdminRoute, type OnNode, type Segments, withParameters } from "./route.ts";
 
 /** Formats of path segments. They can be loose, since they are only compared with what exists. */
 const KEY = /^(?:[a-z0-9_-]+\/)+[a-z0-9_-]+\.[a-z0-9]+$/;
-const OPERATION = /^[0-9a-f]{1,64}$/;
-const READER = /^(restore)?[0-9a-f]{1,32}$/;
-const BACKUP = /^[0-9a-z-]{1,64}$/;
+const READER_ID = /^(restore)?[0-9a-f]{1,32}$/;
+const BACKUP_ID = /^[0-9a-z-]{1,64}$/;
 const NO_BACKUP = "there is no backup with this id in the store of this cluster";
 const NO_OPERATION =
   "this node has no operation with this id; it forgets them an hour after their end, and when it " +
@@ -36,50 +22,114 @@ const NO_COPY =
   "files of backups contain all streams and the key that signs webhooks, so the access " +
   "token needs the scopes admin and read, and all buckets";
 
+const BACKUP = inPath("backup", text("The id of a backup.", { pattern: BACKUP_ID.source }));
+const READER = inPath(
+  "reader",
+  text(
+    "Random hex digits that identify your hold. With `restore` before them, it lasts a day, but only stops the automatic removal.",
+    { pattern: READER_ID.source },
+  ),
+);
+
+
+
+
+
+
 /** Admin routes for backups, for the operations that make and check them, and for their files. */
 export const BACKUP_ROUTES: readonly AdminRoute[] = [
   {
     path: "/__ursula/backups",
     methods: {
-      GET: { purpose: "List backups", handle: withBackups(list) },
+      GET: {
+id: "listBackups",
+purpose: "List backups", handle: withBackups(list),
+responses: { 200: json("The backups, newest first.", BACKUP_LIST) },
+},
       POST: {
-        purpose: "Begin a backup that stays until you delete it",
+id: "beginBackup",
+purpose: "Begin a backup that stays until you delete it",
         handle: withBackups(begin),
-      },
+parameters: [
+        inQuery(
+          "request",
+          text(
+            "Random hex digits, which you send again if you repeat the request. Without them, you can get a backup that an earlier request has begun.",
+            { pattern: HEX_ID.source },
+          ),
+        ),
+        inQuery(
+          "temporary",
+          flag(
+            "The backup is only made to be copied. After ten minutes, it is deleted unless you hold it.",
+          ),
+        ),
+      ],
+      responses: { 202: json("The backup has begun.", OPERATION_STATUS) },
+},
     },
   },
   withParameters({
     path: "/__ursula/backups/{backup}",
     parameters: backupIn,
-    methods: { DELETE: { purpose: "Delete a backup", handle: withBackups(remove) } },
+    methods: {
+DELETE: {
+id: "deleteBackup",
+purpose: "Delete a backup", handle: withBackups(remove),
+errors: ["backup_held"],
+      parameters: [BACKUP],
+      responses: { 200: json("The backup is deleted.", BACKUP_DELETED) },
+} },
   }),
   withParameters({
     path: "/__ursula/backups/{backup}/verify",
     parameters: backupIn,
     methods: {
-      POST: { purpose: "Begin to check all files of a backup", handle: withBackups(verify) },
+      POST: {
+id: "verifyBackup",
+purpose: "Begin to check all files of a backup", handle: withBackups(verify),
+parameters: [BACKUP],
+      responses: { 202: json("The check has begun.", OPERATION_STATUS) },
+},
     },
   }),
   withParameters({
     path: "/__ursula/backups/{backup}/holds/{reader}",
     parameters: ({ backup: id = "", reader = "" }) =>
-      BACKUP.test(id) && READER.test(reader) ? { id, reader } : "not_found",
+      BACKUP_ID.test(id) && READER_ID.test(reader) ? { id, reader } : "not_found",
     methods: {
       POST: {
-        purpose: "Keep a backup for ten minutes while you read it, and get its manifest",
+id: "holdBackup",
+purpose: "Keep a backup for ten minutes while you read it, and get its manifest",
         handle: withBackups(hold),
+details: "Repeat the request to keep it longer.",
+      parameters: [BACKUP, READER],
+      responses: {
+        200: json("The backup stays.", BACKUP_HELD),
       },
-      DELETE: { purpose: "Stop keeping a backup that you have read", handle: withBackups(release) },
+},
+      DELETE: {
+id: "releaseBackup",
+purpose: "Stop keeping a backup that you have read", handle: withBackups(release),
+parameters: [BACKUP, READER],
+      responses: {
+        200: json("Your hold has ended.", object({ id: text("The id of the backup.") })),
+      },
+},
     },
   }),
   withParameters({
     path: "/__ursula/operations/{operation}",
-    parameters: ({ operation: id = "" }) => OPERATION.test(id) ? { id } : "not_found",
+    parameters: ({ operation: id = "" }) => HEX_ID.test(id) ? { id } : "not_found",
     methods: {
       GET: {
-        purpose: "Get the progress and result of an operation",
+id: "getOperation",
+purpose: "Get the progress and result of an operation",
         handle: withBackups(progress),
-      },
+details: "A node forgets an operation an hour after its end, and when it restarts.",
+      parameters: [inPath("operation", text("The `id` of an operation.", { pattern: HEX_ID.source }))],
+      responses: { 200: json("The operation.", OPERATION_STATUS) },
+},
     },
   }),
   withParameters({
@@ -91,12 +141,39 @@ export const BACKUP_ROUTES: readonly AdminRoute[] = [
     auditsRead: ({ key }) => key.endsWith(".state"),
     methods: {
       GET: {
-        purpose: "Get a file of a backup",
+id: "getBackupFile",
+purpose: "Get a file of a backup",
         handle: withBackups((backups, { key, search }) => {
           const query = new URLSearchParams(search);
           return query.has("objects") ? objects(backups, key) : file(backups, key, query);
         }),
+parameters: [
+        inPath("key", text("The `key` of a file in a manifest.", { minLength: 1 })),
+        inQuery("from", integer("With `length`: returns the part that begins at this byte.")),
+        inQuery("length", integer("The size of that part. You get up to 1 MiB.", { minimum: 1 })),
+        inQuery(
+          "objects",
+          choice([""], "Instead, lists the objects that a group's state refers to."),
+        ),
+      ],
+      responses: {
+        200: {
+          meaning: "The file, or the list of objects.",
+          content: {
+            "application/octet-stream": BYTES,
+            "application/json": BACKUP_OBJECTS,
+          },
+        },
+        206: {
+          meaning: "A part of the file.",
+          headers: [
+            header("Content-Range", text("Which part this is, and the size of the whole.")),
+          ],
+          content: { "application/octet-stream": BYTES },
+        },
       },
+      errors: ["range_not_satisfiable"],
+},
     },
   }),
 ];
@@ -117,7 +194,7 @@ function keyIn({ key: text = "" }: Segments): { readonly key: string } | ErrorCo
 }
 
 function backupIn({ backup: id = "" }: Segments): WithId | ErrorCode {
-  return BACKUP.test(id) ? { id } : "not_found";
+  return BACKUP_ID.test(id) ? { id } : "not_found";
 }
 
 /** Gives a handler the backups of the node, and replies with an error if their store fails. */
@@ -142,7 +219,7 @@ async function list(backups: Backups): Promise<Reply> {
 function begin(backups: Backups, { search }: { readonly search: string }): Reply {
   const query = new URLSearchParams(search);
   const [temporary, request] = [query.get("temporary") ?? "false", query.get("request") ?? ""];
-  if (request !== "" && !OPERATION.test(request)) {
+  if (request !== "" && !HEX_ID.test(request)) {
     return respondError("invalid_query", {}, { message: "request must be up to 64 hex digits" });
   }
   if (temporary !== "true" && temporary !== "false") {

@@ -1,11 +1,14 @@
+import { COLD_FLUSHED, LIFE_FORGOTTEN } from "../../protocol/admin/schemas/backups.ts";
 import { type ErrorCode, type LifeForgotten, parsePath } from "../../protocol/mod.ts";
+import { text } from "../../protocol/schema.ts";
+import { inPath, json } from "../openapi/description.ts";
 import { type Reply, respondError, respondFailure, respondJson } from "../reply.ts";
 import { type OrderingNode, runOrder } from "./orders.ts";
-import { type AdminRoute, type OnNode, type Segments, withParameters } from "./route.ts";
+import { HEX_ID, type AdminRoute, type OnNode, type Segments, withParameters } from "./route.ts";
 
 /** This path works for streams in all buckets. */
 const STREAMS_PREFIX = "/v1/stream/";
-const LIFE = /^[0-9a-f]{1,64}$/;
+
 
 /** Admin routes for cold storage. */
 export const COLD_ROUTES: readonly AdminRoute[] = [
@@ -15,19 +18,32 @@ export const COLD_ROUTES: readonly AdminRoute[] = [
     parameters: streamIn,
     methods: {
       POST: {
-        purpose: "Move the data of a stream to cold storage",
+id: "flushStream",
+purpose: "Move the data of a stream to cold storage",
         handle: (target, { key }) => flush(target, key),
+details:
+        "Send it to the leader of the stream's group. Other nodes respond with `not_leader`.",
+      responses: {
+        200: json("All that could be moved is in cold storage.", COLD_FLUSHED),
       },
+      errors: ["stream_not_found", "stream_gone", "not_leader", "no_cold_store"],
+},
     },
   }),
   withParameters({
     path: "/__ursula/cold/lives/{life}",
-    parameters: ({ life = "" }) => LIFE.test(life) ? { life } : "not_found",
+    parameters: ({ life = "" }) => HEX_ID.test(life) ? { life } : "not_found",
     methods: {
       DELETE: {
-        purpose: "[Forget a copy of the cluster](cold-storage.md#copies-of-a-cluster)",
+id: "forgetCopy",
+purpose: "[Forget a copy of the cluster](cold-storage.md#copies-of-a-cluster)",
         handle: (target, { life }) => forget(target, life),
+parameters: [inPath("life", text("The id of the copy, from the warning about it.", { pattern: HEX_ID.source }))],
+      responses: {
+        200: json("The store keeps nothing for it any more.", LIFE_FORGOTTEN),
       },
+      errors: ["no_cold_store"],
+},
     },
   }),
 ];

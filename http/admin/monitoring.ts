@@ -1,32 +1,29 @@
 import { pause } from "../../io/mod.ts";
+import { BUSY_STREAM_LIST, NODE_SAMPLES } from "../../protocol/admin/schemas/monitoring.ts";
 import { type BusyStreamList, mergeBusy, type NodeSamples } from "../../protocol/mod.ts";
 import type { NodeFacts } from "../metrics/context.ts";
 import { respondHealth } from "../metrics/health.ts";
 import { metricsJson, metricsText } from "../metrics/mod.ts";
 import { health, readiness } from "../metrics/readiness.ts";
+import { METRICS_ROUTES } from "../metrics/routes.ts";
+import { json } from "../openapi/description.ts";
 import { type Reply, respondJson } from "../reply.ts";
-import type { AdminAction, AdminRoute, InContext, OnNode } from "./route.ts";
+import { documentationOf, likeClientRoute, type AdminRoute, type InContext, type OnNode } from "./route.ts";
 
 const COUNTING_MS = 1_100;
 
+
 /** Admin routes that say how a node and its cluster are. */
 export const MONITORING_ROUTES: readonly AdminRoute[] = [
-  { path: "/healthz", methods: asForClients({ handle: health, handleUnformed: health }) },
-  {
-    path: "/readyz",
-    onNode: "/readiness",
-    methods: asForClients({ handle: fromFacts(readiness) }),
-  },
-  { path: "/metrics", methods: asForClients({ handle: fromFacts(metricsText) }) },
-  {
-    path: "/__ursula/metrics",
-    onNode: "/metrics",
-    methods: asForClients({ handle: fromFacts(metricsJson) }),
-  },
+  likeClientRoute(METRICS_ROUTES, "/healthz", { handle: health, handleUnformed: health }),
+  { ...likeClientRoute(METRICS_ROUTES, "/readyz", { handle: fromFacts(readiness) }), onNode: "/readiness" },
+  likeClientRoute(METRICS_ROUTES, "/metrics", { handle: fromFacts(metricsText) }),
+  { ...likeClientRoute(METRICS_ROUTES, "/__ursula/metrics", { handle: fromFacts(metricsJson) }), onNode: "/metrics" },
   {
     path: "/__ursula/health",
     methods: {
       GET: {
+...documentationOf(METRICS_ROUTES, "/__ursula/health"),
         purpose: "Get the health of the cluster, and what to do about it",
         handle: fromFacts((facts) => respondHealth(facts.health)),
         handleUnformed: (health) => respondHealth(health()),
@@ -38,9 +35,13 @@ export const MONITORING_ROUTES: readonly AdminRoute[] = [
     onNode: "/samples",
     methods: {
       GET: {
-        purpose: "Get the load of the last 15 minutes, in steps of 5 seconds",
+id: "getSamples",
+purpose: "Get the load of the last 15 minutes, in steps of 5 seconds",
         handle: samples,
+responses: {
+        200: json("The samples of this node, oldest first.", NODE_SAMPLES),
       },
+},
     },
   },
   {
@@ -48,18 +49,15 @@ export const MONITORING_ROUTES: readonly AdminRoute[] = [
     onNode: "/busy-streams",
     methods: {
       GET: {
-        purpose: "List the streams and the senders that keep this node busiest",
+id: "listBusyStreams",
+purpose: "List the streams and the senders that keep this node busiest",
         handle: busyStreams,
-      },
+details: "The node only counts while somebody asks, so the first response takes a second.",
+      responses: { 200: json("The busiest come first.", BUSY_STREAM_LIST) },
+},
     },
   },
 ];
-
-/** `GET` and `HEAD` of a route that clients have, too. It is documented with their routes. */
-function asForClients(handlers: Omit<AdminAction, "purpose">): AdminRoute["methods"] {
-  const action = { purpose: "", ...handlers };
-  return { GET: action, HEAD: action };
-}
 
 function fromFacts(
   render: (facts: NodeFacts) => Reply,

@@ -1,45 +1,78 @@
 import { describePlacement, setLeaving, setReplicas } from "../../node/placement/operate.ts";
 import { isUnavailable } from "../../node/routing/cluster.ts";
+import { MAINTENANCE, NODE_LIST, PLACEMENT_REPORT } from "../../protocol/admin/schemas/nodes.ts";
 import { ERRORS, type Maintenance, type NodeList, parseDecimal } from "../../protocol/mod.ts";
+import { integer } from "../../protocol/schema.ts";
+import { type Description, inQuery, json, required } from "../openapi/description.ts";
 import { type Reply, respondError, respondFailure, respondJson } from "../reply.ts";
-import {
-  type AdminRequest,
-  type AdminRoute,
-  nodeIn,
-  type OnNode,
-  withParameters,
-} from "./route.ts";
+import { NODE, nodeIn, type AdminRequest, type AdminRoute, type OnNode, withParameters } from "./route.ts";
 
 const REPLICAS = /^\?replicas=([1-9])$/;
 
 type PlacingNode = OnNode<"access" | "peers" | "placements">;
 
+const PLACED: Omit<Description, "id"> = {
+  responses: { 200: json("Where the groups are.", PLACEMENT_REPORT) },
+  errors: ["no_cluster", "invalid_node", "too_few_nodes", "node_outdated", "membership_busy"],
+};
+
+const DRAINED = {
+  200: json("How far the node is.", MAINTENANCE),
+};
+
+
+
 /** Admin routes for the nodes of a cluster, and for which of them have and lead groups. */
 export const PLACEMENT_ROUTES: readonly AdminRoute[] = [
   {
     path: "/__ursula/nodes",
-    methods: { GET: { purpose: "List the nodes of the cluster", handle: listNodes } },
+    methods: {
+GET: {
+id: "listNodes",
+purpose: "List the nodes of the cluster", handle: listNodes,
+responses: {
+        200: json("The nodes.", NODE_LIST),
+      },
+} },
   },
   withParameters({
     path: "/__ursula/nodes/{node}",
     parameters: nodeIn,
     methods: {
       DELETE: {
-        purpose: "Move the groups of a node to others, so that it can be removed",
+id: "removeNode",
+purpose: "Move the groups of a node to others, so that it can be removed",
         handle: (target, { node }) => markLeaving(target, node, true),
-      },
+parameters: [NODE], ...PLACED,
+},
       POST: {
-        purpose: "Keep a node that is leaving",
+id: "keepNode",
+purpose: "Keep a node that is leaving",
         handle: (target, { node }) => markLeaving(target, node, false),
-      },
+parameters: [NODE], ...PLACED,
+},
     },
   }),
   {
     path: "/__ursula/placement",
     query: "?replicas=3",
     methods: {
-      GET: { purpose: "List which nodes have how many groups", handle: describe },
-      POST: { purpose: "Set how many nodes have each group", handle: changeReplicas },
+      GET: {
+id: "getPlacement",
+purpose: "List which nodes have how many groups", handle: describe,
+...PLACED, errors: ["no_cluster"],
+},
+      POST: {
+id: "setReplicas",
+purpose: "Set how many nodes have each group", handle: changeReplicas,
+parameters: [
+        required(
+          inQuery("replicas", integer("Voters for each group.", { minimum: 1, maximum: 9 })),
+        ),
+      ],
+      ...PLACED,
+      errors: [...PLACED.errors ?? [], "invalid_replicas"],
+},
     },
   },
   {
@@ -47,10 +80,16 @@ export const PLACEMENT_ROUTES: readonly AdminRoute[] = [
     onNode: "/leadership-shed/maintenance",
     methods: {
       POST: {
-        purpose: "Drain this node: other nodes lead its groups",
+id: "drain",
+purpose: "Drain this node: other nodes lead its groups",
         handle: (target) => drain(target, true),
-      },
-      DELETE: { purpose: "Let this node lead again", handle: (target) => drain(target, false) },
+responses: DRAINED,
+},
+      DELETE: {
+id: "undrain",
+purpose: "Let this node lead again", handle: (target) => drain(target, false),
+responses: DRAINED,
+},
     },
   },
 ];

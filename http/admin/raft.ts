@@ -1,16 +1,30 @@
+import { GROUP_MEMBERS, LEADER_TRANSFERRED, LOG_PURGED, RAFT_SNAPSHOT_TAKEN } from "../../protocol/admin/schemas/raft.ts";
 import { type ErrorCode, parseDecimal } from "../../protocol/mod.ts";
+import { integer, text } from "../../protocol/schema.ts";
+import { type Description, inPath, inQuery, json, required } from "../openapi/description.ts";
 import { type Reply, respondError } from "../reply.ts";
 import { type OrderingNode, runOrder } from "./orders.ts";
-import {
-  type AdminRequest,
-  type AdminRoute,
-  nodeIn,
-  parseNodeId,
-  type Segments,
-  withParameters,
-} from "./route.ts";
+import { NODE, nodeIn, parseNodeId, type AdminRequest, type AdminRoute, type Segments, withParameters } from "./route.ts";
 
 const VOTERS = "voters=";
+
+const GROUP = inPath("group", integer("The number of a group, from 0.", { examples: [0] }));
+const TO_LEADER = "Send it to the leader of the group. Other nodes respond with `not_leader`.";
+
+const CHANGE: Omit<Description, "id"> = {
+  details: `${TO_LEADER} After \`not_caught_up\` or \`outcome_unknown\`, repeat the request ` +
+    "until it succeeds.",
+  parameters: [GROUP, NODE],
+  responses: {
+    200: json("The members after the change.", GROUP_MEMBERS),
+  },
+  errors: [
+    ...["invalid_group", "invalid_node", "not_leader", "node_absent", "node_outdated"] as const,
+    ...["membership_busy", "not_caught_up", "too_few_nodes", "transfer_failed"] as const,
+    ...["no_cluster", "not_a_voter"] as const,
+  ],
+};
+
 
 /** Admin routes for single Raft groups. */
 export const RAFT_ROUTES: readonly AdminRoute[] = [
@@ -19,9 +33,15 @@ export const RAFT_ROUTES: readonly AdminRoute[] = [
     parameters: groupIn,
     methods: {
       POST: {
-        purpose: "Take a Raft snapshot",
+id: "takeRaftSnapshot",
+purpose: "Take a Raft snapshot",
         handle: (target, { group }) => runOrder(target, group, { order: "snapshot" }),
+parameters: [GROUP],
+      responses: {
+        200: json("This node has written the snapshot.", RAFT_SNAPSHOT_TAKEN),
       },
+      errors: ["invalid_group", "not_leader"],
+},
     },
   }),
   withParameters({
@@ -29,9 +49,15 @@ export const RAFT_ROUTES: readonly AdminRoute[] = [
     parameters: groupIn,
     methods: {
       POST: {
-        purpose: "Remove log entries that the Raft snapshot covers",
+id: "purgeLog",
+purpose: "Remove log entries that the Raft snapshot covers",
         handle: (target, { group }) => runOrder(target, group, { order: "purge" }),
+parameters: [GROUP],
+      responses: {
+        200: json("This node has removed the entries.", LOG_PURGED),
       },
+      errors: ["invalid_group", "not_leader"],
+},
     },
   }),
   withParameters({
@@ -40,9 +66,19 @@ export const RAFT_ROUTES: readonly AdminRoute[] = [
     onNode: "/raft/{group}/leader/transfer/{node}",
     methods: {
       POST: {
-        purpose: "Make another node the leader",
+id: "transferLeader",
+purpose: "Make another node the leader",
         handle: (target, { group, node }) => runOrder(target, group, { order: "transfer", node }),
+details: TO_LEADER,
+      parameters: [GROUP, NODE],
+      responses: {
+        200: json("The node leads the group.", LEADER_TRANSFERRED),
       },
+      errors: [
+        ...["invalid_group", "invalid_node", "not_a_voter", "not_leader", "node_absent"] as const,
+        ...["node_outdated", "transfer_failed"] as const,
+      ],
+},
     },
   }),
   withParameters({
@@ -50,9 +86,14 @@ export const RAFT_ROUTES: readonly AdminRoute[] = [
     parameters: groupAndNodeIn,
     methods: {
       POST: {
-        purpose: "Add a replica that doesn't vote",
+id: "addLearner",
+purpose: "Add a replica that doesn't vote",
         handle: (target, { group, node }) => runOrder(target, group, { order: "learner", node }),
-      },
+...CHANGE,
+      details:
+        `${CHANGE.details} A cluster that a node has joined, or whose number of replicas was set, ` +
+        "chooses the nodes of each group by itself, and removes other learners within seconds.",
+},
     },
   }),
   withParameters({
@@ -60,9 +101,11 @@ export const RAFT_ROUTES: readonly AdminRoute[] = [
     parameters: groupAndNodeIn,
     methods: {
       POST: {
-        purpose: "Give a node that has lost its data the place that it had",
+id: "replaceMember",
+purpose: "Give a node that has lost its data the place that it had",
         handle: (target, { group, node }) => runOrder(target, group, { order: "replace", node }),
-      },
+...CHANGE,
+},
     },
   }),
   withParameters({
@@ -72,9 +115,25 @@ export const RAFT_ROUTES: readonly AdminRoute[] = [
     auditsQuery: true,
     methods: {
       POST: {
-        purpose: "Set the nodes that vote",
+id: "setVoters",
+purpose: "Set the nodes that vote",
         handle: setVoters,
-      },
+...CHANGE,
+      details:
+        `${CHANGE.details} If it is refused, the group doesn't move to these voters later, ` +
+        "but it may already have added new nodes as learners, and removed the members that " +
+        "these replace.",
+      parameters: [
+        GROUP,
+        required(inQuery(
+          "voters",
+          text("The ids of the nodes, such as `1,2,3`.", {
+            pattern: "^[1-9][0-9]*(,[1-9][0-9]*)*$",
+          }),
+        )),
+      ],
+      errors: [...CHANGE.errors ?? [], "invalid_voters"],
+},
     },
   }),
 ];

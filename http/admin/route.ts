@@ -6,12 +6,26 @@
 
 import type { ShardRuntime } from "../../node/runtime.ts";
 import { type ErrorCode, type Health, parseDecimal } from "../../protocol/mod.ts";
+import { integer } from "../../protocol/schema.ts";
 import type { MaybePromise } from "../../shard/mod.ts";
+import type { Routes } from "../action.ts";
 import type { Need } from "../auth/mod.ts";
+import { inPath, type Parameter, type Documentation } from "../openapi/description.ts";
 import type { HttpContext } from "../plane_context.ts";
 import type { Reply } from "../reply.ts";
 
 const NODE_ID_MAX = 0xffff_ffff;
+
+/** `{node}` in a path. */
+export const NODE: Parameter = inPath(
+  "node",
+  integer("The id of a node.", { minimum: 1, maximum: NODE_ID_MAX, examples: [1] }),
+);
+
+
+
+/** The id of an operation, a request or a life. */
+export const HEX_ID: RegExp = /^[0-9a-f]{1,64}$/;
 
 /** The part of a node that a handler uses: these members of its first shard. */
 export interface OnNode<Member extends keyof ShardRuntime> {
@@ -39,9 +53,7 @@ export interface AdminRequest {
 }
 
 /** What a method does on a path. `Values` are the parsed parameters of the path. */
-export interface AdminAction<Values extends object = object> {
-  /** For the documentation, with links to its sections. Empty if clients have the route, too. */
-  readonly purpose: string;
+export interface AdminAction<Values extends object = object> extends Documentation {
   readonly handle: (target: AdminTarget, request: AdminRequest & Values) => MaybePromise<Reply>;
   /** Replies until the cluster has formed. Without it, the reply is `not_ready`. */
   readonly handleUnformed?: (health: () => Health | undefined) => Reply;
@@ -81,6 +93,24 @@ export function withParameters<Values extends object>(
 ): AdminRoute {
   // The functions of a row only ever get the values that the same row has parsed.
   return route as unknown as AdminRoute;
+}
+
+/** The documentation of a client route's `GET`, for the same path at the admin address. */
+export function documentationOf(routes: Routes<never>, path: string): Documentation {
+  const action = routes[path]?.GET;
+  if (action === undefined) throw new Error(`invariant: clients can GET ${path}`);
+  const { id, purpose, details, responses } = action;
+  return { id, purpose, details, responses };
+}
+
+/** Makes the row for `GET` and `HEAD` of a path that clients have, too. */
+export function likeClientRoute(
+  routes: Routes<never>,
+  path: string,
+  handlers: Omit<AdminAction, keyof Documentation>,
+): AdminRoute {
+  const action = { ...documentationOf(routes, path), ...handlers };
+  return { path, methods: { GET: action, HEAD: action } };
 }
 
 /** Parses the id of a node. Returns undefined if no node can have it. */

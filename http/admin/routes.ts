@@ -26,20 +26,18 @@ import { SUBSCRIPTION_ROUTES } from "./subscriptions.ts";
 import { TOKEN_ROUTES } from "./tokens.ts";
 import { UPGRADE_ROUTES } from "./upgrade.ts";
 
-/** All routes of the admin API, in the order of `docs/admin-api.md`. */
-export const ADMIN_ROUTES: readonly AdminRoute[] = [
-  ...MONITORING_ROUTES,
-  ...OPENAPI_ADMIN_ROUTES,
-  ...TOKEN_ROUTES,
-  ...PLACEMENT_ROUTES,
-  ...COLD_ROUTES,
-  ...BACKUP_ROUTES,
-  ...UPGRADE_ROUTES,
-  ...PEER_CHECK_ROUTES,
-  ...SUBSCRIPTION_ROUTES,
-  ...FOLD_ROUTES,
-  ...RAFT_ROUTES,
-];
+/** The admin routes, by their tag in OpenAPI, in the order of the documentation. */
+export const ADMIN_ROUTES_BY_TAG: Readonly<Record<string, readonly AdminRoute[]>> = {
+  "Monitoring": [...MONITORING_ROUTES, ...OPENAPI_ADMIN_ROUTES, ...TOKEN_ROUTES],
+  "Nodes": [...PLACEMENT_ROUTES, ...UPGRADE_ROUTES, ...PEER_CHECK_ROUTES],
+  "Backups and cold storage": [...COLD_ROUTES, ...BACKUP_ROUTES],
+  "Subscriptions": SUBSCRIPTION_ROUTES,
+  "Folds": FOLD_ROUTES,
+  "Raft groups": RAFT_ROUTES,
+};
+
+/** All routes of the admin API. */
+export const ADMIN_ROUTES: readonly AdminRoute[] = Object.values(ADMIN_ROUTES_BY_TAG).flat();
 
 /** The route that a path refers to. */
 export interface RouteMatch {

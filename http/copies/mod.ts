@@ -7,3 +7,4 @@
 
 export type { CopiesContext } from "./context.ts";
 export { COPY_ROUTES, MODULE_OF_FOLD } from "./routes.ts";
+export { COPY_PREFIX_ROUTES } from "./prefix_routes.ts";

@@ -1,15 +1,35 @@
 import { IF_MATCH } from "../../protocol/mod.ts";
+import { flag, integer, list, named, nullable, object, optional, text, time } from "../../protocol/schema.ts";
 import { APPEND, APPEND_OR_DELETE, READ, type Routes } from "../action.ts";
 import type { SharedContext } from "../context.ts";
 import { OPERATION } from "../exchange.ts";
+import { inQuery, json } from "../openapi/description.ts";
+import { IF_INCARNATION, INCARNATION, NO_STREAM, PAGE_LIMIT } from "../openapi/terms.ts";
 import { append } from "../streams/append.ts";
+import { APPEND_OR_WAIT, WAITS } from "../streams/schemas.ts";
 import { cancelWaiting, listWaiting } from "./waiting.ts";
+
+const MESSAGE = named(
+  "WaitingMessage",
+  object({
+    id: text("Its `Stream-Message-Id`."),
+    key: nullable(text("Its `Stream-Message-Key`.")),
+    deliver_at: time("When it appears."),
+    held: flag("Whether it also waits for an operator."),
+    body: optional(text("Its data. For JSON, this is the text of an array.")),
+    body_base64: optional(text("Its data, if that isn't UTF-8.")),
+  }),
+);
+
+const { parameters = [], body, responses, errors } = APPEND_OR_WAIT;
+
 
 /** Routes of messages for later, by pattern. */
 export const LATER_ROUTES: Routes<SharedContext> = {
   "/{bucket}/{stream}/later": {
     POST: {
-      purpose: "[Append a message for later](later.md#over-http)",
+id: "appendLater",
+purpose: "[Append a message for later](later.md#over-http)",
       access: APPEND,
       stores: "body",
       open: "briefly",
@@ -21,22 +41,66 @@ export const LATER_ROUTES: Routes<SharedContext> = {
         exchange.fields.delivery ??= {};
         return append(context, exchange, route, query);
       },
-    },
+details: "Send either `Stream-Deliver-At` or `Stream-Delay`. The stream's own path takes " +
+        "these headers, too, but other servers ignore them there, and append at once.",
+      parameters: parameters.filter(({ name }) => name !== "Stream-Closed"),
+      body: body && { content: body.content },
+      responses: {
+        202: WAITS,
+        204: {
+          meaning: "With a producer: an earlier request has sent it.",
+          headers: responses[204]?.headers,
+        },
+      },
+      errors,
+},
     GET: {
-      purpose: "[List the messages that wait](later.md#over-http)",
+id: "listWaitingMessages",
+purpose: "[List the messages that wait](later.md#over-http)",
       access: READ,
       stores: "nothing",
       open: "briefly",
       operation: OPERATION.later,
       handle: listWaiting,
-    },
+parameters: [
+        inQuery("key", text("Lists only the message with this `Stream-Message-Key`.")),
+        inQuery("after", text("The `next` of the previous page.")),
+        PAGE_LIMIT,
+        ...IF_INCARNATION,
+      ],
+      responses: {
+        200: json(
+          "The messages, in the order in which they will appear.",
+          named(
+            "WaitingMessages",
+            object({
+              content_type: text("The type of the stream."),
+              count: integer("How many wait in all."),
+              next: nullable(text("Send it as `after` for the next page.")),
+              messages: list(MESSAGE),
+            }),
+          ),
+          [INCARNATION],
+        ),
+      },
+      errors: [...NO_STREAM, "invalid_limit", "invalid_delivery"],
+},
     DELETE: {
-      purpose: "[Cancel a message that waits](later.md#over-http)",
+id: "cancelWaitingMessage",
+purpose: "[Cancel a message that waits](later.md#over-http)",
       access: APPEND_OR_DELETE,
       stores: "nothing",
       open: "briefly",
       operation: OPERATION.later,
       handle: cancelWaiting,
-    },
+details: "Send either `key` or `id`. The messages of other senders need the right `delete`.",
+      parameters: [
+        inQuery("key", text("Its `Stream-Message-Key`.")),
+        inQuery("id", text("Its `Stream-Message-Id`.")),
+        ...IF_INCARNATION,
+      ],
+      responses: { 204: { meaning: "The message will never appear." } },
+      errors: [...NO_STREAM, "message_not_found"],
+},
   },
 };

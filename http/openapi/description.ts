@@ -1,6 +1,6 @@
 /**
- * What the `schemas.ts` of a feature says about each of its routes. The summary, the rights, and the
- * errors of the guards come from the row of the route.
+ * The fields of a route that describe its requests and responses. The rights, and the errors of the
+ * guards, follow from its other fields.
  *
  * @module
  */
@@ -54,15 +54,14 @@ export interface Description {
   readonly security?: readonly ("accessToken" | "workerToken")[];
 }
 
-/** The descriptions of a feature. */
-export interface Feature {
-  /** Its tag in OpenAPI, and its heading in the reference. */
-  readonly title: string;
-  /** By method and pattern, such as `GET /{bucket}`. */
-  readonly routes: Readonly<Record<string, Description>>;
-  /** Requests that the server sends, by name. */
-  readonly webhooks?: Readonly<Record<string, Description & { readonly summary: string }>>;
+/** The fields of a route for OpenAPI and the reference. */
+export interface Documentation extends Description {
+  /** A summary in Markdown, with links into the manual. */
+  readonly purpose: string;
 }
+
+/** Requests that the server sends, by name. */
+export type Webhooks = Readonly<Record<string, Description & { readonly summary: string }>>;
 
 /** A `{name}` in the path. */
 export function inPath(name: string, schema: Schema): Parameter {

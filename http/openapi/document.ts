@@ -4,17 +4,18 @@
  * @module
  */
 
-import type { Content, Description, Feature, Outcome, Parameter } from "./description.ts";
+import type { Content, Description, Documentation, Outcome, Parameter, Webhooks } from "./description.ts";
 import { ERROR, type ErrorFacts, errorsOf, headersOf } from "./errors.ts";
 import { type Schema, SCHEMAS } from "../../protocol/schema.ts";
 import { BUCKET, STREAM } from "./terms.ts";
 
 /** A method on a path. */
 export interface Endpoint extends ErrorFacts {
-  /** Method and pattern of its route, which find its description. */
+  /** Method and pattern of its route. */
   readonly route: string;
-  /** Markdown, with links into the manual. */
-  readonly purpose: string;
+  /** Its tag in OpenAPI, and its heading in the reference. */
+  readonly tag: string;
+  readonly action: Documentation;
   /** What a token needs, as a sentence; undefined if there is none, or the route has its own. */
   readonly needs: string | undefined;
   /** Whether it takes the token of a signed URL. */
@@ -37,7 +38,8 @@ export interface Api {
   readonly title: string;
   readonly introduction: string;
   readonly endpoints: readonly Endpoint[];
-  readonly features: readonly Feature[];
+  /** By tag. */
+  readonly webhooks?: Readonly<Record<string, Webhooks>>;
 }
 
 /** A parameter, or without `name` and `in`, a header of a response. */
@@ -110,22 +112,19 @@ const SECURITY_SCHEMES: Readonly<Record<string, object>> = {
 };
 
 /**
- * Makes the document of an API. It leaves out routes without a description, for which a test fails.
+ * Makes the document of an API.
  *
  * @param server the URL that all paths begin with
  */
 export function documentOf(api: Api, version: string, server = "/"): OpenApiDocument {
   const paths: Record<string, Record<string, OperationObject>> = {};
   for (const endpoint of api.endpoints) {
-    const feature = api.features.find(({ routes }) => endpoint.route in routes);
-    const description = feature?.routes[endpoint.route];
-    if (feature === undefined || description === undefined) continue;
     const item = paths[endpoint.path] ??= {};
-    item[endpoint.method.toLowerCase()] = operationOf(endpoint, feature.title, description);
+    item[endpoint.method.toLowerCase()] = operationOf(endpoint);
   }
-  const webhooks = api.features.flatMap(({ title, webhooks = {} }) =>
+  const webhooks = Object.entries(api.webhooks ?? {}).flatMap(([tag, webhooks]) =>
     Object.entries(webhooks).map(([name, hook]) => {
-      const post = { ...requestOf(hook, title, hook.summary), responses: outcomesOf(hook) };
+      const post = { ...requestOf(hook, tag, hook.summary), responses: outcomesOf(hook) };
       return [name, { post }];
     })
   );
@@ -149,14 +148,14 @@ export function documentOf(api: Api, version: string, server = "/"): OpenApiDocu
       license: { name: "Apache 2.0", identifier: "Apache-2.0" },
     },
     servers: [{ url: server }],
-    tags: api.features.map(({ title }) => ({ name: title })),
+    tags: Array.from(new Set(api.endpoints.map(({ tag }) => tag)), (name) => ({ name })),
     ...operations,
     components: { schemas, securitySchemes: Object.fromEntries(schemes) },
   };
 }
 
-function operationOf(endpoint: Endpoint, tag: string, own: Description): OperationObject {
-  const { path, purpose, needs, alias } = endpoint;
+function operationOf(endpoint: Endpoint): OperationObject {
+  const { path, tag, action: own, needs, alias } = endpoint;
   const given = [...alias?.parameters ?? [], ...own.parameters ?? []];
   const inPath = Array.from(path.matchAll(/\{(\w+)\}/g))
     .flatMap(([, name]) =>
@@ -182,7 +181,7 @@ function operationOf(endpoint: Endpoint, tag: string, own: Description): Operati
       responses[status] = { ...response, content: undefined };
     }
   }
-  const summary = purpose.replace(/\[([^\]]+)\]\([^)]+\)/g, "$1");
+  const summary = own.purpose.replace(/\[([^\]]+)\]\([^)]+\)/g, "$1");
   return {
     ...requestOf(description, tag, summary),
     security: securityOf(endpoint, own),

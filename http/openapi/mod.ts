@@ -1,8 +1,7 @@
 /**
- * Describes both APIs in OpenAPI 3.1. Begin with `apis.ts`, which joins the tables of routes with the
- * `schemas.ts` of each feature. `document.ts` makes a document of that.
- *
- * Only `routes.ts` is loaded at the start. The rest waits for the first request for a document.
+ * Describes both APIs in OpenAPI 3.1. Begin with `description.ts`, which has the fields of a route for
+ * that. `apis.ts` lists the endpoints of all routes, and `document.ts` makes a document of them. These
+ * two are only loaded with the first request for a document.
  *
  * @module
  */

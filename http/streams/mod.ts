@@ -9,3 +9,5 @@
  */
 
 export { STREAM_ROUTES } from "./routes.ts";
+export { BUCKET_ROUTES } from "./bucket_routes.ts";
+export { SNAPSHOT_ROUTES } from "./snapshot_routes.ts";

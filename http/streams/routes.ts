@@ -1,45 +1,49 @@
 import { IF_MATCH, IF_NONE_MATCH } from "../../protocol/mod.ts";
-import {
-  APPEND,
-  APPEND_OR_CLOSE,
-  CREATE,
-  DELETE,
-  MANAGE,
-  READ,
-  READ_CHECKED_BY_ROUTE,
-  type Routes,
-  SNAPSHOT,
-} from "../action.ts";
+import { flag, integer, list, named, object, optional, text } from "../../protocol/schema.ts";
+import { APPEND, APPEND_OR_CLOSE, CREATE, DELETE, MANAGE, READ, type Routes } from "../action.ts";
 import { OPERATION } from "../exchange.ts";
+import { header, json } from "../openapi/description.ts";
+import { ANY_DATA, IF_INCARNATION, NO_STREAM } from "../openapi/terms.ts";
 import { append } from "./append.ts";
 import { appendBatch } from "./append_batch.ts";
-import { bootstrap } from "./bootstrap.ts";
-import { describeFolder } from "./bucket_policy.ts";
-import { createBucket, deleteBucket, describeBucket, listBuckets, listStreams } from "./buckets.ts";
 import type { StreamsContext } from "./context.ts";
 import { create, remove } from "./create.ts";
 import { head } from "./head.ts";
 import { read } from "./read.ts";
 import { changeStream } from "./retention.ts";
-import { deleteSnapshot, locateSnapshot, publishSnapshot, readSnapshot } from "./snapshots.ts";
+import { PRODUCER, WRITTEN, WRITE_ERRORS, SET_RETENTION, RETENTION, CREATE_STREAM, APPEND_OR_WAIT, READ_STREAM, HEAD_STREAM, DELETE_STREAM } from "./schemas.ts";
+
+const BATCH_RESULT = named(
+  "BatchResult",
+  object({
+    status: integer("The status that the append would have had by itself."),
+    stream_next_offset: integer("The end of the stream after this append."),
+    stream_closed: optional(flag("The stream is closed.")),
+    error_code: optional(text("The code of its error.")),
+    error: optional(text("The message of its error.")),
+  }),
+);
+
+
 
 /**
- * Routes of streams, their snapshots, and buckets. `/v1/stream/{path}` is another form of
+ * Routes of streams. `/v1/stream/{path}` is another form of
  * `/{bucket}/{stream}`, also for batches.
  */
 export const STREAM_ROUTES: Routes<StreamsContext> = {
   "/{bucket}/{stream}": {
     PUT: {
-      purpose: "[Create a stream](#create-a-stream) or a [fork](#fork-a-stream)",
+purpose: "[Create a stream](#create-a-stream) or a [fork](#fork-a-stream)",
       access: CREATE,
       stores: "body",
       open: "briefly",
       operation: OPERATION.create,
       precondition: IF_NONE_MATCH,
       handle: create,
-    },
+...CREATE_STREAM,
+},
     POST: {
-      purpose: "[Append to a stream](#append), or close it",
+purpose: "[Append to a stream](#append), or close it",
       access: APPEND_OR_CLOSE,
       stores: "body",
       open: "briefly",
@@ -47,151 +51,87 @@ export const STREAM_ROUTES: Routes<StreamsContext> = {
       precondition: IF_MATCH,
       canWait: true,
       handle: append,
-    },
+...APPEND_OR_WAIT,
+},
     GET: {
-      purpose:
+purpose:
         "[Read a stream](#read), also with [long-poll](#long-poll) or [server-sent events](#server-sent-events)",
       access: READ,
       stores: "nothing",
       open: "if live",
       operation: OPERATION.read,
       handle: read,
-    },
+...READ_STREAM,
+},
     HEAD: {
-      purpose: "[Get the metadata of a stream](#get-metadata)",
+purpose: "[Get the metadata of a stream](#get-metadata)",
       access: READ,
       stores: "nothing",
       open: "briefly",
       operation: OPERATION.head,
       handle: head,
-    },
+...HEAD_STREAM,
+},
     DELETE: {
-      purpose: "[Delete a stream](#delete-a-stream)",
+purpose: "[Delete a stream](#delete-a-stream)",
       access: DELETE,
       stores: "nothing",
       open: "briefly",
       operation: OPERATION.delete,
       handle: remove,
-    },
+...DELETE_STREAM,
+},
     PATCH: {
-      purpose: "[Change how much of a stream is kept](#delete-old-messages)",
+id: "changeStream",
+purpose: "[Change how much of a stream is kept](#delete-old-messages)",
       access: MANAGE,
       stores: "nothing",
       open: "briefly",
       operation: OPERATION.other,
       handle: changeStream,
-    },
+details: "Send at least one of the two limits.",
+      parameters: [...SET_RETENTION, ...IF_INCARNATION],
+      responses: { 204: { meaning: "The stream has these limits now.", headers: RETENTION } },
+      errors: [...NO_STREAM, "invalid_retention"],
+},
   },
   "/{bucket}/{stream}/append-batch": {
     POST: {
-      purpose: "[Append a batch](#append-a-batch)",
+id: "appendBatch",
+purpose: "[Append a batch](#append-a-batch)",
       access: APPEND,
       stores: "body",
       open: "briefly",
       operation: OPERATION.append_batch,
       precondition: IF_MATCH,
       handle: appendBatch,
-    },
-  },
-  "/{bucket}/{stream}/snapshot": {
-    GET: {
-      purpose: "[Find the current snapshot](#snapshots)",
-      access: READ,
-      stores: "nothing",
-      open: "briefly",
-      operation: OPERATION.snapshot_read,
-      handle: locateSnapshot,
-    },
-  },
-  "/{bucket}/{stream}/snapshot/{offset}": {
-    GET: {
-      purpose: "[Read a snapshot](#snapshots)",
-      access: READ,
-      stores: "nothing",
-      open: "briefly",
-      operation: OPERATION.snapshot_read,
-      handle: readSnapshot,
-    },
-    PUT: {
-      purpose: "[Publish a snapshot](#snapshots)",
-      access: SNAPSHOT,
-      stores: "body",
-      open: "briefly",
-      operation: OPERATION.snapshot_publish,
-      handle: publishSnapshot,
-    },
-    DELETE: {
-      purpose: "[Delete a snapshot](#snapshots), which is always refused",
-      access: SNAPSHOT,
-      stores: "nothing",
-      open: "briefly",
-      operation: OPERATION.snapshot_delete,
-      handle: deleteSnapshot,
-    },
-  },
-  "/{bucket}/{stream}/bootstrap": {
-    GET: {
-      purpose: "[Read the snapshot and all later messages](#bootstrap)",
-      access: READ,
-      stores: "nothing",
-      open: "briefly",
-      operation: OPERATION.bootstrap,
-      handle: bootstrap,
-    },
-  },
-  "/": {
-    GET: {
-      purpose: "[List buckets](#list-buckets-and-streams)",
-      access: READ_CHECKED_BY_ROUTE,
-      stores: "nothing",
-      open: "briefly",
-      operation: OPERATION.bucket_list,
-      handle: listBuckets,
-    },
-  },
-  "/{bucket}/streams": {
-    GET: {
-      purpose: "[List streams](#list-buckets-and-streams)",
-      access: READ_CHECKED_BY_ROUTE,
-      stores: "nothing",
-      open: "briefly",
-      operation: OPERATION.stream_list,
-      handle: listStreams,
-    },
-  },
-  "/{bucket}": {
-    PUT: {
-      purpose: "[Create a bucket](#buckets)",
-      access: MANAGE,
-      stores: "nothing",
-      open: "briefly",
-      operation: OPERATION.bucket_create,
-      handle: createBucket,
-    },
-    GET: {
-      purpose: "[Describe a bucket](#buckets)",
-      access: READ,
-      stores: "nothing",
-      open: "briefly",
-      operation: OPERATION.bucket_read,
-      handle: describeBucket,
-      variant: {
-        name: "?folder",
-        isAsked: ({ folder }) => folder !== undefined,
-        access: READ_CHECKED_BY_ROUTE,
-        stores: "nothing",
-        open: "briefly",
-        operation: OPERATION.bucket_read,
-        handle: describeFolder,
+details: "Each append in the body is its length, as 4 bytes in big-endian order, and then " +
+        "its data. `Content-Type` must be that of the stream.",
+      parameters: [
+        header("Prefer", text("`return=minimal` asks for 204 if all appends succeed.")),
+        ...PRODUCER,
+        ...IF_INCARNATION,
+      ],
+      body: { content: ANY_DATA },
+      responses: {
+        200: json(
+          "The result of each append. With a producer, the batch is new, and there is no body.",
+          list(BATCH_RESULT),
+          WRITTEN,
+        ),
+        204: {
+          meaning: "All appends succeeded. With a producer, an earlier request has made them.",
+          headers: [...WRITTEN, header("Preference-Applied", text("`return=minimal`."))],
+        },
       },
-    },
-    DELETE: {
-      purpose: "[Delete an empty bucket](#buckets)",
-      access: MANAGE,
-      stores: "nothing",
-      open: "briefly",
-      operation: OPERATION.bucket_delete,
-      handle: deleteBucket,
-    },
+      errors: [
+        ...NO_STREAM,
+        ...WRITE_ERRORS,
+        ...["batch_empty", "batch_item_empty", "batch_truncated", "batch_too_large"] as const,
+        ...["batch_header_not_allowed", "missing_content_type", "empty_json_array"] as const,
+        "stream_closed",
+      ],
+},
   },
+
 };

@@ -1,24 +1,9 @@
-/**
- * Describes the routes of streams, snapshots and buckets for OpenAPI.
- *
- * @module
- */
+/** The parts of stream routes that other routes build on. @module */
 
 import type { ErrorCode } from "../../protocol/mod.ts";
-import { type Content, type Description, type Feature, header, inPath, inQuery, json, type Outcome, type Parameter, required } from "../openapi/description.ts";
-import { BYTES, OFFSET, about, anyJson, choice, flag, integer, list, named, nullable, object, optional, text, time } from "../../protocol/schema.ts";
-import { ANY_DATA, CERTAIN_TAIL, CURSOR, EARLIEST_OFFSET, ETAG, events, IF_INCARNATION, IF_NONE_MATCH, INCARNATION, LAST_EVENT_ID, LAST_EVENT_ID_IN_URL, LIVE, NO_STREAM, PAGE_LIMIT, position, SAFE, TAIL, TIMEOUT, TRUNCATED_OFFSET, UP_TO_DATE } from "../openapi/terms.ts";
-
-const POLICY = [
-  header(
-    "Stream-Default-TTL",
-    text("The TTL of new streams without a lifetime, such as `3600` or `7d`, or `none`."),
-  ),
-  header(
-    "Stream-Folder-Quota",
-    text("What each top-level folder can store, such as `100MiB`, or `none`."),
-  ),
-];
+import { type Content, type Description, header, inQuery, type Outcome, type Parameter, required } from "../openapi/description.ts";
+import { BYTES, OFFSET, about, anyJson, choice, flag, integer, list, text, time } from "../../protocol/schema.ts";
+import { ANY_DATA, CERTAIN_TAIL, CURSOR, EARLIEST_OFFSET, ETAG, events, IF_INCARNATION, IF_NONE_MATCH, INCARNATION, LAST_EVENT_ID, LAST_EVENT_ID_IN_URL, LIVE, NO_STREAM, position, SAFE, TAIL, TIMEOUT, TRUNCATED_OFFSET, UP_TO_DATE } from "../openapi/terms.ts";
 
 /** 100 years. */
 const SECONDS_MAX = 3_155_760_000;
@@ -33,7 +18,9 @@ const MESSAGES: Content = {
   ...ANY_DATA,
 };
 
-const PRODUCER: readonly Parameter[] = [
+
+/** The headers of an idempotent producer. */
+export const PRODUCER: readonly Parameter[] = [
   header(
     "Producer-Id",
     text(
@@ -57,20 +44,26 @@ const WRITE: readonly Parameter[] = [
   ...IF_INCARNATION,
 ];
 
-const WRITTEN: readonly Parameter[] = [
+
+/** The headers of the response to a write. */
+export const WRITTEN: readonly Parameter[] = [
   ...CERTAIN_TAIL,
   header("Producer-Epoch", integer("The epoch of the producer.")),
   header("Producer-Seq", integer("The highest number that the stream has from the producer.")),
 ];
 
-const WRITE_ERRORS: readonly ErrorCode[] = [
+
+/** Errors that all writes of messages can get. */
+export const WRITE_ERRORS: readonly ErrorCode[] = [
   ...["invalid_content_type", "invalid_producer", "invalid_stream_seq", "invalid_input"] as const,
   ...["header_too_long", "invalid_json", "too_many_messages", "producer_epoch_start"] as const,
   ...["producer_epoch_stale", "producer_gap", "producer_limit", "content_type_mismatch"] as const,
   "incarnation_mismatch",
 ];
 
-const SET_RETENTION: readonly Parameter[] = [
+
+/** Request headers that set the retention. */
+export const SET_RETENTION: readonly Parameter[] = [
   header(
     "Stream-Max-Age",
     text(
@@ -87,16 +80,22 @@ const SET_RETENTION: readonly Parameter[] = [
   ),
 ];
 
-const RETENTION: readonly Parameter[] = [
+
+/** Response headers with the retention. */
+export const RETENTION: readonly Parameter[] = [
   header("Stream-Max-Age", integer("Messages are deleted after this many seconds.")),
   header("Stream-Max-Bytes", integer("The oldest messages above this size are deleted.")),
 ];
 
-const FIRST_OFFSET = header(
+
+/** Where the messages of a response begin. */
+export const FIRST_OFFSET: Parameter = header(
   "Stream-First-Offset",
   about(OFFSET, "Where the response begins. Send it as `until` for the messages before."),
 );
-const SNAPSHOT_OFFSET = header(
+
+/** The offset of the current snapshot. */
+export const SNAPSHOT_OFFSET: Parameter = header(
   "Stream-Snapshot-Offset",
   about(OFFSET, "The offset of the current snapshot."),
 );
@@ -129,7 +128,9 @@ const RANGE_OF_MESSAGES: readonly Parameter[] = [
   ),
 ];
 
-const RANGE_ERRORS: readonly ErrorCode[] = [
+
+/** Errors about where a read begins and ends. */
+export const RANGE_ERRORS: readonly ErrorCode[] = [
   ...["invalid_offset", "offset_required", "invalid_live", "invalid_cursor"] as const,
   ...["invalid_timeout", "invalid_max_bytes", "invalid_last", "invalid_since"] as const,
   ...["invalid_until", "offset_not_boundary", "offset_beyond_tail", "offset_trimmed"] as const,
@@ -162,7 +163,9 @@ const METADATA: readonly Parameter[] = [
   ETAG,
 ];
 
-const unchanged = (headers: readonly Parameter[]): Outcome => ({
+
+/** A 304 response. */
+export const unchanged = (headers: readonly Parameter[]): Outcome => ({
   meaning: "What you have is still current.",
   headers,
 });
@@ -345,293 +348,3 @@ export const DELETE_STREAM: Description = {
   errors: NO_STREAM,
 };
 
-const BATCH_RESULT = named(
-  "BatchResult",
-  object({
-    status: integer("The status that the append would have had by itself."),
-    stream_next_offset: integer("The end of the stream after this append."),
-    stream_closed: optional(flag("The stream is closed.")),
-    error_code: optional(text("The code of its error.")),
-    error: optional(text("The message of its error.")),
-  }),
-);
-
-/** Streams. */
-export const STREAM_SCHEMAS: Feature = {
-  title: "Streams",
-  routes: {
-    "PUT /{bucket}/{stream}": CREATE_STREAM,
-    "POST /{bucket}/{stream}": APPEND_OR_WAIT,
-    "GET /{bucket}/{stream}": READ_STREAM,
-    "HEAD /{bucket}/{stream}": HEAD_STREAM,
-    "DELETE /{bucket}/{stream}": DELETE_STREAM,
-    "PATCH /{bucket}/{stream}": {
-      id: "changeStream",
-      details: "Send at least one of the two limits.",
-      parameters: [...SET_RETENTION, ...IF_INCARNATION],
-      responses: { 204: { meaning: "The stream has these limits now.", headers: RETENTION } },
-      errors: [...NO_STREAM, "invalid_retention"],
-    },
-    "POST /{bucket}/{stream}/append-batch": {
-      id: "appendBatch",
-      details: "Each append in the body is its length, as 4 bytes in big-endian order, and then " +
-        "its data. `Content-Type` must be that of the stream.",
-      parameters: [
-        header("Prefer", text("`return=minimal` asks for 204 if all appends succeed.")),
-        ...PRODUCER,
-        ...IF_INCARNATION,
-      ],
-      body: { content: ANY_DATA },
-      responses: {
-        200: json(
-          "The result of each append. With a producer, the batch is new, and there is no body.",
-          list(BATCH_RESULT),
-          WRITTEN,
-        ),
-        204: {
-          meaning: "All appends succeeded. With a producer, an earlier request has made them.",
-          headers: [...WRITTEN, header("Preference-Applied", text("`return=minimal`."))],
-        },
-      },
-      errors: [
-        ...NO_STREAM,
-        ...WRITE_ERRORS,
-        ...["batch_empty", "batch_item_empty", "batch_truncated", "batch_too_large"] as const,
-        ...["batch_header_not_allowed", "missing_content_type", "empty_json_array"] as const,
-        "stream_closed",
-      ],
-    },
-  },
-};
-
-const AT_OFFSET: readonly Parameter[] = [
-  inPath("offset", position("The snapshot stands for all messages before this offset.")),
-  ...IF_INCARNATION,
-];
-const SNAPSHOT_HEADERS = [...CERTAIN_TAIL, required(SNAPSHOT_OFFSET), UP_TO_DATE, ETAG];
-const NO_SNAPSHOT: readonly ErrorCode[] = [...NO_STREAM, "snapshot_not_found"];
-
-/** Snapshots of streams. */
-export const SNAPSHOT_SCHEMAS: Feature = {
-  title: "Snapshots",
-  routes: {
-    "GET /{bucket}/{stream}/snapshot": {
-      id: "findSnapshot",
-      parameters: IF_INCARNATION,
-      responses: {
-        307: {
-          meaning: "Redirects to the current snapshot.",
-          headers: [header("Location", text("Its URL.")), SNAPSHOT_OFFSET, INCARNATION].map(
-            required,
-          ),
-        },
-        200: {
-          meaning: "The snapshot, if your client follows the redirect.",
-          headers: SNAPSHOT_HEADERS,
-          content: ANY_DATA,
-        },
-      },
-      errors: NO_SNAPSHOT,
-    },
-    "GET /{bucket}/{stream}/snapshot/{offset}": {
-      id: "readSnapshot",
-      parameters: [
-        ...AT_OFFSET,
-        header("Range", text("Asks for a part, such as `bytes=1000-`.")),
-        header("If-Range", text("`Range` only applies if the snapshot still has this `ETag`.")),
-        IF_NONE_MATCH,
-      ],
-      responses: {
-        200: { meaning: "The snapshot.", headers: SNAPSHOT_HEADERS, content: ANY_DATA },
-        206: {
-          meaning: "A part of the snapshot.",
-          headers: [...SNAPSHOT_HEADERS, header("Content-Range", text("Which part this is."))],
-          content: ANY_DATA,
-        },
-        304: unchanged(SNAPSHOT_HEADERS),
-      },
-      errors: [...NO_SNAPSHOT, "invalid_offset", "range_not_satisfiable"],
-    },
-    "PUT /{bucket}/{stream}/snapshot/{offset}": {
-      id: "publishSnapshot",
-      details: "The snapshot replaces the messages before its offset, which are deleted.",
-      parameters: AT_OFFSET,
-      body: { content: { "application/json": anyJson(), ...ANY_DATA }, isOptional: true },
-      responses: {
-        204: { meaning: "It is the current snapshot.", headers: [...TAIL, SNAPSHOT_OFFSET] },
-      },
-      errors: [
-        ...NO_STREAM,
-        ...["invalid_offset", "invalid_content_type", "offset_not_boundary"] as const,
-        ...["offset_trimmed", "snapshot_beyond_tail", "snapshot_conflict"] as const,
-        "fold_publishes",
-      ],
-    },
-    "DELETE /{bucket}/{stream}/snapshot/{offset}": {
-      id: "deleteSnapshot",
-      details: "The messages before a snapshot are gone, so you can only replace it.",
-      parameters: AT_OFFSET,
-      responses: {},
-      errors: [...NO_SNAPSHOT, "invalid_offset", "snapshot_published"],
-    },
-    "GET /{bucket}/{stream}/bootstrap": {
-      id: "bootstrap",
-      parameters: IF_INCARNATION,
-      responses: {
-        200: {
-          meaning: "The snapshot, or an empty part without one, and then a part for each message.",
-          headers: [
-            ...CERTAIN_TAIL,
-            UP_TO_DATE,
-            FIRST_OFFSET,
-            header("Stream-Snapshot-Offset", text("The offset of the snapshot, or `-1`.")),
-            EARLIEST_OFFSET,
-            ETAG,
-          ],
-          content: { "multipart/mixed": BYTES },
-        },
-      },
-      errors: [...NO_STREAM, ...RANGE_ERRORS],
-    },
-  },
-};
-
-const PAGE: readonly Parameter[] = [
-  inQuery("prefix", text("Lists only names that start with this.")),
-  inQuery("after", text("The `next_cursor` of the previous page.")),
-  PAGE_LIMIT,
-];
-
-const PAGE_FIELDS = {
-  prefix: text("As in the request."),
-  next_cursor: nullable(text("Send it as `after` for the next page.")),
-  has_more: flag("Whether there is a next page."),
-};
-
-const LISTED_STREAM = named(
-  "ListedStream",
-  object({
-    stream_id: text("Its name in the bucket."),
-    status: choice(["Open", "Closed"]),
-    content_type: text("The type of its data."),
-    tail_offset: integer("Its end."),
-    bytes: integer("The size of the messages that it still has."),
-    created_at_ms: integer("When it was created, in Unix time."),
-    last_write_at_ms: integer("When it was last written, in Unix time."),
-    messages_for_later: optional(integer("How many messages wait, if any do.")),
-    forked_from: optional(text("The source of a fork, if your token can read it.")),
-    fork_offset: optional(integer("Where the fork branches off.")),
-  }),
-);
-
-/** Buckets, and lists of buckets and streams. */
-export const BUCKET_SCHEMAS: Feature = {
-  title: "Buckets",
-  routes: {
-    "GET /": {
-      id: "listBuckets",
-      parameters: PAGE,
-      responses: {
-        200: {
-          meaning: "The buckets that your token covers, by name. Browsers get the console.",
-          content: {
-            "application/json": named(
-              "BucketList",
-              object({
-                bucket_count: integer("How many this page has."),
-                buckets: list(object({ bucket_id: text("Its name.") })),
-                ...PAGE_FIELDS,
-              }),
-            ),
-            "text/html": text(),
-          },
-        },
-      },
-      errors: ["invalid_limit"],
-    },
-    "GET /{bucket}/streams": {
-      id: "listStreams",
-      parameters: PAGE,
-      responses: {
-        200: json(
-          "The streams that your token covers, by name.",
-          named(
-            "StreamList",
-            object({
-              bucket_id: text("The name of the bucket."),
-              stream_count: integer("How many this page has."),
-              streams: list(LISTED_STREAM),
-              ...PAGE_FIELDS,
-            }),
-          ),
-        ),
-      },
-      errors: ["invalid_limit", "bucket_not_found"],
-    },
-    "PUT /{bucket}": {
-      id: "createBucket",
-      details: "Its limits apply to the streams that have none of their own.",
-      parameters: [
-        inPath(
-          "bucket",
-          text("4 to 64 characters from `a-z`, `0-9`, `_` and `-`.", {
-            pattern: "^[a-z0-9_-]{4,64}$",
-            examples: ["demo"],
-          }),
-        ),
-        ...SET_RETENTION,
-        ...POLICY,
-        inQuery("folder", text("Sets the quota of this top-level folder alone.")),
-      ],
-      responses: {
-        201: { meaning: "The bucket is new.", headers: POLICY },
-        200: { meaning: "The bucket exists.", headers: POLICY },
-      },
-      errors: ["invalid_retention", "bucket_busy", "bucket_not_found"],
-    },
-    "GET /{bucket}": {
-      id: "getBucket",
-      parameters: [
-        inQuery(
-          "folder",
-          text("Returns the usage and the quota of this top-level folder instead."),
-        ),
-      ],
-      responses: {
-        200: json(
-          "The bucket.",
-          named(
-            "Bucket",
-            object({
-              bucket_id: text("Its name."),
-              folder: optional(text("The folder that was asked for.")),
-              streams: integer("How many streams it has."),
-              bytes: integer("The size of their messages, or what counts for the folder's quota."),
-              default_ttl: optional(integer("Its `Stream-Default-TTL`.")),
-              folder_quota: optional(integer("Its `Stream-Folder-Quota`, or that of the folder.")),
-              max_age: optional(integer("Its `Stream-Max-Age`.")),
-              max_bytes: optional(integer("Its `Stream-Max-Bytes`.")),
-              erased_within_ms: optional(
-                integer(
-                  "With `--erase-interval`: how long deleted data can stay on disks and in backups.",
-                ),
-              ),
-              old_data: optional(
-                list(
-                  text(),
-                  "Copies of data that no deletion reaches. With these, there is no `erased_within_ms`.",
-                ),
-              ),
-            }),
-          ),
-        ),
-      },
-      errors: ["bucket_not_found"],
-    },
-    "DELETE /{bucket}": {
-      id: "deleteBucket",
-      responses: { 204: { meaning: "The bucket is deleted." } },
-      errors: ["bucket_not_found", "bucket_not_empty", "bucket_busy"],
-    },
-  },
-};

@@ -11,7 +11,7 @@ import { importsOf } from "./imports.ts";
 import { isTestFile, readProjectFile, sourceFiles } from "./source.ts";
 
 const APIS = [CLIENT_API, ADMIN_API];
-const ADD = "describe them in the schemas.ts of their feature";
+const ADD = "describe them in the rows of their routes";
 
 function operationsOf(api = CLIENT_API): [path: string, OperationObject][] {
   return Object.entries(documentOf(api, "").paths).flatMap(([path, item]) =>
@@ -20,13 +20,6 @@ function operationsOf(api = CLIENT_API): [path: string, OperationObject][] {
 }
 
 for (const api of APIS) {
-  Deno.test(`each route of ${api.title} has one description, and each description a route`, () => {
-    const described = api.features.flatMap(({ routes }) => Object.keys(routes));
-    const routes = [...new Set(api.endpoints.map(({ route }) => route))];
-    assert.deepEqual(routes.filter((route) => !described.includes(route)), [], ADD);
-    assert.deepEqual(described.sort(), routes.sort());
-  });
-
   Deno.test(`each operation of ${api.title} has its own id, and explains its parameters`, () => {
     const operations = operationsOf(api);
     const ids = operations.map(([, { operationId }]) => operationId);
@@ -78,14 +71,10 @@ Deno.test("all headers of the protocol and all parameters of queries are describ
 });
 
 Deno.test("each error code belongs to an operation", () => {
-  const described = APIS.flatMap(({ endpoints, features }) =>
-    endpoints.flatMap((endpoint) =>
-      features.flatMap(({ routes }) => routes[endpoint.route] ?? []).flatMap((description) => {
-        const errors = [...description.errors ?? [], ...endpoint.alias?.errors ?? []];
-        return errorsOf(endpoint, { ...description, errors }).map(({ own }) => own);
-      })
-    )
-  );
+  const described = APIS.flatMap(({ endpoints }) => endpoints).flatMap((endpoint) => {
+    const errors = [...endpoint.action.errors ?? [], ...endpoint.alias?.errors ?? []];
+    return errorsOf(endpoint, { ...endpoint.action, errors }).map(({ own }) => own);
+  });
   // Programs can still name these two, but the server sends `invalid_path` and `invalid_json`.
   const unused = ["invalid_stream_id", "json_too_deep"];
   assert.deepEqual(ERROR_CODES.filter((code) => !described.includes(code)), unused, ADD);
@@ -100,8 +89,8 @@ Deno.test("the reference says what to do about each error", () => {
   );
 });
 
-Deno.test("no description is loaded when a server starts", async () => {
-  const isLazy = (path = "") => /^http\/(?:openapi\/(?!mod|routes)|.*\bschemas\b)/.test(path);
+Deno.test("no document is built when a server starts", async () => {
+  const isLazy = (path = "") => /^http\/openapi\/(?:apis|document)/.test(path);
   const eager = (await sourceFiles()).filter(({ path }) => !isTestFile(path) && !isLazy(path))
     .flatMap((file) =>
       importsOf(file).filter(({ path, specifier }) =>

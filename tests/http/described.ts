@@ -51,7 +51,7 @@ export function assertDescribed(method: string, url: string, received: Received)
   if (problems.length === 0 || problems.includes(undefined)) return;
   assert.fail(
     `${method} ${path.slice(0, 200)} has responded with ${received.status}, but ${problems[0]}. ` +
-      "Correct the response, or the schemas.ts of its feature.",
+      "Correct the response, or the row of its route.",
   );
 }
 
