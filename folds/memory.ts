@@ -62,20 +62,17 @@ export function workerMemoryOf(heapBytes: number = HEAP_BYTES_MAX): WorkerMemory
   };
 }
 
-/** Logs and RaftSnapshots contain this text, so the number must stay its only one. */
+/** The failure of a fold that needs more than a shard with this memory can give it. */
 export function outOfMemory(bytes: number): FoldFailure {
   const mib = Math.floor(Math.min(bytes, Number.MAX_SAFE_INTEGER) / MIB);
   const detail = `it needs more than the ${mib} MiB that were there for folds, and goes on by ` +
     "itself once the node has more memory";
-  return { reason: "out_of_memory", detail };
+  return { reason: "out_of_memory", detail, memoryMib: mib };
 }
 
-/** Whether a fold has failed for lack of memory, and there is more now. */
-export function hasMoreMemory(
-  { reason, detail }: { readonly reason: string; readonly detail: string },
-  bytes: number,
-): boolean {
-  if (reason !== "out_of_memory") return false;
-  const hadBytes = (Number(/\d+/.exec(detail)) + 1) * MIB;
+/** Whether a fold that ran out of memory with `memoryMib` gets clearly more with `bytes`. */
+export function hasMoreMemory({ memoryMib }: Pick<FoldFailure, "memoryMib">, bytes: number): boolean {
+  if (memoryMib === undefined) return false;
+  const hadBytes = (memoryMib + 1) * MIB;
   return foldMemoryOf(bytes).heapBytes > foldMemoryOf(hadBytes).heapBytes * RETRY_FACTOR;
 }

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { hasMoreMemory, outOfMemory } from "./memory.ts";
+import type { FoldFailure } from "./types.ts";
 
 const MIB = 2 ** 20;
 
@@ -11,5 +12,6 @@ Deno.test("hasMoreMemory() only holds if the worker would get a clearly larger h
   const results = [50, 105, 120, Infinity].map((mib) => hasMoreMemory(failure, mib * MIB));
   assert.deepEqual(results, [false, false, true, true]);
   assert.equal(hasMoreMemory(outOfMemory(4_000 * MIB), Infinity), false);
-  assert.equal(hasMoreMemory({ reason: "timeout", detail: "1000 ms" }, Infinity), false);
+  const timeout: FoldFailure = { reason: "timeout", detail: "1000 ms" };
+  assert.equal(hasMoreMemory(timeout, Infinity), false);
 });

@@ -69,6 +69,8 @@ export interface FoldFailure {
   readonly reason: FoldFailureReason;
   /** More about it, in one line. */
   readonly detail: string;
+  /** With `out_of_memory`: the memory that the shard had for folds. */
+  readonly memoryMib?: number;
 }
 
 /**

@@ -63,6 +63,8 @@ export interface FoldFailure {
   readonly position: number;
   readonly reason: string;
   readonly detail: string;
+  /** If it ran out of memory: how much there was. Unknown before command version 19. */
+  readonly memoryMib?: number | undefined;
 }
 
 /** How far the fold of a stream is. */

@@ -55,6 +55,7 @@ export class FoldDriver {
   readonly #queued = new Set<StreamKey>();
   /** When it last looked for folds that have failed with less memory. */
   #retriedMs = -Infinity;
+  readonly #retried = new WeakSet<Stream>();
   #stored = 0;
   readonly #task: BackgroundTask;
 
@@ -134,14 +135,20 @@ export class FoldDriver {
     if (clock.monotonicMs() - this.#retriedMs < RETRY_MS) return;
     this.#retriedMs = clock.monotonicMs();
     for (const group of this.#folding()) {
-      for (const { key, incarnation, rare } of [...group.state.folds.failed]) {
-        const failure = rare?.folded?.failure;
-        const found = failure && hasMoreMemory(failure, memoryBytes) && foldOf(group, key);
+      for (const stream of [...group.state.folds.failed]) {
+        const { key, incarnation, rare } = stream, failure = rare?.folded?.failure;
+        if (failure?.reason !== "out_of_memory") continue;
+        // A failure that doesn't say how much memory it had gets one retry in each process.
+        const mayFit = failure.memoryMib === undefined
+          ? !this.#retried.has(stream)
+          : hasMoreMemory(failure, memoryBytes);
+        const found = mayFit && foldOf(group, key);
         if (!found) continue;
         const { fold: { version: fold }, origin } = found, { position } = failure;
         const retry = { type: "retry_fold", key, incarnation, fold, origin, position } as const;
         // Such as before an upgrade is finished. Then the others are refused, too.
         if (!("ok" in await shard.submit(group.id, retry))) break;
+        this.#retried.add(stream);
       }
     }
   }

@@ -11,8 +11,8 @@ import { FoldDriver } from "./driver.ts";
 const KEY = "demo/a";
 const MIB = 2 ** 20;
 
-for (const trims of [false, true]) {
-  Deno.test(`a fold that doesn't fit waits for a start with more memory (trim: ${trims})`, async () => {
+for (const [trims, isOld] of [[false, false], [true, false], [true, true]] as const) {
+  Deno.test(`a fold that doesn't fit waits for a start with more memory (trim: ${trims}, old format: ${isOld})`, async () => {
     const { clock, shard } = await givenShard();
     const access = new LossyAccess(shard, clock), group = shard.group(0);
     const settings = {
@@ -37,7 +37,8 @@ for (const trims of [false, true]) {
         calls++;
         const folded = Math.max(0, Math.min(messages.length, letters - state.length));
         const text = textOf(state) + messages.slice(0, folded).map(textOf).join("");
-        const failure = folded < messages.length ? { failure: outOfMemory(memoryBytes) } : {};
+        const cause = { ...outOfMemory(memoryBytes), ...isOld && { memoryMib: undefined } };
+        const failure = folded < messages.length ? { failure: cause } : {};
         return Promise.resolve({
           state: new TextEncoder().encode(text),
           folded,
@@ -48,6 +49,9 @@ for (const trims of [false, true]) {
       const options = { shard, access, clock, memoryBytes, tier: undefined, log: assert.fail };
       const driver = new FoldDriver({ ...options, executor: { fold } });
       await clock.until(pause(clock, 12_000));
+      const settled = calls;
+      await clock.until(pause(clock, 60_000));
+      assert.equal(calls, settled);
       const question = { key: KEY, touch: false, wantsState: true };
       const result = await clock.until(driver.stateOf(group, question));
       driver.stop();
@@ -55,10 +59,10 @@ for (const trims of [false, true]) {
       return [textOf(result.folded.state), result.folded.failure?.reason, calls > 0];
     };
     assert.deepEqual(await start(2), ["ab", "out_of_memory", true]);
-    assert.deepEqual(await start(2), ["ab", "out_of_memory", false]);
-    assert.deepEqual(await start(1), ["ab", "out_of_memory", false]);
+    assert.deepEqual(await start(2), ["ab", "out_of_memory", isOld]);
+    assert.deepEqual(await start(1), ["ab", "out_of_memory", isOld]);
     assert.deepEqual(await start(3), ["abc", "out_of_memory", true]);
-    assert.deepEqual(await start(3), ["abc", "out_of_memory", false]);
+    assert.deepEqual(await start(3), ["abc", "out_of_memory", isOld]);
     assert.deepEqual(await start(9), ["abcdef", undefined, true]);
   });
 }

@@ -9,17 +9,7 @@ import {
   type FoldQuestion,
   type Shard,
 } from "../../shard/mod.ts";
-import {
-  COMPACTING_FOLD,
-  factsOf,
-  foldedTo,
-  type FoldFailure,
-  type ObjectName,
-  originOf,
-  type Stream,
-  type StreamFold,
-  type StreamKey,
-} from "../../stream/mod.ts";
+import { COMPACTING_FOLD, SINCE, factsOf, foldedTo, originOf, type FoldFailure, type ObjectName, type Stream, type StreamFold, type StreamKey } from "../../stream/mod.ts";
 import { withDeadline } from "../routing/retry.ts";
 import { type KnownState, KnownStates } from "./known_states.ts";
 import { MessageReader } from "./message_reader.ts";
@@ -413,6 +403,7 @@ export class FoldedStreams {
     if (failure.reason === "out_of_memory" && rare?.folded?.failure === undefined) {
       await this.#storeNow(group, key);
     }
+    const hasMemory = failure.memoryMib !== undefined && group.versions.isLogged(SINCE.foldMemory, group);
     const recorded = await shard.submit(group.id, {
       type: "fail_fold",
       key,
@@ -420,6 +411,7 @@ export class FoldedStreams {
       fold: version,
       origin,
       ...failure,
+      memoryMib: hasMemory ? failure.memoryMib : undefined,
     });
     if ("unavailable" in recorded) {
       throw new Error(`a failure can't be recorded: ${recorded.unavailable}`, {
@@ -493,7 +485,9 @@ export function beginningOf(
 function failureOf({ rare }: Stream, known: KnownState | undefined): FoldFailure | undefined {
   const recorded = rare?.folded?.failure;
   const own = known?.failure;
-  return recorded && own && own.position < recorded.position ? own : recorded;
+  const first = recorded && own && own.position < recorded.position ? own : recorded;
+  // Only these fields are part of the protocol between nodes.
+  return first && { position: first.position, reason: first.reason, detail: first.detail };
 }
 
 /** Differs for states that are not continued from each other. */

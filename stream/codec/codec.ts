@@ -35,6 +35,7 @@
  * | 16 | A copy is built as a draft, and gets the times, writers, scheduled messages, cursors and lineage of its source. Copied jobs and subscriptions are held. Group 0 records restores and copies. A bucket can have a default TTL, and quotas for its folders. |
  * | 17 | A draft can extend a published copy, and ends with a delete of its path or with `resume_copies`. A step can expect the time of the last write. A backfill walks the streams by key, so replicas can park them. A repack can take several entries. |
  * | 18 | The spare state of a stream that has lost messages only names the kind of its fold, so replicas can park that stream. The draft that extends a fork is in the group of the fork. |
+ * | 19 | A fold that runs out of memory records how much it had. |
  *
  * @module
  */
@@ -48,7 +49,7 @@ import { CborWriter } from "./cbor.ts";
 import { HeaderReader, malformed } from "./fields.ts";
 
 /** Newest command version that this release supports. */
-export const COMMAND_VERSION = 18;
+export const COMMAND_VERSION = 19;
 
 /** Oldest supported command version. All commands except `use_version` are encoded with it. */
 export const COMMAND_VERSION_FIRST = 1;
@@ -90,6 +91,7 @@ export const SINCE = {
   parking: 17,
   parkingFoldStates: 18,
   forkExtensions: 18,
+  foldMemory: 19,
 } as const;
 
 /** Commands that do something else since command version 6. */
@@ -110,6 +112,10 @@ function isNewIn8(command: Command): boolean {
 function isNewIn9(command: Command): boolean {
   return (command.type === "fold" || command.type === "fold_bucket") &&
     command.settings?.fold === COMPACTING_FOLD;
+}
+
+function isNewIn19(command: Command): boolean {
+  return command.type === "fail_fold" && command.memoryMib !== undefined;
 }
 
 function isNewIn16(command: Command): boolean {
@@ -138,6 +144,7 @@ const CHANGED_IN_10 = new Set<Command["type"]>([
 
 /** Returns the lowest command version whose rules support everything in a command. */
 export function versionFor(command: Command): number {
+  if (isNewIn19(command)) return SINCE.foldMemory;
   if (command.type === "copy_step") return SINCE.extensions;
   if (isNewIn16(command)) return SINCE.drafts;
   if (command.type === "deliver" || command.type === "cancel_message") return SINCE.drafts;
@@ -170,6 +177,7 @@ export function versionFor(command: Command): number {
 
 /** Returns the command version before which a log must not contain a command. */
 export function sinceOf(command: Command): number {
+  if (isNewIn19(command)) return SINCE.foldMemory;
   if (command.type === "copy_step" && command.isExtension) return SINCE.extensions;
   if (command.type === "repack" && command.isContinued) return SINCE.parking;
   if (isNewIn16(command)) return SINCE.drafts;

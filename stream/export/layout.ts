@@ -230,9 +230,9 @@ export class Layout {
  */
 export function shorten(types: readonly Type<unknown>[], items: unknown[], start: number): void {
   let count = types.length;
-  for (let last = types[count - 1]; last?.since !== undefined; last = types[--count - 1]) {
-    if (items[start + count - 1] !== (last.absent ?? null)) break;
-  }
+  const isOmissible = (at: number): boolean =>
+    types[at]?.since !== undefined && items[start + at] === (types[at].absent ?? null);
+  while (count > 0 && isOmissible(count - 1)) count--;
   const since = types[count - 1]?.since;
   while (since !== undefined && types[count]?.since === since) count++;
   while (items.length > start + count) items.pop();

@@ -95,7 +95,7 @@ const copyMark = {
   note: text,
   lineage: list(group({ incarnation: text, shift: number, to: number })),
 } satisfies TypesOf<CopyMark>;
-const failure = { position: number, reason: text, detail: text } satisfies TypesOf<FoldFailure>;
+const failure = { position: number, reason: text, detail: text, memoryMib: since(19, optional(number)) } satisfies TypesOf<FoldFailure>;
 
 /** The fields of a stream. */
 export const STREAM_FIELDS: Description<Stream, ImportedStream> = {

@@ -180,14 +180,14 @@ function applyStoreState(state: GroupData, command: StoreState): Outcome {
 
 /** Stores why a fold has failed. */
 function applyFailFold(state: GroupData, command: CommandOf<"fail_fold">): Outcome {
-  const { position, reason, detail } = command;
+  const { position, reason, detail, memoryMib } = command;
   const found = findFold(state, command);
   if ("outcome" in found) return found.outcome;
   const { stream } = found;
   const progress = stream.rare?.folded;
   if (progress?.failure !== undefined || position < earliestOf(stream)) return { ok: "done" };
   state.exportHook?.preserve(stream);
-  const failure = { position, reason: copyText(reason), detail: copyText(detail) };
+  const failure = { position, reason: copyText(reason), detail: copyText(detail), memoryMib };
   rareOf(stream).folded = { stored: progress?.stored, failure };
   state.folds.refresh(stream);
   return { ok: "done" };

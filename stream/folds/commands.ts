@@ -80,6 +80,8 @@ export const FOLD_COMMANDS = {
     reason: text,
     /** More details, in one line. */
     detail: text,
+    /** If it ran out of memory: how much there was. Since command version 19. */
+    memoryMib: optional(uint),
   }),
 
   /** Removes the failure of a fold at this position, so that it is tried again. */
