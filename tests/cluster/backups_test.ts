@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { ADMIN_PATHS, type BackupList, type Operation } from "../../protocol/mod.ts";
 import { s3Flags } from "../cold/s3_servers.ts";
 import { eventually, pause } from "../http/expect.ts";
-import { Bulk } from "./bulk.ts";
+import { Bulk } from "../writers/bulk.ts";
 import type { ClusterNode } from "./cluster_node.ts";
 import { withCluster } from "./cluster_case.ts";
 import { send } from "./send.ts";

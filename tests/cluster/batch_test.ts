@@ -2,11 +2,11 @@
 
 import assert from "node:assert/strict";
 import { batchOf } from "../fixtures/batch.ts";
-import { broken } from "../crash/writer.ts";
 import { assertStatus, pause } from "../http/expect.ts";
 import { isLong } from "../long.ts";
+import { broken } from "../writers/requests.ts";
 import type { Cluster } from "./cluster.ts";
-import { contentOf } from "./read_back.ts";
+import { contentOf } from "../writers/read_back.ts";
 import { send } from "./send.ts";
 import { simClusterTest } from "./simulation.ts";
 

@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { s3Flags } from "../cold/s3_servers.ts";
 import { assertStatus, eventually, pause } from "../http/expect.ts";
 import { isLong, longTest } from "../long.ts";
-import { Bulk } from "./bulk.ts";
+import { Bulk } from "../writers/bulk.ts";
 import type { Cluster } from "./cluster.ts";
 import { withCluster } from "./cluster_case.ts";
 import type { ClusterNode } from "./cluster_node.ts";

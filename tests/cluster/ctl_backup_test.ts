@@ -10,7 +10,7 @@ import { withOperatedCluster } from "../ctl/ctl_case.ts";
 import { pause } from "../http/expect.ts";
 import { SimCtl } from "../sim/ctl.ts";
 import { startBucket } from "./buckets.ts";
-import { Bulk } from "./bulk.ts";
+import { Bulk } from "../writers/bulk.ts";
 import { simulate } from "./simulation.ts";
 
 const INTERVAL_MS = 60_000;

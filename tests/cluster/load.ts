@@ -6,11 +6,11 @@
  */
 
 import assert from "node:assert/strict";
-import { type Following, Reader } from "../crash/reader.ts";
+import { type Following, LiveReader } from "../writers/live_reader.ts";
 import { pause } from "../http/expect.ts";
 import type { Cluster } from "./cluster.ts";
-import { contentOf, difference } from "./read_back.ts";
-import { Writer } from "./writer.ts";
+import { contentOf, difference } from "../writers/read_back.ts";
+import { Writer } from "../writers/writer.ts";
 
 /** Options of {@linkcode Load.during}. */
 export interface LoadOptions {
@@ -35,16 +35,11 @@ const SETTLE_MS_MAX = 60_000;
 /** Number of loads in each cluster. It names their streams, which must not depend on other tests. */
 const loads = new WeakMap<Cluster, number>();
 
-interface Followed {
-  readonly reader: Reader;
-  readonly writer: Writer;
-}
-
 /** A running load. */
 export class Load {
   readonly cluster: Cluster;
   readonly writers: readonly Writer[];
-  readonly #readers: readonly Followed[];
+  readonly #readers: readonly LiveReader[];
   readonly #stopWriting = new AbortController();
   readonly #stopReading = new AbortController();
   readonly #writing: Promise<unknown>;
@@ -61,8 +56,7 @@ export class Load {
           cluster,
           `/v1/stream/${name}-${at % 5}/s${at}`,
           at % 3 === 0,
-          options.paceMs ?? 10,
-          at,
+          { paceMs: options.paceMs ?? 10, firstNode: at, attemptMs: 1_000, requestsPerNode: 40 },
         ),
     );
     const texts = this.writers.filter((writer) => !writer.json);
@@ -72,13 +66,13 @@ export class Load {
         ? "sse"
         : "long-poll";
       const node = cluster.node(at % cluster.nodes.length + 1);
-      return { writer, reader: new Reader(node, writer.path, following) };
+      return new LiveReader(writer.model, following, () => node);
     });
     this.#writing = Promise.all(
       this.writers.map((writer) => writer.run(this.#stopWriting.signal)),
     );
     this.#reading = Promise.all(
-      this.#readers.map(({ reader }) => reader.run(this.#stopReading.signal)),
+      this.#readers.map((reader) => reader.run(this.#stopReading.signal)),
     );
     this.#writing.catch(() => {});
     this.#reading.catch(() => {});
@@ -110,7 +104,7 @@ export class Load {
   /** A summary of all writes in one line. */
   get summary(): string {
     const total = this.writers.reduce((sum, { acknowledged }) => sum + acknowledged, 0);
-    const repeated = this.writers.reduce((sum, writer) => sum + writer.repeated, 0);
+    const repeated = this.writers.reduce((sum, writer) => sum + writer.requests.repeated, 0);
     return `${total} appends on ${this.writers.length} streams, ${repeated} repeated`;
   }
 
@@ -128,7 +122,7 @@ export class Load {
       if (performance.now() > deadline) {
         throw new Error(
           `${waiting.length} streams took no write for ${timeoutMs} ms; ` +
-            `${first.path}: ${first.lastTrouble}`,
+            `${first.path}: ${first.requests.lastTrouble}`,
         );
       }
       await pause(20);
@@ -148,12 +142,12 @@ export class Load {
 
   /** Clears the reasons for repeated requests. */
   forgetLuck(): void {
-    for (const writer of this.writers) writer.worstLuck = [];
+    for (const writer of this.writers) writer.requests.worstLuck = [];
   }
 
   /** Why the most repeated request since {@linkcode Load.forgetLuck} was repeated. */
   get worstLuck(): readonly string[] {
-    return this.writers.map(({ worstLuck }) => worstLuck)
+    return this.writers.map(({ requests }) => requests.worstLuck)
       .reduce((worst, luck) => luck.length > worst.length ? luck : worst);
   }
 
@@ -207,18 +201,12 @@ export class Load {
     await this.#unlessBroken((async () => {
       await this.cluster.ready();
       await Promise.all(this.writers.map((writer) => writer.settle(stop)));
-      if (stop.aborted) throw new Error("the last messages were not acknowledged");
-      const late = ({ writer, reader }: Followed) =>
-        reader.seen.length < writer.content(writer.acknowledged).length;
+      const late = ({ offset, model }: LiveReader) => offset < model.tail;
       while (this.#readers.some(late) && !stop.aborted) await pause(20);
     })());
     this.#stopReading.abort();
     await this.#reading;
-    for (const [at, { writer, reader }] of this.#readers.entries()) {
-      const expected = writer.content(writer.acknowledged);
-      const name = `${writer.path}, reader ${at}`;
-      assert.ok(reader.seen === expected, `${name}: ${difference(reader.seen, expected)}`);
-    }
+    for (const { offset, model } of this.#readers) assert.equal(offset, model.tail, model.path);
   }
 
   /** Waits for `work`, but fails if a writer or reader fails meanwhile. */

@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { ADMIN_PATHS } from "../../protocol/mod.ts";
 import { isLong } from "../long.ts";
-import { Bulk } from "./bulk.ts";
+import { Bulk } from "../writers/bulk.ts";
 import type { ClusterNode } from "./cluster_node.ts";
 import { empty, join, placement, settled } from "./joining.ts";
 import { Load } from "./load.ts";

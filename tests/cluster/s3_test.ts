@@ -7,7 +7,7 @@ import { s3Flags } from "../cold/s3_servers.ts";
 import { partsOf } from "../fixtures/multipart.ts";
 import { assertStatus, pause } from "../http/expect.ts";
 import { isLong } from "../long.ts";
-import { Bulk } from "./bulk.ts";
+import { Bulk } from "../writers/bulk.ts";
 import type { Cluster } from "./cluster.ts";
 import { withCluster } from "./cluster_case.ts";
 import { append, send } from "./send.ts";

@@ -3,9 +3,9 @@
 import assert from "node:assert/strict";
 import { isLong } from "../long.ts";
 import { SMALL, startServer } from "../server.ts";
-import { assertMessages, begun, contentOf } from "./content.ts";
+import { contentOf } from "../writers/read_back.ts";
 import { pause, random, SEED } from "./random.ts";
-import { Writer } from "./writer.ts";
+import { Writer, begun } from "../writers/writer.ts";
 
 const STREAMS = 20;
 const KILLS = isLong ? 8 : 2;
@@ -44,8 +44,8 @@ Deno.test("no acknowledged append is lost after a SIGKILL during a flush", async
       await server.kill();
       await server.restart();
       for (const writer of writers) {
-        const text = await contentOf(server.url + writer.path);
-        assertMessages(writer, text, acknowledged.get(writer) ?? 0);
+        const text = await contentOf(server, writer.path, 0);
+        writer.assertHas(text, acknowledged.get(writer) ?? 0);
       }
     }
     stop.abort();
@@ -55,7 +55,7 @@ Deno.test("no acknowledged append is lost after a SIGKILL during a flush", async
   await crashing;
   for (const writer of writers) await writer.settle();
   for (const writer of writers) {
-    const text = await contentOf(server.url + writer.path);
+    const text = await contentOf(server, writer.path, 0);
     assert.ok(text === writer.content(writer.acknowledged), `${writer.path} in the end`);
   }
   const objects = await objectsIn(`${server.dataDir}/cold`);

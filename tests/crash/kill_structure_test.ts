@@ -7,8 +7,8 @@ import assert from "node:assert/strict";
 import { isLong } from "../long.ts";
 import { send } from "../http/client.ts";
 import { type ServerProcess, SMALL, startServer } from "../server.ts";
+import { broken } from "../writers/requests.ts";
 import { pause, random, SEED } from "./random.ts";
-import { broken } from "./writer.ts";
 
 const KILLS = isLong ? 5 : 1;
 const TYPE = { "content-type": "text/plain" };

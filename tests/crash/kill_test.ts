@@ -3,10 +3,10 @@
 import assert from "node:assert/strict";
 import { isLong } from "../long.ts";
 import { SMALL, startServer } from "../server.ts";
-import { assertMessages, begun, contentOf } from "./content.ts";
+import { contentOf } from "../writers/read_back.ts";
 import { pause, random, SEED } from "./random.ts";
-import { Reader } from "./reader.ts";
-import { Writer } from "./writer.ts";
+import { LiveReader } from "../writers/live_reader.ts";
+import { Writer, begun } from "../writers/writer.ts";
 
 const STREAMS = 40;
 const KILLS = isLong ? 6 : 1;
@@ -23,7 +23,7 @@ Deno.test("after SIGKILL, all acknowledged appends and all data of readers exist
   );
   const readers = writers.filter((writer) => !writer.json).map((writer, at) => ({
     writer,
-    reader: new Reader(server, writer.path, at % 2 === 0 ? "long-poll" : "sse"),
+    reader: new LiveReader(writer.model, at % 2 === 0 ? "long-poll" : "sse", () => server),
   }));
   const stop = new AbortController();
   const running = [
@@ -37,7 +37,7 @@ Deno.test("after SIGKILL, all acknowledged appends and all data of readers exist
     await begun(writers);
     for (let kill = 0; kill < KILLS; kill++) {
       await pause(RUN_MS_MIN + next() * (RUN_MS_MAX - RUN_MS_MIN));
-      const before = new Map(readers.map(({ writer, reader }) => [writer, reader.seen]));
+      const before = new Map(readers.map(({ writer, reader }) => [writer, reader.offset]));
       const acknowledged = new Map(writers.map((writer) => [writer, writer.acknowledged]));
       await server.kill();
       const began = performance.now();
@@ -45,10 +45,10 @@ Deno.test("after SIGKILL, all acknowledged appends and all data of readers exist
       await server.restart(["--core-count", String(1 + Math.floor(next() * 2))]);
       restart = Math.max(restart, performance.now() - began);
       for (const writer of writers) {
-        const text = await contentOf(server.url + writer.path);
-        const seen = before.get(writer) ?? "";
-        assert.ok(text.startsWith(seen), `${writer.path}: a reader saw what is gone`);
-        assertMessages(writer, text, acknowledged.get(writer) ?? 0);
+        const text = await contentOf(server, writer.path, 0);
+        const seen = before.get(writer) ?? 0;
+        assert.ok(text.length >= seen, `${writer.path}: a reader saw what is gone`);
+        writer.assertHas(text, acknowledged.get(writer) ?? 0);
       }
     }
     await pause(500);
@@ -59,18 +59,14 @@ Deno.test("after SIGKILL, all acknowledged appends and all data of readers exist
   await crashing;
   for (const writer of writers) await writer.settle();
   for (const writer of writers) {
-    const text = await contentOf(server.url + writer.path);
+    const text = await contentOf(server, writer.path, 0);
     assert.ok(text === writer.content(writer.acknowledged), `${writer.path} in the end`);
   }
   for (const { writer, reader } of readers) {
-    assert.ok(
-      writer.content(writer.acknowledged).startsWith(reader.seen),
-      `${writer.path} as read`,
-    );
-    assert.ok(reader.seen.length > 0, `${writer.path} was never read`);
+    assert.ok(reader.offset > 0, `${writer.path} was never read`);
   }
   const total = writers.reduce((sum, writer) => sum + writer.acknowledged, 0);
-  const repeated = writers.reduce((sum, writer) => sum + writer.repeated, 0);
+  const repeated = writers.reduce((sum, writer) => sum + writer.requests.repeated, 0);
   console.log(
     `${total} appends acknowledged, ${repeated} repeated, ${KILLS} kills, ` +
       `slowest restart ${Math.round(restart)} ms`,
@@ -103,7 +99,7 @@ Deno.test("a server that is killed during its start loses nothing", async () => 
   await server.restart();
   for (const writer of writers) await writer.settle();
   for (const writer of writers) {
-    const text = await contentOf(server.url + writer.path);
+    const text = await contentOf(server, writer.path, 0);
     assert.ok(text === writer.content(writer.acknowledged), writer.path);
   }
 });

@@ -9,9 +9,8 @@ import { assertError, eventually } from "../http/expect.ts";
 import { type RawAnswer, RawConnection } from "../http/raw.ts";
 import { EventReader } from "../http/sse.ts";
 import { runProgram, SMALL, startServer } from "../server.ts";
-import { begun } from "./content.ts";
 import { pause } from "./random.ts";
-import { Writer } from "./writer.ts";
+import { Writer, begun } from "../writers/writer.ts";
 import { isLong } from "../long.ts";
 
 const TYPE = { "content-type": "text/plain" };

@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { s3Flags, startS3 } from "../cold/s3_servers.ts";
-import { Bulk } from "../cluster/bulk.ts";
+import { Bulk } from "../writers/bulk.ts";
 import { Cluster, type ClusterOptions } from "../cluster/cluster.ts";
 import { ctl, ctlJson } from "./ctl.ts";
 import { type CtlBody, withOperatedCluster } from "./ctl_case.ts";

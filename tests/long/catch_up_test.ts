@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { clusterTest } from "../cluster/cluster_case.ts";
 import type { ClusterNode } from "../cluster/cluster_node.ts";
 import { Load } from "../cluster/load.ts";
-import { contentOf } from "../cluster/read_back.ts";
+import { contentOf } from "../writers/read_back.ts";
 
 const BODY_BYTES = 1 << 20;
 const BODIES = 112;

@@ -5,7 +5,7 @@ import { pause } from "../http/expect.ts";
 import type { ClusterNode } from "../cluster/cluster_node.ts";
 import { clusterTest } from "../cluster/cluster_case.ts";
 import { Load } from "../cluster/load.ts";
-import { contentOf } from "../cluster/read_back.ts";
+import { contentOf } from "../writers/read_back.ts";
 
 const TYPE = { "content-type": "text/plain" };
 /** Long enough for many elections. */

@@ -3,8 +3,7 @@
 import assert from "node:assert/strict";
 import { withCluster } from "../cluster/cluster_case.ts";
 import { Load } from "../cluster/load.ts";
-import { begun } from "../crash/content.ts";
-import { Writer } from "../crash/writer.ts";
+import { Writer, begun } from "../writers/writer.ts";
 import { send } from "../http/client.ts";
 import { pause } from "../http/expect.ts";
 import { isLong, longTest, variants } from "../long.ts";

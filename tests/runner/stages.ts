@@ -50,6 +50,7 @@ const SOURCE = [
 const UNITS = [
   ...SOURCE,
   ...["tests/conformance", "tests/runner", "tests/scaling", "tests/conventions", "tests/soak"],
+  "tests/writers",
 ];
 /** Simulated clusters, and bugs that the simulations must find. */
 const SIMULATED = ["tests/raft", "tests/sim"];

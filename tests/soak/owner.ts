@@ -6,6 +6,7 @@
  */
 
 import { pause } from "../http/expect.ts";
+import { mixedContent } from "../writers/content.ts";
 import {
   append,
   bootstrap,
@@ -15,11 +16,13 @@ import {
   publish,
   read,
   readSnapshot,
-} from "./operations.ts";
-import { remove, stale } from "./operations.ts";
-import type { Requests } from "./requests.ts";
-import type { StreamModel } from "./stream_model.ts";
+} from "../writers/operations.ts";
+import { remove, stale } from "../writers/operations.ts";
+import type { Requests } from "../writers/requests.ts";
+import { StreamModel } from "../writers/stream_model.ts";
 
+/** The bucket of all streams. */
+export const BUCKET = "/soak";
 /** Maximum number of streams of a client, including forks. */
 const STREAMS_MAX = 6;
 /** Above this size, a stream gets a snapshot that replaces most of it. */
@@ -119,7 +122,8 @@ export class Owner {
 
   async #create(): Promise<string> {
     const [path, life] = this.#newLife();
-    this.streams.push(await create(this.#requests, path, life, this.#next() < 0.4));
+    const model = new StreamModel(path, life, mixedContent(this.#next() < 0.4));
+    this.streams.push(await create(this.#requests, model));
     return "create";
   }
 

@@ -25,11 +25,10 @@ import { endWithSameReplicas } from "../cluster/replicas.ts";
 import { random } from "../crash/random.ts";
 import { pause } from "../http/expect.ts";
 import { curveOf, type Look, verdictsOf } from "./curve.ts";
-import { LiveReader } from "./live_reader.ts";
-import { BUCKET } from "./operations.ts";
-import { Owner } from "./owner.ts";
+import { type Visitor, visitor } from "./visitor.ts";
+import { BUCKET, Owner } from "./owner.ts";
 import { planOf, type Upheaval } from "./plan.ts";
-import { Requests } from "./requests.ts";
+import { Requests } from "../writers/requests.ts";
 import { lookAt } from "./samples.ts";
 import { verify } from "./verify.ts";
 
@@ -98,7 +97,7 @@ Deno.exit(failure === undefined && isFlat ? 0 : 1);
 
 /** Runs the test. Returns whether nothing has grown. @throws Error after any other problem */
 async function soak(): Promise<boolean> {
-  const requests = new Requests(cluster, random(seed + 1));
+  const requests = new Requests(cluster, { attemptMs: 10_000 });
   const made = await requests.send({ method: "PUT", path: BUCKET });
   if (made.status !== 201 && made.status !== 200) throw new Error(`bucket: ${made.status}`);
   const clients = Array.from(
@@ -108,7 +107,7 @@ async function soak(): Promise<boolean> {
   const streams = () => clients.flatMap((owner) => owner.streams);
   const live = Array.from({ length: readers }, (_, at) => {
     const following = at % 2 === 0 ? "sse" : "long-poll";
-    return new LiveReader(cluster, streams, following, random(seed + 2_000 + at));
+    return visitor(cluster, streams, following, random(seed + 2_000 + at));
   });
   const stop = new AbortController();
   const stopReading = new AbortController();
@@ -183,7 +182,7 @@ async function bounce({ kind, node: id, awayMs }: Upheaval): Promise<void> {
 
 function countsOf(
   clients: readonly Owner[],
-  live: readonly LiveReader[],
+  live: readonly Visitor[],
   requests: Requests,
 ): string {
   const counts = new Map<string, number>();

@@ -8,9 +8,10 @@ import assert from "node:assert/strict";
 import type { Cluster } from "../cluster/cluster.ts";
 import type { ClusterNode } from "../cluster/cluster_node.ts";
 import { caughtUp } from "../cluster/replicas.ts";
-import { bootstrap, BUCKET, head, read, readSnapshot } from "./operations.ts";
-import type { Requests } from "./requests.ts";
-import type { StreamModel } from "./stream_model.ts";
+import { bootstrap, head, read, readSnapshot } from "../writers/operations.ts";
+import type { Requests } from "../writers/requests.ts";
+import type { StreamModel } from "../writers/stream_model.ts";
+import { BUCKET } from "./owner.ts";
 
 const READERS = 8;
 const LISTED_MAX = 1_000;

@@ -4,8 +4,8 @@
  * @module
  */
 
-import { broken } from "../../crash/writer.ts";
 import { pause } from "../../http/expect.ts";
+import { broken } from "../../writers/requests.ts";
 import type { Cluster } from "../cluster.ts";
 
 /** An attempt without a response is aborted after this time and repeated on the next node. */

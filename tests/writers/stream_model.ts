@@ -5,7 +5,7 @@
  * @module
  */
 
-import { messageOf, snapshotOf } from "./content.ts";
+import { type Content, snapshotOf } from "./content.ts";
 
 /** A message and its position. */
 export interface Message {
@@ -21,6 +21,7 @@ export class StreamModel {
   readonly path: string;
   /** Unique name of this incarnation. */
   readonly life: string;
+  readonly content: Content;
   readonly json: boolean;
   /** The incarnation according to the server. */
   incarnation = "";
@@ -44,10 +45,11 @@ export class StreamModel {
   written = 0;
   #pending: Message | undefined;
 
-  constructor(path: string, life: string, json: boolean, source?: StreamModel, offset = 0) {
+  constructor(path: string, life: string, content: Content, source?: StreamModel, offset = 0) {
     this.path = path;
     this.life = life;
-    this.json = json;
+    this.content = content;
+    this.json = content.type === "application/json";
     this.messages = source?.messages.filter(({ to }) => to <= offset) ?? [];
     this.depth = source === undefined ? 0 : source.depth + 1;
     this.tail = offset;
@@ -59,15 +61,20 @@ export class StreamModel {
   /** Returns a fork with the data before `offset`, which must be the end of a message. */
   fork(path: string, life: string, offset: number): StreamModel {
     this.isForked = true;
-    return new StreamModel(path, life, this.json, this, offset);
+    return new StreamModel(path, life, this.content, this, offset);
   }
 
   /** Returns the text of the next message, which is pending until {@linkcode acknowledge}. */
   append(): string {
-    const text = messageOf(this.life, this.written, this.json);
+    const text = this.content.message(this.life, this.written);
     const to = this.tail + text.length + (this.json ? 1 : 0);
     this.#pending = { life: this.life, n: this.written, from: this.tail, to };
     return text;
+  }
+
+  /** The message that was sent, but not acknowledged. */
+  get pending(): Message | undefined {
+    return this.#pending;
   }
 
   /** The appended message is stored. */
@@ -102,7 +109,7 @@ export class StreamModel {
   }
 
   textOf({ life, n }: Pick<Message, "life" | "n">): string {
-    return messageOf(life, n, this.json);
+    return this.content.message(life, n);
   }
 
   /**
@@ -110,12 +117,12 @@ export class StreamModel {
    * Undefined where nothing of the kind was ever written.
    */
   body(from: number, to: number): string | undefined {
-    const known = this.#pending === undefined ? this.messages : [...this.messages, this.#pending];
-    const end = known.at(-1)?.to ?? 0;
+    const known = (at: number) => at === this.messages.length ? this.#pending : this.messages[at];
+    const end = this.#pending?.to ?? this.tail;
     if (from > to || to > end) return undefined;
     let index = this.#indexAt(from);
     const texts: string[] = [];
-    for (let message = known[index]; message && message.from < to; message = known[++index]) {
+    for (let message = known(index); message && message.from < to; message = known(++index)) {
       const text = this.textOf(message);
       if (this.json) {
         if (message.from < from || message.to > to) return undefined;

@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
-import { messageOf, snapshotOf } from "./content.ts";
+import { mixedContent, snapshotOf } from "./content.ts";
 import { StreamModel } from "./stream_model.ts";
 
 /** A model that was written to. */
 function written(json: boolean, count: number): { model: StreamModel; texts: string[] } {
-  const model = new StreamModel("/soak/a", "a", json);
+  const model = new StreamModel("/soak/a", "a", mixedContent(json));
   const texts = Array.from({ length: count }, () => {
     const text = model.append();
     model.acknowledge();
@@ -13,12 +13,12 @@ function written(json: boolean, count: number): { model: StreamModel; texts: str
   return { model, texts };
 }
 
-Deno.test("messageOf() is the same again, and another one elsewhere", () => {
-  assert.equal(messageOf("a", 3, false), messageOf("a", 3, false));
-  assert.notEqual(messageOf("a", 3, false), messageOf("a", 4, false));
-  assert.notEqual(messageOf("a", 3, false), messageOf("b", 3, false));
-  assert.deepEqual(JSON.parse(messageOf("a", 3, true)).n, 3);
-  const lengths = Array.from({ length: 500 }, (_, n) => messageOf("a", n, false).length);
+Deno.test("a message is the same again, and another one elsewhere", () => {
+  assert.equal(mixedContent(false).message("a", 3), mixedContent(false).message("a", 3));
+  assert.notEqual(mixedContent(false).message("a", 3), mixedContent(false).message("a", 4));
+  assert.notEqual(mixedContent(false).message("a", 3), mixedContent(false).message("b", 3));
+  assert.deepEqual(JSON.parse(mixedContent(true).message("a", 3)).n, 3);
+  const lengths = Array.from({ length: 500 }, (_, n) => mixedContent(false).message("a", n).length);
   assert.ok(Math.max(...lengths) > 24 << 10, "some are long");
   assert.ok(lengths.filter((length) => length < 4 << 10).length > 250, "most are short");
 });
@@ -78,7 +78,7 @@ Deno.test("fork() has what lay before, and goes on by itself", () => {
   assert.equal(fork.snapshot, model.snapshot);
   const own = fork.append();
   fork.acknowledge();
-  assert.equal(own, messageOf("b", 0, true));
+  assert.equal(own, mixedContent(true).message("b", 0));
   assert.equal(fork.body(at, fork.tail), `[${own}]`);
   assert.equal(model.body(at, model.tail), `[${texts.slice(4).join(",")}]`);
 });

@@ -6,25 +6,17 @@
  */
 
 import { partsOf } from "../fixtures/multipart.ts";
-import { difference } from "../cluster/read_back.ts";
-import type { ClusterNode } from "../cluster/cluster_node.ts";
-import type { Answer, Requests } from "./requests.ts";
-import { StreamModel } from "./stream_model.ts";
+import { difference } from "./read_back.ts";
+import type { Answer, Requests, Server } from "./requests.ts";
+import type { StreamModel } from "./stream_model.ts";
 
-/** The bucket of all streams. */
-export const BUCKET = "/soak";
 const SNAPSHOT_TYPE = "text/x-folded";
 const MAX_BYTES_MIN = 512;
 const MAX_BYTES_SPAN = 64 << 10;
 
 /** Creates a stream. */
-export async function create(
-  requests: Requests,
-  path: string,
-  life: string,
-  json: boolean,
-): Promise<StreamModel> {
-  const model = new StreamModel(path, life, json);
+export async function create(requests: Requests, model: StreamModel): Promise<StreamModel> {
+  const { path } = model;
   const answer = await requests.send({ method: "PUT", path, headers: typeOf(model) });
   expect(answer, `create ${path}`, answer.isRepeat ? [200, 201] : [201]);
   model.incarnation = incarnationOf(answer);
@@ -60,7 +52,7 @@ export async function fork(
 
 /** Appends the next message exactly once. Returns its size. */
 export async function append(requests: Requests, model: StreamModel): Promise<number> {
-  const text = model.append();
+  const wasSent = model.pending !== undefined, text = model.append();
   const answer = await requests.send({
     method: "POST",
     path: model.path,
@@ -74,7 +66,7 @@ export async function append(requests: Requests, model: StreamModel): Promise<nu
     body: text,
   });
   const what = `append ${model.written} to ${model.path}`;
-  expect(answer, what, answer.isRepeat ? [200, 204] : [200]);
+  expect(answer, what, wasSent || answer.isRepeat ? [200, 204] : [200]);
   model.acknowledge();
   expectTail(answer, what, model.tail);
   return text.length;
@@ -114,7 +106,7 @@ export async function read(
   model: StreamModel,
   from: number,
   next: () => number,
-  only?: ClusterNode,
+  only?: Server,
 ): Promise<void> {
   for (let offset = from;;) {
     const most = next() < 0.5
@@ -122,7 +114,7 @@ export async function read(
       : `&max_bytes=${Math.floor(MAX_BYTES_MIN + next() * MAX_BYTES_SPAN)}`;
     const path = `${model.path}?offset=${offset}${most}`;
     const answer = await requests.send({ method: "GET", path, headers: guarded(model) }, only);
-    const what = `read ${path} through node ${answer.node.id}`;
+    const what = `read ${path} through ${answer.node.url}`;
     expect(answer, what, [200]);
     const end = Number(answer.headers.get("stream-next-offset"));
     compare(what, answer.text, model.body(offset, end));
@@ -140,11 +132,11 @@ export async function read(
 export async function head(
   requests: Requests,
   model: StreamModel,
-  only?: ClusterNode,
+  only?: Server,
 ): Promise<void> {
   const { path } = model;
   const answer = await requests.send({ method: "HEAD", path, headers: guarded(model) }, only);
-  const what = `head ${path} through node ${answer.node.id}`;
+  const what = `head ${path} through ${answer.node.url}`;
   expect(answer, what, [200]);
   expectTail(answer, what, model.tail);
 }
@@ -165,7 +157,7 @@ export async function stale(requests: Requests, model: StreamModel): Promise<voi
 export async function readSnapshot(
   requests: Requests,
   model: StreamModel,
-  only?: ClusterNode,
+  only?: Server,
 ): Promise<void> {
   const path = `${model.path}/snapshot`;
   const found = await requests.send({ method: "GET", path, headers: guarded(model) }, only);
@@ -175,18 +167,18 @@ export async function readSnapshot(
   const at = `${path}/${digits(earliest)}`;
   const answer = await requests.send({ method: "GET", path: at, headers: guarded(model) }, only);
   expect(answer, `read ${at}`, [200]);
-  compare(`read ${at} through node ${answer.node.id}`, answer.text, snapshot);
+  compare(`read ${at} through ${answer.node.url}`, answer.text, snapshot);
 }
 
 /** Reads the snapshot and all later messages in one response. */
 export async function bootstrap(
   requests: Requests,
   model: StreamModel,
-  only?: ClusterNode,
+  only?: Server,
 ): Promise<void> {
   const path = `${model.path}/bootstrap`;
   const answer = await requests.send({ method: "GET", path, headers: guarded(model) }, only);
-  const what = `read ${path} through node ${answer.node.id}`;
+  const what = `read ${path} through ${answer.node.url}`;
   expect(answer, what, [200]);
   expectTail(answer, what, model.tail);
   const parts = await partsOf(answer.headers.get("content-type") ?? "", answer.bytes);
@@ -216,8 +208,8 @@ export function digits(offset: number): string {
   return String(offset).padStart(20, "0");
 }
 
-function typeOf({ json }: StreamModel): Record<string, string> {
-  return { "content-type": json ? "application/json" : "text/plain" };
+function typeOf({ content }: StreamModel): Record<string, string> {
+  return { "content-type": content.type };
 }
 
 /** Prevents that a delayed request changes another incarnation. */
