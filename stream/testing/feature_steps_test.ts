@@ -196,7 +196,8 @@ const FOLDS: Maker[] = [
   storeState,
   (state, one) => {
     const folded = foldedOf(state, one);
-    return folded && { type: "fail_fold", ...folded, reason: "trapped", detail: "unreachable" };
+    const memoryMib = state.commandVersion >= SINCE.foldMemory ? 64 : undefined;
+    return folded && { type: "fail_fold", ...folded, reason: "trapped", detail: "unreachable", memoryMib };
   },
   (state, one) => {
     const folded = foldedOf(state, one);

@@ -21,8 +21,7 @@ export interface Options {
   readonly features?: true;
   readonly copies?: true;
   readonly nodes?: number;
-  readonly subscriptions?: number;
-  readonly folds?: number;
+  readonly only?: readonly string[];
   readonly replicas?: number;
 }
 
@@ -34,10 +33,9 @@ const SEEDS_DEFAULT = 10_000;
 /** Each flag, with those that a run can't follow at the same time. */
 const CONFLICTS = [
   ["seed", ["seeds", "from"]],
-  ["subscriptions", ["folds", "operator", "features"]],
-  ["folds", ["operator", "features"]],
+  ["only", ["operator", "features"]],
   ["replicas", ["operator"]],
-  ["copies", ["subscriptions", "folds", "operator", "features", "replicas"]],
+  ["copies", ["only", "operator", "features", "replicas"]],
 ] as const;
 
 /** Why these flags don't work together; undefined if they do. */
@@ -57,7 +55,7 @@ export function parseOptions(args: readonly string[]): Options {
     .description(
       "Simulates a cluster for each seed. One seed in five has an operator, and another one has " +
         "features. A third of those with an operator have features, too. With --nodes, " +
-        "--replicas, --subscriptions or --folds, seeds only have them if you ask for that.",
+        "--replicas or --only, seeds only have them if you ask for that.",
     )
     .option("--seeds <count>", `number of seeds (default: ${SEEDS_DEFAULT})`, atLeast(1))
     .option("--from <seed>", "the first seed (default: a new one)", atLeast(0))
@@ -70,8 +68,7 @@ export function parseOptions(args: readonly string[]): Options {
     .option("--copies", "only simulate restores, and copies between two clusters")
     .option("--nodes <count>", "number of nodes at the beginning", atLeast(1))
     .option("--replicas <count>", "replicas of each group (default: one on each node)", atLeast(1))
-    .option("--subscriptions <count>", "only simulate this many subscriptions", atLeast(0))
-    .option("--folds <count>", "only simulate this many streams with folds", atLeast(0))
+    .option("--only <features>", "only simulate these, such as leases,forks", (list) => list.split(","))
     .showHelpAfterError("For all flags, add --help.")
     .parse(args, { from: "user" });
   const flags = command.opts<Flags & Pick<Options, "jobs">>();

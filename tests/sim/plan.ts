@@ -119,11 +119,7 @@ export interface Plan {
   readonly clients: number;
   /** Clients that have their own stream and publish its snapshots. */
   readonly publishers: number;
-  /** Number of simultaneous subscriptions. @default 0 */
-  readonly subscriptions?: number;
-  /** Number of streams with folds. @default 0 */
-  readonly folds?: number;
-  /** Names of rows of `FEATURES`. They need the real folds and webhooks, so not with the two above. */
+  /** Names of rows of `FEATURES`. */
   readonly features?: readonly string[];
   readonly buckets: readonly string[];
   /** Number of streams per client, and of shared ones. */
@@ -353,26 +349,6 @@ function drawWork(
     sharedStreams: 1 + random.below(4),
     bodyBytesMax: oneOf(random, [40, 300, 3000]),
   };
-}
-
-/** Returns the same plan with additional subscriptions. */
-export function withSubscriptions(plan: Plan): Plan {
-  return { ...plan, subscriptions: 2 };
-}
-
-/** Returns the same plan with this number of subscriptions, and no other clients. */
-export function onlySubscriptions(subscriptions: number): (plan: Plan) => Plan {
-  return (plan) => ({ ...plan, subscriptions, clients: 0, publishers: 0, cold: undefined });
-}
-
-/** Returns the same plan with additional folded streams. */
-export function withFolds(plan: Plan): Plan {
-  return { ...plan, folds: 3 };
-}
-
-/** Returns the same plan with this number of folded streams, and no other clients. */
-export function onlyFolds(folds: number): (plan: Plan) => Plan {
-  return (plan) => ({ ...plan, folds, clients: 0, publishers: 0 });
 }
 
 /** Returns the same plan with this number of replicas of each group, which move from time to time. */

@@ -6,34 +6,27 @@
 
 import { simulateCopies } from "./copies/simulation.ts";
 import { FEATURES } from "./features/mod.ts";
-import { drawFeatures, withFeatures } from "./features/plan.ts";
+import { FOCUSED, drawFeatures, onlyFeatures, withFeatures } from "./features/plan.ts";
 import { BATCH_SEEDS_MAX, runJobs } from "./jobs.ts";
 import { unreachedLine, watchMarks } from "./marks.ts";
 import { simulateOperator } from "./operator/simulation.ts";
 import { type Options, parseOptions } from "./options.ts";
-import {
-  onlyFolds,
-  onlySubscriptions,
-  type Plan,
-  withFolds,
-  withReplicas,
-  withSubscriptions,
-} from "./plan.ts";
+import { type Plan, withReplicas } from "./plan.ts";
 import { SimRandom } from "./random.ts";
 import { simulate } from "./simulation.ts";
 
 /** What seeds have in addition to clients and faults, in turn. */
 const EXTRAS = ["subscriptions", "nothing", "folds", "operator", "features"] as const;
 const PLANS: Record<string, (plan: Plan) => Plan> = {
-  subscriptions: withSubscriptions,
-  folds: withFolds,
+  subscriptions: (plan) => ({ ...plan, features: FOCUSED.subscriptions, clients: 1 }),
+  folds: (plan) => ({ ...plan, features: FOCUSED.folds, clients: 1 }),
 };
 /** Slower seeds are reported. */
 const SLOW_MS = 10_000;
 
-/** The features for a run with an operator, whose commands have no token. */
+/** The features for a run with an operator, whose commands have no token, and whose requests can hang. */
 function featuresOf(seed: number): string[] {
-  return drawFeatures(new SimRandom(seed)).filter((name) => name !== "tokens");
+  return drawFeatures(new SimRandom(seed)).filter((name) => name !== "tokens" && name !== "leases");
 }
 
 /** The first rejected promise that the server hasn't handled. */
@@ -42,18 +35,13 @@ let stray: unknown;
 const stop = new AbortController();
 
 async function main(options: Options): Promise<number> {
-  const { first, count, verbose, nodes, subscriptions, folds, replicas, jobs } = options;
-  const flags = Object.entries({ nodes, subscriptions, folds, replicas })
+  const { first, count, verbose, nodes, only, replicas, jobs } = options;
+  const flags = Object.entries({ nodes, only, replicas })
     .flatMap(([name, value]) => value === undefined ? [] : [`--${name}`, `${value}`]);
   if (options.operator) flags.push("--operator");
   if (options.features) flags.push("--features");
   if (options.copies) flags.push("--copies");
-  const isShaped = (nodes ?? subscriptions ?? folds ?? replicas) !== undefined;
-  const only = subscriptions !== undefined
-    ? onlySubscriptions(subscriptions)
-    : folds === undefined
-    ? undefined
-    : onlyFolds(folds);
+  const isShaped = (nodes ?? only ?? replicas) !== undefined;
   if (!verbose && (jobs > 1 || count > BATCH_SEEDS_MAX)) {
     const { passed, failed } = await runJobs(
       jobs,
@@ -77,7 +65,7 @@ async function main(options: Options): Promise<number> {
     const hasFeatures = options.features ||
       (!isChosen && (extra === "features" || (hasOperator && seed % 3 === 0)));
     const plan = (drawn: Plan, random: SimRandom) => {
-      const change = hasFeatures ? withFeatures : only ?? PLANS[extra];
+      const change = hasFeatures ? withFeatures : only ? onlyFeatures(only) : PLANS[extra];
       const whole = change?.(drawn, random) ?? drawn;
       return replicas === undefined ? whole : withReplicas(replicas)(whole);
     };

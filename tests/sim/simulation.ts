@@ -30,7 +30,6 @@ import { sharedBucket, SimBuckets } from "./cold_store.ts";
 import { ColdWatch } from "./cold_watch.ts";
 import { strike } from "./faults.ts";
 import { FeatureRun } from "./features/run.ts";
-import { Folding } from "./folds.ts";
 import type { LiveReader } from "./live_reader.ts";
 import { establish } from "./membership_faults.ts";
 import { SimNetwork } from "./network.ts";
@@ -38,7 +37,6 @@ import { drawPlan, type Plan } from "./plan.ts";
 import { Publisher } from "./publisher.ts";
 import { SimRandom } from "./random.ts";
 import { SimNode, WALL_OFFSET_MS } from "./sim_node.ts";
-import { Subscribers } from "./subscriptions.ts";
 import { Trace } from "./trace.ts";
 import { Violation } from "./violation.ts";
 import { type BookEntry, pause } from "./world.ts";
@@ -126,8 +124,6 @@ class Simulation implements ClusterWorld {
   readonly #options: SimulationOptions;
   /** Undefined if all data stays in memory. */
   readonly #cold: ColdWatch | undefined;
-  readonly #subscribers: Subscribers;
-  readonly #folding: Folding;
   /** Undefined if the plan has none. */
   readonly #features: FeatureRun | undefined;
   #clients: Promise<void>[] = [];
@@ -170,10 +166,8 @@ class Simulation implements ClusterWorld {
         watch.undecided.add(over, () => this.clock.monotonicMs(), decided);
       }),
     });
-    const { subscriptions = 0, folds = 0, features } = this.plan;
+    const { features } = this.plan;
     this.#features = features && new FeatureRun(this, planning.fork(), features);
-    this.#subscribers = new Subscribers(this, new SimRandom(seed), subscriptions);
-    this.#folding = new Folding(this, new SimRandom(seed), folds);
     const latencyMsMax = this.plan.cold?.latencyMsMax ?? 1;
     this.buckets = new SimBuckets({ clock: this.clock, random: new SimRandom(seed), latencyMsMax });
     this.nodes = Array.from({ length: nodes }, (_, at) => this.#makeNode(at + 1));
@@ -190,12 +184,12 @@ class Simulation implements ClusterWorld {
     });
     const publishers = this.#publish();
     const features = this.#features;
-    for (const others of [this.#subscribers.run(), this.#folding.run(), features?.run()]) {
-      if (others === undefined) continue;
-      others.catch((error) => this.fail(error));
-      this.#clients.push(others);
+    if (features !== undefined) {
+      const users = features.run();
+      users.catch((error) => this.fail(error));
+      this.#clients.push(users);
+      await this.#drive(features.warm());
     }
-    if (features !== undefined) await this.#drive(features.warm());
     const cold = troubleCold(this, this.#cold?.bucket, this.#random.fork());
     cold.catch((error) => this.fail(error));
     await this.#strike(random);
@@ -205,8 +199,6 @@ class Simulation implements ClusterWorld {
     this.draining = true;
     await this.#drive(Promise.all(this.#clients));
     for (const node of this.serving) await this.#drive(proveProgress(this, node, `n${node.id}`));
-    await this.#drive(this.#subscribers.settle(), TROUBLE_MS_MAX);
-    await this.#drive(this.#folding.settle(), TROUBLE_MS_MAX);
     await this.#auditFeatures();
     await this.#drive(pause(this, SETTLE_MS));
     this.#checkDecided();
@@ -329,7 +321,7 @@ class Simulation implements ClusterWorld {
 
   #makeNode(id: number): SimNode {
     const { clock, network, trace, buckets } = this;
-    const cold = this.#cold;
+    const cold = this.#cold, features = this.#features;
     const bucket = cold?.bucket;
     const random = this.#random.fork();
     const world = { clock, network, trace, bucket, buckets, random, blockMsMax: BLOCK_MS_MAX };
@@ -347,8 +339,8 @@ class Simulation implements ClusterWorld {
         this.fail(new Violation("life", `node ${node.id} ends: ${reason.message}`));
       },
       onLine: (node, level, line) => this.#features?.onLine(node, level, line),
-      webhooks: (clock) => (this.#features?.receiver ?? this.#subscribers).webhooks(clock),
-      foldExecutor: (clock) => this.plan.folds ? this.#folding.foldExecutor(clock) : undefined,
+      webhooks: features && ((clock) => features.receiver.webhooks(clock)),
+      foldExecutor: (clock) => features?.foldExecutor(clock),
       onUp: (runtime) => this.#options.onUp?.(runtime),
       coldLook: cold && ((node) => cold.look(node.id)),
       onStore: this.#options.onStore,
@@ -440,7 +432,6 @@ class Simulation implements ClusterWorld {
     if (this.#watch !== undefined) await this.#drive(pause(this, ELECTED_MS));
     for (const node of nodes) await this.#drive(readAll(this, node));
     await this.#auditPublished(publishers);
-    await this.#drive(this.#folding.audit(), TROUBLE_MS_MAX);
     await this.#auditFeatures();
     await this.#all(this.nodes, (node) => node.stop());
   }

@@ -1,4 +1,5 @@
 import type { ConfigInput } from "../../../node/config/mod.ts";
+import type { GroupState } from "../../../stream/mod.ts";
 import type { SimClock } from "../clock.ts";
 import type { SimRandom } from "../random.ts";
 import type { Trace } from "../trace.ts";
@@ -17,6 +18,8 @@ export interface FeatureWorld {
   mayLoseLetters?: boolean;
   /** Whether the cluster has begun with the previous command version. @default false */
   readonly wasOlder?: boolean;
+  /** The states of all replicas that run, for checks that no request can make. */
+  readonly states?: readonly GroupState[];
   /** Ends the run with an error that can't be thrown. */
   fail(error: unknown): void;
   /** Returns a URL whose webhooks reach `handle`. Without this, users subscribe no webhooks. */

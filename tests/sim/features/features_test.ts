@@ -3,7 +3,7 @@ import type { Plan } from "../plan.ts";
 import { simulate } from "../simulation.ts";
 import { isLong } from "../../long.ts";
 import { FEATURES } from "./mod.ts";
-import { withFeatures, withoutFaults } from "./plan.ts";
+import { FOCUSED, onlyFeatures, withFeatures, withoutFaults } from "./plan.ts";
 
 const ALL = Object.keys(FEATURES);
 
@@ -36,3 +36,12 @@ Deno.test("features work together", { ignore: !isLong }, async () => {
     assert.equal(failure, undefined, `seed ${seed}: ${failure?.stack}`);
   }
 });
+
+for (const [name, features] of Object.entries(FOCUSED)) {
+  Deno.test(`${name} keep their rules through faults`, async () => {
+    for (let seed = 1; seed <= (isLong ? 100 : 1); seed++) {
+      const { failure } = await simulate(seed, { nodes: seed % 2 === 1 ? 1 : 3, plan: onlyFeatures(features) });
+      assert.equal(failure, undefined, `seed ${seed}: ${failure?.stack}`);
+    }
+  });
+}

@@ -13,6 +13,7 @@ import { CHECKSUM, POISON, ROWS } from "./kinds.ts";
 import { withoutLimits } from "./limits.ts";
 import { BUCKET, type Scene, type Trait } from "./scene.ts";
 import { publish } from "./snapshots.ts";
+import { auditStoredStates } from "./stored_states.ts";
 
 const SNAPSHOT_CHANCE = 0.3;
 /** The states of a stream that has lost messages can't be checked, so few runs have one. */
@@ -92,6 +93,7 @@ export function folds(scene: Scene): Trait {
     },
     async audit() {
       for (const history of scene.living) await checkFold(history);
+      await auditStoredStates(scene);
     },
   };
 }

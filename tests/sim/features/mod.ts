@@ -10,6 +10,7 @@ import type { Feature, FeatureWorld } from "./feature.ts";
 import { compactingFolds, failingFolds, folds, trimmingFolds } from "./folds.ts";
 import { messagesForLater } from "./later.ts";
 import { cancelledJobs } from "./jobs.ts";
+import { leases } from "./leases/mod.ts";
 import { erasures, forks, replacements } from "./lifecycle.ts";
 import { limits } from "./limits.ts";
 import { fullMemory, LITTLE_MEMORY_BYTES } from "./memory.ts";
@@ -40,6 +41,7 @@ export const FEATURES: Readonly<Record<string, Feature>> = {
   deciding_workers: row(decidingWorkers),
   cancelled_jobs: row(cancelledJobs),
   orders: row(orders),
+  leases: row(leases),
   webhooks: row(webhooks),
   later: row(messagesForLater),
   follow: row(follower),

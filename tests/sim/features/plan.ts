@@ -14,6 +14,12 @@ const CALM_CHANCE = 0.15;
 /** Other clients are slow, which leaves the time of a run to the features. */
 const THINK_MS_MAX = 400;
 
+/** Features that also run by themselves, so that they get all of the owner's actions. */
+export const FOCUSED = {
+  subscriptions: ["leases", "forks", "replace", "erase"],
+  folds: ["failing_folds", "trim", "snapshots", "replace"],
+} as const;
+
 /** Returns at least two names of {@linkcode FEATURES}. */
 export function drawFeatures(random: SimRandom): string[] {
   for (;;) {
@@ -43,4 +49,9 @@ export function withoutFaults({ cluster, cold, ...plan }: Plan): Plan {
 /** Whether nothing goes wrong in a run. */
 export function isCalm({ faults, cluster, cold }: Plan): boolean {
   return [faults, cluster?.faults, cold?.faults].every((some) => !some?.length);
+}
+
+/** Returns the same plan with these features, and no other clients. */
+export function onlyFeatures(features: readonly string[]): (plan: Plan) => Plan {
+  return (plan) => ({ ...plan, features, clients: 0, publishers: 0 });
 }

@@ -38,6 +38,7 @@ export class Receiver {
     const request = new Request(url, { method: "POST", headers: headers(), body: body.slice() });
     await pause(this.#world.clock, WAY_MS);
     const response = await this.#handlers.get(url)?.(request);
+    if (response?.type === "error") return { failure: "broken", detail: "the connection ended" };
     return { status: response?.status ?? 404, body: await response?.bytes() };
   }
 }

@@ -1,6 +1,10 @@
+import type { FoldExecutor } from "../../../folds/mod.ts";
+import type { Clock } from "../../../io/mod.ts";
 import type { LogLevel } from "../../../node/log.ts";
+import type { GroupState } from "../../../stream/mod.ts";
 import { Elections } from "../check/elections.ts";
 import type { SimClock } from "../clock.ts";
+import { foldsInThisThread } from "../fold_thread.ts";
 import { simulateGlobals } from "../globals.ts";
 import { CLIENT_PORT } from "../host.ts";
 import { SimHttp } from "../http.ts";
@@ -20,6 +24,9 @@ const WARM_MS = 3_000;
 const USED_MS = 12_000;
 /** How often a connection of a user breaks, in a run with faults. */
 const LOST_CHANCE = 0.005;
+const FOLD_MS_MAX = 30;
+/** How often a node can't fold, for reasons that have nothing to do with the fold. */
+const UNABLE_CHANCE = 0.02;
 /** A clock that is off by more has jumped. */
 const SKEW_MS_MAX = 1_000;
 /** The errors that faults of disks and stores explain. */
@@ -66,6 +73,22 @@ export class FeatureRun implements FeatureWorld {
 
   get draining(): boolean {
     return this.#world.draining;
+  }
+
+  get states(): GroupState[] {
+    return this.#world.serving.flatMap(({ members }) => members.map(({ state }) => state));
+  }
+
+  /** Returns the real executor of folds. In a run with faults, it is slow and sometimes fails. */
+  foldExecutor(clock: Clock): FoldExecutor {
+    const executor = foldsInThisThread(clock), fold = executor.fold.bind(executor);
+    if (isCalm(this.#world.plan)) return executor;
+    executor.fold = async (request) => {
+      await new Promise<void>((end) => clock.setTimer(this.#random.next() * FOLD_MS_MAX, end));
+      if (this.#random.chance(UNABLE_CHANCE)) throw new Error("simulated: can't fold now");
+      return await fold(request);
+    };
+    return executor;
   }
 
   fail(error: unknown): void {

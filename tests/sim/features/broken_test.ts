@@ -1,27 +1,20 @@
-/** Tests that the checker of subscriptions finds a bug in each of these groups. */
+/** Tests that the checkers of leases and folds find a bug in each of these groups. */
 
 import assert from "node:assert/strict";
-import type { Group } from "../../group/mod.ts";
-import type { Command } from "../../stream/mod.ts";
-import { CursorTable } from "../../stream/subscriptions/cursor_table.ts";
-import { onlySubscriptions, type Plan } from "./plan.ts";
-import { simulate } from "./simulation.ts";
-import { Violation } from "./violation.ts";
+import type { Group } from "../../../group/mod.ts";
+import type { Command } from "../../../stream/mod.ts";
+import { CursorTable } from "../../../stream/subscriptions/cursor_table.ts";
+import type { Plan } from "../plan.ts";
+import { simulate } from "../simulation.ts";
+import { Violation } from "../violation.ts";
+import { FOCUSED, onlyFeatures } from "./plan.ts";
 
 const SEEDS_MAX = 12;
 
-/**
- * Runs seeds until one fails, and returns the message.
- *
- * @param first skips seeds in which another rule finds the bug first
- */
-async function noticed(onGroup: (group: Group) => void, first = 1): Promise<string> {
-  const plan = (drawn: Plan): Plan => ({
-    ...onlySubscriptions(3)(drawn),
-    faults: ["stop"],
-    thinkMsMax: 20,
-  });
-  for (let seed = first; seed < first + SEEDS_MAX; seed++) {
+/** Runs seeds until one fails, and returns the message. */
+async function noticed(onGroup: (group: Group) => void, features: readonly string[] = ["leases"]): Promise<string> {
+  const plan = (drawn: Plan): Plan => ({ ...onlyFeatures(features)(drawn), faults: ["stop"] });
+  for (let seed = 1; seed <= SEEDS_MAX; seed++) {
     const { failure } = await simulate(seed, { nodes: 1, plan, onGroup });
     if (failure === undefined) continue;
     assert.ok(failure instanceof Violation, String(failure.stack));
@@ -49,7 +42,7 @@ Deno.test("the checker finds a cluster that misses some events", async () => {
     if (event[0].tail % 5 > 0) appended.apply(this, event);
   };
   try {
-    assert.match(await noticed(() => {}), /^subscriptions: .*: nobody has processed more than/);
+    assert.match(await noticed(() => {}), /^leases: .*: nobody has processed more than/);
   } finally {
     CursorTable.prototype.appended = appended;
   }
@@ -59,7 +52,7 @@ Deno.test("the checker finds a home group that gets no events", async () => {
   const found = await noticed(
     replacing((command) => command.type === "report_pending" ? NOTHING : command),
   );
-  assert.match(found, /^subscriptions: .* doesn't come to rest/);
+  assert.match(found, /^leases: .* doesn't come to rest/);
 });
 
 Deno.test("the checker finds a group that acknowledges more than a worker", async () => {
@@ -67,7 +60,7 @@ Deno.test("the checker finds a group that acknowledges more than a worker", asyn
     if (command.type !== "ack") return command;
     return { ...command, acks: command.acks.map(({ key }) => ({ key, offset: 2 ** 40 })) };
   }));
-  assert.match(found, /^subscriptions: .*: nobody has processed more than/);
+  assert.match(found, /^leases: .*: nobody has processed more than/);
 });
 
 Deno.test("the checker finds a group that forgets acknowledgements", async () => {
@@ -75,7 +68,7 @@ Deno.test("the checker finds a group that forgets acknowledgements", async () =>
   const found = await noticed(replacing((command) => {
     return command.type === "ack" && ++count % 3 === 0 ? { ...command, acks: [] } : command;
   }));
-  assert.match(found, /^subscriptions: .*: generation \d+ acknowledged/);
+  assert.match(found, /^leases: .*: generation \d+ acknowledged/);
 });
 
 Deno.test("the checker finds a home group that accepts acknowledgements of old workers", async () => {
@@ -86,14 +79,29 @@ Deno.test("the checker finds a home group that accepts acknowledgements of old w
       if (!isAck || present === undefined) return command;
       return { ...command, generation: present.generation, wakeId: present.wakeId };
     }),
-    15,
   );
-  assert.match(found, /^subscriptions: .* (acknowledged|takes an acknowledgement) after/);
+  assert.match(found, /^leases: .* (acknowledged|takes an acknowledgement) after/);
 });
 
 Deno.test("the checker finds a subscription that continues after its deletion", async () => {
   const found = await noticed(replacing((command) => {
     return command.type === "unsubscribe" ? { type: "relink", id: command.id, links: [] } : command;
   }));
-  assert.match(found, /^subscriptions: /);
+  assert.match(found, /^leases: /);
+});
+
+Deno.test("the checker finds a state that is stored at a wrong offset", async () => {
+  // Each message of the checksum fold has 16 bytes.
+  const early = replacing((command) =>
+    command.type === "store_state" ? { ...command, position: command.position - 16 } : command
+  );
+  assert.match(await noticed(early, FOCUSED.folds), /^features: scene\/\d+: the state (at|after) /);
+});
+
+Deno.test("the checker finds groups that don't know a bucket's fold", async () => {
+  // Groups keep their first fold, so that requests for states still succeed.
+  const stale = replacing((command, { state }) =>
+    command.type === "fold_bucket" && command.version > 0 && state.folds.buckets.has("scene") ? NOTHING : command
+  );
+  assert.match(await noticed(stale, ["folds"]), /^features: not all groups have the bucket's fold/);
 });
