@@ -1,5 +1,6 @@
+import { joinBytes } from "../client/encoding/content.ts";
+import { pause } from "../client/pause.ts";
 import { CliError } from "./errors.ts";
-import { pause } from "./time.ts";
 
 const encoder = new TextEncoder();
 const LF = 0x0a;
@@ -40,7 +41,7 @@ export async function* batchesOfLines(
       if (done) break;
       let start = 0;
       for (let end = value.indexOf(LF); end >= 0; end = value.indexOf(LF, start)) {
-        const line = joined(rest, value.subarray(start, end + 1));
+        const line = joinBytes([...rest, value.subarray(start, end + 1)]);
         rest = [];
         restBytes = 0;
         start = end + 1;
@@ -55,7 +56,7 @@ export async function* batchesOfLines(
         throw new CliError(`a line is longer than ${LINE_BYTES_MAX} bytes`);
       }
     }
-    if (rest.length > 0) batch.push(joined(rest, new Uint8Array()));
+    if (rest.length > 0) batch.push(joinBytes(rest));
     if (batch.length > 0) yield take();
   } finally {
     reader.cancel().catch(() => {});
@@ -70,7 +71,7 @@ export function inUtf8(source: ReadableStream<Uint8Array>): ReadableStream<Uint8
     new TransformStream<Uint8Array, Uint8Array>({
       transform(piece, controller) {
         if (head !== undefined) {
-          piece = joined([head], piece);
+          piece = joinBytes([head, piece]);
           head = piece.length < 2 ? piece : undefined;
           if (head !== undefined) return;
           const mark = `${piece.subarray(0, 2)}`;
@@ -105,22 +106,7 @@ export async function wholeOf(
       );
     }
   }
-  return joined(pieces, new Uint8Array());
-}
-
-/** A copy of all pieces in one array. */
-export function joined(
-  pieces: readonly Uint8Array[],
-  last: Uint8Array,
-): Uint8Array<ArrayBuffer> {
-  const all = new Uint8Array(pieces.reduce((sum, { length }) => sum + length, last.length));
-  let at = 0;
-  for (const piece of pieces) {
-    all.set(piece, at);
-    at += piece.length;
-  }
-  all.set(last, at);
-  return all;
+  return joinBytes(pieces);
 }
 
 async function settlesWithin(promise: Promise<unknown>, ms: number): Promise<boolean> {

@@ -1,3 +1,4 @@
+import { isObject } from "../protocol/json.ts";
 import { DuplicateKey, parseJsonc } from "../protocol/mod.ts";
 import { UsageError } from "./errors.ts";
 
@@ -134,8 +135,7 @@ function urlOf(value: unknown): URL | undefined {
 }
 
 function recordOf(value: unknown): Record<string, unknown> | undefined {
-  const isRecord = typeof value === "object" && value !== null && !Array.isArray(value);
-  return isRecord ? value as Record<string, unknown> : undefined;
+  return isObject(value) ? value : undefined;
 }
 
 /** A whole number above 0, in quotes or not. */

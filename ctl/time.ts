@@ -1,17 +1,3 @@
-/** Resolves after `ms`, or when `signal` is aborted. */
-export function pause(ms: number, signal?: AbortSignal): Promise<void> {
-  return new Promise((resolve) => {
-    if (signal?.aborted) return resolve();
-    const end = () => {
-      clearTimeout(timer);
-      signal?.removeEventListener("abort", end);
-      resolve();
-    };
-    const timer = setTimeout(end, ms);
-    signal?.addEventListener("abort", end);
-  });
-}
-
 /** A number that grows with progress. Without a name, its place in the list identifies it. */
 export type Figure = number | readonly [name: string, value: number];
 

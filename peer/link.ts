@@ -1,3 +1,4 @@
+import { messageOf } from "../io/errors.ts";
 import { backoffMs, type Clock, type Connection, NetworkError, type Timer } from "../io/mod.ts";
 import {
   BACKOFF_MS_MAX,
@@ -186,7 +187,7 @@ export class Link implements SessionOwner {
     if (this.#closed) return;
     if (this.#isLong) this.#breaks = 0;
     this.#hasBroken = true;
-    log(`the connection to ${this.#name} is lost: ${messageOf(reason)}`, "warn");
+    log(`the connection to ${this.#name} is lost: ${withoutAddress(reason)}`, "warn");
     if (clock.monotonicMs() - this.#upSinceMs >= BACKOFF_MS_MAX) this.#failures = 0;
     this.#pause();
     this.#onChange();
@@ -229,7 +230,7 @@ export class Link implements SessionOwner {
     // With TLS 1.3, a client only notices that its certificate was refused when the connection ends.
     const own = connection.vouchesFor && this.#context.network.certificateProblem;
     return own === undefined
-      ? { kind: "handshake", problem: `did not complete the handshake: ${messageOf(reason)}` }
+      ? { kind: "handshake", problem: `did not complete the handshake: ${withoutAddress(reason)}` }
       : { kind: "certificate", problem: `rejects the certificate of this node, which ${own}` };
   }
 
@@ -285,15 +286,15 @@ export class Link implements SessionOwner {
 
 function whyUnconnected(reason: unknown): PeerProblem {
   return reason instanceof NetworkError && reason.code === "untrusted"
-    ? { kind: "certificate", problem: `can't be trusted: ${messageOf(reason)}` }
-    : { kind: "unreachable", problem: `can't be reached: ${messageOf(reason)}` };
+    ? { kind: "certificate", problem: `can't be trusted: ${withoutAddress(reason)}` }
+    : { kind: "unreachable", problem: `can't be reached: ${withoutAddress(reason)}` };
 }
 
 /** Removes the address at the start of a network error. The log line already names the node. */
-function messageOf(reason: unknown): string {
-  if (!(reason instanceof Error)) return String(reason);
+function withoutAddress(reason: unknown): string {
+  const message = messageOf(reason);
   const prefix = reason instanceof NetworkError ? `${reason.address}: ` : "";
-  return reason.message.startsWith(prefix) ? reason.message.slice(prefix.length) : reason.message;
+  return message.startsWith(prefix) ? message.slice(prefix.length) : message;
 }
 
 /** The peer has received no part of the call. */

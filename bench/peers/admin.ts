@@ -1,6 +1,7 @@
 /** Requests to the admin API of a server that is being measured. @module */
 
-import { pause } from "../../ctl/time.ts";
+import { pause } from "../../client/pause.ts";
+
 
 const POLL_MS = 100;
 

@@ -1,5 +1,6 @@
 import { Buffer } from "node:buffer";
 import { CONTENT_TYPE, formatEventId } from "../../protocol/mod.ts";
+import { joinBytes } from "../../stream/mod.ts";
 import type { HeaderMap } from "../reply.ts";
 import type { HttpHeaders } from "../request.ts";
 import type { Cursor } from "./cursor.ts";
@@ -52,7 +53,7 @@ const PADDING = `:${" ".repeat(HELD_BACK_BYTES)}\n`;
 
 /** Begins a response that stays open, so that clients get the first event at once. */
 export function opening(retryMs: number): Uint8Array {
-  return joinBytes(encoder.encode(PADDING), retryLine(retryMs));
+  return joinBytes([encoder.encode(PADDING), retryLine(retryMs)]);
 }
 
 /** Selects the form for a content type (protocol §5.8). */
@@ -123,10 +124,10 @@ export function errorEvent(
 ): Uint8Array {
   const data = JSON.stringify({ error, streamEarliestOffset: earliest });
   const idLine = id === undefined ? "" : `id:${id}\n`;
-  return joinBytes(
+  return joinBytes([
     retryLine(retryMs),
     encoder.encode(`${idLine}event: control\ndata:${data}\n\n`),
-  );
+  ]);
 }
 
 /** Creates a `data` event. Text must be UTF-8. @param id of the position after the bytes */
@@ -165,7 +166,7 @@ export class DataEvent {
   }
 
   #base64(stored: Uint8Array, isLast: boolean): Uint8Array {
-    const bytes = joinBytes(this.#rest, stored);
+    const bytes = joinBytes([this.#rest, stored]);
     const whole = isLast ? bytes.length : bytes.length - bytes.length % 3;
     this.#rest = bytes.subarray(whole);
     let text = "";
@@ -244,14 +245,6 @@ function split(bytes: Uint8Array, breaks: readonly number[]): Uint8Array {
   }
   lines.set(bytes.subarray(from), to);
   return lines;
-}
-
-/** Joins two arrays, so that they can be written at once. */
-export function joinBytes(first: Uint8Array, second: Uint8Array): Uint8Array {
-  const both = new Uint8Array(first.length + second.length);
-  both.set(first);
-  both.set(second, first.length);
-  return both;
 }
 
 /** Joins events, so that they can be written at once. */

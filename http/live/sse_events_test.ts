@@ -2,18 +2,11 @@ import assert from "node:assert/strict";
 import { Buffer } from "node:buffer";
 import fc from "fast-check";
 import { formatEventId } from "../../protocol/mod.ts";
+import { joinBytes } from "../../stream/mod.ts";
 import { patterned } from "../../tests/cold/expectations.ts";
 import { anyCharacter } from "../../tests/fixtures/characters.ts";
 import { textOf } from "../../tests/fixtures/commands.ts";
-import {
-  controlEvent,
-  DataEvent,
-  dataEvent,
-  type DataForm,
-  dataFormOf,
-  joinBytes,
-  shortJsonEvents,
-} from "./sse_events.ts";
+import { controlEvent, DataEvent, dataEvent, type DataForm, dataFormOf, shortJsonEvents } from "./sse_events.ts";
 
 const encoder = new TextEncoder();
 
@@ -155,8 +148,8 @@ Deno.test("DataEvent writes the same event for all pieces", () => {
   }));
 });
 
-Deno.test("joinBytes() joins two arrays", () => {
-  assert.equal(textOf(joinBytes(encoder.encode("ab"), encoder.encode("c"))), "abc");
+Deno.test("joinBytes([]) joins two arrays", () => {
+  assert.equal(textOf(joinBytes([encoder.encode("ab"), encoder.encode("c")])), "abc");
 });
 
 Deno.test("shortJsonEvents() gives the same bytes as the two events", () => {
@@ -165,6 +158,6 @@ Deno.test("shortJsonEvents() gives the same bytes as the two events", () => {
     const stored = encoder.encode(messages.map((value) => `${JSON.stringify(value)},`).join(""));
     const control = { nextOffset: "7", incarnation: "a1", cursor: 3, upToDate: true, closed };
     const data = dataEvent(stored, "json", formatEventId("7", "a1"));
-    assert.deepEqual(shortJsonEvents(stored, control), joinBytes(data, controlEvent(control)));
+    assert.deepEqual(shortJsonEvents(stored, control), joinBytes([data, controlEvent(control)]));
   }));
 });

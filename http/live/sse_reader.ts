@@ -10,7 +10,7 @@ import {
   STREAM_TRUNCATED_OFFSET,
 } from "../../protocol/mod.ts";
 import type { Feed, FeedBatch, FeedReader, Slot } from "../../shard/mod.ts";
-import type { ReadPlan, StreamFacts, StreamKey } from "../../stream/mod.ts";
+import { joinBytes, type ReadPlan, type StreamFacts, type StreamKey } from "../../stream/mod.ts";
 import { offsetText, truncationHeaders } from "../offsets.ts";
 import {
   CLIENT_DATA_CSP,
@@ -36,22 +36,7 @@ import { type Cursor, cursorAfter } from "./cursor.ts";
 import { EventQueue } from "./event_queue.ts";
 import type { LiveReader } from "./live_readers.ts";
 import { respondEnded, respondNothing } from "./live_replies.ts";
-import {
-  ALIVE,
-  controlEvent,
-  DataEvent,
-  dataEvent,
-  type DataForm,
-  dataFormOf,
-  eventHeaders,
-  joinBytes,
-  KEEP_ALIVE,
-  LINE_BYTES,
-  opening,
-  retryLine,
-  SHORT_BYTES_MAX,
-  shortJsonEvents,
-} from "./sse_events.ts";
+import { ALIVE, controlEvent, DataEvent, dataEvent, type DataForm, dataFormOf, eventHeaders, KEEP_ALIVE, LINE_BYTES, opening, retryLine, SHORT_BYTES_MAX, shortJsonEvents } from "./sse_events.ts";
 import {
   canFollow,
   charsetOf,
@@ -224,7 +209,7 @@ export class SseReader implements FeedReader, LiveReader {
     const { incarnation } = facts;
     const cursor = this.#nextCursor();
     const control = { nextOffset, incarnation, cursor, upToDate: false, closed: false };
-    return joinBytes(start, controlEvent({ ...control, recreated: true }));
+    return joinBytes([start, controlEvent({ ...control, recreated: true })]);
   }
 
   /** Whether to read fewer messages at once, see {@linkcode hasLongLine}. */
@@ -345,7 +330,7 @@ export class SseReader implements FeedReader, LiveReader {
           return dataEvent(this.#textOf(batch, bytes), this.#form, id);
         },
       );
-      return joinBytes(data, controlEvent(control));
+      return joinBytes([data, controlEvent(control)]);
     });
   }
 
@@ -416,7 +401,7 @@ export class SseReader implements FeedReader, LiveReader {
     const bytes = isEmpty ? EMPTY : this.#continued(this.#textIn(plan), closed);
     const control = this.#controlOf(plan, next, closed);
     const data = bytes.length === 0 ? EMPTY : dataEvent(bytes, this.#form, this.#idAt(next));
-    this.#send(data.length === 0 ? control : joinBytes(data, control), next);
+    this.#send(data.length === 0 ? control : joinBytes([data, control]), next);
     if (closed) this.#close();
     return true;
   }
@@ -510,7 +495,7 @@ export class SseReader implements FeedReader, LiveReader {
     this.#offset = offset;
     const opening = this.#opening;
     this.#opening = undefined;
-    this.#queue.add(opening === undefined ? events : joinBytes(opening, events));
+    this.#queue.add(opening === undefined ? events : joinBytes([opening, events]));
   }
 
   /**

@@ -8,8 +8,8 @@
  */
 
 import { joinSlices } from "../../group/mod.ts";
-import type { ReadPlan } from "../../stream/mod.ts";
-import { joinBytes, LINE_BYTES } from "./sse_events.ts";
+import { joinBytes, type ReadPlan } from "../../stream/mod.ts";
+import { LINE_BYTES } from "./sse_events.ts";
 
 const LF = 0x0a;
 const CR = 0x0d;
@@ -98,7 +98,7 @@ export function textAfter(
   isFinal: boolean,
 ): { readonly text: Uint8Array; readonly end: TextEnd } {
   if (text.length === 0) return { text: isFinal ? before.half : text, end: before };
-  const all = before.half.length === 0 ? text : joinBytes(before.half, text);
+  const all = before.half.length === 0 ? text : joinBytes([before.half, text]);
   const end = endOf(all);
   const from = before.isCr && all[0] === LF ? 1 : 0;
   return { text: all.subarray(from, isFinal ? undefined : all.length - end.half.length), end };

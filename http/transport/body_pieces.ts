@@ -1,4 +1,5 @@
 import { STAGED_BYTES_MAX } from "../../shard/mod.ts";
+import { joinBytes } from "../../stream/mod.ts";
 
 /** Length of the blocks of a large body. Each is staged without changes. */
 export const BLOCK_BYTES: number = STAGED_BYTES_MAX;
@@ -79,15 +80,7 @@ export class Joined implements Gathered<Uint8Array> {
 
   end(): Uint8Array {
     const begun = this.#bytes.subarray(0, this.#length);
-    if (this.#more.length === 0) return begun;
-    const bytes = new Uint8Array(this.#length + this.#moreLength);
-    bytes.set(begun);
-    let at = begun.length;
-    for (const piece of this.#more) {
-      bytes.set(piece, at);
-      at += piece.length;
-    }
-    return bytes;
+    return this.#more.length === 0 ? begun : joinBytes([begun, ...this.#more]);
   }
 }
 

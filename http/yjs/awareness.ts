@@ -22,11 +22,11 @@ import {
   STREAM_UP_TO_DATE,
   streamKeyOf,
 } from "../../protocol/mod.ts";
-import { DEFAULT_CONTENT_TYPE } from "../../stream/mod.ts";
+import { DEFAULT_CONTENT_TYPE, joinBytes } from "../../stream/mod.ts";
 import { CREATE, DELETE, READ, SIGNAL, type Variant } from "../action.ts";
 import { type Exchange, OPERATION } from "../exchange.ts";
 import { refuseNewStream } from "../limits/new_streams.ts";
-import { DataEvent, joinBytes } from "../live/sse_events.ts";
+import { DataEvent } from "../live/sse_events.ts";
 import {
   type HeaderMap,
   type Reply,
@@ -239,7 +239,7 @@ const CONTROL = new TextEncoder().encode(
 );
 
 const eventOf = onceForAll(({ bytes }) =>
-  joinBytes(new DataEvent("base64", undefined).write(bytes, true), CONTROL)
+  joinBytes([new DataEvent("base64", undefined).write(bytes, true), CONTROL])
 );
 
 async function follow(

@@ -1,3 +1,4 @@
+import { Buffer } from "node:buffer";
 import type { IncomingMessage } from "node:http";
 import { brotliDecompressSync, unzipSync } from "node:zlib";
 import { messageOf } from "../errors.ts";
@@ -101,12 +102,7 @@ function read(response: IncomingMessage): Promise<WebhookResponse> {
       else chunks.push(chunk);
     });
     response.on("end", () => {
-      const body = new Uint8Array(length);
-      let at = 0;
-      for (const chunk of chunks) {
-        body.set(chunk, at);
-        at += chunk.length;
-      }
+      const body = new Uint8Array(Buffer.concat(chunks));
       resolve({
         status,
         body: decoded(body, response.headers["content-encoding"]),

@@ -1,4 +1,5 @@
 import type { BootstrapStretch } from "../../group/mod.ts";
+import { joinBytes } from "../../stream/mod.ts";
 
 /** Messages, and how many bytes of the stream each takes. */
 export interface Messages {
@@ -52,12 +53,6 @@ export class MessageReader {
     if (this.#parts.length === 0) return last;
     const parts = [...this.#parts, last];
     this.#parts = [];
-    const message = new Uint8Array(parts.reduce((sum, { length }) => sum + length, 0));
-    let at = 0;
-    for (const part of parts) {
-      message.set(part, at);
-      at += part.length;
-    }
-    return message;
+    return joinBytes(parts);
   }
 }

@@ -6,6 +6,8 @@
  * @module
  */
 
+import { joinBytes } from "../../stream/mod.ts";
+
 /** Bytes of a ring, a power of two: of a busy line, and of one for an occasional question. */
 const BUSY_BYTES = 256 * 1024, QUIET_BYTES = 4 * 1024;
 /** Counters before a ring: bytes written and read so far. Each is on its own cache line. */
@@ -74,14 +76,7 @@ export class Line {
       ring.publish();
       return;
     }
-    const message = new Uint8Array(LENGTH_BYTES + length);
-    message.set(this.#length);
-    let at = LENGTH_BYTES;
-    for (const part of parts) {
-      message.set(part, at);
-      at += part.length;
-    }
-    this.#waiting.push(message);
+    this.#waiting.push(joinBytes([this.#length, ...parts]));
     if (this.#waiting.length === 1) this.#drain();
   }
 

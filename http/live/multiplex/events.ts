@@ -7,9 +7,8 @@
 
 import { Buffer } from "node:buffer";
 import { type ErrorCode, ERRORS, formatEventId } from "../../../protocol/mod.ts";
-import type { StreamFacts } from "../../../stream/mod.ts";
+import { joinBytes, type StreamFacts } from "../../../stream/mod.ts";
 import { offsetText } from "../../offsets.ts";
-import { joinBytes } from "../sse_events.ts";
 import { charsetOf } from "../sse_text.ts";
 
 const encoder = new TextEncoder();
@@ -108,11 +107,11 @@ export class LongEvent {
     this.#before = EMPTY;
     const end = encoder.encode(isLast ? `${this.#json ? "]" : '"'}}${END}` : "");
     const data = this.#json ? uncomma(stored, isLast) : this.#base64(stored, isLast);
-    return before.length === 0 && !isLast ? data : joinBytes(joinBytes(before, data), end);
+    return before.length === 0 && !isLast ? data : joinBytes([joinBytes([before, data]), end]);
   }
 
   #base64(stored: Uint8Array, isLast: boolean): Uint8Array {
-    const bytes = joinBytes(this.#rest, stored);
+    const bytes = joinBytes([this.#rest, stored]);
     const whole = isLast ? bytes.length : bytes.length - bytes.length % 3;
     this.#rest = bytes.subarray(whole);
     return encoder.encode(Buffer.from(bytes.buffer, 0, whole).toString("base64"));

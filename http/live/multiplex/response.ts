@@ -1,6 +1,7 @@
+import { joinBytes } from "../../../stream/mod.ts";
 import { isRevoked, msUntilTokenExpires } from "../../streams/read_request.ts";
 import { EventQueue } from "../event_queue.ts";
-import { ALIVE, joinBytes, KEEP_ALIVE, opening, retryLine } from "../sse_events.ts";
+import { ALIVE, KEEP_ALIVE, opening, retryLine } from "../sse_events.ts";
 import type { MultiplexContext } from "./context.ts";
 import { controlEvent, jsonOf } from "./events.ts";
 import { StreamsReader, type Wanted } from "./reader.ts";
@@ -131,7 +132,7 @@ export class EventStream extends LiveBody {
     const id = isNew && this.#needsId ? this.reader.id : undefined;
     if (id === undefined) return this.send(event);
     this.#needsId = !this.#hasOneId;
-    this.send(joinBytes(encoder.encode(`id:${id}\n`), event));
+    this.send(joinBytes([encoder.encode(`id:${id}\n`), event]));
   }
 
   onIdle(isUpToDate: boolean): void {
