@@ -14,13 +14,14 @@ import { Recoveries } from "./export/recoveries.ts";
 import { FoldTable } from "./folds/folds.ts";
 import { changeFold } from "./folds/spare_states.ts";
 import { overheadOf, StreamLog } from "./hot/log.ts";
+import { invariant } from "./invariant.ts";
 import { WaitingTable } from "./later/table.ts";
 import type { Outcome } from "./outcomes.ts";
 import type { GroupSize } from "./group_size.ts";
 import { decodeRow } from "./parking/row.ts";
 import { StreamMap } from "./parking/stream_map.ts";
 import { NO_PLACEMENT, type Placement } from "./placement.ts";
-import { ContentTypes, type ExportHook, rareOf, refuse, Stream, updateSize } from "./stream.ts";
+import { ContentTypes, Stream, isResident, rareOf, refuse, type ExportHook, updateSize } from "./stream.ts";
 import { CursorTable } from "./subscriptions/cursor_table.ts";
 import { SubscriptionTable } from "./subscriptions/subscriptions.ts";
 import type { Slice, StreamKey } from "./types.ts";
@@ -167,6 +168,8 @@ export class GroupData {
   ): void {
     const length = end - start;
     const log = stream.log ??= new StreamLog();
+invariant(isResident(stream), "only a resident stream is written");
+invariant(length > 0 && log.end === stream.tail, "bytes are added at the tail");
     log.push(slab, start, length, ends, timeMs);
     stream.tail += length;
     updateSize(stream);
@@ -248,6 +251,7 @@ export class GroupData {
 
   /** Hides a stream that still has forks (protocol §4.2). */
   softDelete(stream: Stream): void {
+invariant(isResident(stream) && !stream.softDeleted, "a stream is deleted once");
     // mark: a deleted stream stays for its forks
     this.exportHook?.preserve(stream);
     this.cursorSets.ended(stream);
@@ -302,6 +306,7 @@ export class GroupData {
   }
 
   #drop(stream: Stream): void {
+invariant(!stream.rare?.forks, "a stream outlives its forks");
     this.exportHook?.preserve(stream);
     this.cursorSets.ended(stream);
     this.waiting.removeAll(stream);

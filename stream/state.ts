@@ -5,12 +5,14 @@
  */
 
 import { applyCommand } from "./apply.ts";
+import { audit, auditIfSmall } from "./audit.ts";
 import type { Command } from "./commands.ts";
 import { isDraft } from "./copies/drafts.ts";
 import { EXPORT_PIECE_BYTES, exportState, hashState } from "./export/export.ts";
 import { type ImportOptions, importState } from "./export/import.ts";
 import { positionAt } from "./gaps.ts";
 import { GroupData } from "./group_data.ts";
+import { INVARIANTS } from "./invariant.ts";
 import type { Outcome, StreamFacts, StreamSnapshot } from "./outcomes.ts";
 import { inKeyOrder, streamOf } from "./parking/scans.ts";
 import { type LastMessages, planLast } from "./read/last.ts";
@@ -74,6 +76,7 @@ export class GroupState extends GroupData {
     this.streams.isChanging = true;
     const outcome = applyCommand(this, command);
     this.streams.isChanging = false;
+    if (INVARIANTS.isEnabled) auditIfSmall(this);
     return outcome;
   }
 
@@ -252,6 +255,7 @@ export class GroupState extends GroupData {
    * @param pieceBytes size of a part; only a larger single record exceeds it
    */
   export(pieceBytes: number = EXPORT_PIECE_BYTES): Generator<Uint8Array, void, void> {
+    audit(this);
     return exportState(this, pieceBytes);
   }
 
@@ -266,6 +270,7 @@ export class GroupState extends GroupData {
   ): Promise<GroupState> {
     const state = new GroupState(options);
     await importState(chunks, options, state);
+    audit(state);
     return state;
   }
 

@@ -10,6 +10,7 @@
  */
 
 import type { ObjectName } from "../commands.ts";
+import { invariant } from "../invariant.ts";
 import type { ColdPiece } from "../read/read_plan.ts";
 import { type ColdRange, packedBytes } from "./ranges.ts";
 
@@ -99,6 +100,7 @@ export class Objects {
   }
 
   add({ number, term, length }: ObjectName, unreferencedMs: number | undefined): void {
+invariant(!this.#records.has(number), "a number belongs to one object");
     const record = new ObjectRecord(number, term, length);
     record.unreferencedMs = unreferencedMs;
     this.#records.set(number, record);
@@ -135,6 +137,7 @@ export class Objects {
 
   drop(number: number, bytes: number, stampMs: number): void {
     const record = this.#known(number);
+invariant(record.references > 0 && record.liveBytes >= bytes, "a reference is dropped once");
     record.references--;
     record.liveBytes -= bytes;
     this.liveBytes -= bytes;

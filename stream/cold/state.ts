@@ -9,6 +9,7 @@ import type { CreateStream, ForkProof } from "../commands.ts";
 import { finalKeyOf, isDraft } from "../copies/drafts.ts";
 import { positionAt } from "../gaps.ts";
 import { StreamLog } from "../hot/log.ts";
+import { invariant } from "../invariant.ts";
 import type { StreamSnapshot } from "../outcomes.ts";
 import type { StreamMap } from "../parking/stream_map.ts";
 import { isBoundary, type KnownEnds, noneKnown } from "../read/boundaries.ts";
@@ -271,6 +272,7 @@ export class ColdState {
 
   /** Replaces the oldest hot data of a stream, up to the end of `range`, with a reference. */
   flush(stream: Stream, range: ColdRange): void {
+invariant(range.from === stream.log?.start && range.to <= stream.tail, "a flush takes the oldest hot data");
     this.state.exportHook?.preserve(stream);
     const taken = this.#takeHot(stream, range.to);
     this.refer(stream, range);

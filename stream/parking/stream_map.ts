@@ -8,6 +8,7 @@
  * @module
  */
 
+import { invariant } from "../invariant.ts";
 import type { Stream } from "../stream.ts";
 import type { StreamKey } from "../types.ts";
 import { mergeRows, type ParkedTable, type Row, type RowRange, TableDamaged } from "./table.ts";
@@ -84,6 +85,7 @@ export class StreamMap {
     if (this.writing?.has(key)) this.writing.set(key, false);
     const stream = this.peek(key);
     if (!stream?.isParked) return stream;
+invariant(stream.key === key && this.parked > 0, "a loaded stream was parked under its key");
     // An export in progress has its row.
     stream.exportSeen = this.#state.exports;
     this.#setParked(stream, false);
@@ -95,6 +97,8 @@ export class StreamMap {
 
   /** Removes a stream from memory. The newest table must have its current row. */
   evict(stream: Stream): void {
+invariant(this.resident.get(stream.key) === stream, "only a resident stream is parked");
+invariant(!stream.log?.chunks && stream.waitingBytes === 0, "a parked stream has nothing in memory");
     this.#setParked(stream, true);
     this.resident.delete(stream.key);
     stream.bucket.noteDeparture();
@@ -103,6 +107,7 @@ export class StreamMap {
 
   /** Adds a new stream, whose key must be free. */
   add(stream: Stream): void {
+invariant(!this.resident.has(stream.key), "a new stream replaces no other");
     this.resident.set(stream.key, stream);
     stream.bucket.add(stream);
   }
@@ -110,6 +115,7 @@ export class StreamMap {
   /** Removes a resident stream that has ended. */
   remove(stream: Stream): void {
     const { key } = stream;
+invariant(this.resident.get(key) === stream, "only the current stream of a key is removed");
     this.resident.delete(key);
     stream.bucket.remove(stream);
     try {

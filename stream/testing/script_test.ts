@@ -14,6 +14,7 @@
  * @module
  */
 
+import "../../tests/invariants.ts";
 import assert from "node:assert/strict";
 import { bodyOf, decode, encodeHeader } from "../codec/codec.ts";
 import type { ColdRange } from "../cold/ranges.ts";

@@ -1,3 +1,4 @@
+import "../invariants.ts";
 import type { Group } from "../../group/mod.ts";
 import type { Clock } from "../../io/mod.ts";
 import { foldersOf } from "../../node/cold/cold.ts";

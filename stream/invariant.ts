@@ -1,0 +1,14 @@
+/**
+ * Assertions of the state machine. Only tests and the simulator enable them: in production, one that
+ * failed would stop every replica of its group, and again at each start.
+ *
+ * @module
+ */
+
+/** Whether invariants are checked in this thread. */
+export const INVARIANTS: { isEnabled: boolean } = { isEnabled: false };
+
+/** Production evaluates `holds`, too, so it must be cheap and must not throw. */
+export function invariant(holds: boolean, name: string): void {
+  if (!holds && INVARIANTS.isEnabled) throw new Error(`stream invariant broken: ${name}`);
+}

@@ -1,0 +1,5 @@
+/** Importing this enables the assertions of `stream/` in the thread. @module */
+
+import { INVARIANTS } from "../stream/invariant.ts";
+
+INVARIANTS.isEnabled = true;
