@@ -2,8 +2,9 @@
  * Runs the checks and all tests, and counts the results.
  *
  * ```sh
- * deno task test             # everything that must hold
- * deno task test quick       # what finds most mistakes, within three minutes
+ * deno task test             # what finds most mistakes, within five minutes
+ * deno task test:integration # all other stages
+ * deno task test all         # both
  * deno task test unit sim    # these stages
  * deno task test raft/       # the tests of a folder, faster than `deno test`
  * deno task test:long        # everything, with all rounds, seeds and variants
@@ -16,7 +17,7 @@
  */
 
 import { type Counts, countsOf } from "./runner/counts.ts";
-import { folderStage, quickStages, type Stage, stages } from "./runner/stages.ts";
+import { folderStage, type Stage, stages, suiteOf } from "./runner/stages.ts";
 import { paths } from "./conventions/source.ts";
 import { missing } from "./docs/programs.ts";
 import { isLong } from "./long.ts";
@@ -25,8 +26,6 @@ interface Result extends Counts {
   readonly stage: Stage;
 }
 
-/** How long everything takes, as in the README. */
-const DURATION = "10 to 15 minutes on two cores";
 /** Tests that measure the heap or count steps. Other tests in their isolate would change the result. */
 const MEASURING = /^(tests\/scaling\/|io\/heap_test)/;
 const MINUTE_MS = 60_000;
@@ -60,9 +59,6 @@ const beganMs = performance.now();
 if (!isAlone) {
   const names = chosen.map(({ name }) => name).join(", ");
   console.log(`${chosen.length} stages, ${AT_A_TIME} at a time: ${names}`);
-  if (Deno.args.length === 0 && !isLong) {
-    console.log(`This takes ${DURATION}. For a faster answer: deno task test quick`);
-  }
 }
 const ticker = setInterval(() => {
   const minutes = Math.round((performance.now() - beganMs) / MINUTE_MS);
@@ -92,10 +88,11 @@ console.log(`\n${passed} passed, ${failed} failed`);
 Deno.exit(failed === 0 ? 0 : 1);
 
 function choose(names: readonly string[]): readonly Stage[] {
-  if (names.join() === "quick") return quickStages();
   const all = stages(isLong);
-  if (names.length === 0) return all;
-  return names.map((name) => {
+  if (names.length === 0) return isLong ? all : suiteOf(all, "quick");
+  return names.flatMap((name) => {
+    if (name === "all") return all;
+    if (name === "quick" || name === "integration") return suiteOf(all, name);
     const stage = name.includes("/")
       ? folderStage(all, name)
       : all.find((stage) => stage.name === name);

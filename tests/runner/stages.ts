@@ -1,5 +1,5 @@
 /**
- * The stages of `deno task test`, `deno task test quick` and `deno task test:long`.
+ * The stages of `deno task test`, `deno task test:integration` and `deno task test:long`.
  *
  * @module
  */
@@ -49,9 +49,10 @@ const SOURCE = [
 ];
 const UNITS = [
   ...SOURCE,
-  ...["tests/conformance", "tests/runner", "tests/scaling", "tests/conventions", "tests/soak"],
-  "tests/writers",
+  ...["tests/conformance", "tests/runner", "tests/conventions", "tests/soak", "tests/writers"],
 ];
+/** Tests that count steps or measure the heap, at large sizes. */
+const SCALING = ["tests/scaling"];
 /** Simulated clusters, and bugs that the simulations must find. */
 const SIMULATED = ["tests/raft", "tests/sim"];
 /** Servers that are killed, and `ursulactl`. */
@@ -81,11 +82,14 @@ const RUST = ["tests/rust"];
 /** Tests that take long, or measure gaps in a cluster's writes. */
 const LONG = ["tests/long", "tests/disasters"];
 
+/** The stages of `npm test`. They need only Node and npm, and five minutes on two cores. */
+const QUICK = ["unit", "http", "conformance", "types", "seeds", "docs", "publish", "format", "lint"];
+
 /** Ten minutes of load, and time for starting and for comparing all data. */
 const SOAK = { alone: true, minutesMax: 30 } as const;
 
 /** The simulator with fixed seeds, so that the result only depends on the code. */
-const SIM = ["tests/sim/run.ts", "--from", "1"];
+const SIM = ["tests/sim/run.ts", "--from"];
 /** Simulates clusters whose groups are on some of the nodes. */
 const PLACED = ["--nodes", "6", "--replicas", "3"];
 
@@ -105,7 +109,7 @@ const LEAK_CHECKS = [
  * come early, beside those that need a lot of CPU.
  */
 export function stages(isLong: boolean): Stage[] {
-  const seeds = isLong ? ["--seeds", "300", "--jobs", "2"] : ["--seeds", "10"];
+  const seeds = isLong ? ["--seeds", "300", "--jobs", "2"] : ["--seeds", "7"];
   const placed = isLong ? ["--seeds", "100", "--jobs", "2"] : ["--seeds", "2"];
   const conformance = isLong ? [] : ["--quick"];
   // In the long run, each file starts servers, and they would need too much memory together.
@@ -128,8 +132,10 @@ export function stages(isLong: boolean): Stage[] {
     program("conformance", "tests/conformance/run.ts", ...conformance),
     { ...tests("unit", 2, UNITS), modules: 2 },
     check("types", "check", "--quiet", "--config", TESTS_CONFIG, "."),
-    program("sim", ...SIM, ...seeds),
-    program("sim-replicas", ...SIM, ...placed, ...PLACED),
+    tests("scaling", 2, SCALING),
+    program("seeds", ...SIM, "1", "--seeds", "3"),
+    program("sim", ...SIM, "4", ...seeds),
+    program("sim-replicas", ...SIM, "1", ...placed, ...PLACED),
     check("docs", "doc", "--lint", "mod.ts", "client/mod.ts", "client/fetch.ts", "ctl/mod.ts"),
     // Another stage checks the types.
     check("publish", "publish", "--dry-run", "--allow-dirty", "--no-check"),
@@ -144,16 +150,9 @@ export function stages(isLong: boolean): Stage[] {
   ];
 }
 
-/**
- * The stages of `deno task test quick`: whether the types fit, each part does what it should, and a
- * cluster follows the protocol.
- */
-export function quickStages(): Stage[] {
-  return [
-    { ...tests("unit", 2, SOURCE), modules: 2 },
-    check("types", "check", "--quiet", "--config", TESTS_CONFIG, "."),
-    program("conformance", "tests/conformance/run.ts", "--quick", "--only", "round robin"),
-  ];
+/** Returns the stages of `npm test`, or those of `npm run test:integration`, which are all others. */
+export function suiteOf(all: readonly Stage[], suite: "quick" | "integration"): Stage[] {
+  return all.filter(({ name }) => QUICK.includes(name) === (suite === "quick"));
 }
 
 /** Returns a stage with the tests of a folder, such as `raft/`, or undefined if no stage has them. */

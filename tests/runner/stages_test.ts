@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
 import { paths } from "../conventions/source.ts";
-import { folderStage, quickStages, stages } from "./stages.ts";
+import { folderStage, stages, suiteOf } from "./stages.ts";
 
-Deno.test("quickStages() are parts of stages with the same names", () => {
-  for (const { name, folders = [] } of quickStages()) {
-    const whole = stages(false).find((stage) => stage.name === name);
-    assert.ok(folders.every((folder) => whole?.folders?.includes(folder)), name);
-  }
+Deno.test("suiteOf() puts each stage into one suite, and the quick one needs no other programs", () => {
+  const all = stages(false), quick = suiteOf(all, "quick"), rest = suiteOf(all, "integration");
+  assert.deepEqual(rest, all.filter((stage) => !quick.includes(stage)));
+  assert.ok(quick.some(({ name }) => name === "conformance"));
+  assert.deepEqual(quick.filter(({ needs }) => needs), []);
 });
 
 Deno.test("stages() runs every test exactly once", async () => {
