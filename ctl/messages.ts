@@ -1,6 +1,5 @@
 import { Buffer } from "node:buffer";
-import { endOfCharacters } from "../client/encoding/content.ts";
-import { joined } from "./lines.ts";
+import { endOfCharacters, joinBytes } from "../client/encoding/content.ts";
 
 const encoder = new TextEncoder();
 const decoder = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
@@ -23,12 +22,12 @@ export interface Format {
 /** The stored bytes, and JSON messages one per line. */
 export const AS_STORED: Format = {
   encode: ({ messages }) =>
-    joined(
-      messages.map((message) =>
+    joinBytes([
+      ...messages.map((message) =>
         typeof message === "string" ? encoder.encode(`${message}\n`) : message
       ),
       new Uint8Array(),
-    ),
+    ]),
   end: () => new Uint8Array(),
 };
 
@@ -58,7 +57,7 @@ export class AsObjects implements Format {
   }
 
   #bytes(bytes: Uint8Array, from: number, isEnd: boolean): string {
-    const all = joined([this.#rest], bytes);
+    const all = joinBytes([this.#rest, bytes]);
     const start = this.#rest.length === 0 ? from : this.#restFrom;
     let end = endOfCharacters(all);
     let data: string;

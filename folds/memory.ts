@@ -71,7 +71,10 @@ export function outOfMemory(bytes: number): FoldFailure {
 }
 
 /** Whether a fold that ran out of memory with `memoryMib` gets clearly more with `bytes`. */
-export function hasMoreMemory({ memoryMib }: Pick<FoldFailure, "memoryMib">, bytes: number): boolean {
+export function hasMoreMemory(
+  { memoryMib }: Pick<FoldFailure, "memoryMib">,
+  bytes: number,
+): boolean {
   if (memoryMib === undefined) return false;
   const hadBytes = (memoryMib + 1) * MIB;
   return foldMemoryOf(bytes).heapBytes > foldMemoryOf(hadBytes).heapBytes * RETRY_FACTOR;

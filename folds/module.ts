@@ -353,7 +353,9 @@ function readCode(section: ModuleReader, contents: Contents): Uint8Array | undef
     const code = joinBytes([...parts, body.bytes.subarray(copied, body.end)]);
     bodies.push(Uint8Array.from(unsigned(code.length)), code);
   });
-  return isLowered ? joinBytes([Uint8Array.from(unsigned(bodies.length / 2)), ...bodies]) : undefined;
+  return isLowered
+    ? joinBytes([Uint8Array.from(unsigned(bodies.length / 2)), ...bodies])
+    : undefined;
 }
 
 /** Writes an unsigned number. */
@@ -364,4 +366,3 @@ function unsigned(value: number): number[] {
   }
   return bytes;
 }
-

@@ -19,36 +19,41 @@ const BEHIND: Other = { match: 1 };
 const GONE: Other = { isGone: true };
 
 const size = (voters: number, copies = voters): GroupSize => ({ voters, copies });
-const members = (voters: number[], learners: number[] = []) => ({ voters, learners });
+const members = (voters: number[], learners: number[] = []) => ({
+  voters: voters.map(String),
+  learners: learners.map(String),
+});
 
 /** A guard, with the parts of a group that it reads. */
-function given(voters: number[], learners: number[] = [], others: Record<number, Other> = {}) {
+function given(voters: number[], learners: number[] = [], others: Record<string, Other> = {}) {
   const membership = members(voters, learners), time = { ms: 100_000 }, proposed: unknown[] = [];
-  const progress = (id: number) => ({ id, silentMs: 0, match: LAST_INDEX, ...others[id] });
+  const progress = (id: string) => ({ id, silentMs: 0, match: LAST_INDEX, ...others[id] });
   const state: { commandVersion: number; intendedSize?: GroupSize } = {
     commandVersion: COMMANDS.resize.since,
   };
   const group = {
     leads: true,
     state,
-    versions: { mayBegin: (_version: number, _now: unknown, _after: number[]) => false },
+    versions: { mayBegin: (_version: number, _now: unknown, _after: string[]) => false },
     core: {
       term: 1,
       membership,
-      caughtUp: (id: number, lag: number) => progress(id).match + lag >= LAST_INDEX,
+      caughtUp: (id: string, lag: number) => progress(id).match + lag >= LAST_INDEX,
     },
     status: () => ({
-      id: 1,
+      id: "1",
       membership,
       lastIndex: LAST_INDEX,
-      others: [...membership.voters, ...membership.learners].filter((id) => id !== 1).map(progress),
+      others: [...membership.voters, ...membership.learners].filter((id) => id !== "1").map(
+        progress,
+      ),
     }),
     propose: (command: unknown) => proposed.push(command),
   };
   const options = {
     clock: { monotonicMs: () => time.ms },
-    isGone: (id: number) => others[id]?.isGone ?? false,
-    hasObjects: (_group: unknown, id: number) => others[id]?.hasObjects ?? true,
+    isGone: (id: string) => others[id]?.isGone ?? false,
+    hasObjects: (_group: unknown, id: string) => others[id]?.hasObjects ?? true,
   };
   const guard = new MemberGuard(group as unknown as Group, options as unknown as GroupOptions);
   const change = (next: typeof membership) => {
@@ -69,16 +74,16 @@ Deno.test("MemberGuard counts no member as complete that is silent, behind or go
   for (const [other, isComplete] of rows) {
     const { guard } = given([1, 2, 3], [4], { 4: other }), what = JSON.stringify(other);
     assert.equal(guard.allows(members([1, 2, 4])), isComplete, what);
-    assert.equal(given([1, 2, 4], [], { 4: other }).guard.mayDrop(3), isComplete, what);
+    assert.equal(given([1, 2, 4], [], { 4: other }).guard.mayDrop("3"), isComplete, what);
   }
   assert.equal(given([1, 2, 3]).guard.allows(members([1, 2, 9])), false, "never heard from");
 });
 
 Deno.test("MemberGuard only counts a learner that also has the cold objects", () => {
   const others = { 3: { hasObjects: false } };
-  assert.equal(given([1, 2], [3]).guard.mayDrop(4), true);
-  assert.equal(given([1, 2], [3], others).guard.mayDrop(4), false);
-  assert.equal(given([1, 2, 3], [], others).guard.mayDrop(4), true);
+  assert.equal(given([1, 2], [3]).guard.mayDrop("4"), true);
+  assert.equal(given([1, 2], [3], others).guard.mayDrop("4"), false);
+  assert.equal(given([1, 2, 3], [], others).guard.mayDrop("4"), true);
 });
 
 Deno.test("allows() assumes that a member which goes had everything, unless it is gone", () => {
@@ -169,7 +174,7 @@ Deno.test("heldBack names a removed replica after 5 s, for as long as it keeps a
   const other = { ...SILENT }, { guard, time } = given([1, 2, 3], [], { 3: other });
   const askAfter = (ms: number) => {
     time.ms += ms;
-    guard.mayDrop(4);
+    guard.mayDrop("4");
     return guard.heldBack;
   };
   assert.deepEqual([0, 4_999, 1].map(askAfter), [[], [], [4]]);
@@ -182,10 +187,10 @@ Deno.test("heldBack names a removed replica after 5 s, for as long as it keeps a
 
 Deno.test("heldBack names the members that stay against the plan, until they are removed", () => {
   const { guard, group, time, change } = given([1, 2, 3], [4]);
-  guard.notePlan(size(1), [2, 3, 4]);
+  guard.notePlan(size(1), ["2", "3", "4"]);
   time.ms += 5_000;
   change(members([1, 2], [4]));
-  assert.deepEqual(guard.heldBack, [2, 4]);
+  assert.deepEqual(guard.heldBack, ["2", "4"]);
   group.leads = false;
   assert.deepEqual(guard.heldBack, []);
 });

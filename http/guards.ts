@@ -12,8 +12,14 @@
  * @module
  */
 
-import { bucketOf, parseStreamReference, type Query, type Route, STREAM_FORKED_FROM } from "../protocol/mod.ts";
-import { READ, type Handling } from "./action.ts";
+import {
+  bucketOf,
+  parseStreamReference,
+  type Query,
+  type Route,
+  STREAM_FORKED_FROM,
+} from "../protocol/mod.ts";
+import { type Handling, READ } from "./action.ts";
 import { type Need, refusalOf, type Visitor } from "./auth/mod.ts";
 import type { SharedContext } from "./context.ts";
 import { type Exchange, OPERATION } from "./exchange.ts";
@@ -21,8 +27,6 @@ import { isForeignPage } from "./foreign_pages.ts";
 import { type Reply, respondError } from "./reply.ts";
 import type { HttpHeaders } from "./request.ts";
 import { readFields, refusePrecondition } from "./streams/write_request.ts";
-
-
 
 /**
  * Leads a request through all guards to its handler. The response goes to the exchange.

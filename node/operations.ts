@@ -1,4 +1,4 @@
-import { messageOf, type Clock, type Random } from "../io/mod.ts";
+import { type Clock, messageOf, type Random } from "../io/mod.ts";
 import type { Operation } from "../protocol/mod.ts";
 import { newId } from "./formation/store.ts";
 

@@ -84,17 +84,27 @@ export function time(description?: string): Schema<string> {
 }
 
 /** One of these strings. */
-export function choice<const T extends string>(values: readonly T[], description?: string): Schema<T> {
+export function choice<const T extends string>(
+  values: readonly T[],
+  description?: string,
+): Schema<T> {
   return { type: "string", description, enum: values };
 }
 
 /** An array. */
-export function list<T>(items: Schema<T>, description?: string, more: Keywords = {}): Schema<readonly T[]> {
+export function list<T>(
+  items: Schema<T>,
+  description?: string,
+  more: Keywords = {},
+): Schema<readonly T[]> {
   return { type: "array", items, description, ...more };
 }
 
 /** An object whose fields can have any names. */
-export function map<T>(values: Schema<T>, description?: string): Schema<Readonly<Record<string, T>>> {
+export function map<T>(
+  values: Schema<T>,
+  description?: string,
+): Schema<Readonly<Record<string, T>>> {
   return { type: "object", additionalProperties: values, description };
 }
 
@@ -158,4 +168,3 @@ export const BYTES: Schema = text(undefined, { format: "binary" });
 
 /** An offset in a response. */
 export const OFFSET: Schema<string> = text(undefined, { pattern: `^[0-9]{${OFFSET_DIGITS}}$` });
-

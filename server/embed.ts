@@ -22,7 +22,7 @@ import {
 import { trustAuthorities } from "../io/authorities.ts";
 import { proxyWarning } from "../io/fetch.ts";
 import { availableCores } from "../io/machine.ts";
-import { formatHostPort, messageOf, type LogLine, type Network } from "../io/mod.ts";
+import { formatHostPort, type LogLine, messageOf, type Network } from "../io/mod.ts";
 import { isDeno } from "../io/runtime.ts";
 import {
   adminProblem,

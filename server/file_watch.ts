@@ -1,5 +1,5 @@
 import { readFile, stat } from "node:fs/promises";
-import { BackgroundTask, logFailure, messageOf, type Clock } from "../io/mod.ts";
+import { BackgroundTask, type Clock, logFailure, messageOf } from "../io/mod.ts";
 import type { Log } from "../node/log.ts";
 
 /** How often to check the files. */

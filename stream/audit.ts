@@ -18,7 +18,9 @@ const SMALL_PARTS_MAX = 64;
 /** Audits a state after an entry, unless it is large. */
 export function auditIfSmall(state: GroupData): void {
   const { streams, buckets, cursorSets, cold: { objects } } = state;
-  const parts = streams.size + buckets.size + cursorSets.size + objects.count + objects.references;
+  const parts = streams.size +
+    Iterator.from(buckets.records()).take(SMALL_PARTS_MAX + 1).toArray().length + cursorSets.size +
+    objects.count + objects.references;
   if (parts <= SMALL_PARTS_MAX) audit(state);
 }
 
@@ -43,9 +45,15 @@ function auditStream(state: GroupData, stream: Stream): void {
   invariant(earliestOf(stream) <= tail, "a stream begins before its tail");
   invariant(stream.bytes === sizeOf(stream), "a stream's size is up to date");
   invariant(!softDeleted || (rare?.forks ?? 0) > 0, "only forks keep a deleted stream");
-  invariant(!softDeleted || stream.waitingBytes === 0, "a deleted stream has no scheduled messages");
+  invariant(
+    !softDeleted || stream.waitingBytes === 0,
+    "a deleted stream has no scheduled messages",
+  );
   invariant(source === undefined || isResident(source), "a fork's source exists");
-  invariant((rare?.snapshot?.offset ?? 0) <= earliestOf(stream), "a snapshot replaces its messages");
+  invariant(
+    (rare?.snapshot?.offset ?? 0) <= earliestOf(stream),
+    "a snapshot replaces its messages",
+  );
   invariant((rare?.folded?.stored?.position ?? 0) <= tail, "a state isn't ahead of its messages");
 }
 

@@ -10,7 +10,7 @@
  */
 
 import type { GroupData } from "./group_data.ts";
-import { POSITION_BYTES, STREAM_BYTES, PART_BYTES, ENTRY_BYTES, LETTER_BYTES } from "./weights.ts";
+import { ENTRY_BYTES, LETTER_BYTES, PART_BYTES, POSITION_BYTES, STREAM_BYTES } from "./weights.ts";
 
 /** Bytes of memory, by what they are used for. */
 export interface Footprint {

@@ -21,7 +21,15 @@ import type { GroupSize } from "./group_size.ts";
 import { decodeRow } from "./parking/row.ts";
 import { StreamMap } from "./parking/stream_map.ts";
 import { NO_PLACEMENT, type Placement } from "./placement.ts";
-import { ContentTypes, Stream, isResident, rareOf, refuse, type ExportHook, updateSize } from "./stream.ts";
+import {
+  ContentTypes,
+  type ExportHook,
+  isResident,
+  rareOf,
+  refuse,
+  Stream,
+  updateSize,
+} from "./stream.ts";
 import { CursorTable } from "./subscriptions/cursor_table.ts";
 import { SubscriptionTable } from "./subscriptions/subscriptions.ts";
 import type { Slice, StreamKey } from "./types.ts";
@@ -168,8 +176,8 @@ export class GroupData {
   ): void {
     const length = end - start;
     const log = stream.log ??= new StreamLog();
-invariant(isResident(stream), "only a resident stream is written");
-invariant(length > 0 && log.end === stream.tail, "bytes are added at the tail");
+    invariant(isResident(stream), "only a resident stream is written");
+    invariant(length > 0 && log.end === stream.tail, "bytes are added at the tail");
     log.push(slab, start, length, ends, timeMs);
     stream.tail += length;
     updateSize(stream);
@@ -251,7 +259,7 @@ invariant(length > 0 && log.end === stream.tail, "bytes are added at the tail");
 
   /** Hides a stream that still has forks (protocol §4.2). */
   softDelete(stream: Stream): void {
-invariant(isResident(stream) && !stream.softDeleted, "a stream is deleted once");
+    invariant(isResident(stream) && !stream.softDeleted, "a stream is deleted once");
     // mark: a deleted stream stays for its forks
     this.exportHook?.preserve(stream);
     this.cursorSets.ended(stream);
@@ -306,7 +314,7 @@ invariant(isResident(stream) && !stream.softDeleted, "a stream is deleted once")
   }
 
   #drop(stream: Stream): void {
-invariant(!stream.rare?.forks, "a stream outlives its forks");
+    invariant(!stream.rare?.forks, "a stream outlives its forks");
     this.exportHook?.preserve(stream);
     this.cursorSets.ended(stream);
     this.waiting.removeAll(stream);

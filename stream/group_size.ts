@@ -20,4 +20,3 @@ export const SIZE_COMMANDS = {
   /** Sets the size that the group should have. Only an operator's command makes it smaller. */
   resize: command(48, { voters: uint, copies: uint }),
 };
-

@@ -4,6 +4,8 @@ import type { Outcome } from "./outcomes.ts";
 
 /** A function for each of these rows of `COMMANDS`. It applies the command, completely or not at all. */
 export type Handlers<Rows> = {
-  readonly [T in keyof Rows & Command["type"]]: (state: GroupData, command: CommandOf<T>) => Outcome;
+  readonly [T in keyof Rows & Command["type"]]: (
+    state: GroupData,
+    command: CommandOf<T>,
+  ) => Outcome;
 };
-

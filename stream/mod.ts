@@ -120,7 +120,11 @@ export {
   type PendingEvents,
   pendingIn,
 } from "./subscriptions/linked_streams.ts";
-export { CHANGED_STATES, type LetterAction, letterStates } from "./subscriptions/letter_commands.ts";
+export {
+  CHANGED_STATES,
+  type LetterAction,
+  letterStates,
+} from "./subscriptions/letter_commands.ts";
 export { LETTER_STATES, type LetterState } from "./subscriptions/letter_states.ts";
 export { LETTER_HOLD_MS, type OpenLetter } from "./subscriptions/letters.ts";
 export type { Queue } from "./subscriptions/queue.ts";
@@ -185,7 +189,13 @@ export type { WaitingTable } from "./later/table.ts";
 export { coarseIntervalMs } from "./write/deadlines.ts";
 export type { StreamSeek } from "./write/retention_queue.ts";
 export { EXPORT_PIECE_BYTES } from "./export/export.ts";
-export { type Footprint, footprintOf, stateBytesOf, streamsWorth, takesLessThan } from "./footprint.ts";
+export {
+  type Footprint,
+  footprintOf,
+  stateBytesOf,
+  streamsWorth,
+  takesLessThan,
+} from "./footprint.ts";
 export { POSITION_BYTES } from "./weights.ts";
 export { cutBefore, GAP_BYTES, type Gaps, lastCut, offsetAt, positionAt } from "./gaps.ts";
 export type { ImportOptions } from "./export/import.ts";

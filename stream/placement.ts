@@ -26,4 +26,3 @@ export const PLACEMENT_COMMANDS = {
    */
   place: command(40, { version: uint }, { table: text }),
 };
-

@@ -126,4 +126,3 @@ function keyBytes(key: string): number {
 function textBytes(text: string | undefined): number {
   return text === undefined ? 0 : TEXT_BYTES + text.length;
 }
-

@@ -2,7 +2,6 @@
 
 import { pause } from "../../client/pause.ts";
 
-
 const POLL_MS = 100;
 
 /** Returns the JSON of a route below `/__ursula/`. */

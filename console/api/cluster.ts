@@ -7,9 +7,19 @@
 import { ADMIN_PATHS, type NodeMetrics } from "../../protocol/admin/api.ts";
 import { mergeBusy } from "../../protocol/admin/busy.ts";
 import type { BackupList } from "../../protocol/admin/schemas/backups.ts";
-import type { BusyStreamList, NodeSample, NodeSamples } from "../../protocol/admin/schemas/monitoring.ts";
+import type {
+  BusyStreamList,
+  NodeSample,
+  NodeSamples,
+} from "../../protocol/admin/schemas/monitoring.ts";
 import type { NodeList } from "../../protocol/admin/schemas/nodes.ts";
-import type { DeadLetter, DeadLetterList, EventsRetried, SubscriptionList, SubscriptionStatus } from "../../protocol/admin/schemas/subscriptions.ts";
+import type {
+  DeadLetter,
+  DeadLetterList,
+  EventsRetried,
+  SubscriptionList,
+  SubscriptionStatus,
+} from "../../protocol/admin/schemas/subscriptions.ts";
 import { send, sendForJson } from "./server.ts";
 
 /** A value and its limit. */

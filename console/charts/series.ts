@@ -1,6 +1,5 @@
 import type { NodeSample } from "../../protocol/admin/schemas/monitoring.ts";
 
-
 /** Lines of a chart: times in seconds, then the values of each line. */
 export type ChartData = [times: number[], ...lines: (number | null)[][]];
 

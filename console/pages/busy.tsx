@@ -1,10 +1,6 @@
 import { ADMIN_PATHS } from "../../protocol/admin/api.ts";
-import {
-  type BusySender,
-  type BusyStreamStatus,
-  describeRefusals,
-  refusalsOf,
-} from "../../protocol/admin/busy.ts";
+import { describeRefusals, refusalsOf } from "../../protocol/admin/busy.ts";
+import type { BusySender, BusyStreamStatus } from "../../protocol/admin/schemas/monitoring.ts";
 import { readBusy } from "../api/cluster.ts";
 import { goTo, hashOf, routeOfStream } from "../route.ts";
 import { formatBytes, formatCount } from "../text/numbers.ts";

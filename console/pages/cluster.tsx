@@ -1,8 +1,8 @@
 import { useRef, useState } from "preact/hooks";
-import type { NodeWarning } from "../../protocol/admin/api.ts";
 import { ADMIN_PATHS } from "../../protocol/admin/api.ts";
 import { lagsOf } from "../../protocol/admin/lag.ts";
 import { memoryFullness } from "../../protocol/admin/memory.ts";
+import type { NodeWarning } from "../../protocol/admin/schemas/metrics.ts";
 import {
   type ClusterNode,
   drainPath,

@@ -1,5 +1,6 @@
 import { useState } from "preact/hooks";
-import { ADMIN_PATHS, type DeadLetter, type SubscriptionStatus } from "../../protocol/admin/api.ts";
+import { ADMIN_PATHS } from "../../protocol/admin/api.ts";
+import type { DeadLetter, SubscriptionStatus } from "../../protocol/admin/schemas/subscriptions.ts";
 import { order, type PagedLetter, readLetters } from "../api/cluster.ts";
 import { visibleLine } from "../text/visible.ts";
 import { Command } from "../ui/command.tsx";

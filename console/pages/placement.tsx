@@ -1,9 +1,9 @@
-import {
-  ADMIN_PATHS,
-  type PlacedNodeReport,
-  type PlacementMove,
-  type PlacementReport,
-} from "../../protocol/admin/api.ts";
+import { ADMIN_PATHS } from "../../protocol/admin/api.ts";
+import type {
+  PlacedNodeReport,
+  PlacementMove,
+  PlacementReport,
+} from "../../protocol/admin/schemas/nodes.ts";
 import { sendForJson } from "../api/server.ts";
 import { formatCount } from "../text/numbers.ts";
 import { useLoaded } from "../ui/loaded.ts";

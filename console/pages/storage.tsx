@@ -1,5 +1,6 @@
 import { useState } from "preact/hooks";
-import { ADMIN_PATHS, type BackupList, type BackupSummary } from "../../protocol/admin/api.ts";
+import { ADMIN_PATHS } from "../../protocol/admin/api.ts";
+import type { BackupList, BackupSummary } from "../../protocol/admin/schemas/backups.ts";
 import { type ClusterNode, order, readBackups, readNodes } from "../api/cluster.ts";
 import { formatAgo, formatBytes, formatCount, formatTime } from "../text/numbers.ts";
 import { Command } from "../ui/command.tsx";

@@ -1,5 +1,6 @@
 import { useRef, useState } from "preact/hooks";
-import { ADMIN_PATHS, type SubscriptionStatus } from "../../protocol/admin/api.ts";
+import { ADMIN_PATHS } from "../../protocol/admin/api.ts";
+import type { SubscriptionStatus } from "../../protocol/admin/schemas/subscriptions.ts";
 import { type PagedLetter, readLinked, retryEvents, subscriptionPath } from "../api/cluster.ts";
 import { hashOf, routeOfStream } from "../route.ts";
 import { formatBytes, formatTime, plural } from "../text/numbers.ts";

@@ -1,5 +1,6 @@
 import { useState } from "preact/hooks";
-import { ADMIN_PATHS, type SubscriptionStatus } from "../../protocol/admin/api.ts";
+import { ADMIN_PATHS } from "../../protocol/admin/api.ts";
+import type { SubscriptionStatus } from "../../protocol/admin/schemas/subscriptions.ts";
 import { order, readSubscriptions } from "../api/cluster.ts";
 import { formatCount, formatDuration, plural } from "../text/numbers.ts";
 import { visibleLine } from "../text/visible.ts";

@@ -1,14 +1,36 @@
 import type { Backups } from "../../node/backups/backups.ts";
 import type { FileFailure } from "../../node/backups/stored_files.ts";
-import { BACKUP_DELETED, BACKUP_HELD, BACKUP_LIST, BACKUP_OBJECTS, OPERATION_STATUS } from "../../protocol/admin/schemas/backups.ts";
-import { type BackupDeleted, type BackupHeld, type BackupList, CONTENT_RANGE, CONTENT_SECURITY_POLICY, type ErrorCode, type Operation, parseDecimal } from "../../protocol/mod.ts";
+import {
+  BACKUP_DELETED,
+  BACKUP_HELD,
+  BACKUP_LIST,
+  BACKUP_OBJECTS,
+  OPERATION_STATUS,
+} from "../../protocol/admin/schemas/backups.ts";
+import {
+  type BackupDeleted,
+  type BackupHeld,
+  type BackupList,
+  CONTENT_RANGE,
+  CONTENT_SECURITY_POLICY,
+  type ErrorCode,
+  type Operation,
+  parseDecimal,
+} from "../../protocol/mod.ts";
 import { BYTES, choice, flag, integer, object, text } from "../../protocol/schema.ts";
 import type { MaybePromise } from "../../shard/mod.ts";
 import { ColdError } from "../../storage/cold/mod.ts";
 import { BACKUP_NEED } from "../auth/mod.ts";
 import { header, inPath, inQuery, json } from "../openapi/description.ts";
-import { CLIENT_DATA_CSP, type Reply, respond, respondError, respondFailure, respondJson } from "../reply.ts";
-import { HEX_ID, type AdminRoute, type OnNode, type Segments, withParameters } from "./route.ts";
+import {
+  CLIENT_DATA_CSP,
+  type Reply,
+  respond,
+  respondError,
+  respondFailure,
+  respondJson,
+} from "../reply.ts";
+import { type AdminRoute, HEX_ID, type OnNode, type Segments, withParameters } from "./route.ts";
 
 /** Formats of path segments. They can be loose, since they are only compared with what exists. */
 const KEY = /^(?:[a-z0-9_-]+\/)+[a-z0-9_-]+\.[a-z0-9]+$/;
@@ -31,66 +53,65 @@ const READER = inPath(
   ),
 );
 
-
-
-
-
-
 /** Admin routes for backups, for the operations that make and check them, and for their files. */
 export const BACKUP_ROUTES: readonly AdminRoute[] = [
   {
     path: "/__ursula/backups",
     methods: {
       GET: {
-id: "listBackups",
-purpose: "List backups", handle: withBackups(list),
-responses: { 200: json("The backups, newest first.", BACKUP_LIST) },
-},
+        id: "listBackups",
+        purpose: "List backups",
+        handle: withBackups(list),
+        responses: { 200: json("The backups, newest first.", BACKUP_LIST) },
+      },
       POST: {
-id: "beginBackup",
-purpose: "Begin a backup that stays until you delete it",
+        id: "beginBackup",
+        purpose: "Begin a backup that stays until you delete it",
         handle: withBackups(begin),
-parameters: [
-        inQuery(
-          "request",
-          text(
-            "Random hex digits, which you send again if you repeat the request. Without them, you can get a backup that an earlier request has begun.",
-            { pattern: HEX_ID.source },
+        parameters: [
+          inQuery(
+            "request",
+            text(
+              "Random hex digits, which you send again if you repeat the request. Without them, you can get a backup that an earlier request has begun.",
+              { pattern: HEX_ID.source },
+            ),
           ),
-        ),
-        inQuery(
-          "temporary",
-          flag(
-            "The backup is only made to be copied. After ten minutes, it is deleted unless you hold it.",
+          inQuery(
+            "temporary",
+            flag(
+              "The backup is only made to be copied. After ten minutes, it is deleted unless you hold it.",
+            ),
           ),
-        ),
-      ],
-      responses: { 202: json("The backup has begun.", OPERATION_STATUS) },
-},
+        ],
+        responses: { 202: json("The backup has begun.", OPERATION_STATUS) },
+      },
     },
   },
   withParameters({
     path: "/__ursula/backups/{backup}",
     parameters: backupIn,
     methods: {
-DELETE: {
-id: "deleteBackup",
-purpose: "Delete a backup", handle: withBackups(remove),
-errors: ["backup_held"],
-      parameters: [BACKUP],
-      responses: { 200: json("The backup is deleted.", BACKUP_DELETED) },
-} },
+      DELETE: {
+        id: "deleteBackup",
+        purpose: "Delete a backup",
+        handle: withBackups(remove),
+        errors: ["backup_held"],
+        parameters: [BACKUP],
+        responses: { 200: json("The backup is deleted.", BACKUP_DELETED) },
+      },
+    },
   }),
   withParameters({
     path: "/__ursula/backups/{backup}/verify",
     parameters: backupIn,
     methods: {
       POST: {
-id: "verifyBackup",
-purpose: "Begin to check all files of a backup", handle: withBackups(verify),
-parameters: [BACKUP],
-      responses: { 202: json("The check has begun.", OPERATION_STATUS) },
-},
+        id: "verifyBackup",
+        purpose: "Begin to check all files of a backup",
+        handle: withBackups(verify),
+        parameters: [BACKUP],
+        responses: { 202: json("The check has begun.", OPERATION_STATUS) },
+      },
     },
   }),
   withParameters({
@@ -99,23 +120,24 @@ parameters: [BACKUP],
       BACKUP_ID.test(id) && READER_ID.test(reader) ? { id, reader } : "not_found",
     methods: {
       POST: {
-id: "holdBackup",
-purpose: "Keep a backup for ten minutes while you read it, and get its manifest",
+        id: "holdBackup",
+        purpose: "Keep a backup for ten minutes while you read it, and get its manifest",
         handle: withBackups(hold),
-details: "Repeat the request to keep it longer.",
-      parameters: [BACKUP, READER],
-      responses: {
-        200: json("The backup stays.", BACKUP_HELD),
+        details: "Repeat the request to keep it longer.",
+        parameters: [BACKUP, READER],
+        responses: {
+          200: json("The backup stays.", BACKUP_HELD),
+        },
       },
-},
       DELETE: {
-id: "releaseBackup",
-purpose: "Stop keeping a backup that you have read", handle: withBackups(release),
-parameters: [BACKUP, READER],
-      responses: {
-        200: json("Your hold has ended.", object({ id: text("The id of the backup.") })),
+        id: "releaseBackup",
+        purpose: "Stop keeping a backup that you have read",
+        handle: withBackups(release),
+        parameters: [BACKUP, READER],
+        responses: {
+          200: json("Your hold has ended.", object({ id: text("The id of the backup.") })),
+        },
       },
-},
     },
   }),
   withParameters({
@@ -123,13 +145,15 @@ parameters: [BACKUP, READER],
     parameters: ({ operation: id = "" }) => HEX_ID.test(id) ? { id } : "not_found",
     methods: {
       GET: {
-id: "getOperation",
-purpose: "Get the progress and result of an operation",
+        id: "getOperation",
+        purpose: "Get the progress and result of an operation",
         handle: withBackups(progress),
-details: "A node forgets an operation an hour after its end, and when it restarts.",
-      parameters: [inPath("operation", text("The `id` of an operation.", { pattern: HEX_ID.source }))],
-      responses: { 200: json("The operation.", OPERATION_STATUS) },
-},
+        details: "A node forgets an operation an hour after its end, and when it restarts.",
+        parameters: [
+          inPath("operation", text("The `id` of an operation.", { pattern: HEX_ID.source })),
+        ],
+        responses: { 200: json("The operation.", OPERATION_STATUS) },
+      },
     },
   }),
   withParameters({
@@ -141,39 +165,39 @@ details: "A node forgets an operation an hour after its end, and when it restart
     auditsRead: ({ key }) => key.endsWith(".state"),
     methods: {
       GET: {
-id: "getBackupFile",
-purpose: "Get a file of a backup",
+        id: "getBackupFile",
+        purpose: "Get a file of a backup",
         handle: withBackups((backups, { key, search }) => {
           const query = new URLSearchParams(search);
           return query.has("objects") ? objects(backups, key) : file(backups, key, query);
         }),
-parameters: [
-        inPath("key", text("The `key` of a file in a manifest.", { minLength: 1 })),
-        inQuery("from", integer("With `length`: returns the part that begins at this byte.")),
-        inQuery("length", integer("The size of that part. You get up to 1 MiB.", { minimum: 1 })),
-        inQuery(
-          "objects",
-          choice([""], "Instead, lists the objects that a group's state refers to."),
-        ),
-      ],
-      responses: {
-        200: {
-          meaning: "The file, or the list of objects.",
-          content: {
-            "application/octet-stream": BYTES,
-            "application/json": BACKUP_OBJECTS,
+        parameters: [
+          inPath("key", text("The `key` of a file in a manifest.", { minLength: 1 })),
+          inQuery("from", integer("With `length`: returns the part that begins at this byte.")),
+          inQuery("length", integer("The size of that part. You get up to 1 MiB.", { minimum: 1 })),
+          inQuery(
+            "objects",
+            choice([""], "Instead, lists the objects that a group's state refers to."),
+          ),
+        ],
+        responses: {
+          200: {
+            meaning: "The file, or the list of objects.",
+            content: {
+              "application/octet-stream": BYTES,
+              "application/json": BACKUP_OBJECTS,
+            },
+          },
+          206: {
+            meaning: "A part of the file.",
+            headers: [
+              header("Content-Range", text("Which part this is, and the size of the whole.")),
+            ],
+            content: { "application/octet-stream": BYTES },
           },
         },
-        206: {
-          meaning: "A part of the file.",
-          headers: [
-            header("Content-Range", text("Which part this is, and the size of the whole.")),
-          ],
-          content: { "application/octet-stream": BYTES },
-        },
+        errors: ["range_not_satisfiable"],
       },
-      errors: ["range_not_satisfiable"],
-},
     },
   }),
 ];

@@ -4,11 +4,10 @@ import { text } from "../../protocol/schema.ts";
 import { inPath, json } from "../openapi/description.ts";
 import { type Reply, respondError, respondFailure, respondJson } from "../reply.ts";
 import { type OrderingNode, runOrder } from "./orders.ts";
-import { HEX_ID, type AdminRoute, type OnNode, type Segments, withParameters } from "./route.ts";
+import { type AdminRoute, HEX_ID, type OnNode, type Segments, withParameters } from "./route.ts";
 
 /** This path works for streams in all buckets. */
 const STREAMS_PREFIX = "/v1/stream/";
-
 
 /** Admin routes for cold storage. */
 export const COLD_ROUTES: readonly AdminRoute[] = [
@@ -18,16 +17,16 @@ export const COLD_ROUTES: readonly AdminRoute[] = [
     parameters: streamIn,
     methods: {
       POST: {
-id: "flushStream",
-purpose: "Move the data of a stream to cold storage",
+        id: "flushStream",
+        purpose: "Move the data of a stream to cold storage",
         handle: (target, { key }) => flush(target, key),
-details:
-        "Send it to the leader of the stream's group. Other nodes respond with `not_leader`.",
-      responses: {
-        200: json("All that could be moved is in cold storage.", COLD_FLUSHED),
+        details:
+          "Send it to the leader of the stream's group. Other nodes respond with `not_leader`.",
+        responses: {
+          200: json("All that could be moved is in cold storage.", COLD_FLUSHED),
+        },
+        errors: ["stream_not_found", "stream_gone", "not_leader", "no_cold_store"],
       },
-      errors: ["stream_not_found", "stream_gone", "not_leader", "no_cold_store"],
-},
     },
   }),
   withParameters({
@@ -35,15 +34,20 @@ details:
     parameters: ({ life = "" }) => HEX_ID.test(life) ? { life } : "not_found",
     methods: {
       DELETE: {
-id: "forgetCopy",
-purpose: "[Forget a copy of the cluster](cold-storage.md#copies-of-a-cluster)",
+        id: "forgetCopy",
+        purpose: "[Forget a copy of the cluster](cold-storage.md#copies-of-a-cluster)",
         handle: (target, { life }) => forget(target, life),
-parameters: [inPath("life", text("The id of the copy, from the warning about it.", { pattern: HEX_ID.source }))],
-      responses: {
-        200: json("The store keeps nothing for it any more.", LIFE_FORGOTTEN),
+        parameters: [
+          inPath(
+            "life",
+            text("The id of the copy, from the warning about it.", { pattern: HEX_ID.source }),
+          ),
+        ],
+        responses: {
+          200: json("The store keeps nothing for it any more.", LIFE_FORGOTTEN),
+        },
+        errors: ["no_cold_store"],
       },
-      errors: ["no_cold_store"],
-},
     },
   }),
 ];

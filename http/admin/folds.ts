@@ -4,19 +4,20 @@ import { json } from "../openapi/description.ts";
 import { type Reply, respondFailure, respondJson } from "../reply.ts";
 import type { AdminRoute, OnNode } from "./route.ts";
 
-
 /** Admin routes for folds. */
 export const FOLD_ROUTES: readonly AdminRoute[] = [
   {
     path: "/__ursula/folds",
     methods: {
-GET: {
-id: "listFolds",
-purpose: "List folds, and how far they are", handle: list,
-responses: {
-        200: json("The folds. Those that have failed or are behind come first.", FOLD_LIST),
+      GET: {
+        id: "listFolds",
+        purpose: "List folds, and how far they are",
+        handle: list,
+        responses: {
+          200: json("The folds. Those that have failed or are behind come first.", FOLD_LIST),
+        },
       },
-} },
+    },
   },
 ];
 

@@ -8,22 +8,33 @@ import { health, readiness } from "../metrics/readiness.ts";
 import { METRICS_ROUTES } from "../metrics/routes.ts";
 import { json } from "../openapi/description.ts";
 import { type Reply, respondJson } from "../reply.ts";
-import { documentationOf, likeClientRoute, type AdminRoute, type InContext, type OnNode } from "./route.ts";
+import {
+  type AdminRoute,
+  documentationOf,
+  type InContext,
+  likeClientRoute,
+  type OnNode,
+} from "./route.ts";
 
 const COUNTING_MS = 1_100;
-
 
 /** Admin routes that say how a node and its cluster are. */
 export const MONITORING_ROUTES: readonly AdminRoute[] = [
   likeClientRoute(METRICS_ROUTES, "/healthz", { handle: health, handleUnformed: health }),
-  { ...likeClientRoute(METRICS_ROUTES, "/readyz", { handle: fromFacts(readiness) }), onNode: "/readiness" },
+  {
+    ...likeClientRoute(METRICS_ROUTES, "/readyz", { handle: fromFacts(readiness) }),
+    onNode: "/readiness",
+  },
   likeClientRoute(METRICS_ROUTES, "/metrics", { handle: fromFacts(metricsText) }),
-  { ...likeClientRoute(METRICS_ROUTES, "/__ursula/metrics", { handle: fromFacts(metricsJson) }), onNode: "/metrics" },
+  {
+    ...likeClientRoute(METRICS_ROUTES, "/__ursula/metrics", { handle: fromFacts(metricsJson) }),
+    onNode: "/metrics",
+  },
   {
     path: "/__ursula/health",
     methods: {
       GET: {
-...documentationOf(METRICS_ROUTES, "/__ursula/health"),
+        ...documentationOf(METRICS_ROUTES, "/__ursula/health"),
         purpose: "Get the health of the cluster, and what to do about it",
         handle: fromFacts((facts) => respondHealth(facts.health)),
         handleUnformed: (health) => respondHealth(health()),
@@ -35,13 +46,13 @@ export const MONITORING_ROUTES: readonly AdminRoute[] = [
     onNode: "/samples",
     methods: {
       GET: {
-id: "getSamples",
-purpose: "Get the load of the last 15 minutes, in steps of 5 seconds",
+        id: "getSamples",
+        purpose: "Get the load of the last 15 minutes, in steps of 5 seconds",
         handle: samples,
-responses: {
-        200: json("The samples of this node, oldest first.", NODE_SAMPLES),
+        responses: {
+          200: json("The samples of this node, oldest first.", NODE_SAMPLES),
+        },
       },
-},
     },
   },
   {
@@ -49,12 +60,12 @@ responses: {
     onNode: "/busy-streams",
     methods: {
       GET: {
-id: "listBusyStreams",
-purpose: "List the streams and the senders that keep this node busiest",
+        id: "listBusyStreams",
+        purpose: "List the streams and the senders that keep this node busiest",
         handle: busyStreams,
-details: "The node only counts while somebody asks, so the first response takes a second.",
-      responses: { 200: json("The busiest come first.", BUSY_STREAM_LIST) },
-},
+        details: "The node only counts while somebody asks, so the first response takes a second.",
+        responses: { 200: json("The busiest come first.", BUSY_STREAM_LIST) },
+      },
     },
   },
 ];

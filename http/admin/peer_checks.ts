@@ -3,35 +3,34 @@ import { json } from "../openapi/description.ts";
 import { respondJson } from "../reply.ts";
 import type { AdminRoute, OnNode } from "./route.ts";
 
-
 /** Admin routes that `ursulactl change` asks before it names the next round of restarts. */
 export const PEER_CHECK_ROUTES: readonly AdminRoute[] = [
   {
     path: "/__ursula/checks/secret",
     methods: {
       GET: {
-id: "checkSecrets",
-purpose: "Compare this node's cluster secrets with those of each other node",
+        id: "checkSecrets",
+        purpose: "Compare this node's cluster secrets with those of each other node",
         handle: async ({ node }: OnNode<"peerChecks">) =>
           respondJson(200, await node.peerChecks.secret()),
-responses: {
-        200: json("The result for each other node.", SECRET_CHECK),
+        responses: {
+          200: json("The result for each other node.", SECRET_CHECK),
+        },
       },
-},
     },
   },
   {
     path: "/__ursula/checks/tls",
     methods: {
       GET: {
-id: "checkTls",
-purpose: "Try a new connection with TLS to each other node",
+        id: "checkTls",
+        purpose: "Try a new connection with TLS to each other node",
         handle: async ({ node }: OnNode<"peerChecks">) =>
           respondJson(200, await node.peerChecks.tls()),
-responses: {
-        200: json("The result for each other node.", TLS_CHECK),
+        responses: {
+          200: json("The result for each other node.", TLS_CHECK),
+        },
       },
-},
     },
   },
 ];

@@ -5,7 +5,14 @@ import { ERRORS, type Maintenance, type NodeList, parseDecimal } from "../../pro
 import { integer } from "../../protocol/schema.ts";
 import { type Description, inQuery, json, required } from "../openapi/description.ts";
 import { type Reply, respondError, respondFailure, respondJson } from "../reply.ts";
-import { NODE, nodeIn, type AdminRequest, type AdminRoute, type OnNode, withParameters } from "./route.ts";
+import {
+  type AdminRequest,
+  type AdminRoute,
+  NODE,
+  nodeIn,
+  type OnNode,
+  withParameters,
+} from "./route.ts";
 
 const REPLICAS = /^\?replicas=([1-9])$/;
 
@@ -20,37 +27,39 @@ const DRAINED = {
   200: json("How far the node is.", MAINTENANCE),
 };
 
-
-
 /** Admin routes for the nodes of a cluster, and for which of them have and lead groups. */
 export const PLACEMENT_ROUTES: readonly AdminRoute[] = [
   {
     path: "/__ursula/nodes",
     methods: {
-GET: {
-id: "listNodes",
-purpose: "List the nodes of the cluster", handle: listNodes,
-responses: {
-        200: json("The nodes.", NODE_LIST),
+      GET: {
+        id: "listNodes",
+        purpose: "List the nodes of the cluster",
+        handle: listNodes,
+        responses: {
+          200: json("The nodes.", NODE_LIST),
+        },
       },
-} },
+    },
   },
   withParameters({
     path: "/__ursula/nodes/{node}",
     parameters: nodeIn,
     methods: {
       DELETE: {
-id: "removeNode",
-purpose: "Move the groups of a node to others, so that it can be removed",
+        id: "removeNode",
+        purpose: "Move the groups of a node to others, so that it can be removed",
         handle: (target, { node }) => markLeaving(target, node, true),
-parameters: [NODE], ...PLACED,
-},
+        parameters: [NODE],
+        ...PLACED,
+      },
       POST: {
-id: "keepNode",
-purpose: "Keep a node that is leaving",
+        id: "keepNode",
+        purpose: "Keep a node that is leaving",
         handle: (target, { node }) => markLeaving(target, node, false),
-parameters: [NODE], ...PLACED,
-},
+        parameters: [NODE],
+        ...PLACED,
+      },
     },
   }),
   {
@@ -58,21 +67,24 @@ parameters: [NODE], ...PLACED,
     query: "?replicas=3",
     methods: {
       GET: {
-id: "getPlacement",
-purpose: "List which nodes have how many groups", handle: describe,
-...PLACED, errors: ["no_cluster"],
-},
+        id: "getPlacement",
+        purpose: "List which nodes have how many groups",
+        handle: describe,
+        ...PLACED,
+        errors: ["no_cluster"],
+      },
       POST: {
-id: "setReplicas",
-purpose: "Set how many nodes have each group", handle: changeReplicas,
-parameters: [
-        required(
-          inQuery("replicas", integer("Voters for each group.", { minimum: 1, maximum: 9 })),
-        ),
-      ],
-      ...PLACED,
-      errors: [...PLACED.errors ?? [], "invalid_replicas"],
-},
+        id: "setReplicas",
+        purpose: "Set how many nodes have each group",
+        handle: changeReplicas,
+        parameters: [
+          required(
+            inQuery("replicas", integer("Voters for each group.", { minimum: 1, maximum: 9 })),
+          ),
+        ],
+        ...PLACED,
+        errors: [...PLACED.errors ?? [], "invalid_replicas"],
+      },
     },
   },
   {
@@ -80,16 +92,17 @@ parameters: [
     onNode: "/leadership-shed/maintenance",
     methods: {
       POST: {
-id: "drain",
-purpose: "Drain this node: other nodes lead its groups",
+        id: "drain",
+        purpose: "Drain this node: other nodes lead its groups",
         handle: (target) => drain(target, true),
-responses: DRAINED,
-},
+        responses: DRAINED,
+      },
       DELETE: {
-id: "undrain",
-purpose: "Let this node lead again", handle: (target) => drain(target, false),
-responses: DRAINED,
-},
+        id: "undrain",
+        purpose: "Let this node lead again",
+        handle: (target) => drain(target, false),
+        responses: DRAINED,
+      },
     },
   },
 ];

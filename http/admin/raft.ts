@@ -1,10 +1,23 @@
-import { GROUP_MEMBERS, LEADER_TRANSFERRED, LOG_PURGED, RAFT_SNAPSHOT_TAKEN } from "../../protocol/admin/schemas/raft.ts";
+import {
+  GROUP_MEMBERS,
+  LEADER_TRANSFERRED,
+  LOG_PURGED,
+  RAFT_SNAPSHOT_TAKEN,
+} from "../../protocol/admin/schemas/raft.ts";
 import { type ErrorCode, parseDecimal } from "../../protocol/mod.ts";
 import { integer, text } from "../../protocol/schema.ts";
 import { type Description, inPath, inQuery, json, required } from "../openapi/description.ts";
 import { type Reply, respondError } from "../reply.ts";
 import { type OrderingNode, runOrder } from "./orders.ts";
-import { NODE, nodeIn, parseNodeId, type AdminRequest, type AdminRoute, type Segments, withParameters } from "./route.ts";
+import {
+  type AdminRequest,
+  type AdminRoute,
+  NODE,
+  nodeIn,
+  parseNodeId,
+  type Segments,
+  withParameters,
+} from "./route.ts";
 
 const VOTERS = "voters=";
 
@@ -25,7 +38,6 @@ const CHANGE: Omit<Description, "id"> = {
   ],
 };
 
-
 /** Admin routes for single Raft groups. */
 export const RAFT_ROUTES: readonly AdminRoute[] = [
   withParameters({
@@ -33,15 +45,15 @@ export const RAFT_ROUTES: readonly AdminRoute[] = [
     parameters: groupIn,
     methods: {
       POST: {
-id: "takeRaftSnapshot",
-purpose: "Take a Raft snapshot",
+        id: "takeRaftSnapshot",
+        purpose: "Take a Raft snapshot",
         handle: (target, { group }) => runOrder(target, group, { order: "snapshot" }),
-parameters: [GROUP],
-      responses: {
-        200: json("This node has written the snapshot.", RAFT_SNAPSHOT_TAKEN),
+        parameters: [GROUP],
+        responses: {
+          200: json("This node has written the snapshot.", RAFT_SNAPSHOT_TAKEN),
+        },
+        errors: ["invalid_group", "not_leader"],
       },
-      errors: ["invalid_group", "not_leader"],
-},
     },
   }),
   withParameters({
@@ -49,15 +61,15 @@ parameters: [GROUP],
     parameters: groupIn,
     methods: {
       POST: {
-id: "purgeLog",
-purpose: "Remove log entries that the Raft snapshot covers",
+        id: "purgeLog",
+        purpose: "Remove log entries that the Raft snapshot covers",
         handle: (target, { group }) => runOrder(target, group, { order: "purge" }),
-parameters: [GROUP],
-      responses: {
-        200: json("This node has removed the entries.", LOG_PURGED),
+        parameters: [GROUP],
+        responses: {
+          200: json("This node has removed the entries.", LOG_PURGED),
+        },
+        errors: ["invalid_group", "not_leader"],
       },
-      errors: ["invalid_group", "not_leader"],
-},
     },
   }),
   withParameters({
@@ -66,19 +78,19 @@ parameters: [GROUP],
     onNode: "/raft/{group}/leader/transfer/{node}",
     methods: {
       POST: {
-id: "transferLeader",
-purpose: "Make another node the leader",
+        id: "transferLeader",
+        purpose: "Make another node the leader",
         handle: (target, { group, node }) => runOrder(target, group, { order: "transfer", node }),
-details: TO_LEADER,
-      parameters: [GROUP, NODE],
-      responses: {
-        200: json("The node leads the group.", LEADER_TRANSFERRED),
+        details: TO_LEADER,
+        parameters: [GROUP, NODE],
+        responses: {
+          200: json("The node leads the group.", LEADER_TRANSFERRED),
+        },
+        errors: [
+          ...["invalid_group", "invalid_node", "not_a_voter", "not_leader", "node_absent"] as const,
+          ...["node_outdated", "transfer_failed"] as const,
+        ],
       },
-      errors: [
-        ...["invalid_group", "invalid_node", "not_a_voter", "not_leader", "node_absent"] as const,
-        ...["node_outdated", "transfer_failed"] as const,
-      ],
-},
     },
   }),
   withParameters({
@@ -86,14 +98,14 @@ details: TO_LEADER,
     parameters: groupAndNodeIn,
     methods: {
       POST: {
-id: "addLearner",
-purpose: "Add a replica that doesn't vote",
+        id: "addLearner",
+        purpose: "Add a replica that doesn't vote",
         handle: (target, { group, node }) => runOrder(target, group, { order: "learner", node }),
-...CHANGE,
-      details:
-        `${CHANGE.details} A cluster that a node has joined, or whose number of replicas was set, ` +
-        "chooses the nodes of each group by itself, and removes other learners within seconds.",
-},
+        ...CHANGE,
+        details:
+          `${CHANGE.details} A cluster that a node has joined, or whose number of replicas was set, ` +
+          "chooses the nodes of each group by itself, and removes other learners within seconds.",
+      },
     },
   }),
   withParameters({
@@ -101,11 +113,11 @@ purpose: "Add a replica that doesn't vote",
     parameters: groupAndNodeIn,
     methods: {
       POST: {
-id: "replaceMember",
-purpose: "Give a node that has lost its data the place that it had",
+        id: "replaceMember",
+        purpose: "Give a node that has lost its data the place that it had",
         handle: (target, { group, node }) => runOrder(target, group, { order: "replace", node }),
-...CHANGE,
-},
+        ...CHANGE,
+      },
     },
   }),
   withParameters({
@@ -115,25 +127,25 @@ purpose: "Give a node that has lost its data the place that it had",
     auditsQuery: true,
     methods: {
       POST: {
-id: "setVoters",
-purpose: "Set the nodes that vote",
+        id: "setVoters",
+        purpose: "Set the nodes that vote",
         handle: setVoters,
-...CHANGE,
-      details:
-        `${CHANGE.details} If it is refused, the group doesn't move to these voters later, ` +
-        "but it may already have added new nodes as learners, and removed the members that " +
-        "these replace.",
-      parameters: [
-        GROUP,
-        required(inQuery(
-          "voters",
-          text("The ids of the nodes, such as `1,2,3`.", {
-            pattern: "^[1-9][0-9]*(,[1-9][0-9]*)*$",
-          }),
-        )),
-      ],
-      errors: [...CHANGE.errors ?? [], "invalid_voters"],
-},
+        ...CHANGE,
+        details:
+          `${CHANGE.details} If it is refused, the group doesn't move to these voters later, ` +
+          "but it may already have added new nodes as learners, and removed the members that " +
+          "these replace.",
+        parameters: [
+          GROUP,
+          required(inQuery(
+            "voters",
+            text("The ids of the nodes, such as `1,2,3`.", {
+              pattern: "^[1-9][0-9]*(,[1-9][0-9]*)*$",
+            }),
+          )),
+        ],
+        errors: [...CHANGE.errors ?? [], "invalid_voters"],
+      },
     },
   }),
 ];

@@ -10,7 +10,7 @@ import { integer } from "../../protocol/schema.ts";
 import type { MaybePromise } from "../../shard/mod.ts";
 import type { Routes } from "../action.ts";
 import type { Need } from "../auth/mod.ts";
-import { inPath, type Parameter, type Documentation } from "../openapi/description.ts";
+import { type Documentation, inPath, type Parameter } from "../openapi/description.ts";
 import type { HttpContext } from "../plane_context.ts";
 import type { Reply } from "../reply.ts";
 
@@ -21,8 +21,6 @@ export const NODE: Parameter = inPath(
   "node",
   integer("The id of a node.", { minimum: 1, maximum: NODE_ID_MAX, examples: [1] }),
 );
-
-
 
 /** The id of an operation, a request or a life. */
 export const HEX_ID: RegExp = /^[0-9a-f]{1,64}$/;

@@ -1,8 +1,21 @@
 import { type LetterAccess, listLetters } from "../../node/subscriptions/letter_pages.ts";
 import { listSubscriptions, resumeWebhooks } from "../../node/subscriptions/overview.ts";
 import { discardEvent, type LetterRefusal, retryEvents } from "../../node/subscriptions/retry.ts";
-import { DEAD_LETTER_LIST, EVENTS_RETRIED, EVENT_ID, SUBSCRIPTION_LIST, WEBHOOKS_RESUMED, WEBHOOK_KEY_ROTATED } from "../../protocol/admin/schemas/subscriptions.ts";
-import type { DeadLetterList, EventsRetried, SubscriptionList, WebhookKeyRotated, WebhooksResumed } from "../../protocol/mod.ts";
+import {
+  DEAD_LETTER_LIST,
+  EVENT_ID,
+  EVENTS_RETRIED,
+  SUBSCRIPTION_LIST,
+  WEBHOOK_KEY_ROTATED,
+  WEBHOOKS_RESUMED,
+} from "../../protocol/admin/schemas/subscriptions.ts";
+import type {
+  DeadLetterList,
+  EventsRetried,
+  SubscriptionList,
+  WebhookKeyRotated,
+  WebhooksResumed,
+} from "../../protocol/mod.ts";
 import { text } from "../../protocol/schema.ts";
 import { inQuery, json, required } from "../openapi/description.ts";
 import { type Reply, respondError, respondFailure, respondJson } from "../reply.ts";
@@ -24,32 +37,32 @@ const LETTER_ERRORS = [
   "offset_beyond_tail",
 ] as const;
 
-
-
-
 /** Admin routes for subscriptions, and for the key that signs webhooks. */
 export const SUBSCRIPTION_ROUTES: readonly AdminRoute[] = [
   {
     path: "/__ursula/subscriptions",
     methods: {
-GET: {
-id: "listSubscriptions",
-purpose: "List subscriptions, and what their workers do", handle: list,
-responses: {
-        200: json("All subscriptions.", SUBSCRIPTION_LIST),
+      GET: {
+        id: "listSubscriptions",
+        purpose: "List subscriptions, and what their workers do",
+        handle: list,
+        responses: {
+          200: json("All subscriptions.", SUBSCRIPTION_LIST),
+        },
       },
-} },
+    },
   },
   {
     path: "/__ursula/subscriptions/resume",
     methods: {
       POST: {
-id: "resumeWebhooks",
-purpose: "[Send webhooks again](subscriptions.md#after-a-recovery)", handle: resume,
-responses: {
-        200: json("Webhooks are sent again.", WEBHOOKS_RESUMED),
+        id: "resumeWebhooks",
+        purpose: "[Send webhooks again](subscriptions.md#after-a-recovery)",
+        handle: resume,
+        responses: {
+          200: json("Webhooks are sent again.", WEBHOOKS_RESUMED),
+        },
       },
-},
     },
   },
   {
@@ -57,15 +70,15 @@ responses: {
     query: "?id=bot",
     methods: {
       POST: {
-id: "retryEvents",
-purpose: "[Retry events](subscriptions.md#dead-letters) that were given up",
+        id: "retryEvents",
+        purpose: "[Retry events](subscriptions.md#dead-letters) that were given up",
         handle: forLetters((context, id, from, query) =>
           retryEvents(context, id, from, query.get("replay") === "true")
         ),
-parameters: [...OF_LETTERS, inQuery("replay", REPLAY)],
-      responses: { 200: json("Workers get the events again.", EVENTS_RETRIED) },
-      errors: [...LETTER_ERRORS, "offset_trimmed"],
-},
+        parameters: [...OF_LETTERS, inQuery("replay", REPLAY)],
+        responses: { 200: json("Workers get the events again.", EVENTS_RETRIED) },
+        errors: [...LETTER_ERRORS, "offset_trimmed"],
+      },
     },
   },
   {
@@ -73,12 +86,13 @@ parameters: [...OF_LETTERS, inQuery("replay", REPLAY)],
     query: "?id=bot",
     methods: {
       GET: {
-id: "listDeadLetters",
-purpose: "List dead letters and their status", handle: forLetters(listLetters),
-parameters: OF_LETTERS,
-      responses: { 200: json("A page of letters, oldest first.", DEAD_LETTER_LIST) },
-      errors: LETTER_ERRORS,
-},
+        id: "listDeadLetters",
+        purpose: "List dead letters and their status",
+        handle: forLetters(listLetters),
+        parameters: OF_LETTERS,
+        responses: { 200: json("A page of letters, oldest first.", DEAD_LETTER_LIST) },
+        errors: LETTER_ERRORS,
+      },
     },
   },
   {
@@ -86,28 +100,28 @@ parameters: OF_LETTERS,
     query: "?id=bot&event=ID",
     methods: {
       POST: {
-id: "discardDeadLetter",
-purpose: "Discard a dead letter",
+        id: "discardDeadLetter",
+        purpose: "Discard a dead letter",
         handle: forLetters((context, id, from, query) =>
           discardEvent(context, id, from, query.get("event") ?? "")
         ),
-parameters: [...OF_LETTERS, required(inQuery("event", EVENT_ID))],
-      responses: { 200: json("The letter is resolved if it is in this page.", EVENTS_RETRIED) },
-      errors: [...LETTER_ERRORS, "subscription_claimed", "upgrade_unfinished"],
-},
+        parameters: [...OF_LETTERS, required(inQuery("event", EVENT_ID))],
+        responses: { 200: json("The letter is resolved if it is in this page.", EVENTS_RETRIED) },
+        errors: [...LETTER_ERRORS, "subscription_claimed", "upgrade_unfinished"],
+      },
     },
   },
   {
     path: "/__ursula/webhook-key",
     methods: {
       POST: {
-id: "rotateWebhookKey",
-purpose: "[Sign webhooks with a new key](subscriptions.md#verify-signatures)",
+        id: "rotateWebhookKey",
+        purpose: "[Sign webhooks with a new key](subscriptions.md#verify-signatures)",
         handle: rotateKey,
-responses: {
-        200: json("Webhooks get the new key.", WEBHOOK_KEY_ROTATED),
+        responses: {
+          200: json("Webhooks get the new key.", WEBHOOK_KEY_ROTATED),
+        },
       },
-},
     },
   },
 ];

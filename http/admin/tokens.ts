@@ -3,18 +3,19 @@ import { json } from "../openapi/description.ts";
 import { type Reply, respondJson } from "../reply.ts";
 import type { AdminRoute, InContext } from "./route.ts";
 
-
 /** Admin routes for access tokens. */
 export const TOKEN_ROUTES: readonly AdminRoute[] = [
   {
     path: "/__ursula/tokens",
     onNode: "/tokens",
     methods: {
-GET: {
-id: "listTokens",
-purpose: "List tokens, and when this node last got them", handle: list,
-responses: { 200: json("The tokens and issuers.", TOKEN_LIST) },
-} },
+      GET: {
+        id: "listTokens",
+        purpose: "List tokens, and when this node last got them",
+        handle: list,
+        responses: { 200: json("The tokens and issuers.", TOKEN_LIST) },
+      },
+    },
   },
 ];
 

@@ -5,21 +5,21 @@ import { json } from "../openapi/description.ts";
 import { type Reply, respondError, respondFailure, respondJson } from "../reply.ts";
 import type { AdminRoute } from "./route.ts";
 
-
 /** Admin routes for upgrades to a new release. */
 export const UPGRADE_ROUTES: readonly AdminRoute[] = [
   {
     path: "/__ursula/upgrade",
     methods: {
       POST: {
-id: "finishUpgrade",
-purpose: "Use the newest formats, which older releases can't read", handle: upgrade,
-details: "After this, you can't go back to the previous release.",
-      responses: {
-        200: json("All groups use the newest formats.", UPGRADE_FINISHED),
+        id: "finishUpgrade",
+        purpose: "Use the newest formats, which older releases can't read",
+        handle: upgrade,
+        details: "After this, you can't go back to the previous release.",
+        responses: {
+          200: json("All groups use the newest formats.", UPGRADE_FINISHED),
+        },
+        errors: ["node_absent", "node_outdated", "node_unreachable"],
       },
-      errors: ["node_absent", "node_outdated", "node_unreachable"],
-},
     },
   },
 ];

@@ -7,20 +7,19 @@ import { ETAG, IF_NONE_MATCH } from "../openapi/terms.ts";
 import { respondError } from "../reply.ts";
 import { consoleFile } from "./files.ts";
 
-
 /** The route of the console's files. */
 export const CONSOLE_ROUTES: Routes<Pick<SharedContext, "settings">> = {
   "/__ursula/console/{name}": {
     GET: {
-id: "getConsoleFile",
-purpose: "[Get a file of the console](#web-pages)",
+      id: "getConsoleFile",
+      purpose: "[Get a file of the console](#web-pages)",
       access: EVERYBODY,
       stores: "nothing",
       open: "briefly",
       operation: OPERATION.other,
       handle: ({ settings }, { request }, { offset: name }) =>
         settings.console ? consoleFile(name, request) : respondError("not_found"),
-parameters: [
+      parameters: [
         inPath("name", text("The name of the file.", { minLength: 1, examples: ["index.html"] })),
         IF_NONE_MATCH,
       ],
@@ -28,6 +27,6 @@ parameters: [
         200: { meaning: "The file.", headers: [ETAG], content: { "text/*": text() } },
         304: { meaning: "What you have is still current.", headers: [ETAG] },
       },
-},
+    },
   },
 };

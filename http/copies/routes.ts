@@ -1,28 +1,48 @@
-import { IF_MATCH, type CapturedPath, type FoldJson, type PathDescription, type StreamBase, type StreamDescription } from "../../protocol/mod.ts";
-import { BYTES, OFFSET, about, anyJson, flag, integer, named, nullable, objectFor, optional, text, time } from "../../protocol/schema.ts";
+import {
+  type CapturedPath,
+  type FoldJson,
+  IF_MATCH,
+  type PathDescription,
+  type StreamBase,
+  type StreamDescription,
+} from "../../protocol/mod.ts";
+import {
+  about,
+  anyJson,
+  BYTES,
+  flag,
+  integer,
+  named,
+  nullable,
+  objectFor,
+  OFFSET,
+  optional,
+  text,
+  time,
+} from "../../protocol/schema.ts";
 import { MANAGE, READ, type Routes, type Variant } from "../action.ts";
 import { OPERATION } from "../exchange.ts";
 import { header, inPath, inQuery, json, required } from "../openapi/description.ts";
-import { ANY_DATA, CERTAIN_TAIL, IF_INCARNATION, NO_STREAM, TRUNCATED_OFFSET, UP_TO_DATE, position } from "../openapi/terms.ts";
+import {
+  ANY_DATA,
+  CERTAIN_TAIL,
+  IF_INCARNATION,
+  NO_STREAM,
+  position,
+  TRUNCATED_OFFSET,
+  UP_TO_DATE,
+} from "../openapi/terms.ts";
 import type { CopiesContext } from "./context.ts";
 import { createDraft, deleteDraft } from "./drafts.ts";
 import { withinQuota } from "./quota.ts";
 import { describe, readBase, readModule, readParts } from "./reading.ts";
-import { CLUSTER, DONE } from "./schemas.ts";
+import { CLUSTER, DONE, DRAFT } from "./schemas.ts";
 import { readState, writeStep } from "./state.ts";
 import { appendCopied, beginCopy } from "./writing.ts";
 
 const READING = { access: READ, stores: "nothing", open: "briefly" } as const;
 /** It needs `manage`, because subscriptions don't see it. */
 const WRITING = { access: MANAGE, stores: "body", open: "briefly" } as const;
-
-/** Selects the draft of a stream. */
-const DRAFT = header(
-  "Stream-Copy-Draft",
-  flag("The request is for the hidden draft in which `ursulactl` builds a copy."),
-);
-
-
 
 const STREAM = named(
   "StreamDescription",
@@ -63,17 +83,16 @@ const PROGRESS = header("Stream-Copy-Progress", text("Any text that says how far
 const BODY = { content: { "application/json": anyJson(), ...ANY_DATA }, isOptional: true } as const;
 const STORED = { 204: { meaning: "It is stored.", headers: CERTAIN_TAIL } };
 
-
 /** Routes for the copy of one stream. */
 export const COPY_ROUTES: Routes<CopiesContext> = {
   "/{bucket}/{stream}/copy": {
     GET: {
-id: "describeForCopy",
-purpose: "[Describe a stream for a copy](copy.md)",
+      id: "describeForCopy",
+      purpose: "[Describe a stream for a copy](copy.md)",
       ...READING,
       operation: OPERATION.head,
       handle: describe,
-details:
+      details:
         "`ursulactl copy` and `restore` use these routes. Programs normally don't need them.",
       responses: {
         200: json(
@@ -84,14 +103,14 @@ details:
           }),
         ),
       },
-},
+    },
     PUT: {
-id: "beginCopy",
-purpose: "[Set where a copy begins](copy.md)",
+      id: "beginCopy",
+      purpose: "[Set where a copy begins](copy.md)",
       ...WRITING,
       operation: OPERATION.snapshot_publish,
       handle: withinQuota(beginCopy),
-details:
+      details:
         "With a progress, an empty stream then begins at the position, as if it had deleted " +
         "its first messages. Without one, the body is published as a snapshot at the position.",
       parameters: [
@@ -109,15 +128,15 @@ details:
         ...["offset_not_boundary", "snapshot_beyond_tail", "snapshot_conflict"] as const,
         "fold_publishes",
       ],
-},
+    },
     POST: {
-id: "appendCopied",
-purpose: "[Append copied messages](copy.md)",
+      id: "appendCopied",
+      purpose: "[Append copied messages](copy.md)",
       ...WRITING,
       operation: OPERATION.append_batch,
       precondition: IF_MATCH,
       handle: withinQuota(appendCopied),
-details: "The body is a JSON array, or for other types, a batch. You can repeat the request.",
+      details: "The body is a JSON array, or for other types, a batch. You can repeat the request.",
       parameters: [
         required(PROGRESS),
         header("Stream-Copy-Previous", text("The progress that the stream must have, if any.")),
@@ -141,16 +160,16 @@ details: "The body is a JSON array, or for other types, a batch. You can repeat 
         ...["stream_closed", "content_type_mismatch", "offset_mismatch"] as const,
         ...["stream_seq_conflict", "input_mismatch", "input_limit"] as const,
       ],
-},
+    },
   },
   "/{bucket}/{stream}/copy/{offset}": {
     GET: {
-id: "readParts",
-purpose: "[Read messages as parts](copy.md)",
+      id: "readParts",
+      purpose: "[Read messages as parts](copy.md)",
       ...READING,
       operation: OPERATION.read,
       handle: readParts,
-parameters: [
+      parameters: [
         inPath("offset", position("Where to begin.", "-1", "now")),
         inQuery("max_bytes", integer("Ends the response after about this much.", { minimum: 1 })),
         ...IF_INCARNATION,
@@ -167,16 +186,16 @@ parameters: [
         ...["invalid_offset", "invalid_max_bytes", "offset_trimmed"] as const,
         ...["offset_beyond_tail", "offset_not_boundary"] as const,
       ],
-},
+    },
   },
   "/{bucket}/{stream}/copy-base/{offset}": {
     GET: {
-id: "readBase",
-purpose: "[Read what stands for deleted messages](copy.md)",
+      id: "readBase",
+      purpose: "[Read what stands for deleted messages](copy.md)",
       ...READING,
       operation: OPERATION.snapshot_read,
       handle: readBase,
-parameters: [inPath("offset", position("The `offset` of the `base`.")), ...IF_INCARNATION],
+      parameters: [inPath("offset", position("The `offset` of the `base`.")), ...IF_INCARNATION],
       responses: {
         200: {
           meaning: "The snapshot or the state.",
@@ -184,80 +203,81 @@ parameters: [inPath("offset", position("The `offset` of the `base`.")), ...IF_IN
         },
       },
       errors: [...NO_STREAM, "snapshot_not_found"],
-},
+    },
   },
   "/{bucket}/{stream}/copy-draft": {
     PUT: {
-id: "createDraft",
-purpose: "[Begin a hidden copy](copy.md)",
+      id: "createDraft",
+      purpose: "[Begin a hidden copy](copy.md)",
       ...WRITING,
       operation: OPERATION.append_batch,
       handle: withinQuota(createDraft),
-details: "The draft has the request's content type, and expires after an hour without a write.",
-    responses: STORED,
-    errors: ["invalid_content_type", "stream_exists", "upgrade_unfinished"],
-},
+      details:
+        "The draft has the request's content type, and expires after an hour without a write.",
+      responses: STORED,
+      errors: ["invalid_content_type", "stream_exists", "upgrade_unfinished"],
+    },
     DELETE: {
-id: "deleteDraft",
-purpose: "[Discard a hidden copy](copy.md)",
+      id: "deleteDraft",
+      purpose: "[Discard a hidden copy](copy.md)",
       ...WRITING,
       stores: "nothing",
       operation: OPERATION.delete,
       handle: deleteDraft,
-parameters: IF_INCARNATION,
-    responses: DONE,
-    errors: NO_STREAM,
-},
+      parameters: IF_INCARNATION,
+      responses: DONE,
+      errors: NO_STREAM,
+    },
   },
   "/{bucket}/{stream}/copy-state": {
     GET: {
-id: "readCopyState",
-purpose: "[Read a stream's state for a copy](copy.md)",
+      id: "readCopyState",
+      purpose: "[Read a stream's state for a copy](copy.md)",
       ...READING,
       operation: OPERATION.head,
       handle: readState,
-parameters: [
-      inQuery("since", text("Adds cursors, and the producers and inputs after this `as_of`.")),
-      inQuery("after", text("Begins the scheduled messages after this id.")),
-      DRAFT,
-    ],
-    responses: {
-      200: json(
-        "What is at the path, as of one log entry.",
-        objectFor<CapturedPath>({
-          cluster: CLUSTER,
-          group: integer("The Raft group of the stream."),
-          stream: anyJson("The stream with its lineage and its state, or null."),
-          has_draft: flag("The path has a draft."),
-          is_gone: optional(flag("A deleted stream keeps the path for its forks.")),
-          can_extend: flag("A draft can extend the stream. False until an upgrade is finished."),
-          can_extend_fork: flag("Replaces `can_extend` if the stream is a fork."),
-        }),
-      ),
+      parameters: [
+        inQuery("since", text("Adds cursors, and the producers and inputs after this `as_of`.")),
+        inQuery("after", text("Begins the scheduled messages after this id.")),
+        DRAFT,
+      ],
+      responses: {
+        200: json(
+          "What is at the path, as of one log entry.",
+          objectFor<CapturedPath>({
+            cluster: CLUSTER,
+            group: integer("The Raft group of the stream."),
+            stream: anyJson("The stream with its lineage and its state, or null."),
+            has_draft: flag("The path has a draft."),
+            is_gone: optional(flag("A deleted stream keeps the path for its forks.")),
+            can_extend: flag("A draft can extend the stream. False until an upgrade is finished."),
+            can_extend_fork: flag("Replaces `can_extend` if the stream is a fork."),
+          }),
+        ),
+      },
+      errors: ["upgrade_unfinished"],
     },
-    errors: ["upgrade_unfinished"],
-},
     POST: {
-id: "writeCopyStep",
-purpose: "[Store copied messages and state](copy.md)",
+      id: "writeCopyStep",
+      purpose: "[Store copied messages and state](copy.md)",
       ...WRITING,
       operation: OPERATION.append_batch,
       handle: withinQuota(writeStep),
-details: "The first line of the body is JSON with the expected tail and the state to store. " +
-      "A JSON array or a batch of messages can follow. One log entry applies all of it.",
-    parameters: [DRAFT],
-    body: { content: ANY_DATA },
-    responses: STORED,
-    errors: [
-      ...NO_STREAM,
-      ...["invalid_content_type", "invalid_json", "too_many_messages", "input_limit"] as const,
-      ...["batch_too_large", "batch_truncated", "batch_item_empty", "stream_exists"] as const,
-      ...["stream_closed", "content_type_mismatch", "offset_mismatch"] as const,
-      ...["subscription_not_found", "upgrade_unfinished"] as const,
-    ],
-},
+      details:
+        "The first line of the body is JSON with the expected tail and the state to store. " +
+        "A JSON array or a batch of messages can follow. One log entry applies all of it.",
+      parameters: [DRAFT],
+      body: { content: ANY_DATA },
+      responses: STORED,
+      errors: [
+        ...NO_STREAM,
+        ...["invalid_content_type", "invalid_json", "too_many_messages", "input_limit"] as const,
+        ...["batch_too_large", "batch_truncated", "batch_item_empty", "stream_exists"] as const,
+        ...["stream_closed", "content_type_mismatch", "offset_mismatch"] as const,
+        ...["subscription_not_found", "upgrade_unfinished"] as const,
+      ],
+    },
   },
-
 };
 
 /** A module is the code of an application, so it isn't for every reader. */

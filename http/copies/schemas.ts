@@ -5,11 +5,17 @@
  * @module
  */
 
-import { type Schema, text } from "../../protocol/schema.ts";
-import type { Description } from "../openapi/description.ts";
+import { flag, type Schema, text } from "../../protocol/schema.ts";
+import { type Description, header, type Parameter } from "../openapi/description.ts";
 
 /** The id of the responding cluster. */
 export const CLUSTER: Schema = text("Differs between clusters, also after a recovery.");
 
 /** A success without a body. */
 export const DONE: Description["responses"] = { 204: { meaning: "It is done." } };
+
+/** Selects the draft of a stream. */
+export const DRAFT: Parameter = header(
+  "Stream-Copy-Draft",
+  flag("The request is for the hidden draft in which `ursulactl` builds a copy."),
+);

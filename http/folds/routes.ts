@@ -1,16 +1,45 @@
 import { BUILTIN_FOLDS } from "../../folds/mod.ts";
 import { FOLD_FAILURE } from "../../protocol/admin/schemas/folds.ts";
 import { CONTENT_TYPE } from "../../protocol/mod.ts";
-import { BYTES, OFFSET, about, choice, flag, integer, named, object, optional, text, type Schema } from "../../protocol/schema.ts";
+import {
+  about,
+  BYTES,
+  choice,
+  flag,
+  integer,
+  named,
+  object,
+  OFFSET,
+  optional,
+  type Schema,
+  text,
+} from "../../protocol/schema.ts";
 import { isJson } from "../../stream/mod.ts";
 import { MANAGE, READ, type Routes, type Variant } from "../action.ts";
 import { type CopiesContext, MODULE_OF_FOLD } from "../copies/mod.ts";
-import { DRAFT } from "../copies/schemas/state.ts";
+import { DRAFT } from "../copies/schemas.ts";
 import { OPERATION } from "../exchange.ts";
-import { type Description, header, inQuery, json, type Outcome, type Parameter } from "../openapi/description.ts";
-import { ANY_DATA, CERTAIN_TAIL, ETAG, IF_INCARNATION, IF_NONE_MATCH, NO_STREAM, position, SAFE, UP_TO_DATE } from "../openapi/terms.ts";
+import {
+  type Description,
+  header,
+  inQuery,
+  json,
+  type Outcome,
+  type Parameter,
+} from "../openapi/description.ts";
+import {
+  ANY_DATA,
+  CERTAIN_TAIL,
+  ETAG,
+  IF_INCARNATION,
+  IF_NONE_MATCH,
+  NO_STREAM,
+  position,
+  SAFE,
+  UP_TO_DATE,
+} from "../openapi/terms.ts";
 import type { FoldsContext } from "./context.ts";
-import { STORE_EVERY, deleteFold, getFold, getState, putFold } from "./folds.ts";
+import { deleteFold, getFold, getState, putFold, STORE_EVERY } from "./folds.ts";
 
 /** Without a module, there is nothing to store. A full bucket accepts such folds, which can make room. */
 const BUILT_IN: Variant<FoldsContext> = {
@@ -41,7 +70,6 @@ const SETTINGS = {
   compact: optional(COMPACT),
 };
 const FOLD = named("Fold", object(SETTINGS));
-
 
 function foldOrModule(fold: Schema): Outcome {
   return {
@@ -83,33 +111,32 @@ const STATE_HEADERS: readonly Parameter[] = [
   header("Stream-Fold-Error", text("Why a message can't be folded. You get the state before it.")),
 ];
 
-
 /** Routes of the folds of streams and buckets, and of their states. */
 export const FOLD_ROUTES: Routes<FoldsContext & CopiesContext> = {
   "/{bucket}/{stream}/fold": {
     PUT: {
-id: "setFold",
-purpose: "[Fold a stream into a state](#folds)",
+      id: "setFold",
+      purpose: "[Fold a stream into a state](#folds)",
       access: MANAGE,
       stores: "body",
       open: "briefly",
       operation: OPERATION.fold,
       handle: putFold,
       variant: BUILT_IN,
-...PUT,
+      ...PUT,
       parameters: [...PUT.parameters ?? [], ...IF_INCARNATION, DRAFT],
       errors: [...PUT.errors ?? [], ...NO_STREAM],
-},
+    },
     GET: {
-id: "getFold",
-purpose: "[Get the fold of a stream, and its progress](#folds)",
+      id: "getFold",
+      purpose: "[Get the fold of a stream, and its progress](#folds)",
       access: READ,
       stores: "nothing",
       open: "briefly",
       operation: OPERATION.fold,
       handle: getFold,
       variant: MODULE_OF_FOLD,
-parameters: [
+      parameters: [
         header("Prefer", text("`handling=lenient` asks for 204 instead of 404 without a fold.")),
         ...IF_INCARNATION,
       ],
@@ -129,30 +156,30 @@ parameters: [
         204: { meaning: "With `Prefer`: the stream has no fold." },
       },
       errors: [...NO_STREAM, "fold_not_found"],
-},
+    },
     DELETE: {
-id: "deleteFold",
-purpose: "[Remove the fold of a stream](#folds)",
+      id: "deleteFold",
+      purpose: "[Remove the fold of a stream](#folds)",
       access: MANAGE,
       stores: "nothing",
       open: "briefly",
       operation: OPERATION.fold,
       handle: deleteFold,
-parameters: IF_INCARNATION,
+      parameters: IF_INCARNATION,
       responses: REMOVED,
       errors: [...NO_STREAM, "fold_not_found"],
-},
+    },
   },
   "/{bucket}/{stream}/state": {
     GET: {
-id: "getState",
-purpose: "[Get the state of a stream](#folds)",
+      id: "getState",
+      purpose: "[Get the state of a stream](#folds)",
       access: READ,
       stores: "nothing",
       open: "briefly",
       operation: OPERATION.state,
       handle: getState,
-parameters: [
+      parameters: [
         inQuery("offset", position("Fails if the stream ends before this offset.", "-1", "now")),
         ...IF_INCARNATION,
         IF_NONE_MATCH,
@@ -172,43 +199,43 @@ parameters: [
         "fold_not_found",
         "fold_behind",
       ],
-},
+    },
   },
   "/{bucket}/streams/fold": {
     PUT: {
-id: "setBucketFold",
-purpose: "[Fold all streams of a bucket](#folds)",
+      id: "setBucketFold",
+      purpose: "[Fold all streams of a bucket](#folds)",
       access: MANAGE,
       stores: "body",
       open: "briefly",
       operation: OPERATION.fold,
       handle: putFold,
       variant: BUILT_IN,
-...PUT,
+      ...PUT,
       errors: [...PUT.errors ?? [], "bucket_not_found", "bucket_busy"],
-},
+    },
     GET: {
-id: "getBucketFold",
-purpose: "[Get the fold of a bucket](#folds)",
+      id: "getBucketFold",
+      purpose: "[Get the fold of a bucket](#folds)",
       access: READ,
       stores: "nothing",
       open: "briefly",
       operation: OPERATION.fold,
       handle: getFold,
       variant: MODULE_OF_FOLD,
-responses: { 200: foldOrModule(FOLD) },
+      responses: { 200: foldOrModule(FOLD) },
       errors: ["fold_not_found"],
-},
+    },
     DELETE: {
-id: "deleteBucketFold",
-purpose: "[Remove the fold of a bucket](#folds)",
+      id: "deleteBucketFold",
+      purpose: "[Remove the fold of a bucket](#folds)",
       access: MANAGE,
       stores: "nothing",
       open: "briefly",
       operation: OPERATION.fold,
       handle: deleteFold,
-responses: REMOVED,
+      responses: REMOVED,
       errors: ["fold_not_found", "bucket_not_found", "bucket_busy"],
-},
+    },
   },
 };

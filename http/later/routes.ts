@@ -1,5 +1,15 @@
 import { IF_MATCH } from "../../protocol/mod.ts";
-import { flag, integer, list, named, nullable, object, optional, text, time } from "../../protocol/schema.ts";
+import {
+  flag,
+  integer,
+  list,
+  named,
+  nullable,
+  object,
+  optional,
+  text,
+  time,
+} from "../../protocol/schema.ts";
 import { APPEND, APPEND_OR_DELETE, READ, type Routes } from "../action.ts";
 import type { SharedContext } from "../context.ts";
 import { OPERATION } from "../exchange.ts";
@@ -23,13 +33,12 @@ const MESSAGE = named(
 
 const { parameters = [], body, responses, errors } = APPEND_OR_WAIT;
 
-
 /** Routes of messages for later, by pattern. */
 export const LATER_ROUTES: Routes<SharedContext> = {
   "/{bucket}/{stream}/later": {
     POST: {
-id: "appendLater",
-purpose: "[Append a message for later](later.md#over-http)",
+      id: "appendLater",
+      purpose: "[Append a message for later](later.md#over-http)",
       access: APPEND,
       stores: "body",
       open: "briefly",
@@ -41,7 +50,7 @@ purpose: "[Append a message for later](later.md#over-http)",
         exchange.fields.delivery ??= {};
         return append(context, exchange, route, query);
       },
-details: "Send either `Stream-Deliver-At` or `Stream-Delay`. The stream's own path takes " +
+      details: "Send either `Stream-Deliver-At` or `Stream-Delay`. The stream's own path takes " +
         "these headers, too, but other servers ignore them there, and append at once.",
       parameters: parameters.filter(({ name }) => name !== "Stream-Closed"),
       body: body && { content: body.content },
@@ -53,16 +62,16 @@ details: "Send either `Stream-Deliver-At` or `Stream-Delay`. The stream's own pa
         },
       },
       errors,
-},
+    },
     GET: {
-id: "listWaitingMessages",
-purpose: "[List the messages that wait](later.md#over-http)",
+      id: "listWaitingMessages",
+      purpose: "[List the messages that wait](later.md#over-http)",
       access: READ,
       stores: "nothing",
       open: "briefly",
       operation: OPERATION.later,
       handle: listWaiting,
-parameters: [
+      parameters: [
         inQuery("key", text("Lists only the message with this `Stream-Message-Key`.")),
         inQuery("after", text("The `next` of the previous page.")),
         PAGE_LIMIT,
@@ -84,16 +93,16 @@ parameters: [
         ),
       },
       errors: [...NO_STREAM, "invalid_limit", "invalid_delivery"],
-},
+    },
     DELETE: {
-id: "cancelWaitingMessage",
-purpose: "[Cancel a message that waits](later.md#over-http)",
+      id: "cancelWaitingMessage",
+      purpose: "[Cancel a message that waits](later.md#over-http)",
       access: APPEND_OR_DELETE,
       stores: "nothing",
       open: "briefly",
       operation: OPERATION.later,
       handle: cancelWaiting,
-details: "Send either `key` or `id`. The messages of other senders need the right `delete`.",
+      details: "Send either `key` or `id`. The messages of other senders need the right `delete`.",
       parameters: [
         inQuery("key", text("Its `Stream-Message-Key`.")),
         inQuery("id", text("Its `Stream-Message-Id`.")),
@@ -101,6 +110,6 @@ details: "Send either `key` or `id`. The messages of other senders need the righ
       ],
       responses: { 204: { meaning: "The message will never appear." } },
       errors: [...NO_STREAM, "message_not_found"],
-},
+    },
   },
 };

@@ -1,4 +1,15 @@
-import { choice, flag, integer, list, named, object, objectFor, optional, text, type Schema } from "../../protocol/schema.ts";
+import {
+  choice,
+  flag,
+  integer,
+  list,
+  named,
+  object,
+  objectFor,
+  optional,
+  type Schema,
+  text,
+} from "../../protocol/schema.ts";
 import { READ_CHECKED_BY_ROUTE, type Routes } from "../action.ts";
 import { OPERATION } from "../exchange.ts";
 import { type Description, inQuery } from "../openapi/description.ts";
@@ -82,35 +93,34 @@ const RESULTS: Pick<Description, "responses" | "errors"> = {
   ],
 };
 
-
 /** Routes that follow many streams. A live read of one stream is a `GET` of that stream. */
 export const LIVE_ROUTES: Routes<MultiplexContext> = {
   "/__ursula/live": {
     GET: {
-id: "readMany",
-purpose: "[Read many streams](#many-streams-at-once) with one live response",
+      id: "readMany",
+      purpose: "[Read many streams](#many-streams-at-once) with one live response",
       access: READ_CHECKED_BY_ROUTE,
       stores: "nothing",
       open: "long",
       operation: OPERATION.sse,
       handle: readLive,
-details: "Send at least one `stream` or `pattern`.",
+      details: "Send at least one `stream` or `pattern`.",
       parameters: [
         ...Object.entries(FIELDS).map(([name, schema]) => inQuery(name, schema)),
         LAST_EVENT_ID,
         LAST_EVENT_ID_IN_URL,
       ],
       ...RESULTS,
-},
+    },
     POST: {
-id: "readManyFromBody",
-purpose: "[Read many streams](#many-streams-at-once) that are listed in the body",
+      id: "readManyFromBody",
+      purpose: "[Read many streams](#many-streams-at-once) that are listed in the body",
       access: READ_CHECKED_BY_ROUTE,
       stores: "nothing",
       open: "long",
       operation: OPERATION.sse,
       handle: readLive,
-details: "Takes the parameters of `GET` as a form, for more streams than fit into a URL.",
+      details: "Takes the parameters of `GET` as a form, for more streams than fit into a URL.",
       parameters: [LAST_EVENT_ID],
       body: {
         content: {
@@ -121,6 +131,6 @@ details: "Takes the parameters of `GET` as a form, for more streams than fit int
         },
       },
       ...RESULTS,
-},
+    },
   },
 };

@@ -6,7 +6,14 @@ import { joinBytes } from "../../stream/mod.ts";
 import { patterned } from "../../tests/cold/expectations.ts";
 import { anyCharacter } from "../../tests/fixtures/characters.ts";
 import { textOf } from "../../tests/fixtures/commands.ts";
-import { controlEvent, DataEvent, dataEvent, type DataForm, dataFormOf, shortJsonEvents } from "./sse_events.ts";
+import {
+  controlEvent,
+  DataEvent,
+  dataEvent,
+  type DataForm,
+  dataFormOf,
+  shortJsonEvents,
+} from "./sse_events.ts";
 
 const encoder = new TextEncoder();
 

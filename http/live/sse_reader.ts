@@ -36,7 +36,21 @@ import { type Cursor, cursorAfter } from "./cursor.ts";
 import { EventQueue } from "./event_queue.ts";
 import type { LiveReader } from "./live_readers.ts";
 import { respondEnded, respondNothing } from "./live_replies.ts";
-import { ALIVE, controlEvent, DataEvent, dataEvent, type DataForm, dataFormOf, eventHeaders, KEEP_ALIVE, LINE_BYTES, opening, retryLine, SHORT_BYTES_MAX, shortJsonEvents } from "./sse_events.ts";
+import {
+  ALIVE,
+  controlEvent,
+  DataEvent,
+  dataEvent,
+  type DataForm,
+  dataFormOf,
+  eventHeaders,
+  KEEP_ALIVE,
+  LINE_BYTES,
+  opening,
+  retryLine,
+  SHORT_BYTES_MAX,
+  shortJsonEvents,
+} from "./sse_events.ts";
 import {
   canFollow,
   charsetOf,

@@ -14,77 +14,75 @@ import { health, readiness } from "./readiness.ts";
 
 const plain = (meaning: string): Outcome => ({ meaning, content: { "text/plain": text() } });
 
-
-
 /** Routes of health checks and metrics. */
 export const METRICS_ROUTES: Routes<MetricsContext> = {
   "/healthz": {
     GET: {
-id: "checkProcess",
-purpose: "Check whether the process is up",
+      id: "checkProcess",
+      purpose: "Check whether the process is up",
       access: EVERYBODY,
       stores: "nothing",
       open: "briefly",
       operation: OPERATION.healthz,
       limits: "none",
       handle: health,
-responses: { 200: plain("The process runs.") },
-},
+      responses: { 200: plain("The process runs.") },
+    },
   },
   "/readyz": {
     GET: {
-id: "checkReadiness",
-purpose: "Check whether the node is ready",
+      id: "checkReadiness",
+      purpose: "Check whether the node is ready",
       access: EVERYBODY,
       stores: "nothing",
       open: "briefly",
       operation: OPERATION.readyz,
       limits: "none",
       handle: ({ facts }) => facts().then(readiness),
-details: "If the node isn't ready, you get 503 `not_ready` with the reason.",
-    responses: { 200: plain("The node can serve requests.") },
-},
+      details: "If the node isn't ready, you get 503 `not_ready` with the reason.",
+      responses: { 200: plain("The node can serve requests.") },
+    },
   },
   "/metrics": {
     GET: {
-id: "getPrometheusMetrics",
-purpose: "[Get metrics for Prometheus](metrics.md)",
+      id: "getPrometheusMetrics",
+      purpose: "[Get metrics for Prometheus](metrics.md)",
       access: READ_OR_ADMIN,
       stores: "nothing",
       open: "briefly",
       operation: OPERATION.metrics,
       handle: async ({ facts }, { credentials }) => metricsText(await facts(), credentials),
-responses: { 200: plain("The metrics of this node.") },
-},
+      responses: { 200: plain("The metrics of this node.") },
+    },
   },
   "/__ursula/metrics": {
     GET: {
-id: "getMetrics",
-purpose: "[Get metrics as JSON](metrics.md)",
+      id: "getMetrics",
+      purpose: "[Get metrics as JSON](metrics.md)",
       access: READ_OR_ADMIN,
       stores: "nothing",
       open: "briefly",
       operation: OPERATION.metrics,
       handle: async ({ facts }, { credentials }) => metricsJson(await facts(), credentials),
-responses: { 200: json("The metrics of this node.", NODE_METRICS) },
-},
+      responses: { 200: json("The metrics of this node.", NODE_METRICS) },
+    },
   },
   "/__ursula/health": {
     GET: {
-id: "getHealth",
-purpose: "[Get the health of the cluster](operations.md#health)",
+      id: "getHealth",
+      purpose: "[Get the health of the cluster](operations.md#health)",
       access: READ_OR_ADMIN,
       stores: "nothing",
       open: "briefly",
       operation: OPERATION.metrics,
       handle: ({ facts }) => facts().then(({ health }) => respondPublicHealth(health)),
-responses: { 200: json("The cluster, as this node sees it.", HEALTH) },
-},
+      responses: { 200: json("The cluster, as this node sees it.", HEALTH) },
+    },
   },
   [CLIENT_ADDRESS_PATH]: {
     GET: {
-id: "getClientAddress",
-purpose: "[Get the address that the server sees](security.md#limits)",
+      id: "getClientAddress",
+      purpose: "[Get the address that the server sees](security.md#limits)",
       access: READ_OR_ADMIN,
       stores: "nothing",
       open: "briefly",
@@ -93,7 +91,7 @@ purpose: "[Get the address that the server sees](security.md#limits)",
         limiter === undefined
           ? respondError("not_found")
           : respondJson(200, limiter.addresses.describe(request.headers, arrival)),
-responses: {
+      responses: {
         200: json(
           "Whom the server takes for the sender.",
           named(
@@ -110,6 +108,6 @@ responses: {
           ),
         ),
       },
-},
+    },
   },
 };

@@ -1,23 +1,22 @@
-import { BYTES, about, text } from "../../protocol/schema.ts";
+import { about, BYTES, text } from "../../protocol/schema.ts";
 import { type Routes, WRITE_CHECKED_BY_ROUTE } from "../action.ts";
 import type { SharedContext } from "../context.ts";
 import { OPERATION } from "../exchange.ts";
 import { multiWrite } from "./write.ts";
 
-
 /** The route for writes to many streams. Each of its items passes the guards of its own row. */
 export const MULTI_WRITE_ROUTES: Routes<SharedContext> = {
   "/__ursula/writes": {
     POST: {
-id: "writeMany",
-purpose: "[Write to many streams](#write-to-many-streams) with one request",
+      id: "writeMany",
+      purpose: "[Write to many streams](#write-to-many-streams) with one request",
       access: WRITE_CHECKED_BY_ROUTE,
       stores: "elsewhere",
       open: "briefly",
       limits: "items",
       operation: OPERATION.multi_write,
       handle: multiWrite,
-details: "Each item has its own rights, limits and result. Items have no order.",
+      details: "Each item has its own rights, limits and result. Items have no order.",
       body: {
         content: {
           "application/octet-stream": about(
@@ -39,6 +38,6 @@ details: "Each item has its own rights, limits and result. Items have no order."
         },
       },
       errors: ["bad_request", "payload_too_large"],
-},
+    },
   },
 };

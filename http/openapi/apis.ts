@@ -7,9 +7,9 @@
 import { ADMIN_PREFIX } from "../../protocol/mod.ts";
 import { about } from "../../protocol/schema.ts";
 import type { Action, Actions } from "../action.ts";
-import { NODE, type AdminRoute } from "../admin/route.ts";
+import { type AdminRoute, NODE } from "../admin/route.ts";
 import { ADMIN_ROUTES_BY_TAG } from "../admin/routes.ts";
-import { ROUTES, ROUTES_BY_TAG, joinRoutes } from "../routes.ts";
+import { joinRoutes, ROUTES, ROUTES_BY_TAG } from "../routes.ts";
 import { SUBSCRIPTION_WEBHOOKS } from "../subscriptions/schemas.ts";
 import type { Alias, Api, Endpoint } from "./document.ts";
 
@@ -21,7 +21,9 @@ export const CLIENT_API: Api = {
     "wait for `Retry-After` and try again. The admin address describes its own routes at the " +
     "same path as this document.",
   endpoints: Object.entries(ROUTES_BY_TAG).flatMap(([tag, routes]) =>
-    Object.entries(joinRoutes(routes)).flatMap(([pattern, actions]) => clientEndpoints(tag, pattern, actions))
+    Object.entries(joinRoutes(routes)).flatMap(([pattern, actions]) =>
+      clientEndpoints(tag, pattern, actions)
+    )
   ),
   webhooks: { "Subscriptions": SUBSCRIPTION_WEBHOOKS },
 };

@@ -4,7 +4,14 @@
  * @module
  */
 
-import type { Content, Description, Documentation, Outcome, Parameter, Webhooks } from "./description.ts";
+import type {
+  Content,
+  Description,
+  Documentation,
+  Outcome,
+  Parameter,
+  Webhooks,
+} from "./description.ts";
 import { ERROR, type ErrorFacts, errorsOf, headersOf } from "./errors.ts";
 import { type Schema, SCHEMAS } from "../../protocol/schema.ts";
 import { BUCKET, STREAM } from "./terms.ts";

@@ -6,7 +6,15 @@
 
 import { type ErrorCode, ERRORS, outcomeUnknownStatus } from "../../protocol/mod.ts";
 import { type Description, header, type Parameter, type SentError } from "./description.ts";
-import { integer, named, nullable, object, optional, type Schema, text } from "../../protocol/schema.ts";
+import {
+  integer,
+  named,
+  nullable,
+  object,
+  optional,
+  type Schema,
+  text,
+} from "../../protocol/schema.ts";
 import { EARLIEST_OFFSET, TAIL, TRUNCATED_OFFSET } from "./terms.ts";
 
 /** The body of all errors. */

@@ -1,8 +1,7 @@
 import manifest from "../../deno.json" with { type: "json" };
 import { CACHE_CONTROL, CONTENT_TYPE } from "../../protocol/mod.ts";
-import { text } from "../../protocol/schema.ts";
 import { EVERYBODY, type Routes } from "../action.ts";
-import { likeClientRoute, type AdminRoute } from "../admin/route.ts";
+import { type AdminRoute, likeClientRoute } from "../admin/route.ts";
 import type { SharedContext } from "../context.ts";
 import { OPERATION } from "../exchange.ts";
 import { type HeaderMap, respond } from "../reply.ts";
@@ -17,13 +16,12 @@ const TYPE = "application/json";
 /** The documents that were asked for, by API and URL. One process can contain several nodes. */
 const documents = new Map<string, Promise<SharedBody>>();
 
-
 /** The route of the description. It is the same on every server, so it needs no token. */
 export const OPENAPI_ROUTES: Routes<Pick<SharedContext, "settings">> = {
   [PATH]: {
     GET: {
-id: "getOpenApi",
-purpose: "[Get the OpenAPI description](#openapi)",
+      id: "getOpenApi",
+      purpose: "[Get the OpenAPI description](#openapi)",
       access: EVERYBODY,
       stores: "nothing",
       open: "briefly",
@@ -33,16 +31,16 @@ purpose: "[Get the OpenAPI description](#openapi)",
         const body = await compressed(request, TYPE, all, whole);
         return respond(200, all, body instanceof SharedBody ? body.bytes : body);
       },
-responses: { 200: json("The routes of this address, in OpenAPI 3.1.", { type: "object" }) },
-},
+      responses: { 200: json("The routes of this address, in OpenAPI 3.1.", { type: "object" }) },
+    },
   },
 };
 
 /** The admin address describes its own routes at the same path. */
 export const OPENAPI_ADMIN_ROUTES: readonly AdminRoute[] = [
-likeClientRoute(OPENAPI_ROUTES, PATH, {
-handle: async () => respond(200, headers(), (await documentFor("ADMIN_API")).bytes),
-}),
+  likeClientRoute(OPENAPI_ROUTES, PATH, {
+    handle: async () => respond(200, headers(), (await documentFor("ADMIN_API")).bytes),
+  }),
 ];
 
 function headers(): HeaderMap {

@@ -8,7 +8,16 @@ import { STREAM_KEY_BYTES_MAX } from "../../protocol/names.ts";
 import type { ErrorCode } from "../../protocol/mod.ts";
 import { LIST_LIMIT_MAX, TIMEOUT_MS_MAX } from "../../protocol/query.ts";
 import { type Content, header, inPath, inQuery, type Parameter, required } from "./description.ts";
-import { BYTES, OFFSET, about, choice, flag, integer, text, type Schema } from "../../protocol/schema.ts";
+import {
+  about,
+  BYTES,
+  choice,
+  flag,
+  integer,
+  OFFSET,
+  type Schema,
+  text,
+} from "../../protocol/schema.ts";
 
 /** Matches an offset in a request, or the `id` of an event. */
 export const POSITION = "([0-9]{1,20}|[0-9]{16}_[0-9]{16})(~[^~]*)?!?";

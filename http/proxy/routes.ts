@@ -1,7 +1,15 @@
 import { anyJson, choice, integer, text } from "../../protocol/schema.ts";
 import { EVERYBODY, type Routes } from "../action.ts";
 import { OPERATION } from "../exchange.ts";
-import { type Description, header, inPath, inQuery, type Parameter, required, type SentError } from "../openapi/description.ts";
+import {
+  type Description,
+  header,
+  inPath,
+  inQuery,
+  type Parameter,
+  required,
+  type SentError,
+} from "../openapi/description.ts";
 import { ANY_DATA, INCARNATION, NO_STREAM } from "../openapi/terms.ts";
 import { HEAD_STREAM, READ_STREAM } from "../streams/schemas.ts";
 import { mayAsk, mayDelete, mayDescribe, mayFind, mayRead } from "./access.ts";
@@ -58,35 +66,34 @@ function stored({ responses }: Description): Description["responses"] {
   );
 }
 
-
 /** The requests of the proxy, whose draft has its own tokens, signatures and errors. */
 export const PROXY_ROUTES: Routes<ProxyContext> = {
   "/v1/proxy": {
     GET: {
-id: "findAttempt",
-purpose: "[Find the response of a named attempt](#proxy)",
+      id: "findAttempt",
+      purpose: "[Find the response of a named attempt](#proxy)",
       access: mayFind,
       stores: "nothing",
       open: "briefly",
       operation: OPERATION.proxy,
       handle: find,
-security: ["accessToken"],
+      security: ["accessToken"],
       parameters: [required(ATTEMPT), SECRET],
       responses: {
         200: { meaning: "The response has begun.", headers: BEGUN },
         202: { meaning: "The other server hasn't sent its headers yet. Ask again." },
       },
       errors: [...OF_ATTEMPTS, ...refusals("ATTEMPT_NOT_FOUND", "ATTEMPT_STOPPED")],
-},
+    },
     POST: {
-id: "sendThroughProxy",
-purpose: "[Send a request to another server](#proxy), and store the response",
+      id: "sendThroughProxy",
+      purpose: "[Send a request to another server](#proxy), and store the response",
       access: mayAsk,
       stores: "elsewhere",
       open: "long",
       operation: OPERATION.proxy,
       handle: ask,
-details: "Needs `--proxy-allow`, and a token whose `upstreams` cover the URL. The body and " +
+      details: "Needs `--proxy-allow`, and a token whose `upstreams` cover the URL. The body and " +
         "most headers go to the other server.",
       security: ["accessToken"],
       parameters: [
@@ -133,76 +140,76 @@ details: "Needs `--proxy-allow`, and a token whose `upstreams` cover the URL. Th
         ...[...NO_TOKEN, ...NOT_SIGNED, ...NO_STREAM],
         "stream_exists",
       ],
-},
+    },
     PATCH: {
-id: "stopAttempt",
-purpose: "[Stop a named attempt](#proxy)",
+      id: "stopAttempt",
+      purpose: "[Stop a named attempt](#proxy)",
       access: mayFind,
       stores: "elsewhere",
       open: "briefly",
       operation: OPERATION.proxy,
       handle: stop,
-security: ["accessToken"],
+      security: ["accessToken"],
       parameters: [required(ATTEMPT), ABORT, SECRET],
       responses: { 204: { meaning: "It stops, even if its request is still on its way." } },
       errors: [...OF_ATTEMPTS, ...refusals("INVALID_ACTION")],
-},
+    },
   },
   "/v1/proxy/{id}": {
     GET: {
-id: "readProxyResponse",
-purpose: "[Read a stored response](#proxy)",
+      id: "readProxyResponse",
+      purpose: "[Read a stored response](#proxy)",
       access: mayRead,
       stores: "nothing",
       open: "if live",
       operation: OPERATION.read,
       handle: read,
-security: ["accessToken"],
+      security: ["accessToken"],
       parameters: [ID, ...SIGNED, SECRET, ...READ_STREAM.parameters ?? []],
       responses: stored(READ_STREAM),
       errors: [...READ_STREAM.errors ?? [], ...NO_TOKEN, ...NOT_SIGNED],
-},
+    },
     HEAD: {
-id: "getProxyResponseMetadata",
-purpose: "[Get the metadata of a stored response](#proxy)",
+      id: "getProxyResponseMetadata",
+      purpose: "[Get the metadata of a stored response](#proxy)",
       access: mayDescribe,
       stores: "nothing",
       open: "briefly",
       operation: OPERATION.head,
       handle: describe,
-security: ["accessToken"],
+      security: ["accessToken"],
       parameters: [ID, SECRET],
       responses: stored(HEAD_STREAM),
       errors: [...HEAD_STREAM.errors ?? [], ...NO_TOKEN],
-},
+    },
     PATCH: {
-id: "stopProxyResponse",
-purpose: "[Stop a response that is still arriving](#proxy)",
+      id: "stopProxyResponse",
+      purpose: "[Stop a response that is still arriving](#proxy)",
       access: EVERYBODY,
       stores: "nothing",
       open: "briefly",
       operation: OPERATION.proxy,
       handle: abort,
-parameters: [
+      parameters: [
         ID,
         ...SIGNED.map(required),
         ABORT,
       ],
       responses: { 204: { meaning: "It stops, or has ended already. What has arrived stays." } },
       errors: [...refusals("INVALID_ACTION"), ...NOT_SIGNED],
-},
+    },
     DELETE: {
-id: "deleteProxyResponse",
-purpose: "[Stop and delete a stored response](#proxy)",
+      id: "deleteProxyResponse",
+      purpose: "[Stop and delete a stored response](#proxy)",
       access: mayDelete,
       stores: "nothing",
       open: "briefly",
       operation: OPERATION.delete,
       handle: remove,
-security: ["accessToken"],
+      security: ["accessToken"],
       parameters: [ID, SECRET],
       responses: { 204: { meaning: "It is deleted, or didn't exist.", headers: [INCARNATION] } },
       errors: [...NO_TOKEN, "stream_gone", "incarnation_mismatch"],
-},
+    },
   },
 };

@@ -6,7 +6,7 @@ import { ANY_DATA, events, NO_STREAM } from "../openapi/terms.ts";
 import { respondError } from "../reply.ts";
 import type { SignalsContext } from "./context.ts";
 import { respondSignals } from "./events.ts";
-import { CHANNEL_BYTES_MAX, LONG_CHANNEL, isTooLong, sendSignal } from "./send.ts";
+import { CHANNEL_BYTES_MAX, isTooLong, LONG_CHANNEL, sendSignal } from "./send.ts";
 
 const CHANNEL = inPath(
   "channel",
@@ -17,19 +17,18 @@ const CHANNEL = inPath(
   }),
 );
 
-
 /** Routes of signals, by pattern. */
 export const SIGNAL_ROUTES: Routes<SignalsContext> = {
   "/{bucket}/{stream}/signals/{channel}": {
     POST: {
-id: "sendSignal",
-purpose: "[Send a signal](#signals)",
+      id: "sendSignal",
+      purpose: "[Send a signal](#signals)",
       access: SIGNAL,
       stores: "nothing",
       open: "briefly",
       operation: OPERATION.signal,
       handle: sendSignal,
-details: "A signal reaches those who listen at this moment, and is never stored.",
+      details: "A signal reaches those who listen at this moment, and is never stored.",
       parameters: [CHANNEL],
       body: {
         content: { "application/json": anyJson(), "text/plain": text(), ...ANY_DATA },
@@ -37,10 +36,10 @@ details: "A signal reaches those who listen at this moment, and is never stored.
       },
       responses: { 204: { meaning: "The signal is on its way." } },
       errors: [...NO_STREAM, "signal_limit"],
-},
+    },
     GET: {
-id: "listenToSignals",
-purpose: "[Listen to signals](#signals)",
+      id: "listenToSignals",
+      purpose: "[Listen to signals](#signals)",
       access: READ,
       stores: "nothing",
       open: "long",
@@ -49,7 +48,7 @@ purpose: "[Listen to signals](#signals)",
         isTooLong(channel)
           ? respondError("path_too_long", {}, { message: LONG_CHANNEL })
           : respondSignals(context, exchange, key, channel),
-parameters: [CHANNEL],
+      parameters: [CHANNEL],
       responses: {
         200: {
           meaning: "Signals, as they are sent.",
@@ -57,6 +56,6 @@ parameters: [CHANNEL],
         },
       },
       errors: NO_STREAM,
-},
+    },
   },
 };

@@ -1,4 +1,14 @@
-import { choice, flag, integer, list, named, nullable, object, optional, text } from "../../protocol/schema.ts";
+import {
+  choice,
+  flag,
+  integer,
+  list,
+  named,
+  nullable,
+  object,
+  optional,
+  text,
+} from "../../protocol/schema.ts";
 import { MANAGE, READ, READ_CHECKED_BY_ROUTE, type Routes } from "../action.ts";
 import { OPERATION } from "../exchange.ts";
 import { header, inPath, inQuery, json, type Parameter } from "../openapi/description.ts";
@@ -47,19 +57,18 @@ const LISTED_STREAM = named(
   }),
 );
 
-
 /** Routes of buckets and listings. */
 export const BUCKET_ROUTES: Routes<StreamsContext> = {
   "/": {
     GET: {
-id: "listBuckets",
-purpose: "[List buckets](#list-buckets-and-streams)",
+      id: "listBuckets",
+      purpose: "[List buckets](#list-buckets-and-streams)",
       access: READ_CHECKED_BY_ROUTE,
       stores: "nothing",
       open: "briefly",
       operation: OPERATION.bucket_list,
       handle: listBuckets,
-parameters: PAGE,
+      parameters: PAGE,
       responses: {
         200: {
           meaning: "The buckets that your token covers, by name. Browsers get the console.",
@@ -77,18 +86,18 @@ parameters: PAGE,
         },
       },
       errors: ["invalid_limit"],
-},
+    },
   },
   "/{bucket}/streams": {
     GET: {
-id: "listStreams",
-purpose: "[List streams](#list-buckets-and-streams)",
+      id: "listStreams",
+      purpose: "[List streams](#list-buckets-and-streams)",
       access: READ_CHECKED_BY_ROUTE,
       stores: "nothing",
       open: "briefly",
       operation: OPERATION.stream_list,
       handle: listStreams,
-parameters: PAGE,
+      parameters: PAGE,
       responses: {
         200: json(
           "The streams that your token covers, by name.",
@@ -104,18 +113,18 @@ parameters: PAGE,
         ),
       },
       errors: ["invalid_limit", "bucket_not_found"],
-},
+    },
   },
   "/{bucket}": {
     PUT: {
-id: "createBucket",
-purpose: "[Create a bucket](#buckets)",
+      id: "createBucket",
+      purpose: "[Create a bucket](#buckets)",
       access: MANAGE,
       stores: "nothing",
       open: "briefly",
       operation: OPERATION.bucket_create,
       handle: createBucket,
-details: "Its limits apply to the streams that have none of their own.",
+      details: "Its limits apply to the streams that have none of their own.",
       parameters: [
         inPath(
           "bucket",
@@ -133,10 +142,10 @@ details: "Its limits apply to the streams that have none of their own.",
         200: { meaning: "The bucket exists.", headers: POLICY },
       },
       errors: ["invalid_retention", "bucket_busy", "bucket_not_found"],
-},
+    },
     GET: {
-id: "getBucket",
-purpose: "[Describe a bucket](#buckets)",
+      id: "getBucket",
+      purpose: "[Describe a bucket](#buckets)",
       access: READ,
       stores: "nothing",
       open: "briefly",
@@ -151,7 +160,7 @@ purpose: "[Describe a bucket](#buckets)",
         operation: OPERATION.bucket_read,
         handle: describeFolder,
       },
-parameters: [
+      parameters: [
         inQuery(
           "folder",
           text("Returns the usage and the quota of this top-level folder instead."),
@@ -187,16 +196,17 @@ parameters: [
         ),
       },
       errors: ["bucket_not_found"],
-},
+    },
     DELETE: {
-id: "deleteBucket",
-purpose: "[Delete an empty bucket](#buckets)",
+      id: "deleteBucket",
+      purpose: "[Delete an empty bucket](#buckets)",
       access: MANAGE,
       stores: "nothing",
       open: "briefly",
       operation: OPERATION.bucket_delete,
       handle: deleteBucket,
-responses: { 204: { meaning: "The bucket is deleted." } },
+      responses: { 204: { meaning: "The bucket is deleted." } },
       errors: ["bucket_not_found", "bucket_not_empty", "bucket_busy"],
-},
-  },};
+    },
+  },
+};

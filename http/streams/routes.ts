@@ -11,7 +11,18 @@ import { create, remove } from "./create.ts";
 import { head } from "./head.ts";
 import { read } from "./read.ts";
 import { changeStream } from "./retention.ts";
-import { PRODUCER, WRITTEN, WRITE_ERRORS, SET_RETENTION, RETENTION, CREATE_STREAM, APPEND_OR_WAIT, READ_STREAM, HEAD_STREAM, DELETE_STREAM } from "./schemas.ts";
+import {
+  APPEND_OR_WAIT,
+  CREATE_STREAM,
+  DELETE_STREAM,
+  HEAD_STREAM,
+  PRODUCER,
+  READ_STREAM,
+  RETENTION,
+  SET_RETENTION,
+  WRITE_ERRORS,
+  WRITTEN,
+} from "./schemas.ts";
 
 const BATCH_RESULT = named(
   "BatchResult",
@@ -24,8 +35,6 @@ const BATCH_RESULT = named(
   }),
 );
 
-
-
 /**
  * Routes of streams. `/v1/stream/{path}` is another form of
  * `/{bucket}/{stream}`, also for batches.
@@ -33,17 +42,17 @@ const BATCH_RESULT = named(
 export const STREAM_ROUTES: Routes<StreamsContext> = {
   "/{bucket}/{stream}": {
     PUT: {
-purpose: "[Create a stream](#create-a-stream) or a [fork](#fork-a-stream)",
+      purpose: "[Create a stream](#create-a-stream) or a [fork](#fork-a-stream)",
       access: CREATE,
       stores: "body",
       open: "briefly",
       operation: OPERATION.create,
       precondition: IF_NONE_MATCH,
       handle: create,
-...CREATE_STREAM,
-},
+      ...CREATE_STREAM,
+    },
     POST: {
-purpose: "[Append to a stream](#append), or close it",
+      purpose: "[Append to a stream](#append), or close it",
       access: APPEND_OR_CLOSE,
       stores: "body",
       open: "briefly",
@@ -51,61 +60,61 @@ purpose: "[Append to a stream](#append), or close it",
       precondition: IF_MATCH,
       canWait: true,
       handle: append,
-...APPEND_OR_WAIT,
-},
+      ...APPEND_OR_WAIT,
+    },
     GET: {
-purpose:
+      purpose:
         "[Read a stream](#read), also with [long-poll](#long-poll) or [server-sent events](#server-sent-events)",
       access: READ,
       stores: "nothing",
       open: "if live",
       operation: OPERATION.read,
       handle: read,
-...READ_STREAM,
-},
+      ...READ_STREAM,
+    },
     HEAD: {
-purpose: "[Get the metadata of a stream](#get-metadata)",
+      purpose: "[Get the metadata of a stream](#get-metadata)",
       access: READ,
       stores: "nothing",
       open: "briefly",
       operation: OPERATION.head,
       handle: head,
-...HEAD_STREAM,
-},
+      ...HEAD_STREAM,
+    },
     DELETE: {
-purpose: "[Delete a stream](#delete-a-stream)",
+      purpose: "[Delete a stream](#delete-a-stream)",
       access: DELETE,
       stores: "nothing",
       open: "briefly",
       operation: OPERATION.delete,
       handle: remove,
-...DELETE_STREAM,
-},
+      ...DELETE_STREAM,
+    },
     PATCH: {
-id: "changeStream",
-purpose: "[Change how much of a stream is kept](#delete-old-messages)",
+      id: "changeStream",
+      purpose: "[Change how much of a stream is kept](#delete-old-messages)",
       access: MANAGE,
       stores: "nothing",
       open: "briefly",
       operation: OPERATION.other,
       handle: changeStream,
-details: "Send at least one of the two limits.",
+      details: "Send at least one of the two limits.",
       parameters: [...SET_RETENTION, ...IF_INCARNATION],
       responses: { 204: { meaning: "The stream has these limits now.", headers: RETENTION } },
       errors: [...NO_STREAM, "invalid_retention"],
-},
+    },
   },
   "/{bucket}/{stream}/append-batch": {
     POST: {
-id: "appendBatch",
-purpose: "[Append a batch](#append-a-batch)",
+      id: "appendBatch",
+      purpose: "[Append a batch](#append-a-batch)",
       access: APPEND,
       stores: "body",
       open: "briefly",
       operation: OPERATION.append_batch,
       precondition: IF_MATCH,
       handle: appendBatch,
-details: "Each append in the body is its length, as 4 bytes in big-endian order, and then " +
+      details: "Each append in the body is its length, as 4 bytes in big-endian order, and then " +
         "its data. `Content-Type` must be that of the stream.",
       parameters: [
         header("Prefer", text("`return=minimal` asks for 204 if all appends succeed.")),
@@ -131,7 +140,6 @@ details: "Each append in the body is its length, as 4 bytes in big-endian order,
         ...["batch_header_not_allowed", "missing_content_type", "empty_json_array"] as const,
         "stream_closed",
       ],
-},
+    },
   },
-
 };

@@ -1,9 +1,48 @@
 /** The parts of stream routes that other routes build on. @module */
 
 import type { ErrorCode } from "../../protocol/mod.ts";
-import { type Content, type Description, header, inQuery, type Outcome, type Parameter, required } from "../openapi/description.ts";
-import { BYTES, OFFSET, about, anyJson, choice, flag, integer, list, text, time } from "../../protocol/schema.ts";
-import { ANY_DATA, CERTAIN_TAIL, CURSOR, EARLIEST_OFFSET, ETAG, events, IF_INCARNATION, IF_NONE_MATCH, INCARNATION, LAST_EVENT_ID, LAST_EVENT_ID_IN_URL, LIVE, NO_STREAM, position, SAFE, TAIL, TIMEOUT, TRUNCATED_OFFSET, UP_TO_DATE } from "../openapi/terms.ts";
+import {
+  type Content,
+  type Description,
+  header,
+  inQuery,
+  type Outcome,
+  type Parameter,
+  required,
+} from "../openapi/description.ts";
+import {
+  about,
+  anyJson,
+  BYTES,
+  choice,
+  flag,
+  integer,
+  list,
+  OFFSET,
+  text,
+  time,
+} from "../../protocol/schema.ts";
+import {
+  ANY_DATA,
+  CERTAIN_TAIL,
+  CURSOR,
+  EARLIEST_OFFSET,
+  ETAG,
+  events,
+  IF_INCARNATION,
+  IF_NONE_MATCH,
+  INCARNATION,
+  LAST_EVENT_ID,
+  LAST_EVENT_ID_IN_URL,
+  LIVE,
+  NO_STREAM,
+  position,
+  SAFE,
+  TAIL,
+  TIMEOUT,
+  TRUNCATED_OFFSET,
+  UP_TO_DATE,
+} from "../openapi/terms.ts";
 
 /** 100 years. */
 const SECONDS_MAX = 3_155_760_000;
@@ -17,7 +56,6 @@ const MESSAGES: Content = {
   "text/plain": text(),
   ...ANY_DATA,
 };
-
 
 /** The headers of an idempotent producer. */
 export const PRODUCER: readonly Parameter[] = [
@@ -44,14 +82,12 @@ const WRITE: readonly Parameter[] = [
   ...IF_INCARNATION,
 ];
 
-
 /** The headers of the response to a write. */
 export const WRITTEN: readonly Parameter[] = [
   ...CERTAIN_TAIL,
   header("Producer-Epoch", integer("The epoch of the producer.")),
   header("Producer-Seq", integer("The highest number that the stream has from the producer.")),
 ];
-
 
 /** Errors that all writes of messages can get. */
 export const WRITE_ERRORS: readonly ErrorCode[] = [
@@ -60,7 +96,6 @@ export const WRITE_ERRORS: readonly ErrorCode[] = [
   ...["producer_epoch_stale", "producer_gap", "producer_limit", "content_type_mismatch"] as const,
   "incarnation_mismatch",
 ];
-
 
 /** Request headers that set the retention. */
 export const SET_RETENTION: readonly Parameter[] = [
@@ -80,13 +115,11 @@ export const SET_RETENTION: readonly Parameter[] = [
   ),
 ];
 
-
 /** Response headers with the retention. */
 export const RETENTION: readonly Parameter[] = [
   header("Stream-Max-Age", integer("Messages are deleted after this many seconds.")),
   header("Stream-Max-Bytes", integer("The oldest messages above this size are deleted.")),
 ];
-
 
 /** Where the messages of a response begin. */
 export const FIRST_OFFSET: Parameter = header(
@@ -128,7 +161,6 @@ const RANGE_OF_MESSAGES: readonly Parameter[] = [
   ),
 ];
 
-
 /** Errors about where a read begins and ends. */
 export const RANGE_ERRORS: readonly ErrorCode[] = [
   ...["invalid_offset", "offset_required", "invalid_live", "invalid_cursor"] as const,
@@ -162,7 +194,6 @@ const METADATA: readonly Parameter[] = [
   header("Stream-Input", text("With `input`: how far that stream is answered.")),
   ETAG,
 ];
-
 
 /** A 304 response. */
 export const unchanged = (headers: readonly Parameter[]): Outcome => ({
@@ -347,4 +378,3 @@ export const DELETE_STREAM: Description = {
   responses: { 204: { meaning: "The stream is deleted.", headers: [INCARNATION] } },
   errors: NO_STREAM,
 };
-

@@ -1,12 +1,24 @@
-import { IF_NONE_MATCH, type ErrorCode } from "../../protocol/mod.ts";
-import { BYTES, anyJson, text } from "../../protocol/schema.ts";
+import type { ErrorCode } from "../../protocol/mod.ts";
+import { anyJson, BYTES, text } from "../../protocol/schema.ts";
 import { READ, type Routes, SNAPSHOT } from "../action.ts";
 import { OPERATION } from "../exchange.ts";
 import { header, inPath, type Parameter, required } from "../openapi/description.ts";
-import { ANY_DATA, CERTAIN_TAIL, EARLIEST_OFFSET, ETAG, IF_INCARNATION, INCARNATION, NO_STREAM, position, TAIL, UP_TO_DATE } from "../openapi/terms.ts";
+import {
+  ANY_DATA,
+  CERTAIN_TAIL,
+  EARLIEST_OFFSET,
+  ETAG,
+  IF_INCARNATION,
+  IF_NONE_MATCH,
+  INCARNATION,
+  NO_STREAM,
+  position,
+  TAIL,
+  UP_TO_DATE,
+} from "../openapi/terms.ts";
 import { bootstrap } from "./bootstrap.ts";
 import type { StreamsContext } from "./context.ts";
-import { FIRST_OFFSET, SNAPSHOT_OFFSET, RANGE_ERRORS, unchanged } from "./schemas.ts";
+import { FIRST_OFFSET, RANGE_ERRORS, SNAPSHOT_OFFSET, unchanged } from "./schemas.ts";
 import { deleteSnapshot, locateSnapshot, publishSnapshot, readSnapshot } from "./snapshots.ts";
 
 const AT_OFFSET: readonly Parameter[] = [
@@ -16,20 +28,18 @@ const AT_OFFSET: readonly Parameter[] = [
 const SNAPSHOT_HEADERS = [...CERTAIN_TAIL, required(SNAPSHOT_OFFSET), UP_TO_DATE, ETAG];
 const NO_SNAPSHOT: readonly ErrorCode[] = [...NO_STREAM, "snapshot_not_found"];
 
-
-
 /** Routes of snapshots. */
 export const SNAPSHOT_ROUTES: Routes<StreamsContext> = {
   "/{bucket}/{stream}/snapshot": {
     GET: {
-id: "findSnapshot",
-purpose: "[Find the current snapshot](#snapshots)",
+      id: "findSnapshot",
+      purpose: "[Find the current snapshot](#snapshots)",
       access: READ,
       stores: "nothing",
       open: "briefly",
       operation: OPERATION.snapshot_read,
       handle: locateSnapshot,
-parameters: IF_INCARNATION,
+      parameters: IF_INCARNATION,
       responses: {
         307: {
           meaning: "Redirects to the current snapshot.",
@@ -44,18 +54,18 @@ parameters: IF_INCARNATION,
         },
       },
       errors: NO_SNAPSHOT,
-},
+    },
   },
   "/{bucket}/{stream}/snapshot/{offset}": {
     GET: {
-id: "readSnapshot",
-purpose: "[Read a snapshot](#snapshots)",
+      id: "readSnapshot",
+      purpose: "[Read a snapshot](#snapshots)",
       access: READ,
       stores: "nothing",
       open: "briefly",
       operation: OPERATION.snapshot_read,
       handle: readSnapshot,
-parameters: [
+      parameters: [
         ...AT_OFFSET,
         header("Range", text("Asks for a part, such as `bytes=1000-`.")),
         header("If-Range", text("`Range` only applies if the snapshot still has this `ETag`.")),
@@ -71,16 +81,16 @@ parameters: [
         304: unchanged(SNAPSHOT_HEADERS),
       },
       errors: [...NO_SNAPSHOT, "invalid_offset", "range_not_satisfiable"],
-},
+    },
     PUT: {
-id: "publishSnapshot",
-purpose: "[Publish a snapshot](#snapshots)",
+      id: "publishSnapshot",
+      purpose: "[Publish a snapshot](#snapshots)",
       access: SNAPSHOT,
       stores: "body",
       open: "briefly",
       operation: OPERATION.snapshot_publish,
       handle: publishSnapshot,
-details: "The snapshot replaces the messages before its offset, which are deleted.",
+      details: "The snapshot replaces the messages before its offset, which are deleted.",
       parameters: AT_OFFSET,
       body: { content: { "application/json": anyJson(), ...ANY_DATA }, isOptional: true },
       responses: {
@@ -92,31 +102,31 @@ details: "The snapshot replaces the messages before its offset, which are delete
         ...["offset_trimmed", "snapshot_beyond_tail", "snapshot_conflict"] as const,
         "fold_publishes",
       ],
-},
+    },
     DELETE: {
-id: "deleteSnapshot",
-purpose: "[Delete a snapshot](#snapshots), which is always refused",
+      id: "deleteSnapshot",
+      purpose: "[Delete a snapshot](#snapshots), which is always refused",
       access: SNAPSHOT,
       stores: "nothing",
       open: "briefly",
       operation: OPERATION.snapshot_delete,
       handle: deleteSnapshot,
-details: "The messages before a snapshot are gone, so you can only replace it.",
+      details: "The messages before a snapshot are gone, so you can only replace it.",
       parameters: AT_OFFSET,
       responses: {},
       errors: [...NO_SNAPSHOT, "invalid_offset", "snapshot_published"],
-},
+    },
   },
   "/{bucket}/{stream}/bootstrap": {
     GET: {
-id: "bootstrap",
-purpose: "[Read the snapshot and all later messages](#bootstrap)",
+      id: "bootstrap",
+      purpose: "[Read the snapshot and all later messages](#bootstrap)",
       access: READ,
       stores: "nothing",
       open: "briefly",
       operation: OPERATION.bootstrap,
       handle: bootstrap,
-parameters: IF_INCARNATION,
+      parameters: IF_INCARNATION,
       responses: {
         200: {
           meaning: "The snapshot, or an empty part without one, and then a part for each message.",
@@ -132,6 +142,6 @@ parameters: IF_INCARNATION,
         },
       },
       errors: [...NO_STREAM, ...RANGE_ERRORS],
-},
+    },
   },
 };

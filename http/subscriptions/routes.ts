@@ -1,20 +1,59 @@
 import { STREAMS_PER_WAKE_MAX } from "../../node/subscriptions/subscriptions.ts";
-import { DEAD_LETTER_LIST, EVENTS_RETRIED, EVENT_ID, LOST } from "../../protocol/admin/schemas/subscriptions.ts";
+import {
+  DEAD_LETTER_LIST,
+  EVENT_ID,
+  EVENTS_RETRIED,
+  LOST,
+} from "../../protocol/admin/schemas/subscriptions.ts";
 import { DELIVERY_KINDS } from "../../protocol/delivery_kinds.ts";
 import type { ErrorCode } from "../../protocol/mod.ts";
-import { about, choice, flag, integer, list, named, nullable, number, object, optional, text, time } from "../../protocol/schema.ts";
+import {
+  about,
+  choice,
+  flag,
+  integer,
+  list,
+  named,
+  nullable,
+  number,
+  object,
+  optional,
+  text,
+  time,
+} from "../../protocol/schema.ts";
 import { PATTERN_LENGTH_MAX } from "../../stream/mod.ts";
-import { EVERYBODY, READ_CHECKED_BY_ROUTE, type Routes, WRITE_CHECKED_BY_ROUTE } from "../action.ts";
+import {
+  EVERYBODY,
+  READ_CHECKED_BY_ROUTE,
+  type Routes,
+  WRITE_CHECKED_BY_ROUTE,
+} from "../action.ts";
 import { OPERATION } from "../exchange.ts";
-import { header, inPath, inQuery, json, jsonBody, type Description, type SentError } from "../openapi/description.ts";
+import {
+  type Description,
+  header,
+  inPath,
+  inQuery,
+  json,
+  jsonBody,
+  type SentError,
+} from "../openapi/description.ts";
 import { sentError } from "../openapi/errors.ts";
 import { position } from "../openapi/terms.ts";
 import type { SubscriptionsContext } from "./context.ts";
 import { discard, failed, retry } from "./letters.ts";
 import { listSubscriptions } from "./list.ts";
-import { changeSubscription, deleteSubscription, getSubscription, linkStreams, putSubscription, unlinkStream, webhookKeys } from "./manage.ts";
+import {
+  changeSubscription,
+  deleteSubscription,
+  getSubscription,
+  linkStreams,
+  putSubscription,
+  unlinkStream,
+  webhookKeys,
+} from "./manage.ts";
 import { PROTOCOL_CODES, TEXT_LENGTH_MAX } from "./requests.ts";
-import { LEASE, STREAMS, WAKE, REPLAY, RETRY_FROM } from "./schemas.ts";
+import { LEASE, REPLAY, RETRY_FROM, STREAMS, WAKE } from "./schemas.ts";
 import { CONCURRENCY_MAX } from "./settings.ts";
 import { acknowledge, claim, release } from "./work.ts";
 
@@ -93,7 +132,6 @@ const SUMMARY = {
   status: choice(["active", "failed"], "`failed` if the last wake has failed."),
   description: nullable(DESCRIPTION),
 };
-
 
 const SUBSCRIPTION = named(
   "Subscription",
@@ -181,22 +219,18 @@ const ACKNOWLEDGE: Omit<Description, "id"> = {
   errors: [...USUAL, ...errors("unauthorized", "subscription_fenced", "offset_beyond_tail")],
 };
 
-
-
-
-
 /** Routes of subscriptions, for those who manage them and for their workers. */
 export const SUBSCRIPTION_ROUTES: Routes<SubscriptionsContext> = {
   "/__ds/subscriptions": {
     GET: {
-id: "listSubscriptions",
-purpose: "[List subscriptions that the token covers](#subscriptions)",
+      id: "listSubscriptions",
+      purpose: "[List subscriptions that the token covers](#subscriptions)",
       access: READ_CHECKED_BY_ROUTE,
       stores: "nothing",
       open: "briefly",
       operation: OPERATION.subscription,
       handle: listSubscriptions,
-responses: {
+      responses: {
         200: json(
           "The subscriptions.",
           object({
@@ -211,34 +245,34 @@ responses: {
           }),
         ),
       },
-},
+    },
   },
   "/__ds/subscriptions/{id}": {
     PUT: {
-id: "createSubscription",
-purpose: "[Create a subscription](#subscriptions)",
+      id: "createSubscription",
+      purpose: "[Create a subscription](#subscriptions)",
       access: WRITE_CHECKED_BY_ROUTE,
       stores: "elsewhere",
       open: "briefly",
       operation: OPERATION.subscription,
       handle: putSubscription,
-parameters: [ID, header("Stream-Copy-Of", text("For `ursulactl`: creates a held copy."))],
+      parameters: [ID, header("Stream-Copy-Of", text("For `ursulactl`: creates a held copy."))],
       body: jsonBody(SETTINGS),
       responses: {
         201: json("The subscription is new.", SUBSCRIPTION),
         200: json("It exists with the same settings.", SUBSCRIPTION),
       },
       errors: [...USUAL, ...OF_SETTINGS],
-},
+    },
     PATCH: {
-id: "changeSubscription",
-purpose: "[Change the settings of a subscription](#subscriptions)",
+      id: "changeSubscription",
+      purpose: "[Change the settings of a subscription](#subscriptions)",
       access: WRITE_CHECKED_BY_ROUTE,
       stores: "elsewhere",
       open: "briefly",
       operation: OPERATION.subscription,
       handle: changeSubscription,
-details: "Events that wait stay.",
+      details: "Events that wait stay.",
       parameters: [ID],
       body: jsonBody(
         named(
@@ -252,16 +286,16 @@ details: "Events that wait stay.",
       ),
       responses: { 200: json("The subscription after the change.", SUBSCRIPTION) },
       errors: [...USUAL, ...OF_SETTINGS],
-},
+    },
     GET: {
-id: "getSubscription",
-purpose: "[Get a subscription and its streams](#subscriptions)",
+      id: "getSubscription",
+      purpose: "[Get a subscription and its streams](#subscriptions)",
       access: READ_CHECKED_BY_ROUTE,
       stores: "nothing",
       open: "briefly",
       operation: OPERATION.subscription,
       handle: getSubscription,
-parameters: [
+      parameters: [
         ID,
         inQuery("prefix", text("Lists only streams whose paths start with this.")),
         inQuery(
@@ -271,59 +305,59 @@ parameters: [
       ],
       responses: { 200: json("The subscription.", SUBSCRIPTION) },
       errors: USUAL,
-},
+    },
     DELETE: {
-id: "deleteSubscription",
-purpose: "[Delete a subscription](#subscriptions)",
+      id: "deleteSubscription",
+      purpose: "[Delete a subscription](#subscriptions)",
       access: WRITE_CHECKED_BY_ROUTE,
       stores: "nothing",
       open: "briefly",
       operation: OPERATION.subscription,
       handle: deleteSubscription,
-parameters: [ID],
+      parameters: [ID],
       responses: { 204: { meaning: "It is deleted, or didn't exist." } },
       errors: [...USUAL, ...errors("subscription_busy")],
-},
+    },
   },
   "/__ds/subscriptions/{id}/streams": {
     POST: {
-id: "addSubscribedStreams",
-purpose: "[Add streams to a subscription](#subscriptions)",
+      id: "addSubscribedStreams",
+      purpose: "[Add streams to a subscription](#subscriptions)",
       access: WRITE_CHECKED_BY_ROUTE,
       stores: "elsewhere",
       open: "briefly",
       operation: OPERATION.subscription,
       handle: linkStreams,
-parameters: [ID],
+      parameters: [ID],
       body: jsonBody(object({ streams: PATHS })),
       responses: { 204: { meaning: "The subscription has these streams." } },
       errors: [...USUAL, ...errors("subscription_limit", "subscription_busy")],
-},
+    },
   },
   "/__ds/subscriptions/{id}/streams/{path}": {
     DELETE: {
-id: "removeSubscribedStream",
-purpose: "[Remove a stream from a subscription](#subscriptions)",
+      id: "removeSubscribedStream",
+      purpose: "[Remove a stream from a subscription](#subscriptions)",
       access: WRITE_CHECKED_BY_ROUTE,
       stores: "nothing",
       open: "briefly",
       operation: OPERATION.subscription,
       handle: unlinkStream,
-parameters: [ID, inPath("path", about(PATH, "A stream that was added by name."))],
+      parameters: [ID, inPath("path", about(PATH, "A stream that was added by name."))],
       responses: { 204: { meaning: "It only has the stream now if its pattern matches." } },
       errors: [...USUAL, ...errors("subscription_busy")],
-},
+    },
   },
   "/__ds/subscriptions/{id}/claim": {
     POST: {
-id: "claim",
-purpose: "[Claim streams with new events](#subscriptions)",
+      id: "claim",
+      purpose: "[Claim streams with new events](#subscriptions)",
       access: WRITE_CHECKED_BY_ROUTE,
       stores: "nothing",
       open: "briefly",
       operation: OPERATION.subscription,
       handle: claim,
-details: "With `concurrency`, a claim has one stream.",
+      details: "With `concurrency`, a claim has one stream.",
       parameters: [ID],
       body: jsonBody(object({
         worker: text("Your name, for people.", { minLength: 1, maxLength: TEXT_LENGTH_MAX }),
@@ -334,62 +368,62 @@ details: "With `concurrency`, a claim has one stream.",
         ...errors("subscription_claimed", "subscription_idle", "subscription_fenced"),
         ...errors("subscription_busy"),
       ],
-},
+    },
   },
   "/__ds/subscriptions/{id}/ack": {
     POST: {
-id: "acknowledge",
-purpose: "[Acknowledge events, with the token of the claim](#subscriptions)",
+      id: "acknowledge",
+      purpose: "[Acknowledge events, with the token of the claim](#subscriptions)",
       access: EVERYBODY,
       stores: "nothing",
       open: "briefly",
       operation: OPERATION.subscription,
       limits: "none",
       handle: acknowledge("claim"),
-...ACKNOWLEDGE,
-},
+      ...ACKNOWLEDGE,
+    },
   },
   "/__ds/subscriptions/{id}/release": {
     POST: {
-id: "release",
-purpose: "[Give up a claim, with its token](#subscriptions)",
+      id: "release",
+      purpose: "[Give up a claim, with its token](#subscriptions)",
       access: EVERYBODY,
       stores: "nothing",
       open: "briefly",
       operation: OPERATION.subscription,
       limits: "none",
       handle: release,
-security: ["workerToken"],
+      security: ["workerToken"],
       parameters: [ID],
       body: jsonBody(object(WAKE)),
       responses: { 204: { meaning: "The lease has ended." } },
       errors: ACKNOWLEDGE.errors,
-},
+    },
   },
   "/__ds/subscriptions/{id}/failed": {
     GET: {
-id: "listDeadLetters",
-purpose: "[List dead letters and their status](#subscriptions)",
+      id: "listDeadLetters",
+      purpose: "[List dead letters and their status](#subscriptions)",
       access: READ_CHECKED_BY_ROUTE,
       stores: "nothing",
       open: "briefly",
       operation: OPERATION.subscription,
       handle: failed,
-parameters: [ID, inQuery("from", RETRY_FROM)],
+      parameters: [ID, inQuery("from", RETRY_FROM)],
       responses: { 200: json("A page of letters, oldest first.", DEAD_LETTER_LIST) },
       errors: [...USUAL, ...OF_PAGES],
-},
+    },
   },
   "/__ds/subscriptions/{id}/retry": {
     POST: {
-id: "retryEvents",
-purpose: "[Retry events that were given up](#subscriptions)",
+      id: "retryEvents",
+      purpose: "[Retry events that were given up](#subscriptions)",
       access: WRITE_CHECKED_BY_ROUTE,
       stores: "nothing",
       open: "briefly",
       operation: OPERATION.subscription,
       handle: retry,
-parameters: [ID],
+      parameters: [ID],
       body: jsonBody(object({ from: optional(RETRY_FROM), replay: optional(REPLAY) })),
       responses: { 200: json("Workers get the events again.", EVENTS_RETRIED) },
       errors: [
@@ -397,18 +431,18 @@ parameters: [ID],
         ...OF_PAGES,
         ...errors("offset_trimmed"),
       ],
-},
+    },
   },
   "/__ds/subscriptions/{id}/discard": {
     POST: {
-id: "discardDeadLetter",
-purpose: "[Discard a dead letter](#subscriptions)",
+      id: "discardDeadLetter",
+      purpose: "[Discard a dead letter](#subscriptions)",
       access: WRITE_CHECKED_BY_ROUTE,
       stores: "nothing",
       open: "briefly",
       operation: OPERATION.subscription,
       handle: discard,
-parameters: [ID],
+      parameters: [ID],
       body: jsonBody(object({ id: EVENT_ID, from: optional(RETRY_FROM) })),
       responses: { 200: json("The letter is resolved if it is in this page.", EVENTS_RETRIED) },
       errors: [
@@ -416,31 +450,31 @@ parameters: [ID],
         ...OF_PAGES,
         ...errors("subscription_claimed", "upgrade_unfinished"),
       ],
-},
+    },
   },
   "/__ds/subscriptions/{id}/callback": {
     POST: {
-id: "acknowledgeWebhook",
-purpose: "[Acknowledge events, with the token of the webhook](#subscriptions)",
+      id: "acknowledgeWebhook",
+      purpose: "[Acknowledge events, with the token of the webhook](#subscriptions)",
       access: EVERYBODY,
       stores: "nothing",
       open: "briefly",
       operation: OPERATION.subscription,
       limits: "none",
       handle: acknowledge("callback"),
-...ACKNOWLEDGE,
-},
+      ...ACKNOWLEDGE,
+    },
   },
   "/__ds/jwks.json": {
     GET: {
-id: "getWebhookKeys",
-purpose: "[Get the public keys of webhooks](#subscriptions)",
+      id: "getWebhookKeys",
+      purpose: "[Get the public keys of webhooks](#subscriptions)",
       access: EVERYBODY,
       stores: "nothing",
       open: "briefly",
       operation: OPERATION.subscription,
       handle: webhookKeys,
-responses: {
+      responses: {
         200: {
           meaning: "The keys, as a JSON Web Key Set.",
           content: {
@@ -460,6 +494,6 @@ responses: {
           },
         },
       },
-},
+    },
   },
 };

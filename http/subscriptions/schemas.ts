@@ -2,14 +2,29 @@
 
 import { LOST } from "../../protocol/admin/schemas/subscriptions.ts";
 import { header, json, jsonBody, required, type Webhooks } from "../openapi/description.ts";
-import { OFFSET, about, choice, flag, integer, list, named, object, optional, text, type Schema } from "../../protocol/schema.ts";
+import {
+  about,
+  choice,
+  flag,
+  integer,
+  list,
+  named,
+  object,
+  OFFSET,
+  optional,
+  type Schema,
+  text,
+} from "../../protocol/schema.ts";
 import { position } from "../openapi/terms.ts";
 
 /** The length of a lease, in ms. */
-export const LEASE: Schema = integer("How long a worker keeps its streams without a sign of life.", {
-  minimum: 1_000,
-  maximum: 600_000,
-});
+export const LEASE: Schema = integer(
+  "How long a worker keeps its streams without a sign of life.",
+  {
+    minimum: 1_000,
+    maximum: 600_000,
+  },
+);
 
 /** The streams of a subscription, a claim or a webhook. */
 export const STREAMS = {
@@ -52,44 +67,42 @@ export const WAKE = {
 /** Whether a retry includes resolved letters. */
 export const REPLAY: Schema = flag("Also runs the events of resolved letters.");
 
-
 /** Where a retry begins. */
 export const RETRY_FROM: Schema = position(
   "Begins at this offset of the `dead_letter_stream`, instead of its start.",
   "-1",
 );
 
-
 /** The requests that the server sends to the receivers of webhooks. */
 export const SUBSCRIPTION_WEBHOOKS: Webhooks = {
-    wake: {
-      id: "wake",
-      summary: "Streams of a subscription have new events",
-      parameters: [
-        required(header(
-          "Webhook-Signature",
-          text(
-            "`t=SECONDS,kid=KEY,ed25519=SIGNATURE`, which signs the seconds, a dot and the body.",
-          ),
-        )),
-      ],
-      body: jsonBody(named(
-        "Webhook",
-        object({
-          subscription_id: text("The name of the subscription."),
-          ...WAKE,
-          lease_ttl_ms: LEASE,
-          ...STREAMS,
-          ...LOST,
-          callback_url: text("Where to acknowledge events."),
-          callback_token: text("The bearer token for that."),
-        }),
-      )),
-      responses: {
-        200: json(
-          "You have the lease. After an error or no response, the webhook is sent again.",
-          object({ done: optional(flag("Acknowledges all events, and ends the lease.")) }),
+  wake: {
+    id: "wake",
+    summary: "Streams of a subscription have new events",
+    parameters: [
+      required(header(
+        "Webhook-Signature",
+        text(
+          "`t=SECONDS,kid=KEY,ed25519=SIGNATURE`, which signs the seconds, a dot and the body.",
         ),
-      },
+      )),
+    ],
+    body: jsonBody(named(
+      "Webhook",
+      object({
+        subscription_id: text("The name of the subscription."),
+        ...WAKE,
+        lease_ttl_ms: LEASE,
+        ...STREAMS,
+        ...LOST,
+        callback_url: text("Where to acknowledge events."),
+        callback_token: text("The bearer token for that."),
+      }),
+    )),
+    responses: {
+      200: json(
+        "You have the lease. After an error or no response, the webhook is sent again.",
+        object({ done: optional(flag("Acknowledges all events, and ends the lease.")) }),
+      ),
     },
-  };
+  },
+};

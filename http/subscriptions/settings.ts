@@ -2,7 +2,15 @@ import { createHash } from "node:crypto";
 import type { Settings } from "../../node/subscriptions/changes.ts";
 import { DELIVERY_KINDS } from "../../protocol/delivery_kinds.ts";
 import { parseSince, streamKeyOf } from "../../protocol/mod.ts";
-import { type Command, isPattern, type ParallelSettings, pathIn, PATTERN_LENGTH_MAX, type StreamKey, type SubscriptionView } from "../../stream/mod.ts";
+import {
+  type Command,
+  isPattern,
+  type ParallelSettings,
+  pathIn,
+  PATTERN_LENGTH_MAX,
+  type StreamKey,
+  type SubscriptionView,
+} from "../../stream/mod.ts";
 import type { Reply } from "../reply.ts";
 import {
   NOT_VALID,

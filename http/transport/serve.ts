@@ -1,4 +1,10 @@
-import { backoffMs, messageOf, type Backoff, type CertifiedKey, type LogLine } from "../../io/mod.ts";
+import {
+  type Backoff,
+  backoffMs,
+  type CertifiedKey,
+  type LogLine,
+  messageOf,
+} from "../../io/mod.ts";
 import { isDeno } from "../../io/runtime.ts";
 import { canSharePort } from "../../io/socket.ts";
 import { tcpNetwork } from "../../io/tcp.ts";

@@ -1,12 +1,18 @@
 import { IF_MATCH, IF_NONE_MATCH, YJS_PATTERN } from "../../protocol/mod.ts";
-import { BYTES, about, text } from "../../protocol/schema.ts";
+import { about, BYTES, text } from "../../protocol/schema.ts";
 import { APPEND, CREATE_OR_READ, DELETE, READ, type Routes } from "../action.ts";
 import { OPERATION } from "../exchange.ts";
 import { type Description, header, inQuery } from "../openapi/description.ts";
 import { CURSOR, POSITION, UP_TO_DATE } from "../openapi/terms.ts";
 import { remove } from "../streams/create.ts";
 import { head } from "../streams/head.ts";
-import { APPEND_TO_STREAM, CREATE_STREAM, DELETE_STREAM, HEAD_STREAM, READ_STREAM } from "../streams/schemas.ts";
+import {
+  APPEND_TO_STREAM,
+  CREATE_STREAM,
+  DELETE_STREAM,
+  HEAD_STREAM,
+  READ_STREAM,
+} from "../streams/schemas.ts";
 import { AWARENESS } from "./awareness.ts";
 import type { YjsContext } from "./context.ts";
 import { appendUpdates, createDocument, readDocument } from "./documents.ts";
@@ -58,12 +64,11 @@ function forDocuments(stream: Description, own: Partial<Description>): Descripti
 
 const METADATA = HEAD_STREAM.responses[200]?.headers ?? [];
 
-
 /** Documents for `YjsProvider`. */
 export const YJS_ROUTES: Routes<YjsContext> = {
   [YJS_PATTERN]: {
     PUT: {
-purpose: "[Create a Yjs document](folds.md#yjs-documents), or check that it exists",
+      purpose: "[Create a Yjs document](folds.md#yjs-documents), or check that it exists",
       access: CREATE_OR_READ,
       stores: "body",
       open: "briefly",
@@ -71,20 +76,20 @@ purpose: "[Create a Yjs document](folds.md#yjs-documents), or check that it exis
       precondition: IF_NONE_MATCH,
       handle: createDocument,
       variant: AWARENESS.PUT,
-...forDocuments(CREATE_STREAM, {
-      id: "createDocument",
-      body: UPDATES,
-      responses: {
-        200: {
-          meaning: "The document exists.",
-          headers: [...CREATE_STREAM.responses[200]?.headers ?? [], ...METADATA],
+      ...forDocuments(CREATE_STREAM, {
+        id: "createDocument",
+        body: UPDATES,
+        responses: {
+          200: {
+            meaning: "The document exists.",
+            headers: [...CREATE_STREAM.responses[200]?.headers ?? [], ...METADATA],
+          },
         },
-      },
-      errors: ["invalid_update"],
-    }),
-},
+        errors: ["invalid_update"],
+      }),
+    },
     POST: {
-purpose: "[Append updates to a Yjs document](folds.md#yjs-documents)",
+      purpose: "[Append updates to a Yjs document](folds.md#yjs-documents)",
       access: APPEND,
       stores: "body",
       open: "briefly",
@@ -92,61 +97,61 @@ purpose: "[Append updates to a Yjs document](folds.md#yjs-documents)",
       precondition: IF_MATCH,
       handle: appendUpdates,
       variant: AWARENESS.POST,
-...forDocuments(APPEND_TO_STREAM, {
-      id: "appendUpdates",
-      details: "`Stream-Closed` is ignored, because others may still edit the document.",
-      body: UPDATES,
-      responses: {
-        204: {
-          meaning: "Done.",
-          headers: [...APPEND_TO_STREAM.responses[204]?.headers ?? [], ...METADATA],
+      ...forDocuments(APPEND_TO_STREAM, {
+        id: "appendUpdates",
+        details: "`Stream-Closed` is ignored, because others may still edit the document.",
+        body: UPDATES,
+        responses: {
+          204: {
+            meaning: "Done.",
+            headers: [...APPEND_TO_STREAM.responses[204]?.headers ?? [], ...METADATA],
+          },
         },
-      },
-      errors: ["invalid_update", "signal_limit"],
-    }),
-},
+        errors: ["invalid_update", "signal_limit"],
+      }),
+    },
     GET: {
-purpose: "[Read a Yjs document or its updates](folds.md#yjs-documents)",
+      purpose: "[Read a Yjs document or its updates](folds.md#yjs-documents)",
       access: READ,
       stores: "nothing",
       open: "if live",
       operation: OPERATION.read,
       handle: readDocument,
       variant: AWARENESS.GET,
-...forDocuments(READ_STREAM, {
-      id: "readDocument",
-      details: "From the beginning, you get the whole document as one update.",
-      responses: {
-        307: {
-          meaning: "With `offset=snapshot`: redirects to the state, or to the first update.",
-          headers: [header("Location", text("Its URL."))],
+      ...forDocuments(READ_STREAM, {
+        id: "readDocument",
+        details: "From the beginning, you get the whole document as one update.",
+        responses: {
+          307: {
+            meaning: "With `offset=snapshot`: redirects to the state, or to the first update.",
+            headers: [header("Location", text("Its URL."))],
+          },
         },
-      },
-      errors: ["snapshot_not_found"],
-    }),
-},
+        errors: ["snapshot_not_found"],
+      }),
+    },
     HEAD: {
-purpose: "[Get the metadata of a Yjs document](#get-metadata)",
+      purpose: "[Get the metadata of a Yjs document](#get-metadata)",
       access: READ,
       stores: "nothing",
       open: "briefly",
       operation: OPERATION.head,
       handle: head,
       variant: AWARENESS.HEAD,
-...forDocuments(HEAD_STREAM, { id: "getDocumentMetadata" }),
-},
+      ...forDocuments(HEAD_STREAM, { id: "getDocumentMetadata" }),
+    },
     DELETE: {
-purpose: "[Delete a Yjs document](#delete-a-stream)",
+      purpose: "[Delete a Yjs document](#delete-a-stream)",
       access: DELETE,
       stores: "nothing",
       open: "briefly",
       operation: OPERATION.delete,
       handle: remove,
       variant: AWARENESS.DELETE,
-...forDocuments(DELETE_STREAM, {
-      id: "deleteDocument",
-      errors: [{ code: "STREAM_NOT_FOUND", status: 404, message: "there is no such channel" }],
-    }),
-},
+      ...forDocuments(DELETE_STREAM, {
+        id: "deleteDocument",
+        errors: [{ code: "STREAM_NOT_FOUND", status: 404, message: "there is no such channel" }],
+      }),
+    },
   },
 };

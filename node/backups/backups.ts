@@ -1,4 +1,4 @@
-import { BackgroundTask, logFailure, messageOf, type LogLine } from "../../io/mod.ts";
+import { BackgroundTask, logFailure, type LogLine, messageOf } from "../../io/mod.ts";
 import { Serial } from "../../io/serial.ts";
 import {
   type BackupManifest,

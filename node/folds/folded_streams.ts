@@ -9,7 +9,18 @@ import {
   type FoldQuestion,
   type Shard,
 } from "../../shard/mod.ts";
-import { COMPACTING_FOLD, SINCE, factsOf, foldedTo, originOf, type FoldFailure, type ObjectName, type Stream, type StreamFold, type StreamKey } from "../../stream/mod.ts";
+import {
+  COMPACTING_FOLD,
+  factsOf,
+  foldedTo,
+  type FoldFailure,
+  type ObjectName,
+  originOf,
+  SINCE,
+  type Stream,
+  type StreamFold,
+  type StreamKey,
+} from "../../stream/mod.ts";
 import { withDeadline } from "../routing/retry.ts";
 import { type KnownState, KnownStates } from "./known_states.ts";
 import { MessageReader } from "./message_reader.ts";
@@ -403,7 +414,8 @@ export class FoldedStreams {
     if (failure.reason === "out_of_memory" && rare?.folded?.failure === undefined) {
       await this.#storeNow(group, key);
     }
-    const hasMemory = failure.memoryMib !== undefined && group.versions.isLogged(SINCE.foldMemory, group);
+    const hasMemory = failure.memoryMib !== undefined &&
+      group.versions.isLogged(SINCE.foldMemory, group);
     const recorded = await shard.submit(group.id, {
       type: "fail_fold",
       key,

@@ -1,4 +1,11 @@
-import { messageOf, type Clock, type LogLine, type Network, type NetworkAddress, type Random } from "../../io/mod.ts";
+import {
+  type Clock,
+  type LogLine,
+  messageOf,
+  type Network,
+  type NetworkAddress,
+  type Random,
+} from "../../io/mod.ts";
 import {
   causeOf,
   GUEST,

@@ -1,4 +1,11 @@
-import { isMissingFile, messageOf, type Clock, type Disk, type LogLine, type Random } from "../../io/mod.ts";
+import {
+  type Clock,
+  type Disk,
+  isMissingFile,
+  type LogLine,
+  messageOf,
+  type Random,
+} from "../../io/mod.ts";
 import {
   clustersIn,
   dateOfBackup,

@@ -12,7 +12,16 @@
 import type { FormationProblem, GroupMetrics, NodeMetrics } from "../admin/api.ts";
 import type { Health } from "../admin/schemas/monitoring.ts";
 import type { HealthCode } from "./codes.ts";
-import { areInMemory, ctlCommand, isInMemory, mountCommands, recoverCommands, replaceCommands, restoreCommands, startCommands } from "./commands.ts";
+import {
+  areInMemory,
+  ctlCommand,
+  isInMemory,
+  mountCommands,
+  recoverCommands,
+  replaceCommands,
+  restoreCommands,
+  startCommands,
+} from "./commands.ts";
 import { count, groupsOf, type GroupState, type VoterState } from "./groups.ts";
 import { areSpare, brokenLinks, haveQuorums, runningTwice, unstableLinks } from "./links.ts";
 import { lockoutOf, lockoutWords } from "./lockouts.ts";

@@ -13,7 +13,7 @@
 
 import { Buffer } from "node:buffer";
 import type { Group } from "../../group/mod.ts";
-import { messageOf, type Clock, type Random } from "../../io/mod.ts";
+import { type Clock, messageOf, type Random } from "../../io/mod.ts";
 import type { BackupFile, BackupObjects } from "../../protocol/mod.ts";
 import {
   lifeInKey,

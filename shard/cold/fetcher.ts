@@ -1,5 +1,5 @@
 import type { Group } from "../../group/mod.ts";
-import { backoffMs, messageOf, type Backoff, type Clock, type LogLine } from "../../io/mod.ts";
+import { type Backoff, backoffMs, type Clock, type LogLine, messageOf } from "../../io/mod.ts";
 import {
   checkedParts,
   type ColdObject,

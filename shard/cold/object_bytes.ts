@@ -1,5 +1,5 @@
 import type { Unavailable } from "../../group/mod.ts";
-import { messageOf, type LogLine } from "../../io/mod.ts";
+import { type LogLine, messageOf } from "../../io/mod.ts";
 import {
   ColdError,
   type ColdObject,

@@ -1,5 +1,5 @@
 import type { Group } from "../../group/mod.ts";
-import { messageOf, type Clock, type LogLine, type Random, type Tracer } from "../../io/mod.ts";
+import { type Clock, type LogLine, messageOf, type Random, type Tracer } from "../../io/mod.ts";
 import {
   ColdError,
   ColdMove,

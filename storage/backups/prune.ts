@@ -77,7 +77,8 @@ export class BackupPruner {
   ): Promise<string[]> {
     const found: string[] = [];
     for (const [id, { temporary }] of manifests) {
-      const stat = temporary && await this.#store.stat(manifestKey(this.#formation, id), signal);
+      if (!temporary) continue;
+      const stat = await this.#store.stat(manifestKey(this.#formation, id), signal);
       if (nowMs - (stat?.modifiedMs ?? Infinity) > BACKUP_HOLD_MS) found.push(id);
     }
     return found;

@@ -415,7 +415,15 @@ const entries: [name: string, command: Command, payload: string][] = [
     detail: "e",
   }, "00278a011826fb4279aa4b6457b0006664656d6f2f6165662e302e310a080967747261707065646165"],
   ["fail_fold with its memory", {
-    type: "fail_fold", key: "demo/a", incarnation: "f.0.1", fold: 10, origin: 8, position: 9, reason: "trapped", detail: "e", memoryMib: 7,
+    type: "fail_fold",
+    key: "demo/a",
+    incarnation: "f.0.1",
+    fold: 10,
+    origin: 8,
+    position: 9,
+    reason: "trapped",
+    detail: "e",
+    memoryMib: 7,
   }, "00288b011826fb4279aa4b6457b0006664656d6f2f6165662e302e310a08096774726170706564616507"],
   ["relink_cursors", {
     type: "relink_cursors",

@@ -100,7 +100,7 @@ export class Objects {
   }
 
   add({ number, term, length }: ObjectName, unreferencedMs: number | undefined): void {
-invariant(!this.#records.has(number), "a number belongs to one object");
+    invariant(!this.#records.has(number), "a number belongs to one object");
     const record = new ObjectRecord(number, term, length);
     record.unreferencedMs = unreferencedMs;
     this.#records.set(number, record);
@@ -137,7 +137,7 @@ invariant(!this.#records.has(number), "a number belongs to one object");
 
   drop(number: number, bytes: number, stampMs: number): void {
     const record = this.#known(number);
-invariant(record.references > 0 && record.liveBytes >= bytes, "a reference is dropped once");
+    invariant(record.references > 0 && record.liveBytes >= bytes, "a reference is dropped once");
     record.references--;
     record.liveBytes -= bytes;
     this.liveBytes -= bytes;

@@ -272,7 +272,10 @@ export class ColdState {
 
   /** Replaces the oldest hot data of a stream, up to the end of `range`, with a reference. */
   flush(stream: Stream, range: ColdRange): void {
-invariant(range.from === stream.log?.start && range.to <= stream.tail, "a flush takes the oldest hot data");
+    invariant(
+      range.from === stream.log?.start && range.to <= stream.tail,
+      "a flush takes the oldest hot data",
+    );
     this.state.exportHook?.preserve(stream);
     const taken = this.#takeHot(stream, range.to);
     this.refer(stream, range);

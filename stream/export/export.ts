@@ -10,7 +10,7 @@ import type { GroupData } from "../group_data.ts";
 import { waitingItems } from "../later/items.ts";
 import { parkedItems, totalItems } from "../parking/items.ts";
 import type { ExportHook, Stream } from "../stream.ts";
-import { TAG_RECORD, TAG_RAW, ITEM_HEADER_BYTES } from "./framing.ts";
+import { ITEM_HEADER_BYTES, TAG_RAW, TAG_RECORD } from "./framing.ts";
 import { pinnedItems, tableItems } from "./items.ts";
 import { type Item, recordOf } from "./records.ts";
 import { freeze, type FrozenStream } from "./stream_fields.ts";

@@ -46,4 +46,3 @@ export function readUint32(bytes: Uint8Array, at: number): number {
   for (let i = at; i < at + 4; i++) value = value * 256 + (bytes[i] ?? 0);
   return value;
 }
-

@@ -15,8 +15,36 @@
  */
 
 import { DELIVERY_KINDS } from "../../protocol/delivery_kinds.ts";
-import type { BucketPolicy, FoldSettings, Loss, ParallelSettings, ProducerStamp, Retention } from "../commands.ts";
-import { bytes, damaged, flag, group, Layout, list, number, oneOf, optional, or, type Rows, rows, since, text, type Type, type Types, type TypesOf, type Values, values, type ValuesOf } from "./layout.ts";
+import type {
+  BucketPolicy,
+  FoldSettings,
+  Loss,
+  ParallelSettings,
+  ProducerStamp,
+  Retention,
+} from "../commands.ts";
+import {
+  bytes,
+  damaged,
+  flag,
+  group,
+  Layout,
+  list,
+  number,
+  oneOf,
+  optional,
+  or,
+  type Rows,
+  rows,
+  since,
+  text,
+  type Type,
+  type Types,
+  type TypesOf,
+  type Values,
+  values,
+  type ValuesOf,
+} from "./layout.ts";
 
 /** A request of a producer. */
 export const producer = { id: text, epoch: number, seq: number } satisfies TypesOf<ProducerStamp>;

@@ -95,7 +95,12 @@ const copyMark = {
   note: text,
   lineage: list(group({ incarnation: text, shift: number, to: number })),
 } satisfies TypesOf<CopyMark>;
-const failure = { position: number, reason: text, detail: text, memoryMib: since(19, optional(number)) } satisfies TypesOf<FoldFailure>;
+const failure = {
+  position: number,
+  reason: text,
+  detail: text,
+  memoryMib: since(19, optional(number)),
+} satisfies TypesOf<FoldFailure>;
 
 /** The fields of a stream. */
 export const STREAM_FIELDS: Description<Stream, ImportedStream> = {
@@ -148,7 +153,11 @@ export const RARE_FIELDS: Description<RareParts, ImportedStream> = {
   ),
   folded: several(
     converted(since(4, optional(group(storedState))), (rare) => rare.folded?.stored, readState),
-    converted(since(4, optional(group(failure))), (rare) => rare.folded?.failure, readFailure),
+    converted(
+      since<FoldFailure | undefined>(4, optional(group(failure))),
+      (rare) => rare.folded?.failure,
+      readFailure,
+    ),
   ),
   retention: stored(since(6, optional(retention))),
   spare: converted(

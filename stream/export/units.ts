@@ -12,7 +12,7 @@
 import { decodeCbor } from "../codec/cbor.ts";
 import { bucketOf } from "../write/buckets.ts";
 import { encodeItem } from "./export.ts";
-import { ITEM_BYTES_MAX, ITEM_HEADER_BYTES, TAG_RECORD, readItems, readUint32 } from "./framing.ts";
+import { ITEM_BYTES_MAX, ITEM_HEADER_BYTES, readItems, readUint32, TAG_RECORD } from "./framing.ts";
 import { damaged } from "./layout.ts";
 import { fieldsOf, nameOf, type RecordName, type RecordOf, recordOf } from "./records.ts";
 import { keyOf, referencesOf } from "./stream_fields.ts";

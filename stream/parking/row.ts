@@ -13,7 +13,7 @@
  */
 
 import { CborWriter, decodeCbor } from "../codec/cbor.ts";
-import { ITEM_HEADER_BYTES, TAG_RECORD, readItems } from "../export/framing.ts";
+import { ITEM_HEADER_BYTES, readItems, TAG_RECORD } from "../export/framing.ts";
 import { array, damaged } from "../export/layout.ts";
 import { freeze } from "../export/stream_fields.ts";
 import { StreamReader } from "../export/stream_reader.ts";

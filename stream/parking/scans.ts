@@ -31,4 +31,3 @@ export function* inKeyOrder(
 export function streamOf(state: GroupData, found: Stream | Row): Stream {
   return found instanceof Stream ? found : decodeRow(state, found.value);
 }
-

@@ -85,7 +85,7 @@ export class StreamMap {
     if (this.writing?.has(key)) this.writing.set(key, false);
     const stream = this.peek(key);
     if (!stream?.isParked) return stream;
-invariant(stream.key === key && this.parked > 0, "a loaded stream was parked under its key");
+    invariant(stream.key === key && this.parked > 0, "a loaded stream was parked under its key");
     // An export in progress has its row.
     stream.exportSeen = this.#state.exports;
     this.#setParked(stream, false);
@@ -97,8 +97,11 @@ invariant(stream.key === key && this.parked > 0, "a loaded stream was parked und
 
   /** Removes a stream from memory. The newest table must have its current row. */
   evict(stream: Stream): void {
-invariant(this.resident.get(stream.key) === stream, "only a resident stream is parked");
-invariant(!stream.log?.chunks && stream.waitingBytes === 0, "a parked stream has nothing in memory");
+    invariant(this.resident.get(stream.key) === stream, "only a resident stream is parked");
+    invariant(
+      !stream.log?.chunks && stream.waitingBytes === 0,
+      "a parked stream has nothing in memory",
+    );
     this.#setParked(stream, true);
     this.resident.delete(stream.key);
     stream.bucket.noteDeparture();
@@ -107,7 +110,7 @@ invariant(!stream.log?.chunks && stream.waitingBytes === 0, "a parked stream has
 
   /** Adds a new stream, whose key must be free. */
   add(stream: Stream): void {
-invariant(!this.resident.has(stream.key), "a new stream replaces no other");
+    invariant(!this.resident.has(stream.key), "a new stream replaces no other");
     this.resident.set(stream.key, stream);
     stream.bucket.add(stream);
   }
@@ -115,7 +118,7 @@ invariant(!this.resident.has(stream.key), "a new stream replaces no other");
   /** Removes a resident stream that has ended. */
   remove(stream: Stream): void {
     const { key } = stream;
-invariant(this.resident.get(key) === stream, "only the current stream of a key is removed");
+    invariant(this.resident.get(key) === stream, "only the current stream of a key is removed");
     this.resident.delete(key);
     stream.bucket.remove(stream);
     try {

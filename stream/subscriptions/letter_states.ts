@@ -20,4 +20,3 @@ export const LETTER_STATES = [
 
 /** One of {@linkcode LETTER_STATES}. */
 export type LetterState = typeof LETTER_STATES[number];
-

@@ -197,7 +197,8 @@ const FOLDS: Maker[] = [
   (state, one) => {
     const folded = foldedOf(state, one);
     const memoryMib = state.commandVersion >= SINCE.foldMemory ? 64 : undefined;
-    return folded && { type: "fail_fold", ...folded, reason: "trapped", detail: "unreachable", memoryMib };
+    return folded &&
+      { type: "fail_fold", ...folded, reason: "trapped", detail: "unreachable", memoryMib };
   },
   (state, one) => {
     const folded = foldedOf(state, one);

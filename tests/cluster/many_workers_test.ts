@@ -3,7 +3,7 @@ import { Ursula } from "../../client/mod.ts";
 import { eventually, pause } from "../http/expect.ts";
 import { isLong } from "../long.ts";
 import { withCluster } from "./cluster_case.ts";
-import { simulate } from "./simulated.ts";
+import { simulate } from "./simulation.ts";
 
 const CHATS = 500;
 const WORKERS = 20;
@@ -16,10 +16,16 @@ Deno.test(`${WORKERS} workers answer ${CHATS} chats while nodes fail, and only g
   simulate(({ random }) =>
     withCluster({ groups: 4 }, async (cluster) => {
       const ursula = new Ursula(cluster.nodes.map(({ url }) => url), { retryMs: Infinity });
-      const bot = ursula.subscription<number>("bot");
-      await bot.create({ pattern: "chats/*", concurrency: WORKERS, maxAttempts: 3, deadLetterStream: "work/failures", leaseMs: 5_000 });
+      const bot = ursula.subscription("bot");
+      await bot.create({
+        pattern: "chats/*",
+        concurrency: WORKERS,
+        maxAttempts: 3,
+        deadLetterStream: "work/failures",
+        leaseMs: 5_000,
+      });
       const processed = new Set<number>(), stop = new AbortController();
-      const working = bot.work(async ({ messages }) => {
+      const working = bot.work<number>(async ({ messages }) => {
         // From 0.1 to 5 s, most of them short.
         await pause(100 * 50 ** random.next());
         if (messages.some(isPoison)) throw new Error("poison");
@@ -36,11 +42,15 @@ Deno.test(`${WORKERS} workers answer ${CHATS} chats while nodes fail, and only g
         await pause(random.next() * 5_000);
         await (isKilled ? node.start() : node.continue());
       }
-      await eventually(async () => {
-        await pause(1_000);
-        const info = await bot.info();
-        return info !== undefined && info.waiting + info.running + info.failing === 0;
-      }, "all work is done", DONE_MS_MAX);
+      await eventually(
+        async () => {
+          await pause(1_000);
+          const info = await bot.info();
+          return info !== undefined && info.waiting + info.running + info.failing === 0;
+        },
+        "all work is done",
+        DONE_MS_MAX,
+      );
       stop.abort();
       await working;
       const letters = await Array.fromAsync(bot.failed(), ({ message }) => message);

@@ -5,7 +5,12 @@
  */
 
 import assert from "node:assert/strict";
-import { ADMIN_PATHS, type AdminError, type GroupMetrics, type NodeMetrics } from "../../protocol/admin/api.ts";
+import {
+  ADMIN_PATHS,
+  type AdminError,
+  type GroupMetrics,
+  type NodeMetrics,
+} from "../../protocol/admin/api.ts";
 import type { Maintenance } from "../../protocol/admin/schemas/nodes.ts";
 import type { GroupMembers } from "../../protocol/admin/schemas/raft.ts";
 import { eventually, pause } from "../http/expect.ts";

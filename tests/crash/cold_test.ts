@@ -5,7 +5,7 @@ import { isLong } from "../long.ts";
 import { SMALL, startServer } from "../server.ts";
 import { contentOf } from "../writers/read_back.ts";
 import { pause, random, SEED } from "./random.ts";
-import { Writer, begun } from "../writers/writer.ts";
+import { begun, Writer } from "../writers/writer.ts";
 
 const STREAMS = 20;
 const KILLS = isLong ? 8 : 2;

@@ -6,7 +6,7 @@ import { SMALL, startServer } from "../server.ts";
 import { contentOf } from "../writers/read_back.ts";
 import { pause, random, SEED } from "./random.ts";
 import { LiveReader } from "../writers/live_reader.ts";
-import { Writer, begun } from "../writers/writer.ts";
+import { begun, Writer } from "../writers/writer.ts";
 
 const STREAMS = 40;
 const KILLS = isLong ? 6 : 1;

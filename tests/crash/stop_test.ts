@@ -10,7 +10,7 @@ import { type RawAnswer, RawConnection } from "../http/raw.ts";
 import { EventReader } from "../http/sse.ts";
 import { runProgram, SMALL, startServer } from "../server.ts";
 import { pause } from "./random.ts";
-import { Writer, begun } from "../writers/writer.ts";
+import { begun, Writer } from "../writers/writer.ts";
 import { isLong } from "../long.ts";
 
 const TYPE = { "content-type": "text/plain" };

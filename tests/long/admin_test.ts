@@ -3,7 +3,11 @@
 import assert from "node:assert/strict";
 import { ADMIN_PATHS } from "../../protocol/admin/api.ts";
 import type { Maintenance } from "../../protocol/admin/schemas/nodes.ts";
-import type { LeaderTransferred, LogPurged, RaftSnapshotTaken } from "../../protocol/admin/schemas/raft.ts";
+import type {
+  LeaderTransferred,
+  LogPurged,
+  RaftSnapshotTaken,
+} from "../../protocol/admin/schemas/raft.ts";
 import { eventually, pause } from "../http/expect.ts";
 import type { Cluster } from "../cluster/cluster.ts";
 import { clusterTest } from "../cluster/cluster_case.ts";

@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { withCluster } from "../cluster/cluster_case.ts";
 import { Load } from "../cluster/load.ts";
-import { Writer, begun } from "../writers/writer.ts";
+import { begun, Writer } from "../writers/writer.ts";
 import { send } from "../http/client.ts";
 import { pause } from "../http/expect.ts";
 import { isLong, longTest, variants } from "../long.ts";

@@ -83,7 +83,17 @@ const RUST = ["tests/rust"];
 const LONG = ["tests/long", "tests/disasters"];
 
 /** The stages of `npm test`. They need only Node and npm, and five minutes on two cores. */
-const QUICK = ["unit", "http", "conformance", "types", "seeds", "docs", "publish", "format", "lint"];
+const QUICK = [
+  "unit",
+  "http",
+  "conformance",
+  "types",
+  "seeds",
+  "docs",
+  "publish",
+  "format",
+  "lint",
+];
 
 /** Ten minutes of load, and time for starting and for comparing all data. */
 const SOAK = { alone: true, minutesMax: 30 } as const;

@@ -68,7 +68,11 @@ export function parseOptions(args: readonly string[]): Options {
     .option("--copies", "only simulate restores, and copies between two clusters")
     .option("--nodes <count>", "number of nodes at the beginning", atLeast(1))
     .option("--replicas <count>", "replicas of each group (default: one on each node)", atLeast(1))
-    .option("--only <features>", "only simulate these, such as leases,forks", (list) => list.split(","))
+    .option(
+      "--only <features>",
+      "only simulate these, such as leases,forks",
+      (list) => list.split(","),
+    )
     .showHelpAfterError("For all flags, add --help.")
     .parse(args, { from: "user" });
   const flags = command.opts<Flags & Pick<Options, "jobs">>();

@@ -6,7 +6,7 @@
 
 import { simulateCopies } from "./copies/simulation.ts";
 import { FEATURES } from "./features/mod.ts";
-import { FOCUSED, drawFeatures, onlyFeatures, withFeatures } from "./features/plan.ts";
+import { drawFeatures, FOCUSED, onlyFeatures, withFeatures } from "./features/plan.ts";
 import { BATCH_SEEDS_MAX, runJobs } from "./jobs.ts";
 import { unreachedLine, watchMarks } from "./marks.ts";
 import { simulateOperator } from "./operator/simulation.ts";

@@ -14,7 +14,12 @@ export interface Visitor {
 }
 
 /** @param streams returns the current streams @param next random numbers from 0 to 1 */
-export function visitor(cluster: Cluster, streams: () => readonly StreamModel[], following: Following, next: () => number): Visitor {
+export function visitor(
+  cluster: Cluster,
+  streams: () => readonly StreamModel[],
+  following: Following,
+  next: () => number,
+): Visitor {
   const pick = <T>(among: readonly T[]): T | undefined => among[Math.floor(next() * among.length)];
   return {
     bytes: 0,

@@ -55,7 +55,10 @@ export function binaryContent(bytesMax: number): Content {
 
 function textContent(json: boolean, pad: Content["message"]): Content {
   return json
-    ? { type: "application/json", message: (life, n) => `{"in":"${life}","n":${n},"text":"${pad(life, n)}"}` }
+    ? {
+      type: "application/json",
+      message: (life, n) => `{"in":"${life}","n":${n},"text":"${pad(life, n)}"}`,
+    }
     : { type: "text/plain", message: (life, n) => `${life}/${n}:${pad(life, n)};` };
 }
 

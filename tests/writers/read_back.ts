@@ -10,7 +10,10 @@ import { Requests, type Server } from "./requests.ts";
 export async function contentOf(node: Server, path: string, patienceMs?: number): Promise<string> {
   const requests = new Requests({ nodes: [node] }, { patienceMs });
   for (let whole = "", from = "-1";;) {
-    const { status, headers, text } = await requests.send({ method: "GET", path: `${path}?offset=${from}` });
+    const { status, headers, text } = await requests.send({
+      method: "GET",
+      path: `${path}?offset=${from}`,
+    });
     if (status !== 200) throw new Error(`${node.url}${path}: ${status} ${text}`);
     const isJson = headers.get("content-type")?.startsWith("application/json") === true;
     whole = isJson && whole !== "" ? `${whole.slice(0, -1)},${text.slice(1)}` : whole + text;

@@ -1,6 +1,17 @@
 /** Schemas and types for backups, restores and cold storage. @module */
 
-import { choice, flag, integer, list, named, object, optional, text, time, type Infer } from "../../schema.ts";
+import {
+  choice,
+  flag,
+  type Infer,
+  integer,
+  list,
+  named,
+  object,
+  optional,
+  text,
+  time,
+} from "../../schema.ts";
 
 const KEPT = flag("Whether it stays until an operator deletes it.");
 
@@ -18,16 +29,16 @@ export const BACKUP_FILE = named(
 /** The state of one group in a backup. */
 export type BackupGroup = Infer<typeof BACKUP_GROUP>;
 export const BACKUP_GROUP = object({
-      group: integer(),
-      at: time("The backup has no later changes of this group."),
-      index: integer("The last log entry in its state."),
-      /** Only in backups with a `retention_ms`. */
-      stamp_ms: optional(integer("The time of that entry, on the clock of the group.")),
-      streams: integer(),
-      files: list(BACKUP_FILE, "Its state, then its tables of parked streams."),
-      saved_by: optional(integer("The node whose tables these are.")),
-      node_id: optional(integer("The node that has the files, if nodes don't share a store.")),
-    });
+  group: integer(),
+  at: time("The backup has no later changes of this group."),
+  index: integer("The last log entry in its state."),
+  /** Only in backups with a `retention_ms`. */
+  stamp_ms: optional(integer("The time of that entry, on the clock of the group.")),
+  streams: integer(),
+  files: list(BACKUP_FILE, "Its state, then its tables of parked streams."),
+  saved_by: optional(integer("The node whose tables these are.")),
+  node_id: optional(integer("The node that has the files, if nodes don't share a store.")),
+});
 
 /** Describes a backup. This is also the content of its file, `FORMATION/backups/ID.json`. */
 export type BackupManifest = Infer<typeof BACKUP_MANIFEST>;
@@ -80,8 +91,8 @@ export const BACKUP_DELETED = object({ id: text("Its id.") });
 /** Objects that a group's state refers to. */
 export type BackupObjects = Infer<typeof BACKUP_OBJECTS>;
 export const BACKUP_OBJECTS = object({
-              objects: list(object({ key: text(), size: integer() })),
-            });
+  objects: list(object({ key: text(), size: integer() })),
+});
 
 /** A task that takes longer than a request. The node forgets it an hour after its end. */
 export type Operation = Infer<typeof OPERATION_STATUS>;
@@ -93,7 +104,9 @@ export const OPERATION_STATUS = named(
     done: integer("Its progress, in groups or bytes."),
     total: integer("Its size, in the same unit."),
     error: optional(text("Why it has failed.")),
-    backup: optional(object({ id: text(), manifest: BACKUP_MANIFEST }, "The backup, once it exists.")),
+    backup: optional(
+      object({ id: text(), manifest: BACKUP_MANIFEST }, "The backup, once it exists."),
+    ),
     problems: optional(list(text(), "What is wrong with the files of a backup.")),
   }),
 );
@@ -101,9 +114,9 @@ export const OPERATION_STATUS = named(
 /** Everything of the stream that could be moved to the cold store is there now. */
 export type ColdFlushed = Infer<typeof COLD_FLUSHED>;
 export const COLD_FLUSHED = object({
-            group: integer("The group of the stream."),
-            flushed_bytes: integer("How much this request has moved."),
-          });
+  group: integer("The group of the stream."),
+  flushed_bytes: integer("How much this request has moved."),
+});
 
 /** The cold store no longer keeps data for another cluster that used it. */
 export type LifeForgotten = Infer<typeof LIFE_FORGOTTEN>;

@@ -1,6 +1,19 @@
 /** Schemas and types for folds. @module */
 
-import { about, choice, flag, integer, list, named, nullable, object, optional, text, OFFSET, type Infer } from "../../schema.ts";
+import {
+  about,
+  choice,
+  flag,
+  type Infer,
+  integer,
+  list,
+  named,
+  nullable,
+  object,
+  OFFSET,
+  optional,
+  text,
+} from "../../schema.ts";
 
 /** The message that a fold has failed at. */
 export const FOLD_FAILURE = nullable(named(
@@ -35,4 +48,7 @@ export const FOLD_STATUS = named(
 
 /** Folds of the cluster. Those that failed or are behind come first. */
 export type FoldList = Infer<typeof FOLD_LIST>;
-export const FOLD_LIST = object({ folds: list(FOLD_STATUS), has_more: flag("Whether some are left out.") });
+export const FOLD_LIST = object({
+  folds: list(FOLD_STATUS),
+  has_more: flag("Whether some are left out."),
+});

@@ -1,6 +1,17 @@
 /** Schemas and types for the metrics of a node. @module */
 
-import { added, flag, integer, list, named, nullable, object, optional, text, type Infer } from "../../schema.ts";
+import {
+  added,
+  flag,
+  type Infer,
+  integer,
+  list,
+  named,
+  nullable,
+  object,
+  optional,
+  text,
+} from "../../schema.ts";
 import { TRANSFER } from "./backups.ts";
 
 /** These objects have a field for each metric, too. */
@@ -9,10 +20,10 @@ const AND_MORE = { additionalProperties: true };
 /** Something that an operator should know or repair. */
 export type NodeWarning = Infer<typeof NODE_WARNING>;
 export const NODE_WARNING = object({
-          code: text("The subject, such as `disk` or `clock`."),
-          node_id: integer("The node that is affected."),
-          message: text("The problem, and what to do."),
-        });
+  code: text("The subject, such as `disk` or `clock`."),
+  node_id: integer("The node that is affected."),
+  message: text("The problem, and what to do."),
+});
 
 /** The documented fields of `GroupMetrics`. */
 export const GROUP_METRICS = named(

@@ -1,7 +1,20 @@
 /** Schemas and types for health, load and tokens. @module */
 
 import { HEALTH_CODES, type HealthCode } from "../../health/codes.ts";
-import { added, choice, integer, list, map, named, nullable, number, object, optional, text, type Infer } from "../../schema.ts";
+import {
+  added,
+  choice,
+  type Infer,
+  integer,
+  list,
+  map,
+  named,
+  nullable,
+  number,
+  object,
+  optional,
+  text,
+} from "../../schema.ts";
 
 /** What a node has done since the last sample. */
 export type NodeSample = Infer<typeof NODE_SAMPLE>;
@@ -25,28 +38,28 @@ export const NODE_SAMPLE = named(
 /** What a node has done lately. Lost when the node restarts. */
 export type NodeSamples = Infer<typeof NODE_SAMPLES>;
 export const NODE_SAMPLES = object({
-            every_ms: integer("The time between two samples."),
-            samples: list(NODE_SAMPLE),
-          });
+  every_ms: integer("The time between two samples."),
+  samples: list(NODE_SAMPLE),
+});
 
 /** How busy a stream is. Rates are those of the last 5 to 10 seconds, or since somebody last asked. */
 export type BusyStreamStatus = Infer<typeof BUSY_STREAM_STATUS>;
 export const BUSY_STREAM_STATUS = object({
-      stream: text("Its bucket and name."),
-      appends_per_second: number(),
-      bytes_per_second: added(number()),
-      live_readers: integer(),
-    });
+  stream: text("Its bucket and name."),
+  appends_per_second: number(),
+  bytes_per_second: added(number()),
+  live_readers: integer(),
+});
 
 /** What a user, token or address uses. */
 export type BusySender = Infer<typeof BUSY_SENDER>;
 export const BUSY_SENDER = object({
-      sender: text("A user, token or address."),
-      connections: integer("Its live reads."),
-      requests_per_second: number(),
-      bytes_per_second: number(),
-      refused: map(integer(), "Its refused requests, by the name of the limit."),
-    });
+  sender: text("A user, token or address."),
+  connections: integer("Its live reads."),
+  requests_per_second: number(),
+  bytes_per_second: number(),
+  refused: map(integer(), "Its refused requests, by the name of the limit."),
+});
 
 /** The streams and senders that keep a node busiest, among the clients that are connected to it. */
 export type BusyStreamList = Infer<typeof BUSY_STREAM_LIST>;

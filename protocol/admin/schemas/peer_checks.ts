@@ -1,6 +1,6 @@
 /** Schemas and types for checks of secrets and certificates between nodes. @module */
 
-import { choice, integer, list, nullable, number, object, text, type Infer } from "../../schema.ts";
+import { choice, type Infer, integer, list, nullable, object, text } from "../../schema.ts";
 
 /** `problem` continues a sentence that begins with the node. */
 const CHECK = { node_id: integer(), problem: nullable(text("Why the check has failed.")) };
@@ -19,18 +19,18 @@ export const PEER_CHECK = object(CHECK);
 /** How the secrets of the responding node compare with those of one other node. */
 export type SecretComparison = Infer<typeof SECRET_COMPARISON>;
 export const SECRET_COMPARISON = object({
-              ...CHECK,
-              secret: nullable(choice(MATCHES, "What this node's secret is to the other node.")),
-              other_secret: nullable(
-                choice(MATCHES, "What its next or previous secret is to the other node."),
-              ),
-            });
+  ...CHECK,
+  secret: nullable(choice(MATCHES, "What this node's secret is to the other node.")),
+  other_secret: nullable(
+    choice(MATCHES, "What its next or previous secret is to the other node."),
+  ),
+});
 
 /** How the secrets of a node compare with those of all others. */
 export type SecretCheck = Infer<typeof SECRET_CHECK>;
 export const SECRET_CHECK = object({
-            nodes: list(SECRET_COMPARISON),
-          });
+  nodes: list(SECRET_COMPARISON),
+});
 
 /** Whether a node can open a new connection with TLS to each other node. */
 export type TlsCheck = Infer<typeof TLS_CHECK>;

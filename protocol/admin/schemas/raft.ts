@@ -1,6 +1,6 @@
 /** Schemas and types for single Raft groups. @module */
 
-import { integer, list, named, object, type Infer } from "../../schema.ts";
+import { type Infer, integer, list, named, object } from "../../schema.ts";
 
 const group = integer("The number of the group.");
 
@@ -19,10 +19,10 @@ export const LEADER_TRANSFERRED = object({ group, leader_id: integer("The new le
 /** Members of a group after a completed change. */
 export type GroupMembers = Infer<typeof GROUP_MEMBERS>;
 export const GROUP_MEMBERS = named(
-        "GroupMembers",
-        object({
-          group,
-          voters: list(integer(), "The nodes that vote."),
-          learners: list(integer(), "The nodes that have a replica, but don't vote."),
-        }),
-      );
+  "GroupMembers",
+  object({
+    group,
+    voters: list(integer(), "The nodes that vote."),
+    learners: list(integer(), "The nodes that have a replica, but don't vote."),
+  }),
+);

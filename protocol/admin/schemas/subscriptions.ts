@@ -1,7 +1,24 @@
 /** Schemas and types for subscriptions and dead letters. @module */
 
 import { DELIVERY_KINDS } from "../../delivery_kinds.ts";
-import { about, added, choice, flag, integer, list, named, nullable, number, object, optional, text, time, OFFSET, type Infer, type ObjectOf } from "../../schema.ts";
+import {
+  about,
+  added,
+  choice,
+  flag,
+  type Infer,
+  integer,
+  list,
+  named,
+  nullable,
+  number,
+  object,
+  type ObjectOf,
+  OFFSET,
+  optional,
+  text,
+  time,
+} from "../../schema.ts";
 
 const PAGE = {
   next_offset: text("Send it as `from` while there are `more`."),
@@ -22,22 +39,22 @@ export type LostMessages = Required<ObjectOf<typeof LOST>>;
 /** An event that was given up. */
 export type DeadLetter = Infer<typeof DEAD_LETTER>;
 export const DEAD_LETTER = named(
-      "DeadLetter",
-      object({
-        id: EVENT_ID,
-        status: choice(
-          ["open", "resolved"],
-          "Resolved by a retry that succeeds, a discard, or the deletion of the event.",
-        ),
-        retryable: flag("Whether a replay would run it now."),
-        stream: text("The path of the event's stream."),
-        incarnation: text("The incarnation of that stream."),
-        offset: about(OFFSET, "Where the event begins."),
-        end_offset: about(OFFSET, "Where it ends."),
-        attempts: integer("How often it was tried before it was given up."),
-        error: text("Why it was given up."),
-      }),
-    );
+  "DeadLetter",
+  object({
+    id: EVENT_ID,
+    status: choice(
+      ["open", "resolved"],
+      "Resolved by a retry that succeeds, a discard, or the deletion of the event.",
+    ),
+    retryable: flag("Whether a replay would run it now."),
+    stream: text("The path of the event's stream."),
+    incarnation: text("The incarnation of that stream."),
+    offset: about(OFFSET, "Where the event begins."),
+    end_offset: about(OFFSET, "Where it ends."),
+    attempts: integer("How often it was tried before it was given up."),
+    error: text("Why it was given up."),
+  }),
+);
 
 /** The letters of a subscription in one page of its dead-letter stream. */
 export type DeadLetterList = Infer<typeof DEAD_LETTER_LIST>;
@@ -97,19 +114,23 @@ export const SUBSCRIPTION_STATUS = named(
 
 /** All subscriptions of the cluster. */
 export type SubscriptionList = Infer<typeof SUBSCRIPTION_LIST>;
-export const SUBSCRIPTION_LIST = object({ subscriptions: list(SUBSCRIPTION_STATUS), held_messages: HELD, held_streams: HELD_STREAMS });
+export const SUBSCRIPTION_LIST = object({
+  subscriptions: list(SUBSCRIPTION_STATUS),
+  held_messages: HELD,
+  held_streams: HELD_STREAMS,
+});
 
 /** Webhooks are being sent again. */
 export type WebhooksResumed = Infer<typeof WEBHOOKS_RESUMED>;
 export const WEBHOOKS_RESUMED = object({
-            subscriptions: integer("Subscriptions that waited for this."),
-            held_streams: HELD_STREAMS,
-            held_messages: optional(
-              integer("Messages for later that were held, if there were any."),
-            ),
-            recovered: flag("Whether they waited because of a recovery from a backup."),
-            beside: nullable(text("The id of a copy of the cluster that they waited for.")),
-          });
+  subscriptions: integer("Subscriptions that waited for this."),
+  held_streams: HELD_STREAMS,
+  held_messages: optional(
+    integer("Messages for later that were held, if there were any."),
+  ),
+  recovered: flag("Whether they waited because of a recovery from a backup."),
+  beside: nullable(text("The id of a copy of the cluster that they waited for.")),
+});
 
 /** The node signs webhooks with a new key. */
 export type WebhookKeyRotated = Infer<typeof WEBHOOK_KEY_ROTATED>;

@@ -12,7 +12,10 @@ import { FOCUSED, onlyFeatures } from "./plan.ts";
 const SEEDS_MAX = 12;
 
 /** Runs seeds until one fails, and returns the message. */
-async function noticed(onGroup: (group: Group) => void, features: readonly string[] = ["leases"]): Promise<string> {
+async function noticed(
+  onGroup: (group: Group) => void,
+  features: readonly string[] = ["leases"],
+): Promise<string> {
   const plan = (drawn: Plan): Plan => ({ ...onlyFeatures(features)(drawn), faults: ["stop"] });
   for (let seed = 1; seed <= SEEDS_MAX; seed++) {
     const { failure } = await simulate(seed, { nodes: 1, plan, onGroup });
@@ -101,7 +104,9 @@ Deno.test("the checker finds a state that is stored at a wrong offset", async ()
 Deno.test("the checker finds groups that don't know a bucket's fold", async () => {
   // Groups keep their first fold, so that requests for states still succeed.
   const stale = replacing((command, { state }) =>
-    command.type === "fold_bucket" && command.version > 0 && state.folds.buckets.has("scene") ? NOTHING : command
+    command.type === "fold_bucket" && command.version > 0 && state.folds.buckets.has("scene")
+      ? NOTHING
+      : command
   );
   assert.match(await noticed(stale, ["folds"]), /^features: not all groups have the bucket's fold/);
 });

@@ -40,7 +40,10 @@ Deno.test("features work together", { ignore: !isLong }, async () => {
 for (const [name, features] of Object.entries(FOCUSED)) {
   Deno.test(`${name} keep their rules through faults`, async () => {
     for (let seed = 1; seed <= (isLong ? 100 : 1); seed++) {
-      const { failure } = await simulate(seed, { nodes: seed % 2 === 1 ? 1 : 3, plan: onlyFeatures(features) });
+      const { failure } = await simulate(seed, {
+        nodes: seed % 2 === 1 ? 1 : 3,
+        plan: onlyFeatures(features),
+      });
       assert.equal(failure, undefined, `seed ${seed}: ${failure?.stack}`);
     }
   });

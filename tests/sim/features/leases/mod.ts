@@ -39,7 +39,9 @@ export function leases(scene: Scene): Trait {
   const { random, world } = scene;
   const brief: History[] = [];
   const histories = (): History[] => [...scene.histories, ...brief];
-  const keepers = [`${BUCKET}/`, "", ""].map((prefix, at) => new Keeper(scene, histories, prefix, at));
+  const keepers = [`${BUCKET}/`, "", ""].map((prefix, at) =>
+    new Keeper(scene, histories, prefix, at)
+  );
 
   /** Creates a stream with its messages, which is closed, or expires soon. Other traits don't see it. */
   async function createBrief(): Promise<void> {
@@ -104,7 +106,9 @@ class Keeper {
 
   /** Replaces the subscription, or checks that repeating its request changes nothing. */
   async change(): Promise<void> {
-    if (this.#scene.random.chance(0.7)) return void await this.#send("PUT", "", [200], this.#current?.body);
+    if (this.#scene.random.chance(0.7)) {
+      return void await this.#send("PUT", "", [200], this.#current?.body);
+    }
     await this.#delete();
     await this.#create();
   }
@@ -112,7 +116,11 @@ class Keeper {
   async relink(history: History): Promise<void> {
     const model = this.#current?.model, path = history.name.slice(this.#prefix.length);
     if (this.#scene.random.chance(0.6)) {
-      await model?.link([history.name], false, () => this.#send("POST", "/streams", [204], { streams: [path] }));
+      await model?.link(
+        [history.name],
+        false,
+        () => this.#send("POST", "/streams", [204], { streams: [path] }),
+      );
     } else {
       model?.unlink(history);
       await this.#send("DELETE", `/streams/${encodeURIComponent(path)}`, [204]);
@@ -156,7 +164,10 @@ class Keeper {
       lease_ttl_ms: oneOf(random, LEASE_MS) + models.size,
       concurrency: isParallel ? 3 : undefined,
     };
-    const model = new SubscriptionModel({ url: this.#url, prefix, pattern: matches, isParallel }, this.#histories);
+    const model = new SubscriptionModel(
+      { url: this.#url, prefix, pattern: matches, isParallel },
+      this.#histories,
+    );
     models.set(body.lease_ttl_ms, model);
     this.#current = { model, body };
     await model.link(names, true, () => this.#send("PUT", "", [200, 201], body));
@@ -168,7 +179,12 @@ class Keeper {
     await this.#send("GET", "", [404]);
   }
 
-  async #send(method: string, path: string, expected: readonly number[], body?: object): Promise<string> {
+  async #send(
+    method: string,
+    path: string,
+    expected: readonly number[],
+    body?: object,
+  ): Promise<string> {
     const { status, text } = await request(this.#scene, method, this.#url + path, { body });
     if (body) this.#scene.world.trace.line(`${this.#url}${path} gets ${JSON.stringify(body)}`);
     if (expected.includes(status)) return text;

@@ -70,7 +70,11 @@ export class SubscriptionModel {
   }
 
   /** Sends a request that links these streams. That of a new subscription also applies its pattern. */
-  async link(names: readonly string[], isNew: boolean, send: () => Promise<unknown>): Promise<void> {
+  async link(
+    names: readonly string[],
+    isNew: boolean,
+    send: () => Promise<unknown>,
+  ): Promise<void> {
     const others = this.#histories().filter((history) => isNew || !this.covers(history));
     for (const name of names) this.#links.add(name);
     const cursors = others.filter((history) => this.covers(history)).map((history) => {
@@ -123,7 +127,9 @@ export class SubscriptionModel {
     return () => {
       if (wasDeleted) throw this.violation("takes an acknowledgement after it was deleted");
       if (newest > generation) {
-        throw this.violation(`generation ${generation} is acknowledged after ${newest} was claimed`);
+        throw this.violation(
+          `generation ${generation} is acknowledged after ${newest} was claimed`,
+        );
       }
       if ((this.#wakes.get(generation) ?? wake_id) !== wake_id) {
         throw this.violation(`generation ${generation} has two workers`);
@@ -131,7 +137,9 @@ export class SubscriptionModel {
       this.#wakes.set(generation, wake_id);
       for (const { cursor, count } of moves) {
         // A stream that was linked again has a new cursor.
-        if (cursor.linkedMs < fromMs) cursor.accepted.push({ generation, count, atMs: performance.now() });
+        if (cursor.linkedMs < fromMs) {
+          cursor.accepted.push({ generation, count, atMs: performance.now() });
+        }
       }
     };
   }
@@ -156,17 +164,23 @@ export class SubscriptionModel {
     const history = this.historyOf(stream);
     if (history === undefined) return undefined;
     const cursor = this.#cursorOf(history);
-    const acked = history.countBefore(stream.acked_offset), tail = history.countBefore(stream.tail_offset);
+    const acked = history.countBefore(stream.acked_offset),
+      tail = history.countBefore(stream.tail_offset);
     const wrong = (why: string): Violation =>
-      this.violation(`gives ${history.name} from message ${acked} to generation ${generation}: ${why}`);
+      this.violation(
+        `gives ${history.name} from message ${acked} to generation ${generation}: ${why}`,
+      );
     if (acked > tail) throw wrong("the cursor is beyond the tail");
-    if (cursor.linkedMs < fromMs && acked < cursor.min) throw wrong(`it was linked at ${cursor.min}`);
+    if (cursor.linkedMs < fromMs && acked < cursor.min) {
+      throw wrong(`it was linked at ${cursor.min}`);
+    }
     const max = Math.max(cursor.max, history.published);
     if (acked > max && !history.wasLimited && this.covers(history)) {
       throw wrong(`nobody has processed more than ${max}`);
     }
     const earlier = cursor.accepted.find((one) =>
-      one.count > acked && (this.settings.isParallel ? one.atMs < fromMs : one.generation < generation)
+      one.count > acked &&
+      (this.settings.isParallel ? one.atMs < fromMs : one.generation < generation)
     );
     if (earlier) throw wrong(`generation ${earlier.generation} acknowledged ${earlier.count}`);
     return cursor;

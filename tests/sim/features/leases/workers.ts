@@ -60,7 +60,9 @@ export class Workers {
   async #claim(worker: string): Promise<void> {
     await this.#scene.pause(DELAY_MS_MAX);
     const fromMs = performance.now();
-    const { status, text } = await request(this.#scene, "POST", `${this.#url}/claim`, { body: { worker } });
+    const { status, text } = await request(this.#scene, "POST", `${this.#url}/claim`, {
+      body: { worker },
+    });
     if (status !== 200) return;
     const lease: Lease = JSON.parse(text);
     await this.#work(this.#granted(lease, fromMs), lease, fromMs);
@@ -69,7 +71,9 @@ export class Workers {
   #granted(lease: Lease, fromMs: number): SubscriptionModel {
     const model = this.models.get(lease.lease_ttl_ms);
     if (model === undefined) throw new Error(`nobody has created this ${this.#url}`);
-    this.#scene.world.trace.line(`${this.#url} grants ${lease.generation} ${JSON.stringify(lease.streams)}`);
+    this.#scene.world.trace.line(
+      `${this.#url} grants ${lease.generation} ${JSON.stringify(lease.streams)}`,
+    );
     model.granted(lease, fromMs);
     return model;
   }
@@ -95,21 +99,36 @@ export class Workers {
   #process(model: SubscriptionModel, stream: OfferedStream): string {
     const { random, world } = this.#scene, history = model.historyOf(stream);
     if (history === undefined || world.draining || random.chance(0.8)) return stream.tail_offset;
-    const from = history.countBefore(stream.acked_offset), to = history.countBefore(stream.tail_offset);
+    const from = history.countBefore(stream.acked_offset),
+      to = history.countBefore(stream.tail_offset);
     return history.offsetAfter(from + random.below(to - from + 1));
   }
 
-  async #acknowledge(model: SubscriptionModel, lease: Lease, fromMs: number, acks: Acks, done: boolean): Promise<void> {
+  async #acknowledge(
+    model: SubscriptionModel,
+    lease: Lease,
+    fromMs: number,
+    acks: Acks,
+    done: boolean,
+  ): Promise<void> {
     const { wake_id, generation, token, callback_token } = lease, sentMs = performance.now();
-    const isPulled = callback_token === undefined, next = done && isPulled && model.settings.isParallel;
+    const isPulled = callback_token === undefined,
+      next = done && isPulled && model.settings.isParallel;
     const list = Array.from(acks, ([{ path }, offset]) => ({ stream: path, offset }));
     let onAccepted = (): void => {};
-    const { status, text } = await request(this.#scene, "POST", `${this.#url}/${isPulled ? "ack" : "callback"}`, {
-      token: callback_token ?? token,
-      body: { wake_id, generation, acks: list, done, next },
-      onAttempt: () => onAccepted = model.acknowledging(lease, fromMs, acks),
-    });
-    this.#scene.world.trace.line(`${this.#url} ${generation} acks ${JSON.stringify(list)}: ${status}`);
+    const { status, text } = await request(
+      this.#scene,
+      "POST",
+      `${this.#url}/${isPulled ? "ack" : "callback"}`,
+      {
+        token: callback_token ?? token,
+        body: { wake_id, generation, acks: list, done, next },
+        onAttempt: () => onAccepted = model.acknowledging(lease, fromMs, acks),
+      },
+    );
+    this.#scene.world.trace.line(
+      `${this.#url} ${generation} acks ${JSON.stringify(list)}: ${status}`,
+    );
     if (status !== 200) return;
     onAccepted();
     const following: Lease | undefined = JSON.parse(text).next;
