@@ -6,8 +6,8 @@
  */
 
 import { backoffMs, type Stream, UrsulaError, type WaitOptions } from "@ursula/client";
-import { pause } from "../client/pause.ts";
 import { asUrsulaError, isMissing, isTemporary } from "./errors.ts";
+import { pause } from "./pause.ts";
 
 /** The entries `T` of a thread. Storing one twice in a row must be the same as storing it once. */
 export class ThreadLog<T> {

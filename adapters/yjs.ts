@@ -12,8 +12,8 @@
 import { type Batch, hasCode, type Stream, type Ursula, type UrsulaError } from "@ursula/client";
 import { Awareness } from "y-protocols/awareness";
 import * as Y from "yjs";
-import { pause, untilAborted } from "../client/pause.ts";
 import { asUrsulaError, isGone, isMissing } from "./errors.ts";
+import { pause, untilAborted } from "./pause.ts";
 import { retryDelayMs } from "./retry.ts";
 import { shareCursors } from "./yjs_cursors.ts";
 import { updatesIn } from "./yjs_frames.ts";

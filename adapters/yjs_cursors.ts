@@ -14,7 +14,7 @@ import {
   encodeAwarenessUpdate,
   removeAwarenessStates,
 } from "y-protocols/awareness";
-import { pause } from "../client/pause.ts";
+import { pause } from "./pause.ts";
 import { retryDelayMs } from "./retry.ts";
 import { framed, updatesIn } from "./yjs_frames.ts";
 import { Heartbeat } from "./yjs_heartbeat.ts";

@@ -9,8 +9,8 @@
 
 import { hasCode, type Stream } from "@ursula/client";
 import type * as Y from "yjs";
-import { pause } from "../client/pause.ts";
 import { asUrsulaError } from "./errors.ts";
+import { pause } from "./pause.ts";
 import { retryDelayMs } from "./retry.ts";
 import { framed } from "./yjs_frames.ts";
 import { ErasableUpdate, halvesOf } from "./yjs_updates.ts";

@@ -1,10 +1,10 @@
-import { pause } from "../client/pause.ts";
 import { type Absence, type ClusterState, type NodeState, UNKNOWN_ID } from "../protocol/mod.ts";
 import { CallError, metricsAt, NodeClient } from "./client.ts";
 import { Aborted, CliError, messageOf } from "./errors.ts";
 import type { Manifest } from "./manifest.ts";
 import { formationProblemIn, withCauses } from "./older_releases.ts";
 import { inParallel } from "../client/parallel.ts";
+import { pause } from "./time.ts";
 import {
   type ClusterView,
   groupsAwaitingLeader,

@@ -1,6 +1,6 @@
 import { joinBytes } from "../client/encoding/content.ts";
-import { pause } from "../client/pause.ts";
 import { CliError } from "./errors.ts";
+import { pause } from "./time.ts";
 
 const encoder = new TextEncoder();
 const LF = 0x0a;

@@ -5,11 +5,10 @@
  * @module
  */
 
-import { pause } from "../client/pause.ts";
 import type { Context } from "./context.ts";
 import { CliError } from "./errors.ts";
 import type { Screen } from "./output.ts";
-import { type Figure, ProgressDeadline } from "./time.ts";
+import { type Figure, pause, ProgressDeadline } from "./time.ts";
 
 /** What a shell reports for a program that a signal has ended. */
 const EXIT_CODES = { SIGINT: 130, SIGTERM: 143 };

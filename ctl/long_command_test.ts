@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
-import { pause } from "../client/pause.ts";
 import { VirtualTime } from "../tests/client/virtual_time.ts";
 import { capturedOutput } from "../tests/ctl/ctl.ts";
 import { Context } from "./context.ts";
 import { LongCommand, type LongCommandOptions } from "./long_command.ts";
 import type { Machine } from "./machine.ts";
+import { pause } from "./time.ts";
 
 function given(options: Partial<LongCommandOptions> = {}) {
   const { written, ...outputs } = capturedOutput({});

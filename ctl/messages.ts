@@ -22,12 +22,11 @@ export interface Format {
 /** The stored bytes, and JSON messages one per line. */
 export const AS_STORED: Format = {
   encode: ({ messages }) =>
-    joinBytes([
-      ...messages.map((message) =>
+    joinBytes(
+      messages.map((message) =>
         typeof message === "string" ? encoder.encode(`${message}\n`) : message
       ),
-      new Uint8Array(),
-    ]),
+    ),
   end: () => new Uint8Array(),
 };
 

@@ -4,12 +4,12 @@
  * @module
  */
 
-import { pause } from "../client/pause.ts";
 import type { NamedBackup, Operation } from "../protocol/mod.ts";
 import { CallError, type NodeClient } from "./client.ts";
 import type { Cluster } from "./cluster.ts";
 import { CliError, messageOf } from "./errors.ts";
 import { retrying } from "./retry.ts";
+import { pause } from "./time.ts";
 import { askInTurn } from "./turns.ts";
 
 /** How long a node may not respond: it may restart. */

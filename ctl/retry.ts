@@ -1,5 +1,5 @@
-import { pause } from "../client/pause.ts";
 import { backoffMs } from "../client/retry.ts";
+import { pause } from "./time.ts";
 
 /** Shorter than for apps, because there is only one command, and somebody waits for it. */
 const PAUSE_MS_MAX = 1_000;

@@ -1,3 +1,10 @@
+import { sleep } from "../client/abort.ts";
+
+/** Resolves after `ms`, or when `signal` is aborted. */
+export function pause(ms: number, signal?: AbortSignal): Promise<void> {
+  return sleep(ms, signal).catch(() => {});
+}
+
 /** A number that grows with progress. Without a name, its place in the list identifies it. */
 export type Figure = number | readonly [name: string, value: number];
 

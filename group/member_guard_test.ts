@@ -92,8 +92,9 @@ Deno.test("allows() assumes that a member which goes had everything, unless it i
   }
 });
 
-Deno.test("allows() lets a group that lacks a copy replace another member", () => {
-  assert.equal(given([1, 2, 3], [4], { 2: SILENT }).guard.allows(members([1, 2, 4])), true);
+Deno.test("allows() replaces a silent voter, but no other one meanwhile", () => {
+  assert.equal(given([1, 2, 3], [4], { 2: SILENT }).guard.allows(members([1, 3, 4])), true);
+  assert.equal(given([1, 2, 3], [4], { 2: SILENT }).guard.allows(members([1, 2, 4])), false);
 });
 
 Deno.test("allows() keeps the number of voters, and that of copies", () => {
@@ -117,7 +118,7 @@ Deno.test("MemberGuard trusts its caller, and logs nothing, until all members kn
   assert.equal(guard.recorded, undefined);
   assert.equal(guard.allows(members([1]), size(1)), true);
   assert.equal(guard.allows(members([1])), false);
-  group.versions.mayBegin = (_version, _now, after) => !after.includes(4);
+  group.versions.mayBegin = (_version, _now, after) => !after.includes("4");
   guard.record(members([1, 2, 3], [4]));
   assert.deepEqual(proposed, []);
   assert.deepEqual(guard.recorded, size(3));
@@ -177,10 +178,10 @@ Deno.test("heldBack names a removed replica after 5 s, for as long as it keeps a
     guard.mayDrop("4");
     return guard.heldBack;
   };
-  assert.deepEqual([0, 4_999, 1].map(askAfter), [[], [], [4]]);
+  assert.deepEqual([0, 4_999, 1].map(askAfter), [[], [], ["4"]]);
   time.ms += 12_000;
   assert.deepEqual(guard.heldBack, []);
-  assert.deepEqual([0, 5_000].map(askAfter), [[], [4]]);
+  assert.deepEqual([0, 5_000].map(askAfter), [[], ["4"]]);
   other.silentMs = 0;
   assert.deepEqual(askAfter(0), []);
 });

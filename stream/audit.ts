@@ -7,7 +7,9 @@
  * @module
  */
 
+import { SINCE } from "./codec/codec.ts";
 import { packedBytes } from "./cold/ranges.ts";
+import { COPY_INPUT } from "./copies/commands.ts";
 import type { GroupData } from "./group_data.ts";
 import { invariant, INVARIANTS } from "./invariant.ts";
 import { earliestOf, isResident, sizeOf, type Stream } from "./stream.ts";
@@ -19,7 +21,7 @@ const SMALL_PARTS_MAX = 64;
 export function auditIfSmall(state: GroupData): void {
   const { streams, buckets, cursorSets, cold: { objects } } = state;
   const parts = streams.size +
-    Iterator.from(buckets.records()).take(SMALL_PARTS_MAX + 1).toArray().length + cursorSets.size +
+    buckets.count() + cursorSets.size +
     objects.count + objects.references;
   if (parts <= SMALL_PARTS_MAX) audit(state);
 }
@@ -34,7 +36,8 @@ export function audit(state: GroupData): void {
   }
   auditCounters(state, streams);
   auditObjects(state, streams);
-  auditCursors(state);
+  // Older rules left wrong counts, which this version repairs.
+  if (state.commandVersion >= SINCE.droppingStrays) auditCursors(state);
 }
 
 function auditStream(state: GroupData, stream: Stream): void {
@@ -44,7 +47,6 @@ function auditStream(state: GroupData, stream: Stream): void {
   invariant(state.buckets.get(stream.bucket.id) === stream.bucket, "a stream's bucket exists");
   invariant(earliestOf(stream) <= tail, "a stream begins before its tail");
   invariant(stream.bytes === sizeOf(stream), "a stream's size is up to date");
-  invariant(!softDeleted || (rare?.forks ?? 0) > 0, "only forks keep a deleted stream");
   invariant(
     !softDeleted || stream.waitingBytes === 0,
     "a deleted stream has no scheduled messages",
@@ -54,7 +56,11 @@ function auditStream(state: GroupData, stream: Stream): void {
     (rare?.snapshot?.offset ?? 0) <= earliestOf(stream),
     "a snapshot replaces its messages",
   );
-  invariant((rare?.folded?.stored?.position ?? 0) <= tail, "a state isn't ahead of its messages");
+  const isAhead = (rare?.folded?.stored?.position ?? 0) > tail;
+  invariant(
+    !isAhead || rare?.inputs?.has(COPY_INPUT) === true,
+    "only a copy gets a state before its messages",
+  );
 }
 
 /** Inherited, cold and hot data follow each other, and only deleted messages leave a gap. */

@@ -260,6 +260,7 @@ export class GroupData {
   /** Hides a stream that still has forks (protocol §4.2). */
   softDelete(stream: Stream): void {
     invariant(isResident(stream) && !stream.softDeleted, "a stream is deleted once");
+    invariant(!!stream.rare?.forks, "only forks keep a deleted stream");
     // mark: a deleted stream stays for its forks
     this.exportHook?.preserve(stream);
     this.cursorSets.ended(stream);

@@ -102,8 +102,7 @@ export type * from "./outcomes.ts";
 export type * from "./read/read_plan.ts";
 export type { ColdState, HeldRange } from "./cold/state.ts";
 export { isPattern, Pattern, PATTERN_LENGTH_MAX } from "./subscriptions/pattern.ts";
-export { DELIVERIES, type DeliveryKind } from "./subscriptions/deliveries.ts";
-export { DELIVERY_KINDS } from "../protocol/delivery_kinds.ts";
+export { DELIVERIES, DELIVERY_KINDS, type DeliveryKind } from "./subscriptions/deliveries.ts";
 export { type Leftover, leftovers } from "./subscriptions/leftovers.ts";
 export {
   isWakeDue,

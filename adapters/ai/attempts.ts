@@ -6,7 +6,6 @@
  */
 
 import { hasCode, type Stream, type Ursula } from "@ursula/client";
-import { pause } from "../../client/pause.ts";
 import { withUniqueId } from "./changes.ts";
 import { INTERRUPTED, isData, type Item, NO_SPACE, streamOfAttempt } from "./chunks.ts";
 import { endedOf } from "./endings.ts";
@@ -22,6 +21,7 @@ import {
   withVerdict,
 } from "./log.ts";
 import type { ModelCall } from "./model_call.ts";
+import { pause } from "../pause.ts";
 import { settle } from "./tools.ts";
 
 /** An attempt counts as dead if it misses this many beats. */

@@ -6,7 +6,6 @@
 
 import { hasCode, type Ursula, type UrsulaError } from "@ursula/client";
 import type { UIMessage, UIMessageChunk } from "ai";
-import { pause, untilAborted } from "../../client/pause.ts";
 import { withUniqueId } from "./changes.ts";
 import { chunksOf, isData, type Item, streamOfAttempt } from "./chunks.ts";
 import { batchesUntilRefused } from "../batches.ts";
@@ -20,6 +19,7 @@ import {
   EMPTY,
   type Ended,
 } from "./log.ts";
+import { pause, untilAborted } from "../pause.ts";
 import { retryDelayMs } from "../retry.ts";
 
 /** What a {@linkcode Follower} reports. */

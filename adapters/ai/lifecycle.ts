@@ -5,7 +5,7 @@
  */
 
 import { backoffMs, isRetryable } from "@ursula/client";
-import { pause, untilAborted } from "../../client/pause.ts";
+import { pause, untilAborted } from "../pause.ts";
 
 /** How long an answer is kept while Ursula can't be reached. */
 export const OUTAGE_MS_MAX: number = 5 * 60_000;

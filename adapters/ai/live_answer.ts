@@ -5,7 +5,7 @@
  */
 
 import type { UIMessage, UIMessageChunk } from "ai";
-import { pause } from "../../client/pause.ts";
+import { pause } from "../pause.ts";
 import { MessageBuilder } from "./builder.ts";
 
 /** Each of these adds a millisecond between updates. An update parses all unfinished tool inputs. */

@@ -5,7 +5,7 @@
  */
 
 import { getToolName } from "ai";
-import { pause } from "../../client/pause.ts";
+import { pause } from "../pause.ts";
 import type { Conversation } from "./log.ts";
 import { needsOutput, type ToolPart } from "./tools.ts";
 

@@ -9,8 +9,8 @@
  */
 
 import { hasCode, type Ursula } from "@ursula/client";
-import { pause } from "../../client/pause.ts";
 import { isGone } from "../errors.ts";
+import { pause } from "../pause.ts";
 import { appendStep, dueIn } from "./changes.ts";
 import { INTERRUPTED } from "./chunks.ts";
 import type { Lifecycle } from "./lifecycle.ts";

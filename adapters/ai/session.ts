@@ -13,7 +13,6 @@ import {
   generateId,
   type UIMessage,
 } from "ai";
-import { pause } from "../../client/pause.ts";
 import { dueIn, hasMessage, hasToWait, type Intent, lastTurnIndex } from "./changes.ts";
 import { hasContent } from "./chunks.ts";
 import { identityOf } from "../identity.ts";
@@ -21,6 +20,7 @@ import { Follower } from "./follower.ts";
 import type { Conversation, Ended } from "./log.ts";
 import { type BackendOptions, type Entry, nextEntry, post, replacedBy } from "./outbox.ts";
 import { PageTools, type ToolCall } from "./page_tools.ts";
+import { pause } from "../pause.ts";
 import { SavedChanges } from "./saved.ts";
 import { type ChatView, messagesInView, predict, type Prediction, shownMessages } from "./view.ts";
 

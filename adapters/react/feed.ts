@@ -5,9 +5,9 @@
  */
 
 import { type Batch, hasCode, type Page, type Stream, type UrsulaError } from "@ursula/client";
-import { pause, untilAborted } from "../../client/pause.ts";
 import { batchesUntilRefused } from "../batches.ts";
 import { asUrsulaError, isGone, isTemporary } from "../errors.ts";
+import { pause, untilAborted } from "../pause.ts";
 import type { StreamView } from "../react.ts";
 import { retryDelayMs } from "../retry.ts";
 

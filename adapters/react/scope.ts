@@ -13,8 +13,8 @@
 import type { Access } from "@ursula/client";
 // @ts-types="@types/react"
 import { useState } from "react";
-import { pause } from "../../client/pause.ts";
 import { identityOf, userOf } from "../identity.ts";
+import { pause } from "../pause.ts";
 import { useCommitEffect } from "./commit.ts";
 
 type Token = Access["token"];

@@ -1,6 +1,6 @@
 /** Requests to the admin API of a server that is being measured. @module */
 
-import { pause } from "../../client/pause.ts";
+import { pause } from "../../ctl/time.ts";
 
 const POLL_MS = 100;
 

@@ -1,6 +1,6 @@
 /** The latency of appends while a node flushes, merges, takes RaftSnapshots and backs up. @module */
 
-import { pause } from "../../client/pause.ts";
+import { pause } from "../../ctl/time.ts";
 import { BUDGETS } from "../budgets.ts";
 import type { CreatePlan, PacedPlan, PacedResult } from "../load/plan.ts";
 import { runLoad } from "../load/run.ts";

@@ -1,6 +1,6 @@
 /** How long a stream accepts no writes when one of three nodes stops, crashes or hangs. @module */
 
-import { pause } from "../../client/pause.ts";
+import { pause } from "../../ctl/time.ts";
 import { Cluster } from "../../tests/cluster/cluster.ts";
 import { runOn } from "../../tests/cluster/cluster_case.ts";
 import { Load } from "../../tests/cluster/load.ts";

@@ -2,7 +2,7 @@
 
 import { type Stream, Ursula } from "../../client/mod.ts";
 import { inParallel } from "../../client/parallel.ts";
-import { pause } from "../../client/pause.ts";
+import { pause } from "../../ctl/time.ts";
 import { BUDGETS } from "../budgets.ts";
 import { cpuMs, quiet, Window } from "../load/window.ts";
 import { LOAD_CORE } from "../peers/cores.ts";

@@ -2,7 +2,7 @@
 
 import { Ursula } from "../../client/mod.ts";
 import { inParallel } from "../../client/parallel.ts";
-import { pause } from "../../client/pause.ts";
+import { pause } from "../../ctl/time.ts";
 import { BUDGETS } from "../budgets.ts";
 import { addAnswers, answerOf } from "../load/parked_history.ts";
 import { cpuMs, residentBytes } from "../load/window.ts";

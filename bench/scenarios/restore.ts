@@ -2,7 +2,7 @@
 
 import { randomBytes } from "node:crypto";
 import { inParallel } from "../../client/parallel.ts";
-import { pause } from "../../client/pause.ts";
+import { pause } from "../../ctl/time.ts";
 import { BUDGETS } from "../budgets.ts";
 import { ours } from "../peers/ours.ts";
 import { freePort, scratchFolder } from "../peers/process.ts";

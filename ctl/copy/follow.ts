@@ -1,9 +1,9 @@
 import { inParallel } from "../../client/parallel.ts";
-import { pause } from "../../client/pause.ts";
 import type { CopyChanges } from "../../protocol/mod.ts";
 import { CallError } from "../client.ts";
 import { CliError, messageOf } from "../errors.ts";
 import { duration, plural, type Screen } from "../output.ts";
+import { pause } from "../time.ts";
 import { ChangeFeed } from "./changes.ts";
 import { type CopyJob, OutOfReach, STREAMS_AT_A_TIME } from "./job.ts";
 import { isOutage } from "./remote.ts";

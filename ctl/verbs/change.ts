@@ -1,9 +1,9 @@
-import { pause } from "../../client/pause.ts";
 import { named, type NodeMetrics, S3_URL } from "../../protocol/mod.ts";
 import type { Cluster } from "../cluster.ts";
 import type { Context } from "../context.ts";
 import { Aborted } from "../errors.ts";
 import { plural, table } from "../output.ts";
+import { pause } from "../time.ts";
 import { type ClusterView, type NodeView, unlistedNodes, whyAbsent } from "../view.ts";
 import { type Obstacle, obstacleOf, uncheckedNodes } from "./change_checks.ts";
 

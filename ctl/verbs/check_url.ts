@@ -1,4 +1,3 @@
-import { pause } from "../../client/pause.ts";
 import { CLIENT_ADDRESS_PATH, type ClientAddress } from "../../protocol/mod.ts";
 import type { Context } from "../context.ts";
 import { CliError } from "../errors.ts";
@@ -7,6 +6,7 @@ import { request } from "../http.ts";
 import { LongCommand } from "../long_command.ts";
 import { duration, plural } from "../output.ts";
 import { isFromProxy, type ProxyProblem, remedyFor } from "../proxies.ts";
+import { pause } from "../time.ts";
 import { addressProblem } from "../visitor_address.ts";
 
 /** How long a response can take that waits for nothing. */

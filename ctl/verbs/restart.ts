@@ -1,4 +1,3 @@
-import { pause } from "../../client/pause.ts";
 import type { Cluster } from "../cluster.ts";
 import type { Context } from "../context.ts";
 import { Aborted, UsageError } from "../errors.ts";
@@ -7,6 +6,7 @@ import type { NodeAddress } from "../manifest.ts";
 import { duration, plural } from "../output.ts";
 import { RollingRestart } from "../rolling.ts";
 import { whyUnsafeToStop } from "../safety.ts";
+import { pause } from "../time.ts";
 import { leaderships } from "../view.ts";
 
 /** Options of {@linkcode restart}. */

@@ -5,7 +5,6 @@ import {
   EVENTS_RETRIED,
   LOST,
 } from "../../protocol/admin/schemas/subscriptions.ts";
-import { DELIVERY_KINDS } from "../../protocol/delivery_kinds.ts";
 import type { ErrorCode } from "../../protocol/mod.ts";
 import {
   about,
@@ -21,7 +20,7 @@ import {
   text,
   time,
 } from "../../protocol/schema.ts";
-import { PATTERN_LENGTH_MAX } from "../../stream/mod.ts";
+import { DELIVERY_KINDS, PATTERN_LENGTH_MAX } from "../../stream/mod.ts";
 import {
   EVERYBODY,
   READ_CHECKED_BY_ROUTE,

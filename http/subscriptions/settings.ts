@@ -1,9 +1,9 @@
 import { createHash } from "node:crypto";
 import type { Settings } from "../../node/subscriptions/changes.ts";
-import { DELIVERY_KINDS } from "../../protocol/delivery_kinds.ts";
 import { parseSince, streamKeyOf } from "../../protocol/mod.ts";
 import {
   type Command,
+  DELIVERY_KINDS,
   isPattern,
   type ParallelSettings,
   pathIn,

@@ -14,7 +14,6 @@
  * @module
  */
 
-import { DELIVERY_KINDS } from "../../protocol/delivery_kinds.ts";
 import type {
   BucketPolicy,
   FoldSettings,
@@ -23,6 +22,7 @@ import type {
   ProducerStamp,
   Retention,
 } from "../commands.ts";
+import { DELIVERY_KINDS } from "../subscriptions/deliveries.ts";
 import {
   bytes,
   damaged,

@@ -4,7 +4,6 @@
  * @module
  */
 
-import { DELIVERY_KINDS } from "../../protocol/delivery_kinds.ts";
 import { command } from "../codec/command_kind.ts";
 import {
   flag,
@@ -18,6 +17,7 @@ import {
   text,
   uint,
 } from "../codec/fields.ts";
+import { DELIVERY_KINDS } from "./deliveries.ts";
 
 /** `bucket/id`. The bucket is empty for a subscription of all buckets. */
 const subscription = key;

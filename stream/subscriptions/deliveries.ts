@@ -7,7 +7,8 @@
  * @module
  */
 
-import { DELIVERY_KINDS } from "../../protocol/delivery_kinds.ts";
+/** The kinds of delivery. Logs and RaftSnapshots contain these names. */
+export const DELIVERY_KINDS = ["webhook", "pull-wake"] as const;
 
 /** The `type` of a subscription. */
 export type DeliveryKind = typeof DELIVERY_KINDS[number];

@@ -66,7 +66,7 @@ const PRIVATE: Readonly<Record<string, string>> = {
   Recoveries: "prefixes",
   SortedList: "compare chunks rankOf lowest",
   StreamLog: "full row first messages below",
-  StreamMap: "state tableBytes tombstoneBytes last",
+  StreamMap: "state decode tableBytes tombstoneBytes last",
   SubscriptionTable: "byId footprint",
 };
 

@@ -91,7 +91,9 @@ Deno.test("the reference says what to do about each error", () => {
 
 Deno.test("no document is built when a server starts", async () => {
   const isLazy = (path = "") => /^http\/openapi\/(?:apis|document)/.test(path);
-  const eager = (await sourceFiles()).filter(({ path }) => !isTestFile(path) && !isLazy(path))
+  const eager = (await sourceFiles()).filter(({ path }) =>
+    !isTestFile(path) && !path.startsWith("docs/") && !isLazy(path)
+  )
     .flatMap((file) =>
       importsOf(file).filter(({ path, specifier }) =>
         isLazy(path) && !file.code.includes(`import("${specifier}")`)

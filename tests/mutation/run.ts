@@ -21,7 +21,10 @@ const ROOT = fileURLToPath(new URL("../../", import.meta.url));
 const STRYKER_VERSION = "9.0.1";
 /** Fixes the versions of Stryker's dependencies. */
 const PUBLISHED_BEFORE = "2026-11-20";
-const TEST = ["test", "-A", "--no-check", "--fail-fast", "--config", "tests/deno.json"];
+const TEST = [
+  ...["test", "-A", "--no-check", "--fail-fast", "--config", "tests/deno.json"],
+  ...["--preload", "./tests/invariants.ts"],
+];
 const EXIT_USAGE = 64;
 
 /** Returns the path of Stryker's program. */

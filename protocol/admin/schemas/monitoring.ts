@@ -30,7 +30,7 @@ export const NODE_SAMPLE = named(
     append_ms_p50: nullable(number("The median duration of appends.")),
     append_ms_p99: nullable(number("The 99th percentile of their durations.")),
     live_readers: integer("Open live reads."),
-    memory_bytes: integer("The memory of the process."),
+    memory_bytes: integer("The memory of the process, in bytes."),
     cpu: number("CPU cores in use."),
   }),
 );

@@ -1,6 +1,5 @@
 /** Schemas and types for subscriptions and dead letters. @module */
 
-import { DELIVERY_KINDS } from "../../delivery_kinds.ts";
 import {
   about,
   added,
@@ -88,7 +87,7 @@ export const SUBSCRIPTION_STATUS = named(
   object({
     bucket: nullable(text("Its bucket; `null` if it can have streams of all buckets.")),
     id: text("Its name."),
-    type: choice(DELIVERY_KINDS),
+    type: choice(["webhook", "pull-wake"]),
     state: choice(
       ["idle", "waking", "working", "failing", "paused"],
       "`paused` means that its webhooks wait until an operator resumes them.",

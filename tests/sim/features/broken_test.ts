@@ -79,7 +79,7 @@ Deno.test("the checker finds a home group that accepts acknowledgements of old w
     replacing((command, { state }) => {
       const isAck = command.type === "lease" && ["extend", "finish"].includes(command.action);
       const present = isAck ? state.subscriptions.get(command.id) : undefined;
-      if (!isAck || present === undefined) return command;
+      if (!isAck || present === undefined || present.settings.parallel) return command;
       return { ...command, generation: present.generation, wakeId: present.wakeId };
     }),
   );

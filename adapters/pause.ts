@@ -1,14 +1,14 @@
 /** Waits for this time, or until one of the signals is aborted. */
-export function pause(ms: number, ...signals: (AbortSignal | undefined)[]): Promise<void> {
+export function pause(ms: number, ...signals: AbortSignal[]): Promise<void> {
   return new Promise((resolve) => {
-    if (signals.some((signal) => signal?.aborted)) return resolve();
+    if (signals.some(({ aborted }) => aborted)) return resolve();
     const end = () => {
       clearTimeout(timer);
-      for (const signal of signals) signal?.removeEventListener("abort", end);
+      for (const signal of signals) signal.removeEventListener("abort", end);
       resolve();
     };
     const timer = setTimeout(end, ms);
-    for (const signal of signals) signal?.addEventListener("abort", end);
+    for (const signal of signals) signal.addEventListener("abort", end);
   });
 }
 
