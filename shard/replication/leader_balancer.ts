@@ -36,6 +36,8 @@ interface Led {
   readonly sinceMs: number;
   /** Since when the group's preferred leader has been ready; undefined while it isn't. */
   readySinceMs: number | undefined;
+  /** When its silent members were last down or starting. */
+  downMs?: number;
   /** Where the group should be, if {@linkcode LeaderBalancer.moveTowards} said so. */
   place?: Place;
 }
@@ -175,7 +177,7 @@ export class LeaderBalancer {
       if (target !== undefined) group.transfer(target);
       return;
     }
-    if (this.#moveToBetterConnected(group, status)) return;
+    if (this.#moveToBetterConnected(group, status, led, nowMs)) return;
     this.#giveBack(group, status, led, nowMs);
   }
 
@@ -249,11 +251,19 @@ export class LeaderBalancer {
    * can't serve the group, although it may be connected to a voter that the leader reaches. That
    * voter should lead.
    */
-  #moveToBetterConnected(group: Group, status: RaftStatus): boolean {
+  #moveToBetterConnected(group: Group, status: RaftStatus, led: Led, nowMs: number): boolean {
     const unreachable = othersOf(status).filter(({ id, silentMs }) =>
       silentMs > UNREACHABLE_MS && !this.#isReplaced(id)
     );
     if (unreachable.length === 0) return false;
+    // A node that starts is connected long before its replicas reply, to whichever node leads.
+    const wasDown = nowMs - (led.downMs ?? -Infinity) < UNREACHABLE_MS;
+    const isDown = unreachable.every(({ id }) =>
+      (wasDown && this.#reaches(id, status.id)) ||
+      !othersOf(status).some((other) => this.#reaches(other.id, id))
+    );
+    if (isDown) led.downMs = nowMs;
+    if (wasDown) return false;
     const target = othersOf(status).find(({ id }) =>
       canLead(id, status) && !this.#isDraining(id) && this.#reachesAll(id, status) &&
       unreachable.some((other) => this.#reaches(id, other.id) && !this.#lacks(other.id, id))

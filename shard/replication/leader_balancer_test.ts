@@ -162,6 +162,25 @@ Deno.test("check() leaves a group to a voter that reaches one which this node do
   assert.deepEqual(done, ["transfer 3.a"]);
 });
 
+Deno.test("check() keeps a group while a node that was down connects and loads its data", () => {
+  const { group, done } = given({ others: [member("2.a", { silentMs: 20_000 }), member("3.a")] });
+  const stores: Record<number, string> = { 3: "a" }, cut = { 3: [2] };
+  const balancer = new LeaderBalancer(peersWith(stores, cut), false);
+  let nowMs = 0;
+  const pass = (seconds: number) => {
+    while (seconds-- > 0) balancer.check(group, nowMs += 1_000, false);
+  };
+  pass(3);
+  cut[3] = [];
+  pass(2);
+  stores[2] = "a";
+  pass(60);
+  assert.deepEqual(done, []);
+  delete stores[2];
+  pass(5);
+  assert.deepEqual(done, ["transfer 3.a"], "only the other node reaches it");
+});
+
 Deno.test("check() keeps a group that nobody else would serve better", () => {
   const unreachable = { silentMs: 5_001 };
   const rows: [others: Member[], cut: Record<number, number[]>][] = [
