@@ -7,10 +7,10 @@ import {
 } from "../../io/mod.ts";
 import { isDeno } from "../../io/runtime.ts";
 import { canSharePort } from "../../io/socket.ts";
-import { tcpNetwork } from "../../io/tcp.ts";
 import type { Handler } from "../handler.ts";
 import { isSameKey } from "./certificates.ts";
 import type { FileHandleMonitor } from "./handle_monitor.ts";
+import { claimPort } from "./port_claim.ts";
 import { type HttpServer, serve } from "./server.ts";
 
 /** How to listen. */
@@ -107,8 +107,9 @@ class ServedPlane implements Listener {
   }
 
   async begin(options: ListenOptions): Promise<void> {
-    if (this.#reusesPort && options.joins !== true) await requireFree(options);
-    const server = this.#server = await this.#serve(options.port);
+    const start = (): Promise<HttpServer> => this.#serve(options.port);
+    const isFirst = this.#reusesPort && options.joins !== true;
+    const server = this.#server = await (isFirst ? claimPort(options, start) : start());
     this.hostname = server.hostname;
     this.port = server.port;
     if (this.#handles !== undefined) {
@@ -239,15 +240,6 @@ class ServedPlane implements Listener {
 function socketCount({ isForClients, handles }: ListenOptions): number {
   if (isDeno || !isForClients || !canSharePort()) return 1;
   return Math.min(SOCKETS_MAX, Math.ceil((handles?.limit ?? 1) * SOCKETS_PART));
-}
-
-/**
- * With `SO_REUSEPORT`, two processes of the same user can listen on the same port, and would each
- * get some of the connections. So check first without this option.
- */
-async function requireFree({ hostname, port }: ListenOptions): Promise<void> {
-  if (port === 0) return;
-  await (await tcpNetwork.listen({ hostname, port }, false, () => {})).close();
 }
 
 function passed(ms: number): Promise<void> {
