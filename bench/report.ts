@@ -100,6 +100,6 @@ export function markdown(chapters: Chapter[]): string {
     String(verdict.budget.aim),
     outcome(verdict),
   ]);
-  parts.push("## Budgets", table(["work", "ratio", "must", "aim", ""], rows));
+  parts.push("## Budgets", table(["work", "result", "must", "aim", ""], rows));
   return parts.join("\n\n");
 }

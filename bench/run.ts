@@ -165,9 +165,11 @@ async function main(): Promise<void> {
   const chapters: Chapter[] = [], unsaved: string[] = [];
   for (const scenario of scenarios) {
     console.error(`${scenario.name}: ${scenario.about}`);
-    const findings = await scenario.run(settings);
+    const published = isRepeat ? readResults()[scenario.name] : undefined;
+    const own = { ...settings, seconds: published?.seconds ?? settings.seconds };
+    const findings = await scenario.run(own);
     chapters.push({ scenario, findings });
-    const problem = values.save && await saveResult(scenario.name, settings, findings.samples);
+    const problem = values.save && await saveResult(scenario.name, own, findings.samples);
     if (problem) unsaved.push(`${scenario.name} was not saved: ${problem}`);
   }
   if (values.json) {

@@ -1,6 +1,6 @@
 /**
  * How long clients wait when something happens to a node. On simulated time, the limits of
- * `deno task gaps` and `deno task roll` hold on every machine.
+ * `deno task bench failover` and `deno task roll` hold on every machine.
  */
 
 import assert from "node:assert/strict";

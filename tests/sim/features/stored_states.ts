@@ -9,20 +9,27 @@ import { ARRIVED_MS, LOOK_MS } from "./progress.ts";
 import { BUCKET, type Scene } from "./scene.ts";
 
 /** Waits until all groups have the bucket's fold and no state is due, and checks the stored ones. */
-export async function auditStoredStates({ world, living }: Scene): Promise<void> {
+export async function auditStoredStates({ world, living, trims }: Scene): Promise<void> {
   const untilMs = world.clock.monotonicMs() + ARRIVED_MS;
-  for (let problem; (problem = backlogOf(world.states ?? [])); await pause(world.clock, LOOK_MS)) {
+  for (
+    let problem;
+    (problem = backlogOf(world.states ?? [], trims));
+    await pause(world.clock, LOOK_MS)
+  ) {
     if (world.clock.monotonicMs() > untilMs) throw new Violation("features", problem);
   }
   for (const state of world.states ?? []) for (const history of living) checkStored(state, history);
 }
 
-function backlogOf(states: readonly GroupState[]): string | undefined {
+function backlogOf(states: readonly GroupState[], trims: boolean): string | undefined {
   const settings = states.filter(({ buckets }) => buckets.get(BUCKET) !== undefined)
     .map(({ folds }) => folds.buckets.get(BUCKET)?.settings)
     .map((fold) => `${fold?.fold} ${fold?.storeEvery} ${fold?.trims}`);
   if (new Set(settings).size > 1) return "not all groups have the bucket's fold";
-  const [due] = states.flatMap(({ folds }) => [...folds.due]);
+  // A fold with `trim` keeps events for workers, and for open dead letters.
+  const [due] = states.flatMap(({ folds, cursorSets }) =>
+    trims && cursorSets.size > 0 ? [] : [...folds.due]
+  );
   return due && `the state of ${due.key} is never stored`;
 }
 
