@@ -110,3 +110,72 @@ Deno.test("a leader that removes itself only takes commands that it can still co
   assert.equal(a.raft.role, "follower");
   assert.equal(a.raft.status().commitIndex, a.raft.lastIndex);
 });
+
+/** What a member tells `from` about dropping its data. */
+function permissionsOf(a: Member, from = "d"): boolean[] {
+  a.hear({ type: "membership_request", from, to: "a", term: a.raft.term });
+  return only(a.flush(), "membership_response").map(({ complete }) => complete);
+}
+
+Deno.test("only a leader whose membership is applied lets a removed member drop its data", () => {
+  assert.deepEqual(permissionsOf(new Member({ log: [1] }).follow(1)), [false], "a follower");
+  assert.deepEqual(permissionsOf(new Member().lead()), [false], "nothing committed in its term");
+  assert.deepEqual(permissionsOf(new Member({ voters: [] })), [], "an empty node knows nothing");
+  const a = new Member().leadCommitted();
+  assert.deepEqual(permissionsOf(a), [true]);
+  a.raft.proposeMembership({ voters: ["a", "b", "c"], learners: ["e"] });
+  a.flush();
+  for (const id of ["b", "c"]) a.ack(id, a.raft.lastIndex).flush();
+  assert.deepEqual([permissionsOf(a), permissionsOf(a, "e")], [[false], []]);
+  a.machine.apply();
+  assert.deepEqual(permissionsOf(a), [true]);
+  a.follow(a.raft.term + 1);
+  assert.deepEqual(permissionsOf(a), [false], "a former leader");
+});
+
+Deno.test("a member that has dropped its data passes its permission on, and asks nobody", () => {
+  const a = dropped();
+  a.hear({ type: "membership_request", from: "e", to: "a", term: 2 });
+  const [response] = only(a.flush(), "membership_response");
+  assert.deepEqual([response?.complete, response?.mark.index], [true, MARK.index]);
+  assert.deepEqual(a.pass(20 * ELECTION_MS).hear(removal({ ...MARK, index: 9 })).flush(), []);
+  assert.equal(a.raft.leaving, undefined);
+});
+
+Deno.test("a member keeps its data if it leads, is still a member, or has committed more", () => {
+  const leader = new Member({ term: 1 }).leadCommitted().hear(removal());
+  const member = new Member({ term: 2 }).hear(
+    removal({ ...MARK, membership: { ...MARK.membership, learners: ["a"] } }),
+  );
+  const committed = new Member({ term: 2, log: [1, 1, 1, 1, 1] });
+  committed.hear(append(2, 5, 1, [], 5)).flush();
+  assert.equal(
+    committed.raft.needsSnapshot({ ...MARK, index: 9, terms: [{ index: 4, term: 2 }] }),
+    false,
+  );
+  assert.equal(committed.hear(removal()).raft.halted, "lost_elsewhere");
+  assert.equal(committed.raft.needsSnapshot({ ...MARK, index: 9 }), false);
+  for (const { raft } of [leader, member, committed]) {
+    assert.deepEqual([raft.leaving, raft.drop()], [undefined, false]);
+  }
+});
+
+Deno.test("a member installs no RaftSnapshot that is older than its log or its removal", () => {
+  const needs = ({ raft }: Member, index: number, term = 2) =>
+    raft.needsSnapshot({ ...MARK, index, term });
+  const a = new Member({ term: 2, log: [1, 1, 2, 2] });
+  a.hear(append(2, 4, 2, [], 3)).flush();
+  assert.deepEqual([needs(a, 3), needs(a, 4)], [false, true]);
+  a.hear(removal());
+  assert.deepEqual([needs(a, 5), needs(a, 6)], [false, true]);
+  assert.ok(a.raft.drop());
+  assert.deepEqual([needs(a, 9, 1), needs(a, 5)], [false, true]);
+});
+
+Deno.test("a leader no longer counts the log of a member that has dropped its data", () => {
+  const a = new Member().leadCommitted();
+  for (const from of ["b", "e"]) {
+    a.hear({ type: "snapshot_request", from, to: "a", term: a.raft.term, index: 1 });
+  }
+  assert.deepEqual(["b", "c"].map((id) => a.raft.caughtUp(id, 0)), [false, true]);
+});

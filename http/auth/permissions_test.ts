@@ -1,6 +1,16 @@
 import assert from "node:assert/strict";
 import fc from "fast-check";
-import { BucketPatterns } from "./permissions.ts";
+import {
+  ADMIN_NEED,
+  BACKUP_NEED,
+  BucketPatterns,
+  type Credentials,
+  missingPermission,
+  missingWritePermission,
+  type Need,
+  SCOPES,
+} from "./permissions.ts";
+import { StreamRights } from "./stream_rights.ts";
 
 Deno.test("BucketPatterns.match() compares whole names, and * matches any text", () => {
   const rows: [string, string[], string[]][] = [
@@ -9,6 +19,8 @@ Deno.test("BucketPatterns.match() compares whole names, and * matches any text",
     ["*-log", ["-log", "a-log"], ["a-logs"]],
     ["a*a", ["aa", "aba"], ["a", "ab"]],
     ["a*b*c", ["abc", "a.b.c", "abbc"], ["ac", "acb", "abcd"]],
+    ["a*b*b", ["abb"], ["ab"]],
+    ["*ab*ab*", ["abab"], ["ab", "aba"]],
     ["_default", ["_default"], ["_defaultx", "default", "_Default"]],
     ["a.c", ["a.c"], ["abc"]],
     ["**", ["", "a"], []],
@@ -36,4 +48,81 @@ Deno.test("BucketPatterns.match() is fast for all patterns", () => {
   const startMs = performance.now();
   assert.ok(!patterns.match("a".repeat(1_000)));
   assert.ok(performance.now() - startMs < 20_000);
+});
+
+/** The fields of a token that permissions depend on. */
+function token(scopes: string, buckets = ["*"], streams?: object): Credentials {
+  const fields: Partial<Credentials> = {
+    scopes: new Set(SCOPES.filter((scope) => scopes.split(" ").includes(scope))),
+    buckets: buckets.map((pattern) => new BucketPatterns([pattern])),
+    streams: streams && StreamRights.claimed(streams),
+  };
+  return fields as Credentials;
+}
+
+const READ: Need = { scopes: ["read"], rights: ["read"], bucket: "demo", stream: "demo/a" };
+
+Deno.test("missingPermission() needs a scope, the bucket in every list, and a right", () => {
+  const owner = token("read admin", ["*"], { "demo/**": ["read"], "other/*": ["read"] });
+  const either: Need = { ...READ, scopes: ["write", "read"], rights: ["create", "read"] };
+  const metrics: Need = { scopes: ["read", "admin"], rights: ["read"] };
+  const rows: [Credentials, Need, string?][] = [
+    [token("read"), READ],
+    [token("write admin"), READ, "lacks the scope read"],
+    [token("admin"), either, "lacks the scope write or read"],
+    [token("write"), either],
+    [token("read write"), ADMIN_NEED, "lacks the scope admin"],
+    [token("admin", ["none"], {}), ADMIN_NEED],
+    [token("read", ["*", "other"]), READ, "does not cover the bucket demo"],
+    [token("read"), BACKUP_NEED],
+    [token("read", ["demo"]), BACKUP_NEED, "does not cover all buckets"],
+    [owner, BACKUP_NEED, "lacks the right read for all streams"],
+    [owner, either],
+    [owner, { ...either, stream: "x/a" }, "lacks the right create or read for this stream"],
+    [owner, { ...READ, bucket: "other", stream: "other/a" }],
+    [owner, { ...READ, stream: undefined }],
+    [
+      owner,
+      { ...READ, bucket: "other", stream: undefined },
+      "lacks the right read for all streams of the bucket",
+    ],
+    [owner, { ...READ, stream: "x/a", rights: [] }],
+    [owner, metrics],
+    [token("read", ["*"], {}), metrics, "lacks the right read for all streams"],
+  ];
+  for (const [at, [credentials, need, missing]] of rows.entries()) {
+    assert.equal(missingPermission(credentials, need), missing, `row ${at}`);
+  }
+});
+
+Deno.test("without read_only_forks, a fork needs the right to delete its source", () => {
+  const missing = (rights: string[], readOnlyForks?: boolean, isForked = true) =>
+    missingPermission({ ...token("read", ["*"], { "demo/a": rights }), readOnlyForks }, {
+      ...READ,
+      isForked,
+    });
+  assert.match(missing(["read"], false) ?? "", /lacks the right delete for the source/);
+  assert.equal(missing(["read", "delete"], false), undefined);
+  assert.equal(missing(["read"]), undefined);
+  assert.equal(missing(["read"], false, false), undefined);
+});
+
+Deno.test("missingWritePermission() needs the right for each effect of a write, and no other", () => {
+  const rights = ["append", "close", "delete"];
+  for (const has of rights) {
+    for (const needs of rights) {
+      const effects = [
+        needs === "append",
+        needs === "close",
+        needs === "delete" || undefined,
+      ] as const;
+      const missing = (credentials?: Credentials) =>
+        missingWritePermission(credentials, "demo/a", ...effects);
+      assert.equal(
+        missing(token("write", ["*"], { "demo/a": [has] })),
+        has === needs ? undefined : `lacks the right ${needs} for this stream`,
+      );
+      assert.deepEqual([missing(token("write")), missing()], [undefined, undefined]);
+    }
+  }
 });

@@ -115,3 +115,45 @@ Deno.test("isCovered() skips the patterns of other buckets", () => {
   const count = countPlaces(() => assert.ok(covers(covering, "bucket-7/**")));
   assert.ok(count < 20, `${count} places`);
 });
+
+Deno.test("an invalid part makes the auth file fail, and grants nothing in a claim", () => {
+  const many = (count: number) =>
+    Object.fromEntries(Array.from({ length: count }, (_, at) => [`demo/${at}`, ["read"]]));
+  for (const wrong of [{ "a/*": ["read", "fly"] }, { "a/*": 1 }, many(257)]) {
+    assert.equal(StreamRights.parse({ ...many(1), ...wrong }), undefined);
+  }
+  assert.equal(StreamRights.parse(many(256))?.allow("read", "demo/0"), true);
+  for (const claim of [many(257), { "demo/0": 1 }]) {
+    assert.equal(StreamRights.claimed(claim).allow("read", "demo/0"), false);
+  }
+});
+
+Deno.test("StreamRights.only() keeps one right, where the token had it", () => {
+  const rights = StreamRights.claimed({ "a/*": ["read", "append"], "b/*": ["append"] }).only(
+    "read",
+  );
+  const found = [
+    rights.allow("read", "a/1"),
+    rights.allow("append", "a/1"),
+    rights.allow("read", "b/1"),
+  ];
+  assert.deepEqual(found, [true, false, false]);
+});
+
+Deno.test("StreamRights.allowAllIn() needs that very right for every path of the bucket", () => {
+  const rights = StreamRights.claimed({
+    "a/**": ["read"],
+    "b/**": ["append"],
+    "_default/**": ["read"],
+  });
+  const buckets = ["a", "b", "_default", ""];
+  assert.deepEqual(buckets.filter((bucket) => rights.allowAllIn(bucket, "read", "**")), ["a"]);
+  assert.ok(rights.allowAllIn("", "read", "a/*"));
+  assert.equal(StreamRights.claimed({ "*/*": ["read"] }).prefixIn("a"), undefined);
+});
+
+Deno.test("StreamRights.foldersNamed() only finds whole segments", () => {
+  const patterns = ["users/17/chats/*", "users/17/**", "17/**", "users/170/**", "users/217/**"];
+  const rights = StreamRights.claimed(Object.fromEntries(patterns.map((one) => [one, ["read"]])));
+  assert.deepEqual(rights.foldersNamed("17"), ["users/17/", "17/"]);
+});

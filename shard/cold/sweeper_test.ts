@@ -3,6 +3,7 @@ import { putObject } from "../../storage/cold/mod.ts";
 import { ColdGroup, coldStateOf } from "../../tests/fixtures/cold_group.ts";
 import { givenGroup } from "../../tests/fixtures/group.ts";
 import { SimClock } from "../../tests/sim/clock.ts";
+import type { UnneededObject } from "./other_users.ts";
 import { Sweeper } from "./sweeper.ts";
 
 const SECOND = 1_000, MINUTE = 60 * SECOND, HOUR = 60 * MINUTE;
@@ -204,4 +205,42 @@ Deno.test("a flush whose number was condemned under its feet is refused, and not
   assert.ok("ok" in answer && answer.ok === "stored");
   assert.ok(number > late.number);
   await all.checkStream("demo/a");
+});
+
+Deno.test("Sweeper keeps an object while a backup or a copy of the cluster may need it", async () => {
+  const stays = [{ mustStay: () => true }, { mayDelete: () => false }, { refresh: () => {} }];
+  for (const veto of stays) {
+    const all = await ColdGroup.open({ isShared: true, setup: { keepsMs: MINUTE } });
+    let idleMs = 0;
+    const consent = {
+      refresh: (): void => void (users.ageMs = 0),
+      mustStay: () => false,
+      mayDelete: (object: UnneededObject) => (idleMs = object.idleMs ?? 0) > 0,
+    };
+    const users = { ageMs: HOUR, ...consent, ...veto };
+    Object.defineProperty(all.tier, "users", { value: users });
+    const sweeper = new Sweeper(all.parts);
+    await all.append("demo/a", "bytes");
+    await all.flush();
+    await all.delete("demo/a");
+    await all.runJobsFor(5 * MINUTE, 30 * SECOND, sweeper);
+    assert.deepEqual(
+      [await all.store.numbers(), objectsOf(all)],
+      [[1], [1]],
+      `${Object.keys(veto)}`,
+    );
+    Object.assign(users, consent);
+    await all.runJobsFor(2 * MINUTE, 30 * SECOND, sweeper);
+    assert.deepEqual([await all.store.numbers(), all.lines], [[], []]);
+    assert.ok(idleMs >= 5 * MINUTE && idleMs <= 7 * MINUTE, `${idleMs}`);
+  }
+});
+
+Deno.test("Sweeper runs as often as a short erase interval needs", async () => {
+  const all = await ColdGroup.open({ isShared: true, setup: { keepsMs: 0, eraseMs: SECOND } });
+  await all.append("demo/a", "bytes");
+  await all.flush();
+  await all.delete("demo/a");
+  await all.runJobsFor(5 * SECOND, SECOND, new Sweeper(all.parts));
+  assert.deepEqual(await all.store.numbers(), []);
 });

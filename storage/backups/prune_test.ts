@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { BACKUP_HOLD_MS, type BackupManifest } from "../../protocol/mod.ts";
 import { MemoryColdStore, type ObjectStat } from "../cold/mod.ts";
+import { tablePartKey } from "./keys.ts";
 import {
   backupIdAt,
   BackupPruner,
@@ -166,4 +167,43 @@ Deno.test("prune() only shortens a history if it is told to, whatever the clocks
   assert.deepEqual([(await ids()).length, await has(keys[0] ?? "")], [2 + 3, false]);
   await new BackupPruner(store, FORMATION, HOUR_MS, 0).prune(store.nowMs);
   assert.equal((await ids()).length, 3);
+});
+
+Deno.test("prune() removes a temporary backup once its reader has had time to hold it", async () => {
+  const { store, backUp, prune, ids } = given();
+  const { id } = await backUp(1, true, { temporary: true });
+  store.nowMs += BACKUP_HOLD_MS;
+  await prune();
+  assert.deepEqual(await ids(), [id]);
+  store.nowMs++;
+  await prune();
+  assert.deepEqual(await ids(), []);
+});
+
+Deno.test("prune() keeps an unnamed table until a later backup exists, and unknown files for ever", async () => {
+  const { store, backUp, prune, has } = given();
+  await backUp(1);
+  const keys = [
+    tablePartKey({ formation: FORMATION, group: 0, id: "ab", part: 0 }),
+    `${FORMATION}/backups/new.kind`,
+  ];
+  for (const key of keys) await store.put(key, 1, [new Uint8Array(1)]);
+  store.nowMs += 2 * HOUR_MS;
+  await prune();
+  assert.deepEqual(await Promise.all(keys.map(has)), [true, true]);
+  await backUp(2);
+  await prune();
+  assert.deepEqual(await Promise.all(keys.map(has)), [false, true]);
+});
+
+Deno.test("prune() finds the oldest backups in any order, and if only some have a retention", async () => {
+  const { store, backUp, prune, ids } = given(), list = store.list.bind(store);
+  store.list = async function* (prefix) {
+    yield* (await Array.fromAsync(list(prefix))).reverse();
+  };
+  await backUp(1, false, { retention_ms: HOUR_MS });
+  store.nowMs += 2 * HOUR_MS;
+  const newest = [await backUp(2), await backUp(3), await backUp(4)];
+  await prune();
+  assert.deepEqual(await ids(), newest.map(({ id }) => id));
 });

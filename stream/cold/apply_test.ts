@@ -1,4 +1,5 @@
-import { coldTable } from "../testing/script_test.ts";
+import assert from "node:assert/strict";
+import { coldTable, Script } from "../testing/script_test.ts";
 
 coldTable(
   "applyFlush() rejects numbers that were used or condemned",
@@ -245,5 +246,95 @@ coldTable(
   pieces demo/d 0               -> 0..6 3@0+2 0..4, hot 2
   drain                         -> stored 0,1 bytes=3
   drain                         -> done
+  `,
+);
+
+coldTable(
+  "applyCondemn() releases staged data that can't be published any more",
+  `
+  pins on
+  put demo/a body=hello
+  stage 1 len=2 body=a                  -> done
+  stage 2 len=2 body=bb                 -> done
+  stage 3 len=2 body=cc                 -> done
+  stage 4 len=2 body=d                  -> done
+  publish 3 len=2 demo/a:5              -> published tail=5
+  pinned                                -> 1 2 3 4 bytes=6
+  condemn below=4
+  pinned                                -> 2 3 4 bytes=5
+  condemn 3 4
+  pinned                                -> 2 3 bytes=4
+  condemn 2
+  pinned                                -> 3 bytes=2
+  delete demo/a
+  pinned                                -> 3 bytes=2
+  condemn 3
+  pinned                                -> none bytes=0
+  `,
+);
+
+coldTable(
+  "applyCondemn() keeps flushed data that this replica hasn't stored yet",
+  `
+  pins on
+  put demo/a body=hello
+  flush 1 demo/a:0-5
+  delete demo/a
+  condemn 1
+  pinned                        -> 1 bytes=5
+  `,
+);
+
+/** A stream of four messages, each a second later and in its own object. */
+function givenRanges() {
+  const script = new Script();
+  script.apply({ type: "use_version", version: 17 });
+  script.apply({ type: "set_bucket", bucket: "demo", phase: "open", version: 2 });
+  script.run("put demo/a");
+  for (const at of [0, 1, 2, 3]) {
+    script.run(`now 1000 \n post demo/a body=x \n flush ${at + 1} demo/a:${at}-${at + 1}`);
+  }
+  const { incarnation = "", log } = script.state.streams.get("demo/a") ?? {};
+  const repack = (from: number, to: number, isContinued?: true, term = 1) => {
+    const ranges = [{ key: "demo/a", incarnation, from, to, at: 10 * from, rowBytes: 2 }];
+    const object = { number: 9, term, length: 99 };
+    const outcome = script.apply({
+      type: "repack",
+      object,
+      sources: [1, 2, 3, 4],
+      ranges,
+      isContinued,
+    });
+    return "ok" in outcome && outcome.ok;
+  };
+  return { script, repack, cold: log?.cold };
+}
+
+Deno.test("applyRepack() joins ranges in the middle, and keeps their first and last time", () => {
+  const { repack, cold } = givenRanges();
+  repack(1, 3);
+  assert.deepEqual([0, 1, 2].map((i) => cold?.objectOf(i)), [1, 9, 4]);
+  assert.deepEqual([cold?.range(1).firstMs, cold?.range(1).lastMs], [3_000, 4_000]);
+});
+
+Deno.test("applyRepack() only continues an object of its term that is still in use", () => {
+  const { repack, cold } = givenRanges();
+  assert.equal(repack(0, 1, true), "condemned");
+  assert.equal(repack(0, 1), "stored");
+  assert.equal(repack(1, 2, true, 2), "condemned");
+  assert.equal(repack(2, 3, true), "stored");
+  assert.deepEqual([0, 1, 2].map((i) => cold?.objectOf(i)), [9, 2, 9]);
+  const unused = givenRanges();
+  assert.equal(unused.repack(3, 5), "stored");
+  assert.equal(unused.repack(0, 1, true), "condemned", "the sweeper may have deleted it");
+});
+
+coldTable(
+  "applyFlush() and applyRepack() skip a stream that has no such data",
+  `
+  put demo/a
+  put demo/b body=x
+  flush 1 demo/a:0-1                      -> stored none bytes=0
+  repack 2 from=1 demo/a:0-1 demo/b:0-1   -> stored none bytes=0
   `,
 );

@@ -425,3 +425,71 @@ Deno.test("an extension renews the TTL of its copy, and ends with a delete or a 
     assert.ok(!state.streams.has(DRAFT));
   }
 });
+
+Deno.test("copy_step keeps times in order after hot, cold, inherited and extended messages", () => {
+  for (const rows of ["", "drain"]) {
+    const { script, step, stream } = given();
+    step(DRAFT, { times: [3, 300, 3, 500] }, "abcdef");
+    script.run(rows);
+    step(DRAFT, { times: [1, 100] }, "g");
+    const { log } = stream(DRAFT);
+    assert.equal(log?.timeOf(log.chunks - 1), 500, rows);
+  }
+  const { script, state, step, stream } = given("use 17");
+  step(DRAFT, { times: [1, 500], publish: {} }, "a");
+  script.run(`put ${DRAFT} ttl=10 \n put demo/fork from=${KEY}`);
+  step(DRAFT, { times: [1, 100], extends: extending(state, KEY) }, "b");
+  step("demo/fork", { times: [1, 100] }, "b");
+  assert.deepEqual([DRAFT, "demo/fork"].map((key) => stream(key).log?.timeOf(0)), [500, 1_000]);
+});
+
+Deno.test("a copy recognizes the retries of its source's producers, also of the last one", () => {
+  const { script, step, stream } = given(), closer = { id: "q", epoch: 0, seq: 0 };
+  step(DRAFT, { producers: [{ id: "p", epoch: 0, seq: 4 }], publish: {} }, "a");
+  step(KEY, { producers: [{ id: "p", epoch: 0, seq: 3 }] });
+  assert.equal(stream().rare?.producers?.get("p")?.seq, 4);
+  step(KEY, { closed: true, closed_by: closer });
+  script.run("post demo/a close producer=q/0/0 -> repeated tail=1 closed producer=0/0");
+});
+
+Deno.test("a copied scheduled message replaces the one with its key, and no other", () => {
+  const { state, step, stream } = given();
+  const keys = ["k", undefined, undefined, "k"];
+  step(DRAFT, { scheduled: keys.map((key, at) => ({ ...MESSAGE, index: at + 1, key })) });
+  assert.deepEqual(Array.from(state.waiting.of(stream(DRAFT)), ({ index }) => index), [2, 3, 4]);
+});
+
+Deno.test("copy_step clamps the lineage to the tail, and only publishes a draft that extends nothing", () => {
+  const { script, state, step, stream } = given("use 17");
+  const lineageOf = (ends: number[]) => ends.map((to, shift) => ({ incarnation: "s", shift, to }));
+  step(DRAFT, { lineage: lineageOf([2, 1, 9]), publish: {} }, "abc");
+  const publish = { replaces: replacing(state, KEY) };
+  assert.equal(step(KEY, { publish }), "appended tail=3");
+  const { lineage, revision } = stream().rare?.copy ?? {};
+  assert.deepEqual([lineage, revision], [lineageOf([2, 2, 3]), 2]);
+  script.run(`put ${DRAFT} ttl=10`);
+  assert.equal(step(DRAFT, { publish, extends: extending(state, KEY) }, "d"), "appended tail=4");
+  assert.equal(stream().tail, 3);
+});
+
+Deno.test("a step only counts as a write if it has messages or rows", () => {
+  const { script, step, stream } = given();
+  const isWrite = (more: Partial<Manifest>, messages = "") => {
+    script.stampMs++;
+    step(DRAFT, more, messages);
+    return stream(DRAFT).lastWriteAtMs === script.stampMs;
+  };
+  assert.deepEqual([isWrite({}, "a"), isWrite({ inputs: [] }), isWrite({ scheduled: [MESSAGE] })], [
+    true,
+    false,
+    true,
+  ]);
+});
+
+Deno.test("a step gives workers none of the messages that earlier steps have copied", () => {
+  const { step, resume, offer } = given();
+  step(DRAFT, { cursors: cursorAt(2), publish: {} }, "ab");
+  step(KEY, { cursors: cursorAt(0) }, "c");
+  resume();
+  assert.equal(offer(), "2..3");
+});

@@ -1,4 +1,10 @@
 import assert from "node:assert/strict";
+import { appendOf, openBucketOf } from "../../tests/fixtures/commands.ts";
+import { COMMAND_VERSION } from "../codec/codec.ts";
+import type { AppendStream } from "../commands.ts";
+import { newSlab } from "../hot/log.ts";
+import { GroupState } from "../state.ts";
+import { storedAppend } from "./append.ts";
 import { FIRST_PRODUCER_IDLE_MS, FIRST_PRODUCERS_MAX } from "./producers.ts";
 import { Script, table } from "../testing/script_test.ts";
 
@@ -57,6 +63,7 @@ table(
   post demo/b close producer=p/0/0 body=other -> repeated tail=3 closed producer=0/0
   post demo/b producer=p/0/0 body=other      -> repeated tail=3 closed producer=0/0
   post demo/b close producer=p/0/1           -> refused stream_closed tail=3 closed
+  post demo/b close producer=p/1/0           -> refused stream_closed tail=3 closed
   post demo/b close producer=q/0/0           -> refused stream_closed tail=3 closed
   post demo/b close                          -> repeated tail=3 closed
 
@@ -139,4 +146,107 @@ Deno.test("apply() throws an error if the index or the time decrease", () => {
     /index must increase/,
   );
   assert.throws(() => script.state.apply({ type: "touch", keys: [] }, 2, 999), /must not decrease/);
+});
+
+table(
+  "applyAppend() keeps the last Stream-Seq through an append without one",
+  `
+  put demo/a
+  post demo/a seq=m body=a
+  post demo/a body=b
+  post demo/a seq=m body=a                   -> refused stream_seq_conflict tail=2 last=m
+  `,
+);
+
+const KEY = "demo/a";
+const ANSWER = { input: "demo/in", from: "-1", to: "5~i" };
+const stamp = (seq: number, epoch = 1, id = "p") => ({ producer: { id, epoch, seq } });
+
+function given(settings = "") {
+  const script = new Script();
+  script.apply({ type: "use_version", version: COMMAND_VERSION });
+  script.apply(openBucketOf("demo"));
+  script.run(`put ${KEY} ${settings}`);
+  const append = (more: Partial<AppendStream> = {}) => script.apply(appendOf(KEY, "x", more));
+  const resultOf = (more: Partial<AppendStream>) => {
+    const outcome = append(more);
+    return "ok" in outcome ? outcome.ok : outcome.refused;
+  };
+  return { script, append, resultOf, stream: script.state.streams.get(KEY) ?? assert.fail() };
+}
+
+Deno.test("applyAppend() stores the answer to an input once, and only in order", () => {
+  const { resultOf, stream } = given();
+  assert.equal(resultOf({ input: ANSWER }), "appended");
+  assert.equal(resultOf({ input: ANSWER }), "repeated");
+  assert.equal(resultOf({ input: { ...ANSWER, to: "7~i" } }), "input_mismatch");
+  assert.equal(stream.tail, 1);
+});
+
+Deno.test("applyAppend() doesn't show a scheduled message yet", () => {
+  const { append, stream } = given();
+  assert.ok(
+    "waiting" in append({ later: { ms: 9_000, isDelay: true, isHeld: false, mayDelete: false } }),
+  );
+  assert.equal(stream.tail, 0);
+});
+
+Deno.test("applyAppend() restarts the TTL, and gives subscriptions the event", () => {
+  const { script, append, stream } = given("ttl=10");
+  const bot = { id: "/bot", version: 1, revision: 1, home: 3 };
+  script.apply({ type: "open_cursors", ...bot, pattern: "**", links: [] });
+  script.stampMs = 6_000;
+  append();
+  assert.equal(script.state.idleSince(KEY)?.touchedMs, 6_000);
+  assert.equal(script.state.cursorSets.get(bot.id)?.cursors.get(stream)?.position, 0);
+});
+
+Deno.test("applyAppend() counts the memory of what it adds to a stream", () => {
+  const { script, append, stream } = given();
+  const texts = [{ streamSeq: "a" }, { streamSeq: "bb" }, { input: ANSWER }];
+  for (const more of [...texts, stamp(0), { ...stamp(1), closed: true }]) {
+    append(more);
+    const counted = [stream.footprint, stream.overhead];
+    script.state.recount(stream);
+    assert.deepEqual(counted, [stream.footprint, stream.overhead], JSON.stringify(more));
+  }
+  const long = "n".repeat(5_000), inputs = [{ ...ANSWER, input: long }, { ...ANSWER, to: long }];
+  const others = [stamp(0, 0, long), { streamSeq: long }, { contentType: `text/plain;${long}` }];
+  for (const more of [...others, ...inputs.map((input) => ({ input }))]) {
+    const { script, append } = given();
+    append(more);
+    assert.ok(script.state.hotFootprint > 4_000, "the log entry stays in memory");
+  }
+});
+
+Deno.test("storedAppend() only acknowledges what this incarnation has stored", () => {
+  const { script, append, stream } = given();
+  const stored = (more: Partial<AppendStream>) =>
+    storedAppend(script.state, appendOf(KEY, "x", more));
+  append({ ...stamp(0), input: ANSWER });
+  const { incarnation } = stream;
+  for (const more of [stamp(0), { ...stamp(0), incarnation }, { input: ANSWER }]) {
+    assert.equal(stored(more)?.ok, "repeated");
+  }
+  const others = [{ ...stamp(0), incarnation: "other" }, { ...stamp(0), key: "demo/none" }];
+  for (const more of [{}, stamp(1), stamp(2), stamp(0, 0), ...others]) {
+    assert.equal(stored(more), undefined, JSON.stringify(more));
+  }
+  append({ ...stamp(1), closed: true });
+  assert.equal(stored(stamp(1))?.ok, "repeated");
+  assert.equal(stored({ closed: true }), undefined);
+  script.run(`put demo/fork from=${KEY} \n delete ${KEY}`);
+  assert.equal(stored(stamp(1)), undefined);
+});
+
+Deno.test("applyAppend() says that a gap may be a recovery's, until the producer has written again", async () => {
+  const { script, append } = given();
+  const isRecovered = (seq: number, epoch?: number) => "recovered" in append(stamp(seq, epoch));
+  assert.equal(isRecovered(5), false);
+  append(stamp(0));
+  const options = { group: 3, formation: "g", recoveredFrom: "f", allocate: newSlab };
+  script.state = await GroupState.import(script.state.export(), options);
+  assert.deepEqual([isRecovered(5), isRecovered(0, 0)], [true, false]);
+  append(stamp(1));
+  assert.equal(isRecovered(5), false);
 });

@@ -5,6 +5,7 @@ import { originOf } from "../folds/folds.ts";
 import { newSlab } from "../hot/log.ts";
 import { GroupState } from "../state.ts";
 import type { Stream } from "../stream.ts";
+import { retainBucket } from "./retention.ts";
 
 const KEY = "demo/a";
 const FOLD: FoldSettings = {
@@ -297,3 +298,60 @@ for (const retention of [{ maxBytes: 4 }, AGE]) {
     }
   });
 }
+
+Deno.test("trim only cuts the incarnation that the leader has measured", () => {
+  const log = new Log();
+  log.append("0123456789", "0123456789");
+  const { cuts } = log.due(log.state.stampMs, 0);
+  assert.equal(cuts.length, 1);
+  log.do({ type: "delete", key: KEY });
+  log.do({ type: "trim", cuts });
+  const late = log.state.apply(
+    { type: "retain", key: KEY, retention: {} },
+    log.state.index + 1,
+    log.state.stampMs,
+  );
+  assert.deepEqual(late, { refused: "stream_not_found" });
+  log.do(createOf(KEY, { retention: { maxBytes: 1_000 } }));
+  log.append("0123456789", "0123456789");
+  log.do({ type: "trim", cuts });
+  assert.equal(log.stream.rare?.earliest, 0);
+});
+
+Deno.test("a late trim neither moves the start back nor deletes a newer snapshot", () => {
+  const log = new Log();
+  log.append("0123456789", "0123456789");
+  const { incarnation } = log.stream, object = { number: 1, term: 1, length: 3 };
+  log.do({ type: "publish", key: KEY, offset: 10, object, contentType: "a/b", digest: "d" });
+  for (const to of [5, 10]) log.do({ type: "trim", cuts: [{ key: KEY, incarnation, to }] });
+  assert.deepEqual([log.stream.rare?.earliest, log.state.snapshot(KEY)?.offset], [10, 10]);
+});
+
+Deno.test("each change of a bucket's retention reaches its resident and parked streams", () => {
+  for (const retention of [{ maxBytes: 10 }, { maxAgeSeconds: 1 }]) {
+    const log = new Log({}), { state } = log;
+    state.retention.isUsed = false;
+    log.append("0123456789", "0123456789");
+    for (const _ of [1, 2]) retainBucket(state, log.stream.bucket, retention);
+    assert.equal(state.streams.settingsChanges, 1);
+    log.append("0123456789");
+    assert.ok(log.trim(60_000) >= 20);
+    log.append("0123456789", "0123456789");
+    assert.ok(log.trim(120_000) >= 40);
+  }
+});
+
+Deno.test("a shorter maximum age applies to the messages that a stream has", () => {
+  for (const isOwn of [true, false]) {
+    const log = new Log({});
+    const retain = (retention: Retention) =>
+      isOwn
+        ? log.do({ type: "retain", key: KEY, retention })
+        : retainBucket(log.state, log.stream.bucket, retention);
+    retain({ maxAgeSeconds: 86_400 });
+    log.append("abc");
+    assert.equal(log.trim(60_000), 0);
+    retain({ maxAgeSeconds: 1 });
+    assert.equal(log.trim(60_000), 3);
+  }
+});

@@ -13,6 +13,7 @@
 
 import { execFileSync } from "node:child_process";
 import { existsSync } from "node:fs";
+import { dirname } from "node:path";
 import { fileURLToPath } from "node:url";
 import { cached } from "../cached.ts";
 import { node24 } from "../nodejs/install.ts";
@@ -25,6 +26,17 @@ const TEST = [
   ...["test", "-A", "--no-check", "--fail-fast", "--config", "tests/deno.json"],
   ...["--preload", "./tests/invariants.ts"],
 ];
+/** Scenarios that test several files of their folder. */
+const SHARED_TESTS: Readonly<Record<string, readonly string[]>> = {
+  "raft": [
+    "paper_section_5",
+    "paper_sections_6_to_8",
+    "dissertation",
+    "halt",
+    "removal",
+    "interaction",
+  ],
+};
 const EXIT_USAGE = 64;
 
 /** Returns the path of Stryker's program. */
@@ -60,8 +72,14 @@ async function mutate(file: string, tests: readonly string[]): Promise<number> {
   }
 }
 
+function ownTestsOf(file: string): string[] {
+  const own = file.replace(/\.ts$/, "_test.ts"), folder = dirname(file);
+  const shared = (SHARED_TESTS[folder] ?? []).map((name) => `${folder}/${name}_test.ts`);
+  return shared.length > 0 && !existsSync(ROOT + own) ? shared : [...new Set([own, ...shared])];
+}
+
 const [file = "", ...named] = Deno.args;
-const tests = named.length > 0 ? named : [file.replace(/\.ts$/, "_test.ts")];
+const tests = named.length > 0 ? named : ownTestsOf(file);
 const missing = [file, ...tests].find((path) => !existsSync(ROOT + path));
 if (missing !== undefined || !file.endsWith(".ts")) {
   if (missing !== undefined) console.error(`${missing} doesn't exist in the checkout`);
