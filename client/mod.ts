@@ -83,13 +83,13 @@ export type { CreateOptions, StreamInfo } from "./resources/stream_settings.ts";
 export type { Signals } from "./signals/channel.ts";
 export type { RequestOptions } from "./transport/request.ts";
 export type { AppendOptions } from "./writing/transfer.ts";
+export type { Subscription } from "./workers/subscription.ts";
 export type {
   ConsumeOptions,
   SubscribeOptions,
-  Subscription,
   UpdateOptions,
   WorkOptions,
-} from "./workers/subscription.ts";
+} from "./workers/options.ts";
 export type {
   EventHandler,
   Events,

@@ -27,6 +27,7 @@ import {
 } from "../stream/mod.ts";
 import { type BootstrapRequest, type BootstrapResult, Bootstraps } from "./bootstraps.ts";
 import { CommandVersions } from "./command_versions.ts";
+import { AS_IS, type Completion } from "./completion.ts";
 import { Deadlines, GroupTime, QUIET_TICK_MS } from "./group_time.ts";
 import {
   adoptBody,
@@ -44,9 +45,7 @@ import { DROP_VERSION, type GroupCore, type GroupOptions, RAFT_TIMING } from "./
 import { ReadIndex } from "./read_index.ts";
 import { RecentResets } from "./recent_resets.ts";
 import {
-  AS_IS,
   type CommandResult,
-  type Completion,
   factsRead,
   type MaybePromise,
   NO_LEADER,

@@ -25,7 +25,6 @@
 export { Group } from "./group.ts";
 export {
   type CommandResult,
-  type Completion,
   cutSlices,
   isUnknown,
   joinSlices,
@@ -34,6 +33,7 @@ export {
   type ReadResult,
   type Unavailable,
 } from "./results.ts";
+export type { Completion } from "./completion.ts";
 export type { VersionOf, VersionUse } from "./command_versions.ts";
 export { BOOTSTRAP_AGE_MS_MAX, KEPT_BYTES_MAX, KeptBytes } from "./bootstraps.ts";
 export type {

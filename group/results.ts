@@ -12,7 +12,6 @@ import {
   TableDamaged,
 } from "../stream/mod.ts";
 import { factsOf, type StreamFacts } from "../stream/mod.ts";
-import type { Group } from "./group.ts";
 import type { GroupTime } from "./group_time.ts";
 
 /** A value, or a promise if something has to be asked first. */
@@ -105,19 +104,6 @@ export type ReadResult =
   | { readonly plan: ReadPlan }
   | Extract<Outcome, { refused: unknown } | { ok: "moved" }>
   | Unavailable;
-
-/**
- * Completes a result whose plan needs data from objects. Returns other results unchanged. Called
- * before any more entries are applied.
- */
-export type Completion = (
-  group: Group,
-  request: ReadRequest,
-  result: ReadResult,
-) => MaybePromise<ReadResult>;
-
-/** Returns every result unchanged. */
-export const AS_IS: Completion = (_group, _request, result) => result;
 
 /** The result of a read if this replica can't prove that it is current. */
 export const NO_LEADER: Unavailable = { unavailable: "no_leader" };

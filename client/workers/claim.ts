@@ -9,7 +9,7 @@ import { ignoreErrors } from "../errors.ts";
 import type { Connection } from "../transport/connection.ts";
 import type { ServerRequest } from "../transport/request.ts";
 import type { Lineage } from "./lineage.ts";
-import type { WorkOptions } from "./subscription.ts";
+import type { WorkOptions } from "./options.ts";
 
 /** A stream in a claim or webhook. */
 export interface ClaimedStream {

@@ -11,7 +11,7 @@ import { Stream } from "../resources/stream.ts";
 import type { Connection } from "../transport/connection.ts";
 import type { RequestOptions } from "../transport/request.ts";
 import { type SubscriptionJson, WITHOUT_STREAMS } from "./info.ts";
-import type { SubscribeOptions, UpdateOptions } from "./subscription.ts";
+import type { SubscribeOptions, UpdateOptions } from "./options.ts";
 import { createWakeStream, hasPickedWakeStream, pickWakeStream } from "./wake_stream.ts";
 
 /** How many webhooks or workers there can be at a time by default. */

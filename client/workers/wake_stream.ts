@@ -8,7 +8,7 @@ import { ignoreErrors } from "../errors.ts";
 import { Stream } from "../resources/stream.ts";
 import type { Connection } from "../transport/connection.ts";
 import type { SubscriptionJson } from "./info.ts";
-import type { SubscribeOptions } from "./subscription.ts";
+import type { SubscribeOptions } from "./options.ts";
 
 /** Longer ids are cut. It does no harm if two subscriptions share a wake stream. */
 const NAME_LENGTH_MAX = 64;

@@ -14,8 +14,8 @@ import { type ClaimOutcome, ClaimRun, GRACE_MS, type WorkerContext } from "./cla
 import { reportTo } from "./failures.ts";
 import type { SubscriptionJson } from "./info.ts";
 import { heartbeatMsOf } from "./lease.ts";
+import type { WorkOptions } from "./options.ts";
 import type { Processor } from "./processor.ts";
-import type { WorkOptions } from "./subscription.ts";
 import { SubscriptionWatch } from "./watch.ts";
 
 /** The longest backoff of a slot after an outage. */
