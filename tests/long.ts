@@ -1,5 +1,5 @@
 /**
- * `deno task test` checks each rule once. `deno task test:long` repeats that with more rounds,
+ * CI checks each rule once. `deno task test:long` repeats that with more rounds,
  * larger data, real processes and further variants.
  *
  * @module

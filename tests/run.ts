@@ -183,7 +183,7 @@ async function importing({ folders = [], apart }: Stage, count: number): Promise
     const module = `${own}/${part + 1}_test.ts`;
     await Deno.writeTextFile(
       module,
-      ["tests/invariants.ts", ...tests].map((path) => `import "${new URL(path, ROOT)}";\n`).join(
+      tests.map((path) => `import "${new URL(path, ROOT)}";\n`).join(
         "",
       ),
     );

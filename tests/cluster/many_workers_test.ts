@@ -8,29 +8,39 @@ import { simulate } from "./simulation.ts";
 const CHATS = 500;
 const WORKERS = 20;
 const MESSAGES = isLong ? 2_000 : 200;
+const LEASE_MS = 5_000;
 const DONE_MS_MAX = 900_000;
 
 const isPoison = (message: number): boolean => message % 97 === 5;
 
-Deno.test(`${WORKERS} workers answer ${CHATS} chats while nodes fail, and only give up the poison`, () =>
+Deno.test(`${WORKERS} workers answer ${CHATS} chats while they hang and nodes fail, and only give up the poison`, () =>
   simulate(({ random }) =>
     withCluster({ groups: 4 }, async (cluster) => {
-      const ursula = new Ursula(cluster.nodes.map(({ url }) => url), { retryMs: Infinity });
+      const urls = cluster.nodes.map(({ url }) => url),
+        ursula = new Ursula(urls, { retryMs: Infinity });
       const bot = ursula.subscription("bot");
       await bot.create({
         pattern: "chats/*",
         concurrency: WORKERS,
         maxAttempts: 3,
         deadLetterStream: "work/failures",
-        leaseMs: 5_000,
+        leaseMs: LEASE_MS,
       });
       const processed = new Set<number>(), stop = new AbortController();
-      const working = bot.work<number>(async ({ messages }) => {
-        // From 0.1 to 5 s, most of them short.
-        await pause(100 * 50 ** random.next());
-        if (messages.some(isPoison)) throw new Error("poison");
-        for (const message of messages) processed.add(message);
-      }, { concurrency: WORKERS, signal: stop.signal, onError: () => {} });
+      const working = Array.from({ length: WORKERS }, () => {
+        let frozen: Promise<unknown> = Promise.resolve();
+        const own = new Ursula(urls, {
+          retryMs: Infinity,
+          fetch: (url, init) => frozen.then(() => fetch(url, init)),
+        });
+        return own.subscription("bot").work<number>(async ({ messages }) => {
+          if (random.chance(0.02)) await (frozen = pause(3 * LEASE_MS));
+          // From 0.1 to 5 s, most of them short.
+          await pause(100 * 50 ** random.next());
+          if (messages.some(isPoison)) throw new Error("poison");
+          for (const message of messages) processed.add(message);
+        }, { concurrency: 1, signal: stop.signal, onError: () => {} });
+      });
       const all = Array.from({ length: MESSAGES }, (_, at) => at);
       for (const message of all) {
         const chat = ursula.stream(`chats/${random.below(CHATS)}`);
@@ -52,7 +62,7 @@ Deno.test(`${WORKERS} workers answer ${CHATS} chats while nodes fail, and only g
         DONE_MS_MAX,
       );
       stop.abort();
-      await working;
+      await Promise.all(working);
       const letters = await Array.fromAsync(bot.failed(), ({ message }) => message);
       assert.deepEqual(letters.sort(), all.filter(isPoison).sort());
       assert.deepEqual(all.filter((message) => !processed.has(message)), all.filter(isPoison));

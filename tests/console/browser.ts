@@ -1,7 +1,7 @@
 /**
  * Tests with pages, which share one browser.
  *
- * Each of them takes about two seconds of CPU time. So `deno task test` tries the main use of each
+ * Each of them takes about two seconds of CPU time. So CI tries the main use of each
  * page and what protects users, and the long run also tries the details.
  *
  * @module

@@ -1,6 +1,6 @@
 /**
  * Fills a node with each kind of thing until it refuses. Then kills it, starts it, deletes, and writes
- * again. `deno task test` gives the node little memory and only a few kinds.
+ * again. CI gives the node little memory and only a few kinds.
  */
 
 import assert from "node:assert/strict";

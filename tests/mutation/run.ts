@@ -13,7 +13,7 @@
 
 import { execFileSync } from "node:child_process";
 import { existsSync } from "node:fs";
-import { dirname } from "node:path";
+import { dirname, relative, resolve } from "node:path";
 import { fileURLToPath } from "node:url";
 import { cached } from "../cached.ts";
 import { node24 } from "../nodejs/install.ts";
@@ -59,6 +59,8 @@ async function mutate(file: string, tests: readonly string[]): Promise<number> {
     reporters: ["clear-text", "progress"],
     clearTextReporter: { reportTests: false },
     ignorePatterns: ["/dist", "/rust", "/python", "/ursula-*"],
+    // A timeout counts as a kill, so a busy machine must not cause one.
+    timeoutMS: 20_000,
     disableTypeChecks: false,
     tempDirName: `${folder}/copy`,
   };
@@ -78,7 +80,10 @@ function ownTestsOf(file: string): string[] {
   return shared.length > 0 && !existsSync(ROOT + own) ? shared : [...new Set([own, ...shared])];
 }
 
-const [file = "", ...named] = Deno.args;
+// Stryker gets Ctrl-C, too, and this process still has to remove the copy.
+Deno.addSignalListener("SIGINT", () => {});
+const paths = Deno.args.includes("--help") ? [] : Deno.args;
+const [file = "", ...named] = paths.map((path) => relative(ROOT, resolve(ROOT, path)));
 const tests = named.length > 0 ? named : ownTestsOf(file);
 const missing = [file, ...tests].find((path) => !existsSync(ROOT + path));
 if (missing !== undefined || !file.endsWith(".ts")) {

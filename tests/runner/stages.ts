@@ -108,6 +108,7 @@ const TESTS_CONFIG = "tests/deno.json";
 
 /** Another stage checks types. */
 const TEST = ["test", "--config", TESTS_CONFIG, "-A", "--no-check", "--parallel"];
+const INVARIANTS = ["--preload", "./tests/invariants.ts"];
 /** All leak checks of the runner. */
 const LEAK_CHECKS = [
   ...["--sanitize-ops", "--sanitize-resources"],
@@ -129,7 +130,7 @@ export function stages(isLong: boolean): Stage[] {
     tests("apps", 2, APPS),
     { ...shared(tests("clusters", 1, CLUSTERS)), minutesMax: isLong ? 120 : 45 },
     // Without leak checks, because the nodes of one file keep running during the tests of others.
-    shared({ ...tests("http", 2, HTTP), args: TEST }),
+    shared({ ...tests("http", 2, HTTP), args: [...TEST, ...INVARIANTS] }),
     { ...tests("client", 2, CLIENT), ...!isLong && { modules: 1, apart: CLIENT_APART } },
     tests("contract", 2, CONTRACT),
     // It only uses one core, so the other one would be idle if this were the last stage to end.
@@ -142,7 +143,8 @@ export function stages(isLong: boolean): Stage[] {
     program("conformance", "tests/conformance/run.ts", ...conformance),
     { ...tests("unit", 2, UNITS), modules: 2 },
     check("types", "check", "--quiet", "--config", TESTS_CONFIG, "."),
-    tests("scaling", 2, SCALING),
+    // Without invariants, whose steps would count.
+    { ...tests("scaling", 2, SCALING), args: [...TEST, ...LEAK_CHECKS] },
     program("seeds", ...SIM, "1", "--seeds", "3"),
     program("sim", ...SIM, "4", ...seeds),
     program("sim-replicas", ...SIM, "1", ...placed, ...PLACED),
@@ -176,7 +178,7 @@ export function folderStage(all: readonly Stage[], folder: string): Stage | unde
 }
 
 function tests(name: string, jobs: number, folders: readonly string[]): Stage {
-  const args = [...TEST, ...LEAK_CHECKS];
+  const args = [...TEST, ...LEAK_CHECKS, ...INVARIANTS];
   return { name, args, folders, tally: "deno test", jobs, minutesMax: 45 };
 }
 

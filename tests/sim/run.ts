@@ -18,8 +18,8 @@ import { simulate } from "./simulation.ts";
 /** What seeds have in addition to clients and faults, in turn. */
 const EXTRAS = ["subscriptions", "nothing", "folds", "operator", "features"] as const;
 const PLANS: Record<string, (plan: Plan) => Plan> = {
-  subscriptions: (plan) => ({ ...plan, features: FOCUSED.subscriptions, clients: 1 }),
-  folds: (plan) => ({ ...plan, features: FOCUSED.folds, clients: 1 }),
+  subscriptions: (plan) => ({ ...plan, features: FOCUSED.subscriptions, thinkMsMax: 100 }),
+  folds: (plan) => ({ ...plan, features: FOCUSED.folds, thinkMsMax: 100 }),
 };
 /** Slower seeds are reported. */
 const SLOW_MS = 10_000;

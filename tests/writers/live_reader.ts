@@ -40,7 +40,7 @@ export class LiveReader {
         else if (this.#following === "sse") await this.#events(`${url}&live=sse`, stop);
         else await this.#poll(`${url}&live=long-poll&timeout_ms=200`);
       } catch (error) {
-        if (!broken(error) && !stop.aborted) throw error;
+        if (!broken(error)) throw error;
         await pause(RETRY_MS);
       }
     }
@@ -93,6 +93,8 @@ async function nextOf(reader: EventReader, stop: AbortSignal): Promise<SseEvent 
   stop.addEventListener("abort", leave);
   try {
     return await reader.next(EVENT_MS_MAX);
+  } catch (error) {
+    if (!stop.aborted) throw error;
   } finally {
     stop.removeEventListener("abort", leave);
   }

@@ -107,7 +107,7 @@ export class LongEvent {
     this.#before = EMPTY;
     const end = encoder.encode(isLast ? `${this.#json ? "]" : '"'}}${END}` : "");
     const data = this.#json ? uncomma(stored, isLast) : this.#base64(stored, isLast);
-    return before.length === 0 && !isLast ? data : joinBytes([joinBytes([before, data]), end]);
+    return before.length === 0 && !isLast ? data : joinBytes([before, data, end]);
   }
 
   #base64(stored: Uint8Array, isLast: boolean): Uint8Array {

@@ -7,6 +7,7 @@
 
 import type { Fold } from "../../../client/mod.ts";
 import { oneOf } from "../plan.ts";
+import { Violation } from "../violation.ts";
 import { unless } from "./caller.ts";
 import type { History, Settings } from "./history.ts";
 import { CHECKSUM, POISON, ROWS } from "./kinds.ts";
@@ -28,14 +29,17 @@ export function folds(scene: Scene): Trait {
   async function bind(target: Settings, fold: Fold): Promise<void> {
     const { isSettled } = target.owner;
     const compact = scene.compacts && scene.kind === ROWS && random.chance(0.7) || undefined;
-    const setting = fold.set(scene.kind.fold, {
-      snapshotEvery: oneOf(random, [1, 100, 400, undefined]),
-      trim: scene.trims && !compact && random.chance(0.6),
-      compact,
-    });
+    const snapshotEvery = oneOf(random, [1, 100, 400, undefined]);
+    const trim = scene.trims && !compact && random.chance(0.6);
+    const setting = fold.set(scene.kind.fold, { snapshotEvery, trim, compact });
     // A late request can have bound the previous one again.
     await (isSettled ? setting : unless(/fold_exists/, setting));
     target.hasFold = true;
+    if (target !== scene || !scene.owner.isSettled) return;
+    const text = (await scene.owner.connect().send(`/${BUCKET}/streams/fold`)).text();
+    const { trim: trims, snapshot_every: every } = JSON.parse(text);
+    if (trims === trim && every === (snapshotEvery ?? every)) return;
+    throw new Violation("features", `the bucket's fold has other settings than it got: ${text}`);
   }
 
   async function unbind(target: Settings, fold: Fold): Promise<void> {

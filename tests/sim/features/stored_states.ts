@@ -42,7 +42,8 @@ function checkStored({ streams }: GroupState, history: History): void {
     const state = history.stateAfter(history.countBefore(`${stored.position}`));
     // The bytes of a JSON state depend on the order of its keys.
     if (!(state instanceof Uint8Array)) continue;
-    if (stored.digest === createHash("sha256").update(state).digest("base64")) continue;
+    const digest = createHash("sha256").update(state).digest("base64");
+    if (stored.digest === digest && stored.length === state.length) continue;
     throw history.violation(`the state at ${stored.position} is not that of its messages`);
   }
 }

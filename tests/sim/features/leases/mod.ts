@@ -22,7 +22,8 @@ const PATTERNS: readonly Pattern[] = [
   ["scene/*", /^scene\/\d+$/],
   ["scene/1", /^scene\/1$/],
   ["brief/**", /^brief\//],
-  ["brief/*/deep/*", /^brief\/\d+\/deep\//],
+  ["*/*/deep/down", /^brief\/\d+\/deep\//],
+  ["brief/**/down", /^brief\/\d+\/deep\//],
   [undefined, /^$/],
 ];
 const PATTERNS_IN_BUCKET: readonly Pattern[] = [
@@ -44,12 +45,11 @@ export function leases(scene: Scene): Trait {
   );
 
   /** Creates a stream with its messages, which is closed, or expires soon. Other traits don't see it. */
-  async function createBrief(): Promise<void> {
-    const name = `brief/${brief.length}${random.chance(0.5) ? "/deep/down" : ""}`;
+  async function createBrief(name: string, expires = false): Promise<void> {
     const history = new History(name, new Caller(world, "owner"), scene, scene.kind);
     brief.push(history);
     history.add([1, 2]);
-    history.isEnded = random.chance(0.5);
+    history.isEnded = expires;
     const end = history.isEnded ? { "stream-ttl": 1 + random.below(4) } : { "stream-closed": true };
     const { headers } = await history.owner.connect().send(`/v1/stream/${name}`, {
       method: "PUT",
@@ -67,10 +67,15 @@ export function leases(scene: Scene): Trait {
     actions: {
       "change a subscription": () => oneOf(random, keepers).change(),
       "link or unlink it": (history) => oneOf(random, keepers).relink(history),
-      "create a short-lived stream": () => random.chance(0.3) ? createBrief() : Promise.resolve(),
+      async "create a short-lived stream"() {
+        const name = `brief/${brief.length}${random.chance(0.5) ? "/deep/down" : ""}`;
+        if (random.chance(0.3)) await createBrief(name, random.chance(0.5));
+      },
     },
     async audit() {
-      if (!scene.signal.aborted) await Promise.all(keepers.map((keeper) => keeper.audit()));
+      if (!scene.signal.aborted) {
+        await Promise.all(keepers.map((keeper) => keeper.audit(createBrief)));
+      }
     },
   };
 }
@@ -104,33 +109,39 @@ class Keeper {
     await this.#create();
   }
 
-  /** Replaces the subscription, or checks that repeating its request changes nothing. */
+  /** Creates or deletes the subscription, or checks that repeating its request changes nothing. */
   async change(): Promise<void> {
-    if (this.#scene.random.chance(0.7)) {
-      return void await this.#send("PUT", "", [200], this.#current?.body);
-    }
-    await this.#delete();
-    await this.#create();
+    if (this.#current === undefined) await this.#create();
+    else if (this.#scene.random.chance(0.25)) await this.#delete();
+    else await this.#send("PUT", "", [200], this.#current.body);
   }
 
   async relink(history: History): Promise<void> {
-    const model = this.#current?.model, path = history.name.slice(this.#prefix.length);
+    const model = this.#current?.model ?? await this.#create(),
+      path = history.name.slice(this.#prefix.length);
+    model.noteDeleted(this.#scene.histories);
     if (this.#scene.random.chance(0.6)) {
-      await model?.link(
+      await model.link(
         [history.name],
         false,
         () => this.#send("POST", "/streams", [204], { streams: [path] }),
       );
     } else {
-      model?.unlink(history);
+      model.unlink(history);
       await this.#send("DELETE", `/streams/${encodeURIComponent(path)}`, [204]);
     }
   }
 
-  /** Without faults, all work must get done, and then nobody is woken. */
-  async audit(): Promise<void> {
-    const { clock } = this.#scene.world, model = this.#current?.model;
-    if (model === undefined) return;
+  /** Without faults, old and new work must get done. Then nobody is woken, nor after the deletion. */
+  async audit(write: (name: string) => Promise<void>): Promise<void> {
+    const { clock } = this.#scene.world, model = this.#current?.model ?? await this.#create();
+    // Other traits are auditing the streams of the scene, so those must not change.
+    const before = `probes/${this.#wakeStream}/before`, after = `probes/${this.#wakeStream}/after`;
+    const streams = [before, after];
+    if (this.#prefix === "") {
+      await model.link(streams, false, () => this.#send("POST", "/streams", [204], { streams }));
+    }
+    await write(before);
     for (const untilMs = performance.now() + ARRIVED_MS;; await pause(clock, LOOK_MS)) {
       const fromMs = performance.now(), text = await this.#send("GET", "", [200]);
       const { streams, workers }: { streams: OfferedStream[]; workers: number } = JSON.parse(text);
@@ -145,9 +156,12 @@ class Keeper {
     await pause(clock, QUIET_MS);
     if (model.newest !== newest) throw model.violation("wakes workers without events");
     await this.#delete();
+    await write(after);
+    await pause(clock, QUIET_MS);
+    if (model.newest !== newest) throw model.violation("wakes workers after it was deleted");
   }
 
-  async #create(): Promise<void> {
+  async #create(): Promise<SubscriptionModel> {
     const { random, living } = this.#scene, prefix = this.#prefix, { models } = this.#workers;
     const [pattern, matches] = oneOf(random, prefix === "" ? PATTERNS : PATTERNS_IN_BUCKET);
     const names = living.filter(() => random.chance(0.2)).map(({ name }) => name);
@@ -171,12 +185,14 @@ class Keeper {
     models.set(body.lease_ttl_ms, model);
     this.#current = { model, body };
     await model.link(names, true, () => this.#send("PUT", "", [200, 201], body));
+    return model;
   }
 
   async #delete(): Promise<void> {
     await this.#send("DELETE", "", [204, 404]);
     if (this.#current !== undefined) this.#current.model.deletedMs = performance.now();
     await this.#send("GET", "", [404]);
+    this.#current = undefined;
   }
 
   async #send(

@@ -39,6 +39,8 @@ export interface Settings {
 interface Cursor {
   /** The stream is certainly linked since this time. */
   linkedMs: number;
+  /** The stream is certainly deleted since this time. */
+  deletedMs?: number;
   /** Stored before it was linked. */
   min: number;
   /** Sent before it was linked, or processed by a worker. */
@@ -91,6 +93,13 @@ export class SubscriptionModel {
     if (!this.covers(history)) this.#cursorOf(history).linkedMs = Infinity;
   }
 
+  /** Call this between two actions of the owner, when the streams that it has ended are gone. */
+  noteDeleted(histories: readonly History[]): void {
+    for (const history of histories) {
+      if (history.isEnded) this.#cursorOf(history).deletedMs ??= performance.now();
+    }
+  }
+
   /** The incarnation that a worker has got, if that is certain. */
   historyOf({ path, incarnation }: OfferedStream): History | undefined {
     return this.#named(path).find(({ owner }) => incarnation && owner.incarnation === incarnation);
@@ -104,6 +113,9 @@ export class SubscriptionModel {
     }
     this.newest = Math.max(this.newest, generation);
     for (const stream of streams) {
+      if (stream.acked_offset < stream.tail_offset && stream.incarnation === undefined) {
+        throw this.violation(`gives events of ${stream.path} without their incarnation`);
+      }
       const cursor = this.#check(stream, generation, fromMs);
       if (cursor !== undefined) cursor.newest = Math.max(cursor.newest, generation);
     }
@@ -170,6 +182,7 @@ export class SubscriptionModel {
       this.violation(
         `gives ${history.name} from message ${acked} to generation ${generation}: ${why}`,
       );
+    if ((cursor.deletedMs ?? Infinity) < fromMs) throw wrong("the stream is gone");
     if (acked > tail) throw wrong("the cursor is beyond the tail");
     if (cursor.linkedMs < fromMs && acked < cursor.min) {
       throw wrong(`it was linked at ${cursor.min}`);
