@@ -62,7 +62,7 @@ export function workerMemoryOf(heapBytes: number = HEAP_BYTES_MAX): WorkerMemory
   };
 }
 
-/** The failure of a fold that needs more than a shard with this memory can give it. */
+/** The failure for too little memory. Releases before command version 19 parse the text's number. */
 export function outOfMemory(bytes: number): FoldFailure {
   const mib = Math.floor(Math.min(bytes, Number.MAX_SAFE_INTEGER) / MIB);
   const detail = `it needs more than the ${mib} MiB that were there for folds, and goes on by ` +

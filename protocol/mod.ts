@@ -3,7 +3,7 @@
  * Imports no other folder and does no I/O.
  *
  * Begin with `path.ts`, which says what a URL refers to, and `errors.ts`. `admin/` has what nodes
- * exchange with `ursulactl` and the console, above all the paths and JSON in `admin/api.ts`.
+ * exchange with `ursulactl` and the console, above all `admin/api.ts` and `admin/schemas/`.
  * `health/` sums up the metrics of all nodes in one sentence, beginning in `health/health.ts`.
  *
  * In comments, `protocol §5.1` is a section of the Durable Streams Protocol:

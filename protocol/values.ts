@@ -85,3 +85,6 @@ function whole(value: number): number | undefined {
   const rounded = Math.round(value);
   return Number.isSafeInteger(rounded) && (rounded > 0 || value === 0) ? rounded : undefined;
 }
+
+/** The longest TTL, maximum age or delay: 100 years, so that times in ms stay exact. */
+export const DURATION_SECONDS_MAX = 3_155_760_000;

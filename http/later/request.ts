@@ -4,7 +4,7 @@
  * @module
  */
 
-import { parseDuration, parseTimestamp } from "../../protocol/mod.ts";
+import { DURATION_SECONDS_MAX, parseDuration, parseTimestamp } from "../../protocol/mod.ts";
 import type { Delivery, MessageId, Sender, StreamKey } from "../../stream/mod.ts";
 import { type Credentials, missingWritePermission, ownerOf } from "../auth/mod.ts";
 import { type Reply, type RequestProblem, respondError } from "../reply.ts";
@@ -13,8 +13,6 @@ import { type DeliveryFields, isTrue } from "../streams/write_request.ts";
 /** Maximum size of an append for later. It stays in memory, and is part of every RaftSnapshot. */
 export const LATER_BYTES_MAX: number = 64 * 1024;
 
-/** 100 years, as for `Stream-TTL`. */
-const DELAY_SECONDS_MAX = 3_155_760_000;
 const DELAY = /^\d{1,10}(?:\.\d{1,3})?$/;
 const KEY = /^(?! )[ -~]{1,256}(?<! )$/;
 const ID = /^([0-9a-z]{1,10})-([0-9a-z]{1,10})$/;
@@ -46,7 +44,7 @@ export function parseDelivery(
 
 function parseDelay(text: string): number | undefined {
   const ms = parseDuration(DELAY.test(text) ? `${text}s` : text);
-  return ms !== undefined && ms <= DELAY_SECONDS_MAX * 1_000 ? ms : undefined;
+  return ms !== undefined && ms <= DURATION_SECONDS_MAX * 1_000 ? ms : undefined;
 }
 
 function invalid(message: string): RequestProblem {

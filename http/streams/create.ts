@@ -2,6 +2,7 @@ import type { CommandResult } from "../../group/mod.ts";
 import {
   bucketOf,
   CONTENT_TYPE,
+  DURATION_SECONDS_MAX,
   isRegularBucketId,
   parseDecimal,
   parseEventId,
@@ -174,10 +175,10 @@ function parseCreate(
   const expiresAt = headers.get(STREAM_EXPIRES_AT);
   if (ttl !== null && expiresAt !== null) return { error: "ttl_and_expires_at" };
   const ttlSeconds = ttl === null ? undefined : parseDecimal(ttl);
-  if (ttl !== null && (ttlSeconds === undefined || ttlSeconds > TTL_SECONDS_MAX)) {
+  if (ttl !== null && (ttlSeconds === undefined || ttlSeconds > DURATION_SECONDS_MAX)) {
     // It can have more digits than a number can store exactly.
     if (!/^[1-9]\d{0,63}$/.test(ttl)) return { error: "invalid_ttl" };
-    const message = `Stream-TTL is ${ttl} seconds; the most is ${TTL_SECONDS_MAX}`;
+    const message = `Stream-TTL is ${ttl} seconds; the most is ${DURATION_SECONDS_MAX}`;
     return { error: "invalid_ttl", message };
   }
   const expiresAtMs = expiresAt === null ? undefined : parseTimestamp(expiresAt);
@@ -211,9 +212,6 @@ const NOT_REPLACING: RequestProblem = {
 function invalidCondition(why: string): RequestProblem {
   return { error: "invalid_header", message: `with PUT, If-None-Match ${why}` };
 }
-
-/** 100 years. With higher values, sums of times could become inexact. */
-const TTL_SECONDS_MAX = 3_155_760_000;
 
 function parseFork(headers: HttpHeaders, url: string): CreateStream["fork"] | RequestProblem {
   const from = headers.get(STREAM_FORKED_FROM);

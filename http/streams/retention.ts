@@ -5,6 +5,7 @@
  */
 
 import {
+  DURATION_SECONDS_MAX,
   parseDecimal,
   parseDuration,
   parseSize,
@@ -29,9 +30,6 @@ import { unexpectedResult } from "./write_reply.ts";
 
 /** Removes a limit. */
 const NONE = "none";
-
-/** 100 years, as for `Stream-TTL`. */
-const AGE_SECONDS_MAX = 3_155_760_000;
 
 /** `PATCH`: changes the limits of a stream. */
 export async function changeStream(
@@ -69,9 +67,14 @@ export function parseSeconds(
   name: string,
   text: string | null,
 ): number | undefined | RequestProblem {
-  const seconds = parseLimit(text, AGE_SECONDS_MAX, (text) => (parseDuration(text) ?? 0) / 1000);
+  const seconds = parseLimit(
+    text,
+    DURATION_SECONDS_MAX,
+    (text) => (parseDuration(text) ?? 0) / 1000,
+  );
   if (!Number.isNaN(seconds)) return seconds;
-  const message = `${name} must be ${NONE}, or 1 to ${AGE_SECONDS_MAX} seconds, such as 3600 or 7d`;
+  const message =
+    `${name} must be ${NONE}, or 1 to ${DURATION_SECONDS_MAX} seconds, such as 3600 or 7d`;
   return { error: "invalid_retention", message };
 }
 

@@ -1,6 +1,6 @@
 /** The parts of stream routes that other routes build on. @module */
 
-import type { ErrorCode } from "../../protocol/mod.ts";
+import { DURATION_SECONDS_MAX, type ErrorCode } from "../../protocol/mod.ts";
 import {
   type Content,
   type Description,
@@ -44,8 +44,6 @@ import {
   UP_TO_DATE,
 } from "../openapi/terms.ts";
 
-/** 100 years. */
-const SECONDS_MAX = 3_155_760_000;
 /** A number, with or without a unit. @param word what it can be instead */
 const amountOr = (word: string) => ({
   pattern: `^(${word}|[1-9][0-9]*|[0-9][0-9.]* ?[A-Za-z][0-9A-Za-z. ]*)$`,
@@ -210,7 +208,7 @@ export const CREATE_STREAM: Description = {
     header(
       "Stream-TTL",
       integer("Deletes the stream after this many seconds without a read or an append.", {
-        maximum: SECONDS_MAX,
+        maximum: DURATION_SECONDS_MAX,
       }),
     ),
     header(

@@ -53,7 +53,7 @@ import {
 } from "./manage.ts";
 import { PROTOCOL_CODES, TEXT_LENGTH_MAX } from "./requests.ts";
 import { LEASE, REPLAY, RETRY_FROM, STREAMS, WAKE } from "./schemas.ts";
-import { CONCURRENCY_MAX } from "./settings.ts";
+import { ATTEMPTS_MAX, CONCURRENCY_MAX } from "./settings.ts";
 import { acknowledge, claim, release } from "./work.ts";
 
 /** Errors with the codes of the protocol. */
@@ -88,7 +88,7 @@ const CONCURRENCY = integer("Lets this many workers work at a time, each on one 
 });
 const ATTEMPTS = integer("With `dead_letter_stream`: how often an event is tried.", {
   minimum: 1,
-  maximum: 1_000,
+  maximum: ATTEMPTS_MAX,
 });
 const DEAD_LETTERS = about(PATH, "With `concurrency`: the stream for events that are given up.");
 

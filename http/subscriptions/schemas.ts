@@ -16,13 +16,14 @@ import {
   text,
 } from "../../protocol/schema.ts";
 import { position } from "../openapi/terms.ts";
+import { LEASE_MS } from "./settings.ts";
 
 /** The length of a lease, in ms. */
 export const LEASE: Schema = integer(
   "How long a worker keeps its streams without a sign of life.",
   {
-    minimum: 1_000,
-    maximum: 600_000,
+    minimum: LEASE_MS.min,
+    maximum: LEASE_MS.max,
   },
 );
 

@@ -21,12 +21,12 @@ import {
   type Values,
 } from "./requests.ts";
 
-const LEASE_MS = { min: 1_000, max: 600_000, fallback: 30_000 };
+export const LEASE_MS = { min: 1_000, max: 600_000, fallback: 30_000 };
 
 /** Maximum number of workers of a subscription. */
 export const CONCURRENCY_MAX = 1_000;
 const ATTEMPTS = 5;
-const ATTEMPTS_MAX = 1_000;
+export const ATTEMPTS_MAX = 1_000;
 
 type Subscribe = Extract<Command, { type: "subscribe" }>;
 
