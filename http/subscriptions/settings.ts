@@ -21,11 +21,13 @@ import {
   type Values,
 } from "./requests.ts";
 
+/** The limits and the default of `lease_ttl_ms`. */
 export const LEASE_MS = { min: 1_000, max: 600_000, fallback: 30_000 };
 
 /** Maximum number of workers of a subscription. */
 export const CONCURRENCY_MAX = 1_000;
 const ATTEMPTS = 5;
+/** The highest `max_attempts`. */
 export const ATTEMPTS_MAX = 1_000;
 
 type Subscribe = Extract<Command, { type: "subscribe" }>;

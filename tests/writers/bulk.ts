@@ -6,7 +6,8 @@
  */
 
 import { binaryContent } from "./content.ts";
-import { append, create, read } from "./operations.ts";
+import { append, compare, create } from "./operations.ts";
+import { contentOf } from "./read_back.ts";
 import { Requests, type Server } from "./requests.ts";
 import { StreamModel } from "./stream_model.ts";
 
@@ -43,7 +44,9 @@ export class Bulk {
 
   /** Reads and checks all data through a node. @throws Error if data is wrong or missing */
   async check(node: Server): Promise<void> {
-    const requests = new Requests({ nodes: [node] });
-    await Promise.all(this.#models.map((model) => read(requests, model, 0, () => 0)));
+    await Promise.all(this.#models.map(async (model) => {
+      // Offsets aren't compared, because a recovery changes them.
+      compare(node.url + model.path, await contentOf(node, model.path), model.body(0, model.tail));
+    }));
   }
 }

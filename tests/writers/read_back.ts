@@ -18,6 +18,7 @@ export async function contentOf(node: Server, path: string, patienceMs?: number)
     const isJson = headers.get("content-type")?.startsWith("application/json") === true;
     whole = isJson && whole !== "" ? `${whole.slice(0, -1)},${text.slice(1)}` : whole + text;
     if (headers.get("stream-up-to-date") === "true") return whole;
+    if (text === "") throw new Error(`${node.url}${path} does not move on at ${from}`);
     from = headers.get("stream-next-offset") ?? "";
   }
 }

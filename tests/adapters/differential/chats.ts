@@ -4,6 +4,7 @@
  * @module
  */
 
+import { setTimeout as sleep } from "node:timers/promises";
 import { AbstractChat, type ChatInit, type ChatState, isToolUIPart, type UIMessage } from "ai";
 import { ChatSession, createChatHandler } from "../../../adapters/ai.ts";
 import type { Ursula } from "../../../client/mod.ts";
@@ -64,12 +65,13 @@ export function adapterSide(route: Route, callbacks: Callbacks, ursula: Ursula):
     streamOf: () => stream,
     answer: ({ messages, body }) => route.answer(messages, body),
   });
+  let request: Promise<unknown> | undefined;
   const chat = new ChatSession({
     ...callbacks,
     ursula,
     stream,
     api: "http://app.test/",
-    fetch: (url, init) => handler(new Request(url, init)),
+    fetch: (url, init) => request = handler(new Request(url, init)),
   });
   const leave = chat.subscribe(() => {});
   return {
@@ -77,6 +79,8 @@ export function adapterSide(route: Route, callbacks: Callbacks, ursula: Ursula):
     view: () => chat.view,
     async [Symbol.asyncDispose]() {
       leave();
+      // A page sends the outputs of its tools one by one, and would retry them for ever.
+      for (let last; last !== request; await sleep(5)) await (last = request);
       await handler.close();
     },
   };
