@@ -20,7 +20,7 @@ const PRESSURE_BYTES = 256 * MiB;
 /** Time for other work between collections. */
 const COLLECT_MS = 250;
 /** A collection is worth its time if the heap has grown by this part and these bytes since the last one. */
-const GROWTH_PART = 1 / 8;
+const GROWTH_PART = 1 / 16;
 const GROWTH_BYTES = 8 * MiB;
 
 /**
