@@ -250,3 +250,9 @@ Deno.test("applyAppend() says that a gap may be a recovery's, until the producer
   append(stamp(1));
   assert.equal(isRecovered(5), false);
 });
+
+Deno.test("applyAppend() keeps the boundaries of several messages", () => {
+  const { script, stream } = given("type=json");
+  script.run(`post ${KEY} json=[1,22,333]`);
+  assert.deepEqual(stream.log?.ends(0, stream.tail), [2, 5, 9]);
+});
