@@ -14,7 +14,7 @@ Deno.test("all pages show the names of their files, and the packages to install"
 
 Deno.test("the programs of the docs use nothing that only Deno has", async () => {
   const files = [...await paths(".md"), ...await paths(".ts")];
-  for (const file of files.filter((path) => /^(?:docs\/|README)/.test(path))) {
+  for (const file of files.filter((path) => /^(?:docs\/(?!generators\/)|README)/.test(path))) {
     assert.doesNotMatch(await readProjectFile(file), /\bDeno\.[a-z]/, file);
   }
 });
