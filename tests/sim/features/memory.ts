@@ -10,6 +10,8 @@ import type { Scene, Trait } from "./scene.ts";
 
 /** The value of `--max-memory`. */
 export const LITTLE_MEMORY_BYTES: number = 4 << 20;
+/** The same for a scene. Memory also limits live reads, and those of all features must fit. */
+export const SCENE_MEMORY_BYTES: number = 6 << 20;
 
 /** With a long name and a long type, a stream takes as much memory as five others. */
 const PADDING = "x".repeat(480);
@@ -17,7 +19,7 @@ const HEAVY = { "content-type": `text/plain; padding=${PADDING}` };
 /** They are forks of this stream, because others would be parked. */
 const SOURCE = "/v1/stream/ballast/source";
 /** More of them than this can't fit into one node, even with what a full one still accepts. */
-const FITTING_MAX = 500;
+const FITTING_MAX = 125 * (SCENE_MEMORY_BYTES >> 20);
 const AT_ONCE = 16;
 /** Nodes count their memory every 20 ms. Without a pause, work takes no time in the simulator. */
 const ROUND_MS_MAX = 20;

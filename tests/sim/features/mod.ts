@@ -13,7 +13,7 @@ import { cancelledJobs } from "./jobs.ts";
 import { leases } from "./leases/mod.ts";
 import { erasures, forks, replacements } from "./lifecycle.ts";
 import { limits } from "./limits.ts";
-import { fullMemory, LITTLE_MEMORY_BYTES } from "./memory.ts";
+import { fullMemory, SCENE_MEMORY_BYTES } from "./memory.ts";
 import { mistakes, trespasses } from "./mistakes.ts";
 import { oneShotProducers } from "./one_shot.ts";
 import { orders } from "./orders.ts";
@@ -50,7 +50,7 @@ export const FEATURES: Readonly<Record<string, Feature>> = {
   // The end of a response would hide that a reader is stuck.
   visitors: row(visitors, { options: { sseMaxAgeMs: 3_600_000 } }),
   erase: row(erasures, { options: { eraseIntervalMs: 3_000 } }),
-  full_memory: row(fullMemory, { options: { maxMemoryBytes: LITTLE_MEMORY_BYTES } }),
+  full_memory: row(fullMemory, { options: { maxMemoryBytes: SCENE_MEMORY_BYTES } }),
   tokens: row(trespasses, {
     options: { authFile: "/auth.json" },
     files: { "/auth.json": AUTH_FILE },
