@@ -85,7 +85,7 @@ Deno.exit();`;
 
 Deno.test("the recipe for a repeated job survives changes of its interval", async () => {
   const page = await readProjectFile("docs/later.md");
-  const [, recipe = ""] = /## Repeat a job[^`]*```ts\n([^]*?)```/.exec(page) ?? [];
+  const [, recipe = ""] = /## Recurring jobs[^`]*```ts\n([^]*?)```/.exec(page) ?? [];
   const program = `
 import assert from "node:assert/strict";
 import { Ursula } from "@ursula/client";
