@@ -19,7 +19,7 @@ const BURN = "systemctl stop ursula; rm -rf /var/lib/ursula/*";
 /** What to do before the disaster, and which machines are lost, by the heading of the page. */
 const NIGHTS: Readonly<Record<string, { readonly before?: string; readonly burns: number[] }>> = {
   "From S3": { before: BACK_UP, burns: [1, 2, 3] },
-  "From a folder": { before: `${BACK_UP} --to backup`, burns: [1, 2, 3] },
+  "From a directory": { before: `${BACK_UP} --to backup`, burns: [1, 2, 3] },
   "From one data directory": { burns: [1, 3] },
 };
 
