@@ -29,12 +29,12 @@ const PATHS: readonly (readonly [path: string, methods: string])[] = [
   ["/", "GET"],
   ["/orders", "GET PUT DELETE"],
   ["/orders/streams", "GET"],
-  ["/orders/o-1", "GET HEAD PUT POST DELETE"],
+  ["/orders/o-1", "GET HEAD PUT POST PATCH DELETE"],
   ["/orders/o-1/append-batch", "POST"],
   ["/orders/o-1/bootstrap", "GET"],
   ["/orders/o-1/snapshot", "GET HEAD"],
   ["/orders/o-1/snapshot/1", "GET HEAD PUT DELETE"],
-  ["/v1/stream/orders/o-1", "GET HEAD PUT POST DELETE"],
+  ["/v1/stream/orders/o-1", "GET HEAD PUT POST PATCH DELETE"],
   ["/v1/append-batch/orders/o-1", "POST"],
 ];
 
