@@ -1,13 +1,15 @@
 /**
- * Chats with versions 6 and 7 of the AI SDK that all tabs and devices share, and that go on without
- * them. This module has the backend, and the page's side without a framework. For React, see
- * `@ursula/adapters/ai-react`.
+ * Durable chats for versions 6 and 7 of the AI SDK. All tabs and devices share a chat, and answers
+ * continue after they disconnect. This module contains the backend and a framework-independent
+ * frontend. For React, see `@ursula/adapters/ai-react`.
  *
- * In `ai/`, begin with `log.ts` for what is stored, `handler.ts` for the backend, and `session.ts`
- * for the page.
+ * The guide is `docs/answers.md`.
  *
  * @module
  */
+
+// In `ai/`, begin with `log.ts` for what is stored, `handler.ts` for the backend, and `session.ts`
+// for the frontend.
 
 export type { Answer } from "./ai/answers.ts";
 export type { ChatHandlerOptions, ChatRequest, Question, StoredAnswer } from "./ai/options.ts";

@@ -21,7 +21,7 @@ export { clearUnsentMessages } from "./ai/saved.ts";
 /** Options of {@linkcode useDurableChat}. */
 export interface UseDurableChatOptions<M extends UIMessage = UIMessage>
   extends ChatSessionOptions<M> {
-  /** Renders new words at most once in this many milliseconds. @default 0 */
+  /** The minimum interval between renders of a streaming answer, in milliseconds. @default 0 */
   readonly throttle?: number | undefined;
 }
 
@@ -32,7 +32,7 @@ export type DurableChat<M extends UIMessage = UIMessage> =
   & Omit<ChatSession<M>, "options" | "view" | "subscribe">;
 
 /**
- * Replaces `useChat()`. Every page with the same stream shows the same conversation, and only
+ * Replaces `useChat()`. Every tab with the same stream shows the same conversation, and only
  * `stop()` stops the model.
  *
  * ```tsx

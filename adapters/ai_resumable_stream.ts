@@ -8,22 +8,23 @@
 import type { Ursula } from "@ursula/client";
 import { readableOf, storeTexts } from "./readable.ts";
 
-/** An answer. Without `generationId`, the newest one of the stream. */
+/** Identifies an answer. Without `generationId`, it refers to the stream's newest answer. */
 export interface AnswerId {
   /** Usually the id of the chat. */
   readonly streamId: string;
-  /** One of its answers. */
+  /** The id of one answer in the chat. */
   readonly generationId?: string | undefined;
 }
 
-/** A certain answer. */
+/** Identifies a specific answer. */
 export interface GenerationId extends AnswerId {
+  /** The id of one answer in the chat. */
   readonly generationId: string;
 }
 
 /** The functions that the package calls. */
 export interface ResumableStreamAdapter {
-  /** Stores an answer as it comes. */
+  /** Stores an answer as it is generated. */
   createStream(
     options: GenerationId & {
       readonly chunks: ReadableStream<string>;
@@ -34,7 +35,7 @@ export interface ResumableStreamAdapter {
   resumeStream(id: AnswerId): Promise<ReadableStream<string> | null>;
   /** Stops the model, in whichever process it runs. */
   requestStop(id: AnswerId): Promise<void>;
-  /** Calls `onStop` after `requestStop()`. Returns a function that ends the waiting. */
+  /** Calls `onStop` after `requestStop()`. Returns a function that removes the listener. */
   onStopRequested(
     options: GenerationId & { readonly onStop: () => void },
   ): Promise<() => void>;

@@ -16,7 +16,7 @@ import type { Stream, WaitOptions } from "@ursula/client";
 import { ThreadLog } from "./assistant_ui_log.ts";
 import { identityOf } from "./identity.ts";
 
-/** A message of the stream. The last one with an id counts. */
+/** An entry in a thread's stream. The last entry with a given id wins. */
 export type ThreadEntry =
   | MessageStorageEntry<unknown>
   /** The message was deleted. */
@@ -37,7 +37,7 @@ const OWN_FORMAT = "assistant-ui";
  *
  * Loads and writes wait for an outage or a failing token function to pass, and tell `onWait` why.
  *
- * The runtime loads the thread anew for another name, server, or user of a fixed token. If users with
+ * The runtime reloads the thread for another name, server, or user of a fixed token. If users with
  * token functions share a name, give the component the user's ID as its `key`.
  */
 export function createThreadHistory(

@@ -1,5 +1,6 @@
 /**
- * Keeps the events of MCP sessions, so that clients miss nothing if their connection breaks.
+ * An event store that lets MCP clients resume a session after a disconnect without missing events.
+ * The guide is `docs/recipes/mcp.md`.
  *
  * @module
  */
@@ -19,8 +20,8 @@ export interface McpEventStore {
   /** Returns the stream of an event. */
   getStreamIdForEventId(eventId: string): Promise<string | undefined>;
   /**
-   * Sends all later events of the same stream. If another process works on its request, it goes on
-   * sending them after it has returned, up to the response.
+   * Replays all later events of the same stream. If another process is still handling the request,
+   * events continue to be sent after this method returns, until the response is sent.
    */
   replayEventsAfter(
     lastEventId: string,
@@ -47,8 +48,9 @@ const TIMER_MS_MAX = 2 ** 31 - 1;
 /**
  * Creates the event store of one MCP session, since the SDK doesn't say whose events it stores.
  *
- * @param sessionId the session: it only gets its own events. Whoever knows the id can continue the
- * session, so put the user's name before it if your users log in, as in `kim/5f0c…`
+ * @param sessionId the id of the session, which only receives its own events. Anyone who knows the
+ * id can resume the session, so put the user's name before it if your users log in, as in
+ * `kim/5f0c…`
  */
 export function createEventStore(
   ursula: Ursula,

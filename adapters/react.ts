@@ -1,5 +1,5 @@
 /**
- * Shows streams in React.
+ * A React hook that reads a stream live. The guide is `docs/recipes/nextjs.md`.
  *
  * @module
  */
@@ -15,7 +15,7 @@ import { useScope } from "./react/scope.ts";
 export interface UseStreamOptions<T> {
   /** Begin with this many of the newest messages. @default all messages */
   readonly last?: number | undefined;
-  /** What `stream.last()` has returned on the server, to render the page there. */
+  /** The result of `stream.last()` on the server, for server-side rendering. */
   readonly initial?: Page<T> | undefined;
 }
 
@@ -24,18 +24,21 @@ export interface StreamView<T> {
   /** All messages so far, in order. */
   readonly messages: readonly T[];
   /**
-   * - `loading`: older messages are still on their way.
+   * The state of the reader:
+   *
+   * - `loading`: older messages are still being fetched.
    * - `live`: all messages are here, and new ones follow.
    * - `closed`: the stream is complete.
    * - `failed`: see `error`. If the stream doesn't exist, there are no messages until somebody
-   *   creates or restores it. After another refusal, reading resumes with a token that is accepted.
+   *   creates or restores it. After any other rejection, reading resumes with a token that is
+   *   accepted.
    */
   readonly status: "loading" | "live" | "closed" | "failed";
   /** Why reading has failed, usually an `UrsulaError`. */
   readonly error: unknown;
   /**
-   * Why no new messages can come at the moment, such as a limit (`status` 429) or an outage. Reading
-   * goes on by itself.
+   * Why reading is paused, such as a rate limit (`status` 429) or an outage. Reading resumes
+   * automatically.
    */
   readonly waiting?: UrsulaError | undefined;
   /** Whether there are messages before the first one. */
@@ -45,22 +48,22 @@ export interface StreamView<T> {
    * then begins after that gap.
    */
   readonly skipped?: boolean;
-  /** Adds earlier messages at the beginning. Does nothing if there are none. */
+  /** Prepends up to `count` earlier messages, 50 by default. Does nothing if there are none. */
   readonly loadEarlier: (count?: number) => Promise<void>;
 }
 
 /**
- * Returns the messages of a stream, and renders again when new ones come. If the stream is replaced,
- * or a recovery has cut it off, its messages are loaded anew. While it doesn't exist, the hook looks
- * for it at least every five seconds.
+ * Returns the messages of a stream, and re-renders when new messages arrive. If the stream is
+ * replaced, or a recovery has truncated it, its messages are reloaded. While the stream doesn't
+ * exist, the hook polls for it at least every five seconds.
  *
  * ```tsx
  * const { messages } = useStream(ursula.stream<string>("chats/tea"), { last: 50 });
  * return <ul>{messages.map((text, index) => <li key={index}>{text}</li>)}</ul>;
  * ```
  *
- * @param stream can be a new object in each render; undefined to show nothing yet. With another name,
- * `json`, server or user, the hook starts anew.
+ * @param stream the stream, which can be a new object in each render, or undefined to show nothing
+ * yet. With another name, `json`, server or user, the hook resets.
  */
 export function useStream<T>(
   stream: Stream<T> | undefined,

@@ -10,33 +10,38 @@ import { readableOf, storeTexts } from "./readable.ts";
 
 /** Options of {@linkcode createResumableStreamContext}. */
 export interface ResumableStreamOptions {
-  /** Where the answers are stored. */
+  /** The client for the server that stores the answers. */
   readonly ursula: Ursula;
-  /** Answers with other prefixes can have the same ids. @default "resumable-stream" */
+  /**
+   * A namespace for ids. Answers with different prefixes can have the same id.
+   *
+   * @default "resumable-stream"
+   */
   readonly keyPrefix?: string | undefined;
   /** Keeps the process alive until an answer is complete. */
   readonly waitUntil?: ((promise: Promise<unknown>) => void) | null | undefined;
   /** Delete an answer after this many seconds without a read. @default one day */
   readonly ttlSeconds?: number | undefined;
   /**
-   * Whether `createNewResumableStream()` begins a new answer if its id has one, as the package does. The
-   * earlier answer goes on for those who read it. Set it in the contexts that only resume, too.
+   * Whether `createNewResumableStream()` begins a new answer if its id has one, as the package
+   * does. The earlier answer continues for its current readers. Set this option in the contexts
+   * that only resume, too.
    *
    * @default false
    */
   readonly replace?: boolean | undefined;
 }
 
-/** Answers that continue after a reload. */
+/** Starts answers, and resumes them after a reload. */
 export interface ResumableStreamContext {
   /** Returns true if an answer is being written, and null if there is none. */
   hasExistingStream(id: string): Promise<null | true | "DONE">;
-  /** Continues an answer. Returns null if it is complete, and undefined if there is none. */
+  /** Resumes an answer. Returns null if it is complete, and undefined if there is none. */
   resumeExistingStream(
     id: string,
     skipCharacters?: number,
   ): Promise<ReadableStream<string> | null | undefined>;
-  /** Starts an answer, or continues it. Returns null if it is complete. */
+  /** Starts an answer, or resumes it. Returns null if it is complete. */
   resumableStream(
     id: string,
     makeStream: () => ReadableStream<string>,
@@ -49,7 +54,7 @@ export interface ResumableStreamContext {
   ): Promise<ReadableStream<string> | null>;
 }
 
-/** Creates what `resumable-stream` creates with this function. */
+/** Replaces the function of the same name in `resumable-stream`. */
 export function createResumableStreamContext(
   { ursula, keyPrefix = "resumable-stream", waitUntil, ttlSeconds = 86_400, replace }:
     ResumableStreamOptions,

@@ -1,5 +1,5 @@
 /**
- * Connects a Yjs document with a stream, and keeps trying until every edit is stored.
+ * A Yjs provider that syncs a document with a stream, and retries until every edit is stored.
  *
  * ```ts
  * const provider = new UrsulaProvider(ursula, "notes/minutes", doc, { awareness });
@@ -22,11 +22,14 @@ import { SaveState } from "./yjs_save_state.ts";
 
 /** Options of {@linkcode UrsulaProvider}. */
 export interface ProviderOptions {
-  /** Shares cursors and names with the others. Showing your own needs the right `signal`. */
+  /**
+   * The awareness instance that shares cursors and names. Publishing your own state requires the
+   * `signal` scope.
+   */
   readonly awareness?: Awareness | undefined;
   /** Whether to connect at once. @default true */
   readonly connect?: boolean | undefined;
-  /** For tokens that can't append: sends no changes of the document. @default false */
+  /** Whether to keep edits local, for tokens without append permission. @default false */
   readonly readOnly?: boolean | undefined;
 }
 
@@ -37,13 +40,13 @@ export interface ProviderEvents {
   /** {@linkcode UrsulaProvider.saved} has changed. */
   readonly saved: boolean;
   /**
-   * A request has failed, and will be repeated. Only if the document was deleted, the provider
-   * disconnects instead.
+   * A request failed and will be retried. If the document was deleted, the provider disconnects
+   * instead.
    */
   readonly error: Error;
   /** The same as `synced`. This and the following events are those of `y-websocket`. */
   readonly sync: boolean;
-  /** The connection has changed. It is `connecting` while the network is away. */
+  /** The connection has changed. It is `connecting` while the network is down. */
   readonly status: { readonly status: "connecting" | "connected" | "disconnected" };
   /** The document can't be read. This is also reported as `error`. */
   readonly "connection-error": Error;
@@ -57,8 +60,9 @@ export interface ProviderEvents {
 
 const CONTENT_TYPE = "application/octet-stream";
 
-/** Keeps a `Y.Doc` and a document on the server the same. */
+/** Keeps a `Y.Doc` in sync with a document on the server. */
 export class UrsulaProvider {
+  /** The local document. */
   readonly doc: Y.Doc;
   readonly #stream: Stream<Uint8Array, Uint8Array>;
   readonly #readOnly: boolean;
@@ -123,13 +127,16 @@ export class UrsulaProvider {
     return this.#connection !== undefined;
   }
 
-  /** Whether the document has been loaded since `connect()`. It stays true while the network is away. */
+  /**
+   * Whether the document has been loaded since `connect()`. It stays true while the network is
+   * down.
+   */
   get synced(): boolean {
     return this.#synced;
   }
 
   /**
-   * Whether the server has stored every edit. If not, warn people before they close the page. This
+   * Whether the server has stored every edit. If not, warn users before they close the tab. This
    * includes subdocuments, each of which needs its own provider.
    */
   get saved(): boolean {
@@ -178,7 +185,7 @@ export class UrsulaProvider {
     if (!this.shouldConnect) this.#setStatus("disconnected");
   }
 
-  /** Disconnects for good. Wait for {@linkcode saved} first. */
+  /** Disconnects permanently. Wait for {@linkcode saved} first. */
   destroy(): void {
     this.disconnect();
     this.#saveState.destroy();

@@ -13,10 +13,11 @@ export type ClientErrorCode =
   | "snapshot_ignored"
   /**
    * The cluster was recovered from a backup. Messages after `offset` are lost, although this
-   * program has read them or got a confirmation for them. A new append was not sent.
+   * program has read them or received an acknowledgement for them.
+   * A new append was not sent.
    */
   | "stream_truncated"
-  /** More than 10,000 streams match the pattern of `follow()`, or begin like it. */
+  /** More than 10,000 streams match the pattern of `follow()`, or share its prefix. */
   | "too_many_streams"
   /** The response isn't from the server, or a proxy has changed it. */
   | "unexpected_response"
@@ -29,7 +30,7 @@ export type ErrorCode =
   | ClientErrorCode
   | (string & Record<never, never>);
 
-/** A stored append. */
+/** An append that the server has acknowledged. */
 export interface Appended {
   /** The end of the stream after the append. */
   readonly offset: string;
@@ -41,9 +42,9 @@ export interface ErrorDetails {
   readonly status?: number;
   /** Whether the request may have taken effect. @default false */
   readonly maybeApplied?: boolean;
-  /** The end of the stream, or where it was cut off. */
+  /** The end of the stream, or the offset at which a recovery truncated it. */
   readonly offset?: string | undefined;
-  /** The stream that has refused the request. */
+  /** The incarnation of the stream that rejected the request. */
   readonly incarnation?: string | undefined;
   /** The result for each message of a batch. */
   readonly results?: readonly (Appended | UrsulaError)[] | undefined;
@@ -70,21 +71,24 @@ export class UrsulaError extends Error {
   declare readonly code: ErrorCode;
   /** HTTP status, or 0 without a response. */
   declare readonly status: number;
-  /** False if the request has changed nothing and never will. True if this isn't known. */
+  /** Whether the request may have taken effect. If false, it changed nothing and never will. */
   declare readonly maybeApplied: boolean;
   /**
    * The end of the stream, if the response contains it. With `stream_truncated`, where the stream
-   * was cut off.
+   * was truncated.
    */
   declare readonly offset: string | undefined;
   /** The incarnation of the stream that `offset` belongs to, if the response contains it. */
   declare readonly incarnation: string | undefined;
   /** The results of `appendBatch()` for each message. Messages without a result were not sent. */
   declare readonly results: readonly (Appended | UrsulaError)[] | undefined;
-  /** With `unreachable`: where the request was sent. Undefined if it still waited for its token. */
+  /**
+   * For `unreachable`, the URL of the request. Undefined if the request was still waiting for its
+   * token.
+   */
   declare readonly url: string | undefined;
 
-  /** For code that throws the same errors, such as a mock. */
+  /** Creates an error, for example in a mock of the client. */
   constructor(code: ErrorCode, message: string, details?: ErrorDetails) {
     super(message);
     Object.assign(this, { status: 0, maybeApplied: false }, details, { name: "UrsulaError", code });
@@ -101,7 +105,10 @@ export function isUrsulaError(error: unknown): error is UrsulaError {
   }
 }
 
-/** Whether this is an {@linkcode UrsulaError} with one of these codes. A typo doesn't compile. */
+/**
+ * Returns whether `error` is an {@linkcode UrsulaError} with one of these codes. A misspelled code
+ * is a type error.
+ */
 export function hasCode<Code extends ServerErrorCode | ClientErrorCode>(
   error: unknown,
   ...codes: readonly Code[]

@@ -1,5 +1,5 @@
 /**
- * A `fetch` whose responses don't break off: for SDKs of language models, and for chats in web pages.
+ * A `fetch` with resumable responses, for LLM SDKs and for chats in the browser.
  *
  * ```ts
  * import { createDurableFetch } from "@ursula/client/fetch";
@@ -7,8 +7,8 @@
  * const openai = new OpenAI({ fetch: createDurableFetch("http://127.0.0.1:4437") });
  * ```
  *
- * The server sends the request and stores the response (`docs/answers.md`). After a reload, the same request
- * continues with the same response.
+ * The server sends the request and stores the response (`docs/answers.md`). After a reload, the
+ * same request resumes the same response.
  *
  * @module
  */
@@ -25,8 +25,8 @@ export { type ResponseStorage, storageIn } from "./fetch/storage.ts";
 /** Options of {@linkcode createDurableFetch}. */
 export interface DurableFetchOptions extends Pick<ConnectOptions, "token" | "fetch"> {
   /**
-   * Remembers unfinished responses. With `localStorage`, all tabs continue them, and with
-   * {@linkcode storageIn}, all devices.
+   * Where to track unfinished responses. With `localStorage`, any tab can resume them. With
+   * {@linkcode storageIn}, any device can.
    *
    * @default `sessionStorage`, or memory if there is none
    */
@@ -37,15 +37,15 @@ export interface DurableFetchOptions extends Pick<ConnectOptions, "token" | "fet
 const DURABLE_METHODS = ["POST", "PUT", "PATCH", "DELETE"];
 
 /**
- * Returns a `fetch` that sends requests through the server. Its responses have the status and headers of
- * their source. Aborting the signal also ends the response there. If a node fails, reading the response
- * fails, and the same request begins anew.
+ * Returns a `fetch` that sends requests through the server. Its responses have the status and
+ * headers of the upstream response. Aborting the signal also cancels the upstream request. If a
+ * node fails, reading the response fails, and a retry starts from the beginning.
  *
- * Requests with the same name in the header `Stream-Attempt` get the same response for a day, in whichever
- * process they are sent.
+ * Requests with the same name in the header `Stream-Attempt` get the same response for a day,
+ * whichever process sends them.
  *
- * After a reload, chats of the AI SDK and TanStack AI ask for the response to their last request, and get
- * it. Other `GET` requests, and those with `HEAD` or `OPTIONS`, are sent as usual.
+ * After a reload, chats of the AI SDK and TanStack AI ask for the response to their last request,
+ * and get it. Other `GET` requests, and those with `HEAD` or `OPTIONS`, are sent as usual.
  *
  * @param url URL of the server, or of several nodes
  */

@@ -106,7 +106,7 @@ export type {
 } from "./workers/handler.ts";
 export type { PendingStream, Wake } from "./workers/wake.ts";
 
-/** A server or a cluster. */
+/** A client for a server or a cluster. */
 export class Ursula {
   readonly #connection: Connection;
   readonly #reportedLosses = new Map<string, number>();
@@ -116,8 +116,8 @@ export class Ursula {
   /**
    * Creates a client without sending a request.
    *
-   * @param url URL of the server, such as `http://127.0.0.1:4437`. Pages can use a relative one.
-   * With several nodes of a cluster, the client changes to the next one if a node fails.
+   * @param url URL of the server, such as `http://127.0.0.1:4437`. Browsers can use a relative URL.
+   * With several nodes of a cluster, the client fails over between them.
    */
   constructor(url: string | URL | readonly (string | URL)[], options: ConnectOptions = {}) {
     this.#connection = connect(url, options);
@@ -132,7 +132,7 @@ export class Ursula {
    * Returns a stream without sending a request. It doesn't have to exist.
    *
    * @template T type of its messages: a JSON value, or `Uint8Array` for other content types
-   * @template S type of its snapshots: the same
+   * @template S type of its snapshots: a JSON value or `Uint8Array`
    * @param name name of the bucket and the stream, such as `demo/events`
    */
   stream<T = unknown, S = unknown>(name: string, options?: StreamOptions): Stream<T, S> {
@@ -140,8 +140,8 @@ export class Ursula {
   }
 
   /**
-   * Reads new messages of all streams that a pattern matches, also of those that are created later.
-   * Sends no request before you iterate.
+   * Reads new messages of all streams that a pattern matches, including streams that are created
+   * later. Sends no request before you iterate.
    *
    * ```ts
    * for await (const { stream, message } of ursula.follow("chats/*")) console.log(stream, message);
@@ -149,8 +149,8 @@ export class Ursula {
    *
    * @template T type of the messages, as for {@linkcode stream}
    * @template S type of the snapshots
-   * @param pattern such as `chats/*`: `*` stands for a segment of the path, `**` for any number. The
-   * first segment must be a name.
+   * @param pattern a glob such as `chats/*`: `*` stands for a segment of the path, `**` for any
+   * number. The first segment must be a name.
    */
   follow<T = unknown, S = unknown>(
     pattern: string,
@@ -170,7 +170,7 @@ export class Ursula {
   }
 
   /**
-   * Checks that a webhook is from this server. Then you can process its events:
+   * Verifies the signature of a webhook, and returns a lease on its events:
    *
    * ```ts
    * async function handle(request: Request): Promise<Response> {
@@ -180,7 +180,8 @@ export class Ursula {
    * }
    * ```
    *
-   * @throws {UrsulaError} `invalid_signature` if it isn't
+   * @throws {UrsulaError} `invalid_signature` if this server didn't sign the request, or the
+   * signature is too old
    */
   webhook(request: Request): Promise<Wake> {
     return readWebhook(this.#connection, this.#keys, this.#reportedLosses, request);

@@ -14,7 +14,7 @@ const RETRY_AFTER_MS_MAX = 60_000;
 
 /**
  * Whether the same request can succeed later, as after an outage or a rate limit. The client has
- * already retried it for `retryMs`. Check `maybeApplied` before you repeat a write.
+ * already retried it for `retryMs`. Check `maybeApplied` before you retry a write.
  */
 export function isRetryable(error: unknown): boolean {
   if (hasCode(error, "cold_damaged", "bucket_full")) return false;

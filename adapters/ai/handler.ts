@@ -22,13 +22,15 @@ const QUEUE_LENGTH_MAX = 20;
 
 /** Responds to the requests of `useDurableChat()`. */
 export interface ChatHandler {
+  /** Handles a request from the frontend. */
   (request: Request): Promise<Response>;
   /**
-   * Changes the messages of a chat in all pages, without asking the model. If that changes
-   * anything, a running answer is stopped first.
+   * Changes the messages of a chat in all tabs, without calling the LLM. If that changes anything,
+   * a running answer is stopped first.
    *
    * @param stream the name of the chat's stream, which is created if necessary
-   * @param messages a function is called again if the chat has changed in the meantime
+   * @param messages the new messages, or a function that returns them. The function is called again
+   * if the chat has changed in the meantime
    * @throws {TypeError} if a message has no `parts`, or no id of its own
    */
   setMessages<M extends UIMessage = UIMessage>(
@@ -36,19 +38,20 @@ export interface ChatHandler {
     messages: readonly M[] | ((messages: M[]) => readonly M[]),
   ): Promise<void>;
   /**
-   * Adds a message, such as a reminder, without asking the model. A running answer or an open approval
-   * goes on above it. A second call with the same message id does nothing.
+   * Adds a message, such as a reminder, without calling the LLM. A running answer or an open
+   * approval continues above it. A second call with the same message id does nothing.
    *
    * @param stream the name of the chat's stream, which is created if necessary
    * @throws {TypeError} if the message has no `parts` or no id
    */
   addMessage(stream: string, message: UIMessage): Promise<void>;
   /**
-   * Call this before the process exits. New questions get 503, so pages retry them at other instances.
-   * Running answers can finish within `graceMs`, which is 0 by default, and are then stored as interrupted.
+   * Shuts down gracefully. Call this before the process exits. New questions get 503, so frontends
+   * retry them on other instances. Running answers can finish within `graceMs`, which is 0 by
+   * default, or are otherwise stored as interrupted.
    */
   close(options?: { readonly graceMs?: number | undefined }): Promise<void>;
-  /** The same without a grace period, for use as a listener. */
+  /** Shuts down without a grace period. This overload can be used as an event listener. */
   close(): Promise<void>;
 }
 

@@ -20,9 +20,9 @@ import { hasContent } from "./chunks.ts";
 
 /** Why an answer is incomplete. */
 export interface Ending {
-  /** A user has `stopped` it, the model has `failed`, or it was `interrupted` on its way. */
+  /** Whether a user `stopped` the answer, the LLM `failed`, or the answer was `interrupted`. */
   readonly reason: "stopped" | "failed" | "interrupted";
-  /** A sentence for the user. */
+  /** An explanation to show to the user. */
   readonly text: string;
   /** Set if the model has failed for a reason other than the question, such as an outage. */
   readonly isTemporary?: true | undefined;
@@ -35,11 +35,11 @@ export interface Ending {
 
 /** One call of the app's `answer()`, which writes or continues the last message. */
 export interface Attempt {
-  /** The id of the change that has asked for it. */
+  /** The id of the change that started the attempt. */
   readonly id: string;
-  /** The end of the name of its stream. Random, because a request can arrive twice at once. */
+  /** The suffix of the attempt's stream name. It is random, because a request can arrive twice. */
   readonly key: string;
-  /** Its writer appends something at least this often. */
+  /** The heartbeat interval: the writer appends something at least this often. */
   readonly beatMs: number;
 }
 
@@ -68,13 +68,13 @@ export interface Ended {
 
 /** A message that waits for the answers before it. */
 export interface Queued<M extends UIMessage = UIMessage> {
-  /** The id of its change. */
+  /** The id of the change that queued the message. */
   readonly id: string;
-  /** Replaces a queued message with the same id. */
+  /** The message. It replaces any queued message with the same id. */
   readonly message: M;
-  /** Whether it is a question. Otherwise, the backend has added it. */
+  /** Whether the message is a question. Otherwise, the backend added it. */
   readonly asks: boolean;
-  /** The `body` of its request, for whichever process asks the model. */
+  /** The `body` of the original request, for the process that calls the LLM. */
   readonly body?: Record<string, unknown> | undefined;
 }
 
@@ -91,27 +91,33 @@ export type ChatEvent =
   | Queued & { readonly type: "queue" }
   | Ended & { readonly type: "end"; readonly attempt?: Attempt };
 
-/** What the events of a chat add up to. */
+/** The state of a chat, computed from its events. */
 export interface Conversation<M extends UIMessage = UIMessage> {
-  /** While an attempt runs, the last message is what it has started with. */
+  /**
+   * The chat's messages. While an attempt is running, the last message is in the state that the
+   * attempt started with.
+   */
   readonly messages: readonly M[];
-  /** The messages that follow when it is their turn. */
+  /** The queued messages, in order. */
   readonly queue?: readonly Queued<M>[] | undefined;
   /** The incomplete answers, by the ids of their messages. */
   readonly endings: ReadonlyMap<string, Ending>;
   /** The newest attempt. */
   readonly attempt: Attempt | undefined;
-  /** Whether that attempt has no end yet. */
+  /** Whether the newest attempt is still running. */
   readonly isRunning: boolean;
-  /** The ids of all changes, to recognize a request that is repeated. */
+  /** The ids of all changes, which are used to deduplicate retried requests. */
   readonly changes: readonly string[];
 }
 
-/** A conversation, and the place in its stream. There is none if the stream doesn't exist. */
+/**
+ * A conversation and its position in the stream. The position is absent if the stream doesn't
+ * exist.
+ */
 export interface StoredConversation<M extends UIMessage = UIMessage> extends Conversation<M> {
-  /** The end of the stream. */
+  /** The offset of the end of the stream. */
   readonly offset?: string | undefined;
-  /** Changes if the chat is deleted and begun again. */
+  /** The stream's incarnation, which changes if the chat is deleted and recreated. */
   readonly incarnation?: string | undefined;
 }
 
@@ -197,9 +203,9 @@ export function withVerdict(ending: Ending, isRejected: boolean): Ending {
 }
 
 /**
- * Reads a chat as it is now. A chat that doesn't exist has no messages.
+ * Reads the current state of a chat. A chat that doesn't exist has no messages.
  *
- * @param name of its stream
+ * @param name the name of the chat's stream
  */
 export async function readChat<M extends UIMessage = UIMessage>(
   ursula: Ursula,

@@ -9,17 +9,20 @@ import type { UIMessage } from "ai";
 import type { Answer } from "./answers.ts";
 import type { Ending } from "./log.ts";
 
-/** A request of a page. */
+/** A request from the frontend. */
 export interface ChatRequest {
-  /** Has the URL and the headers, such as cookies. */
+  /** The HTTP request, with its URL and headers, such as cookies. */
   readonly request: Request;
-  /** The last part of the stream's name, as the page has sent it: letters, digits, `-` and `_`. */
+  /**
+   * The chat id that the frontend sent, which is the last segment of the stream's name. It consists
+   * of letters, digits, `-` and `_`.
+   */
   readonly id: string;
-  /** The `body` that the page has passed to `useDurableChat()` or `sendMessage()`. */
+  /** The `body` that the frontend passed to `useDurableChat()` or `sendMessage()`. */
   readonly body: Record<string, unknown>;
 }
 
-/** A request that asks the model. */
+/** A request that calls the LLM. */
 export interface Question<M extends UIMessage = UIMessage> extends ChatRequest {
   /** The name of the chat's stream. */
   readonly stream: string;
@@ -31,9 +34,9 @@ export interface Question<M extends UIMessage = UIMessage> extends ChatRequest {
 export interface StoredAnswer<M extends UIMessage = UIMessage> {
   /** The name of the chat's stream. */
   readonly stream: string;
-  /** It has the same id again when it is continued after a tool. */
+  /** The answer. It keeps its id when it continues after a tool call. */
   readonly message: M;
-  /** Why it is incomplete. */
+  /** Why the answer is incomplete, or undefined if it is complete. */
   readonly ending: Ending | undefined;
 }
 
@@ -41,33 +44,45 @@ type Awaitable<T> = T | PromiseLike<T>;
 
 /** Options of `createChatHandler()`. */
 export interface ChatHandlerOptions<M extends UIMessage = UIMessage> {
-  /** Its token needs `create`, `read`, `append`, `close` and `delete`, also below each chat. */
+  /**
+   * The client. Its token needs the scopes `create`, `read`, `append`, `close` and `delete` for
+   * each chat's stream and the streams below it.
+   */
   readonly ursula: Ursula;
   /**
-   * Checks who is asking, and returns the name of the chat's stream, such as `chats/USER/ID`. To
-   * refuse the request, return a response, or undefined for 403.
+   * Authenticates and authorizes the caller, and returns the name of the chat's stream, such as
+   * `chats/USER/ID`. To reject the request, return a response, or undefined for 403.
    */
   readonly streamOf: (request: ChatRequest) => Awaitable<string | Response | undefined>;
-  /** Asks the model. The signal is aborted by _Stop_, but not when a page leaves. */
+  /**
+   * Calls the LLM. The signal is aborted when a user stops the answer, but not when a tab closes.
+   */
   readonly answer: (
     question: Question<M> & { readonly abortSignal: AbortSignal },
   ) => Awaitable<Answer>;
-  /** Called before a change that asks the model is stored. Return a response to refuse it. */
+  /**
+   * Called before storing a change that calls the LLM. Return a response to reject the change, for
+   * example to enforce a rate limit.
+   */
   readonly admit?: ((question: Question<M>) => Awaitable<Response | void>) | undefined;
-  /** Called after an answer was stored, at most once each time that the model was asked. */
+  /** Called after an answer is stored, at most once per LLM call. */
   readonly onEnd?: ((answer: StoredAnswer<M>) => unknown) | undefined;
-  /** Returns what users see of an error of the model or a tool. By default, they see no details. */
+  /**
+   * Returns the message that users see for an error of the LLM or a tool. By default, they see no
+   * details.
+   */
   readonly errorText?: ((error: unknown) => string) | undefined;
   /** Keeps a serverless function running after its response, such as `after` of Next.js. */
   readonly waitUntil?: ((promise: Promise<unknown>) => void) | undefined;
   /**
-   * An answer counts as interrupted if its process shows no sign of life for this long. The model
-   * itself may be silent for any time. A page first waits for up to three quarters of this time, and
-   * then has a running process watch the answer for all of it.
+   * The heartbeat timeout. An answer counts as interrupted if its process sends no heartbeat for
+   * this long. The LLM itself can pause for any length of time. A frontend first waits for up to
+   * three quarters of the timeout, and then asks a running backend to watch the answer for the full
+   * timeout.
    *
    * @default 10_000
    */
   readonly silenceMs?: number | undefined;
-  /** The largest request of a page, with its files. @default 4 MiB */
+  /** The size limit of a request from the frontend, including its files. @default 4 MiB */
   readonly maxBytes?: number | undefined;
 }

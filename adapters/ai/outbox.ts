@@ -19,13 +19,13 @@ import type { ChangeRequest } from "./requests.ts";
 /** A value, or a function that returns the current one. */
 export type Resolvable<T> = T | (() => T | PromiseLike<T>);
 
-/** How a page reaches its backend. */
+/** How the frontend reaches its backend. */
 export interface BackendOptions {
   /** The route with `createChatHandler()`. @default "/api/chat" */
   readonly api?: string | undefined;
-  /** Added to each request. */
+  /** Headers to add to each request. */
   readonly headers?: Resolvable<HeadersInit> | undefined;
-  /** The backend gets this as `body`. */
+  /** Extra data for each request, which the backend receives as `body`. */
   readonly body?: Resolvable<object> | undefined;
   /** `include` sends cookies to another origin. @default "same-origin" */
   readonly credentials?: RequestCredentials | undefined;

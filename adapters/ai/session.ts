@@ -29,7 +29,9 @@ export interface ChatSessionOptions<M extends UIMessage = UIMessage>
   extends
     BackendOptions,
     Partial<Pick<ChatInit<M>, "onToolCall" | "onData" | "onFinish" | "onError">> {
-  /** Its token needs `read` for the chat's stream and those below it. */
+  /**
+   * The client. Its token needs the `read` scope for the chat's stream and the streams below it.
+   */
   readonly ursula: Ursula;
   /** The name that the backend's `streamOf()` returns. Its last part is the id of the chat. */
   readonly stream: string;
@@ -51,7 +53,10 @@ const STALLED_MS = 700;
 const LOST = "Your message was not saved. The chat may have been deleted or restored.";
 const OUTDATED = "The chat has changed in the meantime, so your edit was not saved.";
 
-/** Shows a chat and changes it. The functions that `useChat()` also has take the same arguments. */
+/**
+ * The frontend state of a chat, independent of any framework. Methods that `useChat()` also has
+ * take the same arguments.
+ */
 export class ChatSession<M extends UIMessage = UIMessage> {
   #options: ChatSessionOptions<M>;
   #view: ChatView<M>;
@@ -76,7 +81,7 @@ export class ChatSession<M extends UIMessage = UIMessage> {
   /** The failure of the newest attempt, and whether `clearError()` has hidden it. */
   #failure: { key: string | undefined; error: Error; isCleared?: boolean } | undefined;
 
-  /** Sends no request before the first listener or change. */
+  /** Creates a session. It sends no request before the first listener or change. */
   constructor(options: ChatSessionOptions<M>) {
     this.#options = options;
     this.#stream = options.stream;
@@ -91,9 +96,9 @@ export class ChatSession<M extends UIMessage = UIMessage> {
   }
 
   /**
-   * Can be replaced, except for `stream`. With another server or another user's fixed token, the chat
-   * is loaded anew. Any other `ursula` is used from the next request on. Unsent changes are kept, so
-   * give each user a session of their own.
+   * The session's options. You can replace them, except for `stream`. With another server or
+   * another user's fixed token, the chat is reloaded. Any other `ursula` is used from the next
+   * request on. Unsent changes are kept, so give each user a session of their own.
    */
   get options(): ChatSessionOptions<M> {
     return this.#options;
@@ -108,12 +113,14 @@ export class ChatSession<M extends UIMessage = UIMessage> {
     }
   }
 
-  /** What to show. It is another object after each change. */
+  /** The state to render. Each change produces a new object. */
   get view(): ChatView<M> {
     return this.#view;
   }
 
-  /** Follows the chat until the returned function is called. That doesn't stop an answer. */
+  /**
+   * Follows the chat until the returned function is called. Unsubscribing doesn't stop an answer.
+   */
   readonly subscribe = (listener: () => void): () => void => {
     this.#listeners.add(listener);
     this.#start();
@@ -126,7 +133,8 @@ export class ChatSession<M extends UIMessage = UIMessage> {
 
   /**
    * Asks a question. It is stored at once, and queued if an answer is running. With `messageId`, it
-   * replaces that question and all that follows, except queued messages. Without a message, it is {@linkcode retry}.
+   * replaces that question and all that follows, except queued messages. Without a message, it
+   * behaves like {@linkcode retry}.
    */
   readonly sendMessage = async (
     given?: Parameters<AbstractChat<M>["sendMessage"]>[0],
@@ -173,8 +181,8 @@ export class ChatSession<M extends UIMessage = UIMessage> {
   };
 
   /**
-   * Sends a refused change again, or tries the last answer again if it is incomplete. Unlike
-   * `regenerate()`, this keeps the tools that have run, with their results.
+   * Retries a rejected change, or the last answer if it is incomplete. Unlike `regenerate()`, this
+   * keeps the tools that have run, with their results.
    */
   readonly retry = async (options?: ChatRequestOptions): Promise<void> => {
     const refused = this.#entries.filter(({ error }) => error);
@@ -189,19 +197,25 @@ export class ChatSession<M extends UIMessage = UIMessage> {
     }));
   };
 
-  /** Stops the model, whichever page has asked. */
+  /** Stops the running answer, whichever tab started it. */
   readonly stop = async (): Promise<void> => {
     const [seen] = this.#predict().active;
     if (seen) await this.#send({ change: { type: "stop", seen, id: generateId() } });
   };
 
-  /** The first response of any page counts. The answer goes on when no tool waits any more. */
+  /**
+   * Approves or denies a tool call. The first response from any tab wins. The answer continues when
+   * no tool calls are pending.
+   */
   readonly addToolApprovalResponse: AbstractChat<M>["addToolApprovalResponse"] = (response) => {
     const { id: approvalId, approved, reason, options } = response;
     this.#ask({ type: "approval", approvalId, approved, reason, seen: this.#seen() }, options);
   };
 
-  /** The first output of any page counts. The answer goes on when no tool waits any more. */
+  /**
+   * Supplies the output of a tool call. The first output from any tab wins. The answer continues
+   * when no tool calls are pending.
+   */
   readonly addToolOutput: AbstractChat<M>["addToolOutput"] = (result: ToolOutput) => {
     const { toolCallId, output, errorText, options } = result;
     const seen = this.#seen();
@@ -212,7 +226,7 @@ export class ChatSession<M extends UIMessage = UIMessage> {
     );
   };
 
-  /** Hides the error in this page, and drops the changes that were refused. */
+  /** Clears the error in this tab, and discards rejected changes. */
   readonly clearError = (): void => {
     if (this.#failure) this.#failure.isCleared = true;
     this.#remove(this.#entries.filter(({ error }) => error));

@@ -12,25 +12,27 @@ import { apply, type Conversation, type Ending } from "./log.ts";
 import type { Entry } from "./outbox.ts";
 import { settle } from "./tools.ts";
 
-/** A chat as a page shows it. */
+/** The state of a chat that the frontend renders. */
 export interface ChatView<M extends UIMessage = UIMessage> {
-  /** An answer appears with its first content, or when it has ended. */
+  /** The chat's messages. An answer appears with its first content, or when it has ended. */
   readonly messages: M[];
-  /** The ids of the messages that only this page has: they are on their way, or were refused. */
+  /**
+   * The ids of the messages that only this tab has, because they are in flight or were rejected.
+   */
   readonly pending: ReadonlySet<string>;
   /** The ids of the last messages, which wait for an answer or an approval before them. */
   readonly queued: ReadonlySet<string>;
-  /** As in `useChat()`, but the same in all pages. */
+  /** The status as in `useChat()`, but shared by all tabs. */
   readonly status: ChatStatus;
-  /** Why the last answer has failed, a change was refused, or the chat can't be read. */
+  /** Why the last answer has failed, a change was rejected, or the chat can't be read. */
   readonly error: Error | undefined;
   /** The answers that were stopped, have failed or were interrupted, by the ids of their messages. */
   readonly endings: ReadonlyMap<string, Ending>;
-  /** Whether the stored messages are still on their way. */
+  /** Whether the stored messages are still loading. */
   readonly isLoading: boolean;
-  /** Whether something can't be sent or loaded at the moment. It is tried again by itself. */
+  /** Whether sending or loading is currently failing. The session retries automatically. */
   readonly isReconnecting: boolean;
-  /** Why the chat can't be read at the moment, such as an outage or a limit (`status` 429). */
+  /** Why the chat can't be read at the moment, such as an outage or a rate limit (`status` 429). */
   readonly waiting?: UrsulaError | undefined;
 }
 

@@ -27,10 +27,10 @@ export type JsonMode = "text" | undefined;
 /** A message for the server: JSON or bytes. */
 export type Body = string | Uint8Array<ArrayBuffer>;
 
-/** Data for streams of bytes. */
+/** The data that you can append to a byte stream. */
 export type Bytes = Uint8Array | string | Blob | ReadableStream<Uint8Array>;
 
-/** Messages, or texts and bytes, that come one after another. */
+/** An asynchronous sequence of messages, strings or bytes. */
 export type Source<M> = ReadableStream<M> | AsyncIterable<M>;
 
 /** Starts a source. The signal is aborted if somebody closes the stream, or if appending fails. */

@@ -4,7 +4,10 @@
  * @module
  */
 
-/** A text that is known to be neither a place nor an offset. Never a variable of type `string`. */
+/**
+ * A string literal that is neither a named position nor an offset. It catches typos in `from` at
+ * compile time, and never matches the type `string`.
+ */
 export type Misspelled<F extends string> = F extends
   "beginning" | "start" | "now" | "state" | `${number}` ? never
   : Record<never, never> extends Record<F, F> ? never

@@ -6,13 +6,13 @@
 
 import type { Ursula } from "../mod.ts";
 
-/** Remembers unfinished responses, such as `sessionStorage`. */
+/** A store, such as `sessionStorage`, that tracks unfinished responses. */
 export interface ResponseStorage {
-  /** Returns null if there is no such name. */
+  /** Returns the value for a name, or null if there is none. */
   getItem(name: string): string | null | Promise<string | null>;
-  /** Also replaces an earlier value. */
+  /** Stores a value, replacing any earlier value. */
   setItem(name: string, value: string): unknown;
-  /** Forgets a name. */
+  /** Removes the value for a name. */
   removeItem(name: string): unknown;
 }
 
@@ -21,9 +21,10 @@ const DAY_SECONDS = 86_400;
 const PREFIX = "ursula:";
 
 /**
- * Remembers unfinished responses in streams, for all who can read these.
+ * Returns a store that tracks unfinished responses in streams, so that every device with read
+ * permission can resume them.
  *
- * @param path first part of their names, such as `answers`
+ * @param path the prefix of the stream names, such as `answers`
  */
 export function storageIn(ursula: Pick<Ursula, "stream">, path: string): ResponseStorage {
   const streamOf = (name: string) => ursula.stream<string>(`${path}/${name}`);

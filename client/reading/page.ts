@@ -14,29 +14,34 @@ import { Session } from "./session.ts";
 
 /** Options of `Stream.last()`. */
 export interface LastOptions extends RequestOptions {
-  /** Only messages before this offset, such as the `start` of the next page. */
+  /**
+   * Returns only messages before this offset. To paginate backward, pass the `start` of the page
+   * that you have.
+   */
   readonly before?: string | undefined;
-  /** The incarnation of the page with this offset. Prevents mixing it with a new stream. */
+  /**
+   * The incarnation that `before` belongs to. It prevents mixing in pages of a recreated stream.
+   */
   readonly incarnation?: string | undefined;
   /** Return fewer messages if their size is larger than this, but at least one. @default 4 MiB */
   readonly maxBytes?: number | undefined;
 }
 
-/** Some consecutive messages of a stream. */
+/** A page of consecutive messages, oldest first. */
 export interface Page<T = unknown> {
   /** JSON messages, or a `Uint8Array` for each append. */
   readonly messages: readonly T[];
-  /** The position of each message. */
+  /** The offset of each message. */
   readonly offsets: readonly string[];
   /** When each message was appended. Undefined if an older release has stored it. */
   readonly times: readonly (Date | undefined)[];
-  /** The position of the first message. */
+  /** The offset of the first message. */
   readonly start: string;
-  /** The position after the last message. */
+  /** The offset after the last message. */
   readonly offset: string;
   /** Whether there are earlier messages. */
   readonly hasEarlier: boolean;
-  /** Changes if the stream is deleted and created again. */
+  /** The stream's incarnation, which changes if the stream is deleted and recreated. */
   readonly incarnation: string | undefined;
 }
 

@@ -13,11 +13,14 @@ import { type Feed, follow } from "./loop.ts";
 import { PatternFeed } from "./pattern_feed.ts";
 import { Session, type WaitOptions } from "./session.ts";
 
-/** Where to continue in a stream. Each {@linkcode FollowedBatch} has these fields. */
+/** A position from which to resume reading. Each {@linkcode FollowedBatch} has these fields. */
 export interface Position {
-  /** The position after the messages that you have. */
+  /** The offset after the last message that you have read. */
   readonly offset: string;
-  /** If the stream has another one by now, you get all its messages. */
+  /**
+   * The incarnation that the offset belongs to. If the stream has been recreated, reading restarts
+   * at its beginning.
+   */
   readonly incarnation?: string | undefined;
 }
 
@@ -40,8 +43,8 @@ export interface FollowOptions<S = unknown>
    */
   readonly from?: "beginning" | "now" | "-1" | "start" | undefined;
   /**
-   * Where to continue, by the names of streams. Those that were deleted meanwhile come as a batch with
-   * `deleted`. Names that the pattern doesn't match are ignored.
+   * The positions to resume from, by stream name. A stream that has since been deleted yields a
+   * batch with `deleted`. Names that the pattern doesn't match are ignored.
    */
   readonly positions?:
     | ReadonlyMap<string, Position>
@@ -70,12 +73,15 @@ export interface FollowedMessage<T = unknown> {
   readonly stream: string;
   /** A JSON message. For other streams, a `Uint8Array` with one or more complete messages. */
   readonly message: T;
-  /** Changes if the stream is deleted and created again. Then drop what you had. */
+  /**
+   * The stream's incarnation. If it changes, the stream was deleted and recreated, so discard your
+   * state for that stream.
+   */
   readonly incarnation: string | undefined;
 }
 
 /**
- * Messages of a stream that arrived together, or news of it.
+ * A batch of messages from one stream, or a notification that the stream has changed.
  *
  * ```ts
  * for await (const { stream, messages, deleted } of ursula.follow("chats/*").batches()) {
@@ -88,9 +94,11 @@ export interface FollowedBatch<T = unknown, S = unknown>
   extends Omit<Batch<T, S>, "offsets" | "upToDate"> {
   /** The name of the stream, such as `chats/1`. */
   readonly stream: string;
-  /** Whether the stream was deleted. There may already be another one, with another `incarnation`. */
+  /**
+   * Whether the stream was deleted. It may already have been recreated with a new `incarnation`.
+   */
   readonly deleted: boolean;
-  /** Whether messages before these were deleted before you got them, because of their age or size. */
+  /** Whether retention deleted messages before this batch that you hadn't read. */
   readonly skipped: boolean;
 }
 
@@ -109,10 +117,11 @@ export interface PatternReader<T = unknown, S = unknown> {
    * @throws {UrsulaError} `snapshot_ignored` if there is a snapshot but no `onSnapshot`
    * @throws {UrsulaError} `stream_truncated` if a recovery has lost messages that were already
    * returned
-   * @throws {UrsulaError} `too_many_streams` if more than 10,000 match or begin like the pattern
+   * @throws {UrsulaError} `too_many_streams` if more than 10,000 streams match the pattern or share
+   * its prefix
    */
   [Symbol.asyncIterator](): AsyncGenerator<FollowedMessage<T>, void, void>;
-  /** Returns messages as they arrive. Doesn't call `onSnapshot`. */
+  /** Yields batches of messages as they arrive. Doesn't call `onSnapshot`. */
   batches(): AsyncGenerator<FollowedBatch<T, S>, void, void>;
 }
 

@@ -16,7 +16,7 @@ import { type Feed, follow, type NextStep } from "./loop.ts";
 import { Session, type WaitOptions } from "./session.ts";
 import { readBootstrap, readState, type State } from "./snapshots.ts";
 
-/** Where to start and end. */
+/** Options of `Stream.open()`. */
 export interface OpenOptions<S = unknown> extends WaitOptions {
   /**
    * Where to start:
@@ -30,17 +30,19 @@ export interface OpenOptions<S = unknown> extends WaitOptions {
    */
   readonly from?: string | undefined;
   /**
-   * Start at the first message that was appended at this time or later. For how long ago that is, use
-   * `90s`, `10m`, `2h` or `7d`. Not together with `from`.
+   * Starts at the first message that was appended at or after this time. A relative time such as
+   * `90s`, `10m`, `2h` or `7d` also works. Can't be combined with `from`.
    */
   readonly since?: Date | string | undefined;
   /**
-   * The incarnation of the {@linkcode Batch} with this offset. If the stream was deleted and
-   * created again, reading fails with `incarnation_mismatch`, because the offset isn't valid there.
+   * The incarnation of the {@linkcode Batch} that the `from` offset came from. If the stream was
+   * deleted and created again, reading fails with `incarnation_mismatch`, because the offset isn't
+   * valid there.
    */
   readonly incarnation?: string | undefined;
   /**
-   * Whether each {@linkcode Batch} has the times of its messages. This takes another request for each.
+   * Whether each {@linkcode Batch} includes the timestamps of its messages. This costs an extra
+   * request per batch.
    *
    * @default false
    */
@@ -69,7 +71,10 @@ export interface Reader<T = unknown, S = unknown> {
    * returned
    */
   [Symbol.asyncIterator](): AsyncGenerator<T, void, void>;
-  /** Returns messages as they arrive, with offsets to continue from. Doesn't call `onSnapshot`. */
+  /**
+   * Yields batches of messages as they arrive, with offsets to resume from. Doesn't call
+   * `onSnapshot`.
+   */
   batches(): AsyncGenerator<Batch<T, S>, void, void>;
 }
 

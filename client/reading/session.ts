@@ -12,9 +12,10 @@ import type { OnWait, Parse, RequestOptions, ServerRequest } from "../transport/
 /** Options of all readers that wait for new messages. */
 export interface WaitOptions {
   /**
-   * Called with the reason when the reader has to wait, and with undefined when it continues. The
+   * Called with the reason when the reader has to wait, and with undefined when it resumes. The
    * `status` is 429 for a rate limit. The `code` is `unreachable` without a server or a token, and
-   * `unauthorized` while the server refuses the tokens of a token function. The reader keeps retrying.
+   * `unauthorized` while the server rejects the tokens of a token function. The reader keeps
+   * retrying.
    */
   readonly onWait?: ((reason: UrsulaError | undefined) => unknown) | undefined;
 }

@@ -15,13 +15,13 @@ import type { StreamCursor } from "./cursor.ts";
 
 /** The state that results from all messages before an offset. */
 export interface State<S = unknown> {
-  /** JSON, or a `Uint8Array`. */
+  /** The state, as JSON or a `Uint8Array`. */
   readonly state: S;
-  /** The position after the last message in the state. */
+  /** The offset after the last message in the state. */
   readonly offset: string;
   /** Why the next message can't be folded. */
   readonly error: string | undefined;
-  /** Changes if the stream is deleted and created again. */
+  /** The stream's incarnation, which changes if the stream is deleted and recreated. */
   readonly incarnation: string | undefined;
 }
 

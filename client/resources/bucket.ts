@@ -7,60 +7,63 @@ import { limitText, type Retention, retentionHeaders } from "./retention.ts";
 
 /** Which names to list. */
 export interface ListOptions extends RequestOptions {
-  /** Only names that start with this. */
+  /** Lists only names that start with this prefix. */
   readonly prefix?: string | undefined;
-  /** Only names after this one. */
+  /** Lists only names that sort after this name, for pagination. */
   readonly after?: string | undefined;
 }
 
 /** A stream in a listing. */
 export interface ListedStream {
-  /** For `Ursula.stream()`, such as `demo/events`. */
+  /** The full name, such as `demo/events`, which you can pass to `Ursula.stream()`. */
   readonly name: string;
-  /** `application/json` for a stream of JSON messages. */
+  /** The stream's content type, such as `application/json`. */
   readonly contentType: string;
-  /** The end of the stream. */
+  /** The offset of the end of the stream. */
   readonly offset: string;
-  /** Size of the messages that it keeps. */
+  /** The size of the retained messages, in bytes. */
   readonly bytes: number;
   /** Whether the stream accepts no more appends. */
   readonly closed: boolean;
-  /** When it was created. */
+  /** When the stream was created. */
   readonly createdAt: Date;
-  /** When it was last appended to. */
+  /** The time of the last append. */
   readonly lastWriteAt: Date;
-  /** How many messages wait for their time. Missing if none do. */
+  /** The number of scheduled messages. Absent if there are none. */
   readonly waiting?: number;
 }
 
 /** Which streams to delete. */
 export interface DeleteStreamsOptions extends RequestOptions {
-  /** Those whose names in the bucket start with this. `""` means all. */
+  /**
+   * Selects the streams whose name within the bucket starts with this prefix. `""` selects all
+   * streams.
+   */
   readonly prefix: string;
-  /** Only the stream that has exactly this name. */
+  /** Selects only the stream whose name equals `prefix`. */
   readonly exact?: boolean;
-  /** Only find them. They are `left` in the result. */
+  /** Lists the matching streams in the result's `left` field without deleting them. */
   readonly dryRun?: boolean;
   /** Called with the number of deleted streams. */
   readonly onProgress?: (deleted: number) => void;
 }
 
-/** What was deleted. */
+/** The result of `Bucket.deleteStreams()`. */
 export interface Deletion {
   /** Number of deleted streams. */
   readonly deleted: number;
-  /** Streams that are still there. Without an error, they were created meanwhile. */
+  /** The streams that still exist. A stream without an `error` was created during the call. */
   readonly left: readonly (ListedStream & { readonly error?: Error | undefined })[];
   /**
-   * When the servers will have erased the last copy. Undefined unless all have `--erase-interval`, and
-   * while there is `oldData`.
+   * The time by which the deleted data will be physically erased. Undefined unless all nodes have
+   * `--erase-interval`, and while there is `oldData`.
    */
   readonly erasedBy: Date | undefined;
-  /** Sentences about copies that stay until an operator removes them, such as after a recovery. */
+  /** Describes data that remains until an operator removes it, such as after a recovery. */
   readonly oldData?: readonly string[];
 }
 
-/** The settings of a bucket. 0 removes one. */
+/** The settings of a bucket. A value of 0 removes a setting. */
 export interface BucketSettings extends Retention {
   /** The TTL of new streams that are created without a lifetime. */
   readonly defaultTtlSeconds?: number | undefined;
@@ -68,29 +71,36 @@ export interface BucketSettings extends Retention {
   readonly folderQuota?: number | string | undefined;
 }
 
-/** How much a top-level folder stores. */
+/** The storage usage of a top-level folder. */
 export interface FolderUsage {
-  /** What counts for its quota. */
+  /** The stored bytes that count toward the folder's quota. */
   readonly bytes: number;
-  /** In bytes; undefined if it has none. */
+  /** The folder's quota in bytes, or undefined if it has none. */
   readonly quota: number | undefined;
 }
 
-/** A bucket: the first part of a stream's name. */
+/** A bucket, which is the first segment of a stream's name. */
 export interface Bucket {
   /** The bucket's name, such as `demo`. */
   readonly name: string;
-  /** The fold for all streams of this bucket that have no own fold. */
+  /** The default fold, for the streams in this bucket that don't have their own. */
   readonly fold: Fold;
   /**
    * Creates the bucket. Returns false if it already exists. `Stream.create()` also creates it.
    *
-   * The limits apply to all its streams without their own. Call this again to change settings.
+   * The retention policy applies to all streams that don't have their own. Call this again to
+   * change settings.
    */
   create(options?: RequestOptions & BucketSettings): Promise<boolean>;
-  /** Gives one top-level folder, such as `kim`, another quota. With 0, the bucket's applies again. */
+  /**
+   * Overrides the storage quota of one top-level folder, such as `kim`. Pass 0 to restore the
+   * bucket's default.
+   */
   setQuota(folder: string, quota: number | string, options?: RequestOptions): Promise<void>;
-  /** How much a top-level folder stores. The token must be able to read all of it. */
+  /**
+   * Returns the storage usage of a top-level folder. The token needs read permission for the whole
+   * folder.
+   */
   usage(folder: string, options?: RequestOptions): Promise<FolderUsage>;
   /**
    * Deletes the bucket. Returns false if it doesn't exist.
@@ -99,11 +109,11 @@ export interface Bucket {
    */
   delete(options?: RequestOptions): Promise<boolean>;
   /**
-   * Deletes many streams, also those that are created meanwhile. It goes on after a stream that it
-   * may not delete. If it is interrupted, call it again.
+   * Deletes all matching streams, including streams that are created during the call. It skips
+   * streams that the token isn't allowed to delete. If the call is interrupted, retry it.
    */
   deleteStreams(options: DeleteStreamsOptions): Promise<Deletion>;
-  /** Lists its streams, sorted by name. */
+  /** Lists the bucket's streams, sorted by name. */
   streams(options?: ListOptions): AsyncGenerator<ListedStream, void, void>;
 }
 

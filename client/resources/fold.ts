@@ -17,7 +17,12 @@ export interface FoldOptions extends RequestOptions {
   readonly snapshotEvery?: number | undefined;
   /** Publish the state as a snapshot, which deletes the messages before it. @default false */
   readonly trim?: boolean | undefined;
-  /** With `state-protocol`: readers from the beginning get the current rows. @default false */
+  /**
+   * Enables compaction for `state-protocol`: readers who start at the beginning get the current
+   * rows.
+   *
+   * @default false
+   */
   readonly compact?: boolean | undefined;
 }
 
@@ -25,29 +30,31 @@ export interface FoldOptions extends RequestOptions {
 export interface FoldInfo {
   /** The name of a built-in fold, or the digest of a module. */
   readonly fold: string;
-  /** The position after the last message in the state. Undefined for a bucket. */
+  /** The offset after the last message in the state. Undefined for a bucket. */
   readonly offset: string | undefined;
-  /** Size of the messages after that position. Undefined for a bucket. */
+  /** The size of the messages that haven't been folded yet. Undefined for a bucket. */
   readonly lagBytes: number | undefined;
-  /** Set if readers from the beginning get the current rows. */
+  /**
+   * Set if compaction is enabled, so that readers who start at the beginning get the current rows.
+   */
   readonly compact?: true;
   /** Why the next message can't be folded. */
   readonly error: string | undefined;
 }
 
-/** A fold keeps the state that results from all messages of a stream on the server. */
+/** A fold is a server-side reducer that maintains a materialized view of a stream's messages. */
 export interface Fold {
   /**
-   * Starts to fold.
+   * Enables a fold.
    *
    * @param fold a built-in fold or a WebAssembly module
    * @returns false if this fold already exists
-   * @throws {UrsulaError} `fold_exists` if there is another one
+   * @throws {UrsulaError} `fold_exists` if a different fold is already set
    */
   set(fold: BuiltinFold | Uint8Array, options?: FoldOptions): Promise<boolean>;
   /** Returns the current fold, or undefined without one. */
   info(options?: RequestOptions): Promise<FoldInfo | undefined>;
-  /** Stops folding. Streams and snapshots aren't changed. Returns false if there was no fold. */
+  /** Removes the fold. Streams and snapshots aren't changed. Returns false if there was no fold. */
   delete(options?: RequestOptions): Promise<boolean>;
 }
 

@@ -1,10 +1,13 @@
 import type { RequestFields } from "../transport/request.ts";
 
-/** How much is kept of a stream. 0 removes a limit. */
+/** A retention policy by age and size. A value of 0 removes a setting. */
 export interface Retention {
   /** Delete messages after this many seconds. */
   readonly maxAgeSeconds?: number | undefined;
-  /** Delete the oldest messages if there are more bytes than this. The newest one always stays. */
+  /**
+   * Delete the oldest messages when the stream exceeds this size. The newest message is always
+   * retained.
+   */
   readonly maxBytes?: number | undefined;
 }
 

@@ -43,10 +43,10 @@ import {
   streamInfoOf,
 } from "./stream_settings.ts";
 
-/** Messages for a stream of `T`. */
+/** A message that you can append to a stream of `T`. */
 export type Message<T> = T extends Uint8Array ? Bytes : T;
 
-/** Parts for a stream of `T` that come one after another. */
+/** A chunk that a source can yield for a stream of `T`. */
 export type Chunk<T> = T extends Uint8Array ? Uint8Array | string : T;
 
 /** Options of `Ursula.stream()`. */
@@ -57,8 +57,8 @@ export interface StreamOptions {
    */
   readonly json?: "text" | undefined;
   /**
-   * Whether each append must stay one message. If it is too large for the server, it fails with
-   * `payload_too_large`. Otherwise, large data is split into several messages.
+   * Whether each append must stay one message. If true, an append that exceeds the server's size
+   * limit fails with `payload_too_large`. Otherwise, large data is split into several messages.
    *
    * @default false
    */
@@ -72,7 +72,7 @@ export interface StreamOptions {
   readonly retryMs?: number | undefined;
 }
 
-/** A stream of JSON messages `T`, or of bytes, with snapshots `S`. */
+/** A stream of JSON messages `T`, or of bytes, with snapshots `S`. See `Ursula.stream()`. */
 export class Stream<T = unknown, S = unknown> {
   /** The name, such as `demo/events`. */
   readonly name: string;
@@ -82,7 +82,11 @@ export class Stream<T = unknown, S = unknown> {
   readonly #contentType: ContentType;
   readonly #queue: () => WriteQueue;
 
-  /** Use `Ursula.stream()` instead. */
+  /**
+   * This constructor is internal. Use `Ursula.stream()` instead.
+   *
+   * @ignore
+   */
   constructor(connection: Connection, name: string, options: StreamOptions = {}) {
     const { json, whole: isWhole, contentType, retryMs } = options;
     this.name = name;
@@ -115,7 +119,7 @@ export class Stream<T = unknown, S = unknown> {
     return isNew;
   }
 
-  /** Changes how much of the stream is kept. */
+  /** Changes the stream's retention policy. */
   async retain({ signal, ...limits }: Retention & RequestOptions): Promise<void> {
     await this.#ref.connection.send(this.#ref.paths.flat, {
       method: "PATCH",
@@ -130,7 +134,11 @@ export class Stream<T = unknown, S = unknown> {
     return head && streamInfoOf(head);
   }
 
-  /** @deprecated This `from` is misspelled, so the result can't be read. */
+  /**
+   * @deprecated This overload only matches a misspelled `from`, so that reading its result is a
+   * type error.
+   * @ignore
+   */
   open<F extends string>(
     options: OpenOptions<S> & { readonly from: F & Misspelled<F> },
   ): { readonly error: "from must be beginning, now, state or an offset" };
@@ -141,19 +149,19 @@ export class Stream<T = unknown, S = unknown> {
   }
 
   /**
-   * Returns the newest messages one by one, also for a stream of bytes. To continue from there,
-   * open the stream `from` their `offset`.
+   * Returns the newest `count` messages. Message boundaries are preserved, even in a byte stream.
+   * To read newer messages, open the stream `from` the page's `offset`.
    */
   last(count: number, options: LastOptions = {}): Promise<Page<T>> {
     return readLast<T>(this.#ref, count, options);
   }
 
   /**
-   * Appends data that comes one after another, such as the answer of a language model. Readers get
-   * it immediately. The source can be a `ReadableStream` or another async iterable.
+   * Appends a streaming source, such as the tokens of an LLM. Readers receive each chunk
+   * immediately. The source can be a `ReadableStream` or another async iterable.
    *
    * In a JSON stream, each value is a message. In other streams, a message contains everything that
-   * came during the previous request.
+   * arrived during the previous request.
    *
    * To stop the source when somebody closes the stream, pass a function and use its `signal`.
    *
@@ -161,8 +169,8 @@ export class Stream<T = unknown, S = unknown> {
    */
   append(source: StartSource<Chunk<T>>, options?: AppendOptions): Promise<Appended>;
   /**
-   * Stores a message now, and lets it appear in the stream at `deliverAt` or after `delayMs`: exactly
-   * once, and never early. It can have up to 64 KiB.
+   * Schedules a message for delivery at `deliverAt` or after `delayMs`. The message is stored
+   * immediately, and appears in the stream exactly once and never early. Its size limit is 64 KiB.
    *
    * ```ts
    * await reminders.append({ text: "Tea" }, { delayMs: 600_000, key: "tea" });
@@ -170,32 +178,34 @@ export class Stream<T = unknown, S = unknown> {
    */
   append(message: Message<T>, options: LaterOptions): Promise<Scheduled>;
   /**
-   * Appends a message exactly once.
+   * Appends a message exactly once. The client is an idempotent producer, so the server
+   * deduplicates its retries.
    *
    * Messages of one `Stream` object keep the order of the calls. You don't have to wait for one
-   * before you append the next: waiting messages are combined in one request.
+   * before you append the next: queued messages are batched into one request.
    *
    * Large files, and data that is too large for one request, become several messages.
    *
    * @throws {TypeError} for a message that JSON can't hold, such as a `Map`
-   * @throws {UrsulaError} If `maybeApplied` is true, the message may be stored or not. The same
-   * holds after an abort. It is never stored after your next one.
+   * @throws {UrsulaError} if the append fails. If `maybeApplied` is true, the message may or may
+   * not be stored. The same holds after an abort. It is never stored after your next message.
    */
   append(message: Message<T> | Source<Chunk<T>>, options?: AppendOptions): Promise<Appended>;
   append(message: unknown, options: DeliveryOptions = {}): Promise<Appended> {
     return this.#queue().append(message, options);
   }
 
-  /** Lists the messages that wait for their time, in the order in which they will appear. */
+  /** Lists the stream's scheduled messages in delivery order. */
   waiting(options: WaitingOptions = {}): AsyncGenerator<Waiting<T>, void, void> {
     return listScheduled<T>(this.#ref, options);
   }
 
   /**
-   * Cancels a message that waits for its time, after the earlier appends of this object.
+   * Cancels a scheduled message. The cancellation runs after this object's earlier appends.
    *
-   * @param which its key, or its id
-   * @returns true if it will never appear; false if it no longer waits, so that it may have appeared
+   * @param which the message's key or id
+   * @returns true if the message will never be delivered; false if it is no longer scheduled and
+   * may have been delivered
    */
   cancel(
     which: string | { readonly id: string },
@@ -207,9 +217,10 @@ export class Stream<T = unknown, S = unknown> {
   /**
    * Appends many messages at once, and returns the result of each.
    *
-   * Unlike {@linkcode append}, this doesn't repeat a request whose outcome is unknown.
+   * Unlike {@linkcode append}, this doesn't retry a request whose outcome is unknown.
    *
-   * @throws {UrsulaError} If at least one message was not stored. It has `results` for all of them.
+   * @throws {UrsulaError} if at least one message was not stored. The error has `results` for all
+   * messages.
    */
   async appendBatch(
     messages: readonly Message<T>[],
@@ -229,7 +240,10 @@ export class Stream<T = unknown, S = unknown> {
     return this.#queue().close(signal);
   }
 
-  /** Returns a channel for messages that are never stored. Sends no request yet. */
+  /**
+   * Returns a channel for signals: ephemeral pub/sub messages that are never stored. Sends no
+   * request.
+   */
   signals<M = unknown>(channel: string = "default"): Signals<M> {
     return signalsOf<M>(this.#ref, channel);
   }

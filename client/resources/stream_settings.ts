@@ -20,25 +20,31 @@ export interface CreateOptions extends RequestOptions, Retention {
   readonly ttlSeconds?: number | undefined;
   /** Delete the stream at this time. */
   readonly expiresAt?: Date | undefined;
-  /** Start with the data of another stream, such as `demo/events`, without copying it. */
+  /**
+   * Fork another stream, such as `demo/events`. The new stream starts with that stream's data,
+   * without copying it.
+   */
   readonly forkOf?: string | undefined;
   /** Fork at this offset. @default the end of the other stream */
   readonly forkOffset?: string | undefined;
-  /** Create a Yjs document. It gets the fold `yjs`, without the right to manage folds. */
+  /**
+   * Create a Yjs document. The stream gets the `yjs` fold, even if the token has no permission to
+   * manage folds.
+   */
   readonly yjs?: boolean | undefined;
 }
 
 /** Information about a stream. */
 export interface StreamInfo extends Retention {
-  /** `application/json` for a stream of JSON messages. */
+  /** The stream's content type, such as `application/json`. */
   readonly contentType: string;
-  /** The end of the stream. */
+  /** The offset of the end of the stream. */
   readonly offset: string;
   /** Whether the stream accepts no more appends. */
   readonly closed: boolean;
-  /** Changes if the stream is deleted and created again. */
+  /** The stream's incarnation, which changes if the stream is deleted and recreated. */
   readonly incarnation: string;
-  /** The `seq` of the last append with one. */
+  /** The most recent `seq` that an append has set. */
   readonly seq: string | undefined;
   /** The offset of the snapshot that replaces the first messages, if any. */
   readonly snapshotOffset: string | undefined;

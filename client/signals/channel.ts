@@ -23,19 +23,20 @@ import { followerOf } from "../sharing/pools.ts";
 import type { RequestOptions } from "../transport/request.ts";
 import { type Heartbeat, presence } from "./presence.ts";
 
-/** A channel of a stream, for messages `T` that are never stored. */
+/** A stream's pub/sub channel for signals: ephemeral messages of type `T` that are never stored. */
 export interface Signals<T = unknown> {
   /**
-   * Sends a message to everybody who listens now. If the server can't be reached, it is lost.
+   * Sends a signal to all current listeners. If the server is unreachable, the signal is lost.
    *
    * @param message a JSON value, or bytes
    */
   send(message: T, options?: RequestOptions): Promise<void>;
-  /** Returns what is sent from now on. Messages are lost while there is no connection. */
+  /** Yields new signals. Signals that are sent while the client is disconnected are lost. */
   open(options?: RequestOptions & WaitOptions): AsyncGenerator<T, void, void>;
   /**
-   * Shows others that somebody is there, and returns the states of all others whenever one comes,
-   * changes or goes. Who loses the connection, or whose device sleeps, disappears after 12 seconds.
+   * Publishes your presence state, and yields the states of all other participants whenever one
+   * joins, changes or leaves. A participant who disconnects, or whose device sleeps, disappears
+   * after 12 seconds.
    *
    * ```ts
    * const me = { name: "Kim", isTyping: false }; // change it whenever you like

@@ -14,17 +14,18 @@ import { Nodes } from "./nodes.ts";
 import type { Reply } from "./reply.ts";
 import type { Parse, ServerRequest } from "./request.ts";
 
-/** How to reach the server. */
+/** The connection, authentication and retry options of a client. */
 export interface ConnectOptions {
   /**
-   * An access token, or a function that returns the current one. If the function throws, the request
-   * fails with its error. Readers and workers that were connected keep asking it until they are
-   * aborted, also while the server refuses its tokens.
+   * A bearer token for authentication, or a function that returns the current token. If the
+   * function throws, the request fails with its error. Readers and workers that have connected keep
+   * calling the function until they are aborted, even while the server rejects its tokens.
    */
   readonly token?: string | (() => string | Promise<string>) | undefined;
   /**
-   * How long to repeat a request if the server can't answer. Time in which the machine sleeps
-   * doesn't count. Readers that were connected before try again until they are aborted.
+   * How long to retry a request, with exponential backoff, while the server is unavailable. Time
+   * that the machine spends asleep doesn't count. Readers that have connected retry until they are
+   * aborted.
    *
    * @default 30_000
    */
@@ -32,17 +33,18 @@ export interface ConnectOptions {
   /** Replaces the global `fetch`, for example to add headers. */
   readonly fetch?: typeof fetch | undefined;
   /**
-   * Whether writes to different streams may share a request. While others are under way, they then
-   * wait for about 15 ms, and take a fraction of the CPU time. Only equal tokens share a request.
-   * With your own `fetch`, this also decides whether readers on a server share responses.
+   * Whether to batch writes to different streams into one multi-write request. While other writes
+   * are in flight, batching adds about 15 ms of latency and uses a fraction of the CPU time. Only
+   * writes with the same token are batched. With a custom `fetch`, this option also controls
+   * whether server-side readers share responses.
    *
-   * @default true, unless you set `fetch`, which may depend on its caller or the URL, or the program
-   * runs on Cloudflare Workers, where one invocation can't send the request of another
+   * @default true, unless you set `fetch`, which may depend on its caller or the URL, or the
+   * program runs on Cloudflare Workers, where one invocation can't send the request of another
    */
   readonly collect?: boolean | undefined;
 }
 
-/** The server of a client and its token. Adapters compare them to notice another server or user. */
+/** A client's server URLs and token. Adapters compare them to detect a change of server or user. */
 export interface Access {
   /** The URLs of the nodes. */
   readonly urls: readonly string[];

@@ -13,41 +13,41 @@ import type { RequestOptions } from "../transport/request.ts";
 import { eventId } from "./event_id.ts";
 import { type SubscriptionJson, WITHOUT_STREAMS } from "./info.ts";
 
-/** An event that was given up. */
+/** A dead letter: an event in the dead-letter queue. */
 export interface FailedEvent<T = unknown> {
-  /** The id that handlers get for it. */
+  /** The event's id, as handlers receive it. */
   readonly id: string;
   /** `resolved` after a retry has succeeded, after `discard()`, or once the event is deleted. */
   readonly status: "open" | "resolved";
-  /** Name of its stream, such as `shop/orders`. */
+  /** The name of the event's stream, such as `shop/orders`. */
   readonly stream: string;
   /** The message, or undefined if it doesn't exist any more. */
   readonly message: T | undefined;
-  /** Why it was given up. A retry that fails doesn't change this. */
+  /** The error that made the event a dead letter. A failed retry doesn't change it. */
   readonly error: string;
-  /** How often workers had tried it by then. */
+  /** The number of attempts before the event became a dead letter. */
   readonly attempts: number;
 }
 
 /** Options of `failed()` and `retry()`. */
 export interface FailedOptions extends RequestOptions {
-  /** Only events that were given up after an earlier `retry()`: the `offset` that it returned. */
+  /** The `offset` that an earlier `retry()` returned. Only newer dead letters are included. */
   readonly from?: string | undefined;
 }
 
 /** Options of `retry()`. */
 export interface RetryEventsOptions extends FailedOptions {
-  /** Also runs the events of resolved letters again. @default false */
+  /** Whether to redeliver the events of resolved dead letters, too. @default false */
   readonly replay?: boolean | undefined;
 }
 
-/** What workers get again. */
+/** The result of retrying dead letters. */
 export interface Retried {
-  /** Number of events that workers get again. */
+  /** The number of events that were queued for redelivery. */
   readonly events: number;
-  /** Number of events that don't exist any more, or wait already. */
+  /** The number of events that no longer exist or are already queued. */
   readonly gone: number;
-  /** Where to continue next time, as `from`. */
+  /** The offset to pass as `from` next time, to skip these dead letters. */
   readonly offset: string;
 }
 

@@ -9,20 +9,20 @@
 export interface RetryLaterOptions {
   /** Whether this counts as a failed attempt, of which an event has `maxAttempts`. @default true */
   readonly counts?: boolean | undefined;
-  /** The error behind it. Operators see its text. */
+  /** The underlying error. Operators see its message. */
   readonly cause?: unknown;
 }
 
 /**
- * Thrown by a handler to get its events again after a pause. The worker is free meanwhile, and later
- * events of the same stream wait.
+ * A handler throws this error to have its events redelivered after a delay. Meanwhile, the worker
+ * is free for other streams, and later events of the same stream wait.
  *
  * ```ts
  * if (response.status === 429) throw new RetryLater(60_000, { counts: false });
  * ```
  */
 export class RetryLater extends Error {
-  /** The length of the pause. */
+  /** The delay before redelivery, in milliseconds. */
   declare readonly afterMs: number;
   /** Whether this counts as a failed attempt. */
   declare readonly counts: boolean;
@@ -30,7 +30,7 @@ export class RetryLater extends Error {
   /**
    * Creates the error for a handler to throw.
    *
-   * @param afterMs at most a day. `NaN`, as from a missing header, means a second.
+   * @param afterMs the delay, at most one day. `NaN`, as from a missing header, means a second.
    */
   constructor(afterMs: number, options?: RetryLaterOptions) {
     super(`after ${afterMs} ms`, options);
@@ -39,8 +39,8 @@ export class RetryLater extends Error {
 }
 
 /**
- * Thrown by a handler if another attempt can't help. The event goes to the dead-letter stream at once,
- * or is skipped if the subscription has none.
+ * A handler throws this error for a permanent failure. The event moves to the dead-letter queue
+ * immediately, or is skipped if the subscription has none.
  */
 export class GiveUp extends Error {
   /** Always `GiveUp`. */

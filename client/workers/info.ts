@@ -8,36 +8,44 @@ import { ignoreErrors } from "../errors.ts";
 import type { Connection } from "../transport/connection.ts";
 import type { RequestOptions } from "../transport/request.ts";
 
-/** How the workers of a subscription get on. */
+/** The backlog (consumer lag) and failures of a subscription. */
 export interface SubscriptionInfo {
-  /** Number of streams with new events, including those that workers process now. */
+  /** The number of streams with unprocessed events, including streams in progress. */
   readonly waiting: number;
-  /** Number of streams that workers process now. Without `concurrency`, 1 if there is a worker. */
+  /**
+   * Number of streams that workers are processing. Without `concurrency`, 1 if there is a worker.
+   */
   readonly running: number;
-  /** Number of streams whose next event has failed and is tried again. Only with `concurrency`. */
+  /**
+   * Number of streams whose next event has failed and is being retried. Only with `concurrency`.
+   */
   readonly failing: number;
-  /** Number of open dead letters, without those whose retry is queued or running. */
+  /** Number of open dead letters, excluding those whose retry is queued or running. */
   readonly givenUp: number;
-  /** Number of messages that limits and expiries have ever deleted unprocessed. Can be estimated. */
+  /**
+   * The total number of messages that retention or expiry deleted unprocessed. May be an estimate.
+   */
   readonly lost: number;
   /**
-   * Counts of messages: how many wait for a worker, are processed now, and are given up. Very old ones
-   * are estimated. Undefined while some nodes have an older release.
+   * The backlog in messages. Counts of very old messages are estimates. Undefined while some nodes
+   * run an older release.
    */
   readonly messages: MessageCounts | undefined;
-  /** Why an event, or waking the workers, has failed. Undefined if nothing fails now. */
+  /**
+   * The last error from processing an event or waking the workers. Undefined if nothing is failing.
+   */
   readonly lastError: string | undefined;
-  /** Since when something fails, if that is known. */
+  /** When the current failure began, if known. */
   readonly failingSince: Date | undefined;
 }
 
-/** Numbers of messages. */
+/** A subscription's backlog (consumer lag), counted in messages. */
 export interface MessageCounts {
-  /** Those that no worker has yet. */
+  /** The number of messages that are waiting for a worker. */
   readonly waiting: number;
-  /** Those that workers process now. */
+  /** The number of messages that workers are processing. */
   readonly running: number;
-  /** Those that are given up now. */
+  /** The number of messages that are currently dead letters. */
   readonly failed: number;
 }
 

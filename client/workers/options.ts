@@ -7,59 +7,77 @@ export interface SubscribeOptions extends RequestOptions {
   readonly pattern?: string | undefined;
   /** Names of additional streams. */
   readonly streams?: readonly string[] | undefined;
-  /** Where to send a request when there are new events. */
+  /** The URL that receives a webhook when there are new events. */
   readonly webhook?: string | undefined;
   /**
-   * Without a webhook: the stream that informs workers about new events. Created if necessary. By
-   * default, the one that the subscription has, or `_wakes/ID` with a limit on its size.
+   * The stream that notifies workers of new events if there is no webhook. It is created if
+   * necessary. Defaults to the subscription's current wake stream, or to `_wakes/ID` with retention
+   * by size.
    */
   readonly wakeStream?: string | undefined;
-  /** How long a worker can be silent before another one gets its events. @default 30_000 */
+  /**
+   * The lease duration, like a visibility timeout. If a worker sends no heartbeat for this long,
+   * its events are redelivered to another worker.
+   *
+   * @default 30_000
+   */
   readonly leaseMs?: number | undefined;
   /**
-   * How many workers or webhooks can process events at the same time, each those of one stream. With
-   * 1, only one at a time. @default 1_000 workers, or 10 webhooks
+   * The maximum number of workers or webhooks that process events concurrently. Each handles one
+   * stream.
+   *
+   * @default 1_000 workers, or 10 webhooks
    */
   readonly concurrency?: number | undefined;
-  /** Give up an event after it has failed this often. Needs a `deadLetterStream`. @default 5 */
+  /**
+   * The number of failed attempts after which an event becomes a dead letter. Requires a
+   * `deadLetterStream`.
+   *
+   * @default 5
+   */
   readonly maxAttempts?: number | undefined;
-  /** Where to note events that were given up. Created if necessary. */
+  /** The stream to use as the dead-letter queue. It is created if necessary. */
   readonly deadLetterStream?: string | undefined;
   /**
-   * Includes events that existing streams already have: those since a time, such as
-   * `2030-01-31T14:05:00Z` or `10m`, or all with `beginning`.
+   * Backfills existing events since a time, such as `2030-01-31T14:05:00Z` or `10m`. Use
+   * `beginning` for all events.
    */
   readonly since?: string | undefined;
 }
 
-/** Settings that can change. `null` removes one. */
+/** Options of `Subscription.update()`. `null` removes a setting. */
 export interface UpdateOptions extends RequestOptions {
-  /** Where to send a request when there are new events. */
+  /** The URL that receives a webhook when there are new events. */
   readonly webhook?: string | undefined;
-  /** How long a worker can be silent before another one gets its events. */
+  /**
+   * The lease duration, like a visibility timeout. If a worker sends no heartbeat for this long,
+   * its events are redelivered to another worker.
+   */
   readonly leaseMs?: number | undefined;
   /** How many workers or webhooks can process events at the same time. */
   readonly concurrency?: number | null | undefined;
-  /** How often an event can fail before it is given up. */
+  /** The number of failed attempts after which an event becomes a dead letter. */
   readonly maxAttempts?: number | null | undefined;
-  /** Where to note events that were given up. */
+  /** The stream to use as the dead-letter queue. */
   readonly deadLetterStream?: string | null | undefined;
 }
 
 /** Options of `Subscription.work()`. */
 export interface WorkOptions extends ProcessOptions {
-  /** The worker's name for operators. */
+  /** The worker's name, which operators see. @default "client" */
   readonly worker?: string | undefined;
   /**
-   * How long running handlers can go on after the worker's signal was aborted. Then their own
-   * signals are aborted. Their events come again later. @default 8_000
+   * The graceful shutdown timeout: how long running handlers can continue after the worker's signal
+   * is aborted. After that, their own signals are aborted, and their events are redelivered later.
+   *
+   * @default 8_000
    */
   readonly graceMs?: number | undefined;
   /**
    * Called with `events_lost`, and with the errors of the handler if the subscription has
    * `concurrency`, but not for a cancelled job or a `RetryLater` that doesn't count. Also reports a
-   * deleted subscription, a token function without valid tokens, and a server that is too slow for the
-   * lease. Errors of this function are printed.
+   * deleted subscription, a token function without valid tokens, and a server that is too slow for
+   * the lease. Errors that this callback throws are logged.
    *
    * @default console.error
    */

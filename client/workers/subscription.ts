@@ -18,54 +18,60 @@ import { createAt, createOrUpdateAt, deleteAt, updateAt } from "./settings.ts";
 import { type Wake, wakeOf } from "./wake.ts";
 import { PullWorker } from "./worker.ts";
 
-/** Wakes workers when streams have new events. */
+/** A subscription distributes the new events of streams among workers, like a consumer group. */
 export interface Subscription {
   /**
    * Creates the subscription. Returns false if it already exists with the same settings.
    *
-   * @throws {UrsulaError} `SUBSCRIPTION_ALREADY_EXISTS` if it has other settings. The message names
-   * them.
+   * @throws {UrsulaError} `SUBSCRIPTION_ALREADY_EXISTS` if it has other settings. The error message
+   * names them.
    */
   create(options: SubscribeOptions): Promise<boolean>;
   /**
-   * Creates the subscription, or changes it to have these settings. Those that you leave out get their
-   * defaults. `streams` are added, but none are removed. No event gets lost.
+   * Creates the subscription, or changes it to have these settings. Omitted settings are reset to
+   * their defaults. `streams` are added, but none are removed. No events are lost.
    *
    * @returns false if it already existed
-   * @throws {UrsulaError} `SUBSCRIPTION_ALREADY_EXISTS` if it has another `pattern` or `wakeStream`
+   * @throws {UrsulaError} `SUBSCRIPTION_ALREADY_EXISTS` if it has a different `pattern` or
+   * `wakeStream`
    */
   createOrUpdate(options: SubscribeOptions): Promise<boolean>;
-  /** Changes settings, and leaves the others as they are. No event gets lost. */
+  /** Changes only the given settings. No events are lost. */
   update(options: UpdateOptions): Promise<void>;
-  /** Returns how its workers get on, or undefined if it doesn't exist. */
+  /** Returns the subscription's backlog and failures, or undefined if it doesn't exist. */
   info(options?: RequestOptions): Promise<SubscriptionInfo | undefined>;
   /**
-   * Reads the events that were given up, oldest first, both open and resolved ones. Each needs a
-   * request.
+   * Lists the dead-letter queue, oldest first, including resolved dead letters. Each dead letter
+   * costs one request.
    */
   failed<T = unknown>(options?: FailedOptions): AsyncGenerator<FailedEvent<T>, void, void>;
   /**
-   * Gives each open dead letter one more attempt. Success resolves it, and a failure leaves it open.
-   * Servers of older releases take all letters as open.
+   * Gives each open dead letter one more attempt. Success resolves it, and a failure leaves it
+   * open. Servers of older releases treat all dead letters as open.
    */
   retry(options?: RetryEventsOptions): Promise<Retried>;
   /**
-   * Resolves a dead letter without running its event. Returns false if no open letter has this id.
+   * Resolves a dead letter without running its event. Returns false if no open dead letter has this
+   * id.
    *
    * @throws {UrsulaError} `ALREADY_CLAIMED` while a worker has the event
    */
   discard(id: string, options?: RequestOptions): Promise<boolean>;
   /** Deletes the subscription, but no events. Returns true even if it didn't exist. */
   delete(options?: RequestOptions): Promise<boolean>;
-  /** Gets the new events, unless there are none or another worker has them. */
+  /**
+   * Claims a lease on new events. Returns undefined if there are none, or if another worker holds
+   * the lease.
+   */
   claim(options?: WorkOptions): Promise<Wake | undefined>;
   /**
-   * Calls `handler` with each new event. You can run many workers: each event goes to one of them, and
-   * those of a stream come in order. Resolves after the signal is aborted and the handler has returned,
-   * or had `graceMs` to do so.
+   * Calls `handler` with each new event, with at-least-once delivery. You can run many workers:
+   * each event goes to one of them, and the events of a stream arrive in order. Resolves after the
+   * signal is aborted and the handler has returned or `graceMs` has passed.
    *
-   * A failure or a shutdown repeats no finished event, and a crash about a second of them. Outages don't
-   * end the worker, even if they let the handler fail. It gets that event again.
+   * Finished events aren't redelivered after a failure or a graceful shutdown. After a crash, about
+   * the last second of events is redelivered. An outage doesn't stop the worker: if it makes the
+   * handler fail, the event is retried.
    *
    * @throws any other error of the handler, unless the subscription has `concurrency`
    */
@@ -74,8 +80,8 @@ export interface Subscription {
     options?: OptionsFor<R, ConsumeOptions<S>>,
   ): Promise<void>;
   /**
-   * Like {@linkcode Subscription.consume}, with a batch of events in each call. If a call fails, all its
-   * events come again, singly.
+   * Like {@linkcode Subscription.consume}, with a batch of events in each call. If a call fails,
+   * all its events are redelivered one at a time.
    */
   work<T = unknown, S = unknown, R = unknown>(
     handler: Handler<T, S, R>,

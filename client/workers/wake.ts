@@ -20,17 +20,17 @@ import { batchProcessor, eventProcessor, type Processor } from "./processor.ts";
 
 /** A stream with new events. */
 export interface PendingStream {
-  /** Its name, such as `shop/orders`. */
+  /** The stream's name, such as `shop/orders`. */
   readonly stream: string;
-  /** The position of the first new event. */
+  /** The offset of the first new event. */
   readonly from: string;
-  /** The position after the last one at the time of the claim. */
+  /** The offset after the last event at the time of the claim. */
   readonly to: string;
 }
 
-/** The right to process the new events of a subscription. It ends after a while without use. */
+/** A lease on the new events of a subscription. It expires unless it is extended. */
 export interface Wake {
-  /** Higher than in any earlier wake. */
+  /** The fencing token, which is higher than in any earlier wake. */
   readonly generation: number;
   /** Streams with new events. */
   readonly streams: readonly PendingStream[];
@@ -60,7 +60,7 @@ export interface Wake {
    * Acknowledges events that you have read yourself.
    *
    * @param offsets names of streams, each with the offset up to which its events are processed
-   * @param done whether other workers can continue; otherwise, this extends the lease
+   * @param done whether to release the lease; otherwise, the call extends it
    * @throws {UrsulaError} `FENCED` if another worker has taken over
    */
   ack(offsets: Iterable<readonly [stream: string, offset: string]>, done: boolean): Promise<void>;

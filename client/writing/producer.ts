@@ -130,7 +130,7 @@ export class Producer {
     this.#needsFence = true;
   }
 
-  /** A new identity or epoch can't have a sequence gap, so this asks whether an append was lost. */
+  /** A new identity or epoch can't detect a sequence gap, so check for a lost append. */
   async #checkSurvived(
     last: Acknowledged,
     identity: ProducerIdentity,

@@ -25,14 +25,20 @@ import type { RequestFields, RequestOptions } from "../transport/request.ts";
 import { DUPLICATE } from "./producer.ts";
 import type { AppendOptions, Transfer } from "./transfer.ts";
 
-/** Options of an append for later. */
+/** Options of a scheduled message (delayed delivery). */
 export interface DeliveryOptions extends AppendOptions {
-  /** When the message should appear. If this time has passed, it appears at once. */
+  /**
+   * When to deliver the message. If the time is in the past, the message is delivered immediately.
+   */
   readonly deliverAt?: Date | undefined;
-  /** Instead of a time: counts on the server's clock, from when it gets the message. */
+  /**
+   * A delay to use instead of `deliverAt`. It starts when the server receives the message, and uses
+   * the server's clock.
+   */
   readonly delayMs?: number | undefined;
   /**
-   * Replaces the stream's message with this key, if one waits. Up to 256 printable ASCII characters.
+   * A key of up to 256 printable ASCII characters. The message replaces any scheduled message in
+   * the stream that has the same key.
    */
   readonly key?: string | undefined;
 }
@@ -43,33 +49,34 @@ export type LaterOptions =
   & ({ readonly deliverAt: Date } | { readonly delayMs: number });
 
 /**
- * A message that is stored, and waits. `offset` is the end of the stream without it. The other fields
- * are missing if the first response got lost, so use a key for messages that you may have to cancel.
+ * The result of scheduling a message. `offset` is the end of the stream, which doesn't include the
+ * message yet. The other fields are absent if the first response was lost, so use a key for
+ * messages that you may need to cancel.
  */
 export interface Scheduled extends Appended {
-  /** For `Stream.cancel()`. */
+  /** The message's id, which you can pass to `Stream.cancel()`. */
   readonly id?: string;
-  /** When it will appear. */
+  /** When the message will be delivered. */
   readonly deliverAt?: Date;
 }
 
-/** An append that waits for its time. */
+/** A scheduled message that hasn't been delivered yet. */
 export interface Waiting<T = unknown> {
-  /** For `Stream.cancel()`. */
+  /** The message's id, which you can pass to `Stream.cancel()`. */
   readonly id: string;
-  /** The key that it was sent with. */
+  /** The key that the message was scheduled with. */
   readonly key: string | undefined;
-  /** When it will appear. */
+  /** When the message will be delivered. */
   readonly deliverAt: Date;
-  /** Whether it also waits for an operator, after a recovery. */
+  /** Whether the message is held until an operator releases it, such as after a recovery. */
   readonly held: boolean;
-  /** Its message, or several if they were sent as one JSON array. */
+  /** The message, or several if they were sent as one JSON array. */
   readonly messages: readonly T[];
 }
 
 /** Options of `Stream.waiting()`. */
 export interface WaitingOptions extends RequestOptions {
-  /** Only the message with this key. */
+  /** Lists only the scheduled message with this key. */
   readonly key?: string | undefined;
 }
 

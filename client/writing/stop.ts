@@ -27,7 +27,7 @@ export class StopWatcher implements Feed<never> {
   #silentMs = SILENT_MS;
   /** Whether the source has had data since it was last found silent. */
   #hasData = false;
-  /** Called when the source has data. */
+  /** Called when the source produces data. */
   #onData: (() => void) | undefined;
 
   /** Starts to watch. @param stop aborted when the stream is closed or deleted */

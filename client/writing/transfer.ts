@@ -14,9 +14,12 @@ import { endsOf, FORGOTTEN, type Producer } from "./producer.ts";
 
 /** Options of `Stream.append()`. */
 export interface AppendOptions extends RequestOptions {
-  /** Only append if the stream ends at this offset. Otherwise, the error is `offset_mismatch`. */
+  /**
+   * Only append if the stream ends at this offset (optimistic concurrency). Otherwise, the error is
+   * `offset_mismatch`.
+   */
   readonly ifMatch?: string | undefined;
-  /** Only append if this text sorts after the previous `seq` of the stream. */
+  /** Only append if this string sorts after the previous `seq` of the stream. */
   readonly seq?: string | undefined;
 }
 

@@ -26,7 +26,7 @@ pub struct BucketInfo {
     pub folder: Option<String>,
     /// The number of streams.
     pub streams: u64,
-    /// The size of their messages.
+    /// The total size of the streams' messages.
     pub bytes: u64,
     /// The quota of each top-level folder, or of this one, in bytes.
     pub folder_quota: Option<u64>,
@@ -73,7 +73,7 @@ impl Bucket {
         if info.folder.is_some() { Ok(info) } else { Err(unsupported("folder quotas")) }
     }
 
-    /// Gives one folder its own quota, in bytes. With `None`, the bucket's applies again.
+    /// Overrides one folder's quota, in bytes. `None` restores the bucket's default.
     pub async fn set_quota(&self, folder: &str, bytes: impl Into<Option<u64>>) -> Result<()> {
         let request = Request::new(Method::PUT, &self.path)
             .query("folder", Some(folder))

@@ -115,8 +115,8 @@ impl ClientBuilder {
         Self { token: Some(Token::Provided(Arc::new(provider))), ..self }
     }
 
-    /// How long a request is retried, by default 30 seconds. An open reader retries forever.
-    /// This is no deadline: the last attempt, and appends ahead in the queue, add to it.
+    /// How long a request is retried, by default 30 seconds. An open reader retries forever. This
+    /// is not a timeout: the last attempt, and appends ahead in the queue, add to it.
     pub fn retry_for(self, retry_for: Duration) -> Self {
         Self { retry_for, ..self }
     }

@@ -86,7 +86,8 @@ impl Bucket {
     }
 }
 
-/// The settings for [`Bucket::create`]. `None` removes one, and those that you leave out stay.
+/// The settings for [`Bucket::create`]. `None` removes a setting, and omitted settings are
+/// unchanged.
 #[derive(Clone, Debug)]
 #[must_use = "nothing is created until you await this"]
 pub struct CreateBucket {
@@ -100,7 +101,7 @@ impl CreateBucket {
         self.with("stream-default-ttl", ttl.into().map(seconds))
     }
 
-    /// How many bytes each top-level folder can store.
+    /// The storage quota of each top-level folder, in bytes.
     pub fn folder_quota(self, bytes: impl Into<Option<u64>>) -> Self {
         self.with("stream-folder-quota", bytes.into())
     }

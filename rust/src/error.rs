@@ -10,7 +10,7 @@ pub type Result<T, E = Error> = std::result::Result<T, E>;
 pub(crate) type BoxError = Box<dyn StdError + Send + Sync>;
 
 /// Why a call failed. Match on [`code`](Self::code), and check
-/// [`maybe_applied`](Self::maybe_applied) before you repeat a write.
+/// [`maybe_applied`](Self::maybe_applied) before you retry a write.
 #[derive(Clone)]
 pub struct Error(pub(crate) Box<Details>);
 
@@ -43,7 +43,7 @@ impl Error {
         &self.0.code
     }
 
-    /// The HTTP status, if the request was refused with one.
+    /// The HTTP status, if the request was rejected with one.
     pub fn status(&self) -> Option<u16> {
         self.0.status
     }
@@ -58,7 +58,7 @@ impl Error {
         self.0.is_transient
     }
 
-    /// The end of the stream for `offset_mismatch`, or the place of the cut for `stream_truncated`.
+    /// The end of the stream for `offset_mismatch`, or the truncation point for `stream_truncated`.
     pub fn position(&self) -> Option<&Position> {
         self.0.position.as_ref()
     }

@@ -15,15 +15,15 @@ use crate::{Bucket, Client, Error, Result, transport::Request};
 pub struct ListedStream {
     /// The full name, such as `shop/orders`.
     pub name: String,
-    /// The type of its messages.
+    /// The stream's content type.
     pub content_type: String,
-    /// The size of the messages that it keeps.
+    /// The size of the retained messages, in bytes.
     pub bytes: u64,
-    /// Whether it is closed.
+    /// Whether the stream is closed.
     pub closed: bool,
-    /// When it was created.
+    /// When the stream was created.
     pub created_at: SystemTime,
-    /// When it was last written to.
+    /// The time of the last write.
     pub last_write_at: SystemTime,
 }
 

@@ -11,7 +11,7 @@ pub(crate) const RECOVERY_STEP: u64 = 1 << 40;
 
 /// A place between two messages. Save it with serde or `to_string()`, and resume from it later.
 ///
-/// It includes the stream's incarnation, so it is refused if the stream was deleted and created
+/// It includes the stream's incarnation, so it is rejected if the stream was deleted and created
 /// again. The default is the beginning of any stream. Plain offsets of other clients parse, too.
 ///
 /// ```
@@ -32,7 +32,7 @@ pub struct Position {
 }
 
 impl Position {
-    /// The offset for the HTTP API and other clients. The offsets of a stream sort as text.
+    /// The offset for the HTTP API and other clients. The offsets of a stream sort as strings.
     pub fn offset(&self) -> String {
         self.offset.map_or_else(|| "-1".into(), |offset| format!("{offset:020}"))
     }

@@ -19,7 +19,7 @@ use crate::{
 pub struct Snapshot {
     /// The state.
     pub data: Bytes,
-    /// Where to continue reading.
+    /// The position from which to resume reading.
     pub position: Position,
     /// Why a fold can't process the next message, so that its state no longer advances.
     pub fold_error: Option<String>,
@@ -57,7 +57,7 @@ pub struct Bootstrap<T> {
     pub snapshot: Option<Snapshot>,
     /// The messages after the snapshot.
     pub messages: Vec<T>,
-    /// Where to continue reading.
+    /// The position from which to resume reading.
     pub position: Position,
 }
 
@@ -67,7 +67,7 @@ pub struct Bootstrap<T> {
 pub struct Page<T> {
     /// Consecutive messages, oldest first.
     pub messages: Vec<T>,
-    /// Where to continue reading.
+    /// The position from which to resume reading.
     pub position: Position,
 }
 
@@ -90,7 +90,7 @@ impl<F: Format> DurableStream<F> {
         self.put_snapshot(BYTES_TYPE, state.into(), position).await
     }
 
-    /// Has the server keep the stream's state with a built-in fold, such as `json-merge-patch`.
+    /// Enables a built-in fold (a server-side reducer), such as `json-merge-patch`.
     pub async fn set_fold(&self, builtin: &str) -> Result<()> {
         if self.remote.paths.bucketed.ends_with("/streams") {
             // That path would set the fold of the whole bucket.

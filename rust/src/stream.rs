@@ -36,17 +36,17 @@ pub type ByteStream = DurableStream<Raw>;
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct StreamInfo {
-    /// The type of its messages.
+    /// The stream's content type.
     pub content_type: String,
-    /// The position after the last message.
+    /// The offset after the last message.
     pub end: Position,
-    /// Whether it is closed.
+    /// Whether the stream is closed.
     pub closed: bool,
     /// The value of the last [`Condition::Seq`](crate::Condition::Seq).
     pub seq: Option<String>,
-    /// It is deleted after this time without a read or an append.
+    /// The stream is deleted after this time without a read or an append.
     pub ttl: Option<Duration>,
-    /// It is deleted at this time.
+    /// The stream is deleted at this time.
     pub expires_at: Option<SystemTime>,
     /// The retention by age.
     pub max_age: Option<Duration>,

@@ -24,16 +24,17 @@ class Bucket(Wrapper[AsyncBucket]):
     delete_streams = blocking(AsyncBucket.delete_streams)
 
     def streams(self, prefix: str = "", *, after: str | None = None) -> Iterator[ListedStream]:
-        """Yields its streams, sorted by name. See `AsyncBucket`."""
+        """Yields the bucket's streams, sorted by name. See `AsyncBucket`."""
         return iterate(self._inner.streams(prefix, after=after))
 
 
 class Ursula(Wrapper[AsyncUrsula]):
-    """A server or a cluster. All threads of a program can share one, and so can its forks.
+    """A client for a server or a cluster. Threads and forked processes can share one client.
 
     Args:
-        url: Such as `http://127.0.0.1:4437`. With several nodes, it moves on when one fails.
-        token: An access token, or a function that returns the current one for each request.
+        url: The server's URL, such as `http://127.0.0.1:4437`. With several nodes, the client fails
+            over between them.
+        token: A bearer token, or a function that returns the current one for each request.
     """
 
     def __init__(
@@ -62,10 +63,10 @@ class Ursula(Wrapper[AsyncUrsula]):
         return Subscription(self._inner.subscription(name))
 
     def webhook(self, body: bytes, headers: Headers) -> Wake:
-        """Checks that a request is a webhook of this server, and returns its events.
+        """Verifies the signature of a webhook, and returns its events.
 
         Raises:
-            InvalidSignatureError: It isn't.
+            InvalidSignatureError: This server didn't sign the request, or it is too old.
         """
         return Wake(wait_for(self._inner.webhook(body, headers)))
 

@@ -28,23 +28,23 @@ E = TypeVar("E", bound="Answering")
 
 @dataclass(frozen=True, kw_only=True)
 class Answering:
-    """How a handler writes answers, and learns that it has to stop."""
+    """The methods with which a handler streams output and detects cancellation."""
 
     cancelled: threading.Event
-    """Set if the handler has to stop. Its result is ignored then, and writing an answer fails."""
+    """Set when the handler has to stop. Its result is then ignored, and writing output fails."""
     _inner: AsyncAnswering = field(repr=False)
 
     def write(
         self, to: Named | str, source: Iterable[Any], **settings: Unpack[StreamSettings]
     ) -> None:
-        """Writes an answer that comes bit by bit to a stream of its own. See `AsyncEvent`."""
+        """Streams output, such as an LLM's answer, to a dedicated stream. See `AsyncEvent`."""
         check_source(source)
         with self.writer(to, **settings) as writer:
             writer.extend(source)
 
     @contextmanager
     def writer(self, to: Named | str, **settings: Unpack[StreamSettings]) -> Iterator[Writer[Any]]:
-        """Like `write()`, for code that has no iterator. The answer ends with the block."""
+        """Like `write()`, for code that has no iterator. The output ends with the block."""
         self._check()
         with enter(self._inner.writer(to, **settings)) as writer:
             yield Writer(writer, self._check)

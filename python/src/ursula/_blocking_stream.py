@@ -28,11 +28,11 @@ class Writer(Wrapper[AsyncWriter[T]]):
 
     @property
     def offset(self) -> str:
-        """The end of what is stored so far."""
+        """The offset after the last acknowledged message."""
         return self._inner.offset
 
     def write(self, message: T) -> None:
-        """Adds a message. Only waits if the connection can't keep up.
+        """Queues a message. Waits only if the connection can't keep up (backpressure).
 
         Raises:
             StreamClosedError: Somebody has closed the stream. Any earlier error is raised, too.
@@ -66,7 +66,7 @@ class Stream(Wrapper[AsyncStream[T]]):
 
     @property
     def name(self) -> str:
-        """Such as `shop/orders`."""
+        """The stream's name, such as `shop/orders`."""
         return self._inner.name
 
     @property
@@ -76,7 +76,7 @@ class Stream(Wrapper[AsyncStream[T]]):
 
     @property
     def by_alias(self) -> bool | None:
-        """What `Ursula.stream()` was called with."""
+        """The `by_alias` argument of `Ursula.stream()`."""
         return self._inner.by_alias
 
     def __repr__(self) -> str:
@@ -106,7 +106,7 @@ class Stream(Wrapper[AsyncStream[T]]):
 
     @contextmanager
     def writer(self) -> Iterator[Writer[T]]:
-        """Like `extend()`, for code that has no iterator. All is stored when the block ends."""
+        """Like `extend()`, for code that has no iterator. Leaving the block flushes the writer."""
         with enter(self._inner.writer()) as writer:
             yield Writer(writer)
 
@@ -119,7 +119,7 @@ class Stream(Wrapper[AsyncStream[T]]):
         if_match: str | None = None,
         seq: str | None = None,
     ) -> Scheduled:
-        """Stores a message now, which appears at a time, or after a delay. See `AsyncStream`."""
+        """Schedules a message for delivery at a time or after a delay. See `AsyncStream`."""
         return wait_for(
             self._inner.schedule(
                 _encoded(message, self.by_alias), when, key=key, if_match=if_match, seq=seq
@@ -127,7 +127,7 @@ class Stream(Wrapper[AsyncStream[T]]):
         )
 
     def waiting(self, *, key: str | None = None) -> Iterator[Waiting[T]]:
-        """Yields the messages that wait, in the order in which they will appear."""
+        """Yields the stream's scheduled messages in delivery order."""
         return iterate(self._inner.waiting(key=key))
 
     def read(
@@ -139,7 +139,7 @@ class Stream(Wrapper[AsyncStream[T]]):
         return ReadIterator(self._inner._message_buffer(options, caller.bind(on_snapshot)), caller)
 
     def batches(self, **options: Unpack[ReadOptions]) -> Iterator[Batch[T]]:
-        """Like `read()`, but yields what arrives together, with the position to continue from."""
+        """Like `read()`, but yields batches, each with the offset to resume from."""
         caller = Caller()
         options["on_wait"] = caller.bind(options.get("on_wait"))
         return ReadIterator(self._inner._batch_buffer(options), caller)

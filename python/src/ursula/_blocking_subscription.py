@@ -24,7 +24,7 @@ class Subscription(Wrapper[AsyncSubscription]):
 
     @property
     def name(self) -> str:
-        """What `Ursula.subscription()` was called with."""
+        """The subscription's name."""
         return self._inner.name
 
     create = blocking(AsyncSubscription.create)
@@ -36,7 +36,7 @@ class Subscription(Wrapper[AsyncSubscription]):
     delete = blocking(AsyncSubscription.delete)
 
     def failed(self, *, start: str | None = None) -> Iterator[FailedEvent]:
-        """Yields the events that were given up, oldest first, both open and resolved ones."""
+        """Yields the dead-letter queue, oldest first, including resolved dead letters."""
         return iterate(self._inner.failed(start=start))
 
     def consume(
@@ -76,7 +76,7 @@ class Subscription(Wrapper[AsyncSubscription]):
         name: str | None = None,
         **options: Unpack[ProcessOptions],
     ) -> None:
-        """Like `consume()`, with a batch in each call. Ctrl-C gives batches back at once."""
+        """Like `consume()`, with a batch in each call. Ctrl-C releases batches immediately."""
         runner = HandlerRunner(options)
         inner = _Stop(stop, runner)
         work = self._inner.work(
@@ -110,7 +110,7 @@ class Wake(Wrapper[AsyncWake]):
 
     @property
     def subscription(self) -> str:
-        """Its name. Check it if others can create subscriptions on your server."""
+        """The subscription's name. Check it if others can create subscriptions on your server."""
         return self._inner.subscription
 
     @property

@@ -21,7 +21,7 @@ class FolderUsage:
 
 
 class AsyncBucket:
-    """A bucket: the first part of a stream's name."""
+    """A bucket, which is the first segment of a stream's name."""
 
     def __init__(self, connection: Connection, name: str) -> None:
         self._connection = connection
@@ -38,13 +38,13 @@ class AsyncBucket:
     ) -> bool:
         """Creates the bucket, or changes its settings. Returns whether it is new.
 
-        Zero removes a setting, and those that you leave out stay as they are.
+        Zero removes a setting, and omitted settings are unchanged.
 
         Args:
             default_ttl: The TTL of new streams that are created without a lifetime.
-            folder_quota: How many bytes each top-level folder can store, whoever writes.
-            max_age: For streams without their own: delete messages when they are older.
-            max_bytes: For streams without their own: keep this much.
+            folder_quota: The storage quota of each top-level folder, in bytes, for all writers.
+            max_age: The retention by age, for streams that don't have their own.
+            max_bytes: The retention by size, for streams that don't have their own.
         """
         settings = {
             "stream-default-ttl": whole_seconds(default_ttl),
@@ -55,7 +55,7 @@ class AsyncBucket:
         return await self._put(settings, None)
 
     async def set_quota(self, folder: str, quota: int) -> None:
-        """Gives one folder another quota, in bytes. With zero, the bucket's applies again."""
+        """Overrides one folder's quota, in bytes. Zero restores the bucket's default."""
         # None would change the quota of all folders. The server refuses an empty name.
         await self._put({"stream-folder-quota": quota}, folder or "")
 
@@ -69,22 +69,22 @@ class AsyncBucket:
     async def set_fold(
         self, fold: str | bytes, *, snapshot_every: int | None = None, trim: bool = False
     ) -> bool:
-        """Sets the fold for all its streams without their own. See `AsyncStream.set_fold()`."""
+        """Sets the default fold for the bucket's streams. See `AsyncStream.set_fold()`."""
         return await put_fold(self._connection, f"{self._path}/streams", fold, snapshot_every, trim)
 
     def streams(self, prefix: str = "", *, after: str | None = None) -> AsyncIterator[ListedStream]:
-        """Yields its streams, sorted by name.
+        """Yields the bucket's streams, sorted by name.
 
         Args:
-            prefix: Only those whose name within the bucket starts with this, such as `kim/`.
-            after: Only those after this name within the bucket.
+            prefix: Only streams whose name within the bucket starts with this, such as `kim/`.
+            after: Only streams after this name within the bucket.
         """
         return list_streams(self._connection, self._name, prefix, after)
 
     async def delete_streams(self, prefix: str) -> Deletion:
-        """Deletes all that `streams(prefix)` yields, also those that are created meanwhile.
+        """Deletes all streams with this prefix, including any created during the call.
 
-        If it is interrupted, call it again.
+        If the call is interrupted, retry it.
 
         Raises:
             UrsulaError: `forbidden` if the token can't delete one. The others are deleted first.

@@ -32,11 +32,12 @@ class ConnectOptions(TypedDict, total=False):
 
 
 class AsyncUrsula:
-    """A server or a cluster, for asyncio. Create one for the whole program.
+    """An asyncio client for a server or a cluster. Create one for the whole program.
 
     Args:
-        url: Such as `http://127.0.0.1:4437`. With several nodes, it moves on when one fails.
-        token: An access token, or a function that returns the current one for each request.
+        url: The server's URL, such as `http://127.0.0.1:4437`. With several nodes, the client fails
+            over between them.
+        token: A bearer token, or a function that returns the current one for each request.
     """
 
     def __init__(
@@ -82,10 +83,10 @@ class AsyncUrsula:
         return AsyncSubscription(self._connection, self._resolve, name)
 
     async def webhook(self, body: bytes, headers: Headers) -> AsyncWake:
-        """Checks that a request is a webhook of this server, and returns its events.
+        """Verifies the signature of a webhook, and returns its events.
 
         Raises:
-            InvalidSignatureError: It isn't.
+            InvalidSignatureError: This server didn't sign the request, or it is too old.
         """
         await self._keys.verify(body, headers)
         return AsyncWake(self._connection, self._resolve, body, self._reported_losses)

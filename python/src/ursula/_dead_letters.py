@@ -14,26 +14,26 @@ from ._responses import json_of
 
 @dataclass(frozen=True, kw_only=True)
 class FailedEvent:
-    """An event that was given up."""
+    """A dead letter: an event in the dead-letter queue."""
 
     id: str = ""
-    """The id that handlers get for it."""
+    """The event's id, as handlers receive it."""
     status: Literal["open", "resolved"] = "open"
     """`resolved` after a retry has succeeded, after `discard()`, or once the event is deleted."""
     stream: str
     message: Any
-    """None if it doesn't exist any more."""
+    """The message, or None if it no longer exists."""
     error: str
     attempts: int
 
 
 @dataclass(frozen=True, kw_only=True)
 class Retried:
-    """What workers get again."""
+    """The result of retrying dead letters."""
 
     events: int
     gone: int
-    """Events that don't exist any more, or wait already."""
+    """The number of events that no longer exist or are already queued."""
     offset: str
     """Pass this as `start` next time, to leave these events out."""
 

@@ -10,7 +10,7 @@ REASON_MAX = 1024
 
 
 class RetryLater(Exception):  # noqa: N818
-    """Raised by a handler to get its events again after a pause of up to a day.
+    """Raised by a handler to have its events redelivered after a delay of up to a day.
 
     The worker is free meanwhile, and later events of the same stream wait.
 
@@ -28,9 +28,9 @@ class RetryLater(Exception):  # noqa: N818
 
 
 class GiveUp(Exception):  # noqa: N818
-    """Raised by a handler if another attempt can't help.
+    """Raised by a handler for a permanent failure.
 
-    The event goes to the dead-letter stream at once, or is skipped if there is none.
+    The event goes to the dead-letter queue immediately, or is skipped if there is none.
     """
 
 

@@ -11,7 +11,7 @@ class UrsulaError(Exception):
         code: What is wrong, such as `stream_not_found`. Newer servers can have more codes.
         status: The HTTP status, or 0 without a response.
         maybe_applied: False if the request has changed nothing and never will.
-        offset: The end of the stream if the response has it, or where a recovery has cut it off.
+        offset: The end of the stream if the response has it, or where a recovery has truncated it.
         incarnation: The incarnation of the stream that `offset` belongs to.
     """
 
@@ -62,7 +62,7 @@ class StreamClosedError(UrsulaError):
 
 
 class StreamReplacedError(UrsulaError):
-    """Another stream has this name now. Drop what you have read, and begin again."""
+    """The stream was deleted and recreated. Discard your state and read from the beginning."""
 
 
 class StreamTruncatedError(UrsulaError):

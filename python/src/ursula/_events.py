@@ -18,18 +18,18 @@ class NewEvent(Generic[T]):
     """One event of a stream."""
 
     id: str
-    """Unique in the cluster and the same on every attempt, so use it as the idempotency key."""
+    """The event's idempotency key: unique in the cluster, and the same on every attempt."""
     message: T
     """Parsed JSON, or the bytes of one append."""
     stream: str
     """The name of the stream, such as `shop/orders`."""
     attempt: int
-    """1 at first, and 2 after one failure."""
+    """The attempt number, starting at 1."""
 
 
 @dataclass(frozen=True, kw_only=True)
 class NewEvents(Generic[T]):
-    """A batch of events of one stream. It can have other events on the next attempt."""
+    """A batch of events from one stream. A retry may batch the events differently."""
 
     stream: str
     """The name of the stream, such as `shop/orders`."""
@@ -38,19 +38,19 @@ class NewEvents(Generic[T]):
     ids: list[str] = field(default_factory=list)
     """The idempotency key of each message: unique in the cluster, and the same on every attempt."""
     offset: str
-    """The position after these messages."""
+    """The offset after these messages."""
     incarnation: str | None
     snapshot: Snapshot | None
     """Set if a snapshot has replaced events before a worker got them."""
     skipped: bool = False
     """Whether retention has deleted unprocessed events right before these."""
     attempt: int
-    """1 at first, and 2 after one failure."""
+    """The attempt number, starting at 1."""
 
 
 @dataclass(frozen=True, kw_only=True)
 class AsyncAnswering:
-    """How a handler writes answers."""
+    """The methods with which a handler streams output."""
 
     _answers: Answers = field(repr=False)
 
@@ -60,11 +60,12 @@ class AsyncAnswering:
         source: AsyncIterable[Any] | Iterable[Any],
         **settings: Unpack[StreamSettings],
     ) -> None:
-        """Writes an answer that comes bit by bit to a stream of its own, and closes that.
+        """Streams output, such as an LLM's answer, to a dedicated stream, and then closes it.
 
-        If a worker dies in the middle, the next one replaces what it has written. If the stream is
-        closed, before or meanwhile, this stops the source and returns. If the event is given up
-        or the job is cancelled, the unfinished answer is deleted, so that its readers learn of it.
+        If the worker crashes, the next attempt replaces the partial output. If the stream is
+        closed, before or meanwhile, this stops the source and returns. If the event fails
+        permanently or the job is cancelled, the unfinished stream is deleted, which notifies its
+        readers.
         """
         check_source(source)
         async with self.writer(to, **settings) as writer:
@@ -74,7 +75,7 @@ class AsyncAnswering:
     async def writer(
         self, to: Named | str, **settings: Unpack[StreamSettings]
     ) -> AsyncIterator[AsyncWriter[Any]]:
-        """Like `write()`, for code that has no iterator. The answer ends with the block."""
+        """Like `write()`, for code that has no iterator. The output ends with the block."""
         async with self._answers.writer(to, settings) as writer:
             yield writer
 

@@ -17,9 +17,10 @@ T = TypeVar("T")
 
 @dataclass(frozen=True, kw_only=True)
 class Scheduled:
-    """A message that is stored, and waits.
+    """The result of scheduling a message.
 
-    Both fields are None if the first response got lost, so use a key if you may have to cancel it.
+    Both fields are None if the first response was lost, so use a key for messages that you may need
+    to cancel.
     """
 
     id: str | None
@@ -28,15 +29,15 @@ class Scheduled:
 
 @dataclass(frozen=True, kw_only=True)
 class Waiting(Generic[T]):
-    """An append that waits for its time."""
+    """A scheduled message that hasn't been delivered yet."""
 
     id: str
     key: str | None
     deliver_at: datetime
     held: bool
-    """Whether it also waits for an operator, after a recovery."""
+    """Whether the message is held until an operator releases it, such as after a recovery."""
     messages: list[T]
-    """Its message, or several if they were sent as one JSON array."""
+    """The message, or several if they were sent as one JSON array."""
 
 
 def headers_for(when: datetime | timedelta, key: str | None) -> Fields:

@@ -24,12 +24,12 @@ class ListedStream:
     """A stream in a listing."""
 
     name: str
-    """With its bucket, such as `shop/orders`."""
+    """The full name, such as `shop/orders`."""
     content_type: str
     offset: str
-    """The end of the stream."""
+    """The offset of the end of the stream."""
     bytes: int
-    """The size of the messages that it keeps."""
+    """The size of the retained messages, in bytes."""
     closed: bool
     created_at: datetime
     last_write_at: datetime
@@ -45,9 +45,9 @@ class Deletion:
     left: list[ListedStream]
     """Streams that were created meanwhile, faster than they could be deleted."""
     erased_by: datetime | None
-    """When the last copy will be gone. None without `--erase-interval`, or with `old_data`."""
+    """When the data will be erased. None without `--erase-interval`, or with `old_data`."""
     old_data: list[str]
-    """Describes copies that stay until an operator removes them, such as after a recovery."""
+    """Describes data that remains until an operator removes it, such as after a recovery."""
 
 
 async def list_streams(

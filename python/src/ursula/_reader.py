@@ -44,13 +44,13 @@ class Batch(Generic[T]):
     messages: list[T] = field(default_factory=list)
     """Parsed JSON. Other streams have one `bytes` object with one or more whole messages."""
     offset: str
-    """The position after these messages, to continue from later."""
+    """The offset after these messages. Save it to resume reading later."""
     incarnation: str | None
-    """Changes if the stream is deleted and created again. An offset only belongs to one."""
+    """The incarnation that `offset` belongs to. It changes if the stream is recreated."""
     snapshot: Snapshot | None = None
-    """Replaces everything that you have read before."""
+    """A snapshot that replaces everything before these messages."""
     skipped: bool = False
-    """Whether messages before these were deleted, by age or size, before you got them."""
+    """Whether retention deleted messages before this batch that you hadn't read."""
     truncated_offset: str | None = None
     """Set if a recovery from a backup has lost the messages after this offset."""
     up_to_date: bool = False

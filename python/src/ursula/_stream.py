@@ -73,7 +73,7 @@ class StreamInfo:
     closed: bool
     incarnation: str | None
     seq: str | None
-    """The `seq` of the last append with one."""
+    """The most recent `seq` that an append has set."""
     snapshot_offset: str | None
     ttl: timedelta | None
     expires_at: datetime | None
@@ -133,7 +133,7 @@ class AsyncStream(Generic[T]):
     async def retain(
         self, *, max_age: timedelta | None = None, max_bytes: int | None = None
     ) -> None:
-        """Changes how much of the stream is kept. Zero removes a limit."""
+        """Changes the stream's retention policy. Zero removes a setting."""
         headers = _headers_for({"max_age": max_age, "max_bytes": max_bytes})
         await self._connection.send("PATCH", self._paths.flat, headers=headers)
 
@@ -142,16 +142,17 @@ class AsyncStream(Generic[T]):
     ) -> str:
         """Stores a message exactly once, and returns the offset after it.
 
-        Messages keep the order of the calls, and those that wait share a request.
+        Messages keep the order of the calls, and queued messages are batched. The client is an
+        idempotent producer, so the server deduplicates its retries.
 
         Args:
-            if_match: Only append if the stream ends at this offset.
-            seq: Only append if this text sorts after the previous `seq` of the stream.
+            if_match: Only append if the stream ends at this offset (optimistic concurrency).
+            seq: Only append if this string sorts after the previous `seq` of the stream.
 
         Raises:
             TypeError: The stream can't hold such a message.
-            UrsulaError: If `maybe_applied` is true, the message may be stored or not, as after a
-                cancellation. It is never stored after your next one.
+            UrsulaError: If `maybe_applied` is true, the message may or may not be stored, as after
+                a cancellation. It is never stored after your next one.
         """
         conditions = {"if-match": if_match, "stream-seq": seq}
         headers = {name: value for name, value in conditions.items() if value is not None}
@@ -172,7 +173,7 @@ class AsyncStream(Generic[T]):
 
     @asynccontextmanager
     async def writer(self) -> AsyncIterator[AsyncWriter[T]]:
-        """Like `extend()`, for code that has no iterator. All is stored when the block ends."""
+        """Like `extend()`, for code that has no iterator. Leaving the block flushes the writer."""
         head = None
         # A token that can only append.
         with ignoring("forbidden"):
@@ -189,10 +190,10 @@ class AsyncStream(Generic[T]):
         if_match: str | None = None,
         seq: str | None = None,
     ) -> Scheduled:
-        """Stores a message now, which appears exactly once at a time, or after a delay.
+        """Schedules a message for exactly-once delivery at a time or after a delay.
 
         Args:
-            key: Replaces the waiting message with this key. Up to 256 printable ASCII characters.
+            key: Replaces the scheduled message with this key. Up to 256 printable ASCII characters.
             if_match: As for `append()`. It is checked now, not when the message appears.
             seq: As for `append()`, and also checked now.
         """
@@ -203,14 +204,14 @@ class AsyncStream(Generic[T]):
             return scheduled_in((await self._producer().store(append)).response)
 
     async def cancel(self, key: str | None = None, *, id: str | None = None) -> bool:
-        """Cancels a waiting message. Returns False if there is none, as after it has appeared."""
+        """Cancels a scheduled message. Returns False if it is unknown or already delivered."""
         with ignoring("message_not_found", "stream_not_found", "stream_gone"), explained():
             await self._connection.send("DELETE", self._later, query={"key": key, "id": id})
             return True
         return False
 
     async def waiting(self, *, key: str | None = None) -> AsyncIterator[Waiting[T]]:
-        """Yields the messages that wait, in the order in which they will appear."""
+        """Yields the stream's scheduled messages in delivery order."""
         query = {"key": key}
         while True:
             with explained():
@@ -242,9 +243,10 @@ class AsyncStream(Generic[T]):
     def read(
         self, *, on_snapshot: Callable[[Any], object] | None = None, **options: Unpack[ReadOptions]
     ) -> AsyncIterator[T]:
-        """Yields each message once, and waits for new ones. It outlasts any outage once connected.
+        """Yields each message once, and waits for new ones. Reconnects after any outage.
 
-        After a `timeout` or a cancelled wait, the iterator continues where it was.
+        The first connection must succeed. After a `timeout` or a cancelled wait, the iterator
+        resumes where it was.
 
         Args:
             on_snapshot: Called with the state if a snapshot has replaced the next messages.
@@ -257,7 +259,7 @@ class AsyncStream(Generic[T]):
         return AsyncReadIterator(self._message_buffer(options, on_snapshot))
 
     def batches(self, **options: Unpack[ReadOptions]) -> AsyncIterator[Batch[T]]:
-        """Like `read()`, but yields what arrives together, with the position to continue from."""
+        """Like `read()`, but yields batches, each with the offset to resume from."""
         return AsyncReadIterator(self._batch_buffer(options))
 
     async def last(
@@ -271,7 +273,7 @@ class AsyncStream(Generic[T]):
         """Returns the newest messages, or those `before` the `start` of another page.
 
         Args:
-            incarnation: That of the other page, to notice if the stream was replaced.
+            incarnation: The incarnation of the other page, to detect if the stream was replaced.
             max_bytes: Return fewer messages above this size, by default 4 MiB, but at least one.
         """
         return await self._reader({"incarnation": incarnation}).last(count, before, max_bytes)
@@ -279,12 +281,13 @@ class AsyncStream(Generic[T]):
     async def publish_snapshot(
         self, state: object, offset: str, *, incarnation: str | None = None
     ) -> bool:
-        """Replaces all messages before an offset, for good, with a state: JSON or bytes.
+        """Permanently replaces all messages before an offset with a state: JSON or bytes.
 
         Returns False if there is another snapshot at this offset or later.
 
         Args:
-            incarnation: That of the batch with this offset, to notice if the stream was replaced.
+            incarnation: The incarnation of the batch with this offset, to detect if the stream was
+                replaced.
         """
         is_bytes = isinstance(state, bytes | bytearray | memoryview)
         content_type = BYTES_TYPE if is_bytes else JSON_TYPE
@@ -301,7 +304,7 @@ class AsyncStream(Generic[T]):
     async def set_fold(
         self, fold: str | bytes, *, snapshot_every: int | None = None, trim: bool = False
     ) -> bool:
-        """Has the server keep the state of the stream. Returns False if it already does.
+        """Enables a fold, a server-side reducer. Returns False if this fold is already set.
 
         Args:
             fold: The name of a built-in fold, such as `json-merge-patch`, or a WebAssembly module.

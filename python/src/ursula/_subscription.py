@@ -74,18 +74,18 @@ class SubscribeOptions(SubscriptionSettings, total=False):
 
 @dataclass(frozen=True, kw_only=True)
 class SubscriptionInfo:
-    """How the workers of a subscription get on."""
+    """The backlog (consumer lag) and failures of a subscription."""
 
     waiting: int
-    """Streams with new events, including those that workers process now."""
+    """The number of streams with unprocessed events, including streams in progress."""
     running: int
-    """Streams that workers process now."""
+    """Streams that workers are processing."""
     failing: int
-    """Streams whose next event has failed, and is tried again."""
+    """Streams whose next event has failed, and is being retried."""
     given_up: int
-    """Open dead letters, without those whose retry is queued or running."""
+    """Open dead letters, excluding those whose retry is queued or running."""
     lost: int = 0
-    """Messages that limits and expiries have ever deleted unprocessed. Can be estimated."""
+    """How many unprocessed messages retention or expiry has deleted. May be an estimate."""
     last_error: str | None
 
 
@@ -120,7 +120,7 @@ class AsyncSubscription:
     async def create_or_update(self, **options: Unpack[SubscribeOptions]) -> bool:
         """Like `create()`, but changes a subscription that has other settings.
 
-        Those that you leave out get their defaults. `streams` are added, but none are removed.
+        Omitted settings are reset to their defaults. `streams` are added, but none are removed.
 
         Raises:
             UrsulaError: `SUBSCRIPTION_ALREADY_EXISTS` if it has another `pattern` or `wake_stream`.
@@ -143,13 +143,13 @@ class AsyncSubscription:
         return False
 
     async def update(self, **settings: Unpack[SubscriptionSettings]) -> None:
-        """Changes only these settings. No event gets lost."""
+        """Changes only the given settings. No events are lost."""
         check_names(settings, SubscriptionSettings)
         await self._create_streams(settings.get("dead_letter_stream"))
         await self._send("PATCH", _fields_for(settings))
 
     async def info(self) -> SubscriptionInfo | None:
-        """Returns how its workers get on, or None if it doesn't exist."""
+        """Returns the subscription's backlog and failures, or None if it doesn't exist."""
         with ignoring("SUBSCRIPTION_NOT_FOUND"):
             found = await self._get()
             return SubscriptionInfo(
@@ -163,7 +163,7 @@ class AsyncSubscription:
         return None
 
     async def failed(self, *, start: str | None = None) -> AsyncIterator[FailedEvent]:
-        """Yields the events that were given up, oldest first, both open and resolved ones."""
+        """Yields the dead-letter queue, oldest first, including resolved dead letters."""
         async for event in self._letters.read(await self._get(), start):
             yield event
 
@@ -171,7 +171,8 @@ class AsyncSubscription:
         """Gives each open dead letter one more attempt. Success resolves it.
 
         Args:
-            replay: Also run the events of resolved letters, as servers of older releases always do.
+            replay: Also run the events of resolved dead letters, as servers of older releases
+                always do.
         """
         return await self._letters.change("retry", {"replay": True} if replay else {}, start)
 
@@ -201,19 +202,20 @@ class AsyncSubscription:
         name: str | None = None,
         **options: Unpack[ProcessOptions],
     ) -> None:
-        """Calls a handler with each new event, through any outage. Each goes to one worker.
+        """Calls a handler with each new event, with at-least-once delivery.
 
-        If the handler raises an exception, it is logged, and the event comes again later. If you
-        cancel this call, running handlers are cancelled, and other workers get their events.
-        Neither repeats an event that has finished, and a crash repeats about a second of them.
+        Each event goes to one worker, and workers reconnect after any outage. If the handler raises
+        an exception, it is logged, and the event is retried later. If you cancel this call, running
+        handlers are cancelled, and other workers get their events. Finished events aren't
+        redelivered in either case. After a crash, about the last second of events is redelivered.
 
         Args:
             on_snapshot: Called with the state and the name of the stream if a snapshot has replaced
                 unprocessed events. Without it, `events_lost` is logged.
-            stop: An `asyncio.Event`. Set it to begin nothing new, and return when running handlers
-                have ended.
-            grace: How long they can take then, before they are cancelled.
-            name: What operators see of this worker, by default its host and process.
+            stop: An `asyncio.Event` for graceful shutdown. Set it to stop taking new events, and
+                return when running handlers have ended.
+            grace: How long running handlers can continue after `stop` before they are cancelled.
+            name: The worker name that operators see, by default its host and process.
         """
         await self._run(EventProcessor(handler, on_snapshot), stop, grace, name, options)
 
@@ -227,11 +229,11 @@ class AsyncSubscription:
         name: str | None = None,
         **options: Unpack[ProcessOptions],
     ) -> None:
-        """Like `consume()`, with a batch in each call. If it fails, its events come again, singly.
+        """Like `consume()`, but passes batches. A failed batch is retried one event at a time.
 
         Args:
-            batch_size: The most events in a call. By default, up to 4 MiB of JSON, or one append
-                of a byte stream.
+            batch_size: The maximum number of events in a call. By default, up to 4 MiB of JSON, or
+                one append of a byte stream.
         """
         await self._run(BatchProcessor(handler, batch_size), stop, grace, name, options)
 

@@ -44,7 +44,8 @@ class AsyncWake:
     """The new events that a webhook announces.
 
     Attributes:
-        subscription: Its name. Check it if others can create subscriptions on your server.
+        subscription: The subscription's name. Check it if others can create subscriptions on your
+            server.
         streams: The names of the streams with new events.
     """
 
@@ -77,7 +78,7 @@ class AsyncWake:
         After about a second, it leaves the rest for the next webhook, so that you respond in time.
 
         Raises:
-            Exception: That of the handler. Its event comes again later.
+            Exception: The handler's exception. The event is redelivered later.
             UrsulaError: `FENCED` if another worker has taken over.
         """
         await self._run(EventProcessor(handler, on_snapshot), options, takes_turns=True)

@@ -36,7 +36,7 @@ class AsyncWriter(Generic[T]):
     """Stores messages in the background: exactly once, in order, and without a gap.
 
     Attributes:
-        offset: The end of what is stored so far.
+        offset: The offset after the last acknowledged message.
     """
 
     def __init__(
@@ -59,7 +59,7 @@ class AsyncWriter(Generic[T]):
         self._interrupts: set[Callable[[], None]] = set()
 
     async def write(self, message: T) -> None:
-        """Adds a message. Only waits if the connection can't keep up.
+        """Queues a message. Waits only if the connection can't keep up (backpressure).
 
         Raises:
             StreamClosedError: Somebody has closed the stream. Any earlier error is raised, too.

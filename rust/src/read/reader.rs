@@ -16,10 +16,10 @@ use sync_wrapper::SyncWrapper;
 use super::cursor::{Cursor, Step};
 use crate::{Decode, Error, Position, Result, Snapshot};
 
-/// A [`Stream`] of each message, once and in order. It reconnects after any outage, and only fetches
-/// while you poll it.
+/// A [`Stream`] of each message, once and in order. It reconnects after any outage, and only
+/// fetches while you poll it.
 ///
-/// Whatever keeps a message from you is an error. After `messages_skipped`, `snapshot_ignored`,
+/// Every missed message is reported as an error. After `messages_skipped`, `snapshot_ignored`,
 /// `stream_truncated` and `unreadable_message`, you can keep polling. Any other error is the last
 /// item. [`events`](Self::events) has the details of the first three.
 ///

@@ -20,7 +20,7 @@ use crate::{DurableStream, Encode, Format, Position, Result};
 pub enum Condition {
     /// The stream ends at this position. Otherwise, the error is `offset_mismatch`.
     EndsAt(Position),
-    /// This text sorts after the stream's previous one, so pad numbers with zeros. Otherwise, the
+    /// This string sorts after the stream's previous one, so pad numbers with zeros. Otherwise, the
     /// error is `stream_seq_conflict`.
     Seq(String),
 }
@@ -29,8 +29,8 @@ impl<F: Format> DurableStream<F> {
     /// Stores a message exactly once, and returns the position after it. If it needed a retry while
     /// another client was appending, that position can be a later one.
     ///
-    /// Appends are stored in the order in which their futures are first polled, and those that wait
-    /// share a request. The future borrows nothing, so you can spawn it.
+    /// Appends are stored in the order in which their futures are first polled, and queued appends
+    /// are batched. The future borrows nothing, so you can spawn it.
     ///
     /// # Errors
     ///
@@ -48,8 +48,8 @@ impl<F: Format> DurableStream<F> {
         self.append_encoded(F::encode(message), None)
     }
 
-    /// Like [`append`](Self::append), but only if a condition holds. A retry never conflicts with
-    /// its own first attempt.
+    /// Like [`append`](Self::append), but only if a condition holds (optimistic concurrency). A
+    /// retry never conflicts with its own first attempt.
     pub fn append_if<M>(
         &self,
         message: M,

@@ -18,11 +18,11 @@ const IDLE: Duration = Duration::from_secs(1);
 const BEYOND_END: u64 = (1 << 53) - 1;
 
 impl<F: Format> DurableStream<F> {
-    /// Appends the messages of a source as they come, such as the tokens of a model. Returns the
+    /// Appends the messages of a source as they come, such as the tokens of an LLM. Returns the
     /// position after the last one, and leaves the stream open.
     ///
-    /// It buffers at most 1 MiB, and doesn't poll the source while that is full. Empty chunks of bytes
-    /// are skipped.
+    /// It buffers at most 1 MiB, and doesn't poll the source while the buffer is full
+    /// (backpressure). Empty chunks of bytes are skipped.
     ///
     /// # Errors
     ///
