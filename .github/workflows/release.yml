@@ -20,7 +20,8 @@ jobs:
           node-version: 24
       - name: Check that the tag is the version
         run: test "$GITHUB_REF_NAME" = "v$(jq -r .version deno.json)"
-      - run: npm run packages
+      - name: Build the npm packages and llms-full.txt
+        run: npm run packages && test -s dist/packages/llms-full.txt
       - run: pipx run build --outdir dist/packages python
       - uses: actions/upload-artifact@v4
         with:

@@ -1,6 +1,6 @@
 // @ts-check
 /**
- * Writes the three npm packages to `dist/packages`. This is `npm run packages`.
+ * Writes the three npm packages and `llms-full.txt` to `dist/packages`. This is `npm run packages`.
  *
  * @module
  */
@@ -9,14 +9,16 @@ import { execSync } from "node:child_process";
 import { cp, rm } from "node:fs/promises";
 import { join } from "node:path";
 import "./build.js";
-import { readJson, ROOT, writeJson } from "./convert.js";
+import { readJson, ROOT, write, writeJson } from "./convert.js";
 import { LIBRARIES } from "./libraries.js";
+import { fullManual } from "./manual.js";
 
 const OUT = join(ROOT, "dist/packages");
 
 await rm(OUT, { recursive: true, force: true });
 await packServer();
 for (const folder of LIBRARIES) pack(`../npm/${folder}`);
+await write(join(OUT, "llms-full.txt"), await fullManual());
 
 /** Without the links to the other two packages, which only an installation from git needs. */
 async function packServer() {

@@ -8,6 +8,7 @@
 
 import { latencyChart } from "../../bench/published/chart.ts";
 import { benchmarksPage, readmePage } from "../../bench/published/tables.ts";
+import { adaptersPage, clientPage } from "./api_pages.ts";
 import { clientCodes } from "./client_codes.ts";
 import { configurationPage } from "./configuration_page.ts";
 import { errorsPage } from "./errors_page.ts";
@@ -15,6 +16,7 @@ import { llmsTxt } from "./llms_txt.ts";
 import { metricsPage } from "./metrics_page.ts";
 import { operationsPage } from "./operations_page.ts";
 import { adminApiPage, routesPage } from "./routes_pages.ts";
+import { ursulactlPage } from "./ursulactl_page.ts";
 
 /** The path of each file, and its text before formatting. */
 export const PAGES: Readonly<Record<string, () => string>> = {
@@ -27,6 +29,9 @@ export const PAGES: Readonly<Record<string, () => string>> = {
   "docs/errors.md": errorsPage,
   "docs/metrics.md": metricsPage,
   "docs/operations.md": operationsPage,
+  "docs/reference/adapters.md": adaptersPage,
+  "docs/reference/client.md": clientPage,
+  "docs/reference/ursulactl.md": ursulactlPage,
   "docs/routes.md": routesPage,
   // It lists the other pages, so it comes last.
   "llms.txt": llmsTxt,

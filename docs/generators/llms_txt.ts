@@ -1,5 +1,5 @@
 /**
- * `llms.txt`, which tells a language model what the project is and which page to read.
+ * `llms.txt`, which tells an LLM what the project is and which page to read.
  *
  * @module
  */
@@ -7,7 +7,15 @@
 import { GENERATED } from "./generated_mark.ts";
 
 const ROOT = new URL("../../", import.meta.url);
-const REFERENCE = ["routes", "errors", "configuration", "metrics", "admin-api"]
+const REFERENCE = [
+  "routes",
+  "protocol",
+  "errors",
+  "limits",
+  "configuration",
+  "metrics",
+  "admin-api",
+]
   .map((name) => `docs/${name}.md`);
 
 /** The text of `llms.txt`, before formatting. It has every page of the manual. */
@@ -16,7 +24,7 @@ export function llmsTxt(): string {
     "# Ursula",
     "",
     "> Ursula is a distributed, self-hosted server for the Durable Streams Protocol: append-only " +
-    "streams over HTTP, which readers can follow live and continue at any offset.",
+    "streams over HTTP, which readers can follow live and resume at any offset.",
     "",
     "When you write code for it:",
     "",
@@ -27,16 +35,27 @@ export function llmsTxt(): string {
     "a message.",
     "- Never calculate an offset. Continue at the `Stream-Next-Offset` of a response until you get " +
     "`Stream-Up-To-Date`, because a response can end before the stream does.",
-    "- Only repeat an append if it has `Producer-Id`, `Producer-Epoch` and `Producer-Seq`. " +
+    "- Only retry an append if it has `Producer-Id`, `Producer-Epoch` and `Producer-Seq`. " +
     "Otherwise, it can be stored twice. The project's clients send these headers for you.",
     "- Recognize an error by its `error.code`, never by its message.",
+    "",
+    "Each release includes `llms-full.txt`, which contains all of the following pages in one file.",
     ...links("Guides", [
       "README.md",
       ...pagesIn("docs").filter((page) => !REFERENCE.includes(page)),
     ]),
-    ...links("Reference", REFERENCE),
+    ...links("Reference", [
+      ...pagesIn("docs").filter((page) => REFERENCE.includes(page)),
+      ...pagesIn("docs/reference"),
+    ]),
     ...links("Recipes", pagesIn("docs/recipes")),
-    ...links("Optional", [...pagesIn("docs/examples"), "CONTRIBUTING.md", "ARCHITECTURE.md"]),
+    ...links("Optional", [
+      ...pagesIn("docs/examples"),
+      "bench/README.md",
+      "SECURITY.md",
+      "CONTRIBUTING.md",
+      "ARCHITECTURE.md",
+    ]),
     "",
     GENERATED,
     "",

@@ -197,6 +197,7 @@ function indented(lines: readonly string[]): string[] {
   return lines.map((line) => `  ${line}`);
 }
 
-function anchorOf(heading: string): string {
+/** Returns the anchor that GitHub gives a heading. */
+export function anchorOf(heading: string): string {
   return heading.toLowerCase().replace(/[^\w\s-]/g, "").replace(/\s/g, "-");
 }

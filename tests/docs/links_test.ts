@@ -6,8 +6,8 @@ import { fileURLToPath } from "node:url";
 const ROOT = new URL("../../", import.meta.url);
 const FENCE = /^ *```[^]*?^ *```$/gm;
 const LINK = /\]\(([^)\s]+)\)/g;
-/** Links to headings in code, comments and YAML. */
-const MENTION = /\b(docs\/[\w-]+\.md#[\w-]+)/g;
+/** Links to headings in code, comments and YAML, including pages in subdirectories. */
+const MENTION = /\b(docs\/[\w/-]+\.md#[\w-]+)/g;
 
 /** Returns files of the repository with these endings, relative to its root. */
 async function filesWith(...endings: string[]): Promise<string[]> {
@@ -56,6 +56,7 @@ Deno.test("all links in the documentation work", async () => {
       "CONTRIBUTING.md",
       "README.md",
       "SECURITY.md",
+      "llms.txt",
     )
   ) {
     const page = new URL(path, ROOT);
@@ -65,13 +66,20 @@ Deno.test("all links in the documentation work", async () => {
       if (problem !== undefined) problems.push(`${path}: ${link}: ${problem}`);
     }
   }
-  for (const path of await filesWith("*.ts", "deploy/*")) {
+  for (const path of await filesWith("*.ts", "*.tsx", "*.py", "*.rs", "deploy/*")) {
     for (const [, link = ""] of (await Deno.readTextFile(new URL(path, ROOT))).matchAll(MENTION)) {
       const problem = await problemOf(link, ROOT);
       if (problem !== undefined) problems.push(`${path}: ${link}: ${problem}`);
     }
   }
   assert.deepEqual(problems, []);
+});
+
+Deno.test("mentions of reference pages are found and checked", async () => {
+  const link = "docs/reference/ursulactl.md#status";
+  assert.deepEqual(`// See ${link}.`.match(MENTION), [link]);
+  assert.equal(await problemOf(link, ROOT), undefined);
+  assert.equal(await problemOf(`${link}-missing`, ROOT), "no such heading");
 });
 
 Deno.test("anchorsOf() returns the anchors of GitHub", () => {

@@ -269,3 +269,8 @@ export async function use(): Promise<void> {
   createEventStore();
 }
 `;
+
+Deno.test("`npm run packages` also builds llms-full.txt", async () => {
+  const manual = await Deno.readTextFile(`${ROOT}dist/packages/llms-full.txt`);
+  assert.ok(manual.includes(await readProjectFile("docs/reference/client.md")));
+});

@@ -1,0 +1,164 @@
+/**
+ * The references of the TypeScript client and the adapters, from their signatures and doc comments.
+ *
+ * @module
+ */
+
+import ts from "typescript";
+import { GENERATED } from "./generated_mark.ts";
+import {
+  type ApiSymbol,
+  entryPointsIn,
+  isCallable,
+  membersOf,
+  signatureOf,
+} from "./package_api.ts";
+import { anchorOf } from "./reference.ts";
+
+/** Readers look for these first. Other classes and functions follow, and then the types. */
+const MAIN = ["Ursula", "Stream", "Reader", "Bucket", "Subscription"];
+const TAG_LABELS: Readonly<Record<string, string>> = {
+  default: "Default:",
+  deprecated: "Deprecated:",
+  returns: "Returns",
+  throws: "Throws",
+};
+
+/** The text of `docs/reference/client.md`, before formatting. */
+export function clientPage(): string {
+  return packagePage(
+    new URL("../../client/", import.meta.url),
+    "TypeScript client reference",
+    "This page lists the public API of `@ursula/client`. To get started, " +
+      "[install the client](../../README.md#install) and read the [guide](../client.md).",
+  );
+}
+
+/** The text of `docs/reference/adapters.md`, before formatting. */
+export function adaptersPage(): string {
+  return packagePage(
+    new URL("../../adapters/", import.meta.url),
+    "Adapters reference",
+    "This page lists every entry point of `@ursula/adapters`. " +
+      "[Install it](../../README.md#install) with the client and the library that your adapter " +
+      "is for. Types such as `Ursula` and `Stream` are in the [client reference](client.md).",
+  );
+}
+
+/** Returns the reference of the package in a directory, before formatting. */
+export function packagePage(directory: URL, title: string, introduction: string): string {
+  const entries = entryPointsIn(directory);
+  const exported = new Set(entries.flatMap(({ symbols }) => symbols.map(({ name }) => name)));
+  const supporting = new Map(
+    entries.flatMap(({ supportingTypes }) => supportingTypes)
+      .filter(({ name }) => !exported.has(name)).map((type) => [type.name, type]),
+  );
+  const names = exported.union(supporting);
+  const sections = entries.flatMap(({ specifier, file, symbols }, at) => {
+    const sorted = symbols.toSorted((a, b) =>
+      rank(a) - rank(b) || a.name.localeCompare(b.name, "en")
+    );
+    const described = entries.slice(0, at).flatMap(({ symbols }) => symbols);
+    const own = sorted.filter(({ declarations: [first] }) =>
+      !described.some(({ declarations }) => declarations[0] === first)
+    );
+    return [
+      `## ${specifier}`,
+      textOf(file.statements[0]?.getChildren().find(ts.isJSDoc)?.comment),
+      `Exports: ${sorted.map(({ name }) => link(name)).join(", ")}.`,
+      ...own.flatMap((symbol) => symbolSection(symbol, names)),
+    ];
+  });
+  if (supporting.size > 0) {
+    sections.push(
+      "## Supporting types",
+      "The signatures above use these types, which you can't import by name.",
+      ...supporting.values().flatMap((type) => symbolSection(type, names)),
+    );
+  }
+  const contents = entries.map(({ specifier }) => `- ${link(specifier)}`).join("\n");
+  return [`# ${title}`, GENERATED, introduction, contents, ...sections].join("\n\n");
+}
+
+function rank({ name, declarations }: ApiSymbol): number {
+  if (MAIN.includes(name)) return MAIN.indexOf(name) - MAIN.length;
+  return declarations.some((node) => ts.isClassLike(node) || ts.isFunctionLike(node)) ? 0 : 1;
+}
+
+function symbolSection({ name, declarations }: ApiSymbol, names: ReadonlySet<string>): string[] {
+  const members = declarations.flatMap(membersOf);
+  const fields = members.filter((node) => !isCallable(node));
+  const methods = Map.groupBy(members.filter((node) => !fields.includes(node)), (node) => {
+    if (ts.isConstructorDeclaration(node)) return `new ${name}()`;
+    return node.name ? `${name}.${node.name.getText()}()`.replace(".[", "[") : `${name}()`;
+  });
+  const others = names.difference(new Set([name]));
+  return [
+    `### ${name}`,
+    ...declarations.flatMap(declaration),
+    fields.map(field).join("\n"),
+    seeAlso([...declarations, ...fields], others),
+    ...[...methods].flatMap(([heading, overloads]) => [
+      `#### \`${heading}\``,
+      ...overloads.flatMap(declaration),
+      seeAlso(overloads, others),
+    ]),
+  ];
+}
+
+function declaration(node: ts.Declaration): string[] {
+  const { text, tags } = commentOf(node);
+  return ["```ts\n" + signatureOf(node) + "\n```", text, tags.map(listItem).join("\n")];
+}
+
+function field(node: ts.Declaration): string {
+  const { text, tags } = commentOf(node);
+  // Put the signature on one line, and drop the `undefined` that `?` implies.
+  const signature = signatureOf(node).replace(/(?<=\()\n\s*|,\n\s*(?=\))/g, "").replace(/\s+/g, " ")
+    .replace(/^get (\w+)\(\)/, "$1")
+    .replace(": | ", ": ").replace(/^(\w+\?: .*) \| undefined$/, "$1");
+  const description = [text, ...tags].join(text.includes("\n\n") ? "\n\n" : " ").trim();
+  const code = signature.includes("`") ? `\`\` ${signature} \`\`` : `\`${signature}\``;
+  return listItem(code + (description && `: ${description}`));
+}
+
+/** Links to the types that signatures mention, because code in Markdown can't contain links. */
+function seeAlso(nodes: readonly ts.Declaration[], names: ReadonlySet<string>): string {
+  const code = nodes.map(signatureOf).join("\n").replace(/\/\*[^]*?\*\//g, "");
+  const words = new Set(code.match(/\b[A-Z]\w+/g));
+  const links = [...words].filter((word) => names.has(word)).map(link);
+  return links.length === 0 ? "" : `See ${links.join(", ")}.`;
+}
+
+function commentOf(node: ts.Node): { text: string; tags: string[] } {
+  const comment = node.getChildren().filter(ts.isJSDoc)
+    .findLast(({ tags }) => !tags?.some(({ tagName }) => tagName.text === "module"));
+  const tags = (comment?.tags ?? []).map((tag) =>
+    `${labelOf(tag)} ${textOf(tag.comment)}`.trim().replace(/\.?$/, ".")
+  );
+  return { text: textOf(comment?.comment), tags };
+}
+
+function labelOf(tag: ts.JSDocTag): string {
+  if (ts.isJSDocParameterTag(tag)) return `\`${tag.name.getText()}\`:`;
+  if (ts.isJSDocTemplateTag(tag)) return `\`${tag.typeParameters[0]?.name.text}\`:`;
+  const label = TAG_LABELS[tag.tagName.text];
+  if (label === undefined) throw new Error(`add @${tag.tagName.text} to TAG_LABELS`);
+  const type = ts.isJSDocThrowsTag(tag) ? tag.typeExpression?.type.getText() : undefined;
+  return type === undefined ? label : `${label} \`${type}\``;
+}
+
+/** Converts a doc comment to Markdown. Mentions of the manual's pages become links. */
+function textOf(comment: ts.JSDoc["comment"]): string {
+  return (ts.getTextOfJSDocComment(comment) ?? "")
+    .replace(/\{@linkcode\s+([^}\s]+)\s*\}/g, "`$1`")
+    .replace(/`docs\/([\w/-]+\.md(?:#[\w-]+)?)`/g, "[docs/$1](../$1)");
+}
+
+function listItem(text: string): string {
+  return `- ${text.replaceAll("\n", "\n  ")}`;
+}
+
+function link(heading: string): string {
+  return `[\`${heading}\`](#${anchorOf(heading)})`;
+}
