@@ -36,6 +36,7 @@ const PAGES = [
   "docs/recipes/personal-data.md",
   "docs/recipes/tanstack-ai-runs.md",
   "docs/recipes/tests.md",
+  "docs/reference/http.md",
   "docs/security.md",
   "docs/subscriptions.md",
   "docs/ursulactl.md",

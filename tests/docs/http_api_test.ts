@@ -42,10 +42,11 @@ Deno.test("docs/http-api.md has the limits that no option changes", () => {
   for (const limit of limits) assert.ok(page.includes(limit), limit);
 });
 
-Deno.test("docs/http-api.md only has existing errors, each with its status", () => {
+Deno.test("the HTTP pages only have existing errors, each with its status", async () => {
+  const pages = page + await readProjectFile("docs/reference/http.md");
   const known = new Set(ERROR_CODES.map((code) => `${ERRORS[code].status} ${code}`));
   known.add(`${outcomeUnknownStatus(false)} outcome_unknown`);
-  const errors = Array.from(page.matchAll(/\b([45]\d\d)\s+`([a-z_]+)`/g));
+  const errors = Array.from(pages.matchAll(/\b([45]\d\d)\s+`([a-z_]+)`/g));
   assert.ok(errors.length > 0);
   for (const [said, status, code] of errors) assert.ok(known.has(`${status} ${code}`), said);
 });
