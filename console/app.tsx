@@ -87,7 +87,7 @@ function Page({ to }: { to: Route }) {
 
 const TITLES = {
   busy: "Busy",
-  senders: "Senders",
+  senders: "Callers",
   cluster: "Cluster",
   groups: "Groups",
   storage: "Storage",

@@ -234,7 +234,7 @@ export class NodeClient {
   #atMostOnce<T>(path: string): Promise<T> {
     return this.#unlessOld(this.#act<T>("POST", path, CHANGE_MS_MAX, [])).catch((error) => {
       if (!(error instanceof CallError) || !error.isTransient || !error.mayBeDone) throw error;
-      throw new CliError(`${error.message}; it may have been done, so it was not repeated`);
+      throw new CliError(`${error.message}; it may have been done, so it was not retried`);
     });
   }
 

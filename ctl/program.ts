@@ -151,7 +151,7 @@ export function buildProgram(
   ], long(waitReady, UNCHANGED));
   verb(
     "check-url <url>",
-    "check whether proxies let everything through that programs need",
+    "check that the proxies in front of a URL support all client features",
     [
       flag("--open <s>", "how long responses have to stay open").argParser(parseDuration)
         .default(35_000, "35s"),
@@ -160,7 +160,7 @@ export function buildProgram(
   );
   verb(
     "drain",
-    "hand a node's leaderships to other nodes, and keep them there",
+    "transfer a node's leaderships to other nodes until it is undrained",
     [
       NODE,
       DRY_RUN,
@@ -177,7 +177,7 @@ export function buildProgram(
     LAG_TOLERANCE(100),
     PROGRESS_TIMEOUT(60),
   ], long(wait, UNCHANGED));
-  verb("restart", "restart the nodes one at a time, without downtime", [
+  verb("restart", "do a rolling restart: one node at a time, without downtime", [
     flag(
       "--restart-cmd <cmd>",
       "command that restarts a node; may contain {node_id}, {host} and {http_url}",
@@ -194,7 +194,7 @@ export function buildProgram(
     "upgrade",
     "show which version each node runs, and whether the upgrade is finished",
     [
-      flag("--finish", "use new data formats, which ends the way back to older versions"),
+      flag("--finish", "switch to the new data formats; after this, you can't roll back"),
       DRY_RUN,
     ],
     long(
@@ -203,21 +203,26 @@ export function buildProgram(
         `to see whether the upgrade is finished, run: ursulactl upgrade ${nodeOptions}`,
     ),
   );
-  verb("change", "show the next step to change the secret, tls or cold-storage without a stop", [
-    new Argument("<setting>").choices(SETTINGS),
-  ], change);
+  verb(
+    "change",
+    "show the next step to rotate the secret, or to change tls or cold-storage, without downtime",
+    [
+      new Argument("<setting>").choices(SETTINGS),
+    ],
+    change,
+  );
   verb("replace-node", "replace a node that lost its data; start it empty first", [
     NODE,
     PROGRESS_TIMEOUT(300),
     DRY_RUN,
   ], long(replaceNode, UNFINISHED));
-  verb("nodes", "show which nodes have how many groups", [], nodes);
+  verb("nodes", "show how many groups each node has", [], nodes);
   verb(
     "remove-node",
     "move a node's groups to other nodes, so that it can be removed",
     [
       NODE,
-      flag("--undo", "keep the node after all"),
+      flag("--undo", "cancel the removal and keep the node"),
       PROGRESS_TIMEOUT(300),
       DRY_RUN,
     ],
@@ -227,8 +232,10 @@ export function buildProgram(
         "the groups keep moving; run this again to wait for them, or with --undo to keep the node",
     ),
   );
-  verb("replicas", "set how many nodes have each group", [
-    new Argument("<count>", "3 survive the loss of one node, 5 of two").argParser(parsePositive),
+  verb("replicas", "set the replication factor", [
+    new Argument("<count>", "3 replicas survive the loss of one node, 5 of two").argParser(
+      parsePositive,
+    ),
     DRY_RUN,
   ], replicas);
   verb(
@@ -237,13 +244,13 @@ export function buildProgram(
     [NODE, ...GROUPS, DRY_RUN],
     long(transfer, UNFINISHED),
   );
-  verb("add-learner", "add a node to groups as a replica that does not vote", [
+  verb("add-learner", "add a node to groups as a non-voting replica", [
     NODE,
     ...GROUPS,
     DRY_RUN,
   ], long(addLearner, UNFINISHED));
   verb("set-voters", "set which nodes vote, in all groups or only in some", [
-    flag("--voters <ids>", "ids of all nodes that are to vote, such as 1,2,3").argParser(
+    flag("--voters <ids>", "ids of all voting nodes, such as 1,2,3").argParser(
       parseNodeIds,
     ).makeOptionMandatory(),
     flag("--group <g>", "change only this group; repeatable").argParser(parseGroups),
@@ -270,9 +277,9 @@ export function buildProgram(
       .argParser(parseBackupAction),
     new Argument(
       "[place]",
-      "a folder or bucket with backups, or an id to verify (default: those of the cluster)",
+      "a directory or bucket with backups, or an id to verify (default: those of the cluster)",
     ),
-    flag("--to <folder>", "copy the new backup to a folder, with all data of the cluster"),
+    flag("--to <folder>", "download the new backup to a directory, with all data of the cluster"),
     flag("--keep <n>", "with prune: keep this many of the newest backups").argParser(parseCount),
     flag("--cold-s3-bucket <name>", "with ls and verify: read this bucket, without a cluster"),
     ...BUCKET_FLAGS,
@@ -280,23 +287,24 @@ export function buildProgram(
   ], backup);
   verb(
     "restore <place>",
-    "bring back a stream, a prefix such as /users/kim/, or a bucket from a backup",
+    "restore a stream, a prefix such as /users/kim/, or a bucket from a backup",
     [
       flag("--backup <name>", "a name that backup ls shows (default: the newest backup)"),
       flag(
         "--before <time>",
-        "use the last backup before a time, such as 2030-01-31T14:05:00Z, or 1d ago",
+        "point-in-time restore: use the last backup before a time, such as 2030-01-31T14:05:00Z, " +
+          "or 1d ago",
       )
         .argParser(checkSince),
       flag(
         "--from <place>",
-        "a folder or s3://BUCKET/ROOT with backups (default: those of the cluster)",
+        "a directory or s3://BUCKET/ROOT with backups (default: those of the cluster)",
       ),
       flag("--as <place>", "restore under another name, such as /users/kim-restored/"),
-      flag("--yes", "restore them; without this, only show what would be restored"),
+      flag("--yes", "perform the restore; without this, only show what would be restored"),
       flag(
         "--retention <choice>",
-        "if retention would delete restored messages: keep it anyway, or drop that of the backup",
+        "if retention would delete restored messages: keep or drop the backup's retention policy",
       ).choices(["keep", "drop"]),
       ...COPY_FLAGS,
       flag("--cold-s3-bucket <name>", "read the backups in this bucket"),
@@ -304,54 +312,62 @@ export function buildProgram(
     ],
     restore,
   );
-  verb("copy", "copy streams from another Ursula, or from any server of the protocol", [
+  verb("copy", "copy streams from another Ursula, or from any Durable Streams server", [
     new Argument(
       "<from>",
       "URL of a server, a bucket, a prefix or a stream; or a path in this cluster",
     ),
-    new Argument("<to>", "the same for the target; without a path, or with /, the names stay"),
+    new Argument(
+      "<to>",
+      "the target, in the same form; without a path, or with /, streams keep their names",
+    ),
     flag("--names <file>", "the streams below <from>, one on each line; - reads standard input"),
     flag("--from-token <token>", "bearer token for the source (env: URSULA_FROM_TOKEN)"),
-    flag("-f, --follow", "keep the copy up to date until you press Ctrl-C"),
+    flag("-f, --follow", "replicate asynchronously to a standby until you press Ctrl-C"),
     ...COPY_FLAGS,
     DRY_RUN,
   ], copy);
-  verb("store <action> <life>", "forget a copy of the cluster that uses the same cold storage", [
+  verb("store <action> <life>", "forget a clone of the cluster that uses the same cold storage", [
     DRY_RUN,
   ], store);
-  verb("subscriptions", "show all subscriptions and what their workers do", [
-    new Argument(
-      "[action]",
-      "resume: release what a recovery, a restore or a copy holds; " +
-        "failed: show events that were given up; retry: process the open ones again; " +
-        "discard: resolve one without processing it",
-    ).choices(SUBSCRIPTION_ACTIONS),
-    new Argument("[subscription]", "with failed, retry and discard: its name"),
-    new Argument("[event]", "with discard: the id that failed shows"),
-    flag(
-      "--bucket <bucket>",
-      "with failed, retry and discard: the bucket of the subscription, if it has one; " +
-        "with resume: only release what is held in this bucket",
-    ),
-    flag(
-      "--from <offset>",
-      "with failed and retry: begin at this offset of its stream for failures",
-    ),
-    flag("--replay", "with retry: also process the events again that are resolved"),
-    DRY_RUN,
-  ], subscriptions);
+  verb(
+    "subscriptions",
+    "show subscriptions with their backlog and workers, or manage dead letters",
+    [
+      new Argument(
+        "[action]",
+        "resume: release what a recovery, a restore or a copy holds; failed: list the dead-letter " +
+          "queue; retry: redeliver open dead letters; discard: resolve a dead letter without " +
+          "processing it",
+      ).choices(SUBSCRIPTION_ACTIONS),
+      new Argument("[subscription]", "with failed, retry and discard: the subscription's name"),
+      new Argument("[event]", "with discard: the id that failed shows"),
+      flag(
+        "--bucket <bucket>",
+        "with failed, retry and discard: the bucket of the subscription, if it has one; " +
+          "with resume: only release what is held in this bucket",
+      ),
+      flag(
+        "--from <offset>",
+        "with failed and retry: start at this offset of the dead-letter queue",
+      ),
+      flag("--replay", "with retry: also redeliver resolved dead letters"),
+      DRY_RUN,
+    ],
+    subscriptions,
+  );
   verb("folds", "show which streams are folded, and which folds failed", [], folds);
-  verb("busy", "show the streams, or the senders, that keep the cluster busiest", [
-    flag("--senders", "show users, tokens and addresses, and who was refused"),
+  verb("busy", "show the busiest streams or callers", [
+    flag("--senders", "show callers (users, tokens and addresses) and their rejected requests"),
     flag("--buckets", "show the largest buckets, and how fast they grow"),
   ], busy);
-  verb("tokens", "show which tokens are in use, or make a new one", [
-    new Argument("[action]", "new: make a token, and its entry for the auth file")
+  verb("tokens", "show which tokens are in use, or create a new one", [
+    new Argument("[action]", "new: create a token and its entry for the auth file")
       .choices(TOKEN_ACTIONS),
     new Argument("[name]", "name of the new token"),
     flag("--unused", "show only tokens that nobody has used for 30 days"),
   ], tokens);
-  verb("rotate-webhook-key", "sign webhooks with a new key", [DRY_RUN], rotateWebhookKey);
+  verb("rotate-webhook-key", "rotate the key that signs webhooks", [DRY_RUN], rotateWebhookKey);
   verb(
     "tail <stream>",
     "print new messages as they arrive",
@@ -370,13 +386,13 @@ export function buildProgram(
       "--content-type <type>",
       "content type of a new stream (default: application/octet-stream)",
     ),
-    flag("--delay <duration>", "let the message appear after this time, such as 10m")
+    flag("--delay <duration>", "schedule the message for delivery after this delay, such as 10m")
       .argParser(parseDuration),
-    flag("--at <time>", "let it appear at this time, such as 2030-01-31T14:05:00Z"),
-    flag("--key <key>", "with --delay or --at: replace the waiting message that has this key"),
+    flag("--at <time>", "schedule the message for this time, such as 2030-01-31T14:05:00Z"),
+    flag("--key <key>", "with --delay or --at: replace the scheduled message that has this key"),
     DRY_RUN,
   ], append);
-  verb("later <place>", "show the messages for later of a stream or bucket, or cancel one", [
+  verb("later <place>", "show the scheduled messages of a stream or bucket, or cancel one", [
     flag("--key <key>", "only the message with this key"),
     flag("--id <id>", "only the message with this id"),
     flag("--cancel", "cancel that message"),
@@ -396,26 +412,40 @@ export function buildProgram(
     ],
     ls,
   );
-  verb("retain <place>", "set the retention of a stream or a bucket, a default TTL, or quotas", [
-    flag("--max-age <s>", "delete messages after this time, such as 7d; 0 removes the limit")
-      .argParser(parseAge),
-    flag("--max-bytes <n>", "keep this much of each stream, such as 10MB; 0 removes the limit")
-      .argParser(parseBytes),
-    flag("--default-ttl <s>", "for a bucket: delete new streams after this idle time; 0 removes it")
-      .argParser(parseAge),
-    flag(
-      "--folder-quota <n>",
-      "for a bucket, or a folder such as /users/kim/: what each folder can store; 0 removes it",
-    )
-      .argParser(parseBytes),
-    flag("--yes", "don't ask before a number without a unit deletes messages"),
-    DRY_RUN,
-  ], retain);
+  verb(
+    "retain <place>",
+    "set the retention policy of a stream or a bucket, a default TTL, or quotas",
+    [
+      flag(
+        "--max-age <s>",
+        "retention by age: delete messages after this time, such as 7d; 0 disables it",
+      )
+        .argParser(parseAge),
+      flag(
+        "--max-bytes <n>",
+        "retention by size: keep this much of each stream, such as 10MB; 0 disables it",
+      )
+        .argParser(parseBytes),
+      flag(
+        "--default-ttl <s>",
+        "for a bucket: delete new streams after this idle time; 0 removes it",
+      )
+        .argParser(parseAge),
+      flag(
+        "--folder-quota <n>",
+        "for a bucket, or a folder such as /users/kim/: the storage quota per folder; 0 removes it",
+      )
+        .argParser(parseBytes),
+      flag("--yes", "don't ask before a number without a unit deletes messages"),
+      DRY_RUN,
+    ],
+    retain,
+  );
   verb(
     "rm <place>",
     "delete a stream, all streams below a prefix such as /users/kim/, or a bucket",
     [
-      flag("--yes", "delete them; without this, only show what would be deleted"),
+      flag("--yes", "perform the deletion; without this, only show what would be deleted"),
     ],
     long(rm, UNFINISHED),
   );
@@ -443,15 +473,18 @@ const GROUPS: readonly Option[] = [
 const BUCKET_FLAGS: readonly Option[] = [
   flag("--cold-root <prefix>", "prefix of all keys in the S3 bucket"),
   flag("--cold-s3-region <name>", "region of the S3 bucket"),
-  flag("--cold-s3-endpoint <url>", "URL of another store than Amazon S3"),
-  flag("--cold-s3-addressing-style <style>", "path, or virtual for a part of the host name"),
+  flag("--cold-s3-endpoint <url>", "URL of an S3-compatible store"),
+  flag("--cold-s3-addressing-style <style>", "path, or virtual to put the bucket in the host name"),
   flag(
     "--cold-s3-access-key-id <id>",
     "access key; its secret is only read from the environment",
   ),
 ];
 const COPY_FLAGS: readonly Option[] = [
-  flag("--overwrite", "replace streams that are in the way, unless somebody writes to them"),
+  flag(
+    "--overwrite",
+    "replace conflicting streams in the target, unless they are being written to",
+  ),
   flag("--wake-workers", "let subscriptions process the messages as new ones"),
   PROGRESS_TIMEOUT(60),
 ];

@@ -55,7 +55,7 @@ export function nodeView(
 
 const ABSENCES: Readonly<Record<Absence, string>> = {
   "down": "does not respond",
-  "no access": "refuses access",
+  "no access": "denies access",
   "untrusted": "can't be trusted",
   "forming": "waits for its cluster to form",
 };

@@ -13,7 +13,7 @@ groups:
         for: 30s
         labels: { severity: page }
         annotations:
-          summary: Clients can't write to some or all streams, because too many nodes are down or have lost their data. Run `ursulactl status`.
+          summary: Some or all streams have no quorum and reject writes, because too many nodes are down or have lost their data. Run `ursulactl status`.
           runbook: docs/alerts.md#ursulamajoritylost
       - alert: UrsulaNodeDown
         expr: up{job="ursula"} == 0
@@ -93,7 +93,7 @@ groups:
         expr: max by (job) (ursula_peers_copied) > 0
         labels: { severity: page }
         annotations:
-          summary: Somebody has started a copy of a running node's data.
+          summary: A clone was started from the data of a running node.
           runbook: docs/alerts.md#ursulanodecopied
   - name: ursula-groups
     rules:
@@ -115,7 +115,7 @@ groups:
         expr: ursula_group_halted > 0
         labels: { severity: page }
         annotations:
-          summary: "{{ $labels.instance }} has stopped its replica of group {{ $labels.group }}, because confirmed data was lost. Run `ursulactl status` before you restart or change anything."
+          summary: "{{ $labels.instance }} has stopped its replica of group {{ $labels.group }}, because acknowledged data was lost. Run `ursulactl status` before you restart or change anything."
           runbook: docs/alerts.md#ursulagrouphalted
       - alert: UrsulaTableDamaged
         expr: ursula_groups_damaged > 0
@@ -148,7 +148,7 @@ groups:
         expr: increase(ursula_raft_terms_total[15m]) > 3 * ursula_groups
         labels: { severity: ticket }
         annotations:
-          summary: 'Groups have elected {{ $value | printf "%.0f" }} leaders within 15 minutes.'
+          summary: 'There were {{ $value | printf "%.0f" }} leader elections within 15 minutes.'
           runbook: docs/alerts.md#ursulaelections
   - name: ursula-bounds
     rules:
@@ -156,7 +156,7 @@ groups:
         expr: ursula_bound_value{bound="disk_free_bytes"} < ursula_bound_limit{bound="disk_free_bytes"}
         labels: { severity: page }
         annotations:
-          summary: "{{ $labels.instance }} takes no writes because its disk is almost full."
+          summary: "{{ $labels.instance }} rejects writes because its disk is almost full."
           runbook: docs/alerts.md#ursuladiskfull
       - alert: UrsulaDiskFills
         expr: >-
@@ -174,28 +174,28 @@ groups:
         for: 1m
         labels: { severity: page }
         annotations:
-          summary: "{{ $labels.instance }} takes no writes for {{ $value }} groups: its disk or memory is full."
+          summary: "{{ $labels.instance }} rejects writes for {{ $value }} groups: its disk or memory is full."
           runbook: docs/alerts.md#ursulagroupswithoutroom
       - alert: UrsulaOverloaded
         expr: sum by (instance, bound) (rate(ursula_bound_refused_total[5m])) > 0
         for: 5m
         labels: { severity: ticket }
         annotations:
-          summary: "{{ $labels.instance }} refuses requests: it has reached the limit {{ $labels.bound }}."
+          summary: "{{ $labels.instance }} rejects requests: it has reached the limit {{ $labels.bound }}."
           runbook: docs/alerts.md#ursulaoverloaded
       - alert: UrsulaMemoryFills
         expr: ursula_bound_value{bound="hot_bytes"} > 0.8 * ursula_bound_limit{bound="hot_bytes"}
         for: 10m
         labels: { severity: ticket }
         annotations:
-          summary: "{{ $labels.instance }} will soon refuse writes: recent data fills its memory."
+          summary: "{{ $labels.instance }} will soon reject writes: recent data fills its memory."
           runbook: docs/alerts.md#ursulamemoryfills
       - alert: UrsulaStateFull
         expr: ursula_bound_value{bound="state_bytes"} >= ursula_bound_limit{bound="state_bytes"}
         for: 1m
         labels: { severity: page }
         annotations:
-          summary: "New streams are refused, because the memory of {{ $labels.instance }} is full."
+          summary: "New streams are rejected, because the memory of {{ $labels.instance }} is full."
           runbook: docs/alerts.md#ursulastatefull
       - alert: UrsulaStateFills
         expr: >-
@@ -236,14 +236,14 @@ groups:
         for: 2m
         labels: { severity: page }
         annotations:
-          summary: "{{ $labels.instance }} refuses writes: cold storage fails or is too slow."
+          summary: "{{ $labels.instance }} rejects writes: cold storage fails or is too slow."
           runbook: docs/alerts.md#ursulacoldbackpressure
       - alert: UrsulaObjectsLacking
         expr: ursula_objects_lacking > 0
         for: 1h
         labels: { severity: ticket }
         annotations:
-          summary: "{{ $labels.instance }} has been missing copies of older data for an hour."
+          summary: "{{ $labels.instance }} has been missing cold storage objects for an hour."
           runbook: docs/alerts.md#ursulaobjectslacking
       - alert: UrsulaBackupOld
         expr: >-
@@ -261,7 +261,7 @@ groups:
         for: 10m
         labels: { severity: ticket }
         annotations:
-          summary: "{{ $labels.instance }} needs {{ $value | humanizeDuration }} to sync a write to disk (p99)."
+          summary: "{{ $labels.instance }} needs {{ $value | humanizeDuration }} to fsync a write (p99)."
           runbook: docs/alerts.md#ursulasyncslow
   - name: ursula-requests
     rules:
@@ -295,7 +295,7 @@ groups:
         for: 5m
         labels: { severity: ticket }
         annotations:
-          summary: "A new event has waited {{ $value | humanizeDuration }} for a worker."
+          summary: "Consumer lag is high: an event has waited {{ $value | humanizeDuration }} for a worker."
           runbook: docs/alerts.md#ursulaeventswait
       - alert: UrsulaEventsLost
         expr: sum by (job) (ursula_subscriptions_losing) > 0
@@ -309,7 +309,7 @@ groups:
         for: 15m
         labels: { severity: ticket }
         annotations:
-          summary: "Messages for later are late, or are held."
+          summary: "Scheduled messages are overdue or held."
           runbook: docs/alerts.md#ursulamessageslate
       - alert: UrsulaDeliveriesFail
         expr: sum by (job, type) (ursula_subscriptions_failing) > 0

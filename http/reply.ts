@@ -210,7 +210,7 @@ export function refusalMessage(why: RefusalDetails, requested: RequestValues): s
     case "bucket_full":
       return "the folder of this stream has reached its quota: delete something there";
     case "forbidden":
-      return "the message that waits is another sender's, and the access token lacks the right " +
+      return "the scheduled message is another caller's, and the access token lacks the right " +
         "delete for this stream";
     case "stream_exists":
       return facts === undefined

@@ -197,7 +197,7 @@ const TABLE = {
   ),
   message_not_found: refused(
     404,
-    "no such message waits: it has appeared in the stream, was cancelled or replaced, or was never sent",
+    "no such message is scheduled: it was delivered, cancelled or replaced, or was never sent",
   ),
 
   // Append batch.
@@ -256,12 +256,12 @@ const TABLE = {
     429,
     "the stream gets too many signals: send fewer, or smaller ones",
   ),
-  connection_limit: refusedForNow(429, "the sender has as many live reads as its limit allows"),
-  request_limit: refusedForNow(429, "the sender has made as many requests as its limit allows"),
-  byte_limit: refusedForNow(429, "the sender has sent and got as many bytes as its limit allows"),
+  connection_limit: refusedForNow(429, "the caller has reached its limit of concurrent live reads"),
+  request_limit: refusedForNow(429, "the caller has reached its rate limit for requests"),
+  byte_limit: refusedForNow(429, "the caller has reached its rate limit for bytes"),
   bucket_full: refused(
     507,
-    "the quota of the folder, or the sender's limit for the bucket, is reached",
+    "the quota of the folder, or the caller's quota for the bucket, is reached",
   ),
   content_type_mismatch: refused(409, "Content-Type differs from the content type of the stream"),
   offset_mismatch: refused(
@@ -380,7 +380,7 @@ const TABLE = {
   ),
   not_caught_up: unsure(
     503,
-    "a node that should vote did not catch up in time; repeat the request to go on",
+    "a node that should vote did not catch up in time; repeat the request to continue",
   ),
   no_cold_store: refused(
     409,

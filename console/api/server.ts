@@ -138,7 +138,7 @@ async function monitoredFetch(input: RequestInfo | URL, init: RequestInit = {}):
 
 function unreachable(cause: unknown, method = "GET"): UrsulaError {
   const maybeApplied = method !== "GET" && method !== "HEAD";
-  return new UrsulaError("unreachable", "the server doesn't answer", { cause, maybeApplied });
+  return new UrsulaError("unreachable", "the server doesn't respond", { cause, maybeApplied });
 }
 
 /** Aborts all requests when the server becomes unavailable. */

@@ -80,7 +80,7 @@ export function BucketPage({ bucket, find }: { bucket: string; find: string }) {
                 <ExampleButton bucket={bucket} />
               </div>
             )
-            : <p class="empty">No stream has a name with this text.</p>}
+            : <p class="empty">No stream name contains this text.</p>}
         </Placeholder>
       </SortedList>
       <Command path={streamsPath(bucket, "")} />

@@ -106,7 +106,7 @@ export function BucketsPage() {
             : (
               <div class="empty">
                 <p>There are no buckets yet.</p>
-                <p>Streams are in buckets. See what they do with an example, or create your own.</p>
+                <p>Buckets contain streams. Try an example, or create your own bucket.</p>
                 <ExampleButton bucket="examples" />
               </div>
             )}

@@ -31,7 +31,7 @@ const STREAMS: readonly Column<BusyStreamStatus>[] = [
 
 const SENDERS: readonly Column<BusySender>[] = [
   {
-    title: "Sender",
+    title: "Caller",
     class: "name",
     value: ({ sender }) => sender,
     cell: ({ sender }) => <bdi title={visibleLine(sender)}>{visibleLine(sender)}</bdi>,
@@ -40,7 +40,7 @@ const SENDERS: readonly Column<BusySender>[] = [
   figure("Requests/s", ({ requests_per_second }) => requests_per_second),
   figure("Bytes/s", ({ bytes_per_second }) => bytes_per_second, formatBytes),
   {
-    title: "Refused",
+    title: "Rejected",
     value: refusalsOf,
     cell: (sender) => <span title={describeRefusals(sender)}>{describeRefusals(sender)}</span>,
   },
@@ -60,7 +60,7 @@ export function BusyPage({ of }: { of: "streams" | "senders" }) {
   );
   return (
     <section class="page">
-      <Heading path={[]} title={`Busy ${of}`} />
+      <Heading path={[]} title={of === "streams" ? "Busy streams" : "Busy callers"} />
       {value === undefined ? null : <Outdated error={error} />}
       {of === "streams"
         ? (
@@ -71,12 +71,12 @@ export function BusyPage({ of }: { of: "streams" | "senders" }) {
             rows={value?.streams ?? []}
             onOpen={({ stream }) => goTo(routeOfStream(stream))}
           >
-            {placeholder("Nobody appends or follows anything at the moment.")}
+            {placeholder("There are no appends or live reads at the moment.")}
           </SortedList>
         )
         : (
-          <SortedList label="Senders" name="senders" columns={SENDERS} rows={value?.senders ?? []}>
-            {placeholder("Nobody sends requests at the moment.")}
+          <SortedList label="Callers" name="senders" columns={SENDERS} rows={value?.senders ?? []}>
+            {placeholder("There are no requests at the moment.")}
           </SortedList>
         )}
       <Command path={ADMIN_PATHS.busyStreams} />

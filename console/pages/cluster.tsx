@@ -208,7 +208,7 @@ function NodesTable(
                         ? null
                         : (
                           <button type="button" onClick={() => onDrain(node)}>
-                            {report.draining ? "Lead again" : "Drain"}
+                            {report.draining ? "Undrain" : "Drain"}
                           </button>
                         )}
                     </td>
@@ -235,8 +235,8 @@ function DrainDialog(
   };
   return (
     <Dialog
-      title={isDrained ? `Let node ${node.id} lead again?` : `Drain node ${node.id}?`}
-      action={isDrained ? "Lead again" : "Drain node"}
+      title={isDrained ? `Undrain node ${node.id}?` : `Drain node ${node.id}?`}
+      action={isDrained ? "Undrain" : "Drain node"}
       onAction={run}
       onClose={onClose}
     >

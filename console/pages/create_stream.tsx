@@ -35,7 +35,7 @@ export function CreateStream({ bucket, onClose }: { bucket: string; onClose: () 
       </Field>
       <Field
         label="Time to live"
-        hint="Delete the stream after so many seconds without a read or an append. Optional."
+        hint="Delete the stream after this many seconds without a read or an append. Optional."
       >
         <input
           inputMode="numeric"

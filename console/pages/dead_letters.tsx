@@ -63,7 +63,7 @@ export function DiscardDialog({ status: { bucket, id }, letter, onClose }: {
   const run = () => order("POST", path);
   return (
     <Dialog title="Discard event?" action="Discard" isDanger onAction={run} onClose={onClose}>
-      <p>A retry will leave out this event of {visibleLine(letter.stream)}. Its message stays.</p>
+      <p>A retry will skip this event of {visibleLine(letter.stream)}. Its message stays.</p>
       <Command isWhole method="POST" path={path} />
     </Dialog>
   );

@@ -50,12 +50,13 @@ export function DeleteStreams({ bucket, onClose }: { bucket: string; onClose: ()
       <Dialog key="done" title={`${plural(result.deleted, "stream")} deleted`} onClose={leave}>
         <p>
           {result.oldData !== undefined
-            ? "Old copies of the cluster's data can keep them without a fixed end. ursulactl status names these copies."
+            ? "Leftover data of the cluster can keep them indefinitely. ursulactl status shows " +
+              "where it is."
             : result.erasedBy === undefined
-            ? "Copies stay on disks and in backups without a fixed end. To set one, start the nodes with --erase-interval."
-            : `The last copy on disks and in automatic backups will be gone by ${
-              formatTime(result.erasedBy.getTime())
-            }.`}
+            ? "Deleted data stays on disks and in backups indefinitely. To set a deadline, start " +
+              "the nodes with --erase-interval."
+            : "The data will be erased from disks and automatic backups by " +
+              `${formatTime(result.erasedBy.getTime())}.`}
         </p>
       </Dialog>
     );

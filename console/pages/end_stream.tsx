@@ -33,9 +33,9 @@ export function EndDialog(
     >
       <p>
         {isDelete
-          ? "All its messages are gone for good."
+          ? "All its messages are deleted permanently."
           : "Nothing can be appended after that. The messages stay, and live readers end. " +
-            "Messages for later are dropped."}
+            "Scheduled messages are dropped."}
       </p>
       {isDelete ? <Command isWhole method="DELETE" path={streamPath(name)} /> : (
         <Command

@@ -81,7 +81,7 @@ export function GroupsPage() {
         onOpen={(index) => setAsked(groups[index])}
       >
         <Placeholder error={error} isLoading={nodes === undefined}>
-          <p class="empty">No node that can be asked has a group.</p>
+          <p class="empty">No reachable node has a group.</p>
         </Placeholder>
       </VirtualList>
       <Command path={ADMIN_PATHS.metrics} />
@@ -95,7 +95,7 @@ export function GroupsPage() {
 function GroupCells({ group }: { group: ShownGroup }) {
   const { id, leader, voters, learners, lags, streams, parked, bytes } = group;
   const behind = lags.map(([node, entries]) => `node ${node}: ${formatCount(entries)}`).join(", ");
-  const waiting = learners.length === 0 ? "" : `, learning: ${learners.join(", ")}`;
+  const waiting = learners.length === 0 ? "" : `, learners: ${learners.join(", ")}`;
   return (
     <>
       <span role="gridcell">{id}</span>
@@ -122,7 +122,8 @@ function MoveLeader(
       <Dialog title={`Group ${id}`} onClose={onClose}>
         <p>
           {leader === undefined
-            ? "The group has no leader. The nodes elect one as soon as most of its voters are up."
+            ? "The group has no leader. The nodes elect one as soon as a quorum of its voters is " +
+              "up."
             : "No other node can lead this group."}
         </p>
       </Dialog>

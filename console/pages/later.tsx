@@ -28,13 +28,15 @@ export function WaitingMessages({ name }: { name: StreamName }) {
   const cancel = async ({ id }: Waiting) => {
     const isCancelled = await clientStream(name).cancel({ id });
     reload();
-    if (!isCancelled) throw new Error("the message no longer waits, and may have appeared");
+    if (!isCancelled) {
+      throw new Error("the message is no longer scheduled, and may have been delivered");
+    }
   };
   return (
     <>
       {count === 0 ? null : (
         <>
-          <h2>{`For later (${formatCount(count)})`}</h2>
+          <h2>{`Scheduled (${formatCount(count)})`}</h2>
           <dl class="facts">
             {messages.map((message) => (
               <div key={message.id}>

@@ -68,7 +68,7 @@ export function MessageTable(
       <Placeholder error={state.error} isLoading={state.isLoading}>
         <p class="empty">
           {isSearch
-            ? state.isUpToDate ? "No message like this." : ""
+            ? state.isUpToDate ? "No matching messages." : ""
             : state.isClosed
             ? "The stream was closed without a message."
             : "No messages yet."}

@@ -51,7 +51,7 @@ function DisksTable({ nodes }: { nodes: readonly ClusterNode[] }) {
     "Journal",
     "Cold storage",
     "Stored size",
-    "Still to store",
+    "Upload backlog",
     "Failures",
   ];
   return (
@@ -95,7 +95,8 @@ function BackupsTable(
       <p class="empty">
         {isAutomatic
           ? "There are no backups yet."
-          : "This cluster makes no backups by itself. To make one, run: ursulactl backup --to FOLDER"}
+          : "This cluster makes no automatic backups. To make one, run: ursulactl backup --to " +
+            "FOLDER"}
       </p>
     );
   }
@@ -136,7 +137,7 @@ function BackUpDialog({ onDone, onClose }: { onDone: () => void; onClose: () => 
     onDone();
   };
   return (
-    <Dialog title="Back up now?" action="Begin a backup" onAction={run} onClose={onClose}>
+    <Dialog title="Back up now?" action="Start backup" onAction={run} onClose={onClose}>
       <p>It stays until you delete it. It appears in the list once it is complete.</p>
       <Command isWhole method="POST" path={ADMIN_PATHS.backups} />
     </Dialog>

@@ -52,8 +52,8 @@ export function SubscriptionDialog({ status, onRetry, onClose }: {
       streams_pending === 0 ? null : formatTime(Date.now() - oldest_event_ms),
     ],
     ["Next attempt", next_attempt_at && formatTime(Date.parse(next_attempt_at))],
-    ["Given up", given_up === 0 ? null : plural(given_up, "event")],
-    ["Lost", messages_lost ? `${plural(messages_lost, "event")}, to a limit or an expiry` : null],
+    ["Dead letters", given_up === 0 ? null : plural(given_up, "event")],
+    ["Lost", messages_lost ? `${plural(messages_lost, "event")}, to retention or expiry` : null],
     [
       "Last lost",
       last_lost_at ? `${formatTime(Date.parse(last_lost_at))} in ${last_lost_stream}` : null,
@@ -96,7 +96,7 @@ export function SubscriptionDialog({ status, onRetry, onClose }: {
       {letters === undefined ? null : (
         <>
           <p>
-            Events that were given up are in{" "}
+            The dead-letter queue is{" "}
             <a href={hashOf(routeOf(bucket, letters))}>{visibleLine(letters)}</a>.
           </p>
           <DeadLetters
@@ -142,7 +142,7 @@ export function RetryDialog(
   return (
     <Dialog key="ask" title="Retry events?" action="Retry" onAction={run} onClose={end}>
       <p>
-        Workers of {visibleLine(id)} get all open events again. First fix what made them fail.
+        Workers of {visibleLine(id)} get all open dead letters again. First fix what made them fail.
       </p>
       <Command isWhole method="POST" path={ADMIN_PATHS.retryEvents(bucket, id, "-1")} />
     </Dialog>

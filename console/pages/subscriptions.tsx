@@ -45,7 +45,7 @@ export function SubscriptionsPage() {
         label="Subscriptions"
         place="subscriptions"
         class="subscriptions"
-        columns={["Name", "Type", "State", "Messages to process", "Oldest event"]}
+        columns={["Name", "Type", "State", "Backlog", "Oldest event"]}
         rowCount={subscriptions.length}
         rowHeight={ROW_HEIGHT}
         item={(index) => subscriptions[index]}
@@ -82,7 +82,7 @@ function SubscriptionCells({ status }: { status: SubscriptionStatus }) {
   const { given_up = 0, messages_lost = 0, messages_waiting, messages_running = 0 } = status;
   const said = [
     last_error === null ? STATES[state] : `${STATES[state]}: ${visibleLine(last_error)}`,
-    ...(given_up === 0 ? [] : [`${plural(given_up, "event")} given up`]),
+    ...(given_up === 0 ? [] : [`${plural(given_up, "event")} dead-lettered`]),
     ...(messages_lost === 0 ? [] : [`${plural(messages_lost, "event")} lost`]),
   ].join(", ");
   return (
@@ -117,8 +117,8 @@ function ResumeDialog({ onDone, onClose }: { onDone: () => void; onClose: () => 
   return (
     <Dialog title="Resume webhooks?" action="Resume" onAction={run} onClose={onClose}>
       <p>
-        Webhooks wait because the cluster was recovered from a backup, or because another one uses
-        the same data. If that one still sends them, your workers get each event twice.
+        Webhooks are paused because the cluster was recovered from a backup, or because a clone uses
+        the same data. If the other cluster still sends them, your workers get each event twice.
       </p>
       <Command isWhole method="POST" path={ADMIN_PATHS.resumeWebhooks} />
     </Dialog>

@@ -18,7 +18,7 @@ export function Notices() {
       {!isUp
         ? (
           <Notice severity="page">
-            The server doesn't answer. Trying again… What you see is from{" "}
+            The server doesn't respond. Retrying… What you see is from{" "}
             {formatClock(lostAtMs)}. Check whether the server runs and your network works, or open
             the console of another node.
           </Notice>
@@ -86,7 +86,7 @@ function TokenNotice() {
       <Icon name="key" />
       <p>
         {hasToken
-          ? "The server refuses this access token. It may be wrong or have expired."
+          ? "The server rejects this access token. It may be wrong or have expired."
           : "The server asks for an access token."}
       </p>
       <button type="button" class="primary" onClick={() => isEnteringToken.value = true}>

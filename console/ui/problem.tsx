@@ -21,7 +21,7 @@ export function Placeholder(
       <div class="empty" role="alert">
         <Icon name="warning" />
         <p>{explainError(error)}</p>
-        {isTransient(error) ? <p>The page tries again by itself.</p> : null}
+        {isTransient(error) ? <p>The console retries automatically.</p> : null}
       </div>
     );
   }
@@ -42,7 +42,7 @@ export function explainError(reason: unknown): string {
   }
   const { code, status, message } = reason;
   if (isUnreachable(reason) && reason.maybeApplied) {
-    return "The server doesn't answer. Look whether it has done this before you repeat it.";
+    return "The server doesn't respond. Check whether the change was applied before you retry.";
   }
   // Responses to HEAD only have a status.
   return PLAIN[code === "unexpected_response" ? status : code] ?? sentence(message);
@@ -66,14 +66,15 @@ const PLAIN: Readonly<Record<string | number, string>> = {
   403: FORBIDDEN,
   404: "There is nothing with this name.",
   503: "The server can't do this at the moment.",
-  unreachable: "The server doesn't answer.",
+  unreachable: "The server doesn't respond.",
   unauthorized: UNAUTHORIZED,
   forbidden: FORBIDDEN,
   no_leader: "This doesn't work at the moment, because too few nodes are up.",
   bucket_not_found: "There is no bucket with this name.",
   stream_not_found: "There is no stream with this name.",
   stream_gone: "This stream was deleted.",
-  offset_beyond_tail: "The server has lost these messages: its disk was put back.",
+  offset_beyond_tail:
+    "The server has lost these messages: its disk was restored to an earlier state.",
   offset_not_boundary: "No message begins at this offset.",
   bucket_not_empty: "The bucket still has streams. Delete them first.",
   not_ready: "The server is starting.",

@@ -49,7 +49,7 @@ function TokenDialog({ onClose }: { onClose: () => void }) {
       />
       <Field
         label="Token"
-        hint="The page only keeps it in memory. After a reload, enter it again, or let your password manager do it."
+        hint="The console only keeps it in memory. After a reload, enter it again, or let your password manager do it."
       >
         <input
           type="password"

@@ -34,7 +34,8 @@ export async function compareCopy(
   const foldOf = ({ fold }: CopiedSettings): string => `${[fold?.builtin, fold?.trim]}`;
   return keepsAsMuch && foldOf(present) === foldOf(original)
     ? undefined
-    : "its limits or its fold differ from those in the source, for example because of its bucket";
+    : "its retention policy or its fold differ from those in the source, for example because of " +
+      "its bucket";
 }
 
 /**

@@ -195,9 +195,8 @@ export class Report {
     await line(deleted, `${plural(deleted, "stream")} deleted, as in the source`);
     await line(
       kept,
-      `${
-        plural(kept, "stream")
-      } still there and left alone; to go back to the backup, add --overwrite`,
+      `${plural(kept, "stream")} still there and left alone; to roll back to the backup, add ` +
+        "--overwrite",
     );
     const lacksCursors = this.omissions.size > 0 || !keepsIds;
     if (!wakes && written.length > 0 && lacksCursors) {
@@ -231,7 +230,7 @@ export class Report {
     const held = [
       ...subscriptions > 0 ? [plural(subscriptions, "subscription")] : [],
       ...streams > 0 ? [`the jobs of ${plural(streams, "stream")}`] : [],
-      ...messages > 0 ? [`${plural(messages, "message")} for later`] : [],
+      ...messages > 0 ? [plural(messages, "scheduled message")] : [],
     ];
     if (held.length === 0) return undefined;
     const paths = this.#where(({ held = 0, hasHeldJobs }) => held > 0 || hasHeldJobs);

@@ -41,7 +41,7 @@ const BATCH_NAMES = 1_000;
 const OLDER = ["not_found", "upgrade_unfinished"];
 const STATE = "producers, inputs, subscriptions and their open jobs";
 const WITHOUT_RIGHT =
-  `${STATE}, because the source's token lacks the scope write or the right manage`;
+  `${STATE}, because the source's token lacks the scope write or the permission manage`;
 const WITHOUT_UPGRADE = `${STATE}, because the source runs an older release`;
 const WITHOUT_ROUTES = `the times of messages, ${STATE}, because the source doesn't show them`;
 

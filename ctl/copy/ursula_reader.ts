@@ -110,7 +110,7 @@ export async function scheduledOf(
 
 /** A stream's scheduled messages couldn't be read together with its tail. */
 export function scheduleChanged(): Changed {
-  return new Changed("its messages for later keep changing");
+  return new Changed("its scheduled messages keep changing");
 }
 
 /** Lists scheduled messages as clients do, which all releases support. @throws {CallError | Changed} */

@@ -82,7 +82,9 @@ export async function append(
       const { id = null, deliverAt } = await stream.append(body, later);
       const at = deliverAt?.toISOString() ?? null;
       await screen.result({ stream: name, messages: 1, id, deliver_at: at });
-      return await screen.line(at === null ? "the message waits" : `the message appears at ${at}`);
+      return await screen.line(
+        at === null ? "the message is scheduled" : `the message is scheduled for ${at}`,
+      );
     }
     nextOffset = (await stream.append(body)).offset;
     messages = 1;
@@ -94,9 +96,9 @@ export async function append(
 /** When the message should appear; undefined for now. @throws {UsageError} */
 function laterOf({ delay, at, key, lines }: AppendOptions): LaterOptions | undefined {
   if ((delay ?? at ?? key) === undefined) return undefined;
-  if (lines === true) throw new UsageError("a message for later can't be appended with --lines");
+  if (lines === true) throw new UsageError("a scheduled message can't be appended with --lines");
   if ((delay === undefined) === (at === undefined)) {
-    throw new UsageError("a message for later needs either --delay or --at");
+    throw new UsageError("a scheduled message needs either --delay or --at");
   }
   if (at === undefined) return { delayMs: delay ?? 0, key };
   const atMs = parseTimestamp(at);

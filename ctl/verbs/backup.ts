@@ -81,8 +81,7 @@ async function make(context: Context, { to, dryRun }: BackupOptions): Promise<vo
   }
   if (to !== undefined) return await copyTo(context, cluster, to);
   using _command = new LongCommand(context, {
-    nextStep: () =>
-      'the cluster goes on with the backup; "ursulactl backup ls" shows when it is done',
+    nextStep: () => 'the cluster continues the backup; "ursulactl backup ls" shows when it is done',
   });
   const backup = await makeOne(context, cluster).catch((error) => {
     if (!(error instanceof OperationLost)) throw error;

@@ -4,7 +4,7 @@ import { numberList, sizeText, table } from "../output.ts";
 import { askInTurn } from "../turns.ts";
 
 const HEAD = ["STREAM", "APPENDS/S", "LIVE READERS", "BYTES/S"];
-const SENDERS_HEAD = ["SENDER", "CONNECTIONS", "REQUESTS/S", "BYTES/S", "REFUSED"];
+const SENDERS_HEAD = ["CALLER", "CONNECTIONS", "REQUESTS/S", "BYTES/S", "REJECTED"];
 /** Time between the two looks at the sizes of buckets. */
 const GROWTH_MS = 2_000;
 
@@ -49,7 +49,7 @@ export async function busy(
       ]),
     );
   for (const line of lines) await screen.line(line);
-  if (silent.length > 0) await screen.note(`no answer from node ${numberList(silent)}`);
+  if (silent.length > 0) await screen.note(`no response from node ${numberList(silent)}`);
 }
 
 /** Shows the sizes that the metrics of all nodes add up to. */

@@ -64,11 +64,11 @@ export async function retry(context: Context, id: string, options: LetterOptions
   if (resolved > 0) await screen.line(`skipped ${plural(resolved, "resolved event")}`);
   if (gone > 0) {
     await screen.line(
-      `skipped ${plural(gone, "event")}: already waiting, or deleted, such as by trim or a limit`,
+      `skipped ${plural(gone, "event")}: already waiting, or deleted, such as by trim or retention`,
     );
   }
   if (isRecorded) return;
-  await screen.line("their letters stay open, because the cluster's upgrade isn't finished");
+  await screen.line("their dead letters stay open, because the cluster's upgrade isn't finished");
   await screen.line(`to retry only later ones next time, use --from ${next}`);
 }
 

@@ -38,10 +38,10 @@ export async function later(context: Context, place: string, options: LaterOptio
   }
   if (cancel && count === 0) throw new CliError(NOT_WAITING);
   if (cancel) await screen.line("dry run: this message would be cancelled");
-  else if (count === 0) await screen.line("no messages wait");
+  else if (count === 0) await screen.line("no scheduled messages");
 }
 
-const NOT_WAITING = "no such message waits; it may have appeared in the stream already";
+const NOT_WAITING = "no such message is scheduled; it may have been delivered already";
 
 async function show({ screen }: Context, waiting: Waiting<string | Uint8Array>): Promise<void> {
   const { id, key, held, messages } = waiting, at = waiting.deliverAt.toISOString();
@@ -73,5 +73,5 @@ async function showBucket(context: Context, bucket: string): Promise<void> {
     await screen.result({ stream: `/${name}`, messages_for_later: waiting });
     await screen.line(`/${name}: ${plural(waiting, "message")}`);
   }
-  if (isEmpty) await screen.line("no messages wait");
+  if (isEmpty) await screen.line("no scheduled messages");
 }

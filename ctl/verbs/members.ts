@@ -136,7 +136,7 @@ export async function addLearner(context: Context, options: RoleOptions): Promis
   if (typeof placement?.replicas !== "number") return;
   await context.screen.note(
     "this cluster chooses the nodes of each group by itself, and removes other learners within " +
-      "seconds; for a copy that stays, use set-voters or replicas",
+      "seconds; for a permanent replica, use set-voters or replicas",
   );
 }
 

@@ -88,7 +88,7 @@ export async function rm(
   }
   await screen.line(`nothing is left ${isPrefix ? "below" : "of"} /${key}`);
   if (oldData === undefined) return await screen.line(aboutCopies(erasedBy));
-  await screen.line("old copies of the cluster's data can keep it without a fixed end:");
+  await screen.line("leftover data of the cluster can keep it indefinitely:");
   for (const copy of oldData) await screen.line(copy, "yellow");
 }
 
@@ -100,9 +100,10 @@ async function hasStreams(bucket: Bucket, prefix: string): Promise<boolean> {
 function aboutCopies(erasedBy: Deletion["erasedBy"]): string {
   const places = "on disks, in cold storage and in automatic backups";
   return erasedBy === undefined
-    ? `copies stay ${places} without a fixed end; to set one, start all nodes with --erase-interval`
-    : `the last copy ${places} will be gone by ${
-      new Date(erasedBy.getTime() + MINUTE_MS - 1).toISOString().slice(0, 16)
-    }Z; ` +
-      "forks and backups that you have made, or make before then, can keep theirs, and so can a node that is down";
+    ? `deleted data stays ${places} indefinitely; to set a deadline, start all nodes with ` +
+      "--erase-interval"
+    : `the data ${places} will be gone by ` +
+      `${new Date(erasedBy.getTime() + MINUTE_MS - 1).toISOString().slice(0, 16)}Z; forks and ` +
+      "backups that you have made, or make before then, can keep it, and so can a node that is " +
+      "down";
 }

@@ -197,7 +197,7 @@ const COLOURS: Readonly<Record<string, Colour>> = {
 
 /** What a node does in a state that is no adjective. */
 const VERBS: Readonly<Record<string, string>> = {
-  "no access": "refuses access",
+  "no access": "denies access",
   "untrusted": "can't be trusted",
   "forming": "waits for its cluster to form",
 };

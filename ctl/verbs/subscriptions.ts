@@ -54,7 +54,7 @@ export async function subscriptions(
     await screen.result({ subscriptions: paused, held_messages, held_streams, dry_run: true });
     await sayJobs(screen, 0, held_streams, true);
     if (held_messages) {
-      await screen.line(`${plural(held_messages, "held message")} would be let go`);
+      await screen.line(`${plural(held_messages, "held message")} would be released`);
     }
     return await screen.line(`${plural(paused, "subscription")} would send webhooks again`);
   }
@@ -78,7 +78,7 @@ async function resume(screen: Screen, nodes: readonly NodeClient[]): Promise<voi
     await screen.line(`the cluster was recovered from a backup, so ${again}`);
   }
   if (beside !== null) {
-    await screen.line(`a copy of this cluster (life ${beside}) still runs, so ${again}`);
+    await screen.line(`a clone of this cluster (life ${beside}) still runs, so ${again}`);
   }
 }
 
@@ -127,16 +127,16 @@ async function resumeBucket(context: Context, bucket: string, isDry: boolean): P
   });
   await sayJobs(screen, subscriptions, streams, isDry);
   await screen.line(
-    isDry ? `${plural(released, "held message")} would be let go` : releasedText(released),
+    isDry ? `${plural(released, "held message")} would be released` : releasedText(released),
   );
   if (withoutKey === 0) return;
   await screen.line(
-    `${plural(withoutKey, "message")} without a key can only be let go without --bucket`,
+    `${plural(withoutKey, "message")} without a key can only be released without --bucket`,
   );
 }
 
 function releasedText(count: number): string {
-  return `${plural(count, "message")} for later can appear now, or when due`;
+  return `${plural(count, "scheduled message")} can be delivered now, or when due`;
 }
 
 /** Signs webhooks with a new key. */
@@ -159,7 +159,7 @@ function cellsOf(subscription: SubscriptionStatus): string[] {
   const since = failing_since == null ? "" : ` (since ${withoutMs(failing_since)})`;
   const problems = [
     ...(last_error === null ? [] : [last_error + since]),
-    ...(given_up === 0 ? [] : [`${plural(given_up, "event")} given up`]),
+    ...(given_up === 0 ? [] : [`${plural(given_up, "event")} dead-lettered`]),
     ...lossOf(subscription),
   ];
   return [

@@ -37,7 +37,7 @@ export async function tokens(
       return [];
     }
   }));
-  const missing = `no answer from node ${numberList(silent)}, which may have got tokens later`;
+  const missing = `no response from node ${numberList(silent)}, which may have got tokens later`;
   if (silent.length > 0 && unused) throw new CliError(missing);
   const since = new Date(Date.now() - UNUSED_MS).toISOString().slice(0, 10);
   const all = merged(found.flat())

@@ -32,8 +32,8 @@ export async function upgrade(
   await screen.line(
     finished.groups === 0
       ? ALREADY
-      : `${plural(finished.groups, "group")} now use new data formats; ` +
-        "you can't go back to older versions any more",
+      : `${plural(finished.groups, "group")} now use new data formats; you can't roll back to ` +
+        "older versions",
   );
 }
 

@@ -1,8 +1,8 @@
 import type { RefusalCode } from "../../http/proxy/refusals.ts";
 import type { ErrorCode } from "../../protocol/mod.ts";
 
-const RETRY = "Wait for `Retry-After`, and try again.";
-const LIMIT = `${RETRY} See [limits](security.md#limits).`;
+const RETRY = "Wait for `Retry-After`, and retry.";
+const LIMIT = `${RETRY} See [rate limits](security.md#limits).`;
 const READ_MESSAGE = "Correct what the message names.";
 
 /** What to do about the errors whose message doesn't say it, or says too little. Markdown. */
@@ -11,8 +11,8 @@ export const ADVICE: { readonly [Code in ErrorCode]?: string } = {
   invalid_path: "Encode each name, for example with `encodeURIComponent()`.",
   path_too_long: "Use a shorter name, such as a hash.",
   reserved_name: "Use another name.",
-  invalid_stream_id: "The server sends `invalid_path` for this now.",
-  json_too_deep: "The server sends `invalid_json` for this now.",
+  invalid_stream_id: "The server sends `invalid_path` instead.",
+  json_too_deep: "The server sends `invalid_json` instead.",
   invalid_query: "Encode each value, for example with `URLSearchParams`.",
   invalid_header: READ_MESSAGE,
   header_too_long: "Send a shorter one, or raise the option that the message names.",
@@ -20,15 +20,16 @@ export const ADVICE: { readonly [Code in ErrorCode]?: string } = {
   invalid_stream_seq: "Send a value, or leave the header out.",
   invalid_fork: READ_MESSAGE,
   invalid_json: "Correct the place that the message names.",
-  body_broken_off: "Send the request again.",
+  body_broken_off: "Retry the request.",
   too_many_messages: "Split it into several appends.",
   payload_too_large: "Split it, or raise the [limit](configuration.md#limits) on every node.",
-  request_timeout: "Send the request again, without long pauses in its body.",
+  request_timeout: "Retry without long pauses in the request body.",
   bucket_not_found: "Create it with `PUT /{bucket}`, or create the stream below `/v1/stream/`.",
-  overloaded: `${RETRY} If it lasts, see [UrsulaOverloaded](alerts.md#ursulaoverloaded).`,
-  forbidden: "Use a token with the [scope, bucket and right](access.md) that the message names.",
+  overloaded: `${RETRY} If the error persists, see [UrsulaOverloaded](alerts.md#ursulaoverloaded).`,
+  forbidden:
+    "Use a token with the [scope, bucket and permission](access.md) that the message names.",
   not_found: "Check the path and the port. Admin routes are only at `--admin-listen`.",
-  method_not_allowed: "Use one of those methods.",
+  method_not_allowed: "Use a method from the `Allow` header.",
   invalid_subscription: READ_MESSAGE,
   webhook_url_rejected: "Use a public address, or allow a private one with `--webhook-allow`.",
   subscription_not_found: "Create it, or check whether it is below a bucket or `/v1/stream`.",
@@ -39,9 +40,9 @@ export const ADVICE: { readonly [Code in ErrorCode]?: string } = {
   subscription_fenced: "Stop working on these events, because another worker gets them.",
   subscription_claimed: "Wait for the next wake. For several workers, set `concurrency`.",
   subscription_idle: "Wait for the next wake.",
-  invalid_delivery: "Leave them out. For messages for later, the message names what is wrong.",
+  invalid_delivery: "Leave them out. For scheduled messages, the message names what is wrong.",
   stream_expires_first: "Choose an earlier time, or a stream that lasts longer.",
-  message_not_found: "Read the stream to see whether it has appeared.",
+  message_not_found: "Read the stream to see whether the message was delivered.",
   batch_item_empty: "Leave that item out.",
   batch_truncated: "Check that each length counts bytes, in big-endian order.",
   batch_header_not_allowed: "Send a single append instead.",
@@ -50,19 +51,21 @@ export const ADVICE: { readonly [Code in ErrorCode]?: string } = {
   stream_gone: "Treat it as deleted. Its path is free once its last fork is deleted.",
   stream_exists: "Send the same settings, or delete the stream first.",
   precondition_failed: "Use the stream that exists. After a retry, it can be your own.",
-  incarnation_mismatch: "Drop what you know of the stream, and start over.",
+  incarnation_mismatch: "Discard your saved offset and state for the stream, and start over.",
   stream_closed: "Write to another stream. A stream can't be opened again.",
-  producer_epoch_stale: "Stop, because another writer has taken over this `Producer-Id`.",
+  producer_epoch_stale: "Stop writing. Another writer has taken over this `Producer-Id` (fencing).",
   producer_epoch_start: "Count from 0 whenever you raise the epoch.",
   producer_gap: "Send the missing requests first, and then this one again.",
-  connection_limit: "End some, or read [many streams at once](http-api.md#many-streams-at-once).",
+  connection_limit:
+    "Close some live reads, or read [many streams at once](http-api.md#many-streams-at-once).",
   request_limit:
     `${LIMIT} Behind a proxy, set \`--trusted-proxy\`, or all anonymous clients count as one.`,
   byte_limit: LIMIT,
-  bucket_full: "Delete streams or old messages, or raise the [limit](security.md#limits).",
+  bucket_full: "Delete streams or old messages, or raise the [quota](security.md#limits).",
   content_type_mismatch:
     "Send the type that `HEAD` returns. Without `-H`, `curl -d` sends a type of its own.",
-  offset_mismatch: "Read what others have appended, and decide again.",
+  offset_mismatch: "Read what others have appended, and retry if your write still applies " +
+    "(optimistic concurrency).",
   stream_seq_conflict:
     "Send a later value than `Stream-Seq` of the response. Pad numbers with zeros.",
   offset_trimmed:
@@ -73,7 +76,7 @@ export const ADVICE: { readonly [Code in ErrorCode]?: string } = {
   fork_sub_offset_invalid: "Send a smaller number.",
   snapshot_not_found: "Ask `…/snapshot` for the current one. Without any, read from the start.",
   snapshot_beyond_tail: "Publish it at the `Stream-Next-Offset` of your read.",
-  snapshot_conflict: "Use that one, or publish yours at a later offset.",
+  snapshot_conflict: "Use the existing snapshot, or publish yours at a later offset.",
   range_not_satisfiable: "Ask for a range within the size in `Content-Range`.",
   invalid_fold: READ_MESSAGE,
   invalid_update: "Send whole updates in the format V1, each after its length.",
@@ -82,18 +85,18 @@ export const ADVICE: { readonly [Code in ErrorCode]?: string } = {
   invalid_group: "Use a number below `--raft-group-count`.",
   invalid_node: "Use an id from `GET /__ursula/nodes`.",
   not_a_voter: "Choose a voter, or make the node one first.",
-  origin_forbidden: "Add the page's origin to [`--cors-origin`](security.md#web-pages).",
-  not_leader: "Send the request to that node.",
+  origin_forbidden: "Add the frontend's origin to [`--cors-origin`](security.md#web-pages).",
+  not_leader: "Send the request to the leader.",
   no_cluster: "Add nodes first. A single node has nothing to place.",
-  node_absent: "Start the node or repair its connection, and try again.",
+  node_absent: "Start the node or repair its connection, and retry.",
   no_cold_store: "Start the server with [cold storage](cold-storage.md).",
-  disk_full: "Free space or enlarge the disk, and try again.",
+  disk_full: "Free space or enlarge the disk, and retry.",
   memory_full: "See [When memory is full](operations.md#when-memory-is-full).",
   cold_damaged: "Restore the object that the message names. See [Errors and alerts](alerts.md).",
-  outcome_unknown: "With a producer, repeat the request. Without one, the status is 424, so that " +
-    "nothing repeats it by itself: [check first](consistency.md#what-a-response-proves-about-a-write).",
-  internal:
-    "Report it, with the log. A write may have been applied, so check before you repeat it.",
+  outcome_unknown: "With an idempotent producer, retry the request. Without one, the status is " +
+    "424, so that clients and proxies don't retry automatically: [check " +
+    "first](consistency.md#what-a-response-proves-about-a-write).",
+  internal: "Report it, with the log. A write may have been applied, so check before you retry.",
 };
 
 /** The same for the codes of the proxy. */
@@ -108,7 +111,7 @@ export const PROXY_ADVICE: { readonly [Code in RefusalCode]?: string } = {
   SIGNATURE_EXPIRED: "Read it with a token, or send the request again.",
   SIGNATURE_INVALID: "Use the URL exactly as you got it.",
   UPSTREAM_NOT_ALLOWED: "Add it to `--proxy-allow`, and to the token's `upstreams`.",
-  UPSTREAM_ERROR: "Check the URL and the other server, and try again.",
-  STORAGE_ERROR: "Try again. The other server gets the request a second time.",
-  UPSTREAM_TIMEOUT: "Try again. The other server may have got the request.",
+  UPSTREAM_ERROR: "Check the URL and the upstream server, and retry.",
+  STORAGE_ERROR: "Retry. The upstream server receives the request a second time.",
+  UPSTREAM_TIMEOUT: "Retry. The upstream server may already have received the request.",
 };

@@ -24,8 +24,8 @@ export function listedErrors(): Record<string, ListedError[]> {
     listed(code, ERRORS[code].status, ERRORS[code].message, ADVICE[code]);
   return {
     "Errors of any request": ERROR_CODES.filter((code) => GENERAL_ERRORS.has(code)).map(own),
-    "Errors of single routes": ERROR_CODES.filter((code) => !GENERAL_ERRORS.has(code)).map(own),
-    "Errors of the proxy": Object.entries(REFUSALS).map(([code, [status, message]]) =>
+    "Route-specific errors": ERROR_CODES.filter((code) => !GENERAL_ERRORS.has(code)).map(own),
+    "Proxy errors": Object.entries(REFUSALS).map(([code, [status, message]]) =>
       listed(code, status, message, PROXY_ADVICE[code as RefusalCode])
     ),
   };
@@ -44,11 +44,11 @@ export function errorsPage(): string {
     '{ "error": { "code": "stream_not_found", "message": "the stream does not exist; …" } }',
     "```",
     "",
-    "After 408, 429 and 503, wait for the seconds in `Retry-After`, if any, and try again. Most " +
-    "other errors stay until the request or the stream changes. After `outcome_unknown` " +
-    "and `internal`, a write may have been applied. Releases can add codes, " +
-    "so handle unknown ones by their status. In TypeScript, the codes are the type " +
-    "`ServerErrorCode` of `@ursula/client`.",
+    "After 408, 429 and 503, wait for the seconds in `Retry-After`, if any, and retry. Most " +
+    "other errors persist until the request or the stream changes. After `outcome_unknown` and " +
+    "`internal`, a write may have been applied. Releases can add codes, so handle unknown ones " +
+    "by their status. In TypeScript, the codes are the type `ServerErrorCode` of " +
+    "`@ursula/client`.",
     ...Object.entries(listedErrors()).flatMap(([heading, errors]) => [
       "",
       `## ${heading}`,

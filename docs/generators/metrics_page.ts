@@ -28,9 +28,9 @@ export function metricsPage(): string {
     "`deploy/grafana-dashboard.json` is a dashboard, and `deploy/alerts.yaml` has " +
     "[alerts](alerts.md). Metrics that don't apply to a node are missing.",
     "",
-    "Below, labels are in braces. After its type, each metric has its place in the JSON, where `[]` " +
-    "stands for each element of a list, and `*` for each field of an object. There, times have " +
-    "the unit that their name says, and what doesn't apply is `null`.",
+    "Labels are shown in braces. Each metric lists its type and then its path in the JSON, where " +
+    "`[]` stands for each element of an array and `*` for each field of an object. In the " +
+    "JSON, a field's name gives its time unit, and values that don't apply are `null`.",
     ...SECTIONS.flatMap(({ title, metrics, notes = [] }) => [
       "",
       `## ${title}`,

@@ -16,8 +16,8 @@ export function routesPage(): string {
     "[HTTP API](http-api.md) shows how to use them, and the server describes them in " +
     "[OpenAPI](http-api.md#openapi).",
     "",
-    "`HEAD` works wherever `GET` does. Tokens are only needed with an [auth file](security.md), and " +
-    `[rights](access.md) only by tokens that name streams. ${ERRORS}`,
+    "`HEAD` works wherever `GET` does. Tokens are only needed with an [auth file](security.md), " +
+    `and [permissions](access.md) only by tokens that name streams. ${ERRORS}`,
     "",
     ...reference(CLIENT_API),
   ].join("\n");
@@ -44,8 +44,8 @@ export function adminApiPage(): string {
     "```",
     "",
     "With an [auth file](security.md), a token needs the scope `admin` for all routes but health " +
-    "checks and the description. A path with `{via}` asks the node with that id, through the node " +
-    `that gets the request. ${ERRORS}`,
+    "checks and the description. A path with `{via}` is forwarded to the node with that id. " +
+    `${ERRORS}`,
     "",
     ...reference(ADMIN_API).map((line) =>
       line.replace("A token needs the scope `admin`.", "").trimEnd()

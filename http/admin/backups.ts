@@ -66,13 +66,14 @@ export const BACKUP_ROUTES: readonly AdminRoute[] = [
       },
       POST: {
         id: "beginBackup",
-        purpose: "Begin a backup that stays until you delete it",
+        purpose: "Start a backup that is kept until you delete it",
         handle: withBackups(begin),
         parameters: [
           inQuery(
             "request",
             text(
-              "Random hex digits, which you send again if you repeat the request. Without them, you can get a backup that an earlier request has begun.",
+              "An idempotency key of random hex digits. Send the same key when you retry. " +
+                "Without it, you can get a backup that an earlier request started.",
               { pattern: HEX_ID.source },
             ),
           ),
@@ -83,7 +84,7 @@ export const BACKUP_ROUTES: readonly AdminRoute[] = [
             ),
           ),
         ],
-        responses: { 202: json("The backup has begun.", OPERATION_STATUS) },
+        responses: { 202: json("The backup has started.", OPERATION_STATUS) },
       },
     },
   },
@@ -107,10 +108,10 @@ export const BACKUP_ROUTES: readonly AdminRoute[] = [
     methods: {
       POST: {
         id: "verifyBackup",
-        purpose: "Begin to check all files of a backup",
+        purpose: "Start verifying all files of a backup",
         handle: withBackups(verify),
         parameters: [BACKUP],
-        responses: { 202: json("The check has begun.", OPERATION_STATUS) },
+        responses: { 202: json("The verification has started.", OPERATION_STATUS) },
       },
     },
   }),
@@ -131,7 +132,7 @@ export const BACKUP_ROUTES: readonly AdminRoute[] = [
       },
       DELETE: {
         id: "releaseBackup",
-        purpose: "Stop keeping a backup that you have read",
+        purpose: "Release your hold on a backup",
         handle: withBackups(release),
         parameters: [BACKUP, READER],
         responses: {

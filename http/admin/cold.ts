@@ -35,16 +35,16 @@ export const COLD_ROUTES: readonly AdminRoute[] = [
     methods: {
       DELETE: {
         id: "forgetCopy",
-        purpose: "[Forget a copy of the cluster](cold-storage.md#copies-of-a-cluster)",
+        purpose: "[Forget a clone of the cluster](cold-storage.md#copies-of-a-cluster)",
         handle: (target, { life }) => forget(target, life),
         parameters: [
           inPath(
             "life",
-            text("The id of the copy, from the warning about it.", { pattern: HEX_ID.source }),
+            text("The id of the clone, from the warning about it.", { pattern: HEX_ID.source }),
           ),
         ],
         responses: {
-          200: json("The store keeps nothing for it any more.", LIFE_FORGOTTEN),
+          200: json("The store no longer keeps objects for the clone.", LIFE_FORGOTTEN),
         },
         errors: ["no_cold_store"],
       },

@@ -11,7 +11,7 @@ export const FOLD_ROUTES: readonly AdminRoute[] = [
     methods: {
       GET: {
         id: "listFolds",
-        purpose: "List folds, and how far they are",
+        purpose: "List folds and their progress",
         handle: list,
         responses: {
           200: json("The folds. Those that have failed or are behind come first.", FOLD_LIST),

@@ -61,7 +61,7 @@ export const MONITORING_ROUTES: readonly AdminRoute[] = [
     methods: {
       GET: {
         id: "listBusyStreams",
-        purpose: "List the streams and the senders that keep this node busiest",
+        purpose: "List the busiest streams and callers on this node",
         handle: busyStreams,
         details: "The node only counts while somebody asks, so the first response takes a second.",
         responses: { 200: json("The busiest come first.", BUSY_STREAM_LIST) },

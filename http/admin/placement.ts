@@ -19,12 +19,12 @@ const REPLICAS = /^\?replicas=([1-9])$/;
 type PlacingNode = OnNode<"access" | "peers" | "placements">;
 
 const PLACED: Omit<Description, "id"> = {
-  responses: { 200: json("Where the groups are.", PLACEMENT_REPORT) },
+  responses: { 200: json("The placement of the groups.", PLACEMENT_REPORT) },
   errors: ["no_cluster", "invalid_node", "too_few_nodes", "node_outdated", "membership_busy"],
 };
 
 const DRAINED = {
-  200: json("How far the node is.", MAINTENANCE),
+  200: json("The node's progress.", MAINTENANCE),
 };
 
 /** Admin routes for the nodes of a cluster, and for which of them have and lead groups. */
@@ -55,7 +55,7 @@ export const PLACEMENT_ROUTES: readonly AdminRoute[] = [
       },
       POST: {
         id: "keepNode",
-        purpose: "Keep a node that is leaving",
+        purpose: "Cancel the removal of a node",
         handle: (target, { node }) => markLeaving(target, node, false),
         parameters: [NODE],
         ...PLACED,
@@ -75,7 +75,7 @@ export const PLACEMENT_ROUTES: readonly AdminRoute[] = [
       },
       POST: {
         id: "setReplicas",
-        purpose: "Set how many nodes have each group",
+        purpose: "Set the replication factor",
         handle: changeReplicas,
         parameters: [
           required(
@@ -99,7 +99,7 @@ export const PLACEMENT_ROUTES: readonly AdminRoute[] = [
       },
       DELETE: {
         id: "undrain",
-        purpose: "Let this node lead again",
+        purpose: "Undrain this node",
         handle: (target) => drain(target, false),
         responses: DRAINED,
       },

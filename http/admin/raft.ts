@@ -25,8 +25,8 @@ const GROUP = inPath("group", integer("The number of a group, from 0.", { exampl
 const TO_LEADER = "Send it to the leader of the group. Other nodes respond with `not_leader`.";
 
 const CHANGE: Omit<Description, "id"> = {
-  details: `${TO_LEADER} After \`not_caught_up\` or \`outcome_unknown\`, repeat the request ` +
-    "until it succeeds.",
+  details: `${TO_LEADER} After \`not_caught_up\` or \`outcome_unknown\`, retry the request until ` +
+    "it succeeds.",
   parameters: [GROUP, NODE],
   responses: {
     200: json("The members after the change.", GROUP_MEMBERS),
@@ -99,12 +99,13 @@ export const RAFT_ROUTES: readonly AdminRoute[] = [
     methods: {
       POST: {
         id: "addLearner",
-        purpose: "Add a replica that doesn't vote",
+        purpose: "Add a non-voting replica (learner)",
         handle: (target, { group, node }) => runOrder(target, group, { order: "learner", node }),
         ...CHANGE,
         details:
-          `${CHANGE.details} A cluster that a node has joined, or whose number of replicas was set, ` +
-          "chooses the nodes of each group by itself, and removes other learners within seconds.",
+          `${CHANGE.details} A cluster that a node has joined, or whose replication factor was ` +
+          "set, chooses the nodes of each group by itself, and removes other learners within " +
+          "seconds.",
       },
     },
   }),
@@ -114,7 +115,7 @@ export const RAFT_ROUTES: readonly AdminRoute[] = [
     methods: {
       POST: {
         id: "replaceMember",
-        purpose: "Give a node that has lost its data the place that it had",
+        purpose: "Replace a node that has lost its data",
         handle: (target, { group, node }) => runOrder(target, group, { order: "replace", node }),
         ...CHANGE,
       },
@@ -132,7 +133,7 @@ export const RAFT_ROUTES: readonly AdminRoute[] = [
         handle: setVoters,
         ...CHANGE,
         details:
-          `${CHANGE.details} If it is refused, the group doesn't move to these voters later, ` +
+          `${CHANGE.details} If it is rejected, the group doesn't move to these voters later, ` +
           "but it may already have added new nodes as learners, and removed the members that " +
           "these replace.",
         parameters: [

@@ -57,7 +57,7 @@ export const SUBSCRIPTION_ROUTES: readonly AdminRoute[] = [
     methods: {
       POST: {
         id: "resumeWebhooks",
-        purpose: "[Send webhooks again](subscriptions.md#after-a-recovery)",
+        purpose: "[Resume webhooks](subscriptions.md#after-a-recovery)",
         handle: resume,
         responses: {
           200: json("Webhooks are sent again.", WEBHOOKS_RESUMED),
@@ -71,7 +71,7 @@ export const SUBSCRIPTION_ROUTES: readonly AdminRoute[] = [
     methods: {
       POST: {
         id: "retryEvents",
-        purpose: "[Retry events](subscriptions.md#dead-letters) that were given up",
+        purpose: "[Retry dead letters](subscriptions.md#dead-letters)",
         handle: forLetters((context, id, from, query) =>
           retryEvents(context, id, from, query.get("replay") === "true")
         ),
@@ -90,7 +90,7 @@ export const SUBSCRIPTION_ROUTES: readonly AdminRoute[] = [
         purpose: "List dead letters and their status",
         handle: forLetters(listLetters),
         parameters: OF_LETTERS,
-        responses: { 200: json("A page of letters, oldest first.", DEAD_LETTER_LIST) },
+        responses: { 200: json("A page of dead letters, oldest first.", DEAD_LETTER_LIST) },
         errors: LETTER_ERRORS,
       },
     },
@@ -106,7 +106,9 @@ export const SUBSCRIPTION_ROUTES: readonly AdminRoute[] = [
           discardEvent(context, id, from, query.get("event") ?? "")
         ),
         parameters: [...OF_LETTERS, required(inQuery("event", EVENT_ID))],
-        responses: { 200: json("The letter is resolved if it is in this page.", EVENTS_RETRIED) },
+        responses: {
+          200: json("The dead letter is resolved if it is in this page.", EVENTS_RETRIED),
+        },
         errors: [...LETTER_ERRORS, "subscription_claimed", "upgrade_unfinished"],
       },
     },
@@ -116,7 +118,7 @@ export const SUBSCRIPTION_ROUTES: readonly AdminRoute[] = [
     methods: {
       POST: {
         id: "rotateWebhookKey",
-        purpose: "[Sign webhooks with a new key](subscriptions.md#verify-signatures)",
+        purpose: "[Rotate the webhook signing key](subscriptions.md#verify-signatures)",
         handle: rotateKey,
         responses: {
           200: json("Webhooks get the new key.", WEBHOOK_KEY_ROTATED),

@@ -11,7 +11,7 @@ export const TOKEN_ROUTES: readonly AdminRoute[] = [
     methods: {
       GET: {
         id: "listTokens",
-        purpose: "List tokens, and when this node last got them",
+        purpose: "List tokens and their last use on this node",
         handle: list,
         responses: { 200: json("The tokens and issuers.", TOKEN_LIST) },
       },

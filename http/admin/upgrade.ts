@@ -14,7 +14,7 @@ export const UPGRADE_ROUTES: readonly AdminRoute[] = [
         id: "finishUpgrade",
         purpose: "Use the newest formats, which older releases can't read",
         handle: upgrade,
-        details: "After this, you can't go back to the previous release.",
+        details: "After this, you can't roll back to the previous release.",
         responses: {
           200: json("All groups use the newest formats.", UPGRADE_FINISHED),
         },

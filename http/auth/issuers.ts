@@ -154,7 +154,7 @@ export class Issuers {
     this.#withoutSubject.add(entry);
     this.#log(
       `a token of issuer ${entry.name} has no sub claim, so all its users at one address share ` +
-        "their limits; put the user's ID in sub",
+        "their rate limits; put the user's ID in sub",
     );
   }
 

@@ -25,7 +25,7 @@ export const CONSOLE_ROUTES: Routes<Pick<SharedContext, "settings">> = {
       ],
       responses: {
         200: { meaning: "The file.", headers: [ETAG], content: { "text/*": text() } },
-        304: { meaning: "What you have is still current.", headers: [ETAG] },
+        304: { meaning: "Your cached response is still current.", headers: [ETAG] },
       },
     },
   },

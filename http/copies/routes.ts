@@ -68,7 +68,7 @@ const STREAM = named(
     }, "Its fold, or that of its bucket.")),
     has_own_fold: flag("The fold is its own."),
     has_forks: flag("Forks would keep its path taken if it was deleted."),
-    messages_for_later: integer("How many messages wait."),
+    messages_for_later: integer("The number of scheduled messages."),
     base: optional(objectFor<StreamBase>({
       position: integer("It contains all messages before this position."),
       offset: about(OFFSET, "The same as an offset."),
@@ -79,7 +79,10 @@ const STREAM = named(
   }),
 );
 
-const PROGRESS = header("Stream-Copy-Progress", text("Any text that says how far the copy is."));
+const PROGRESS = header(
+  "Stream-Copy-Progress",
+  text("Any string that describes the progress of the copy."),
+);
 const BODY = { content: { "application/json": anyJson(), ...ANY_DATA }, isOptional: true } as const;
 const STORED = { 204: { meaning: "It is stored.", headers: CERTAIN_TAIL } };
 
@@ -136,7 +139,8 @@ export const COPY_ROUTES: Routes<CopiesContext> = {
       operation: OPERATION.append_batch,
       precondition: IF_MATCH,
       handle: withinQuota(appendCopied),
-      details: "The body is a JSON array, or for other types, a batch. You can repeat the request.",
+      details:
+        "The body is a JSON array, or for other types, a batch. The request is safe to retry.",
       parameters: [
         required(PROGRESS),
         header("Stream-Copy-Previous", text("The progress that the stream must have, if any.")),

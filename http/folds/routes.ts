@@ -73,7 +73,7 @@ const FOLD = named("Fold", object(SETTINGS));
 
 function foldOrModule(fold: Schema): Outcome {
   return {
-    meaning: "The fold. With `Accept: application/wasm` and the right `manage`, its module.",
+    meaning: "The fold. With `Accept: application/wasm` and the permission `manage`, its module.",
     content: { "application/json": fold, "application/wasm": BYTES },
   };
 }
@@ -190,7 +190,7 @@ export const FOLD_ROUTES: Routes<FoldsContext & CopiesContext> = {
           headers: STATE_HEADERS,
           content: { "application/json": {}, ...ANY_DATA },
         },
-        304: { meaning: "What you have is still current.", headers: STATE_HEADERS },
+        304: { meaning: "Your cached response is still current.", headers: STATE_HEADERS },
       },
       errors: [
         ...NO_STREAM,

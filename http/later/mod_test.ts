@@ -249,7 +249,7 @@ Deno.test("a message that is held doesn't appear, and the node says so", async (
   await it.send("1", 0, { "stream-held": "true" });
   await it.clock.run(2_000);
   assert.deepEqual([await it.read(), (await it.list()).messages[0].held], ["[]", true]);
-  assert.match(await it.read("/__ursula/metrics"), /holds back 1 message for later/);
+  assert.match(await it.read("/__ursula/metrics"), /holds back 1 scheduled message/);
 });
 
 Deno.test("a clock that is a year ahead for a while delivers only new messages", async () => {

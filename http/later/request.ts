@@ -25,7 +25,7 @@ export function parseDelivery(
 ): Delivery | RequestProblem {
   if (closes) return invalid("a stream can't be closed later: send Stream-Closed by itself");
   if ((deliverAt === undefined) === (delay === undefined)) {
-    return invalid("a message for later needs either Stream-Deliver-At or Stream-Delay");
+    return invalid("a scheduled message needs either Stream-Deliver-At or Stream-Delay");
   }
   const ms = deliverAt === undefined ? parseDelay(delay ?? "") : parseTimestamp(deliverAt);
   if (ms === undefined) {
@@ -61,7 +61,7 @@ export function senderOf(credentials: Credentials | undefined, key: StreamKey): 
 
 /** Refuses a body above {@linkcode LATER_BYTES_MAX}. The rest of it isn't read. */
 export function respondTooLarge(): Reply {
-  const message = `a message for later can have up to ${LATER_BYTES_MAX} bytes: append the data ` +
+  const message = `a scheduled message can have up to ${LATER_BYTES_MAX} bytes: append the data ` +
     "to another stream now, and send its path";
   return respondError("payload_too_large", { "connection": "close" }, { message });
 }

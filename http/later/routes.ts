@@ -24,8 +24,8 @@ const MESSAGE = named(
   object({
     id: text("Its `Stream-Message-Id`."),
     key: nullable(text("Its `Stream-Message-Key`.")),
-    deliver_at: time("When it appears."),
-    held: flag("Whether it also waits for an operator."),
+    deliver_at: time("Its delivery time."),
+    held: flag("Whether it is held until an operator releases it."),
     body: optional(text("Its data. For JSON, this is the text of an array.")),
     body_base64: optional(text("Its data, if that isn't UTF-8.")),
   }),
@@ -38,7 +38,7 @@ export const LATER_ROUTES: Routes<SharedContext> = {
   "/{bucket}/{stream}/later": {
     POST: {
       id: "appendLater",
-      purpose: "[Append a message for later](later.md#over-http)",
+      purpose: "[Schedule a message](later.md#over-http)",
       access: APPEND,
       stores: "body",
       open: "briefly",
@@ -57,7 +57,7 @@ export const LATER_ROUTES: Routes<SharedContext> = {
       responses: {
         202: WAITS,
         204: {
-          meaning: "With a producer: an earlier request has sent it.",
+          meaning: "With an idempotent producer: the request is a duplicate.",
           headers: responses[204]?.headers,
         },
       },
@@ -65,7 +65,7 @@ export const LATER_ROUTES: Routes<SharedContext> = {
     },
     GET: {
       id: "listWaitingMessages",
-      purpose: "[List the messages that wait](later.md#over-http)",
+      purpose: "[List scheduled messages](later.md#over-http)",
       access: READ,
       stores: "nothing",
       open: "briefly",
@@ -79,12 +79,12 @@ export const LATER_ROUTES: Routes<SharedContext> = {
       ],
       responses: {
         200: json(
-          "The messages, in the order in which they will appear.",
+          "The messages, in delivery order.",
           named(
             "WaitingMessages",
             object({
               content_type: text("The type of the stream."),
-              count: integer("How many wait in all."),
+              count: integer("The total number of scheduled messages."),
               next: nullable(text("Send it as `after` for the next page.")),
               messages: list(MESSAGE),
             }),
@@ -96,19 +96,20 @@ export const LATER_ROUTES: Routes<SharedContext> = {
     },
     DELETE: {
       id: "cancelWaitingMessage",
-      purpose: "[Cancel a message that waits](later.md#over-http)",
+      purpose: "[Cancel a scheduled message](later.md#over-http)",
       access: APPEND_OR_DELETE,
       stores: "nothing",
       open: "briefly",
       operation: OPERATION.later,
       handle: cancelWaiting,
-      details: "Send either `key` or `id`. The messages of other senders need the right `delete`.",
+      details:
+        "Send either `key` or `id`. The messages of other callers need the permission `delete`.",
       parameters: [
         inQuery("key", text("Its `Stream-Message-Key`.")),
         inQuery("id", text("Its `Stream-Message-Id`.")),
         ...IF_INCARNATION,
       ],
-      responses: { 204: { meaning: "The message will never appear." } },
+      responses: { 204: { meaning: "The message is cancelled." } },
       errors: [...NO_STREAM, "message_not_found"],
     },
   },

@@ -348,17 +348,17 @@ function refusalOf(usage: Usage, limit: LimitName, area: Area): Reply {
   }
   if (limit === "requests" && requests !== undefined) {
     const most = LIMIT_KINDS.requests.write(requests);
-    return refuse("request_limit", `${who} has reached its limit of requests, ${most}`);
+    return refuse("request_limit", `${who} has reached its rate limit for requests, ${most}`);
   }
   if (limit === "bytes" && bytes !== undefined) {
     const most = LIMIT_KINDS.bytes.write(bytes);
-    return refuse("byte_limit", `${who} has reached its limit of bytes, ${most}`);
+    return refuse("byte_limit", `${who} has reached its rate limit for bytes, ${most}`);
   }
   if (limit === "fair_share") {
     return refuse("overloaded", `the server is overloaded, and ${who} sends more than others`);
   }
   if (limit === "subscriptions") {
-    const most = `${who} has reached its limit of subscriptions, ${subscriptionsMax}`;
+    const most = `${who} has reached its quota of subscriptions, ${subscriptionsMax}`;
     return refuse("subscription_limit", `${most}: delete one`);
   }
   const most = LIMIT_KINDS.bucket_bytes.write(bucketBytes);

@@ -40,7 +40,7 @@ Deno.test("a sender gets 429 beyond its requests, until Retry-After is over", as
   assert.deepEqual([refused.status, refused.headers.get("retry-after")], [429, "20"]);
   assert.deepEqual((await refused.json()).error, {
     code: "request_limit",
-    message: "this address has reached its limit of requests, 3/m",
+    message: "this address has reached its rate limit for requests, 3/m",
   });
   assert.equal(await node.outcome("b", "GET", S), 200);
   assert.equal(await node.outcome("a", "GET", "/healthz"), 200);

@@ -42,7 +42,7 @@ Deno.test("each user has a limit of subscriptions, with all their tokens", async
   );
   assert.deepEqual([refused.status, (await refused.json()).error], [409, {
     code: "subscription_limit",
-    message: "this user has reached its limit of subscriptions, 3: delete one",
+    message: "this user has reached its quota of subscriptions, 3: delete one",
   }]);
   assert.equal(await kim.put("a"), 200, "one that exists can be confirmed");
   assert.equal(await sam.put("d"), 201);

@@ -68,7 +68,7 @@ const EVENT = named(
     )),
     error: optional(object(
       { status: integer(), code: text(), message: text() },
-      "Why this stream can't be read. The others go on.",
+      "Why this stream can't be read. The others continue.",
     )),
   }),
 );

@@ -24,7 +24,7 @@ export function readiness(facts: NodeFacts): Reply {
   return respond(200, { "content-type": "text/plain", "cache-control": "no-store" }, text);
 }
 
-const DISK_LOW = "the disk is almost full, and writes that add data are refused";
+const DISK_LOW = "the disk is almost full, and writes that add data are rejected";
 
 /** Whether groups are only on some of the nodes. */
 export function isPlaced({ shards }: Pick<NodeFacts, "shards">): boolean {
@@ -64,7 +64,7 @@ export function whyNotReady(facts: NodeFacts): string | undefined {
   for (const { id, caughtUp, ready, leader, coldLacking, halted } of groups) {
     if (leader === undefined ? caughtUp : ready) continue;
     if (halted !== undefined) {
-      return `this node has stopped its replica of group ${id}, because confirmed data was lost`;
+      return `this node has stopped its replica of group ${id}, because acknowledged data was lost`;
     }
     if (coldLacking > 0) {
       return `this node is still fetching ${coldLacking} cold objects of group ${id}`;

@@ -93,16 +93,16 @@ export const METRICS_ROUTES: Routes<MetricsContext> = {
           : respondJson(200, limiter.addresses.describe(request.headers, arrival)),
       responses: {
         200: json(
-          "Whom the server takes for the sender.",
+          "The caller, as the server identifies it.",
           named(
             "ClientAddress",
             objectFor<ClientAddress>({
-              address: text("The address for which your limits count."),
+              address: text("The address that your rate limits apply to."),
               is_forwarded: flag("Whether a trusted proxy has named it."),
               is_trusted_proxy: flag("Whether it is in `--trusted-proxy`."),
               ignored: list(
                 text(),
-                "Addresses in `X-Forwarded-For` and `Forwarded` that were not believed.",
+                "Addresses in `X-Forwarded-For` and `Forwarded` that were not trusted.",
               ),
             }),
           ),

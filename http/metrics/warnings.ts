@@ -47,15 +47,15 @@ function refusalsOf({ shards, groups }: NodeFacts): Warning[] {
     warnings.push([
       "disk",
       isLowOnDisk
-        ? `refuses writes because its disk is almost full: ${sizeOf(free)} free`
-        : "refuses writes because the disks of too many nodes are almost full",
+        ? `rejects writes because its disk is almost full: ${sizeOf(free)} free`
+        : "rejects writes because the disks of too many nodes are almost full",
     ]);
   }
   const full = shards.find(({ hotBytes }) => hotBytes.max > 0 && hotBytes.now > hotBytes.max);
   if (full !== undefined || lately.has("hot_bytes")) {
     const { now, max } = (full ?? shards[0])?.hotBytes ?? { now: 0, max: 0 };
     const used = `${sizeOf(now)} of recent data, the limit is ${sizeOf(max)}`;
-    warnings.push(["memory", `refuses writes because its memory is full: ${used}`]);
+    warnings.push(["memory", `rejects writes because its memory is full: ${used}`]);
   }
   if (lately.has("state_bytes")) warnings.push(["state_bytes", stateWarning(shards)]);
   if (lately.has("memory_room")) warnings.push(["memory_room", roomWarning(shards)]);
@@ -63,7 +63,7 @@ function refusalsOf({ shards, groups }: NodeFacts): Warning[] {
   if (waiting.length > 0 || lately.has("cold_backlog")) {
     const where = waiting.length === 0 ? "" : ` to ${countOf(waiting.length, "group")}`;
     const why = "too much data waits for cold storage";
-    warnings.push(["cold_backlog", `refuses writes${where} because ${why}`]);
+    warnings.push(["cold_backlog", `rejects writes${where} because ${why}`]);
   }
   for (const [reason, message] of Object.entries(REFUSED_LATELY)) {
     if (lately.has(reason as RefusedFor)) warnings.push([reason, message]);
@@ -74,16 +74,16 @@ function refusalsOf({ shards, groups }: NodeFacts): Warning[] {
 /** Warnings for limits that only show when a request was refused. */
 const REFUSED_LATELY: Partial<Readonly<Record<RefusedFor, string>>> = {
   writes_in_flight:
-    "refused writes within the last minute, because they would have waited too long " +
+    "rejected writes within the last minute, because they would have waited too long " +
     "(--max-append-wait)",
   proposals_in_flight:
-    "refused writes within the last minute, because too many wait for other nodes, " +
-    "or too few nodes have room for them",
+    "rejected writes within the last minute, because too many wait for other nodes, or too few " +
+    "nodes have room for them",
   body_bytes_in_flight:
-    "refused requests within the last minute, because their bodies take too much memory " +
+    "rejected requests within the last minute, because their bodies take too much memory " +
     "(--max-body-bytes-in-flight)",
   live_readers:
-    "refused live readers within the last minute, because there are too many (--max-live-readers)",
+    "rejected live readers within the last minute, because there are too many (--max-live-readers)",
   bootstrap_kept_bytes:
     "ended bootstraps within the last minute, because they keep too much deleted data in memory",
 };
@@ -106,7 +106,8 @@ function coldProblemsOf(shards: readonly ShardFacts[]): Warning[] {
     const seen = new Date(seenMs).toISOString();
     warnings.push([
       "cold_shared",
-      `keeps old objects in cold storage for a copy of this cluster, last seen at ${seen} (life ${id})`,
+      `keeps old objects in cold storage for a clone of this cluster, last seen at ${seen} (life ` +
+      `${id})`,
     ]);
   }
   const needed = new Set(shards.flatMap(({ coldTrouble }) => coldTrouble.recoveredFrom ?? []));
@@ -138,7 +139,7 @@ function backupProblemOf(shards: readonly ShardFacts[]): Warning[] {
 
 function keysProblemOf(shards: readonly ShardFacts[]): Warning[] {
   const problem = shards.find(({ plane }) => plane?.keysProblem !== undefined)?.plane?.keysProblem;
-  return problem === undefined ? [] : [["keys", `refuses tokens that it cannot check: ${problem}`]];
+  return problem === undefined ? [] : [["keys", `rejects tokens that it cannot check: ${problem}`]];
 }
 
 function damageOf({ groups }: NodeFacts): Warning[] {
@@ -168,15 +169,15 @@ function unfinishedUpgradeOf({ groups }: NodeFacts): Warning[] {
   const first = groups.find(({ awaitsUpgrade }) => awaitsUpgrade);
   if (first?.leads !== true) return [];
   const message = "all nodes are upgraded, but the cluster still writes its data so that the old " +
-    "version can read it; if you won't go back to that version, run: ursulactl upgrade --finish";
+    "version can read it; if you won't roll back to that version, run: ursulactl upgrade --finish";
   return [["upgrade", message]];
 }
 
 /** Nodes that keep data of groups that this node leads, although they should give it up. */
 function heldBackOf({ groups }: NodeFacts): NodeWarning[] {
   const message = "keeps groups that should leave it, because they would have too few voters or " +
-    "copies without it; start or replace the nodes that are missing, or, if you want fewer, run " +
-    "ursulactl replicas or remove-node again";
+    "replicas without it; start or replace the nodes that are missing, or, if you want fewer, " +
+    "run ursulactl replicas or remove-node again";
   const nodes = new Set(groups.flatMap(({ heldBack }) => heldBack.map(nodeOf)));
   return Array.from(nodes, (node_id) => ({ code: "held_back", node_id, message }));
 }
@@ -203,14 +204,15 @@ function laterProblemsOf(shards: readonly ShardFacts[]): Warning[] {
     const only = buckets.includes(undefined) ? "" : ` --bucket ${buckets[0]}`;
     warnings.push([
       "messages_held",
-      `holds back ${countOf(held, "message")} for later, which another cluster may have ` +
-      `delivered; unless this is a standby, and if that is no problem, run: ursulactl subscriptions resume${only}`,
+      `holds back ${countOf(held, "scheduled message")}, which another cluster may have ` +
+      "delivered; unless this is a standby, and if that is no problem, run: " +
+      `ursulactl subscriptions resume${only}`,
     ]);
   }
   if (facts.some(({ overdueMs }) => overdueMs > OVERDUE_MS_MAX)) {
     warnings.push([
       "messages_overdue",
-      "has messages for later that are more than a minute late, because it has no room for " +
+      "has scheduled messages that are more than a minute late, because it has no room for " +
       "writes, or doesn't trust its clock yet after a jump",
     ]);
   }
@@ -278,7 +280,7 @@ function lossesOf(subscriptions: readonly string[]): Warning[] {
   return [[
     "subscription_losses",
     `has ${countOf(length, "subscription")} (${names.join(", ")}) that lost unprocessed events ` +
-    "to a limit or an expiry within the last hour; to see where, run: ursulactl subscriptions",
+    "to retention or expiry within the last hour; to see where, run: ursulactl subscriptions",
   ]];
 }
 

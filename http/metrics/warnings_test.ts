@@ -29,17 +29,17 @@ Deno.test("warningsOf() explains why writes are refused", () => {
   const rows: [Partial<ShardFacts>, RegExp][] = [
     [
       { disk: { ...disk, low: true, freeBytes: 300 * 1024 ** 2 } },
-      /^disk: refuses writes.*300 MiB/,
+      /^disk: rejects writes.*300 MiB/,
     ],
-    [{ refusedLately: ["disk_free_bytes"] }, /^disk: refuses writes.*too many nodes/],
+    [{ refusedLately: ["disk_free_bytes"] }, /^disk: rejects writes.*too many nodes/],
     [
       { hotBytes: { now: 3 * 1024 ** 3, max: 2 * 1024 ** 3, refused: 0 } },
-      /^memory: refuses writes.*3\.0 GiB.*limit is 2\.0 GiB/,
+      /^memory: rejects writes.*3\.0 GiB.*limit is 2\.0 GiB/,
     ],
-    [{ groups: [full] }, /^cold_backlog: refuses writes to 1 group because .*cold storage/],
-    [{ refusedLately: ["cold_backlog"] }, /^cold_backlog: refuses writes because/],
-    [{ refusedLately: ["writes_in_flight"] }, /refused writes.*--max-append-wait/],
-    [{ refusedLately: ["proposals_in_flight"] }, /refused writes/],
+    [{ groups: [full] }, /^cold_backlog: rejects writes to 1 group because .*cold storage/],
+    [{ refusedLately: ["cold_backlog"] }, /^cold_backlog: rejects writes because/],
+    [{ refusedLately: ["writes_in_flight"] }, /rejected writes.*--max-append-wait/],
+    [{ refusedLately: ["proposals_in_flight"] }, /rejected writes/],
     [{ refusedLately: ["live_readers"] }, /--max-live-readers/],
     [{ refusedLately: ["body_bytes_in_flight"] }, /--max-body-bytes-in-flight/],
     [{ refusedLately: ["bootstrap_kept_bytes"] }, /ended bootstraps/],
@@ -58,7 +58,7 @@ Deno.test("warningsOf() reports unavailable keys and outdated files", () => {
   const plane = { liveReaders: none, bodies: none, traffic };
   assert.deepEqual(warningsWith({ plane }), []);
   assert.deepEqual(warningsWith({ plane: { ...plane, keysProblem: "no answer from it" } }), [
-    "keys: refuses tokens that it cannot check: no answer from it",
+    "keys: rejects tokens that it cannot check: no answer from it",
   ]);
   assert.deepEqual(warningsWith({ plane: { ...plane, fileProblems: ["auth file a: no JSON"] } }), [
     "files: uses an old version of a file: auth file a: no JSON",
@@ -189,7 +189,7 @@ Deno.test("warningsOf() names the readers if they take the memory that large bod
   const plane = { room, bodies: none } as unknown as ShardFacts["plane"]; // the part that it uses
   const hotBytes = { now: 3 * 1024 ** 2, max: 0, refused: 0 };
   assert.deepEqual(warningsWith({ plane, hotBytes, refusedLately: ["memory_room"] }), [
-    "memory_room: refused large requests within the last minute, because its memory is short " +
+    "memory_room: rejected large requests within the last minute, because its memory is short " +
     "(40 MiB for slow and live readers, 3 MiB for recent data)",
   ]);
 });

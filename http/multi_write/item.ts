@@ -96,7 +96,7 @@ export function refuseItem(
   if (pattern === "/{bucket}/{stream}/later" && method === "POST") return undefined;
   const isBatch = pattern === "/{bucket}/{stream}/append-batch" && method === "POST";
   if (isBatch && headers.has(PRODUCER_ID)) return undefined;
-  const message = "the path of an item must be that of a stream, of its messages for later, or " +
+  const message = "the path of an item must be that of a stream, of its scheduled messages, or " +
     "of a batch with a producer: send this request by itself";
   return respondError("bad_request", {}, { message });
 }

@@ -16,7 +16,8 @@ export const MULTI_WRITE_ROUTES: Routes<SharedContext> = {
       limits: "items",
       operation: OPERATION.multi_write,
       handle: multiWrite,
-      details: "Each item has its own rights, limits and result. Items have no order.",
+      details: "Permissions, rate limits and quotas apply to each item separately, and each has " +
+        "its own result. Items are unordered.",
       body: {
         content: {
           "application/octet-stream": about(

@@ -18,8 +18,8 @@ export const CLIENT_API: Api = {
   title: "Ursula",
   introduction: "A server for the Durable Streams Protocol, with buckets, batches, snapshots, " +
     "folds, signals and subscriptions. `HEAD` works wherever `GET` does. After 408, 429 and 503, " +
-    "wait for `Retry-After` and try again. The admin address describes its own routes at the " +
-    "same path as this document.",
+    "wait for `Retry-After` and retry. The admin address describes its own routes at the same " +
+    "path as this document.",
   endpoints: Object.entries(ROUTES_BY_TAG).flatMap(([tag, routes]) =>
     Object.entries(joinRoutes(routes)).flatMap(([pattern, actions]) =>
       clientEndpoints(tag, pattern, actions)
@@ -99,6 +99,6 @@ function onOtherNode(): Alias {
 function needsOf(access: Action<never>["access"]): string | undefined {
   if (typeof access === "function" || access.scopes.length === 0) return undefined;
   const either = (names: readonly string[]) => names.map((name) => `\`${name}\``).join(" or ");
-  const rights = access.rights.length === 0 ? "" : `, and the right ${either(access.rights)}`;
+  const rights = access.rights.length === 0 ? "" : `, and the permission ${either(access.rights)}`;
   return `A token needs the scope ${either(access.scopes)}${rights}.`;
 }

@@ -22,13 +22,15 @@ export const ERROR: Schema = named(
   "Error",
   object({
     error: object({
-      code: text("For programs. Each response lists its codes, and releases can add more."),
-      message: text("For people: what is wrong, and what helps."),
+      code: text(
+        "A machine-readable code. Each response lists its codes, and releases can add more.",
+      ),
+      message: text("A human-readable description of the problem and its remedy."),
       current_holder: optional(text("With `ALREADY_CLAIMED`: the worker that has the lease.")),
       generation: optional(integer("With `ALREADY_CLAIMED`: the generation of that lease.")),
       leader_id: optional(nullable(integer("With `not_leader`: the leader, if it is known."))),
       formation: optional(object({
-        reason: text("For people."),
+        reason: text("A human-readable explanation."),
         backup: optional(text("The time of a backup that the cluster could be recovered from.")),
       }, "With `not_ready`: why the cluster has not formed.")),
     }),
@@ -95,7 +97,7 @@ export function sentError(error: ErrorCode | SentError): SentError {
   return { code: error, status, message, own: error };
 }
 
-const RETRY_AFTER = header("Retry-After", integer("Seconds to wait before you try again."));
+const RETRY_AFTER = header("Retry-After", integer("Seconds to wait before you retry."));
 const AUTHENTICATE = header("WWW-Authenticate", text("What kind of token is needed."));
 
 /** Headers that say how to go on after an error. */
@@ -112,8 +114,8 @@ const HEADERS: { readonly [Code in ErrorCode]?: readonly Parameter[] } = {
   offset_trimmed: [EARLIEST_OFFSET],
   producer_epoch_stale: [header("Producer-Epoch", integer("The producer's current epoch."))],
   producer_gap: [
-    header("Producer-Expected-Seq", integer("The next number that the server accepts.")),
-    header("Producer-Received-Seq", integer("The number in the request.")),
+    header("Producer-Expected-Seq", integer("The next sequence number that the server accepts.")),
+    header("Producer-Received-Seq", integer("The sequence number in the request.")),
     TRUNCATED_OFFSET,
   ],
   stream_seq_conflict: [header("Stream-Seq", text("The last value that was accepted."))],

@@ -26,7 +26,7 @@ const SIGNED: readonly Parameter[] = [
   inQuery("signature", text("From the URL in `Location`. With it, you need no token.")),
 ];
 
-const TYPE = header("Upstream-Content-Type", text("The content type of the other server."));
+const TYPE = header("Upstream-Content-Type", text("The content type of the upstream server."));
 const STORED: readonly Parameter[] = [
   TYPE,
   header(
@@ -38,7 +38,8 @@ const STORED: readonly Parameter[] = [
 const ATTEMPT = header(
   "Stream-Attempt",
   text(
-    "Names the attempt, so that it goes on without you, and requests with the same name get its response.",
+    "Names the attempt, so that it continues if you disconnect, and requests with the same name " +
+      "get its response.",
     { pattern: "^[ -~]{1,256}$" },
   ),
 );
@@ -46,7 +47,7 @@ const ABORT = required(inQuery("action", choice(["abort"], "What to do.")));
 const BEGUN: readonly Parameter[] = [
   required(header("Location", text("A signed URL to read or stop the response."))),
   TYPE,
-  header("Upstream-Response", text("The `status` and `headers` of the other server, as JSON.")),
+  header("Upstream-Response", text("The `status` and `headers` of the upstream server, as JSON.")),
 ];
 
 function refusals(...codes: RefusalCode[]): SentError[] {
@@ -81,7 +82,7 @@ export const PROXY_ROUTES: Routes<ProxyContext> = {
       parameters: [required(ATTEMPT), SECRET],
       responses: {
         200: { meaning: "The response has begun.", headers: BEGUN },
-        202: { meaning: "The other server hasn't sent its headers yet. Ask again." },
+        202: { meaning: "The upstream server hasn't sent its headers yet. Retry." },
       },
       errors: [...OF_ATTEMPTS, ...refusals("ATTEMPT_NOT_FOUND", "ATTEMPT_STOPPED")],
     },
@@ -94,7 +95,7 @@ export const PROXY_ROUTES: Routes<ProxyContext> = {
       operation: OPERATION.proxy,
       handle: ask,
       details: "Needs `--proxy-allow`, and a token whose `upstreams` cover the URL. The body and " +
-        "most headers go to the other server.",
+        "most headers go to the upstream server.",
       security: ["accessToken"],
       parameters: [
         required(header("Upstream-URL", text("Where to send the request.", { format: "uri" }))),
@@ -115,7 +116,7 @@ export const PROXY_ROUTES: Routes<ProxyContext> = {
         header(
           "Stream-Replace",
           text(
-            "Begins an interrupted response anew: its signed URL, or `true` with `Stream-Attempt`.",
+            "Restarts an interrupted response: its signed URL, or `true` with `Stream-Attempt`.",
           ),
         ),
         SECRET,
@@ -123,13 +124,13 @@ export const PROXY_ROUTES: Routes<ProxyContext> = {
       body: { content: { "application/json": anyJson(), ...ANY_DATA }, isOptional: true },
       responses: {
         201: {
-          meaning: "The other server has begun its response, which is being stored.",
+          meaning: "The upstream server has begun its response, which is being stored.",
           headers: BEGUN,
         },
         200: { meaning: "An earlier request has made this attempt.", headers: BEGUN },
         502: {
-          meaning: "With `Upstream-Status`: the other server's error, with its body.",
-          headers: [header("Upstream-Status", integer("The status of the other server.")), TYPE],
+          meaning: "With `Upstream-Status`: the upstream server's error, with its body.",
+          headers: [header("Upstream-Status", integer("The status of the upstream server.")), TYPE],
           content: ANY_DATA,
         },
       },

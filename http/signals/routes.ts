@@ -28,7 +28,7 @@ export const SIGNAL_ROUTES: Routes<SignalsContext> = {
       open: "briefly",
       operation: OPERATION.signal,
       handle: sendSignal,
-      details: "A signal reaches those who listen at this moment, and is never stored.",
+      details: "A signal reaches the clients that are currently listening, and is never stored.",
       parameters: [CHANNEL],
       body: {
         content: { "application/json": anyJson(), "text/plain": text(), ...ANY_DATA },

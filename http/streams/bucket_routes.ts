@@ -25,7 +25,7 @@ const POLICY = [
   ),
   header(
     "Stream-Folder-Quota",
-    text("What each top-level folder can store, such as `100MiB`, or `none`."),
+    text("The storage quota of each top-level folder, such as `100MiB`, or `none`."),
   ),
 ];
 
@@ -51,7 +51,7 @@ const LISTED_STREAM = named(
     bytes: integer("The size of the messages that it still has."),
     created_at_ms: integer("When it was created, in Unix time."),
     last_write_at_ms: integer("When it was last written, in Unix time."),
-    messages_for_later: optional(integer("How many messages wait, if any do.")),
+    messages_for_later: optional(integer("The number of scheduled messages, if there are any.")),
     forked_from: optional(text("The source of a fork, if your token can read it.")),
     fork_offset: optional(integer("Where the fork branches off.")),
   }),
@@ -124,7 +124,7 @@ export const BUCKET_ROUTES: Routes<StreamsContext> = {
       open: "briefly",
       operation: OPERATION.bucket_create,
       handle: createBucket,
-      details: "Its limits apply to the streams that have none of their own.",
+      details: "The bucket's retention policy applies to streams that have none of their own.",
       parameters: [
         inPath(
           "bucket",
@@ -188,7 +188,8 @@ export const BUCKET_ROUTES: Routes<StreamsContext> = {
               old_data: optional(
                 list(
                   text(),
-                  "Copies of data that no deletion reaches. With these, there is no `erased_within_ms`.",
+                  "Locations of leftover data that no deletion reaches. With these, there is no " +
+                    "`erased_within_ms`.",
                 ),
               ),
             }),

@@ -60,21 +60,31 @@ export const PRODUCER: readonly Parameter[] = [
   header(
     "Producer-Id",
     text(
-      "Names a writer, so that a repeated request is stored only once. Send all three headers.",
+      "Identifies an idempotent producer, so that retries are deduplicated. Send all three " +
+        "headers.",
       {
         minLength: 1,
       },
     ),
   ),
-  header("Producer-Epoch", integer("Starts at 0. Raise it when the writer restarts.", SAFE)),
-  header("Producer-Seq", integer("Counts the requests of an epoch, from 0.", SAFE)),
+  header(
+    "Producer-Epoch",
+    integer(
+      "Starts at 0. Raise it when the producer restarts, which fences its earlier instances.",
+      SAFE,
+    ),
+  ),
+  header(
+    "Producer-Seq",
+    integer("The sequence number of the request within its epoch, from 0.", SAFE),
+  ),
 ];
 
 const WRITE: readonly Parameter[] = [
   header("Stream-Closed", flag("Closes the stream, after the body if there is one.")),
   header(
     "Stream-Seq",
-    text("The write only succeeds if this text sorts after the previous one.", { minLength: 1 }),
+    text("The write only succeeds if this string sorts after the previous one.", { minLength: 1 }),
   ),
   ...PRODUCER,
   ...IF_INCARNATION,
@@ -84,7 +94,10 @@ const WRITE: readonly Parameter[] = [
 export const WRITTEN: readonly Parameter[] = [
   ...CERTAIN_TAIL,
   header("Producer-Epoch", integer("The epoch of the producer.")),
-  header("Producer-Seq", integer("The highest number that the stream has from the producer.")),
+  header(
+    "Producer-Seq",
+    integer("The highest sequence number that the stream has from the producer."),
+  ),
 ];
 
 /** Errors that all writes of messages can get. */
@@ -100,14 +113,16 @@ export const SET_RETENTION: readonly Parameter[] = [
   header(
     "Stream-Max-Age",
     text(
-      "Deletes messages after this many seconds, or a time such as `7d`. `none` removes the limit.",
+      "Deletes messages after this many seconds, or a time such as `7d`. `none` disables " +
+        "retention by age.",
       amountOr("none"),
     ),
   ),
   header(
     "Stream-Max-Bytes",
     text(
-      "Deletes the oldest messages above this size, such as `10MB`. `none` removes the limit.",
+      "Deletes the oldest messages above this size, such as `10MB`. `none` disables retention by " +
+        "size.",
       amountOr("none"),
     ),
   ),
@@ -189,13 +204,13 @@ const METADATA: readonly Parameter[] = [
   SNAPSHOT_OFFSET,
   TRUNCATED_OFFSET,
   header("Stream-Seq", text("The last value that was accepted.")),
-  header("Stream-Input", text("With `input`: how far that stream is answered.")),
+  header("Stream-Input", text("With `input`: how far that stream has been processed.")),
   ETAG,
 ];
 
 /** A 304 response. */
 export const unchanged = (headers: readonly Parameter[]): Outcome => ({
-  meaning: "What you have is still current.",
+  meaning: "Your cached response is still current.",
   headers,
 });
 
@@ -256,7 +271,10 @@ export const APPEND_TO_STREAM: Description = {
   id: "append",
   details: "`Content-Type` must be that of the stream.",
   parameters: [
-    header("If-Match", text("Fails with 412 unless the stream ends at this offset.")),
+    header(
+      "If-Match",
+      text("Fails with 412 unless the stream ends at this offset (optimistic concurrency)."),
+    ),
     header(
       "Stream-Input",
       text(
@@ -268,7 +286,7 @@ export const APPEND_TO_STREAM: Description = {
   body: { content: MESSAGES, isOptional: true },
   responses: {
     204: {
-      meaning: "Done. With a producer and a body, an earlier request has appended it.",
+      meaning: "Done. With a producer and a body, the request is a duplicate.",
       headers: WRITTEN,
     },
     200: { meaning: "With a producer: this request has appended the body.", headers: WRITTEN },
@@ -284,9 +302,9 @@ export const APPEND_TO_STREAM: Description = {
 
 /** The response to an append for later. */
 export const WAITS: Outcome = {
-  meaning: "The message waits for its time.",
+  meaning: "The message is scheduled.",
   headers: [
-    required(header("Stream-Deliver-At", time("When the message appears."))),
+    required(header("Stream-Deliver-At", time("The delivery time."))),
     required(header("Stream-Message-Id", text("Cancel the message with this `id`."))),
     ...WRITTEN,
   ],
@@ -297,22 +315,22 @@ export const APPEND_OR_WAIT: Description = {
   ...APPEND_TO_STREAM,
   parameters: [
     ...APPEND_TO_STREAM.parameters ?? [],
-    header("Stream-Deliver-At", text("Lets the message wait until this RFC 3339 time.")),
+    header("Stream-Deliver-At", text("Schedules the message for this RFC 3339 time.")),
     header(
       "Stream-Delay",
-      text("Lets it wait for this many seconds, or for a duration such as `10m`.", {
+      text("Delays delivery by this many seconds, or by a duration such as `10m`.", {
         pattern: "^[0-9][0-9A-Za-z. ]*$",
       }),
     ),
     header(
       "Stream-Message-Key",
-      text("Names a message that waits, and replaces one with the same name.", {
+      text("The key of a scheduled message. It replaces a scheduled message with the same key.", {
         pattern: "^[ -~]{1,256}$",
       }),
     ),
     header(
       "Stream-Held",
-      flag("The message also waits until an operator resumes it. Needs the right `manage`."),
+      flag("Holds the message until an operator releases it. Needs the permission `manage`."),
     ),
   ],
   responses: { ...APPEND_TO_STREAM.responses, 202: WAITS },

@@ -105,7 +105,7 @@ export const SNAPSHOT_ROUTES: Routes<StreamsContext> = {
     },
     DELETE: {
       id: "deleteSnapshot",
-      purpose: "[Delete a snapshot](#snapshots), which is always refused",
+      purpose: "[Delete a snapshot](#snapshots), which is always rejected",
       access: SNAPSHOT,
       stores: "nothing",
       open: "briefly",

@@ -81,16 +81,19 @@ const PATTERN = text("Streams whose paths match, where `*` is a segment and `**`
 });
 const URL_OF_WEBHOOK = text("Where webhooks go.", { format: "uri" });
 const WAKE_STREAM = about(PATH, "With `pull-wake`: the stream that says when there is work.");
-const DESCRIPTION = text("Any text, for people.", { maxLength: TEXT_LENGTH_MAX });
-const CONCURRENCY = integer("Lets this many workers work at a time, each on one stream.", {
+const DESCRIPTION = text("A free-form description.", { maxLength: TEXT_LENGTH_MAX });
+const CONCURRENCY = integer("The maximum number of concurrent workers, each on one stream.", {
   minimum: 1,
   maximum: CONCURRENCY_MAX,
 });
-const ATTEMPTS = integer("With `dead_letter_stream`: how often an event is tried.", {
+const ATTEMPTS = integer("With `dead_letter_stream`: the maximum number of attempts per event.", {
   minimum: 1,
   maximum: ATTEMPTS_MAX,
 });
-const DEAD_LETTERS = about(PATH, "With `concurrency`: the stream for events that are given up.");
+const DEAD_LETTERS = about(
+  PATH,
+  "With `concurrency`: the stream that serves as the dead-letter queue.",
+);
 
 const CHANGEABLE = {
   webhook: optional(object({ url: URL_OF_WEBHOOK })),
@@ -148,11 +151,11 @@ const SUBSCRIPTION = named(
     })),
     lease_ttl_ms: LEASE,
     streams_pending: optional(integer("Streams with new events. Only absent with `limit=0`.")),
-    messages_waiting: optional(integer("Messages that no worker has begun.")),
+    messages_waiting: optional(integer("The backlog: messages that no worker has started.")),
     messages_running: optional(integer("Messages that workers have now.")),
     workers: optional(integer("Workers with a lease. Only absent with `limit=0`.")),
     streams_failing: optional(integer("Streams whose next event fails. They are listed first.")),
-    given_up: optional(integer("Events that were given up.")),
+    given_up: optional(integer("Events that were moved to the dead-letter queue.")),
     last_error: optional(nullable(text("Why the last wake or event has failed."))),
     failing_since: optional(nullable(time("Since when wakes or events have been failing."))),
     ...LOST,
@@ -171,7 +174,7 @@ const CLAIM = named(
 );
 
 const ACKNOWLEDGE: Omit<Description, "id"> = {
-  details: "Without `done`, this extends the lease.",
+  details: "Without `done`, this is a heartbeat that extends the lease.",
   security: ["workerToken"],
   parameters: [ID],
   body: jsonBody(named(
@@ -190,14 +193,16 @@ const ACKNOWLEDGE: Omit<Description, "id"> = {
       )),
       next: optional(flag("With `concurrency` and `done`: claims the next stream at once.")),
       failed: optional(object({
-        error: optional(text("The reason, for people.")),
+        error: optional(text("The reason, in human-readable form.")),
         end_offset: optional(position("Where the event ends, unless it is one message.")),
         retry_after_ms: optional({
-          ...number("Tries it again after this time, which is at least 100 ms and at most a day."),
+          ...number(
+            "Retries the event after this time, which is at least 100 ms and at most a day.",
+          ),
           minimum: 0,
         }),
         counts: optional(flag("With `retry_after_ms`: `false` if this attempt doesn't count.")),
-        give_up: optional(flag("Gives the event up at once.")),
+        give_up: optional(flag("Moves the event to the dead-letter queue immediately.")),
       }, "With `concurrency` and `done`: the next event can't be processed.")),
     }),
   )),
@@ -271,7 +276,7 @@ export const SUBSCRIPTION_ROUTES: Routes<SubscriptionsContext> = {
       open: "briefly",
       operation: OPERATION.subscription,
       handle: changeSubscription,
-      details: "Events that wait stay.",
+      details: "Pending events are kept.",
       parameters: [ID],
       body: jsonBody(
         named(
@@ -359,7 +364,10 @@ export const SUBSCRIPTION_ROUTES: Routes<SubscriptionsContext> = {
       details: "With `concurrency`, a claim has one stream.",
       parameters: [ID],
       body: jsonBody(object({
-        worker: text("Your name, for people.", { minLength: 1, maxLength: TEXT_LENGTH_MAX }),
+        worker: text("A human-readable name for the worker.", {
+          minLength: 1,
+          maxLength: TEXT_LENGTH_MAX,
+        }),
       })),
       responses: { 200: json("You have the lease.", CLAIM) },
       errors: [
@@ -385,7 +393,7 @@ export const SUBSCRIPTION_ROUTES: Routes<SubscriptionsContext> = {
   "/__ds/subscriptions/{id}/release": {
     POST: {
       id: "release",
-      purpose: "[Give up a claim, with its token](#subscriptions)",
+      purpose: "[Release a claim, with its token](#subscriptions)",
       access: EVERYBODY,
       stores: "nothing",
       open: "briefly",
@@ -409,14 +417,14 @@ export const SUBSCRIPTION_ROUTES: Routes<SubscriptionsContext> = {
       operation: OPERATION.subscription,
       handle: failed,
       parameters: [ID, inQuery("from", RETRY_FROM)],
-      responses: { 200: json("A page of letters, oldest first.", DEAD_LETTER_LIST) },
+      responses: { 200: json("A page of dead letters, oldest first.", DEAD_LETTER_LIST) },
       errors: [...USUAL, ...OF_PAGES],
     },
   },
   "/__ds/subscriptions/{id}/retry": {
     POST: {
       id: "retryEvents",
-      purpose: "[Retry events that were given up](#subscriptions)",
+      purpose: "[Retry dead letters](#subscriptions)",
       access: WRITE_CHECKED_BY_ROUTE,
       stores: "nothing",
       open: "briefly",
@@ -443,7 +451,9 @@ export const SUBSCRIPTION_ROUTES: Routes<SubscriptionsContext> = {
       handle: discard,
       parameters: [ID],
       body: jsonBody(object({ id: EVENT_ID, from: optional(RETRY_FROM) })),
-      responses: { 200: json("The letter is resolved if it is in this page.", EVENTS_RETRIED) },
+      responses: {
+        200: json("The dead letter is resolved if it is in this page.", EVENTS_RETRIED),
+      },
       errors: [
         ...USUAL,
         ...OF_PAGES,

@@ -20,7 +20,7 @@ import { LEASE_MS } from "./settings.ts";
 
 /** The length of a lease, in ms. */
 export const LEASE: Schema = integer(
-  "How long a worker keeps its streams without a sign of life.",
+  "How long a worker keeps its streams without a heartbeat, like a visibility timeout.",
   {
     minimum: LEASE_MS.min,
     maximum: LEASE_MS.max,
@@ -39,7 +39,9 @@ export const STREAMS = {
       has_pending: flag("Whether it has new events."),
       incarnation: optional(text("Send it with your read, in case the stream was replaced.")),
       attempt: optional(integer("Counts the attempts at its next event.")),
-      retry: optional(flag("These events were given up before. Read only up to `tail_offset`.")),
+      retry: optional(
+        flag("These events are retried dead letters. Read only up to `tail_offset`."),
+      ),
       replay: optional(flag("Their dead letter was resolved, and a replay runs them again.")),
       lineage: optional(list(
         object({
@@ -62,11 +64,13 @@ export const STREAMS = {
 /** The fields that identify a lease. */
 export const WAKE = {
   wake_id: text("Identifies the lease, together with `generation`."),
-  generation: integer("Grows with each lease, so you can use it as the epoch of a producer."),
+  generation: integer(
+    "Grows with each lease, so you can use it as the epoch of a producer (a fencing token).",
+  ),
 };
 
 /** Whether a retry includes resolved letters. */
-export const REPLAY: Schema = flag("Also runs the events of resolved letters.");
+export const REPLAY: Schema = flag("Also redelivers resolved dead letters.");
 
 /** Where a retry begins. */
 export const RETRY_FROM: Schema = position(
@@ -101,7 +105,7 @@ export const SUBSCRIPTION_WEBHOOKS: Webhooks = {
     )),
     responses: {
       200: json(
-        "You have the lease. After an error or no response, the webhook is sent again.",
+        "You have the lease. After an error or no response, the webhook is retried.",
         object({ done: optional(flag("Acknowledges all events, and ends the lease.")) }),
       ),
     },

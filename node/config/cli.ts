@@ -148,7 +148,7 @@ const COMMON: readonly OptionKey[] = [
 export function helpText({ command, columns = Infinity }: HelpReader): string {
   const others = OPTION_KEYS.filter((key) => !COMMON.includes(key) && !OPTIONS[key].secret);
   const groups: Group[] = [
-    { title: "Most people only need these", rows: COMMON.map(optionRow) },
+    { title: "Common options", rows: COMMON.map(optionRow) },
     ...OPTION_GROUPS.map((title) => ({
       title,
       rows: others.filter((key) => OPTIONS[key].group === title).map(optionRow),
@@ -157,7 +157,7 @@ export function helpText({ command, columns = Infinity }: HelpReader): string {
   ];
   const secrets = OPTION_KEYS.map((key) => OPTIONS[key]).filter(({ secret }) => secret);
   return [
-    `Ursula is a durable streams server. Start it with: ${command}`,
+    `Ursula is a Durable Streams server. Start it with: ${command}`,
     "",
     "Without options, it listens on 127.0.0.1:4437 and stores data in ./ursula-data.",
     "Defaults are in brackets. You can also set options in the environment (for",

@@ -1,5 +1,5 @@
 /**
- * Limits for each sender. The auth file and the claims of tokens use the same kinds of values.
+ * Rate limits and quotas. The auth file and the claims of tokens use the same kinds of values.
  *
  * @module
  */
@@ -62,45 +62,46 @@ const networks: Kind<readonly string[]> = {
 
 type LimitKey = Extract<keyof OptionValues, `limit${string}`> | "trustedProxies";
 
-/** The options under "Limits for each sender". */
+/** The options under "Rate limits and quotas". */
 export const LIMIT_OPTIONS: { readonly [K in LimitKey]: Option<OptionValues[K]> } = {
   limitConnections: limit(
     "connections",
     LIMIT_KINDS.connections,
-    "Live reads of a sender at a time",
-    "Running answers of the proxy count, too. Further ones get 429.",
+    "Concurrent live reads per caller",
+    "Proxy responses in progress also count. Requests above the limit get 429.",
   ),
   limitRequests: limit(
     "requests",
     LIMIT_KINDS.requests,
-    "Requests of a sender in a time",
+    "Request rate limit per caller",
     "An example is `100/s`.",
   ),
   limitBytes: limit(
     "bytes",
     LIMIT_KINDS.bytes,
-    "Bytes from and to a sender in a time",
-    "An example is `100MiB/m`.",
+    "Bandwidth rate limit per caller",
+    "Bytes count in both directions. An example is `100MiB/m`.",
   ),
   limitBucketBytes: limit(
     "bucket-bytes",
     LIMIT_KINDS.bucket_bytes,
-    "Size up to which a bucket can be filled",
-    "A user with a folder there can fill that instead. Further writes get 507.",
+    "Storage quota per bucket",
+    "If a user has a folder in the bucket, the quota applies to that folder instead. Writes " +
+      "above the quota get 507.",
   ),
   limitSubscriptions: limit(
     "subscriptions",
     LIMIT_KINDS.subscriptions,
-    "Subscriptions that a sender can have",
-    "Further ones get 409.",
+    "Subscription quota per caller",
+    "Requests above the quota get 409.",
   ),
   trustedProxies: {
     flag: "trusted-proxy",
-    group: "Limits for each sender",
+    group: "Rate limits and quotas",
     kind: networks,
     fallback: [],
     fallbackText: "none",
-    help: "Proxies that name their clients",
+    help: "Proxies trusted for X-Forwarded-For",
     repeatable: true,
   },
 };
@@ -112,5 +113,5 @@ function limit<T>(
   details: string,
 ): Option<T | undefined> {
   const none = { fallback: undefined, fallbackText: "none" };
-  return { flag: `limit-${name}`, group: "Limits for each sender", kind, ...none, help, details };
+  return { flag: `limit-${name}`, group: "Rate limits and quotas", kind, ...none, help, details };
 }

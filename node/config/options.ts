@@ -30,7 +30,7 @@ export const OPTION_GROUPS = [
   "Clients",
   "Security",
   "Limits",
-  "Limits for each sender",
+  "Rate limits and quotas",
   "Logging",
 ] as const;
 
@@ -77,7 +77,7 @@ export const OPTIONS: { readonly [K in OptionKey]: Option<OptionValues[K]> } = {
     kind: kinds.hostPort,
     fallback: undefined,
     fallbackText: "`127.0.0.1:4438`",
-    help: "Address for operators",
+    help: "Admin API address",
     details:
       "By default, it is one port above `--listen`. Addresses beyond loopback need `--auth-file`.",
   },
@@ -96,7 +96,7 @@ export const OPTIONS: { readonly [K in OptionKey]: Option<OptionValues[K]> } = {
     group: "Node",
     kind: kinds.onOff,
     fallback: true,
-    help: "Web page for people",
+    help: "Serve the web console",
     details: "See the [console](console.md).",
   },
   profile: {
@@ -130,7 +130,7 @@ export const OPTIONS: { readonly [K in OptionKey]: Option<OptionValues[K]> } = {
     group: "Node",
     kind: kinds.integer(1, 4096),
     fallback: 64,
-    help: "Raft groups for all streams",
+    help: "Number of Raft groups (shards)",
     details:
       "It can't change once there is data. See [How many groups](how-it-works.md#how-many-groups).",
   },
@@ -194,7 +194,7 @@ export const OPTIONS: { readonly [K in OptionKey]: Option<OptionValues[K]> } = {
     ),
     fallback: undefined,
     fallbackText: "none",
-    help: "Begin anew, despite old data in S3",
+    help: "Start empty despite old data in S3",
     details: "The log names the ID. You can leave it on.",
   },
   recover: {
@@ -207,9 +207,10 @@ export const OPTIONS: { readonly [K in OptionKey]: Option<OptionValues[K]> } = {
     },
     fallback: undefined,
     fallbackText: "none",
-    help: "Begin with the data of a backup",
+    help: "Recover the cluster from a backup",
     details:
-      "This is `latest`, the name of a backup, a folder with one, or the data directory of a lost cluster. See [Recovery](recovery.md).",
+      "This is `latest`, the name of a backup, a directory that contains a backup, or the data " +
+      "directory of a lost cluster. See [Recovery](recovery.md).",
   },
   restored: {
     flag: "restored",
@@ -221,9 +222,10 @@ export const OPTIONS: { readonly [K in OptionKey]: Option<OptionValues[K]> } = {
     ),
     fallback: undefined,
     fallbackText: "none",
-    help: "Begin with data whose disk was restored",
+    help: "Start from a restored disk snapshot",
     details:
-      "Use a new value, such as the date, each time you put back a copy of a single server's disk.",
+      "Use a new value, such as the date, each time you restore a snapshot of a single server's " +
+      "disk.",
   },
   clusterListen: {
     flag: "cluster-listen",
@@ -240,7 +242,7 @@ export const OPTIONS: { readonly [K in OptionKey]: Option<OptionValues[K]> } = {
     group: "Cluster",
     kind: kinds.onOff,
     fallback: true,
-    help: "Leaders serve reads by themselves",
+    help: "Serve reads under a leader lease",
     details:
       "Turn it off if machines can be [suspended](consistency.md#suspended-virtual-machines). Reads are then slower.",
   },
@@ -249,7 +251,7 @@ export const OPTIONS: { readonly [K in OptionKey]: Option<OptionValues[K]> } = {
     group: "Storage",
     kind: kinds.path,
     fallback: "./ursula-data",
-    help: "Folder for the data",
+    help: "Data directory",
   },
   raftMemory: {
     flag: "raft-memory",
@@ -263,7 +265,7 @@ export const OPTIONS: { readonly [K in OptionKey]: Option<OptionValues[K]> } = {
     group: "Storage",
     kind: kinds.choice(["always", "never"]),
     fallback: "always",
-    help: "Sync writes to disk at once",
+    help: "fsync before acknowledging",
     details:
       "For this option and the one before, see [weaker durability](consistency.md#weaker-durability).",
   },
@@ -273,14 +275,14 @@ export const OPTIONS: { readonly [K in OptionKey]: Option<OptionValues[K]> } = {
     group: "Clients",
     kind: kinds.duration(0, HOUR_MS),
     fallback: 20_000,
-    help: "How long a long-poll waits",
+    help: "Long-poll timeout",
   },
   sseMaxAgeMs: {
     flag: "sse-max-age",
     group: "Clients",
     kind: kinds.duration(100, 24 * HOUR_MS),
     fallback: MINUTE_MS,
-    help: "When to end an SSE response",
+    help: "Maximum SSE response duration",
     details: "Clients then reconnect.",
   },
   corsOrigin: {
@@ -288,7 +290,7 @@ export const OPTIONS: { readonly [K in OptionKey]: Option<OptionValues[K]> } = {
     group: "Clients",
     kind: kinds.corsOrigin,
     fallback: "*",
-    help: "Origins of web pages that can call",
+    help: "Origins allowed by CORS",
     details: "Separate them with commas; `off` allows none.",
   },
   publicUrl: {
@@ -307,9 +309,10 @@ export const OPTIONS: { readonly [K in OptionKey]: Option<OptionValues[K]> } = {
     kind: webhookAllowList,
     fallback: [],
     fallbackText: "none",
-    help: "Private addresses that get webhooks",
+    help: "Private addresses allowed for webhooks",
     details:
-      "Without it, webhooks and `/v1/proxy` only reach public addresses, and this machine if `--listen` is a loopback address.",
+      "To prevent SSRF, webhooks and `/v1/proxy` otherwise reach only public addresses, and this " +
+      "machine if `--listen` is a loopback address.",
     repeatable: true,
   },
   proxyAllow: {
@@ -320,7 +323,8 @@ export const OPTIONS: { readonly [K in OptionKey]: Option<OptionValues[K]> } = {
     fallbackText: "none",
     help: "URLs that /v1/proxy can send requests to",
     details:
-      "`*` stands for any text, as in `https://api.openai.com/*`, and all other characters for themselves. A URL without a query allows any query.",
+      "`*` matches any string, as in `https://api.openai.com/*`, and all other characters match " +
+      "themselves. A URL without a query allows any query.",
     repeatable: true,
   },
   ...SECURITY_OPTIONS,
@@ -329,7 +333,7 @@ export const OPTIONS: { readonly [K in OptionKey]: Option<OptionValues[K]> } = {
     group: "Limits",
     kind: kinds.size(KiB, GiB),
     fallback: 32 * MiB,
-    help: "Largest append or create request",
+    help: "Maximum append or create size",
     details: "In a cluster, it is at most 32MiB.",
   },
   maxBatchBytes: {
@@ -337,7 +341,7 @@ export const OPTIONS: { readonly [K in OptionKey]: Option<OptionValues[K]> } = {
     group: "Limits",
     kind: kinds.size(KiB, GiB),
     fallback: 32 * MiB,
-    help: "Largest append batch",
+    help: "Maximum append batch size",
     details: "In a cluster, it is at most 32MiB.",
   },
   maxBatchItems: {
@@ -345,28 +349,28 @@ export const OPTIONS: { readonly [K in OptionKey]: Option<OptionValues[K]> } = {
     group: "Limits",
     kind: kinds.integer(1, 65_536),
     fallback: 512,
-    help: "Most items in an append batch",
+    help: "Maximum items per append batch",
   },
   maxSnapshotBytes: {
     flag: "max-snapshot-bytes",
     group: "Limits",
     kind: kinds.size(KiB, GiB),
     fallback: 128 * MiB,
-    help: "Largest snapshot of a stream",
+    help: "Maximum stream snapshot size",
   },
   maxProducerIdBytes: {
     flag: "max-producer-id-bytes",
     group: "Limits",
     kind: kinds.size(1, 4 * KiB),
     fallback: 256,
-    help: "Longest Producer-Id header",
+    help: "Maximum Producer-Id length",
   },
   maxStreamSeqBytes: {
     flag: "max-stream-seq-bytes",
     group: "Limits",
     kind: kinds.size(1, 4 * KiB),
     fallback: 256,
-    help: "Longest Stream-Seq header",
+    help: "Maximum Stream-Seq length",
   },
   maxBodyBytesInFlight: {
     flag: "max-body-bytes-in-flight",
@@ -381,18 +385,21 @@ export const OPTIONS: { readonly [K in OptionKey]: Option<OptionValues[K]> } = {
     group: "Limits",
     kind: kinds.duration(10, MINUTE_MS),
     fallback: 300,
-    help: "Refuse writes that wait longer",
+    help: "Reject writes that wait longer",
     details:
-      "They get 503. With slow disks or distant nodes, allow several times the duration of an append.",
+      "Rejected writes get 503 (load shedding). With slow disks or distant nodes, allow several " +
+      "times the append latency.",
   },
   maxLiveReaders: {
     flag: "max-live-readers",
     group: "Limits",
     kind: kinds.integer(1, 10_000_000),
     fallback: 100_000,
-    help: "Most long-poll and SSE readers",
+    help: "Maximum live readers",
     details:
-      "Further ones get 503, also if they would need more than half of the memory, at 68 KiB each. A reader of many streams counts once for each stream, pattern and channel of signals.",
+      "Long-poll and SSE readers get 503 above this limit, or if they would need more than half " +
+      "of the memory, at 68 KiB each. A reader of many streams counts once for each stream, " +
+      "pattern and channel of signals.",
   },
   ...LIMIT_OPTIONS,
   logLevel: {
@@ -422,7 +429,7 @@ export const OPTIONS: { readonly [K in OptionKey]: Option<OptionValues[K]> } = {
     kind: kinds.path,
     fallback: undefined,
     fallbackText: "none",
-    help: "File with all changes that operators make",
+    help: "Audit log of operators' changes",
   },
 };
 

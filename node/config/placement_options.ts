@@ -41,16 +41,16 @@ export const PLACEMENT_OPTIONS: { readonly [K in PlacementKey]: Option<OptionVal
     kind: kinds.integer(1, 9),
     fallback: undefined,
     fallbackText: "all nodes",
-    help: "Nodes that have each group",
-    details: "It only counts when the cluster forms; later, use `ursulactl replicas`.",
+    help: "Replication factor",
+    details: "It only applies when the cluster forms; later, use `ursulactl replicas`.",
   },
   replaceAfterMs: {
     flag: "replace-after",
     group: "Cluster",
     kind: kinds.duration(10_000, 24 * 60 * MINUTE_MS),
     fallback: 15 * MINUTE_MS,
-    help: "When others replace a lost node",
-    details: "It only counts when the cluster forms, with `--replicas`.",
+    help: "Delay to replace a lost node",
+    details: "It only applies when the cluster forms, with `--replicas`.",
   },
   zone: {
     flag: "zone",
@@ -60,7 +60,8 @@ export const PLACEMENT_OPTIONS: { readonly [K in PlacementKey]: Option<OptionVal
     fallbackText: "none",
     help: "Data center or rack of this node",
     details:
-      "The copies of a group go to different zones if possible, so that it survives the loss of one zone.",
+      "The replicas of a group go to different zones if possible, so that it survives the loss " +
+      "of one zone.",
   },
   role: {
     flag: "role",

@@ -15,12 +15,12 @@ type SecurityKey = "authFile" | Extract<keyof OptionValues, `tls${string}` | `cl
 export const SECURITY_OPTIONS: { readonly [K in SecurityKey]: Option<OptionValues[K]> } = {
   authFile: pathOption(
     "auth-file",
-    "Tokens that clients and operators need",
+    "Enable authentication with these tokens",
     "Without it, anyone can do anything.",
   ),
   tlsCert: pathOption(
     "tls-cert",
-    "Certificate for clients and operators",
+    "TLS certificate for clients and operators",
     "Without it, the server speaks plain HTTP.",
   ),
   tlsKey: pathOption(
@@ -29,7 +29,7 @@ export const SECURITY_OPTIONS: { readonly [K in SecurityKey]: Option<OptionValue
   ),
   clusterTlsCert: pathOption(
     "cluster-tls-cert",
-    "Certificate for other nodes",
+    "mTLS certificate for other nodes",
     "Without it, nodes speak plain TCP.",
   ),
   clusterTlsKey: pathOption(
@@ -38,7 +38,7 @@ export const SECURITY_OPTIONS: { readonly [K in SecurityKey]: Option<OptionValue
   ),
   clusterTlsCa: pathOption(
     "cluster-tls-ca",
-    "Authorities of the nodes' certificates",
+    "CA of the nodes' certificates",
   ),
   clusterTlsMode: {
     flag: "cluster-tls-mode",
@@ -62,8 +62,8 @@ export const SECRET_OPTIONS: { readonly [K in SecretKey]: Option<OptionValues[K]
     "It is required unless `--cluster-listen` is on loopback. A single server with an " +
       "`--auth-file` needs it in any case before others can join.",
   ),
-  clusterSecretNext: secretOption("cluster-secret-next", "New secret, accepted already"),
-  clusterSecretPrevious: secretOption("cluster-secret-previous", "Old secret, still accepted"),
+  clusterSecretNext: secretOption("cluster-secret-next", "New secret during a rotation"),
+  clusterSecretPrevious: secretOption("cluster-secret-previous", "Old secret during a rotation"),
 };
 
 function secretOption(flag: string, help: string, details?: string): Option<string | undefined> {

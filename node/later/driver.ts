@@ -63,7 +63,7 @@ export class DeliveryDriver {
       }));
     this.#task = new BackgroundTask({
       step: () => this.#step(),
-      onError: logFailure(log, "cannot deliver messages for later", "error"),
+      onError: logFailure(log, "cannot deliver scheduled messages", "error"),
       repeat: { clock, everyMs: CHECK_MS },
     }).start();
   }

@@ -43,8 +43,8 @@ const WORDS: Readonly<Record<MemoryUse, readonly [what: string, help: string]>> 
   ],
   buckets: ["buckets", "delete buckets"],
   folds: ["folds and their modules", "remove folds"],
-  references: ["references to cold storage", "delete streams or limit their size"],
-  later: ["messages for later", "cancel them, delete their streams"],
+  references: ["references to cold storage", "delete streams or set a retention policy"],
+  later: ["scheduled messages", "cancel them, delete their streams"],
 };
 
 /** The use that takes the most. */

@@ -15,7 +15,7 @@ export const HEALTH_CODES = {
   confirmed_lost: {
     severity: "page",
     meaning:
-      "Nodes have lost confirmed data that another one still has: recover the cluster from it.",
+      "Nodes have lost acknowledged data that another node still has: recover the cluster from it.",
   },
   majority_lost: {
     severity: "page",
@@ -23,7 +23,8 @@ export const HEALTH_CODES = {
   },
   majority_down: {
     severity: "page",
-    meaning: "Too many nodes are down or can't be reached. Writes go on when enough are back.",
+    meaning: "There is no quorum, because too many nodes are down or unreachable. Writes resume " +
+      "when enough are back.",
   },
   not_formed: {
     severity: "page",
@@ -31,7 +32,8 @@ export const HEALTH_CODES = {
   },
   no_leader: {
     severity: "page",
-    meaning: "Enough nodes run, but they can't elect a leader: disks or connections hang.",
+    meaning:
+      "Enough nodes are running, but leader election fails because disks or connections hang.",
   },
   disks_full: {
     severity: "page",
@@ -39,15 +41,15 @@ export const HEALTH_CODES = {
   },
   data_lost: {
     severity: "page",
-    meaning: "Writes go on, but a node runs without its data, so it doesn't vote.",
+    meaning: "Writes continue, but a node runs without its data, so it doesn't vote.",
   },
   node_down: {
     severity: "page",
-    meaning: "Writes go on, but a node is down, can't be reached, or is locked out.",
+    meaning: "Writes continue, but a node is down, can't be reached, or is locked out.",
   },
   disk_full: {
     severity: "page",
-    meaning: "Writes go on, but the disk of a node is almost full.",
+    meaning: "Writes continue, but the disk of a node is almost full.",
   },
   stalled: {
     severity: "page",
@@ -59,31 +61,32 @@ export const HEALTH_CODES = {
   },
   too_few_copies: {
     severity: "ticket",
-    meaning: "Writes go on, but groups have too few voters or copies, and won't get more unaided.",
+    meaning:
+      "Writes continue, but groups have too few voters or replicas, and won't get more unaided.",
   },
   memory_full: {
     severity: "page",
-    meaning: "The memory of a node is full, so new streams and subscriptions are refused.",
+    meaning: "The memory of a node is full, so new streams and subscriptions are rejected.",
   },
   memory_short: {
     severity: "ticket",
-    meaning: "Writes go on, but the memory of a node is 80 % full. The sentence says with what.",
+    meaning: "Writes continue, but the memory of a node is 80 % full. The sentence says with what.",
   },
   catching_up: {
     severity: "ticket",
-    meaning: "Writes go on, and a node still copies what it has missed, or groups that it gets.",
+    meaning: "Writes continue while a node catches up on missed writes or newly assigned groups.",
   },
   not_joined: {
     severity: "ticket",
-    meaning: "Writes go on, but a node can't join the cluster. The sentence says why.",
+    meaning: "Writes continue, but a node can't join the cluster. The sentence says why.",
   },
   spare_down: {
     severity: "ticket",
-    meaning: "Writes go on, but a node that has no groups is down, although it wasn't removed.",
+    meaning: "Writes continue, but a node that has no groups is down, although it wasn't removed.",
   },
   drained: {
     severity: "ticket",
-    meaning: "Writes go on, but a node is drained, so the others lead its groups.",
+    meaning: "Writes continue, but a node is drained, so the others lead its groups.",
   },
   backups_failing: {
     severity: "ticket",
@@ -91,7 +94,8 @@ export const HEALTH_CODES = {
   },
   unknown: {
     severity: "page",
-    meaning: "The nodes that respond don't say how they are: check the token and the certificates.",
+    meaning:
+      "The nodes that respond don't report their state: check the token and the certificates.",
   },
   ok: {
     severity: "ok",

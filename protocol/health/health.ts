@@ -133,7 +133,8 @@ function lacksMemory({ nodes }: ClusterState, code: HealthCode): Health | undefi
 }
 
 function writesGoOn(survivesFailure: boolean): string {
-  return `Writes go on, but ${survivesFailure ? "not all is well" : "another failure stops them"}`;
+  return "Writes continue, but " +
+    `${survivesFailure ? "the cluster is degraded" : "another failure stops them"}`;
 }
 
 /** Which nodes take no part, although no group needs them; undefined if all do. */
@@ -148,7 +149,7 @@ function unused(cluster: ClusterState): Health | undefined {
   const ids = reports.filter(({ draining, stopping }) => draining && !stopping)
     .map(({ node_id }) => node_id);
   if (ids.length === 0) return undefined;
-  const sentence = `Writes go on, but ${named(ids)} ${is(ids)} drained. Undrain ` +
+  const sentence = `Writes continue, but ${named(ids)} ${is(ids)} drained. Undrain ` +
     `${ids.length === 1 ? "it" : "them"}, unless a restart or other work is under way.`;
   const commands = ids.map((id) => ctlCommand(`undrain --node ${id}`, manifest));
   return say("drained", sentence, ids, commands);
@@ -167,8 +168,8 @@ function spareDown(
   const it = ids.length === 1 ? "it" : "them";
   const what = `${named(ids)} ${is(ids)} down`;
   if (known.length === 0) {
-    const sentence = `Writes go on, but ${what} and ${is(ids)}n't part of the cluster. ` +
-      `If a node is new, start it. ${IF_REMOVED}`;
+    const sentence = `Writes continue, but ${what} and ${is(ids)}n't part of the cluster. If a ` +
+      `node is new, start it. ${IF_REMOVED}`;
     return say("spare_down", sentence, ids);
   }
   const starts = startCommands(known, seenFrom);
@@ -176,12 +177,12 @@ function spareDown(
     takes_groups === false && raft_groups.some(({ votes }) => votes)
   ).map(({ node_id }) => node_id);
   if (leaving.length === 0) {
-    const sentence = `Writes go on, and no group needs ${it}, but ${what}. ` +
-      `Start ${it}, or remove ${it} from the cluster and from your manifest.`;
+    const sentence = `Writes continue, and no group needs ${it}, but ${what}. Start ${it}, or ` +
+      `remove ${it} from the cluster and from your manifest.`;
     return say("spare_down", sentence, ids, starts);
   }
-  const sentence = `Writes go on, but ${what}, and the removal of ${named(leaving)} may wait for ` +
-    `${it}. Start ${named(ids)}, or undo the removal.`;
+  const sentence = `Writes continue, but ${what}, and the removal of ${named(leaving)} may wait ` +
+    `for ${it}. Start ${named(ids)}, or undo the removal.`;
   const undo = leaving.map((id) => ctlCommand(`remove-node --node ${id} --undo`, manifest));
   return say("spare_down", sentence, ids, [...starts, ...undo]);
 }
@@ -300,14 +301,10 @@ function haltedFor(
 function confirmedLost(cluster: ClusterState): Health | undefined {
   const { halted: [source], ids, groups } = haltedFor("lost_elsewhere", cluster.nodes);
   if (source === undefined) return undefined;
-  const sentence = `Other nodes have lost confirmed data of ${named(groups, "group")}, and ` +
-    `${named(ids)} still ${
-      has(ids)
-    } it. Stop the cluster, and recover it from the data directory ` +
-    `of node ${source.id}. Later writes to ${
-      groups.length === 1 ? "this group" : "these groups"
-    } ` +
-    "will be missing.";
+  const sentence = `Other nodes have lost acknowledged data of ${named(groups, "group")}, and ` +
+    `${named(ids)} still ${has(ids)} it. Stop the cluster, and recover it from the data ` +
+    `directory of node ${source.id}. Later writes to ` +
+    `${groups.length === 1 ? "this group" : "these groups"} will be missing.`;
   return say("confirmed_lost", sentence, ids, recoverCommands(cluster, [], source));
 }
 
@@ -323,7 +320,7 @@ function unstable({ nodes }: ClusterState, groups: readonly GroupState[]): Healt
   // A node that gets no long replies from any other one can't know more about them.
   const isBlind = nodes.filter(({ metrics }) => metrics).length === 1;
   const goesOn = !isBlind && haveQuorums(pairs, running);
-  const effect = goesOn ? writesGoOn(areSpare(pairs, running)) : "Writes stop again and again";
+  const effect = goesOn ? writesGoOn(areSpare(pairs, running)) : "Writes stop repeatedly";
   const code = goesOn ? "node_down" : "majority_down";
   const twice = runningTwice(nodes);
   if (twice.length > 0) {
@@ -369,7 +366,7 @@ function stopped(cluster: ClusterState, groups: readonly GroupState[]): Health |
   if (unled.length > 0) {
     const ids = idsOf(unled, "up");
     const sentence =
-      `${writes(unled, groups)} stopped: enough nodes run, but they elect no leader. If ` +
+      `${writes(unled, groups)} stopped: enough nodes are running, but leader election fails. If ` +
       "this lasts longer than 10 seconds, check their disks and the network between them.";
     return say("no_leader", sentence, ids);
   }
@@ -425,7 +422,7 @@ function majorityDown(
 }
 
 function fromBackup(nodes: readonly NodeState[]): string {
-  const empty = " To begin empty instead, stop all nodes, and then start them.";
+  const empty = " To start empty instead, stop all nodes, and then start them.";
   return `Recover the cluster from a backup.${areInMemory(nodes) ? empty : ""}`;
 }
 
@@ -458,7 +455,7 @@ function weakened(cluster: ClusterState, groups: readonly GroupState[]): Health 
   if (halted.length > 0) {
     const [lacks, it] = ids.length === 1 ? ["lacks", "it"] : ["lack", "they"];
     const sentence = `${goOn}: ${named(ids)} ${lacks} data of ${named(short, "group")} that ` +
-      `${it} had confirmed. Was an old copy of a disk put back? Replace the node.`;
+      `${it} had acknowledged. Was a stale disk snapshot restored? Replace the node.`;
     return say("data_lost", sentence, ids, replaceCommands(halted, manifest));
   }
   const empty = membersOf(groups, "empty");
@@ -513,7 +510,7 @@ function weakened(cluster: ClusterState, groups: readonly GroupState[]): Health 
   }
   const full = nodes.filter(({ metrics }) => metrics?.disk_low === true).map(({ id }) => id);
   if (full.length > 0) {
-    const sentence = `Writes go on, but ${
+    const sentence = `Writes continue, but ${
       disks(full)
     } almost full. Grow it, or delete streams or other files.`;
     return say("disk_full", sentence, full);
@@ -547,14 +544,13 @@ function weakened(cluster: ClusterState, groups: readonly GroupState[]): Health 
   if (late.length === 0 && outsider !== undefined) {
     const who = outsider.id === UNKNOWN_ID ? "a node" : `node ${outsider.id}`;
     const reason = outsider.formation?.reason ?? "it is starting";
-    const sentence = `Writes go on, but ${who} can't join the cluster: ${reason}.`;
+    const sentence = `Writes continue, but ${who} can't join the cluster: ${reason}.`;
     const [also, starts] = alsoDown(cluster);
     return say("not_joined", `${sentence} ${IF_REMOVED}${also}`, [outsider.id], starts);
   }
   if (late.length === 0) return undefined;
-  const sentence = `Writes go on, and ${named(late)} still ${
-    late.length === 1 ? "copies" : "copy"
-  } what the others have. Wait before you stop another node.`;
+  const sentence = `Writes continue, and ${named(late)} ${late.length === 1 ? "is" : "are"} ` +
+    "still catching up. Wait before you stop another node.";
   return say("catching_up", sentence, late);
 }
 

@@ -122,8 +122,8 @@ Deno.test("healthOf() says which node still has confirmed data that others have 
   assert.deepEqual([code, nodes], ["confirmed_lost", [2]]);
   assert.equal(
     sentence,
-    "Other nodes have lost confirmed data of group 1, and node 2 still has it. Stop the cluster, " +
-      "and recover it from the data directory of node 2. Later writes to this group will be missing.",
+    "Other nodes have lost acknowledged data of group 1, and node 2 still has it. Stop the " +
+      "cluster, and recover it from the data directory of node 2. Later writes to this group will be missing.",
   );
   assert.match(commands.join("\n"), /systemctl stop.*ssh 10\.0\.0\.2 tar.*URSULA_RECOVER/s);
   assert.match(
@@ -138,8 +138,8 @@ Deno.test("healthOf() says which node lacks data that it had confirmed", () => {
   assert.equal(code, "data_lost");
   assert.equal(
     sentence,
-    "Writes go on, but another failure stops them: node 2 lacks data of group 0 that it had " +
-      "confirmed. Was an old copy of a disk put back? Replace the node.",
+    "Writes continue, but another failure stops them: node 2 lacks data of group 0 that it had " +
+      "acknowledged. Was a stale disk snapshot restored? Replace the node.",
   );
   assert.match(commands.join("\n"), /replace-node --node 2/);
 });
@@ -211,7 +211,7 @@ Deno.test("healthOf() says which disk is slow", () => {
   assert.equal(code, "stalled");
   assert.match(
     sentence,
-    /^Writes go on, .*: on node 2, writes to the disk take more than a second\./,
+    /^Writes continue, .*: on node 2, writes to the disk take more than a second\./,
   );
   assert.equal(healthOf({ nodes: nodes.map((one) => withDisk(one, false)) }).code, "ok");
 });
@@ -232,7 +232,10 @@ Deno.test("healthOf() says how to replace a node that has lost its data", () => 
     { voters: THREE, leader: 1 },
   ]));
   assert.equal(code, "data_lost");
-  assert.match(sentence, /^Writes go on, but another failure stops them: node 3 runs without its/);
+  assert.match(
+    sentence,
+    /^Writes continue, but another failure stops them: node 3 runs without its/,
+  );
   assert.equal(commands.at(-1), "ursulactl replace-node --node 3 --config nodes.json");
 });
 
@@ -258,14 +261,14 @@ Deno.test("healthOf() says which nodes can't reach each other, and what that mea
   };
   assert.equal(
     cut(given(THREE), [[2, 1]]),
-    "Writes go on, but another failure stops them: nodes 1 and 2 can't reach each other. Repair " +
-      "the network between them.",
+    "Writes continue, but another failure stops them: nodes 1 and 2 can't reach each other. " +
+      "Repair the network between them.",
   );
   const five = { ...THREE, 4: "d", 5: "e" };
   const large = given(five, [{ voters: five, leader: 3 }], [1, 2, 3, 4, 5]);
   assert.match(
     cut(large, [[1, 2], [2, 1]]),
-    /^Writes go on, but not all is well: nodes 1 and 2 can't/,
+    /^Writes continue, but the cluster is degraded: nodes 1 and 2 can't/,
   );
   assert.match(
     cut(large, [[1, 2], [4, 1]]),
@@ -283,13 +286,13 @@ Deno.test("healthOf() says which nodes don't catch up, how much they lack, and w
   assert.deepEqual([code, severity, nodes], ["stalled", "page", [3]]);
   assert.equal(
     sentence,
-    "Writes go on, but another failure stops them: node 3 lacks 10 log entries in 2 groups, and " +
-      "has made no progress since 2030-01-31 14:05:00 UTC. Check its disk, CPU and network.",
+    "Writes continue, but another failure stops them: node 3 lacks 10 log entries in 2 groups, " +
+      "and has made no progress since 2030-01-31 14:05:00 UTC. Check its disk, CPU and network.",
   );
   const learner = { voters: THREE, leader: 1, stalled: { 4: { entries: 1, since_ms: SINCE_MS } } };
   assert.match(
     healthOf(given({ ...THREE, 4: "d" }, [learner], [1, 2, 3, 4])).sentence,
-    /^Writes go on, but not all is well: node 4 lacks 1 log entry in 1 group, and has made/,
+    /^Writes continue, but the cluster is degraded: node 4 lacks 1 log entry in 1 group, and has made/,
   );
 });
 
@@ -383,10 +386,10 @@ Deno.test("healthOf() says to check the MTU if connections break again and again
   };
   assert.equal(
     sentenceOf([2, 1]),
-    "Writes go on, but another failure stops them: connections between nodes 1 and 2 break soon " +
-      "after they are made. Check the MTU of the network, which may lose large packets.",
+    "Writes continue, but another failure stops them: connections between nodes 1 and 2 break " +
+      "soon after they are made. Check the MTU of the network, which may lose large packets.",
   );
-  assert.match(sentenceOf([1, 2], [1, 3], [2, 3]), /^Writes stop again and again: .* 1, 2 and 3 /);
+  assert.match(sentenceOf([1, 2], [1, 3], [2, 3]), /^Writes stop repeatedly: .* 1, 2 and 3 /);
 });
 
 Deno.test("healthOf() doesn't blame the network or a disk if two processes use one id", () => {
@@ -395,7 +398,7 @@ Deno.test("healthOf() doesn't blame the network or a disk if two processes use o
     const { sentence, nodes, commands } = healthOf(changed(given(THREE), { 3: { peers } }));
     assert.match(
       sentence,
-      /^Writes go on, .*two processes with different data use the id of node 2/,
+      /^Writes continue, .*two processes with different data use the id of node 2/,
     );
     assert.deepEqual([nodes, commands], [[2], []]);
   }
@@ -435,7 +438,7 @@ Deno.test("healthOf() says that a node is locked out, and not that it is down or
   const secret = healthOf(changed(given(THREE), { 1: refused("secret", 2, 3) }));
   assert.equal(
     secret.sentence,
-    "Writes go on, but another failure stops them: node 1 is locked out, because the cluster " +
+    "Writes continue, but another failure stops them: node 1 is locked out, because the cluster " +
       "secret differs from that of nodes 2 and 3. Correct the secret; ursulactl change secret says how.",
   );
   assert.deepEqual([secret.code, secret.nodes], ["node_down", [1]]);
@@ -529,7 +532,7 @@ Deno.test("healthOf() doesn't advise to restart or stop a node that has its data
   assert.equal(most.code, "majority_lost");
   assert.match(
     most.sentence,
-    /Recover the cluster from a backup\. To begin empty instead, stop all nodes, and then start them\.$/,
+    /Recover the cluster from a backup\. To start empty instead, stop all nodes, and then start them\.$/,
   );
   assert.deepEqual(most.commands, []);
 });

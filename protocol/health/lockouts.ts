@@ -38,7 +38,7 @@ const CAUSES: Readonly<Record<LockoutCause, (others: string) => [why: string, he
     "Correct the mode; ursulactl change tls says how.",
   ],
   certificate: (others) => [
-    `a certificate is refused on the connections with ${others}`,
+    `a certificate is rejected on the connections with ${others}`,
     "Correct the certificate; ursulactl change tls says what is wrong with it.",
   ],
   version: (others) => [
@@ -47,8 +47,8 @@ const CAUSES: Readonly<Record<LockoutCause, (others: string) => [why: string, he
   ],
   settings: (others) => [
     `the settings differ from those of ${others}`,
-    "Correct them; the logs of these nodes say which. A node that has begun a cluster of its own " +
-    `by mistake needs --join and an empty data directory. ${IF_REMOVED}`,
+    "Correct them; the logs of these nodes say which. A node that has started a cluster of its " +
+    `own by mistake needs --join and an empty data directory. ${IF_REMOVED}`,
   ],
 };
 

@@ -42,9 +42,9 @@ export function memoryTroubleOf(
   return isFull
     ? {
       code: "memory_full",
-      sentence: `New streams and subscriptions are refused: ${cause} Reads, deletes and ` +
+      sentence: `New streams and subscriptions are rejected: ${cause} Reads, deletes and ` +
         `acknowledgements still work. ${advice}`,
       ids,
     }
-    : { code: "memory_short", sentence: `Writes go on, but ${cause} ${advice}`, ids };
+    : { code: "memory_short", sentence: `Writes continue, but ${cause} ${advice}`, ids };
 }

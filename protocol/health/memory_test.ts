@@ -27,7 +27,7 @@ Deno.test("memoryTroubleOf() says how full the fullest node is, with what, and w
   assert.deepEqual(memoryTroubleOf([node(1, 80), node(2, 91, 3 * 3_600_000), node(3, 10)]), {
     code: "memory_short",
     sentence:
-      "Writes go on, but the memory of node 2 is 91 % full, mostly with streams, and at this " +
+      "Writes continue, but the memory of node 2 is 91 % full, mostly with streams, and at this " +
       "rate it will be full in 3 hours. Delete streams or give them a TTL, or add memory.",
     ids: [1, 2],
   });

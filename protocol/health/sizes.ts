@@ -18,9 +18,11 @@ const VOTERS_SAFE = 3;
 export function shortage(cluster: ClusterState, groups: readonly GroupState[]): Health | undefined {
   const short = groups.filter((group) => isShort(group, intendedOf(group, cluster)));
   if (short.length === 0) return undefined;
-  const what = `${some(short, groups)} ${has(short)} too few voters or copies`;
+  const what = `${some(short, groups)} ${has(short)} too few voters or replicas`;
   const needed = neededIn(short);
-  const but = `Writes go on, but ${needed.length === 0 ? what : `${what}, so ${lossOf(needed)}`}`;
+  const but = `Writes continue, but ${
+    needed.length === 0 ? what : `${what}, so ${lossOf(needed)}`
+  }`;
   const learners = short.flatMap(({ learners }) => learners);
   const copying = inOrder(learners.filter(({ hasCopy }) => !hasCopy).map(({ id }) => id));
   if (isPlaced(cluster)) return placedShortage(cluster, groups, short, { but, needed, copying });
@@ -29,8 +31,8 @@ export function shortage(cluster: ClusterState, groups: readonly GroupState[]): 
   if (ids.length === 0) {
     return say("too_few_copies", `${but}. Give them more voters.`, needed, setVoters(cluster));
   }
-  const help = `The replacement of ${named(ids)} isn't finished. If no command does that now, ` +
-    "run it again.";
+  const help = `The replacement of ${named(ids)} isn't finished. Unless the command is still ` +
+    "running, run it again.";
   const commands = ids.map((id) => ctlCommand(`replace-node --node ${id}`, cluster.manifest));
   return say(
     copying.length > 0 ? "catching_up" : "too_few_copies",
@@ -47,7 +49,7 @@ function placedShortage(
   short: readonly GroupState[],
   { but, needed, copying }: { but: string; needed: number[]; copying: number[] },
 ): Health {
-  const copied = `copied them (${Math.floor(100 * (1 - short.length / groups.length))} %).`;
+  const copied = `replicated them (${Math.floor(100 * (1 - short.length / groups.length))} %).`;
   if (copying.length > 0) {
     const help = `Wait until ${named(copying)} ${has(copying)} ${copied}`;
     return say("catching_up", `${but}. ${help}`, needed);
@@ -60,15 +62,15 @@ function placedShortage(
   const ids = down.map(({ id }) => id), starts = startCommands(down, cluster.seenFrom);
   if (holdersIn(cluster).length < copiesOf(short)) {
     const start = ids.length === 0 ? "" : `start ${named(ids)}, `;
-    const help = `Each should be on ${copiesOf(short)} nodes: ${start}add a node, or ask for ` +
-      "fewer replicas.";
+    const help = `Each should be on ${copiesOf(short)} nodes: ${start}add a node, or lower the ` +
+      "replication factor.";
     return say("too_few_copies", `${but}. ${help}`, needed, starts);
   }
   if (short.some(({ isPlanTooSmall }) => isPlanTooSmall)) {
     // With this number, no group loses a copy.
     const most = copiesOf(groups);
-    const help = "A change of voters or replicas isn't finished. If no command does that now, " +
-      `repeat it, or ask for ${most} replicas.`;
+    const help = "A change of voters or replicas isn't finished. Unless the command is still " +
+      `running, run it again, or ask for ${most} replicas.`;
     const commands = [...starts, ctlCommand(`replicas ${most}`, cluster.manifest)];
     return say("too_few_copies", `${but}. ${help}`, needed, commands);
   }

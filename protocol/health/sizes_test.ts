@@ -46,12 +46,15 @@ Deno.test("shortage() says how far a growing cluster is, also with an older rele
     assert.equal(code, "catching_up");
     assert.equal(
       sentence,
-      "Writes go on, but 1 of 2 groups has too few voters or copies, so the loss of node 1 would " +
-        "stop writes. Wait until node 2 has copied them (50 %).",
+      "Writes continue, but 1 of 2 groups has too few voters or replicas, so the loss of node 1 " +
+        "would stop writes. Wait until node 2 has replicated them (50 %).",
     );
   }
   const third = [group([1, 2, 3]), group([1], { 2: true, 3: false })];
-  assert.match(shortage(cluster("table", 3), third)?.sentence ?? "", /node 3 has copied them \(50/);
+  assert.match(
+    shortage(cluster("table", 3), third)?.sentence ?? "",
+    /node 3 has replicated them \(50/,
+  );
 });
 
 Deno.test("shortage() doesn't advise waiting if there are too few nodes", () => {
@@ -68,7 +71,7 @@ Deno.test("shortage() names a node that is down, because the groups may wait for
   const down = { id: 4, host: "fourth", metrics: undefined, absence: "down" } as const;
   const nodes = [...cluster("table", 3).nodes, down];
   const { sentence, commands } = shortage({ nodes }, [group([1, 2], {}, [3, 3])]) ?? {};
-  assert.match(sentence ?? "", /Start node 4, and wait until other nodes have copied them/);
+  assert.match(sentence ?? "", /Start node 4, and wait until other nodes have replicated them/);
   assert.deepEqual(commands, ["ssh fourth systemctl restart ursula"]);
 });
 

@@ -19,7 +19,7 @@ const VOTERS_ENOUGH = 3;
 /** A member that has been silent for longer holds a move up. */
 const SILENT_MS = 500;
 
-const TOO_FEW = "there would be fewer voters or copies than intended";
+const TOO_FEW = "there would be fewer voters or replicas than intended";
 
 /** Where a group should be. */
 export interface Place {

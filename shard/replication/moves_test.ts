@@ -292,7 +292,7 @@ Deno.test("step() keeps voters that a table takes away unasked, and makes the re
   await moving.keepTrying([1, 4]);
   assert.deepEqual(moving.voters, ["1.a", "2.a", "4.a"]);
   assert.deepEqual(moving.shards.leader.group.guard.heldBack, ["2.a"]);
-  assert.match(moving.obstacle?.reason ?? "", /fewer voters or copies/);
+  assert.match(moving.obstacle?.reason ?? "", /fewer voters or replicas/);
   await moving.resize(2);
   await moving.until([1, 4]);
   assert.deepEqual(moving.shards.leader.group.guard.heldBack, []);

@@ -35,8 +35,8 @@ browserTest("operators see all nodes, drain one and move a leader", async () => 
     await page.keyboard.press("Escape");
 
     await page.getByRole("link", { name: "Cluster" }).click();
-    await row(2).getByRole("button", { name: "Lead again" }).click();
-    await page.getByRole("dialog").getByRole("button", { name: "Lead again" }).click();
+    await row(2).getByRole("button", { name: "Undrain" }).click();
+    await page.getByRole("dialog").getByRole("button", { name: "Undrain" }).click();
     await row(2).getByText("Ready").waitFor();
 
     await page.getByRole("link", { name: "Storage" }).click();

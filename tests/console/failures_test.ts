@@ -20,12 +20,12 @@ browserTest("the page shows that the server is away, and continues when it is ba
   await see('"before"');
 
   await server.kill();
-  await see("The server doesn't answer. Trying again…");
+  await see("The server doesn't respond. Retrying…");
   await see('"before"');
   await press("Append");
   await page.getByLabel("Message", { exact: true }).fill('"while away"');
   await page.keyboard.press("Control+Enter");
-  await see("the server doesn't answer");
+  await see("the server doesn't respond");
 
   await server.restart();
   assert.equal(server.url, url);
@@ -51,7 +51,7 @@ longBrowserTest(
     const memory = page.locator(".chart", { hasText: "Memory" }).getByRole("listitem");
     await memory.filter({ hasText: "MB" }).waitFor();
     await server.kill();
-    await see("The server doesn't answer.");
+    await see("The server doesn't respond.");
     await see("Unknown");
     await page.locator(".chart li.old").first().waitFor();
     assert.match(await memory.innerText(), /^Node 1 \d.* MB$/);

@@ -11,11 +11,11 @@ consoleTest("a stream shows its messages for later, which can be cancelled", asy
   await stream.append({ text: "second" }, { delayMs: 7_200_000 });
   await using opened = await openConsole(url, "#/buckets/later/tea");
   const { page, press, see } = opened;
-  await see("For later (2)");
+  await see("Scheduled (2)");
   await see("Key: kettle");
   await page.getByRole("button", { name: "Cancel…" }).first().click();
   await press("Cancel message");
-  await see("For later (1)");
+  await see("Scheduled (1)");
   const left = await Array.fromAsync(stream.waiting());
   assert.deepEqual(left.map(({ messages }) => messages), [[{ text: "second" }]]);
 });

@@ -46,7 +46,7 @@ consoleTest(
     await see("Waiting since");
     await press("Done");
 
-    await row("printer").getByText("1 event given up").waitFor();
+    await row("printer").getByText("1 event dead-lettered").waitFor();
     await row("printer").click();
     await see("orders/1: the receiver responded with status 401");
     webhook.state.isRepaired = true;
@@ -59,7 +59,7 @@ consoleTest(
 
     webhook.state.isRepaired = false;
     await createStream(url, "orders/2", "application/json", '[{"n":2}]');
-    await row("printer").getByText("1 event given up").waitFor();
+    await row("printer").getByText("1 event dead-lettered").waitFor();
     await row("printer").click();
     await see("Resolved");
     await press("Discard event");

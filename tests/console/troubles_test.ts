@@ -58,7 +58,7 @@ consoleTest(
     for (const place of ["later", "later/a"]) {
       await page.goto(`${url}/#/buckets/${place}`);
       await see("too few nodes are up");
-      await see("The page tries again by itself.");
+      await see("The console retries automatically.");
     }
     await page.unroute(isOfBucket);
     await see('"here"');

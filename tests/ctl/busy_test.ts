@@ -50,7 +50,7 @@ browserTest("operators see the busiest streams and their live readers", async ()
   await page.getByRole("row").nth(2).getByText("busy/news").click();
   // At times, the console itself follows it, too.
   await page.getByRole("complementary").getByText(/^Live readers[12]$/).waitFor();
-  await page.getByRole("link", { name: "Senders" }).click();
+  await page.getByRole("link", { name: "Callers" }).click();
   await page.getByRole("button", { name: "Requests/s" }).press("Enter");
   await page.locator("[aria-sort=descending]").getByText("Requests/s").waitFor();
   await page.getByRole("row").nth(1).getByText("address 127.0.0.1").waitFor();

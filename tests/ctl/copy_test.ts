@@ -62,7 +62,7 @@ Deno.test("copy brings all that clients can see, also if it is cut off at any wr
     again.stdout,
     "0 streams copied (0 messages, 0 bytes)\n10 streams copied earlier\n" +
       "compared: all these messages are in the target, at the same offsets\n" +
-      "2 messages for later held until you run: ursulactl subscriptions resume --bucket users\n",
+      "2 scheduled messages held until you run: ursulactl subscriptions resume --bucket users\n",
   );
 
   const woken = await ctl(["copy", from.url, to.url, "--wake-workers"]);

@@ -16,7 +16,7 @@ Deno.test("later shows and cancels what append has left for later", async () => 
   const append = "append /demo/a/b --create --content-type application/json";
   assert.equal(
     await run(`${append} --at 2999-01-31T12:00:00Z --key k`, '[1.0,{"a":2}]'),
-    "the message appears at 2999-01-31T12:00:00.000Z\n",
+    "the message is scheduled for 2999-01-31T12:00:00.000Z\n",
   );
   const { id } = JSON.parse(await run(`${append} --delay 1d --json`, "3"));
   assert.match(
@@ -28,9 +28,9 @@ Deno.test("later shows and cancels what append has left for later", async () => 
   assert.match(await run("later /demo/a/b --cancel --key k --dry-run"), /would be cancelled/);
   for (const which of ["--key k", `--id ${id}`]) {
     assert.equal(await run(`later /demo/a/b --cancel ${which}`), "the message is cancelled\n");
-    assert.match(await run(`later /demo/a/b --cancel ${which}`), /no such message waits/);
+    assert.match(await run(`later /demo/a/b --cancel ${which}`), /no such message is scheduled/);
   }
-  assert.equal(await run("later /demo/a/b"), "no messages wait\n");
+  assert.equal(await run("later /demo/a/b"), "no scheduled messages\n");
   for (const wrong of ["--key k", "--at soon", "--delay 1s --lines"]) {
     assert.match(await run(`${append} ${wrong}`, "4"), /usage/);
   }
@@ -88,8 +88,8 @@ Deno.test("subscriptions resume lets go of messages that are held, and counts th
   };
   await (await fetch(`${url}/held/a/later`, { method: "POST", headers, body: "1" })).text();
   assert.match(await run("later /held/a"), /\(held\)/);
-  assert.match(await resume("--dry-run"), /^1 held message would be let go/);
-  assert.match(await resume(), /^1 message for later can appear/);
+  assert.match(await resume("--dry-run"), /^1 held message would be released/);
+  assert.match(await resume(), /^1 scheduled message can be delivered/);
   for await (const message of stream.open()) if (message === 1) break;
 });
 
@@ -112,15 +112,15 @@ Deno.test("subscriptions resume --bucket leaves other buckets held", async () =>
   const resume = "subscriptions resume --bucket restored";
   assert.match(
     await run(`${resume} --dry-run`),
-    /^2 held messages would be let go\n1 message without/,
+    /^2 held messages would be released\n1 message without/,
   );
-  assert.match(await run(resume), /^2 messages for later can appear/);
+  assert.match(await run(resume), /^2 scheduled messages can be delivered/);
   const appeared: unknown[] = [];
   for await (const message of new Ursula(url).stream("restored/a").open()) {
     if (appeared.push(message) === 3) break;
   }
   assert.deepEqual(appeared, [1, 2, 3]);
-  assert.match(await run(resume), /^0 messages/);
+  assert.match(await run(resume), /^0 scheduled messages/);
   for (const name of ["restored/b", "standby/a"]) {
     assert.match(await run(`later /${name}`), /\(held\)/);
   }

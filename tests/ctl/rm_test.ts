@@ -11,7 +11,7 @@ import { contentOf, isCompressed } from "../fixtures/stored_object.ts";
 
 const server = serverFixture({ env: SMALL, memory: true });
 /** The last line after a deletion. */
-const COPIES = /copies stay .* without a fixed end; .*--erase-interval\n$/;
+const COPIES = /deleted data stays .* indefinitely; .*--erase-interval\n$/;
 
 async function rm(place: string, args: string[] = [], url = server().url) {
   const result = await ctl(["rm", place, ...args, "--url", url]);
@@ -127,7 +127,7 @@ Deno.test("with --erase-interval, no file keeps what was deleted, and rm says un
   }
   await kim.append("last secret of kim");
   const { stdout } = await ctl(["rm", "/people/kim", "--yes", "--url", node.url]);
-  assert.match(stdout, /the last copy .* will be gone by \d{4}-.*Z; forks and backups .*\n$/);
+  assert.match(stdout, /the data .* will be gone by \d{4}-.*Z; forks and backups .*\n$/);
   await eventually(
     async () => (await holders("secret of kim")).length === 0,
     "no file has it",

@@ -57,7 +57,7 @@ Deno.test("subscriptions lists all subscriptions, without control characters of 
   );
   assert.match(
     second ?? "",
-    /^b +demo +webhook +paused +2 +7 .* cannot connect \(since 2026-.*:00Z\), 60 events given up$/,
+    /^b +demo +webhook +paused +2 +7 .* cannot connect \(since 2026-.*:00Z\), 60 events dead-lettered$/,
   );
   const { subscriptions } = JSON.parse((await run(planes, "subscriptions", "--json")).stdout);
   assert.deepEqual(subscriptions[0], FAILING);
@@ -115,7 +115,10 @@ Deno.test("subscriptions resume explains why webhooks were paused", async () => 
       { subscriptions: 2, recovered: true, beside: null },
       /^2 sub.* again\n.*recovered from a back/,
     ],
-    [{ subscriptions: 1, recovered: false, beside: "7f" }, /^1 sub.* again\na copy .* \(life 7f\)/],
+    [
+      { subscriptions: 1, recovered: false, beside: "7f" },
+      /^1 sub.* again\na clone .* \(life 7f\)/,
+    ],
   ];
   for (const [answer, expected] of rows) {
     await using planes = given({ "POST subscriptions/resume": answer });

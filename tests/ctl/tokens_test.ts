@@ -53,10 +53,10 @@ Deno.test("tokens reports no unused tokens while a node doesn't respond", async 
   await using planes = given(undefined);
   const all = await run(planes);
   assert.equal(all.code, 0);
-  assert.match(all.stderr, /no answer from node 2/);
+  assert.match(all.stderr, /no response from node 2/);
   const unused = await run(planes, "--unused");
   assert.equal(unused.code, 1);
-  assert.match(unused.stderr, /no answer from node 2/);
+  assert.match(unused.stderr, /no response from node 2/);
 });
 
 Deno.test("tokens new creates a token that works, and tokens shows its use", async () => {

@@ -82,7 +82,7 @@ Deno.test("upgrade --finish needs all nodes, with the same version", async () =>
   assert.deepEqual(planes.orders, []);
 
   const { stdout } = await run(planes, "upgrade", "--finish");
-  assert.match(stdout, /^4 groups now use new data formats; you can't go back to older versions/);
+  assert.match(stdout, /^4 groups now use new data formats; you can't roll back to older versions/);
   assert.match((await run(planes, "upgrade", "--finish")).stdout, /^the upgrade was finished alre/);
 });
 

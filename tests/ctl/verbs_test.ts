@@ -21,7 +21,7 @@ Deno.test("status has a line for a node that doesn't respond", async () => {
   const [health, command, ...lines] = stdout.trimEnd().split("\n");
   assert.equal(
     health,
-    "Writes go on, but another failure stops them: node 2 is down. Start it.",
+    "Writes continue, but another failure stops them: node 2 is down. Start it.",
   );
   assert.equal(command, "  ssh host-2 systemctl restart ursula");
   assert.match(
@@ -67,7 +67,7 @@ Deno.test("status says how full the fullest memory is, and warns when it is shor
     await statusAt(40),
     /\nthe memory of node 2 is 40 % full, mostly with events .* 9 days/,
   );
-  assert.match(await statusAt(85), /^Writes go on, but the memory of node 2 is 85 % full/);
+  assert.match(await statusAt(85), /^Writes continue, but the memory of node 2 is 85 % full/);
 });
 
 Deno.test("status names a node that the manifest lacks", async () => {
@@ -89,7 +89,7 @@ Deno.test("status says which node doesn't catch up, and how many entries it lack
   // Node 3 leads one of the four groups.
   assert.match(
     stdout,
-    /^Writes go on, but another failure stops them: node 3 lacks 210 log entries in 3 groups, and has made no progress since 2030-01-31 14:05:00 UTC\. /,
+    /^Writes continue, but another failure stops them: node 3 lacks 210 log entries in 3 groups, and has made no progress since 2030-01-31 14:05:00 UTC\. /,
   );
   assert.match(stdout, /^3 {5}up +4 +1 +70 /m);
 });
@@ -129,7 +129,7 @@ Deno.test("status distinguishes nodes that reject the token, wait for others, or
   assert.match(stdout, /^1 +no access +- /m);
   assert.match(stdout, /^2 +forming +- /m);
   assert.match(stdout, /^3 +up +4 /m);
-  assert.match(stdout, /^node 1 refuses access: refused: unauthorized$/m);
+  assert.match(stdout, /^node 1 denies access: refused: unauthorized$/m);
   assert.match(stdout, /^node 2 waits for its cluster to form: refused: not_ready$/m);
   assert.doesNotMatch(stdout, /down|without a leader/);
   // Also without ids.
@@ -162,7 +162,7 @@ Deno.test("status shows nodes that don't return their id", async () => {
   await Promise.all(servers.map((server) => server.shutdown()));
   assert.equal(code, 0);
   assert.match(stdout, /^- +no access /m);
-  assert.match(stdout, /^the node at http:\S+ refuses access: refused: forbidden$/m);
+  assert.match(stdout, /^the node at http:\S+ denies access: refused: forbidden$/m);
   assert.deepEqual([json.nodes[0].id, json.nodes[0].state], [null, "no access"]);
 });
 
@@ -190,12 +190,12 @@ Deno.test("restart doesn't restart a node that rejects the token, because it can
   planes.intercept = (order) => order.startsWith("3 ") ? refusal(401, "unauthorized") : undefined;
   const { code, stderr } = await run(planes, ["restart", "--dry-run", "--restart-cmd", "x"]);
   assert.equal(code, 2, stderr);
-  assert.match(stderr, /node 3 refuses access: refused: unauthorized/);
+  assert.match(stderr, /node 3 denies access: refused: unauthorized/);
   const only = await run(planes, ["restart", "--nodes", "3", "--restart-cmd", "x"], {
     shell: () => assert.fail("the command must not run"),
   });
   assert.equal(only.code, 2, only.stderr);
-  assert.match(only.stderr, /node 3 refuses access/);
+  assert.match(only.stderr, /node 3 denies access/);
 });
 
 Deno.test("status has colors on a terminal, but not with NO_COLOR", async () => {

@@ -34,7 +34,7 @@ export const DISASTERS: readonly Disaster[] = [
     name: "a node has crashed",
     commands: { 2: CRASH },
     codes: ["node_down"],
-    says: /^Writes go on, but another failure stops them: node 2 is down\. Start it\.$/,
+    says: /^Writes continue, but another failure stops them: node 2 is down\. Start it\.$/,
   },
   {
     name: "two of three nodes have crashed",
@@ -58,13 +58,13 @@ export const DISASTERS: readonly Disaster[] = [
     name: "a disk is lost",
     commands: { 3: LOSE_DISK },
     codes: ["data_lost"],
-    says: /^Writes go on, but another failure stops them: node 3 runs without its data\./,
+    says: /^Writes continue, but another failure stops them: node 3 runs without its data\./,
   },
   {
     name: "a disk is not mounted",
     commands: { 3: UNMOUNT },
     codes: ["data_lost"],
-    says: /^Writes go on, but .* Mount its disk, or replace the node if the data is lost\.$/,
+    says: /^Writes continue, but .* Mount its disk, or replace the node if the data is lost\.$/,
   },
   {
     name: "two disks of three are lost",

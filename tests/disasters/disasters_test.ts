@@ -60,7 +60,7 @@ async function survive(disaster: Disaster): Promise<void> {
       assert.match(sentence, disaster.says);
       const works = async () => (await machines.run(WRITE, 1)).code === 0;
       // On a busy machine, a write can take longer than one attempt.
-      if (sentence.startsWith("Writes go on")) await eventually(works, sentence, 60_000);
+      if (sentence.startsWith("Writes continue")) await eventually(works, sentence, 60_000);
       else assert.equal(await works(), false, sentence);
       await heal(machines, said);
       const { stdout } = await machines.run("ursulactl cat /demo/hello --config nodes.json", 1);

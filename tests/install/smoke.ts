@@ -20,7 +20,7 @@ import { run } from "./commands.ts";
 const PATH = "/smoke/settings";
 const headers = { "content-type": "application/json" };
 /** Warnings of a server whose disk or first election is slow, because the machine is busy. */
-const SLOWNESS = / warn .*(?:disk slow: |have no leader$|they elect no leader\.)/;
+const SLOWNESS = / warn .*(?:disk slow: |have no leader$|leader election fails\.)/;
 
 /** How to start the server. */
 export interface SmokeOptions extends Pick<ServerOptions, "command" | "cwd" | "env" | "dataDir"> {

@@ -75,10 +75,11 @@ Deno.test("a server grows to six nodes in three zones, which fail and come back"
         }, GAP);
         for (const node of [first, second, third]) {
           const expected =
-            /^Writes go on, but another failure stops them: nodes 1 and 2 can't reach/;
+            /^Writes continue, but another failure stops them: nodes 1 and 2 can't reach/;
           await says(node, `node 1 can't reach node 2, on node ${node.id}`, expected);
         }
-        link.blocks = () => false;
+        link.blocks = () =>
+          false;
         await says(first, "the link is repaired", ALL_IS_WELL);
         await load.fault("large packets are lost", () => void (link.packetBytesMax = 1_400), GAP);
         for (const node of [first, second, third]) {

@@ -25,7 +25,7 @@ export const BACKUP_METRICS: Section = {
     counter(
       "ursula_backup_failures_total",
       "backups.failed",
-      "Backups that the node has given up.",
+      "Backups that the node has abandoned.",
     ),
     counter(
       "ursula_backup_stored_bytes_total",

@@ -24,7 +24,8 @@ export const BOUND_METRICS: Section = {
     counter(
       "ursula_sender_refused_total",
       "limits.*.refused",
-      "Requests that were refused because their sender had used too much.",
+      "Requests rejected because their caller reached a rate limit, a quota or its connection " +
+        "limit.",
       "limit",
     ),
   ],
@@ -37,7 +38,7 @@ export const BOUND_METRICS: Section = {
     "- `body_bytes_in_flight`: memory for request bodies (`--max-body-bytes-in-flight`)",
     "- `live_readers`: SSE and long-poll readers (`--max-live-readers`)",
     "- `bootstrap_kept_bytes`: deleted data that running bootstraps still need",
-    "- `proposals_in_flight`, `proposal_bytes_in_flight`: writes that wait for a majority, in the " +
+    "- `proposals_in_flight`, `proposal_bytes_in_flight`: writes that wait for a quorum, in the " +
     "group that has the most",
     "- `disk_free_bytes`: free disk space",
   ],

@@ -46,7 +46,7 @@ export const COLD_METRICS: Section = {
     counter(
       "ursula_cold_backpressure_total",
       "cold.backpressure_events",
-      "Writes that got 503 because a group had too much data outside cold storage.",
+      "Writes that got 503 because a group had too much data outside cold storage (backpressure).",
     ),
     counter(
       "ursula_cold_deleted_objects_total",

@@ -39,7 +39,7 @@ export const CORE_METRICS: Section = {
     histogram(
       "ursula_event_loop_delay_seconds",
       "cores[].event_loop_delay",
-      "How late a timer fires that is due every 20 ms: how long work waits for the core.",
+      "Event loop delay: how late a timer fires that is due every 20 ms.",
       "core",
     ),
     gauge(

@@ -25,12 +25,12 @@ export const FOLD_METRICS: Section = {
     gauge(
       "ursula_fold_due_seconds",
       "folds.due_ms",
-      "How long the slowest of these streams has not caught up.",
+      "How long the slowest stream has been behind on storing its state.",
     ),
     gauge(
       "ursula_fold_lag_bytes",
       "folds.lag_bytes",
-      "Bytes of their messages that no stored state contains.",
+      "Bytes of these streams' messages that no stored state contains.",
     ),
     gauge("ursula_fold_state_bytes", "folds.state_bytes", "Bytes of states in memory."),
     counter(

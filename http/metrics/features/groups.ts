@@ -43,18 +43,19 @@ export const GROUP_METRICS: Section = {
     gauge(
       "ursula_groups_short_of_replicas",
       "groups.short_of_replicas",
-      "Groups that this node leads while a voter is down, or they have too few voters or copies.",
+      "Groups that this node leads while a voter is down, or they have too few voters or replicas.",
     ),
     gauge(
       "ursula_raft_stalled_entries",
       "groups.stalled_entries.*",
-      "Log entries that another node lacks in groups that this node leads; 0 if it catches up.",
+      "Replication lag: log entries that another node lacks in groups that this node leads; 0 if " +
+        "it catches up.",
       "node_id",
     ),
     gauge(
       "ursula_group_halted",
       "groups.halted.*.*",
-      "1 for a group whose replica here has stopped, because confirmed data was lost.",
+      "1 for a group whose replica here has stopped, because acknowledged data was lost.",
       "reason",
       "group",
     ),
@@ -76,7 +77,8 @@ export const GROUP_METRICS: Section = {
     counter(
       "ursula_raft_terms_total",
       "groups.terms",
-      "Raft terms of the groups when the node started, and one more for each election since.",
+      "Raft terms of the groups when the node started, and one more for each leader election " +
+        "since.",
     ),
     gauge(
       "ursula_hot_bytes",
@@ -87,12 +89,12 @@ export const GROUP_METRICS: Section = {
     gauge(
       "ursula_parked_streams",
       "groups.parked_streams",
-      "Those of them that are parked, and take almost no memory.",
+      "Parked streams on this node, which take almost no memory.",
     ),
     gauge(
       "ursula_parked_bytes",
       "groups.parked_bytes",
-      "Size of the tables with parked streams. The disk has two copies.",
+      "Size of the tables with parked streams. Each is stored twice on disk.",
     ),
     gauge(
       "ursula_groups_damaged",

@@ -23,11 +23,11 @@ export const JOURNAL_METRICS: Section = {
       "journal.batches",
       "Writes to the journal. Each can contain entries of many groups.",
     ),
-    counter("ursula_journal_fsyncs_total", "journal.fsyncs", "Syncs of the journal to disk."),
+    counter("ursula_journal_fsyncs_total", "journal.fsyncs", "Journal fsync calls."),
     histogram(
       "ursula_journal_fsync_duration_seconds",
       "journal.fsync_latency",
-      "Duration of a journal sync.",
+      "Journal fsync latency.",
     ),
   ],
 };

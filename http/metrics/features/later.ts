@@ -4,13 +4,17 @@ import { counter, gauge, type Section } from "../metric.ts";
 
 /** Metrics of messages for later. */
 export const LATER_METRICS: Section = {
-  title: "Messages for later",
+  title: "Scheduled messages",
   metrics: [
-    gauge("ursula_later_messages", "later.waiting", "Messages that wait for their time."),
+    gauge(
+      "ursula_later_messages",
+      "later.waiting",
+      "Scheduled messages that are waiting for delivery.",
+    ),
     gauge(
       "ursula_later_messages_held",
       "later.held",
-      "Messages that are held until `ursulactl subscriptions resume`.",
+      "Scheduled messages that are held until `ursulactl subscriptions resume`.",
     ),
     gauge(
       "ursula_later_overdue_seconds",
@@ -20,7 +24,7 @@ export const LATER_METRICS: Section = {
     counter(
       "ursula_later_messages_delivered_total",
       "later.delivered",
-      "Messages that have appeared in their streams.",
+      "Scheduled messages that were delivered to their streams.",
     ),
   ],
   notes: ["Each node counts the messages of the groups that it leads."],

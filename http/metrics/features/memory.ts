@@ -56,7 +56,7 @@ export function memoryReport(shards: readonly ShardFacts[]): MemoryMetrics | nul
 /** The warning of a node that has refused commands lately, because it or another node is full. */
 export function stateWarning(shards: readonly ShardFacts[]): string {
   const memory = memoryReport(shards);
-  const refused = "refused new streams or subscriptions within the last minute";
+  const refused = "rejected new streams or subscriptions within the last minute";
   if (memory === null || memory.state_bytes < memory.state_bytes_max) {
     return `${refused}, because the memory of a node was full`;
   }
@@ -75,5 +75,5 @@ export function roomWarning(shards: readonly ShardFacts[]): string {
   const largest = uses.filter(([bytes]) => bytes >= MIB).sort(([one], [other]) => other - one)
     .map(([bytes, what]) => `${Math.floor(bytes / MIB)} MiB for ${what}`);
   const cause = largest.length === 0 ? "" : ` (${largest.join(", ")})`;
-  return `refused large requests within the last minute, because its memory is short${cause}`;
+  return `rejected large requests within the last minute, because its memory is short${cause}`;
 }

@@ -28,7 +28,8 @@ export const NODE_METRICS: Section = {
     gauge(
       "ursula_health",
       "health.*",
-      "1 for the [code](operations.md#health) that says how the cluster is, as this node sees it.",
+      "1 for the [code](operations.md#health) that describes the cluster's health, as this node " +
+        "sees it.",
       "code",
     ),
     gauge(
@@ -58,12 +59,12 @@ export const NODE_METRICS: Section = {
     gauge(
       "ursula_peers_copied",
       "peers.copied",
-      "Other nodes that run twice, because somebody has started a copy of their data.",
+      "Other nodes that run twice, because a clone was started from their data.",
     ),
     gauge(
       "ursula_clock_ahead_seconds",
       "clock.ahead_ms",
-      "How far the node's clock is ahead of the other nodes; negative if it is behind.",
+      "Clock skew: how far the node's clock is ahead of the other nodes; negative if it is behind.",
     ),
     gauge("process_resident_memory_bytes", "process.resident_bytes", "Memory of the process."),
     counter("process_cpu_seconds_total", "process.cpu_seconds", "CPU time of the process."),
@@ -75,7 +76,7 @@ export const NODE_METRICS: Section = {
     gauge(
       "process_max_fds",
       "process.max_handles",
-      "Most file descriptors that the process can open (`ulimit -n`).",
+      "Maximum number of file descriptors that the process can open (`ulimit -n`).",
     ),
   ],
 };

@@ -11,16 +11,17 @@ export const REQUEST_METRICS: Section = {
     counter(
       "ursula_http_responses_total",
       "http.responses.*.*",
-      "Responses. Route other: no known route, or refused unread by an overloaded node. " +
-        "A multi-write counts as multi_write, and each of its items for its own route. " +
-        "Status 0: any unusual status. Statuses below 500 are missing until their first response.",
+      "Responses. Route other: no known route, or rejected unread by an overloaded node. A " +
+        "multi-write counts as multi_write, and each of its items for its own route. Status 0: " +
+        "any unusual status. Statuses below 500 are missing until their first response.",
       "route",
       "status",
     ),
     histogram(
       "ursula_http_response_duration_seconds",
       "http.latency.*",
-      "Time from a request's headers to the start of its response, including the wait of long-polls.",
+      "Latency from a request's headers to the start of its response, including the wait of " +
+        "long-polls.",
       "route",
     ),
   ],

@@ -10,7 +10,7 @@ export const SUBSCRIPTION_METRICS: Section = {
     gauge(
       "ursula_subscriptions_failing",
       "subscriptions.failing.*",
-      "Subscriptions whose last wake failed, and will be sent again.",
+      "Subscriptions whose last wake failed, and will be retried.",
       "type",
     ),
     gauge(
@@ -21,27 +21,28 @@ export const SUBSCRIPTION_METRICS: Section = {
     gauge(
       "ursula_subscription_streams_pending",
       "subscriptions.streams_pending",
-      "Streams with new events. A stream counts once for each of its subscriptions.",
+      "Backlog: streams with new events. A stream counts once for each of its subscriptions.",
     ),
     gauge(
       "ursula_subscription_streams_failing",
       "subscriptions.streams_failing",
-      "Streams whose next event has failed, and will be tried again. Only with `concurrency`.",
+      "Streams whose next event has failed, and will be retried. Only with `concurrency`.",
     ),
     gauge(
       "ursula_subscription_oldest_event_seconds",
       "subscriptions.oldest_event_ms",
-      "How long the oldest new event has waited for a worker to acknowledge it.",
+      "Consumer lag: how long the oldest new event has waited for a worker to acknowledge it.",
     ),
     counter(
       "ursula_subscription_events_given_up_total",
       "subscriptions.given_up",
-      "Events that failed too often. They are in the `dead_letter_stream` of their subscription.",
+      "Dead letters: events that failed too often. They are in the `dead_letter_stream` of their " +
+        "subscription.",
     ),
     counter(
       "ursula_subscription_messages_lost_total",
       "subscriptions.messages_lost",
-      "Messages that a limit or an expiry has deleted before workers had processed them.",
+      "Messages that retention or expiry has deleted before workers had processed them.",
     ),
     gauge(
       "ursula_subscriptions_losing",
@@ -56,7 +57,7 @@ export const SUBSCRIPTION_METRICS: Section = {
     counter(
       "ursula_subscription_deliveries_total",
       "subscriptions.deliveries.*",
-      "What came of the wakes: `delivered` or `failed`.",
+      "Wakes by result: `delivered` or `failed`.",
       "result",
     ),
   ],

@@ -20,7 +20,7 @@ export type BackupFile = Infer<typeof BACKUP_FILE>;
 export const BACKUP_FILE = named(
   "BackupFile",
   object({
-    key: text("Its key in the store, or its path in a folder."),
+    key: text("Its key in the store, or its path in a directory."),
     size: integer("In bytes."),
     sha256: text("Its checksum, in hex."),
   }),
@@ -58,7 +58,9 @@ export const BACKUP_MANIFEST = named(
     temporary: optional(flag("Set if it was only made to be copied.")),
     retention_ms: optional(integer("The `--backup-retention` that it was made with.")),
     groups: list(BACKUP_GROUP),
-    objects: optional(list(BACKUP_FILE, "All objects, if the backup is in a folder of its own.")),
+    objects: optional(
+      list(BACKUP_FILE, "All objects, if the backup is in a directory of its own."),
+    ),
   }),
 );
 
@@ -135,6 +137,6 @@ export const TRANSFER = named(
     run: optional(text("Marks the streams that a restore has published.")),
     before: optional(text("The `--before` of a restore.")),
     synced_ms: optional(integer("The copy has had all streams that its source had at this time.")),
-    following: optional(flag("`--follow` hasn't ended with a switch.")),
+    following: optional(flag("`--follow` hasn't ended with a failover.")),
   }),
 );

@@ -20,8 +20,8 @@ export const FOLD_FAILURE = nullable(named(
   "FoldFailure",
   object({
     offset: about(OFFSET, "The offset of the message that can't be folded."),
-    reason: text("The kind of failure, for programs."),
-    message: text("The details, for people."),
+    reason: text("The kind of failure, as a machine-readable code."),
+    message: text("The details, in human-readable form."),
   }),
 ));
 

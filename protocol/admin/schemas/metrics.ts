@@ -37,7 +37,7 @@ export const GROUP_METRICS = named(
       learners: list(integer(), "The nodes that have a replica, but don't vote."),
       current_term: integer("The Raft term."),
       last_log_index: integer("The last entry in this node's log."),
-      committed_index: integer("The last entry that a majority has."),
+      committed_index: integer("The last entry that a quorum has."),
       last_applied_index: integer("The last entry that this node has applied."),
       lag: integer("How many entries this node lacks, as far as it knows."),
       streams: integer("How many streams the group has."),
@@ -60,7 +60,7 @@ export const NODE_METRICS = named(
       version: text("Its release."),
       uptime_ms: integer("The time since it started."),
       ready: added(flag("Whether `/readyz` responds with 200.")),
-      draining: flag("Whether an operator has told it to lead no groups."),
+      draining: flag("Whether an operator has drained it."),
       stopping: flag("Whether it is shutting down."),
       erased_within_ms: added(nullable(
         integer("How long it keeps deleted data, with `--erase-interval`."),

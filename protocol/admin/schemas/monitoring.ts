@@ -27,8 +27,8 @@ export const NODE_SAMPLE = named(
     append_errors: added(integer("Appends that failed.")),
     reads: integer("Successful reads."),
     read_errors: added(integer("Reads that failed.")),
-    append_ms_p50: nullable(number("The median duration of appends.")),
-    append_ms_p99: nullable(number("The 99th percentile of their durations.")),
+    append_ms_p50: nullable(number("The median append latency.")),
+    append_ms_p99: nullable(number("The 99th percentile of the append latency.")),
     live_readers: integer("Open live reads."),
     memory_bytes: integer("The memory of the process, in bytes."),
     cpu: number("CPU cores in use."),
@@ -58,7 +58,7 @@ export const BUSY_SENDER = object({
   connections: integer("Its live reads."),
   requests_per_second: number(),
   bytes_per_second: number(),
-  refused: map(integer(), "Its refused requests, by the name of the limit."),
+  refused: map(integer(), "Its rejected requests, by the rate limit or quota that was reached."),
 });
 
 /** The streams and senders that keep a node busiest, among the clients that are connected to it. */
@@ -93,13 +93,16 @@ export type Health = Infer<typeof HEALTH>;
 export const HEALTH = named(
   "Health",
   object({
-    code: choice(Object.keys(HEALTH_CODES) as HealthCode[], "The situation, for programs."),
+    code: choice(
+      Object.keys(HEALTH_CODES) as HealthCode[],
+      "The situation, as a machine-readable code.",
+    ),
     severity: choice(
       [...new Set(Object.values(HEALTH_CODES).map(({ severity }) => severity))],
       "How urgent it is.",
     ),
     /** Contains no addresses, paths or stream names, because clients can read it. */
-    sentence: text("The situation, for people."),
+    sentence: text("The situation, in human-readable form."),
     /** Each works by itself. The next one is only needed if the sentence stays the same. */
     commands: list(text(), "What to run, one after the other. Empty at the address for clients."),
     nodes: list(integer(), "The nodes that the sentence is about."),

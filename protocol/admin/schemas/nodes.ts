@@ -46,14 +46,17 @@ export const PLACED_NODE_REPORT = object({
 
 /** Groups that are on their way for the same reason. */
 export type PlacementMove = Infer<typeof PLACEMENT_MOVE>;
-export const PLACEMENT_MOVE = object({ reason: text("For people."), groups: integer() });
+export const PLACEMENT_MOVE = object({
+  reason: text("A human-readable description."),
+  groups: integer(),
+});
 
 /** Which nodes the cluster has, and which groups they have: `GET /__ursula/placement`. */
 export type PlacementReport = Infer<typeof PLACEMENT_REPORT>;
 export const PLACEMENT_REPORT = named(
   "Placement",
   object({
-    replicas: nullable(integer("The voters of each group; `null` if all nodes have all groups.")),
+    replicas: nullable(integer("The replication factor; `null` if all nodes have all groups.")),
     replace_after_ms: nullable(integer("When the groups of a lost node get new replicas.")),
     nodes: list(
       PLACED_NODE_REPORT,

@@ -27,7 +27,7 @@ const PAGE = {
 export const EVENT_ID = text("The id of the event.");
 /** What a subscription has lost, also in webhooks and the admin API. */
 export const LOST = {
-  messages_lost: optional(integer("Messages that a limit or an expiry has deleted unprocessed.")),
+  messages_lost: optional(integer("Messages that retention or expiry has deleted unprocessed.")),
   last_lost_at: optional(nullable(time("When the last one was lost."))),
   last_lost_stream: optional(nullable(text("The path of its stream."))),
 };
@@ -50,8 +50,8 @@ export const DEAD_LETTER = named(
     incarnation: text("The incarnation of that stream."),
     offset: about(OFFSET, "Where the event begins."),
     end_offset: about(OFFSET, "Where it ends."),
-    attempts: integer("How often it was tried before it was given up."),
-    error: text("Why it was given up."),
+    attempts: integer("The number of attempts before it became a dead letter."),
+    error: text("Why it became a dead letter."),
   }),
 );
 
@@ -72,13 +72,15 @@ export const EVENTS_RETRIED = named(
   object({
     events: integer("Events that workers get again, or that are discarded."),
     gone: integer("Events that don't exist any more, or wait already."),
-    resolved: optional(integer("Letters that were resolved before. Absent during an upgrade.")),
+    resolved: optional(
+      integer("Dead letters that were resolved before. Absent during an upgrade."),
+    ),
     ...PAGE,
   }),
 );
 
 const HELD_STREAMS = optional(integer("Streams with jobs that a restore or a copy has held."));
-const HELD = optional(integer("Messages for later that are held, if there are any."));
+const HELD = optional(integer("Scheduled messages that are held, if there are any."));
 
 /** A subscription, and what its workers do. Older releases leave out its losses. */
 export type SubscriptionStatus = Infer<typeof SUBSCRIPTION_STATUS>;
@@ -93,12 +95,12 @@ export const SUBSCRIPTION_STATUS = named(
       "`paused` means that its webhooks wait until an operator resumes them.",
     ),
     streams_pending: integer("Streams with new events."),
-    messages_waiting: optional(integer("Messages that no worker has begun.")),
+    messages_waiting: optional(integer("The backlog: messages that no worker has started.")),
     messages_running: optional(integer("Messages that workers have now.")),
-    oldest_event_ms: number("How long the oldest event has been waiting."),
+    oldest_event_ms: number("Consumer lag: how long the oldest event has been waiting."),
     holder: nullable(text("The worker that has the lease.")),
     lease_until: nullable(time("When the lease ends, unless the worker extends it.")),
-    next_attempt_at: nullable(time("When a wake that has failed is repeated.")),
+    next_attempt_at: nullable(time("When a failed wake is retried.")),
     last_error: nullable(text("Why the last wake or event has failed.")),
     failing_since: added(nullable(time("Since when wakes or events have been failing."))),
     url: added(nullable(text("Where webhooks go."))),
@@ -107,7 +109,7 @@ export const SUBSCRIPTION_STATUS = named(
     workers: optional(integer("How many of them have a stream.")),
     ...LOST,
     streams_failing: optional(integer("Streams whose next event fails.")),
-    given_up: optional(integer("Events that were given up.")),
+    given_up: optional(integer("Events that were moved to the dead-letter queue.")),
   }),
 );
 
@@ -125,10 +127,10 @@ export const WEBHOOKS_RESUMED = object({
   subscriptions: integer("Subscriptions that waited for this."),
   held_streams: HELD_STREAMS,
   held_messages: optional(
-    integer("Messages for later that were held, if there were any."),
+    integer("Scheduled messages that were held, if there were any."),
   ),
   recovered: flag("Whether they waited because of a recovery from a backup."),
-  beside: nullable(text("The id of a copy of the cluster that they waited for.")),
+  beside: nullable(text("The id of a clone of the cluster that they waited for.")),
 });
 
 /** The node signs webhooks with a new key. */

@@ -33,7 +33,7 @@ const SKEW_MS_MAX = 1_000;
 const EXPECTED_ERRORS = /^the node cannot continue|is damaged/;
 /** The warnings that the feature `full_memory` explains. */
 const FULL_MEMORY =
-  /^memory (full|is getting full)|^New streams and subscriptions are refused|can't be given up: .* no memory left/;
+  /^memory (full|is getting full)|^New streams and subscriptions are rejected|can't be given up: .* no memory left/;
 /** The warning while the owner has deleted a dead-letter stream. */
 const NO_LETTERS = /can't be given up: .* the stream does not exist/;
 

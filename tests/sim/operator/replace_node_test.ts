@@ -12,7 +12,7 @@ storyTest("replace-node of the wrong node says what status says about the empty 
   const said = await succeed(operator, "replace-node --node 3");
   const [first, ...advice] = said.trimEnd().split("\n");
   assert.equal(first, "node 3 has its data; nothing to replace");
-  assert.match(`${advice}`, /^Writes go on.*node 2 .*replace-node --node 2 /);
+  assert.match(`${advice}`, /^Writes continue.*node 2 .*replace-node --node 2 /);
   const status = await succeed(operator, "status");
   assert.deepEqual(advice, status.split("\n").slice(0, advice.length));
 });
