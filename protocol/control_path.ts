@@ -12,7 +12,7 @@ import type { Route } from "./path.ts";
 const ROOTS: readonly string[] = ["/v1/stream", "/v1/state"];
 const CONTROL = "/__ds/";
 /** Longest id of a subscription, in characters. */
-const ID_LENGTH_MAX = 256;
+export const ID_LENGTH_MAX = 256;
 const SUBSCRIPTION =
   /^subscriptions\/([^/]+)(?:\/(claim|ack|release|callback|failed|retry|discard|streams)(?:\/(.+))?)?$/;
 

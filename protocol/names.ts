@@ -17,9 +17,9 @@ export const STREAM_KEY_BYTES_MAX = 1024;
 export const S3_URL: RegExp = /^s3:\/\/([A-Za-z0-9][A-Za-z0-9._:-]{2,2047})(?:\/(.+?))??\/?$/;
 
 /** Minimum length of a bucket name, in characters. */
-const BUCKET_ID_LENGTH_MIN = 4;
+export const BUCKET_ID_LENGTH_MIN = 4;
 /** Maximum length of a bucket name, in characters. */
-const BUCKET_ID_LENGTH_MAX = 64;
+export const BUCKET_ID_LENGTH_MAX = 64;
 
 /** Paths that begin with this segment belong to the protocol and can't be streams (protocol §6). */
 const CONTROL_SEGMENT = "__ds";

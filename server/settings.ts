@@ -9,7 +9,7 @@ import { ownersOf } from "../shard/mod.ts";
 import type { SecuritySetup } from "./security.ts";
 
 /** Maximum number of webhooks that a node sends at the same time. One host gets a quarter of them. */
-const WEBHOOKS_MAX = 512;
+export const WEBHOOKS_MAX = 512;
 
 /** The settings of each shard, on a machine with `machineBytes` of memory. */
 export function settingsOf(

@@ -33,7 +33,7 @@ export async function* streamsIn(remote: Remote, place: Place): AsyncGenerator<L
           hasWaiting: (facts.messages_for_later ?? 0) > 0,
         }))
         .filter(({ name }) => place.includes(name));
-      // It would have been the first.
+      // An exact name sorts first under its prefix, so one page is enough.
       if (place.isStream) return;
     }
   }

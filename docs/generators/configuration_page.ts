@@ -1,14 +1,4 @@
 import {
-  MEMORY_PAGES_MAX,
-  MESSAGE_MS,
-  MODULE_BYTES_MAX,
-  STATE_BYTES_MAX,
-} from "../../folds/bounds.ts";
-import { PARAMETERS_MAX, PATTERNS_MAX } from "../../http/live/multiplex/request.ts";
-import { RESPONSE_BYTES_MAX } from "../../http/streams/read_request.ts";
-import { CHANNEL_BYTES_MAX } from "../../http/signals/send.ts";
-import { MESSAGES_MAX } from "../../http/streams/write_request.ts";
-import {
   nameOf,
   OPTION_GROUPS,
   OPTION_KEYS,
@@ -19,55 +9,15 @@ import {
 import { defaultText, valueText } from "../../node/config/print.ts";
 import { PROFILES } from "../../node/config/profiles.ts";
 import type { ProfileName } from "../../node/config/types.ts";
-import { STREAMS_PER_WAKE_MAX } from "../../node/subscriptions/subscriptions.ts";
-import { STREAM_KEY_BYTES_MAX } from "../../protocol/names.ts";
-import { MODULE_BYTES_MAX as ALL_MODULES_BYTES_MAX } from "../../stream/folds/folds.ts";
-import { INPUTS_PER_STREAM_MAX } from "../../stream/write/inputs.ts";
-import { JSON_DEPTH_MAX } from "../../stream/hot/json.ts";
-import { PRODUCERS_PER_STREAM_MAX } from "../../stream/write/producers.ts";
-import { PATTERN_LENGTH_MAX } from "../../stream/subscriptions/pattern.ts";
-import { LINKS_MAX, SUBSCRIPTIONS_MAX } from "../../stream/subscriptions/subscriptions.ts";
 import { GENERATED } from "./generated_mark.ts";
-
-const MIB = 1024 * 1024;
-
-const count = (number: number) => number.toLocaleString("en");
-
-/** Limits that no option changes. */
-const FIXED_LIMITS: readonly string[] = [
-  `Bucket and stream name together can have ${STREAM_KEY_BYTES_MAX} bytes.`,
-  `A pattern can have ${PATTERN_LENGTH_MAX} characters, and the name of a channel ` +
-  `${CHANNEL_BYTES_MAX} bytes.`,
-  `A read of many streams can have ${PATTERNS_MAX} patterns and ${
-    count(PARAMETERS_MAX)
-  } parameters.`,
-  `A request can have ${
-    count(MESSAGES_MAX)
-  } JSON messages, nested ${JSON_DEPTH_MAX} levels deep, ` +
-  "and its body can pause for 30 seconds.",
-  `A plain read returns ${RESPONSE_BYTES_MAX / MIB} MiB, unless it has \`max_bytes=all\`.`,
-  `A stream remembers ${count(PRODUCERS_PER_STREAM_MAX)} producers and ` +
-  `${count(INPUTS_PER_STREAM_MAX)} inputs.`,
-  `Each Raft group can have ${count(SUBSCRIPTIONS_MAX)} subscriptions. One can name ` +
-  `${count(LINKS_MAX)} streams, 1,000 in one request. A webhook or claim has up to ` +
-  `${count(STREAMS_PER_WAKE_MAX)} streams.`,
-  "A node sends 512 webhooks at a time, 128 to each host. A response can take 30 seconds and have " +
-  "64 KiB.",
-  "An answer through `/v1/proxy` can take an hour and have 64 MiB.",
-  `A fold has ${MESSAGE_MS / 1_000} second for each message, and ${
-    STATE_BYTES_MAX / MIB
-  } MiB for ` +
-  `its state. Its module can have ${MODULE_BYTES_MAX / MIB} MiB, and use ` +
-  `${MEMORY_PAGES_MAX / 16} MiB of memory. All modules together can have ` +
-  `${ALL_MODULES_BYTES_MAX / MIB} MiB.`,
-];
 
 /** What applies to all options of a group. */
 const INTRODUCTIONS: Partial<Record<typeof OPTION_GROUPS[number], string>> = {
   Security:
-    "The server reads these files again when they change. Certificates and keys are PEM, with the " +
+    "The server reloads these files when they change. Certificates and keys are PEM, with the " +
     "chain. See [Security](security.md).",
-  "Limits for each sender": "Tokens can have [other limits](security.md#limits).",
+  Limits: "[Limits](limits.md) also lists the limits that no option changes.",
+  "Rate limits and quotas": "These apply to each caller, and a token can [override them](security.md#rate-limits-and-quotas).",
 };
 
 /** The text of `docs/configuration.md`, before formatting. */
@@ -78,8 +28,8 @@ export function configurationPage(): string {
     GENERATED,
     "",
     "The option `--data-dir` is `URSULA_DATA_DIR` in the environment, and `data_dir` in the JSON " +
-    "file that `--config` or `URSULA_CONFIG` names. All options follow this pattern. Flags win " +
-    "over variables, these over the file, and the file over a [profile](#profiles).",
+    "file that `--config` or `URSULA_CONFIG` names. All options follow this pattern. The order of " +
+    "precedence is flags, environment variables, the file, and then a [profile](#profiles).",
     "",
     "```jsonc",
     "{",
@@ -88,13 +38,13 @@ export function configurationPage(): string {
     "}",
     "```",
     "",
-    "Write times as `500ms`, `20s`, `5 min`, `1h30m` or `7d`, sizes as `10MB`, `10 MiB`, `10Mi` or " +
+    "Write durations as `500ms`, `20s`, `5 min`, `1h30m` or `7d`, sizes as `10MB`, `10 MiB`, `10Mi` or " +
     "`1.5GiB`, and rates as `100/s` or `1000/day`. A MB has 1,000,000 bytes and a MiB 1,048,576; " +
-    "`10M` is refused, because programs disagree on its meaning. Switches take `on`, `true`, `yes` " +
+    "`10M` is rejected, because programs disagree on its meaning. Switches take `on`, `true`, `yes` " +
     "or `1`, and their opposites. Values mean the same in flags, variables, files and queries.",
     "",
     "If a value below ends with `…`, you can repeat the flag, or separate several values with commas. " +
-    "Defaults and ranges are in parentheses. Secrets have no flags, because all users of a machine can read those.",
+    "Defaults and ranges are in parentheses. Secrets have no flags, because all users of a machine can read a command line.",
     "",
     "`--print-config` shows all values and where they come from. There are also `--help` and " +
     "`--version`.",
@@ -107,7 +57,6 @@ export function configurationPage(): string {
       INTRODUCTIONS[group] ?? "",
       "",
       ...OPTION_KEYS.filter((key) => OPTIONS[key].group === group).map(optionItem),
-      ...(group === "Limits" ? fixedLimits() : []),
     ]),
     "",
     "## Profiles",
@@ -118,12 +67,12 @@ export function configurationPage(): string {
     "",
     "## Proxies",
     "",
-    "The server reaches S3, the keys of JWTs, webhooks and the URLs of `/v1/proxy` through the proxy " +
+    "The server reaches S3, JWKS endpoints, webhooks and the URLs of `/v1/proxy` through the proxy " +
     "in `HTTP_PROXY` or `HTTPS_PROXY`, except for the domains, addresses and networks in `NO_PROXY`. " +
     "Connections between nodes never use it, but `ursulactl` does, so add your nodes to `NO_PROXY`. " +
     "On Node, this needs version 24.5.",
     "",
-    "If the proxy or a server has a certificate from a private authority, put the authority's file " +
+    "If the proxy or a server has a certificate from a private CA, put the CA's file " +
     "into `NODE_EXTRA_CA_CERTS`. This works on Deno, too.",
     "",
     "## The cluster file",
@@ -142,7 +91,7 @@ export function configurationPage(): string {
     "```",
     "",
     "Clients reach a node at `url`, and other nodes at `cluster`, by default 10000 ports above. " +
-    "The file can also have the node's own `node_id`. Its values win over the config file, but not over " +
+    "The file can also have the node's own `node_id`. Its values override the config file, but not " +
     "variables and flags.",
     "",
   ].join("\n");
@@ -158,15 +107,11 @@ function libraryNames(): string[] {
   const missing = PROGRAM_OPTIONS.map((key) => `\`${nameOf(OPTIONS[key])}\``);
   const list = new Intl.ListFormat("en-GB");
   return [
-    "In `createNode()`, names are in camel case, and those of times end with `Ms`: `dataDir`, " +
+    "In `createNode()`, names are in camel case, and durations end with `Ms`: `dataDir`, " +
     `\`sseMaxAgeMs\`. The exceptions are ${list.format(exceptions)}. It has no ${
       list.format(missing)
     }.`,
   ];
-}
-
-function fixedLimits(): string[] {
-  return ["", "No option changes these limits:", "", ...FIXED_LIMITS.map((limit) => `- ${limit}`)];
 }
 
 function optionItem(key: OptionKey): string {

@@ -2,7 +2,7 @@ import type { RefusalCode } from "../../http/proxy/refusals.ts";
 import type { ErrorCode } from "../../protocol/mod.ts";
 
 const RETRY = "Wait for `Retry-After`, and retry.";
-const LIMIT = `${RETRY} See [rate limits](security.md#limits).`;
+const LIMIT = `${RETRY} See [rate limits](security.md#rate-limits-and-quotas).`;
 const READ_MESSAGE = "Correct what the message names.";
 
 /** What to do about the errors whose message doesn't say it, or says too little. Markdown. */
@@ -36,7 +36,7 @@ export const ADVICE: { readonly [Code in ErrorCode]?: string } = {
   subscription_exists: "Change it with `PATCH`, or use another id.",
   subscription_busy: RETRY,
   subscription_limit:
-    "The [limit](configuration.md#limits) on subscriptions is for each group. Delete some, or use one with a pattern instead of many.",
+    "The [limit](limits.md#subscriptions) on subscriptions is for each group. Delete some, or use one with a pattern instead of many.",
   subscription_fenced: "Stop working on these events, because another worker gets them.",
   subscription_claimed: "Wait for the next wake. For several workers, set `concurrency`.",
   subscription_idle: "Wait for the next wake.",
@@ -61,7 +61,7 @@ export const ADVICE: { readonly [Code in ErrorCode]?: string } = {
   request_limit:
     `${LIMIT} Behind a proxy, set \`--trusted-proxy\`, or all anonymous clients count as one.`,
   byte_limit: LIMIT,
-  bucket_full: "Delete streams or old messages, or raise the [quota](security.md#limits).",
+  bucket_full: "Delete streams or old messages, or raise the [quota](security.md#rate-limits-and-quotas).",
   content_type_mismatch:
     "Send the type that `HEAD` returns. Without `-H`, `curl -d` sends a type of its own.",
   offset_mismatch: "Read what others have appended, and retry if your write still applies " +
@@ -85,7 +85,7 @@ export const ADVICE: { readonly [Code in ErrorCode]?: string } = {
   invalid_group: "Use a number below `--raft-group-count`.",
   invalid_node: "Use an id from `GET /__ursula/nodes`.",
   not_a_voter: "Choose a voter, or make the node one first.",
-  origin_forbidden: "Add the frontend's origin to [`--cors-origin`](security.md#web-pages).",
+  origin_forbidden: "Add the frontend's origin to [`--cors-origin`](security.md#cors).",
   not_leader: "Send the request to the leader.",
   no_cluster: "Add nodes first. A single node has nothing to place.",
   node_absent: "Start the node or repair its connection, and retry.",
@@ -95,7 +95,7 @@ export const ADVICE: { readonly [Code in ErrorCode]?: string } = {
   cold_damaged: "Restore the object that the message names. See [Errors and alerts](alerts.md).",
   outcome_unknown: "With an idempotent producer, retry the request. Without one, the status is " +
     "424, so that clients and proxies don't retry automatically: [check " +
-    "first](consistency.md#what-a-response-proves-about-a-write).",
+    "first](consistency.md#when-a-write-is-safe-to-retry).",
   internal: "Report it, with the log. A write may have been applied, so check before you retry.",
 };
 

@@ -12,6 +12,7 @@ import { adaptersPage, clientPage } from "./api_pages.ts";
 import { clientCodes } from "./client_codes.ts";
 import { configurationPage } from "./configuration_page.ts";
 import { errorsPage } from "./errors_page.ts";
+import { limitsPage } from "./limits_page.ts";
 import { llmsTxt } from "./llms_txt.ts";
 import { metricsPage } from "./metrics_page.ts";
 import { operationsPage } from "./operations_page.ts";
@@ -27,6 +28,7 @@ export const PAGES: Readonly<Record<string, () => string>> = {
   "docs/admin-api.md": adminApiPage,
   "docs/configuration.md": configurationPage,
   "docs/errors.md": errorsPage,
+  "docs/limits.md": limitsPage,
   "docs/metrics.md": metricsPage,
   "docs/operations.md": operationsPage,
   "docs/reference/adapters.md": adaptersPage,

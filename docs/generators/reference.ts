@@ -16,6 +16,8 @@ import {
 import { GENERAL_ERRORS } from "../../http/openapi/errors.ts";
 import { type Schema, SCHEMAS } from "../../protocol/schema.ts";
 
+/** Section titles that differ from their OpenAPI tags. */
+const TITLES: Readonly<Record<string, string>> = { "Messages for later": "Scheduled messages" };
 const TYPES = "Types";
 const HEADERS = "Headers of responses";
 
@@ -30,7 +32,7 @@ export function reference(api: Api): string[] {
     });
     const hooks = Object.values(document.webhooks ?? {}).flatMap(Object.values<OperationObject>)
       .filter(({ tags }) => tags.includes(tag));
-    return section(tag, [
+    return section(TITLES[tag] ?? tag, [
       ...routes.flatMap(({ endpoint, operation }) =>
         route(operation, requestsOf(api, endpoint), guideOf(endpoint), explained)
       ),
@@ -38,7 +40,7 @@ export function reference(api: Api): string[] {
     ]);
   });
   const rest = [section(HEADERS, responseHeaders(document)), section(TYPES, types(document))];
-  const titles = [...document.tags.map(({ name }) => name), HEADERS, TYPES];
+  const titles = [...document.tags.map(({ name }) => TITLES[name] ?? name), HEADERS, TYPES];
   return [titles.map((title) => `[${title}](#${anchorOf(title)})`).join(" · "), ""]
     .concat(...sections, ...rest);
 }

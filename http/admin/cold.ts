@@ -35,7 +35,7 @@ export const COLD_ROUTES: readonly AdminRoute[] = [
     methods: {
       DELETE: {
         id: "forgetCopy",
-        purpose: "[Forget a clone of the cluster](cold-storage.md#copies-of-a-cluster)",
+        purpose: "[Forget a clone of the cluster](cold-storage.md#clone-a-cluster)",
         handle: (target, { life }) => forget(target, life),
         parameters: [
           inPath(

@@ -71,7 +71,7 @@ export const SUBSCRIPTION_ROUTES: readonly AdminRoute[] = [
     methods: {
       POST: {
         id: "retryEvents",
-        purpose: "[Retry dead letters](subscriptions.md#dead-letters)",
+        purpose: "[Retry dead letters](subscriptions.md#dead-letter-queue)",
         handle: forLetters((context, id, from, query) =>
           retryEvents(context, id, from, query.get("replay") === "true")
         ),

@@ -18,7 +18,8 @@ export type Visitor = Credentials | "no token" | "bad token" | "bad hash" | "no 
 
 const BAD_HASH = "the auth file has the hash of this token with a line end, as echo makes it: " +
   "use printf %s TOKEN | sha256sum, or ursulactl tokens new";
-const TOKEN_LENGTH_MAX = 8 * 1024;
+/** The longest token. */
+export const TOKEN_LENGTH_MAX = 8 * 1024;
 /** As in RFC 6750. */
 const BEARER = /^[Bb][Ee][Aa][Rr][Ee][Rr] +([A-Za-z0-9\-._~+/]+=*) *$/;
 const SIGNED = /^[^.]+\.[^.]+\.[^.]+$/;

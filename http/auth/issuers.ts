@@ -26,7 +26,8 @@ const UPSTREAMS_CLAIM = "ursula_upstreams";
 const LIMITS_CLAIM = "ursula_limits";
 /** `typ` of tokens for URLs. Others are not accepted there. */
 const URL_TOKEN_TYPE = "ursula-url+jwt";
-const URL_TOKEN_MS_MAX = 3_600_000;
+/** The longest lifetime of a token in a URL. */
+export const URL_TOKEN_MS_MAX = 3_600_000;
 
 /** What a valid token allows. */
 export interface Verified {

@@ -18,7 +18,7 @@ export const RIGHTS = [
 export type Right = typeof RIGHTS[number];
 
 /** Maximum number of patterns in a token. */
-const STREAM_PATTERNS_MAX = 256;
+export const STREAM_PATTERNS_MAX = 256;
 
 interface Row {
   readonly pattern: Pattern;

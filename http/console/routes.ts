@@ -12,7 +12,7 @@ export const CONSOLE_ROUTES: Routes<Pick<SharedContext, "settings">> = {
   "/__ursula/console/{name}": {
     GET: {
       id: "getConsoleFile",
-      purpose: "[Get a file of the console](#web-pages)",
+      purpose: "[Get a file of the console](#cors)",
       access: EVERYBODY,
       stores: "nothing",
       open: "briefly",

@@ -20,7 +20,7 @@ import { incarnationOf } from "../streams/read_request.ts";
 import { formatId, parseId, senderOf } from "./request.ts";
 
 /** No key is longer, and the command for a very long one wouldn't fit into the log. */
-const KEY_LENGTH_MAX = 256;
+export const KEY_LENGTH_MAX = 256;
 
 /** `GET`: a page of messages, in the order in which they will appear. */
 export async function listWaiting(

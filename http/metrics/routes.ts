@@ -82,7 +82,7 @@ export const METRICS_ROUTES: Routes<MetricsContext> = {
   [CLIENT_ADDRESS_PATH]: {
     GET: {
       id: "getClientAddress",
-      purpose: "[Get the address that the server sees](security.md#limits)",
+      purpose: "[Get the address that the server sees](security.md#rate-limits-and-quotas)",
       access: READ_OR_ADMIN,
       stores: "nothing",
       open: "briefly",

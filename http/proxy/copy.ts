@@ -6,11 +6,11 @@ import type { ResponseWriter } from "./writer.ts";
 /** How often a writer shows that it is there. */
 export const BEAT_MS = 1_000;
 /** Longest time without data. */
-const SILENCE_MS_MAX = 10 * 60_000;
+export const SILENCE_MS_MAX = 10 * 60_000;
 /** Longest time for a response. */
-const RESPONSE_MS_MAX = 60 * 60_000;
+export const RESPONSE_MS_MAX = 60 * 60_000;
 /** Maximum size of a response. */
-const RESPONSE_BYTES_MAX = 64 << 20;
+export const RESPONSE_BYTES_MAX = 64 << 20;
 
 /** Where a response goes. `full` means that the bytes are stored, and that there is no room for more. */
 export interface Writer extends Pick<ResponseWriter, "close"> {

@@ -92,7 +92,7 @@ export const STREAM_ROUTES: Routes<StreamsContext> = {
     },
     PATCH: {
       id: "changeStream",
-      purpose: "[Set the retention policy of a stream](#delete-old-messages)",
+      purpose: "[Set the retention policy of a stream](#retention)",
       access: MANAGE,
       stores: "nothing",
       open: "briefly",

@@ -43,7 +43,7 @@ import { explainJson, markLength } from "./json_cause.ts";
 import { parseInput } from "./stream_input.ts";
 
 /** Maximum length of `Content-Type` in bytes. It is stored and sent with every response. */
-const CONTENT_TYPE_BYTES_MAX = 512;
+export const CONTENT_TYPE_BYTES_MAX = 512;
 
 /** Maximum lengths of headers, in bytes. */
 export interface WriteLimits {

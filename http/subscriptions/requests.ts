@@ -16,7 +16,8 @@ import type { HttpRequest } from "../request.ts";
 import type { SubscriptionsContext } from "./context.ts";
 
 const BODY_BYTES_MAX = 1 << 20;
-const STREAMS_PER_REQUEST_MAX = 1_000;
+/** Most streams that one request can link. */
+export const STREAMS_PER_REQUEST_MAX = 1_000;
 /** Maximum length of a text in a request. */
 export const TEXT_LENGTH_MAX = 1_024;
 

@@ -9,7 +9,7 @@ const WHOLE_BODY_BYTES_MAX = 64 * 1024;
 const SMALL_BODY_BYTES_MAX = 16 * 1024;
 const SMALL_RESERVE = 1 / 64;
 /** Timeout if no more of a body arrives. */
-const STALL_MS = 30_000;
+export const STALL_MS = 30_000;
 /** How often bodies are checked in this time. */
 const CHECKS_PER_STALL = 10;
 

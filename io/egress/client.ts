@@ -15,9 +15,11 @@ import type {
 import { addressesFor, openResponse } from "./open_response.ts";
 import { Turns } from "./turns.ts";
 
-const REQUEST_MS_MAX = 30_000;
+/** The timeout of a request. */
+export const REQUEST_MS_MAX = 30_000;
 const REQUESTS_MAX = 64;
-const BODY_BYTES_MAX = 64 * 1024;
+/** The largest response body. */
+export const BODY_BYTES_MAX = 64 * 1024;
 
 /** Options of {@linkcode HttpWebhookClient}. */
 export interface HttpWebhookClientOptions extends ConnectionOptions {

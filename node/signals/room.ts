@@ -3,9 +3,9 @@ import type { StreamKey } from "../../stream/mod.ts";
 import type { Signal } from "./outlet.ts";
 
 /** Signals that a stream accepts from the clients of a shard in a second. */
-const SIGNALS_PER_SECOND = 1_000;
+export const SIGNALS_PER_SECOND = 1_000;
 /** Larger signals count as several. */
-const COUNTED_BYTES = 1 << 10;
+export const COUNTED_BYTES = 1 << 10;
 
 /** Someone who listens to a channel. */
 export interface SignalListener {

@@ -1,6 +1,6 @@
 /**
  * Applies an append or a close (protocol §5.2, §5.3). The order of the checks is part of the API,
- * see `docs/http-api.md`, "Order of checks".
+ * see `docs/reference/http.md#order-of-checks`.
  *
  * @module
  */

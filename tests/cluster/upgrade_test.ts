@@ -35,6 +35,7 @@ const RELEASES: readonly Release[] = [
   { commit: "48fbe99", commandVersion: 2 },
   { commit: "75adb2b9", commandVersion: 9 },
   { commit: "60ece95b", commandVersion: 12 },
+  { commit: "6dfe9ac2", commandVersion: 13 },
 ];
 
 async function shell(script: string, ...args: string[]): Promise<boolean> {

@@ -1,5 +1,5 @@
 /**
- * The order of checks for an append (`docs/http-api.md`, "Order of checks"). Each row is for two
+ * The order of checks for an append (`docs/reference/http.md#order-of-checks`). Each row is for two
  * neighboring checks: its request fails both, and the response must be that of the earlier one.
  */
 

@@ -3,7 +3,7 @@
  *
  * ```sh
  * deno task smoke dist/ursula
- * deno task smoke --data-dir /data docker run --rm --network host -v smoke:/data ursula:0.5.0
+ * deno task smoke --data-dir /data docker run --rm --network host -v smoke:/data ursula:0.6.0
  * ```
  *
  * @module

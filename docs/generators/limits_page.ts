@@ -1,0 +1,168 @@
+/**
+ * `docs/limits.md`, from the constants and options that enforce each limit.
+ *
+ * @module
+ */
+
+import * as fold from "../../folds/bounds.ts";
+import { TOKEN_LENGTH_MAX } from "../../http/auth/gate.ts";
+import { URL_TOKEN_MS_MAX } from "../../http/auth/issuers.ts";
+import { STREAM_PATTERNS_MAX } from "../../http/auth/stream_rights.ts";
+import { LATER_BYTES_MAX } from "../../http/later/request.ts";
+import { KEY_LENGTH_MAX } from "../../http/later/waiting.ts";
+import * as multiplex from "../../http/live/multiplex/request.ts";
+import { ITEMS_MAX } from "../../http/multi_write/request.ts";
+import { BODY_BYTES_MAX as MULTI_WRITE_BYTES_MAX } from "../../http/multi_write/write.ts";
+import * as proxy from "../../http/proxy/copy.ts";
+import { CHANNEL_BYTES_MAX } from "../../http/signals/send.ts";
+import { RESPONSE_BYTES_MAX } from "../../http/streams/read_request.ts";
+import { CONTENT_TYPE_BYTES_MAX, MESSAGES_MAX } from "../../http/streams/write_request.ts";
+import { STREAMS_PER_REQUEST_MAX } from "../../http/subscriptions/requests.ts";
+import { ATTEMPTS_MAX, CONCURRENCY_MAX, LEASE_MS } from "../../http/subscriptions/settings.ts";
+import { STALL_MS } from "../../http/transport/body.ts";
+import * as webhook from "../../io/egress/client.ts";
+import { nameOf, type OptionKey, OPTIONS } from "../../node/config/options.ts";
+import { defaultText } from "../../node/config/print.ts";
+import * as signals from "../../node/signals/room.ts";
+import { SIGNAL_BYTES_MAX } from "../../node/signals/signals.ts";
+import { STREAMS_PER_WAKE_MAX } from "../../node/subscriptions/subscriptions.ts";
+import { ID_LENGTH_MAX } from "../../protocol/control_path.ts";
+import * as names from "../../protocol/names.ts";
+import { LIST_LIMIT_MAX, TIMEOUT_MS_MAX } from "../../protocol/query.ts";
+import { DURATION_SECONDS_MAX } from "../../protocol/values.ts";
+import { WEBHOOKS_MAX } from "../../server/settings.ts";
+import { MODULE_BYTES_MAX as ALL_MODULES_BYTES_MAX } from "../../stream/folds/folds.ts";
+import { JSON_DEPTH_MAX } from "../../stream/hot/json.ts";
+import { PATTERN_LENGTH_MAX } from "../../stream/subscriptions/pattern.ts";
+import { LINKS_MAX, SUBSCRIPTIONS_MAX } from "../../stream/subscriptions/subscriptions.ts";
+import { INPUTS_PER_STREAM_MAX } from "../../stream/write/inputs.ts";
+import { PRODUCERS_PER_STREAM_MAX } from "../../stream/write/producers.ts";
+import { GENERATED } from "./generated_mark.ts";
+
+const KIB = 1024;
+const MIB = 1024 * KIB;
+const WASM_PAGE_BYTES = 64 * KIB;
+const YEAR_SECONDS = 365.25 * 86_400;
+
+const count = (number: number): string => number.toLocaleString("en");
+const characters = (number: number): string => `${count(number)} characters`;
+const time = (ms: number): string => ms > 60_000 ? `${ms / 60_000} min` : `${ms / 1_000} s`;
+
+function size(bytes: number): string {
+  if (bytes % MIB === 0) return `${bytes / MIB} MiB`;
+  return bytes % KIB === 0 ? `${bytes / KIB} KiB` : `${count(bytes)} B`;
+}
+
+/** The default of a configurable limit, with its flag. */
+function option(key: OptionKey): string {
+  const [, number, unit] = /^(\d+)(.*)/.exec(defaultText(key)) ?? [];
+  return `${count(Number(number))} ${unit}`.trim() + ` (\`${nameOf(OPTIONS[key])}\`)`;
+}
+
+/** For each section, the limits and their values. */
+const LIMITS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
+  "Streams": {
+    "Bucket name": `${names.BUCKET_ID_LENGTH_MIN} to ${characters(names.BUCKET_ID_LENGTH_MAX)}`,
+    "Bucket and stream name together": size(names.STREAM_KEY_BYTES_MAX),
+    "Stream name pattern": characters(PATTERN_LENGTH_MAX),
+    "Content type": size(CONTENT_TYPE_BYTES_MAX),
+    "TTL, retention period or delay": `${DURATION_SECONDS_MAX / YEAR_SECONDS} years`,
+    "Deduplication window, per stream": `the last ${count(PRODUCERS_PER_STREAM_MAX)} producers`,
+    "Inputs remembered for workers' `write()`, per stream": count(INPUTS_PER_STREAM_MAX),
+    "Snapshot size": option("maxSnapshotBytes"),
+  },
+  "Writes": {
+    "Message size, or payload size of an append or create": option("maxAppendBytes"),
+    "JSON messages per request": count(MESSAGES_MAX),
+    "JSON nesting depth": count(JSON_DEPTH_MAX),
+    "Batch size": option("maxBatchBytes"),
+    "Appends per batch": option("maxBatchItems"),
+    "Multi-write size": size(MULTI_WRITE_BYTES_MAX),
+    "Items per multi-write": count(ITEMS_MAX),
+    "Scheduled message size": size(LATER_BYTES_MAX),
+    "Scheduled message key": characters(KEY_LENGTH_MAX),
+    "`Producer-Id` header": option("maxProducerIdBytes"),
+    "`Stream-Seq` header": option("maxStreamSeqBytes"),
+    "Request bodies in flight, per node": option("maxBodyBytesInFlight"),
+    "Queueing time before load shedding": option("maxAppendWaitMs"),
+    "Idle timeout of a request body": time(STALL_MS),
+  },
+  "Reads": {
+    "Response size, without `max_bytes=all`": size(RESPONSE_BYTES_MAX),
+    "Long-poll `timeout_ms`": time(TIMEOUT_MS_MAX),
+    "Concurrent live readers (SSE and long-poll), per node": option("maxLiveReaders"),
+    "Entries per page of a listing": count(LIST_LIMIT_MAX),
+    "Multiplexed read: streams named in the URL": count(multiplex.URL_STREAMS_MAX),
+    "Multiplexed read: streams named in the body": count(multiplex.BODY_STREAMS_MAX),
+    "Multiplexed read: matches with `ids=first` or `follow()`": count(multiplex.KNOWN_STREAMS_MAX),
+    "Multiplexed read: patterns": count(multiplex.PATTERNS_MAX),
+    "Multiplexed read: parameters": count(multiplex.PARAMETERS_MAX),
+  },
+  "Signals": {
+    "Signal size": size(SIGNAL_BYTES_MAX),
+    "Channel name": size(CHANNEL_BYTES_MAX),
+    "Signals per second, per stream": count(signals.SIGNALS_PER_SECOND),
+    "Signal data per second, per stream": size(signals.SIGNALS_PER_SECOND * signals.COUNTED_BYTES),
+  },
+  "Subscriptions": {
+    "Subscriptions per Raft group": count(SUBSCRIPTIONS_MAX),
+    "Subscription id": characters(ID_LENGTH_MAX),
+    "Streams linked by name, per subscription": count(LINKS_MAX),
+    "Streams linked by name, per request": count(STREAMS_PER_REQUEST_MAX),
+    "Streams per webhook or claim": count(STREAMS_PER_WAKE_MAX),
+    "Concurrent workers per subscription": count(CONCURRENCY_MAX),
+    "Attempts per event (`max_attempts`)": count(ATTEMPTS_MAX),
+    "Lease duration": `${time(LEASE_MS.min)} to ${time(LEASE_MS.max)}`,
+    "Concurrent webhooks per node": `${count(WEBHOOKS_MAX)}, a quarter of them to one host`,
+    "Webhook timeout": time(webhook.REQUEST_MS_MAX),
+    "Webhook response size": size(webhook.BODY_BYTES_MAX),
+  },
+  "Folds": {
+    "State size": size(fold.STATE_BYTES_MAX),
+    "Processing time per message": time(fold.MESSAGE_MS),
+    "WebAssembly module size": size(fold.MODULE_BYTES_MAX),
+    "WebAssembly memory": size(fold.MEMORY_PAGES_MAX * WASM_PAGE_BYTES),
+    "Total size of all modules": size(ALL_MODULES_BYTES_MAX),
+  },
+  "Proxy": {
+    "Upstream response size": size(proxy.RESPONSE_BYTES_MAX),
+    "Upstream response duration": time(proxy.RESPONSE_MS_MAX),
+    "Upstream idle timeout": time(proxy.SILENCE_MS_MAX),
+  },
+  "Tokens": {
+    "Token length": characters(TOKEN_LENGTH_MAX),
+    "Stream patterns per token": count(STREAM_PATTERNS_MAX),
+    "Lifetime of a JWT in a URL": time(URL_TOKEN_MS_MAX),
+  },
+  "Cluster": {
+    "Raft groups, fixed at the first start": `${OPTIONS.raftGroupCount.kind.range}`,
+    "Replication factor": `${OPTIONS.replicas.kind.range}`,
+    "Data waiting for cold storage, per group": option("coldMaxHotBytesPerGroup"),
+  },
+};
+
+/** The text of `docs/limits.md`, before formatting. */
+export function limitsPage(): string {
+  return [
+    "# Limits",
+    "",
+    GENERATED,
+    "",
+    "These are the maximum sizes, counts and durations. A value with a flag is a default that you " +
+    "can [configure](configuration.md#limits), although a cluster can't raise the size of appends " +
+    "or batches. All other values are fixed.",
+    "",
+    "The number of streams and their length depend only on your " +
+    "[memory and storage](operations.md#sizing-and-capacity-planning). " +
+    "[Rate limits and quotas](security.md#rate-limits-and-quotas) are off by default.",
+    ...Object.entries(LIMITS).flatMap(([heading, limits]) => [
+      "",
+      `## ${heading}`,
+      "",
+      "| Limit | Value |",
+      "| - | - |",
+      ...Object.entries(limits).map(([name, value]) => `| ${name} | ${value} |`),
+    ]),
+    "",
+  ].join("\n");
+}
