@@ -66,7 +66,9 @@ export async function append(requests: Requests, model: StreamModel): Promise<nu
     body: text,
   });
   const what = `append ${model.written} to ${model.path}`;
-  expect(answer, what, wasSent || answer.isRepeat ? [200, 204] : [200]);
+  // After a failover, a node retries the append itself, and may find that it is a duplicate.
+  const mayBeDuplicate = wasSent || answer.isRepeat || answer.node.peer !== undefined;
+  expect(answer, what, mayBeDuplicate ? [200, 204] : [200]);
   model.acknowledge();
   expectTail(answer, what, model.tail);
   return text.length;

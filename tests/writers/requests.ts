@@ -13,6 +13,8 @@ const RETRY_MS = 10;
 /** A node of a cluster, or a single server. */
 export interface Server {
   readonly url: string;
+  /** Only a node of a cluster has an address for its peers. */
+  readonly peer?: unknown;
 }
 
 /** A cluster, or some servers. */
