@@ -179,3 +179,10 @@ Deno.test("a leader no longer counts the log of a member that has dropped its da
   }
   assert.deepEqual(["b", "c"].map((id) => a.raft.caughtUp(id, 0)), [false, true]);
 });
+
+Deno.test("a removal can raise a member's term, but never lowers it", () => {
+  for (const [before, after] of [[1, 2], [7, 7]]) {
+    const { raft } = new Member({ term: before, log: [1] }).hear(removal());
+    assert.deepEqual([raft.leaving?.index, raft.term], [MARK.index, after]);
+  }
+});

@@ -76,7 +76,7 @@ function matches(parts: readonly string[], text: string): boolean {
   if (parts.length === 1) return text === first;
   const last = parts[parts.length - 1] as string;
   const end = text.length - last.length;
-  if (end < first.length || !text.startsWith(first) || !text.endsWith(last)) return false;
+  if (!text.startsWith(first) || !text.endsWith(last)) return false;
   // Use the first match of each part, which leaves the most text for the others.
   let at = first.length;
   for (let part = 1; part < parts.length - 1; part++) {
