@@ -104,8 +104,10 @@ export class Stage implements AsyncDisposable {
 
   #startServer(...args: string[]): Promise<ServerProcess> {
     const small = ["--core-count", "1", "--raft-group-count", "4"];
+    // `Operator.expire()` needs retention to cut at an exact event, which it only does in memory.
+    const hot = ["--cold-flush-interval-ms", "1h"];
     return startServer({
-      args: [...args, ...small, "--auth-file", `${this.folder}/data/auth.json`],
+      args: [...args, ...small, ...hot, "--auth-file", `${this.folder}/data/auth.json`],
     });
   }
 
