@@ -24,6 +24,9 @@ const PATTERNS: readonly Pattern[] = [
   ["brief/**", /^brief\//],
   ["*/*/deep/down", /^brief\/\d+\/deep\//],
   ["brief/**/down", /^brief\/\d+\/deep\//],
+  ["*", /^_default\/\d+$/],
+  // This matches a wake stream, whose own subscription must still come to rest.
+  ["*/leased-1", /^$/],
   [undefined, /^$/],
 ];
 const PATTERNS_IN_BUCKET: readonly Pattern[] = [
@@ -68,7 +71,8 @@ export function leases(scene: Scene): Trait {
       "change a subscription": () => oneOf(random, keepers).change(),
       "link or unlink it": (history) => oneOf(random, keepers).relink(history),
       async "create a short-lived stream"() {
-        const name = `brief/${brief.length}${random.chance(0.5) ? "/deep/down" : ""}`;
+        const at = brief.length;
+        const name = oneOf(random, [`brief/${at}`, `brief/${at}/deep/down`, `_default/${at}`]);
         if (random.chance(0.3)) await createBrief(name, random.chance(0.5));
       },
     },

@@ -160,7 +160,7 @@ export class SubscriptionModel {
   checkAtRest(streams: readonly OfferedStream[], fromMs: number): void {
     for (const history of this.#histories()) {
       if (history.isEnded || history.stored === 0 || !this.covers(history)) continue;
-      const found = streams.find(({ path }) => this.settings.prefix + path === history.name);
+      const found = streams.find(({ path }) => this.#nameOf(path) === history.name);
       if (found?.tail_offset !== history.offsetAfter(history.stored)) {
         throw this.violation(`has ${history.name} only up to ${found?.tail_offset}`);
       }
@@ -200,7 +200,12 @@ export class SubscriptionModel {
   }
 
   #named(path: string): History[] {
-    return this.#histories().filter(({ name }) => name === this.settings.prefix + path);
+    return this.#histories().filter(({ name }) => name === this.#nameOf(path));
+  }
+
+  #nameOf(path: string): string {
+    const name = this.settings.prefix + path;
+    return name.includes("/") ? name : `_default/${name}`;
   }
 
   /** A stream without a cursor was created while the subscription covered it. */
