@@ -236,7 +236,7 @@ export class Stream<T = unknown, S = unknown> {
 
   /** Deletes the stream. Returns false if it doesn't exist. */
   delete(options?: RequestOptions): Promise<boolean> {
-    return this.#ref.connection.remove(this.#ref.paths.flat, options);
+    return this.#ref.connection.removeStream(this.#ref.paths.flat, options);
   }
 
   /**

@@ -19,7 +19,7 @@ from ._content import (
     to_time,
     whole_seconds,
 )
-from ._errors import UrsulaError, altered, closed, ignoring
+from ._errors import GONE, UrsulaError, altered, closed, ignoring
 from ._http import Response
 from ._iterators import AsyncReadIterator, ReadBuffer
 from ._later import Scheduled, Waiting, explained, headers_for, scheduled_in, waiting_in
@@ -234,8 +234,13 @@ class AsyncStream(Generic[T]):
 
     async def delete(self) -> bool:
         """Deletes the stream. Returns False if it doesn't exist."""
-        with ignoring("stream_not_found", "stream_gone", "bucket_not_found"), deleting(self._paths):
-            await self._connection.send("DELETE", self._paths.flat)
+        with ignoring(*GONE, "bucket_not_found"), deleting(self._paths):
+            # With the incarnation, a retry spares a stream that was recreated meanwhile.
+            query = {}
+            with ignoring("unauthorized", "forbidden"):
+                head = await self._connection.send("HEAD", self._paths.flat)
+                query["incarnation"] = _info_in(head).incarnation
+            await self._connection.send("DELETE", self._paths.flat, query=query)
             return True
         return False
 

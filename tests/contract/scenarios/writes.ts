@@ -12,7 +12,7 @@ import {
   respond,
   silence,
 } from "../faults.ts";
-import { anyRequest, containing, writes } from "../network.ts";
+import { containing, writes } from "../network.ts";
 import { forEach, numbered, type Scenario, SHORT_RETRY_MS } from "../scenario.ts";
 import { JSON_TYPE, TEXT_TYPE, TOKENS } from "../server.ts";
 
@@ -136,7 +136,7 @@ export const WRITES: Scenario[] = [
     name: "create, close and delete succeed after a lost response",
     async run({ client, network, server, stream }) {
       const runWithLoss = (op: "create" | "close" | "delete") => {
-        network.inject(anyRequest, dropResponse, 1);
+        network.inject(writes, dropResponse, 1);
         return client.run({ op, stream });
       };
       await runWithLoss("create");
@@ -147,6 +147,28 @@ export const WRITES: Scenario[] = [
       assert.deepEqual(await server.messages(stream), []);
       await runWithLoss("delete");
       await client.start(append).fails({ code: "stream_not_found", maybeApplied: false });
+    },
+  },
+  {
+    name: "the retry of a delete spares a stream that was recreated meanwhile",
+    async run({ client, network, server, stream }) {
+      await server.create(stream, [1]);
+      const recreate = afterApplying(async (request, forward) => {
+        await server.create(stream, [2]);
+        return dropRequest(request, forward);
+      });
+      network.inject(writes, recreate, 1);
+      await client.run({ op: "delete", stream });
+      assert.deepEqual(await server.messages(stream), [2]);
+    },
+  },
+  {
+    name: "a token that can't read a stream can still delete it",
+    async run({ client, network, server, stream }) {
+      await server.create(stream);
+      network.inject(({ method }) => method === "HEAD", refuse(403, "forbidden"), 1);
+      await client.run({ op: "delete", stream });
+      await client.start({ op: "close", stream }).fails({ code: "stream_not_found" });
     },
   },
   ...forEach({ ifMatch: "offset_mismatch", seq: "stream_seq_conflict" }, (condition, code) => ({
