@@ -17,7 +17,8 @@ const INTRODUCTIONS: Partial<Record<typeof OPTION_GROUPS[number], string>> = {
     "The server reloads these files when they change. Certificates and keys are PEM, with the " +
     "chain. See [Security](security.md).",
   Limits: "[Limits](limits.md) also lists the limits that no option changes.",
-  "Rate limits and quotas": "These apply to each caller, and a token can [override them](security.md#rate-limits-and-quotas).",
+  "Rate limits and quotas":
+    "These apply to each caller, and a token can [override them](security.md#rate-limits-and-quotas).",
 };
 
 /** The text of `docs/configuration.md`, before formatting. */

@@ -61,7 +61,8 @@ export const ADVICE: { readonly [Code in ErrorCode]?: string } = {
   request_limit:
     `${LIMIT} Behind a proxy, set \`--trusted-proxy\`, or all anonymous clients count as one.`,
   byte_limit: LIMIT,
-  bucket_full: "Delete streams or old messages, or raise the [quota](security.md#rate-limits-and-quotas).",
+  bucket_full:
+    "Delete streams or old messages, or raise the [quota](security.md#rate-limits-and-quotas).",
   content_type_mismatch:
     "Send the type that `HEAD` returns. Without `-H`, `curl -d` sends a type of its own.",
   offset_mismatch: "Read what others have appended, and retry if your write still applies " +
