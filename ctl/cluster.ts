@@ -113,12 +113,18 @@ export class Cluster {
     return this.#recent;
   }
 
-  /** Reads the state of every node, and waits for groups that are electing a leader. */
-  async ledView(): Promise<ClusterView> {
+  /**
+   * Reads the state of every node, and waits for groups that are electing a leader.
+   *
+   * @param needed nodes that may have just started, and get time to find their cluster
+   */
+  async ledView(needed: readonly number[] = []): Promise<ClusterView> {
     const deadlineMs = performance.now() + LEADER_MS_MAX;
     for (;;) {
       const view = await this.view();
-      if (groupsAwaitingLeader(view).length === 0 || view.atMs > deadlineMs) return view;
+      const isSettled = groupsAwaitingLeader(view).length === 0 &&
+        !view.nodes.some(({ id, absence }) => absence === "forming" && needed.includes(id));
+      if (isSettled || view.atMs > deadlineMs) return view;
       await pause(POLL_MS);
     }
   }

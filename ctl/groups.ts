@@ -66,7 +66,7 @@ export async function assignRole(
   const { screen } = context;
   const cluster = await context.cluster();
   cluster.node(node);
-  const view = await cluster.ledView();
+  const view = await cluster.ledView([node]);
   const groups = chosenGroups(view, options).filter((group) => !has(view, group));
   if (dryRun !== true) {
     await eachGroup({ cluster, screen }, groups, async (group) => {

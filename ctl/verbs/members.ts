@@ -40,7 +40,7 @@ export async function setVoters(context: Context, options: SetVotersOptions): Pr
   if (new Set(voters).size < voters.length) throw new UsageError("--voters names a node twice");
   const cluster = await context.cluster();
   for (const id of voters) cluster.node(id);
-  const view = await cluster.ledView();
+  const view = await cluster.ledView(voters);
   const all = chosenGroups(view, options);
   const groups = all.filter((group) => !hasVoters(view, group, voters));
   const problem = whyNotStart(view, groups, voters);
@@ -157,7 +157,7 @@ export async function replaceNode(context: Context, options: ReplaceNodeOptions)
   const { screen } = context;
   const cluster = await context.cluster();
   cluster.node(id);
-  const view = await cluster.ledView();
+  const view = await cluster.ledView([id]);
   const groups = groupsToDo(view, id);
   const changed = await changeGroups(
     { cluster, screen, dryRun },

@@ -278,6 +278,17 @@ Deno.test("commands change nothing with --dry-run", async () => {
   assert.deepEqual(planes.orders, []);
 });
 
+Deno.test("replace-node waits for a node that is still starting", async () => {
+  await using planes = new GivenPlanes(new GivenCluster());
+  assert.equal((await run(planes, ["transfer", "--node", "1", "--all"])).code, 0);
+  let rejections = 4;
+  planes.intercept = (order) =>
+    order.startsWith("2 ") && rejections-- > 0 ? refusal(503, "not_ready") : undefined;
+  const { code, stdout, stderr } = await run(planes, ["replace-node", "--node", "2"]);
+  assert.equal(code, 0, stderr);
+  assert.match(stdout, /^node 2 has its data/);
+});
+
 Deno.test("restart --dry-run shows what would prevent the start", async () => {
   await using planes = new GivenPlanes(new GivenCluster());
   const command = "ssh {host} restart {node_id}";
