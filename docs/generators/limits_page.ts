@@ -62,7 +62,9 @@ function option(key: OptionKey): string {
 /** For each section, the limits and their values. */
 const LIMITS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   "Streams": {
-    "Bucket name": `${names.BUCKET_ID_LENGTH_MIN} to ${characters(names.BUCKET_ID_LENGTH_MAX)}`,
+    "Bucket name, except under `/v1/stream/`": `${names.BUCKET_ID_LENGTH_MIN} to ${
+      characters(names.BUCKET_ID_LENGTH_MAX)
+    }`,
     "Bucket and stream name together": size(names.STREAM_KEY_BYTES_MAX),
     "Stream name pattern": characters(PATTERN_LENGTH_MAX),
     "Content type": size(CONTENT_TYPE_BYTES_MAX),
