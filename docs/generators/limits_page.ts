@@ -156,7 +156,7 @@ export function limitsPage(): string {
     "",
     "The number of streams and their length depend only on your " +
     "[memory and storage](operations.md#sizing-and-capacity-planning). " +
-    "[Rate limits and quotas](security.md#rate-limits-and-quotas) are off by default.",
+    "[Rate limits and quotas](security.md#rate-limits-and-quotas) are set separately, for each caller or folder.",
     ...Object.entries(LIMITS).flatMap(([heading, limits]) => [
       "",
       `## ${heading}`,
