@@ -50,7 +50,7 @@ export interface Handling<Context> {
   readonly limits?: "none" | "items";
   /** The precondition that `handle` checks. Writes with any other one are refused. */
   readonly precondition?: Precondition | "ignored";
-  /** Whether `handle` accepts messages for later. Other writes with their headers are refused. */
+  /** Whether `handle` accepts scheduled messages. Other writes with their headers are refused. */
   readonly canWait?: true;
   /** Another row for some of its requests. Parameters select a whole row, and never lift a guard. */
   readonly variant?: Variant<Context>;

@@ -45,7 +45,7 @@ export interface DriversOptions {
 
 /**
  * The background work of a shard for the groups that it leads: it wakes subscribers, runs folds,
- * delivers messages for later, finishes interrupted changes, and trims streams. The work begins when
+ * delivers scheduled messages, finishes interrupted changes, and trims streams. The work begins when
  * this is created.
  */
 export class Drivers {

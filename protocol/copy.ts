@@ -64,7 +64,7 @@ export interface StreamDescription extends CopiedSettings {
   readonly has_own_fold: boolean;
   /** Whether forks would keep its path taken if it was deleted. */
   readonly has_forks: boolean;
-  /** How many messages for later wait. */
+  /** How many scheduled messages wait. */
   readonly messages_for_later: number;
   readonly base?: StreamBase | undefined;
   /** The last {@linkcode COPY_PROGRESS}, if it is a copy. */

@@ -185,7 +185,7 @@ const TABLE = {
     "this needs data formats that older nodes can't read; run ursulactl upgrade --finish first",
   ),
 
-  // Messages for later.
+  // Scheduled messages.
   invalid_delivery: refused(
     400,
     "only an append to one stream can have Stream-Deliver-At, Stream-Delay or Stream-Message-Key, " +

@@ -101,11 +101,11 @@ export const STREAM_INPUT = "stream-input";
 export const STREAM_DELIVER_AT = "stream-deliver-at";
 /** Seconds after which an append should appear in its stream. */
 export const STREAM_DELAY = "stream-delay";
-/** Name of a message for later, with which it can be replaced or cancelled. */
+/** Name of a scheduled message, with which it can be replaced or cancelled. */
 export const STREAM_MESSAGE_KEY = "stream-message-key";
-/** Id of a message for later, in the response that accepts it. */
+/** Id of a scheduled message, in the response that accepts it. */
 export const STREAM_MESSAGE_ID = "stream-message-id";
-/** `true` if a message for later also waits until an operator lets it go. */
+/** `true` if a scheduled message also waits until an operator lets it go. */
 export const STREAM_HELD = "stream-held";
 
 /** Why a fold can't process all messages. */

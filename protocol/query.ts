@@ -57,7 +57,7 @@ export interface Query {
   readonly awareness: string | undefined;
   /** Buckets: the top-level folder whose quota is meant. */
   readonly folder: string | undefined;
-  /** Messages for later: the key or the id of one. */
+  /** Scheduled messages: the key or the id of one. */
   readonly key: string | undefined;
   readonly id: string | undefined;
   /** Dead letters: the offset in their stream at which to begin. */

@@ -173,7 +173,7 @@ export interface CopyFacts {
   readonly transfers: readonly Transfer[];
 }
 
-/** Status of the messages for later in the groups that a shard leads. */
+/** Status of the scheduled messages in the groups that a shard leads. */
 export interface LaterFacts {
   readonly waiting: number;
   /** Those that also wait for an operator. */

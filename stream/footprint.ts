@@ -76,7 +76,7 @@ export function stateBytesOf(state: GroupData): number {
 
 /**
  * Whether the resident streams below a bucket or folder take less than some bytes, with their producers, inputs,
- * positions and messages for later. Stops counting there.
+ * positions and scheduled messages. Stops counting there.
  *
  * @param prefix such as `acme/` or `users/17/`
  */

@@ -60,7 +60,7 @@ export class GroupData {
   /** How far each subscription is in the streams of this group. */
   readonly cursorSets: CursorTable = new CursorTable();
   readonly folds: FoldTable = new FoldTable();
-  /** Messages for later. */
+  /** Scheduled messages. */
   readonly waiting: WaitingTable = new WaitingTable();
   /** Streams that have reached a limit. */
   readonly retention: RetentionQueue = new RetentionQueue();

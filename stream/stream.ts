@@ -141,7 +141,7 @@ export class Stream {
   cachedCursorSets: CachedCursorSets | undefined = undefined;
   /** What it adds to the size of its bucket, see {@linkcode updateSize}. */
   bytes = 0;
-  /** What its messages for later count as; 0 if none wait. */
+  /** What its scheduled messages count as; 0 if none wait. */
   waitingBytes = 0;
   /** What it adds to the memory of its group, see `GroupData.recount()`. Not replicated. */
   footprint = 0;

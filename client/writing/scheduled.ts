@@ -176,7 +176,7 @@ function pathOf({ paths }: StreamRef): string {
 
 function headersOf({ deliverAt, delayMs, key }: DeliveryOptions): RequestFields {
   if ((deliverAt === undefined) === (delayMs === undefined)) {
-    throw new TypeError("a message for later needs either deliverAt or delayMs");
+    throw new TypeError("a scheduled message needs either deliverAt or delayMs");
   }
   if (key !== undefined && !KEY.test(key)) {
     throw new TypeError("a key has 1 to 256 printable ASCII characters: try encodeURIComponent()");
@@ -192,7 +192,7 @@ function headersOf({ deliverAt, delayMs, key }: DeliveryOptions): RequestFields 
 /** Throws the same error, with its cause if the server doesn't know the path. */
 function explain(reason: unknown): never {
   if (hasCode(reason, "not_found")) {
-    reason.message = "this server has no messages for later: upgrade it";
+    reason.message = "this server has no scheduled messages: upgrade it";
   }
   throw reason;
 }

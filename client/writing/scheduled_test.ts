@@ -26,7 +26,7 @@ function given(respond: (request: Request) => Response) {
   return { stream: ursula.stream("a/b/c", { contentType: "application/json" }), requests };
 }
 
-Deno.test("messages for later and cancellations go alone, in the order of the calls", async () => {
+Deno.test("scheduled messages and cancellations go alone, in the order of the calls", async () => {
   const { stream, requests } = given(({ method, url }) =>
     method === "POST" && url.endsWith("/later")
       ? accepted()
@@ -53,7 +53,7 @@ Deno.test("messages for later and cancellations go alone, in the order of the ca
   assert.deepEqual(results.slice(0, 3), [{ offset: "100" }, scheduled, true]);
 });
 
-Deno.test("append() fails if the server has no messages for later, or ignores the time", async () => {
+Deno.test("append() fails if the server has no scheduled messages, or ignores the time", async () => {
   const error = { code: "not_found", message: "there is nothing at this path" };
   const older = given(() => Response.json({ error }, { status: 404 })).stream;
   await assert.rejects(older.append(1, { delayMs: 5 }), {

@@ -23,7 +23,7 @@ export interface Outcome {
   readonly kind?: ConflictKind;
   readonly remark?: string | undefined;
   readonly hasOtherOffsets?: boolean;
-  /** Number of messages for later. */
+  /** Number of scheduled messages. */
   readonly held?: number;
   readonly hasHeldJobs?: boolean;
   /** What a dry run would delete: all bytes of the target's stream, or those after the source's end. */

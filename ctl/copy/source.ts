@@ -63,7 +63,7 @@ export interface Listed {
   readonly name: string;
   /** Changes when the stream does; undefined if the operator has named it. */
   readonly version?: string | undefined;
-  /** Whether it has messages for later, if the list says so. */
+  /** Whether it has scheduled messages, if the list says so. */
   readonly hasWaiting?: boolean;
 }
 

@@ -15,7 +15,7 @@ export interface AppendOptions {
   /** Create the stream if it does not exist. */
   readonly create?: boolean;
   readonly contentType?: string;
-  /** For a message for later: in ms, or an RFC 3339 time. */
+  /** For a scheduled message: in ms, or an RFC 3339 time. */
   readonly delay?: number;
   readonly at?: string;
   readonly key?: string;

@@ -1,5 +1,5 @@
 /**
- * Messages for later: appends that appear in their stream at a given time.
+ * Scheduled messages: appends that appear in their stream at a given time.
  *
  * Begin with `routes.ts`. `streams/append.ts` accepts them, `stream/later/` keeps them, and
  * `node/later/driver.ts` delivers them.

@@ -33,7 +33,7 @@ const MESSAGE = named(
 
 const { parameters = [], body, responses, errors } = APPEND_OR_WAIT;
 
-/** Routes of messages for later, by pattern. */
+/** Routes of scheduled messages, by pattern. */
 export const LATER_ROUTES: Routes<SharedContext> = {
   "/{bucket}/{stream}/later": {
     POST: {

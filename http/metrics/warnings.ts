@@ -191,7 +191,7 @@ function fullNodesOf({ groups }: NodeFacts): NodeWarning[] {
   return Array.from(nodes, (node_id) => ({ code: "no_room_for_groups", node_id, message }));
 }
 
-/** A burst of messages for later takes less time than this. */
+/** A burst of scheduled messages takes less time than this. */
 const OVERDUE_MS_MAX = 60_000;
 
 function laterProblemsOf(shards: readonly ShardFacts[]): Warning[] {

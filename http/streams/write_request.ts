@@ -51,7 +51,7 @@ export interface WriteLimits {
   readonly streamSeqBytesMax: number;
 }
 
-/** Headers of a message for later. */
+/** Headers of a scheduled message. */
 export interface DeliveryFields {
   readonly deliverAt?: string | undefined;
   readonly delay?: string | undefined;

@@ -44,7 +44,7 @@ Deno.test("Forwarder traces each call to another node, and what came of it", asy
   ]);
 });
 
-Deno.test("Forwarder sends no message for later to a leader that can't read it", async () => {
+Deno.test("Forwarder sends no scheduled message to a leader that can't read it", async () => {
   const options = {
     nodeId: 1,
     local: {

@@ -151,7 +151,7 @@ export class Streams {
     return "unavailable" in found ? found : found.page ?? NOT_FOUND;
   }
 
-  /** Changes the limits of a stream, cancels one of its messages for later, or extends a copy. */
+  /** Changes the limits of a stream, cancels one of its scheduled messages, or extends a copy. */
   async change(
     command: RetainStream | CancelMessage | CommandOf<"copy_step">,
   ): Promise<CommandResult> {

@@ -35,7 +35,7 @@ const listed = { ...messageId, messageKey: optional(text), isHeld: flag, data: b
 export type WaitingPage = ObjectOf<typeof page>;
 const page = { facts: streamFacts, count: uint, messages: list(record(listed)), hasMore: flag };
 
-/** Questions to a group's leader about messages for later. */
+/** Questions to a group's leader about scheduled messages. */
 export const LATER_QUESTIONS = {
   /** The messages that wait for a stream. There is no page if the group doesn't have the stream. */
   waiting: {

@@ -93,7 +93,7 @@ function appendRefusedFrom(state: GroupState, command: Append): number {
 }
 
 /**
- * Bytes of positions that a command will add, or of its message for later. With many subscriptions,
+ * Bytes of positions that a command will add, or of its scheduled message. With many subscriptions,
  * positions must count at once.
  */
 export function promisedBytesOf(state: GroupState, command: Command): number {

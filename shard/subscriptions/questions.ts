@@ -53,7 +53,7 @@ export const SUBSCRIPTION_QUESTIONS = {
   /**
    * All subscriptions whose home is this group, with dates instead of group time, and whether their
    * webhooks are held back: after a recovery, or `beside` the life of an older cluster. Also how
-   * many messages for later are held; older releases have none.
+   * many scheduled messages are held; older releases have none.
    */
   subscriptions: toLeader(
     { beside: optional(text) },

@@ -334,7 +334,7 @@ export const RECORDS = {
   // Since command version 12.
   /** What workers have decided about the failed events of the last cursor set. */
   decisions: record(40, { rows: rows(300, { key: text, decision: oneOf("pause", "give_up") }) }),
-  /** Messages for later, after all streams. `stream` is the index of their stream. */
+  /** Scheduled messages, after all streams. `stream` is the index of their stream. */
   waiting: record(35, {
     isHeld: flag,
     rows: rows(32, {

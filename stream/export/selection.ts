@@ -11,7 +11,7 @@ interface Unit {
   readonly position: number;
   readonly bytes: Uint8Array;
   readonly needs: readonly string[];
-  /** Set if it has messages for later, which can be for any streams. */
+  /** Set if it has scheduled messages, which can be for any streams. */
   readonly waiting: unknown[] | undefined;
 }
 

@@ -123,7 +123,7 @@ export const STREAM_FIELDS: Description<Stream, ImportedStream> = {
   incarnation: derived("from the index and the recoveries"),
   ended: derived("an export only has streams that exist"),
   bytes: derived("from the tail, the earliest position, the StreamSnapshot and `waitingBytes`"),
-  waitingBytes: derived("counted while the messages for later are read"),
+  waitingBytes: derived("counted while the scheduled messages are read"),
   overhead: derived("from its other fields"),
   isParked: notReplicated("each replica parks streams by itself"),
   footprint: notReplicated("an estimate, which each replica makes for itself"),
@@ -227,7 +227,7 @@ export function keyOf(record: unknown[]): string {
 
 /** What else must be imported with the record of a stream. */
 export interface StreamReferences {
-  /** Its messages for later refer to this. */
+  /** Its scheduled messages refer to this. */
   readonly index: number;
   /** The key of the stream that it was forked from. */
   readonly source: string | undefined;

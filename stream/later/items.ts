@@ -45,8 +45,8 @@ export function waitingReaders(
       for (const row of rows) {
         const { atMs, index, key, sender, lengthsBytes } = row;
         const stream = streams.get(row.stream), data = textOf(row.data);
-        if (stream === undefined) throw damaged("a message for later without its stream");
-        if (!(lengthsBytes < data.length)) throw damaged("an empty message for later");
+        if (stream === undefined) throw damaged("a scheduled message without its stream");
+        if (!(lengthsBytes < data.length)) throw damaged("an empty scheduled message");
         const message = { stream, atMs, index, key, sender, data, lengthsBytes };
         state.waiting.add(message, isHeld || isRecovery);
       }

@@ -1,6 +1,6 @@
 /**
  * Random steps for the features whose commands must fit the state: inputs, limits, folds,
- * subscriptions, messages for later and copies. They use the keys of `history_test.ts`.
+ * subscriptions, scheduled messages and copies. They use the keys of `history_test.ts`.
  *
  * @module
  */

@@ -372,7 +372,7 @@ const NEWEST: Step[] = [
 
 const IN_2040 = { ms: Date.UTC(2040, 0, 1), isDelay: false, isHeld: false, mayDelete: false };
 
-/** Messages for later, of command version 12. */
+/** Scheduled messages, of command version 12. */
 const WAITING: Step[] = [
   { type: "use_version", version: 12 },
   create("demo/later", { ttlSeconds: 1 }),

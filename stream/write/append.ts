@@ -86,7 +86,7 @@ export function applyAppend(state: GroupData, command: AppendStream): Outcome {
   return waiting === undefined ? outcome : { ...outcome, waiting };
 }
 
-/** Nothing follows the end of a stream, so messages for later go, and no longer hold up its TTL. */
+/** Nothing follows the end of a stream, so scheduled messages go, and no longer hold up its TTL. */
 export function close(state: GroupData, stream: Stream): void {
   stream.closed = true;
   state.changed.add(stream.key);

@@ -1,4 +1,4 @@
-/** Messages for later in a real cluster. The simulator has all other failures. */
+/** Scheduled messages in a real cluster. The simulator has all other failures. */
 
 import assert from "node:assert/strict";
 import { Ursula } from "../../client/mod.ts";
@@ -7,7 +7,7 @@ import { simClusterTest } from "./simulation.ts";
 const STREAMS = 12;
 
 simClusterTest(
-  "messages for later appear once and not early, although a node is killed while they wait",
+  "scheduled messages appear once and not early, although a node is killed while they wait",
   { cores: 2 },
   async (cluster) => {
     const ursula = new Ursula(cluster.nodes.map(({ url }) => url));

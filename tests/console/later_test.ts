@@ -1,10 +1,10 @@
-/** Messages for later in the console. */
+/** Scheduled messages in the console. */
 
 import assert from "node:assert/strict";
 import { Ursula } from "../../client/mod.ts";
 import { consoleTest, openConsole } from "./console.ts";
 
-consoleTest("a stream shows its messages for later, which can be cancelled", async ({ url }) => {
+consoleTest("a stream shows its scheduled messages, which can be cancelled", async ({ url }) => {
   const stream = new Ursula(url).stream("later/tea");
   await stream.create();
   await stream.append({ text: "first" }, { delayMs: 3_600_000, key: "kettle" });

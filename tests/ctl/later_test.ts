@@ -1,4 +1,4 @@
-/** Messages for later with ursulactl and the client, on a real node. */
+/** Scheduled messages with ursulactl and the client, on a real node. */
 
 import assert from "node:assert/strict";
 import { Ursula } from "../../client/mod.ts";

@@ -218,7 +218,7 @@ export const FILLS: Readonly<Record<string, string | Readonly<Record<string, Fil
     "lineages": copyStep(ID.repeat(10), false, {
       lineage: Array(20).fill({ incarnation: payload(ID.length / 2), shift: 0, to: 0 }),
     }),
-    "senders of messages for later": copyStep(NAME + NAME, false, {
+    "senders of scheduled messages": copyStep(NAME + NAME, false, {
       scheduled: [{ at_ms: 1, index: 1, sender: NAME + NAME, body: "eA==" }],
     }),
   },

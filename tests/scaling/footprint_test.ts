@@ -268,7 +268,7 @@ const KINDS: Record<string, Kind> = {
     ],
     remove: (n) => [remove(n)],
   },
-  "messages for later": {
+  "scheduled messages": {
     count: 3 * COUNT,
     add: (n) => {
       const named = { messageKey: nameOf(n), sender: nameOf(n, 22), mayDelete: false };

@@ -28,7 +28,7 @@ interface Promised {
   readonly old_data?: readonly string[];
 }
 
-/** A cluster with a secret in a shared object, in its journals, in a snapshot and in a message for later. */
+/** A cluster with a secret in a shared object, in its journals, in a snapshot and in a scheduled message. */
 class Given extends ClusterStage {
   static async with(options: ConfigInput, nodes = 1): Promise<Given> {
     const given = new Given(1, { nodes });

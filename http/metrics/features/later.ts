@@ -2,7 +2,7 @@ import type { ShardFacts } from "../../../shard/mod.ts";
 import { type JsonObject, sum } from "../json.ts";
 import { counter, gauge, type Section } from "../metric.ts";
 
-/** Metrics of messages for later. */
+/** Metrics of scheduled messages. */
 export const LATER_METRICS: Section = {
   title: "Scheduled messages",
   metrics: [

@@ -82,5 +82,5 @@ def explained() -> Iterator[None]:
         yield
     except UrsulaError as error:
         if error.code == "not_found":
-            error.message = "this server has no messages for later: upgrade it"
+            error.message = "this server has no scheduled messages: upgrade it"
         raise

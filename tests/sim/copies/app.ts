@@ -13,7 +13,7 @@ import type { Cluster } from "./cluster.ts";
 import { BUCKET, NAMES } from "./plan.ts";
 import type { Scene } from "./scene.ts";
 
-/** Workers give up a `bad` job. `soon` and `never` are messages for later. */
+/** Workers give up a `bad` job. `soon` and `never` are scheduled messages. */
 export type Kind = "job" | "large" | "bad" | "soon" | "never";
 
 const KINDS: readonly Kind[] = ["job", "job", "job", "job", "bad", "soon", "soon", "never"];
@@ -107,7 +107,7 @@ export class App {
 
   /** Waits until no stream will change by itself. */
   awaitScheduled(): Promise<void> {
-    return this.scene.untilNone("messages for later don't appear", async () => {
+    return this.scene.untilNone("scheduled messages don't appear", async () => {
       const lists = await Promise.all(
         NAMES.map((name) => unless(/_not_found/, Array.fromAsync(this.stream(name).waiting()))),
       );

@@ -61,7 +61,7 @@ export async function checkJobs(worker: Worker, handover: Handover): Promise<voi
   }
 }
 
-/** Lets go of all that is held. Each message for later has to appear once. @throws Violation */
+/** Lets go of all that is held. Each scheduled message has to appear once. @throws Violation */
 export async function resume({ order: { to: app }, after }: Round): Promise<Contents> {
   const { scene, cluster, bucket } = app;
   const only = oneOf(scene.random, ["", ` --bucket ${bucket}`]);

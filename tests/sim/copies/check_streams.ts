@@ -62,7 +62,7 @@ function mixtureIn(round: Round, name: string): string | undefined {
   const before = round.before.get(name), after = round.after.get(name), base = baseOf(round, name);
   const isNews = (label: string) => !labelsOf(before).includes(label);
   if (after?.waiting.some(({ label, isHeld }) => !isHeld && isNews(label))) {
-    return "has a message for later that isn't held";
+    return "has a scheduled message that isn't held";
   }
   const isOld = isSame(round, name) && base.length === (before?.messages.length ?? 0);
   const isOfApp = before === undefined && base.length === 0 && appendedTo(round, name).length > 0;

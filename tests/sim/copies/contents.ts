@@ -25,7 +25,7 @@ export interface Content {
   readonly tail: string;
   readonly isClosed: boolean;
   readonly messages: readonly Message[];
-  /** Messages for later. */
+  /** Scheduled messages. */
   readonly waiting: readonly { readonly label: string; readonly isHeld: boolean }[];
 }
 
@@ -75,7 +75,7 @@ async function readContent(app: App, name: string): Promise<Content | undefined>
     const messages = await readMessages(app, name, incarnation, tail);
     const waiting = (await Array.fromAsync(stream.waiting()))
       .map(({ messages, held }) => ({ label: labelOf(`${messages}`), isHeld: held }));
-    // A message for later can have appeared meanwhile.
+    // A scheduled message can have appeared meanwhile.
     if ((await stream.info())?.offset !== tail) continue;
     return { incarnation, tail, isClosed, messages, waiting };
   }

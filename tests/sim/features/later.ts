@@ -1,5 +1,5 @@
 /**
- * Messages for later, in the streams that all features share. Readers, workers and folds check that each
+ * Scheduled messages, in the streams that all features share. Readers, workers and folds check that each
  * appears once, like any other message, and that none appears that was replaced or cancelled.
  *
  * @module
@@ -20,7 +20,7 @@ const PATIENCE_MS = 10_000;
 /** No clock in a run gets this far. */
 const NEVER = new Date("2200-01-01T00:00:00Z");
 
-/** The owner appends messages for later, and leaves, replaces or cancels others that are never due. */
+/** The owner appends scheduled messages, and leaves, replaces or cancels others that are never due. */
 export function messagesForLater(scene: Scene): Trait {
   const { random, world } = scene, { clock } = world;
   /** The keys of the messages that are never due. */

@@ -26,7 +26,7 @@ export async function copy(operator: Operator): Promise<void> {
   );
 }
 
-/** Lets go of the messages for later in a new copy. Those that a recovery holds must stay held. */
+/** Lets go of the scheduled messages in a new copy. Those that a recovery holds must stay held. */
 export async function resumeCopy(operator: Operator): Promise<void> {
   const bucket = `resumed-${Math.round(operator.site.nowMs)}`;
   // A request that was given up can still add a message later.

@@ -155,7 +155,7 @@ storyTest("a cluster that grew with --join is recovered, and its nodes keep thei
   assert.ok(operator.site.isRecovered);
 });
 
-storyTest("messages for later are held after a recovery, and appear once after resume", {
+storyTest("scheduled messages are held after a recovery, and appear once after resume", {
   nodes: 3,
   coldBackend: "s3",
 }, async (operator) => {

@@ -1,5 +1,5 @@
 /**
- * A user whose messages for later wait while the operator works, and through recoveries.
+ * A user whose scheduled messages wait while the operator works, and through recoveries.
  *
  * @module
  */

@@ -19,7 +19,7 @@ storyTest("the only voter is ready without the second node, but not the other wa
 
 for (const [nodes, role] of [[1, "full"], [3, "reader"]] as const) {
   storyTest(
-    `messages for later appear after a restart of ${nodes + 1} nodes, half of which stay off`,
+    `scheduled messages appear after a restart of ${nodes + 1} nodes, half of which stay off`,
     { nodes },
     async (operator, all) => {
       const { site } = operator;
