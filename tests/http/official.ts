@@ -100,6 +100,8 @@ export async function assertDocumentsMeet(url: string, sizes: readonly number[])
         await until(seen, `the other one sees an edit of ${size} characters`);
       }
     }
+    // A compaction deletes the previous snapshot's stream, which would cut off its download.
+    await until(() => !server.getDocumentState("documents", docId)?.compacting, "it is compacted");
     const late = open();
     opened.push(late);
     const seen = () => late.text.length === one.text.length;
