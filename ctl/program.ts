@@ -327,7 +327,9 @@ export function buildProgram(
     ...COPY_FLAGS,
     DRY_RUN,
   ], copy);
-  verb("store <action> <life>", "forget a clone of the cluster that uses the same cold storage", [
+  verb("store", "forget a clone of the cluster that uses the same cold storage", [
+    new Argument("<action>", "forget: stop keeping objects for the clone"),
+    new Argument("<life>", "the clone's id, from the warning in ursulactl status"),
     DRY_RUN,
   ], store);
   verb(

@@ -1,6 +1,7 @@
+import manifest from "../../deno.json" with { type: "json" };
 import type { Context } from "../context.ts";
 import { Aborted } from "../errors.ts";
-import { plural, table } from "../output.ts";
+import { plural, type Screen, table } from "../output.ts";
 import { nodeProblem } from "../safety.ts";
 import { askInTurn } from "../turns.ts";
 import { VERSION_HEAD, versionCells, versionsDiffer } from "../versions.ts";
@@ -21,6 +22,7 @@ export async function upgrade(
   const view = await cluster.ledView();
   const problem = whyUnfinishable(view);
   if (problem !== undefined) throw new Aborted(problem);
+  await noteOlderNodes(screen, view);
   if (dryRun === true) {
     await screen.result({ finished: isFinished(view), dry_run: true });
     return await screen.line(
@@ -57,6 +59,17 @@ async function show(context: Context): Promise<void> {
     isFinished(view)
       ? "the upgrade is finished"
       : `the upgrade is not finished: ${problem ?? "run ursulactl upgrade --finish"}`,
+  );
+  if (problem === undefined) await noteOlderNodes(screen, view);
+}
+
+/** An operator who has installed a release, but skipped the restart, would think that it runs. */
+async function noteOlderNodes(screen: Screen, { nodes }: ClusterView): Promise<void> {
+  const own = manifest.version, running = nodes[0]?.metrics?.version ?? own;
+  if (running.localeCompare(own, "en", { numeric: true }) >= 0) return;
+  await screen.note(
+    `the nodes still run ${running}, so this concerns the upgrade to that release; to upgrade to ` +
+      `${own}, install it, restart the nodes, and then run ursulactl upgrade --finish`,
   );
 }
 

@@ -99,3 +99,14 @@ Deno.test("the error for a node of an older release is clear", async () => {
     assert.match(stderr, /: failed: node \d runs an older release, which can't do this\n$/);
   }
 });
+
+Deno.test("upgrade says if the nodes still run an older release than ursulactl", async () => {
+  await using planes = nodesWith({ version: "0.5.0" }, { version: "0.5.0" }, { version: "0.5.0" });
+  for (const args of [[], ["--finish", "--dry-run"]]) {
+    const { code, stderr } = await run(planes, "upgrade", ...args);
+    assert.equal(code, 0);
+    assert.match(stderr, /the nodes still run 0\.5\.0, .* restart/);
+  }
+  await using newer = nodesWith(NEW, NEW, NEW);
+  assert.equal((await run(newer, "upgrade")).stderr, "");
+});
