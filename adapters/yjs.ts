@@ -24,7 +24,7 @@ import { SaveState } from "./yjs_save_state.ts";
 export interface ProviderOptions {
   /**
    * The awareness instance that shares cursors and names. Publishing your own state requires the
-   * `signal` scope.
+   * `signal` permission.
    */
   readonly awareness?: Awareness | undefined;
   /** Whether to connect at once. @default true */

@@ -45,7 +45,7 @@ type Awaitable<T> = T | PromiseLike<T>;
 /** Options of `createChatHandler()`. */
 export interface ChatHandlerOptions<M extends UIMessage = UIMessage> {
   /**
-   * The client. Its token needs the scopes `create`, `read`, `append`, `close` and `delete` for
+   * The client. It needs the permissions `create`, `read`, `append`, `close` and `delete` for
    * each chat's stream and the streams below it.
    */
   readonly ursula: Ursula;

@@ -30,7 +30,7 @@ export interface ChatSessionOptions<M extends UIMessage = UIMessage>
     BackendOptions,
     Partial<Pick<ChatInit<M>, "onToolCall" | "onData" | "onFinish" | "onError">> {
   /**
-   * The client. Its token needs the `read` scope for the chat's stream and the streams below it.
+   * The client. It needs the `read` permission for the chat's stream and the streams below it.
    */
   readonly ursula: Ursula;
   /** The name that the backend's `streamOf()` returns. Its last part is the id of the chat. */

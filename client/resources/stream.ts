@@ -248,7 +248,10 @@ export class Stream<T = unknown, S = unknown> {
     return signalsOf<M>(this.#ref, channel);
   }
 
-  /** Deletes the stream. Returns false if it doesn't exist. */
+  /**
+   * Deletes the stream. Returns false if it was already gone, which can also be the result of a retry.
+   * If the token can read the stream, a retry spares a new stream with the same name.
+   */
   delete(options?: RequestOptions): Promise<boolean> {
     return this.#ref.connection.removeStream(this.#ref.paths.flat, options);
   }

@@ -146,19 +146,22 @@ export class Connection {
    * Deletes the current incarnation of a stream, so that a retry spares a stream that was recreated
    * meanwhile. Only a caller that may read the stream can look the incarnation up.
    */
-  removeStream(path: string, { signal }: Pick<ServerRequest, "signal"> = {}): Promise<boolean> {
+  async removeStream(
+    path: string,
+    { signal }: Pick<ServerRequest, "signal"> = {},
+  ): Promise<boolean> {
     const head = ignoreErrors([401, 403], this.send(path, { method: "HEAD", signal }));
     const reply = head.then((found) =>
       this.send(path, { method: "DELETE", query: { incarnation: found?.incarnation }, signal })
     );
-    return wasDeleted(path, reply);
+    return await ignoreErrors([410, "incarnation_mismatch"], wasDeleted(path, reply)) ?? false;
   }
 }
 
 /** Tells the calling jobs about a deletion, and returns false if there was nothing to delete. */
 async function wasDeleted(path: string, reply: Promise<Reply>): Promise<boolean> {
   for (const job of callingJobs()) job.noteDeletion(path, reply);
-  return await ignoreErrors([404, "incarnation_mismatch"], reply) !== undefined;
+  return await ignoreErrors([404], reply) !== undefined;
 }
 
 /** Creates a {@linkcode Connection} without sending a request. */

@@ -73,7 +73,8 @@ export interface Subscription {
    * the last second of events is redelivered. An outage doesn't stop the worker: if it makes the
    * handler fail, the event is retried.
    *
-   * @throws any other error of the handler, unless the subscription has `concurrency`
+   * @throws a handler's error only if the subscription was created without `concurrency`, such as
+   * over plain HTTP. Normally, the error goes to `onError` and the event is retried.
    */
   consume<T = unknown, S = unknown, R = unknown>(
     handler: EventHandler<T, R>,

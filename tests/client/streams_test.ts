@@ -225,3 +225,10 @@ Deno.test("appendBatch() stores the valid messages around invalid ones, each wit
     [2, "invalid_json", 9, "empty_json_array", 17, 20, 24],
   );
 });
+
+Deno.test("delete() returns false for a deleted stream that still has a fork", async () => {
+  const source = ursula.stream("forked-and-deleted/source");
+  await source.create();
+  await ursula.stream("forked-and-deleted/fork").create({ forkOf: source.name });
+  assert.deepEqual([await source.delete(), await source.delete()], [true, false]);
+});

@@ -57,7 +57,7 @@ async function disturb(cluster: Cluster, next: () => number, signal: AbortSignal
 
 /** Changes only this stream. Otherwise, a node that was paused could change the next one. */
 const fetchSafely: typeof fetch = async (input, init) => {
-  if (!/^(POST|PATCH|DELETE)$/.test(init?.method ?? "")) return await fetch(input, init);
+  if (!/^(POST|PATCH)$/.test(init?.method ?? "")) return await fetch(input, init);
   const found = await fetch(input, { method: "HEAD", signal: init?.signal ?? null });
   // Without an incarnation, the request must not be sent at all.
   if (found.status === 404) return failure(404, "stream_not_found");

@@ -234,7 +234,10 @@ class AsyncStream(Generic[T]):
         return (await self._producer().store(Append(None))).offset
 
     async def delete(self) -> bool:
-        """Deletes the stream. Returns False if it doesn't exist."""
+        """Deletes the stream. Returns False if it was already gone, also after a retry.
+
+        If the token can read the stream, a retry spares a new stream with the same name.
+        """
         with ignoring(*GONE, "bucket_not_found"), deleting(self._paths):
             # With the incarnation, a retry spares a stream that was recreated meanwhile.
             query = {}
