@@ -152,7 +152,7 @@ export function limitsPage(): string {
     "",
     "These are the maximum sizes, counts and durations. A value with a flag is a default that you " +
     "can [configure](configuration.md#limits), although a cluster can't raise the size of appends " +
-    "or batches. All other values are fixed.",
+    "or batches. [Profiles](configuration.md#profiles) change some of these defaults. All other values are fixed.",
     "",
     "The number of streams and their length depend only on your " +
     "[memory and storage](operations.md#sizing-and-capacity-planning). " +

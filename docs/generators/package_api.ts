@@ -95,6 +95,7 @@ export function signatureOf(node: ts.Declaration): string {
   return source
     .replaceAll(`\n${" ".repeat(indent)}`, "\n")
     .replace(/^(?:(?:export|declare|async|override|readonly) )+\*?|\s*[{;]?$/g, "")
+    .replace(/^function\*/, "function").replace(/^ *\/\/.*\n/gm, "")
     // A property that holds an arrow function reads like a method.
     .replace(/^(\w+) = (?:async )?\(/, "$1(");
 }
