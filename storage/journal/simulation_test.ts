@@ -327,8 +327,9 @@ class World {
       this.put(journal, this.random.below(groups));
     }
     const { model } = this;
-    const count = model.pending.length;
     const { pending } = model;
+    // A commit index causes no sync of its own, so it only becomes durable with a later record.
+    const count = 1 + pending.findLastIndex(({ type }) => type !== "commit");
     const flushed = journal.flush();
     const resolved = () => {
       if (model.pending === pending) model.durable = Math.max(model.durable, count);
