@@ -20,6 +20,8 @@ export const LARGE_BODY_BYTES: number = 256 << 10;
 const GRACE_MS_MIN = 50;
 /** How often a body is sent if its leader disappears meanwhile. */
 const TRIES_MAX = 5;
+/** A follower with this backlog is skipped, and gets further bodies through the log. */
+const BACKLOG_BYTES_MAX = 16 << 20;
 
 /** Where a body is that has been sent before its command. */
 export type SentBody = Omit<EarlyCommand, "head">;
@@ -58,6 +60,11 @@ export class LargeBodies {
    * refused because of the gap.
    */
   readonly #behind = new Map<string, (() => void)[]>();
+  /**
+   * For each node, the bytes of bodies that are still being sent although their commands were proposed.
+   * They outlast their requests, so the limit for request bodies doesn't cover them.
+   */
+  readonly #backlogs = new Map<number, number>();
 
   constructor(options: LargeBodiesOptions) {
     this.#options = options;
@@ -146,8 +153,11 @@ export class LargeBodies {
     const has = new Map<MemberId, boolean>();
     let isRefused = false, isDecided = false;
     for (const member of voters) {
-      this.#sendTo(member, group, message).then((result) => {
+      const isSkipped = member !== leader && this.#backlogOf(member) >= BACKLOG_BYTES_MAX;
+      const sending = isSkipped ? Promise.resolve(undefined) : this.#sendTo(member, group, message);
+      sending.then((result) => {
         const isAccepted = result?.[0] === BODY_ACCEPTED[0];
+        if (isDecided) this.#addBacklog(member, -message.length);
         if (isDecided && isAccepted) this.#drop(group, id, [member]);
         has.set(member, isAccepted);
         if (member === leader) isRefused = result !== undefined && !has.get(member);
@@ -161,10 +171,19 @@ export class LargeBodies {
     await isOver;
     isDecided = true;
     timer?.cancel();
+    for (const member of voters) if (!has.has(member)) this.#addBacklog(member, message.length);
     const heldBy = voters.filter((member) => has.get(member));
     if (heldBy.includes(leader)) return { node: nodeId, id, heldBy };
     this.#drop(group, id, heldBy);
     return isRefused ? "refused" : undefined;
+  }
+
+  #backlogOf(member: MemberId): number {
+    return this.#backlogs.get(nodeOf(member)) ?? 0;
+  }
+
+  #addBacklog(member: MemberId, bytes: number): void {
+    this.#backlogs.set(nodeOf(member), this.#backlogOf(member) + bytes);
   }
 
   /** Frees the memory of a body that these members don't need. */

@@ -28,6 +28,7 @@ function given(ways: readonly (number | undefined)[], protocol = 6, bytesMax = 1
   const bodies = voters.map(() => new EarlyBodies(clock, bytesMax));
   const forwarded: { key: string; seq: number | undefined; sent: SentBody | undefined }[] = [];
   const dones: ((result: CommandResult) => void)[] = [];
+  const sentBytes = ways.map(() => 0);
   let stored: object = {};
   const options = {
     nodeId: 1,
@@ -38,6 +39,7 @@ function given(ways: readonly (number | undefined)[], protocol = 6, bytesMax = 1
       peer: () => ({ protocol }),
       call: async (node: number, _kind: number, [bytes]: readonly Uint8Array[]) => {
         const ms = ways[node - 2];
+        sentBytes[node - 2] += bytes?.length ?? 0;
         await new Promise<void>((resolve) => void clock.setTimer(ms ?? 30_000, resolve));
         assert.ok(bytes);
         return ms === undefined ? FAILED : bodies[node - 1]?.receive("1.a", bytes) ?? FAILED;
@@ -68,6 +70,7 @@ function given(ways: readonly (number | undefined)[], protocol = 6, bytesMax = 1
     forwarded,
     dones,
     large,
+    sentBytes,
     isStored: () => void (stored = { facts: factsOf(7), producer: { epoch: 0, seq: 0 } }),
   };
 }
@@ -156,4 +159,18 @@ Deno.test("no node keeps a body that its command doesn't use", async () => {
   dones[0]?.({ unavailable: "overloaded" });
   await clock.run(20_000);
   assert.deepEqual(bodies.map((held) => held.use(1, id)), [undefined, undefined, undefined]);
+});
+
+Deno.test("a slow follower gets no more large bodies until it has received the earlier ones", async () => {
+  const { clock, forwarded, large, sentBytes } = given([1, 60_000]);
+  const append = async () => {
+    large.propose(7, appendOf("demo/a", "x".repeat(8 << 20)), () => {});
+    await clock.run(1_000);
+    return sentBytes.map((bytes) => bytes >> 20);
+  };
+  for (let count = 0; count < 5; count++) await append();
+  assert.deepEqual(await append(), [48, 16]);
+  assert.deepEqual(forwarded.map(({ sent }) => sent?.heldBy), Array(6).fill(["1.a", "2.a"]));
+  await clock.run(60_000);
+  assert.deepEqual(await append(), [56, 24]);
 });
