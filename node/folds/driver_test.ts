@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { outOfMemory } from "../../folds/memory.ts";
 import type { FoldRequest, FoldResult } from "../../folds/mod.ts";
 import { pause } from "../../io/mod.ts";
-import type { Command } from "../../stream/mod.ts";
+import { type Command, COMPACTING_FOLD } from "../../stream/mod.ts";
 import { LossyAccess } from "../../tests/fixtures/access.ts";
 import { appendOf, createOf, openBucketOf, textOf } from "../../tests/fixtures/commands.ts";
 import { givenShard } from "../../tests/fixtures/shard.ts";
@@ -165,5 +165,33 @@ Deno.test("a fold that fails while its group is handed over leaves that to the n
   await clock.run(1_000);
   const asked = driver.stateOf(shard.group(0), { key: KEY, touch: false, wantsState: true });
   assert.deepEqual([await clock.until(asked), lines], [{ unavailable: "not_leader" }, []]);
+  driver.stop();
+});
+
+Deno.test("a compacted state is unavailable for now if the worker fails to turn it into rows", async () => {
+  const { clock, shard } = await givenShard();
+  const settings = { fold: COMPACTING_FOLD, contentType: "text/plain", takes: "all" } as const;
+  const commands: Command[] = [
+    openBucketOf("demo"),
+    createOf(KEY),
+    {
+      type: "fold",
+      key: KEY,
+      settings: { ...settings, storeEvery: MIB, trims: false },
+      body: undefined,
+    },
+    appendOf(KEY, "a"),
+  ];
+  for (const command of commands) assert.ok("ok" in await clock.until(shard.submit(0, command)));
+  const fold = ({ fold, state, messages }: FoldRequest): Promise<FoldResult> =>
+    fold === COMPACTING_FOLD
+      ? Promise.resolve({ state, folded: messages.length, skipped: 0 })
+      : Promise.reject(new Error("no worker"));
+  const lines: string[] = [], log = (line: string) => void lines.push(line);
+  const access = new LossyAccess(shard, clock);
+  const driver = new FoldDriver({ shard, access, clock, tier: undefined, log, executor: { fold } });
+  const state = driver.stateOf(shard.group(0), { key: KEY, touch: false, wantsState: true });
+  assert.deepEqual(await clock.until(state), { unavailable: "overloaded" });
+  assert.deepEqual(lines, ["cannot fold a stream of group 0: Error: no worker"]);
   driver.stop();
 });

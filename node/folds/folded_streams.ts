@@ -141,7 +141,9 @@ export class FoldedStreams {
         const isBucket = stream.rare?.fold === undefined;
         let state = isWhole && wantsState ? known.state : undefined;
         if (state !== undefined && settings.fold === COMPACTING_FOLD && !question.wantsChanges) {
-          const rows = await executor.fold({ fold: "state-protocol", state, messages: [], key });
+          const rows = await executor.fold({ fold: "state-protocol", state, messages: [], key })
+            .catch((reason) => this.#unavailable(group, reason));
+          if ("unavailable" in rows) return rows;
           if (rows.failure !== undefined) return { unavailable: "overloaded" };
           ({ state } = rows);
         }
@@ -153,14 +155,19 @@ export class FoldedStreams {
       try {
         await withDeadline(clock, untilMs, this.advance(group, key));
       } catch (reason) {
-        if (this.#stopping.signal.aborted) return { unavailable: "stopping" };
-        if (isHandedOver(reason)) return { unavailable: "not_leader" };
-        const moved = await group.lead();
-        if (moved !== undefined) return moved; // the new leader has the state
-        this.#options.log(`cannot fold a stream of group ${group.id}: ${reason}`, "warn");
-        return { unavailable: "overloaded" };
+        return await this.#unavailable(group, reason);
       }
     }
+  }
+
+  /** The result of a request whose fold couldn't run, through no fault of the fold. */
+  async #unavailable(group: Group, reason: unknown): Promise<Unavailable> {
+    if (this.#stopping.signal.aborted) return { unavailable: "stopping" };
+    if (isHandedOver(reason)) return { unavailable: "not_leader" };
+    const moved = await group.lead();
+    if (moved !== undefined) return moved; // the new leader has the state
+    this.#options.log(`cannot fold a stream of group ${group.id}: ${reason}`, "warn");
+    return { unavailable: "overloaded" };
   }
 
   /** The last state of a stream that is in memory. */

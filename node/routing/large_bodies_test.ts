@@ -39,7 +39,7 @@ function given(ways: readonly (number | undefined)[], protocol = 6, bytesMax = 1
       peer: () => ({ protocol }),
       call: async (node: number, _kind: number, [bytes]: readonly Uint8Array[]) => {
         const ms = ways[node - 2];
-        sentBytes[node - 2] += bytes?.length ?? 0;
+        sentBytes[node - 2] = (sentBytes[node - 2] ?? 0) + (bytes?.length ?? 0);
         await new Promise<void>((resolve) => void clock.setTimer(ms ?? 30_000, resolve));
         assert.ok(bytes);
         return ms === undefined ? FAILED : bodies[node - 1]?.receive("1.a", bytes) ?? FAILED;
