@@ -2,6 +2,7 @@
 
 import itertools
 import os
+import threading
 import zlib
 
 import requests
@@ -22,19 +23,25 @@ SUBSCRIPTION = {
 }
 # Requests delete and close what the others need, so it is made again this often.
 REQUESTS_PER_RESET = 25
+# A response with signals only ends with its stream, so a slower request also causes a reset.
+REQUEST_SECONDS_MAX = 0.5
 
 session = requests.Session()
 session.trust_env = False
 calls = itertools.count()
+timers = []
 
 
 @schemathesis.hook
 def before_call(_context, case, _kwargs):
+    cancel_reset()
     pin_addresses(case)
     shorten_waits(case)
     if next(calls) % REQUESTS_PER_RESET == 0:
         reset()
     aim_at_data(case)
+    timers.append(threading.Timer(REQUEST_SECONDS_MAX, reset))
+    timers[-1].start()
 
 
 @schemathesis.check
@@ -84,6 +91,13 @@ def aim_at_data(case):
             is_dropped = zlib.crc32(f"{choice} {name}".encode()) % 4 > 0
             if is_dropped and name not in kept and name.lower() != "content-type":
                 del values[name]
+
+
+def cancel_reset():
+    while timers:
+        timer = timers.pop()
+        timer.cancel()
+        timer.join()
 
 
 def reset():
