@@ -21,6 +21,8 @@ const PARALLEL = { concurrency: 10 };
 const FOLD = { contentType: "text/plain", takes: "all", storeEvery: 1, trims: false } as const;
 
 function heapBytes(): number {
+  // Buffers are freed in the background, and only the next collection waits for that.
+  collect();
   collect();
   const { used_heap_size, external_memory } = v8.getHeapStatistics();
   return used_heap_size + external_memory;
