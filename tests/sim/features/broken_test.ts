@@ -2,6 +2,7 @@
 
 import assert from "node:assert/strict";
 import type { Group } from "../../../group/mod.ts";
+import { INVARIANTS } from "../../../stream/invariant.ts";
 import type { Command } from "../../../stream/mod.ts";
 import { CursorTable } from "../../../stream/subscriptions/cursor_table.ts";
 import type { Plan } from "../plan.ts";
@@ -44,10 +45,14 @@ Deno.test("the checker finds a cluster that misses some events", async () => {
   CursorTable.prototype.appended = function (...event) {
     if (event[0].tail % 5 > 0) appended.apply(this, event);
   };
+  // An invariant could find it before the checker does.
+  const { isEnabled } = INVARIANTS;
+  INVARIANTS.isEnabled = false;
   try {
     assert.match(await noticed(() => {}), /^leases: .*: nobody has processed more than/);
   } finally {
     CursorTable.prototype.appended = appended;
+    INVARIANTS.isEnabled = isEnabled;
   }
 });
 
