@@ -58,7 +58,7 @@ Deno.test("no token follows a redirect to another origin", async () => {
   await using own = givenServer(() => Response.redirect(other.url, 307));
   await assert.rejects(own.node.nodes(), { status: 307 });
   await new Remote([own.url], "secret").send("/a");
-  await connect([own.url], "secret", () => {}).stream("a/b").delete().catch(() => {});
+  await connect([own.url], "secret", () => {}).bucket("demo").delete().catch(() => {});
   assert.deepEqual(own.seen, Array(3).fill("Bearer secret"));
   assert.deepEqual(other.seen, [null, null]);
 });

@@ -51,10 +51,10 @@ function givenEvents() {
 /** Whether ursulactl and the client think that their request may have been applied. */
 async function mayBeApplied(clock: SimClock, url = URL): Promise<unknown[]> {
   const node = new NodeClient(1, { id: 1, httpUrl: url, adminUrl: url, host: "" }, undefined);
-  const stream = new Ursula(url, { retryMs: 0 }).stream("a/b");
+  const bucket = new Ursula(url, { retryMs: 0 }).bucket("demo");
   return await clock.until(Promise.all([
     node.beginBackup().catch((error) => error instanceof CallError && error.mayBeDone),
-    stream.delete().catch((error) => error.maybeApplied),
+    bucket.delete().catch((error) => error.maybeApplied),
   ]));
 }
 
