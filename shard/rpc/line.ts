@@ -1,7 +1,7 @@
 /**
  * Sends bytes between two threads of a node. Each direction has a ring buffer in shared memory,
  * which the sender fills and the receiver empties. Messages that are longer than the ring are sent
- * in pieces.
+ * in pieces. Other messages overtake bulk messages, to avoid head-of-line blocking.
  *
  * @module
  */
@@ -32,6 +32,10 @@ function newRing(busy: boolean): SharedArrayBuffer {
   return new SharedArrayBuffer(CONTROL_BYTES + (busy ? BUSY_BYTES : QUIET_BYTES));
 }
 
+function lengthOf(parts: readonly Uint8Array[]): number {
+  return parts.reduce((sum, part) => sum + part.length, 0);
+}
+
 /** Sends and receives messages at one end of a connection. */
 export class Line {
   readonly #incoming: Ring;
@@ -39,7 +43,10 @@ export class Line {
   readonly #defer: (callback: () => void) => void;
   #onMessage: ((message: Uint8Array) => void) | undefined;
   /** Messages that the ring had no room for, oldest first. */
-  #waiting: Uint8Array[] = [];
+  readonly #waiting: Uint8Array[] = [];
+  /** The parts of each bulk message that waits, oldest first. */
+  readonly #bulk: (readonly Uint8Array[])[] = [];
+  #isDraining = false;
   /** The message that is being received, and how many bytes have arrived. */
   #message: Uint8Array | undefined;
   #filled = 0;
@@ -67,17 +74,28 @@ export class Line {
   /** Sends the parts as one message. Copies them before it returns. */
   send(parts: readonly Uint8Array[]): void {
     if (this.#closed) return;
-    const length = parts.reduce((sum, part) => sum + part.length, 0);
+    const length = lengthOf(parts);
     const ring = this.#outgoing;
     this.#lengthView.setUint32(0, length, true);
-    if (this.#waiting.length === 0 && ring.room >= LENGTH_BYTES + length) {
+    if (!this.#isDraining && ring.room >= LENGTH_BYTES + length) {
       ring.put(this.#length);
       for (const part of parts) ring.put(part);
       ring.publish();
       return;
     }
     this.#waiting.push(joinBytes([this.#length, ...parts]));
-    if (this.#waiting.length === 1) this.#drain();
+    this.#drain();
+  }
+
+  /**
+   * Sends the parts as one message, which later messages of {@linkcode Line.send} can overtake. The
+   * parts are only copied in their turn, so they must not change.
+   */
+  sendBulk(parts: readonly Uint8Array[]): void {
+    if (this.#closed) return;
+    this.#lengthView.setUint32(0, lengthOf(parts), true);
+    this.#bulk.push([this.#length.slice(), ...parts]);
+    this.#drain();
   }
 
   /** Stops receiving. Messages that have been written to the ring still arrive. */
@@ -88,21 +106,22 @@ export class Line {
     this.#outgoing.wake(READ);
   }
 
+  /** Alternates between all waiting messages and one bulk message, so that neither starves. */
   async #drain(): Promise<void> {
+    if (this.#isDraining) return;
+    this.#isDraining = true;
     const ring = this.#outgoing;
-    while (!this.#closed) {
-      const [message] = this.#waiting;
-      if (message === undefined) return;
-      const { room } = ring;
-      if (room === 0) {
-        await ring.changed(READ);
-        continue;
+    while (this.#waiting.length + this.#bulk.length > 0) {
+      for (const part of [...this.#waiting.splice(0), ...this.#bulk.shift() ?? []]) {
+        for (let at = ring.fill(part); at < part.length; at += ring.fill(part.subarray(at))) {
+          ring.publish();
+          await ring.changed(READ);
+          if (this.#closed) return;
+        }
       }
-      ring.put(message.subarray(0, room));
       ring.publish();
-      if (message.length <= room) this.#waiting.shift();
-      else this.#waiting[0] = message.subarray(room);
     }
+    this.#isDraining = false;
   }
 
   /** Receives what has arrived. Then it lets other work run, or waits for more. */
@@ -174,6 +193,13 @@ class Ring {
       this.#bytes.set(part.subarray(first), 0);
     }
     this.#written = (this.#written + part.length) | 0;
+  }
+
+  /** Writes as much of `part` as there is room for. Returns how many bytes that was. */
+  fill(part: Uint8Array): number {
+    const piece = part.subarray(0, this.room);
+    this.put(piece);
+    return piece.length;
   }
 
   /** Lets the receiver read the written bytes. */

@@ -38,6 +38,26 @@ for (const busy of [true, false]) {
   });
 }
 
+Deno.test("messages overtake bulk messages, but don't starve them", async () => {
+  const [near, far] = newLine(false);
+  const [one, other] = [new Line(near, setImmediate), new Line(far, setImmediate)];
+  const bulk = [10_000, 10_001, 10_002].map((length) => messageOf(length, 1));
+  for (const message of bulk) one.sendBulk([message.subarray(0, 5_000), message.subarray(5_000)]);
+  // There is always a message that waits for room.
+  for (let n = 0; n < 2; n++) one.send([messageOf(9_000, 2)]);
+  const received: Uint8Array[] = [];
+  await new Promise<void>((resolve) =>
+    other.receive((message) => {
+      if (received.push(message) === 10) resolve();
+      if (message.length === 9_000) one.send([message]);
+    })
+  );
+  one.close();
+  other.close();
+  assert.deepEqual(received.slice(0, 3).map(({ length }) => length), [10_000, 9_000, 9_000]);
+  assert.deepEqual(received.filter(({ length }) => length !== 9_000), bulk);
+});
+
 Deno.test("what was sent before close() still arrives, and nothing later", async () => {
   const [near, far] = newLine(true);
   const [one, other] = [new Line(near, setImmediate), new Line(far, setImmediate)];

@@ -36,8 +36,8 @@ import { type FieldsOf, type QuestionName, questionOf, type ResultOf } from "./q
 const READ_BYTES_MAX = 4 << 20;
 /** Bytes of each further read, if its beginning is enough. */
 const BEGINNING_BYTES = 64 << 10;
-/** Larger reads are sent by themselves, which saves two copies. */
-const LARGE_READ_BYTES = 8 << 10;
+/** Larger results are sent as bulk messages, so that they don't delay appends and live events. */
+const BULK_BYTES_MIN = 8 << 10;
 
 /** Kinds of items. */
 const SUBMIT = 1, READ = 2, ASK = 3, WATCH = 4, UNWATCH = 5, RAFT = 6;
@@ -279,11 +279,8 @@ export class Mailbox {
       case ASK: {
         const { question, fields } = valueOf(item) as { question: QuestionName; fields: unknown };
         const result = groups.handle(group, question, fields as FieldsOf<QuestionName>);
-        if (!(result instanceof Promise)) return this.#reply(DONE, id, values.encode(result));
-        return this.#catch(
-          id,
-          result.then((value) => this.#reply(DONE, id, values.encode(value))),
-        );
+        if (!(result instanceof Promise)) return this.#sendResult(id, result);
+        return this.#catch(id, result.then((value) => this.#sendResult(id, value)));
       }
       case DONE: {
         const value = valueOf(item);
@@ -329,19 +326,24 @@ export class Mailbox {
   }
 
   #replyToRead(id: number, result: ReadResult, { allowPartial }: ReadRequest): void {
-    if (!("plan" in result)) return this.#reply(DONE, id, values.encode(result));
+    if (!("plan" in result)) return this.#sendResult(id, result);
     // Some plans inherit these fields, and inherited fields are not sent.
     const { slices, facts, from, next, messageEnd, upToDate, snapshot } = result.plan;
     const isCut = allowPartial === true && this.#readBytes >= READ_BYTES_MAX;
     const body = isCut ? cutSlices(slices, BEGINNING_BYTES) : slices;
-    const bodyBytes = bytesOf(body);
-    this.#readBytes += bodyBytes;
-    const plan = values.encode({ facts, from, next, messageEnd, upToDate, snapshot });
-    if (bodyBytes < LARGE_READ_BYTES || this.#closed) return this.#reply(DONE, id, plan, body);
+    this.#readBytes += bytesOf(body);
+    this.#sendResult(id, { facts, from, next, messageEnd, upToDate, snapshot }, body);
+  }
+
+  /** Sends the result of a read or a question. Later replies and events can overtake a large one. */
+  #sendResult(id: number, result: unknown, body?: readonly Slice[]): void {
+    const head = values.encode(result), bodyBytes = body && bytesOf(body);
+    if (head.length + (bodyBytes ?? 0) < BULK_BYTES_MIN) return this.#reply(DONE, id, head, body);
     const header = new Uint8Array(ITEM_BYTES);
-    writeHeader(new DataView(header.buffer), 0, DONE, id, 0, plan.length, bodyBytes);
-    const parts = body.map(({ slab, start, end }) => slab.bytes.subarray(start, end));
-    this.#line.send([header, plan, ...parts]);
+    writeHeader(new DataView(header.buffer), 0, DONE, id, 0, head.length, bodyBytes ?? NO_BODY);
+    const parts = body?.map(({ slab, start, end }) => slab.bytes.subarray(start, end)) ?? [];
+    // The head is copied, because the encoder owns its memory.
+    this.#line.sendBulk([header, new Uint8Array(head), ...parts]);
     this.#schedule();
   }
 

@@ -16,11 +16,13 @@ const REMOTE = keyIn(1, 2, "demo/s");
 /** Lengths of the messages that are sent over a line. */
 function noted(line: Line): number[] {
   const lengths: number[] = [];
-  const send = line.send.bind(line);
-  line.send = (parts) => {
-    lengths.push(parts.reduce((sum, { length }) => sum + length, 0));
-    send(parts);
-  };
+  for (const method of ["send", "sendBulk"] as const) {
+    const send = line[method].bind(line);
+    line[method] = (parts) => {
+      lengths.push(parts.reduce((sum, { length }) => sum + length, 0));
+      send(parts);
+    };
+  }
   return lengths;
 }
 
@@ -69,7 +71,7 @@ async function line(more: Parameters<typeof givenShard>[0] = {}) {
     other.box.close();
     for (const { open } of shards) open.abandon();
   };
-  return { access, near, until, told, sent, answered: other.sent, close };
+  return { access, near, far, until, told, sent, answered: other.sent, close };
 }
 
 function read(key: string) {
@@ -131,6 +133,39 @@ Deno.test("a parcel has but the beginnings of long reads where these are enough"
   assert.deepEqual(lengths, [body.length, body.length, 64 << 10, body.length]);
   close();
 });
+
+for (const kind of ["reads", "fetches"] as const) {
+  Deno.test(`an append's result doesn't wait behind many large ${kind}`, async () => {
+    const groups: Group[] = [];
+    const onGroup = (group: Group) => void groups.push(group);
+    const cold = { cold: OWN_STORE, coldStore: new GivenStore(), onGroup };
+    const { access, near, far, until, close } = await line(cold);
+    const group = groups[0] ?? assert.fail();
+    const body = "x".repeat(256 << 10), count = 40;
+    await until(access.submit(1, appendOf(REMOTE, body)));
+    const { length, ranges } = group.state.cold.planFlush({ maxBytes: body.length });
+    const object = { number: 1, term: group.status().term, length };
+    await until(access.submit(1, { type: "flush", object, ranges }));
+    let arrived = 0;
+    const all = Array.from({ length: count }, async (_, at) => {
+      const result = kind === "reads"
+        ? await access.read(1, { ...read(REMOTE), maxBytes: length + at })
+        : await access.ask(1, "fetch", { object, offset: 0, length });
+      arrived++;
+      return "plan" in result ? joinSlices(result.plan.slices) : result;
+    });
+    const appended = access.submit(1, appendOf(REMOTE, "y", { contentType: "another/type" }))
+      .then(() => arrived);
+    // The other shard has all results ready before this one receives them.
+    await near.clock.run(1);
+    await new Promise((resolve) => setTimeout(resolve, 0));
+    await far.clock.run(100);
+    const earlier = await until(appended);
+    assert.ok(earlier < count / 4, `${earlier} replies arrived first`);
+    for (const bytes of all) assert.equal(textOf(await until(bytes) as Uint8Array), body);
+    close();
+  });
+}
 
 Deno.test("of a slab only the bytes of a body, a read and an event are sent", async () => {
   const { access, until, told, sent, answered, close } = await line();
