@@ -1,4 +1,5 @@
 import assert from "node:assert/strict";
+import { setTimeout } from "node:timers/promises";
 import v8 from "node:v8";
 import { runInNewContext } from "node:vm";
 import type { BucketPolicy } from "../../stream/mod.ts";
@@ -33,8 +34,24 @@ function apply(state: GroupState, command: Command): void {
   if (!("ok" in outcome)) assert.fail(`${command.type}: ${JSON.stringify(outcome)}`);
 }
 
+const created: WeakRef<GroupState>[] = [];
+
+/**
+ * Waits until the states of earlier tests are freed. V8 sometimes keeps one for a moment, and its
+ * size would be subtracted from the growth that the next test measures.
+ */
+async function freeStates(): Promise<void> {
+  for (let tries = 1; created.length > 0; tries++) {
+    assert.ok(tries <= 100, "the state of an earlier test is still in memory");
+    await setTimeout(tries);
+    collect();
+    if (created.every((state) => state.deref() === undefined)) created.length = 0;
+  }
+}
+
 function emptyState(): GroupState {
   const state = new GroupState({ group: 0, formation: "abcdefgh" });
+  created.push(new WeakRef(state));
   apply(state, { type: "use_version", version: COMMAND_VERSION });
   apply(state, openBucketOf("demo"));
   apply(state, createOf("demo/one", { body: BODY }));
@@ -320,8 +337,24 @@ const KINDS: Record<string, Kind> = {
   },
 };
 
-/** Otherwise, the first test would count half a megabyte of compiled code as state. */
+/** Returns a state with `count` things of each kind. */
+function mixedState(count: number): GroupState {
+  const state = emptyState();
+  for (const [at, { before = [], add }] of Object.values(KINDS).entries()) {
+    for (const command of before.slice(0, 1)) apply(state, command);
+    for (let n = 0; n < count; n++) {
+      for (const command of add(100 + at * count + n, state)) apply(state, command);
+    }
+  }
+  return state;
+}
+
+/**
+ * Compiles the code, which the first test would count as half a megabyte of state. V8 also fixes the
+ * layout of a class after its first few instances, and picks a much larger one if they are all freed.
+ */
 function warmUp(): void {
+  mixedState(10);
   const state = emptyState();
   for (let n = 0; n < COUNT; n++) apply(state, create(n));
   flush(state);
@@ -330,8 +363,9 @@ function warmUp(): void {
 for (const [name, kind] of Object.entries(KINDS)) {
   const { count = COUNT, isVariant, before = [], add, remove } = kind;
   const test = isVariant ? longTest : Deno.test;
-  test(`footprintOf() is close to the heap with ${name}`, () => {
+  test(`footprintOf() is close to the heap with ${name}`, async () => {
     if (name === "streams") warmUp();
+    await freeStates();
     const state = emptyState();
     for (const command of before) apply(state, command);
     const empty = { heap: heapBytes(), counted: stateBytesOf(state) };
@@ -353,7 +387,8 @@ for (const [name, kind] of Object.entries(KINDS)) {
   });
 }
 
-Deno.test("change logs keep to their limit, although the streams that they name are deleted", () => {
+Deno.test("change logs keep to their limit, although the streams that they name are deleted", async () => {
+  await freeStates();
   const states = Array.from({ length: 4 }, emptyState), bytesMax = 1 << 18, empty = heapBytes();
   for (const state of states) {
     state.changes.limitTo(bytesMax);
@@ -372,10 +407,7 @@ Deno.test("change logs keep to their limit, although the streams that they name 
 });
 
 Deno.test("footprintOf() is the same after an import", async () => {
-  const state = emptyState();
-  for (const [at, { before = [], add }] of Object.values(KINDS).entries()) {
-    for (const command of [...before.slice(0, 1), ...add(100 + at, state)]) apply(state, command);
-  }
+  const state = mixedState(1);
   const { group, formation } = state;
   const copy = await GroupState.import(state.export(), { group, formation, allocate: newSlab });
   assert.deepEqual(footprintOf(copy), footprintOf(state));
