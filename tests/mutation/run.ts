@@ -36,6 +36,7 @@ const SHARED_TESTS: Readonly<Record<string, readonly string[]>> = {
     "removal",
     "interaction",
   ],
+  "storage/journal": ["journal", "simulation", "failed_sync"],
 };
 const EXIT_USAGE = 64;
 
