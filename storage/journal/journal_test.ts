@@ -1,53 +1,20 @@
 import assert from "node:assert/strict";
 import { systemDisk } from "../../io/disk.ts";
 import { systemRandom } from "../../io/random.ts";
-import { type Disk, DiskError } from "../../io/mod.ts";
+import { DiskError } from "../../io/mod.ts";
+import {
+  entriesOf,
+  newDisk,
+  open,
+  put,
+  reopened,
+  SEGMENT_BYTES,
+} from "../../tests/fixtures/journal.ts";
 import { SimClock } from "../../tests/sim/clock.ts";
 import { SimDisk } from "../../tests/sim/disk.ts";
 import { SimRandom } from "../../tests/sim/random.ts";
-import { ROOM_AFTER, ROOM_BEFORE, type StoredGroup } from "../types.ts";
-import { Journal, JournalDamaged, type JournalOptions, SLAB_BYTES } from "./mod.ts";
-
-const DIRECTORY = "/data/journal";
-const SEGMENT_BYTES = 64 << 10;
-
-function newDisk(seed = 1): SimDisk {
-  return new SimDisk({ random: new SimRandom(seed) });
-}
-
-function open(disk: Disk, options: Partial<JournalOptions> = {}) {
-  return Journal.open({
-    disk,
-    directory: DIRECTORY,
-    number: 0,
-    segmentBytes: SEGMENT_BYTES,
-    sync: true,
-    random: new SimRandom(5),
-    log: (line) => assert.fail(line),
-    ...options,
-  });
-}
-
-function put(journal: Journal, group: number, index: number, length: number, term = 1): void {
-  const space = journal.reserve(length);
-  space.slab.bytes.fill(index, space.start, space.end);
-  journal.sealEntry(space, group, index, term, length === 0 ? "noop" : "command");
-}
-
-/** The entries as `index:term*length`. Also checks the payloads that `put` has written. */
-function entriesOf(group: StoredGroup | undefined): string {
-  return (group?.entries ?? []).map(({ index, term, payload: { slab, start, end } }) => {
-    const payload = slab.bytes.subarray(start, end);
-    assert.ok(payload.every((byte) => byte === index % 256), `payload of ${index}`);
-    return `${index}:${term}*${payload.length}`;
-  }).join(" ");
-}
-
-async function reopened(disk: Disk, options: Partial<JournalOptions> = {}) {
-  const { journal, groups } = await open(disk, options);
-  await journal.close();
-  return groups;
-}
+import { ROOM_AFTER, ROOM_BEFORE } from "../types.ts";
+import { JournalDamaged, SLAB_BYTES } from "./mod.ts";
 
 Deno.test("Journal.open() works without data, also repeatedly", async () => {
   const disk = newDisk();

@@ -1,7 +1,9 @@
 import assert from "node:assert/strict";
+import { fillSegments, idle, newDisk, open, put } from "../../tests/fixtures/journal.ts";
 import { SimClock } from "../../tests/sim/clock.ts";
 import { SimDisk } from "../../tests/sim/disk.ts";
 import { SimRandom } from "../../tests/sim/random.ts";
+import { IDLE_SYNC_BYTES } from "./format.ts";
 import { Journal } from "./mod.ts";
 
 /** A journal with slow syncs outside the event loop, and the duration of each. */
@@ -99,4 +101,45 @@ Deno.test("a journal doesn't block the event loop to sync a lot of data", async 
   disk.syncMsMin = 100;
   await put(11, 2 << 20);
   assert.ok((tookMs.at(-1) ?? 0) >= 100, `${tookMs.at(-1)} ms`);
+});
+
+Deno.test("a journal stops if it can't write the header of a segment", async () => {
+  const disk = newDisk();
+  const { journal } = await open(disk);
+  // The spare file is ready then, so the header is the next write.
+  const last = await fillSegments(journal, 0, 1, 1);
+  for (let index = last + 1; index <= last + 12; index++) put(journal, 0, index, 4_000);
+  await journal.flush();
+  await idle();
+  disk.failAt("write", 1);
+  await assert.rejects(journal.endSegment(), { code: "failed" });
+});
+
+Deno.test("without syncs, a vote that arrives during a sync still waits for its own", async () => {
+  const clock = new SimClock();
+  const disk = new SimDisk({ random: new SimRandom(3), clock });
+  const { journal } = await clock.until(open(disk, { sync: false }));
+  const [path = ""] = disk.paths();
+  journal.putHardState(0, 1, "first");
+  journal.flush();
+  journal.putHardState(0, 2, "second");
+  assert.equal(
+    await clock.until(journal.flush()?.then(() => disk.isDurable(path)) ?? assert.fail()),
+    true,
+  );
+});
+
+Deno.test("without syncs, a journal still limits how much data a power failure can lose", async () => {
+  const disk = newDisk();
+  const { journal } = await open(disk, { sync: false, segmentBytes: 4 * IDLE_SYNC_BYTES });
+  // The first segment is too small for this test.
+  await journal.endSegment();
+  await idle();
+  const before = journal.usage().syncs;
+  for (const [index, syncs] of [[1, 0], [2, 1]] as const) {
+    put(journal, 0, index, IDLE_SYNC_BYTES / 2);
+    assert.equal(journal.flush(), undefined);
+    assert.equal(journal.usage().syncs - before, syncs);
+  }
+  await journal.close();
 });
