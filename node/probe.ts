@@ -24,6 +24,6 @@ export interface Probe {
   readonly onStarted: (runtime: ShardRuntime) => void;
   /** Clients can reach the shard. */
   readonly onServing: (runtime: ShardRuntime) => void;
-  /** The node can't continue. Called before it ends its live reads and lets go of everything. */
+  /** The node can't continue. Called before it ends its live reads and releases its resources. */
   readonly onFatal: (reason: Error) => void;
 }

@@ -178,7 +178,7 @@ export interface LaterFacts {
   readonly waiting: number;
   /** Those that also wait for an operator. */
   readonly held: number;
-  /** A bucket with such messages. Undefined if some can't be let go of bucket by bucket. */
+  /** A bucket with such messages. Undefined if some can't be released bucket by bucket. */
   readonly heldIn?: string | undefined;
   /** How long ago the first of the others was due, in ms; 0 if none is. */
   readonly overdueMs: number;

@@ -1,4 +1,4 @@
-/** What messages for later cost while they wait, and when many are due together. @module */
+/** What scheduled messages cost while they wait, and when many are due together. @module */
 
 import { BUDGETS } from "../budgets.ts";
 import type { LaterPlan, LaterResult } from "../load/plan.ts";

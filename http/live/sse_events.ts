@@ -219,11 +219,7 @@ export class DataEvent {
   #join(bytes: Uint8Array, after: Uint8Array): Uint8Array {
     const before = this.#before;
     this.#before = EMPTY;
-    const joined = new Uint8Array(before.length + bytes.length + after.length);
-    joined.set(before);
-    joined.set(bytes, before.length);
-    joined.set(after, before.length + bytes.length);
-    return joined;
+    return joinBytes([before, bytes, after]);
   }
 }
 

@@ -200,7 +200,7 @@ function laterProblemsOf(shards: readonly ShardFacts[]): Warning[] {
   const warnings: Warning[] = [];
   if (held > 0) {
     const buckets = facts.filter(({ held }) => held > 0).map(({ heldIn }) => heldIn);
-    // Without `--bucket`, the command also lets go of all other buckets, and of webhooks.
+    // Without `--bucket`, the command also releases all other buckets, and webhooks.
     const only = buckets.includes(undefined) ? "" : ` --bucket ${buckets[0]}`;
     warnings.push([
       "messages_held",

@@ -59,7 +59,7 @@ export class PiecePool {
     return pieces;
   }
 
-  /** Lets go of the memory that no response uses. */
+  /** Frees the memory that no response uses. */
   clear(): void {
     this.#unused = [];
   }
