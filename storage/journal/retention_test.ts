@@ -56,15 +56,18 @@ Deno.test("Retention keeps a segment whose entries can't all be copied", async (
 Deno.test("after a restart, Retention keeps an entry that precedes copies of older ones", async () => {
   const disk = newDisk();
   const first = await open(disk);
+  // The process ends before it has deleted the originals.
+  disk.remove = () => Promise.resolve();
   put(first.journal, IDLE, 1, 100);
   const last = await causeCopy(first.journal, () => put(first.journal, IDLE, 2, 100));
   assert.equal(first.journal.usage().bytesCopiedForward, 100);
   await first.journal.endSegment();
   await first.journal.close();
-  const { journal } = await open(disk);
+  const next = disk.kill();
+  const { journal } = await open(next, { sinkOf: () => ({ isFinal: () => true, accept() {} }) });
   journal.putSnapshotMark(IDLE, 1, 1);
   journal.putSnapshotMark(BUSY, last + 1, 1);
   await journal.flush();
   await idle();
-  assert.equal(entriesOf((await reopened(disk.crash())).get(IDLE)), "2:1*100");
+  assert.equal(entriesOf((await reopened(next.crash())).get(IDLE)), "2:1*100");
 });
