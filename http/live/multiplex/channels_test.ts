@@ -104,3 +104,29 @@ Deno.test("each channel and pattern counts as a live reader until its response e
   assert.equal(liveReaders.count, 0);
   await node.close();
 });
+
+const LATE_EVENTS = {
+  "a signal": ["POST", "/demo/a/signals/typing", "Kim"],
+  "the deletion of its stream": ["DELETE", "/v1/stream/demo/a", undefined],
+} as const;
+
+for (const [name, [method, path, body]] of Object.entries(LATE_EVENTS)) {
+  Deno.test(`a channel that is still opening ignores ${name} after its client has left`, async () => {
+    const { node, ask } = await given();
+    const { signals } = node.plane.context, listen = signals.listen.bind(signals);
+    // With several shards, a listener is active before the others have acknowledged it.
+    const acknowledged = Promise.withResolvers<void>();
+    signals.listen = async (...args) => {
+      const listening = await listen(...args);
+      await acknowledged.promise;
+      return listening;
+    };
+    const { cancel } = await open(node, "stream=demo/a//typing");
+    await cancel();
+    await node.clock.run(10);
+    assert.equal((await ask(method, path, body)).status, 204);
+    await node.clock.run(10);
+    acknowledged.resolve();
+    await node.close();
+  });
+}

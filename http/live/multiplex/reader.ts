@@ -486,7 +486,7 @@ export class StreamsReader implements LiveReader, FollowedStreams, MatchesReader
   }
 
   #sendControl(control: Control): void {
-    if (!this.#isOver) this.#writer.write(controlEvent(control));
+    this.#writer.write(controlEvent(control));
   }
 
   #end(): void {

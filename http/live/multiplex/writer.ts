@@ -43,8 +43,12 @@ export class EventWriter {
     return !this.#isWithin && this.#outlet.hasRoom;
   }
 
-  /** Writes a short event: now, or after the present one. */
+  /**
+   * Writes a short event: now, or after the present one. Drops it if the reader has left, because a
+   * channel that is still opening can't be stopped yet.
+   */
   write(event: Uint8Array): void {
+    if (this.#isOver) return;
     if (this.#isWithin) this.#held.push(event);
     else this.#outlet.write(event, true);
   }
