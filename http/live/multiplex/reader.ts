@@ -249,14 +249,14 @@ export class StreamsReader implements LiveReader, FollowedStreams, MatchesReader
     const { key } = stream;
     const { streams, liveReaders } = this.#context;
     await liveReaders.turns.next(this.usage?.share);
-    if (this.#isOver) return;
+    if (!this.#wants(stream)) return;
     const isAllowed = mayRead(this.#wanted.credentials, stream.key);
     const touch = isAllowed && !stream.isMatch;
     // What the token doesn't cover takes as long as what doesn't exist.
     const { since } = stream;
     const place = since === undefined ? {} : { since, omitBytes: true };
     const result = await streams.read({ key, from: "now", ...place, maxBytes: 0, touch });
-    if (this.#isOver) return;
+    if (!this.#wants(stream)) return;
     if (!isAllowed) {
       return stream.isMatch ? this.#forget(stream) : this.#sendError(stream, "stream_not_found");
     }
@@ -273,9 +273,14 @@ export class StreamsReader implements LiveReader, FollowedStreams, MatchesReader
       return this.#sendError(stream, "offset_beyond_tail");
     }
     const feed = await streams.watch(key, facts.incarnation, touch);
+    if (!this.#wants(stream)) return feed?.cancel();
     if (feed === undefined) return this.#retryLater(stream, "no_leader");
-    if (this.#isOver) return feed.cancel();
     this.#follow(stream, feed);
+  }
+
+  /** Whether the response still has this stream. Newer matches can evict one while it opens. */
+  #wants(stream: FollowedStream): boolean {
+    return !this.#isOver && (!stream.isMatch || this.#streams.find(stream.key) === stream);
   }
 
   /** Determines the first position, and tells the client if it isn't the expected one. */
