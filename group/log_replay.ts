@@ -1,8 +1,17 @@
 import { decode } from "cbor-x";
 import { isSoleVoter, type MemberId, type Membership, type SnapshotMark } from "../raft/mod.ts";
 import type { EntrySink, StoredEntry } from "../storage/types.ts";
-import { decode as decodeCommand, type GroupState } from "../stream/mod.ts";
+import {
+  decode as decodeCommand,
+  type GroupState,
+  newSlab,
+  SlabFiller,
+  type Slice,
+} from "../stream/mod.ts";
 import { RAFT_TIMING, type Replayed } from "./options.ts";
+
+/** Size of the slabs for short messages. They are small, because every group starts its own. */
+const SHORT_SLAB_BYTES = 16 * 1024;
 
 /**
  * Applies a group's log while its journal is read, as far as it is known to be committed. So only
@@ -19,6 +28,7 @@ export class LogReplay implements EntrySink, Replayed {
   bytes = 0;
   readonly terms: { readonly index: number; readonly term: number }[] = [];
   readonly memberships: { readonly index: number; readonly membership: Membership }[] = [];
+  readonly #shortBodies = new SlabFiller(newSlab, SHORT_SLAB_BYTES);
   #term: number;
   #membership: Membership;
 
@@ -56,8 +66,20 @@ export class LogReplay implements EntrySink, Replayed {
     } else if (kind === "command") {
       const { command, stampMs } = decodeCommand(slab, start, end);
       this.bytes += end - start;
+      if (command.type === "append" && command.body) this.#compact(command.body, end - start);
       this.state.apply(command, index, stampMs);
     }
+  }
+
+  /**
+   * Copies a message that is less than half of its entry. Flushed data stays pinned until the replay
+   * has ended, and would keep all the rest of the journal in memory, too.
+   */
+  #compact(body: { data: Slice }, entryBytes: number): void {
+    const { slab, start, end } = body.data;
+    if (!this.state.cold.pinsFlushed || 2 * (end - start) >= entryBytes) return;
+    body.data = this.#shortBodies.reserve(end - start);
+    body.data.slab.bytes.set(slab.bytes.subarray(start, end), body.data.start);
   }
 }
 

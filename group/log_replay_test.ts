@@ -1,8 +1,10 @@
 import assert from "node:assert/strict";
+import { Buffer } from "node:buffer";
 import { encode } from "cbor-x";
 import type { Membership } from "../raft/mod.ts";
 import type { StoredEntry } from "../storage/types.ts";
-import { type Command, encodeHeader, GroupState, sliceOf } from "../stream/mod.ts";
+import { type Command, encodeHeader, GroupState, joinBytes, sliceOf } from "../stream/mod.ts";
+import { appendOf, createOf, textOf } from "../tests/fixtures/commands.ts";
 import { LogReplay } from "./log_replay.ts";
 import { RAFT_TIMING } from "./options.ts";
 
@@ -61,4 +63,25 @@ Deno.test("LogReplay.accept() applies what the RaftSnapshot doesn't have", () =>
     memberships: [{ index: 4, membership: TWO }],
   });
   assert.equal(bytes, 2 * entry.payload.end);
+});
+
+Deno.test("a short message doesn't keep the journal's memory while it is pinned", () => {
+  const state = new GroupState({ group: 0, formation: "f", pinsFlushed: true });
+  const replay = new LogReplay(state, { index: 2, term: 1, membership: ALONE }, undefined);
+  replay.accept(command(3, BUCKET));
+  replay.accept(command(4, createOf("demo/s")));
+  const texts = ["a", "b", "long".repeat(100)];
+  const slabs = texts.map((text, at) => {
+    const append = appendOf("demo/s", text);
+    const payload = sliceOf(joinBytes([encodeHeader(append, 1_000), Buffer.from(text)]));
+    replay.accept({ index: 5 + at, term: 1, kind: "command", payload });
+    return payload.slab;
+  });
+  const log = state.streams.get("demo/s")?.log ?? assert.fail();
+  assert.deepEqual(slabs.map((slab, at) => log.slabOf(at) === slab), [false, false, true]);
+  const stored = texts.map(({ length }, at) => {
+    const start = log.positionOf(at);
+    return textOf(log.slabOf(at).bytes.subarray(start, start + length));
+  });
+  assert.deepEqual(stored, texts);
 });

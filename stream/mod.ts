@@ -242,6 +242,7 @@ export { PRODUCERS_PER_STREAM_MAX } from "./write/producers.ts";
 export type { Recovery } from "./export/recoveries.ts";
 export type { PackedRanges } from "./cold/packed_ranges.ts";
 export { copySlices, newSlab, SLAB_BYTES, type SlabAllocator, sliceOf } from "./hot/log.ts";
+export { SlabFiller } from "./hot/slab_filler.ts";
 export { GroupState, type ListedStream, type MovedPath } from "./state.ts";
 export { compareUtf8 } from "./text.ts";
 export { COMPACTING_FOLD } from "./folds/folds.ts";

@@ -10,12 +10,12 @@ import { COMMAND_VERSION } from "../codec/codec.ts";
 import type { PinnedRange } from "../cold/state.ts";
 import { foldReaders } from "../folds/items.ts";
 import type { GroupData } from "../group_data.ts";
-import { SLAB_BYTES, type SlabAllocator, StreamLog } from "../hot/log.ts";
+import { type SlabAllocator, StreamLog } from "../hot/log.ts";
+import { SlabFiller } from "../hot/slab_filler.ts";
 import { waitingReaders } from "../later/items.ts";
 import { ParkedReader } from "../parking/items.ts";
 import type { ParkedTable } from "../parking/table.ts";
 import { SubscriptionReader } from "../subscriptions/items.ts";
-import type { Slab, Slice } from "../types.ts";
 import { setPolicy } from "../write/bucket_policy.ts";
 import { retainBucket } from "../write/retention.ts";
 import { readItems } from "./framing.ts";
@@ -57,32 +57,6 @@ export async function importState(
   }
   if (rest.length > 0) throw damaged("ends within an item");
   await builder.finish();
-}
-
-/** Reserves memory in slabs of {@linkcode SLAB_BYTES}. Larger data gets its own slab. */
-class SlabFiller {
-  private readonly allocate: SlabAllocator;
-  #slab: Slab | undefined;
-  #used = 0;
-
-  /** @param allocate creates slabs */
-  constructor(allocate: SlabAllocator) {
-    this.allocate = allocate;
-  }
-
-  reserve(length: number): Slice {
-    if (length > SLAB_BYTES) {
-      return { slab: this.allocate(length), start: 0, end: length };
-    }
-    let slab = this.#slab;
-    if (slab === undefined || this.#used + length > slab.bytes.length) {
-      slab = this.#slab = this.allocate(SLAB_BYTES);
-      this.#used = 0;
-    }
-    const start = this.#used;
-    this.#used = start + length;
-    return { slab, start, end: start + length };
-  }
 }
 
 /** Applies the items of an export to a state, one after the other. */
