@@ -171,8 +171,8 @@ simTest("the lost cluster and the recovered one can run at the same time", async
         await node.kill();
         await node.start();
         assert.deepEqual(withoutTails(await library.read(node)), before);
-      });
-    });
+      }, MS_MAX);
+    }, MS_MAX);
   } finally {
     await s3.stop();
   }

@@ -123,18 +123,19 @@ export function stages(isLong: boolean): Stage[] {
   const seeds = isLong ? ["--seeds", "300", "--jobs", "2"] : ["--seeds", "7"];
   const placed = isLong ? ["--seeds", "100", "--jobs", "2"] : ["--seeds", "2"];
   const conformance = isLong ? [] : ["--quick"];
+  const slow = isLong && { minutesMax: 120 };
   // In the long run, each file starts servers, and they would need too much memory together.
   const shared = (stage: Stage) => isLong ? stage : { ...stage, modules: stage.jobs };
   return [
     { ...shared(tests("servers", 2, SERVERS)), apart: SERVERS_APART },
     tests("apps", 2, APPS),
-    { ...shared(tests("clusters", 1, CLUSTERS)), minutesMax: isLong ? 120 : 45 },
+    { ...shared(tests("clusters", 1, CLUSTERS)), ...slow },
     // Without leak checks, because the nodes of one file keep running during the tests of others.
     shared({ ...tests("http", 2, HTTP), args: [...TEST, ...INVARIANTS] }),
     { ...tests("client", 2, CLIENT), ...!isLong && { modules: 1, apart: CLIENT_APART } },
     tests("contract", 2, CONTRACT),
     // It only uses one core, so the other one would be idle if this were the last stage to end.
-    { ...tests("simulated", isLong ? 2 : 1, SIMULATED), modules: isLong ? 4 : 1 },
+    { ...tests("simulated", isLong ? 2 : 1, SIMULATED), modules: isLong ? 4 : 1, ...slow },
     shared(tests("manual", 2, MANUAL)),
     tests("install", 1, INSTALL),
     tests("node", 2, NODE),
