@@ -90,8 +90,10 @@ export const DISASTERS: readonly Disaster[] = [
   {
     name: "a node crashes, and the disks of the others are lost",
     commands: { 1: LOSE_DISK, 2: LOSE_DISK, 3: CRASH },
-    codes: ["majority_lost", "not_formed"],
-    says: /nodes 1 and 2 have (lost their data\. Start node 3, which may|no data, .* from node 3)/,
+    // If node 1 rejoins just before the crash, it only knows that the groups are on other nodes.
+    codes: ["majority_lost", "not_formed", "majority_down"],
+    says:
+      /nodes 1 and 2 have (lost their data\. Start node 3, which may|no data, .* from node 3)|^Writes are stopped: node 3 is down\. Start it\.$/,
   },
   {
     name: "no node runs, and a disk is lost",
