@@ -7,9 +7,17 @@
 import { setImmediate } from "node:timers";
 import { threadCoreTime } from "./machine.ts";
 import type { Clock, CoreTime, Timer } from "./mod.ts";
+import { isDeno } from "./runtime.ts";
 
 /** Longest delay of `setTimeout`. It runs longer ones immediately. */
 const TIMER_DELAY_MS_MAX = 2 ** 31 - 1;
+
+/**
+ * Turns of the event loop between two checks for I/O while it has work. Deno only checks in every
+ * 61st (Tokio's `event_interval`). Empty turns take about 1 µs each, whereas a timer of 0 ms would
+ * leave the core idle for 2 ms.
+ */
+const TURNS_PER_POLL = isDeno ? 61 : 1;
 
 export class SystemClock implements Clock {
   #timers = new Set<SystemTimer>();
@@ -48,6 +56,16 @@ export class SystemClock implements Clock {
     if (this.#closed) return;
     this.#deferredLast.push(callback);
     this.#schedule();
+  }
+
+  afterIo(callback: () => void): void {
+    let left = TURNS_PER_POLL;
+    const turn = (): void => {
+      if (this.#closed) return;
+      if (left-- > 0) setImmediate(turn);
+      else callback();
+    };
+    turn();
   }
 
   /** Cancels all callbacks and accepts no new ones, so that the process can end. */

@@ -234,7 +234,31 @@ for (const [name, run] of [["SystemClock", onRealClock], ["SimClock", onSimClock
       await wait(5);
       assert.deepEqual(seen, ["turn", "last", "last of all", "of the next turn"]);
     }));
+
+  Deno.test(`${name}: afterIo() runs after the deferred callbacks of this turn`, () =>
+    run(async (clock, wait) => {
+      const seen: string[] = [];
+      clock.defer(() => seen.push("turn"));
+      clock.afterIo(() => seen.push("after"));
+      while (seen.length < 2) await wait(1);
+      assert.deepEqual(seen, ["turn", "after"]);
+    }));
 }
+
+Deno.test("SystemClock.afterIo() lets the event loop see data that has arrived", async () => {
+  const clock = new SystemClock();
+  using listener = Deno.listen({ hostname: "127.0.0.1", port: 0 });
+  using sender = await Deno.connect(listener.addr);
+  using receiver = await listener.accept();
+  for (let round = 0; round < 20; round++) {
+    let hasArrived = false, pauses = 0;
+    const reading = receiver.read(new Uint8Array(1)).then(() => hasArrived = true);
+    await sender.write(new Uint8Array(1));
+    for (; !hasArrived; pauses++) await new Promise<void>((resolve) => clock.afterIo(resolve));
+    await reading;
+    assert.ok(pauses <= 3, `${pauses} pauses`);
+  }
+});
 
 Deno.test("SystemClock.close() cancels all callbacks", async () => {
   const clock = new SystemClock();
@@ -242,6 +266,7 @@ Deno.test("SystemClock.close() cancels all callbacks", async () => {
   clock.setTimer(2 ** 33, () => assert.fail("not for three months"));
   clock.defer(() => assert.fail("closed"));
   clock.deferLast(() => assert.fail("closed"));
+  clock.afterIo(() => assert.fail("closed"));
   clock.close();
   clock.setTimer(0, () => assert.fail("closed"));
   await new Promise((resolve) => setTimeout(resolve, 5));

@@ -19,13 +19,14 @@ export interface Clock {
   /** Runs `callback` once, after at least `delayMs`. */
   setTimer(delayMs: number, callback: () => void): Timer;
   /**
-   * Runs `callback` at the end of the current event loop iteration. Don't use this for work that
-   * continues turn after turn, because the event loop then only checks for new I/O in every 61st
-   * turn. Pause with {@linkcode Clock.setTimer} instead, even if it is for 0 ms.
+   * Runs `callback` at the end of the current event loop iteration. For work that continues turn after
+   * turn, use {@linkcode Clock.afterIo}, or Deno will rarely check for new I/O.
    */
   defer(callback: () => void): void;
   /** Runs `callback` after all of {@linkcode Clock.defer} in this turn, to send their results. */
   deferLast(callback: () => void): void;
+  /** Runs `callback` once the event loop has checked for new I/O. Unlike a timer, it never idles. */
+  afterIo(callback: () => void): void;
   /** CPU time of this thread; missing or undefined if the system doesn't tell. */
   coreTime?(): CoreTime | undefined;
 }

@@ -186,6 +186,7 @@ Deno.test("Gate.identify() never throws or accepts a random header", async () =>
     setTimer: () => assert.fail(),
     defer: () => assert.fail(),
     deferLast: () => assert.fail(),
+    afterIo: () => assert.fail(),
   };
   const keyFiles = new Map([["k", '{"keys":[{"kty":"EC"}]}']]);
   const text = authFileOf({ a: { scopes: ["read"], buckets: [] } }, [

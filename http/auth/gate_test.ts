@@ -23,6 +23,7 @@ class HandClock implements Clock {
     throw new Error("a gate defers nothing");
   }
   deferLast = this.defer;
+  afterIo = this.defer;
 }
 
 interface Signer {

@@ -106,6 +106,7 @@ export class TestPlanes {
       setTimer: (delayMs, callback) => clock.setTimer(delayMs, callback),
       defer: (callback) => clock.defer(callback),
       deferLast: (callback) => clock.deferLast(callback),
+      afterIo: (callback) => clock.afterIo(callback),
     };
   }
 

@@ -62,6 +62,10 @@ export class SimClock implements Clock {
     this.setTimer(0, () => this.setTimer(0, callback));
   }
 
+  afterIo(callback: () => void): void {
+    this.deferLast(callback);
+  }
+
   /** Runs the next event. Returns false if there is none. */
   async step(): Promise<boolean> {
     await settled();

@@ -92,4 +92,8 @@ export class MachineClock implements Clock {
   deferLast(callback: () => void): void {
     this.setTimer(0, () => this.setTimer(0, callback));
   }
+
+  afterIo(callback: () => void): void {
+    this.deferLast(callback);
+  }
 }

@@ -3,6 +3,9 @@ import type { Clock, CoreTime, Timer } from "../../io/mod.ts";
 /** Other threads use a simulated core for this time, and then leave it alone for the same time. */
 const CONTENDED_MS = 2_000;
 
+/** Simulated work takes no time, so its pauses do. Other events then fall between two slices. */
+const AFTER_IO_MS = 2;
+
 const NO_TIMER: Timer = { cancel() {} };
 
 /** The clock of one process on a simulated machine. Its timers end with the process. */
@@ -40,6 +43,10 @@ export class ProcessClock implements Clock {
 
   deferLast(callback: () => void): void {
     this.setTimer(0, () => this.setTimer(0, callback));
+  }
+
+  afterIo(callback: () => void): void {
+    this.setTimer(AFTER_IO_MS, callback);
   }
 
   /**
