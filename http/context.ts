@@ -1,11 +1,11 @@
 import type { Clock, Random } from "../io/mod.ts";
 import type { Streams } from "../node/streams/streams.ts";
-import type { Admission } from "../shard/mod.ts";
+import type { Admission, FanOut } from "../shard/mod.ts";
 import type { Gate } from "./auth/mod.ts";
 import type { Limiter } from "./limits/mod.ts";
 import type { HttpSettings } from "./settings.ts";
 import type { BodyReader } from "./transport/body.ts";
-import type { LargeReplies, Outgoing } from "./transport/outgoing.ts";
+import type { Outgoing } from "./transport/outgoing.ts";
 import type { RecentReads } from "./transport/shared_body.ts";
 import type { StalledClients } from "./transport/stalled_clients.ts";
 
@@ -29,8 +29,8 @@ export interface SharedContext {
   readonly bodies: BodyReader;
   /** Bodies of recent responses, which readers of the same data share. */
   readonly recentReads: RecentReads;
-  /** Makes large responses take turns. */
-  readonly largeReplies: LargeReplies;
+  /** Schedules reads and deliveries, so that writes don't wait for them. */
+  readonly fanOut: FanOut;
   /** Counts the data that clients haven't taken yet. */
   readonly outgoing: Outgoing;
   /** Closes connections of clients that have stopped reading. */

@@ -3,8 +3,8 @@
  * routes, so a route can't forget one:
  *
  * ```text
- * token ───► rights ───► limits ─────────► origin ───► precondition ───► handler
- * 401        403         429, 503, 507     403         400
+ * token ──► rights ──► limits ────────► origin ──► precondition ──► turn ──► handler
+ * 401       403        429, 503, 507    403        400              503
  * ```
  *
  * `tests/http/guards_test.ts` tries all of them on every route.
@@ -27,6 +27,7 @@ import { isForeignPage } from "./foreign_pages.ts";
 import { type Reply, respondError } from "./reply.ts";
 import type { HttpHeaders } from "./request.ts";
 import { readFields, refusePrecondition } from "./streams/write_request.ts";
+import { handleInTurn } from "./turns.ts";
 
 /**
  * Leads a request through all guards to its handler. The response goes to the exchange.
@@ -157,6 +158,25 @@ function serve<Context extends SharedContext>(
     : exchange.fields.delivery !== undefined && !action.canWait
     ? respondError("invalid_delivery")
     : refusePrecondition(exchange.fields, precondition);
-  const reply = refusal ?? action.handle(context, exchange, route, query);
+  if (refusal !== undefined) return exchange.reply(refusal);
+  // Every `GET` that names a stream takes turns with the other reads of that stream.
+  if (exchange.method === "GET" && route.key !== "") {
+    handleInTurn(
+      context,
+      exchange,
+      route.key,
+      () => handle(context, exchange, route, query, action),
+    );
+  } else handle(context, exchange, route, query, action);
+}
+
+function handle<Context extends SharedContext>(
+  context: Context,
+  exchange: Exchange,
+  route: Route,
+  query: Query,
+  action: Handling<Context>,
+): void {
+  const reply = action.handle(context, exchange, route, query);
   if (reply !== undefined) exchange.replyWith(reply);
 }

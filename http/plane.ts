@@ -24,7 +24,7 @@ import type { HttpSettings } from "./settings.ts";
 import { BodyReader } from "./transport/body.ts";
 import type { CertificateFacts } from "./transport/certificates.ts";
 import type { FileHandleMonitor } from "./transport/handle_monitor.ts";
-import { LargeReplies, Outgoing } from "./transport/outgoing.ts";
+import { Outgoing } from "./transport/outgoing.ts";
 import { responseOf } from "./transport/response.ts";
 import { RecentReads } from "./transport/shared_body.ts";
 import { type Arrival, StalledClients } from "./transport/stalled_clients.ts";
@@ -207,7 +207,9 @@ function createContext(
     (bytes) => room.admits(bytes),
   );
   const readerPart = () => runtime.shard.memory.readerPart;
-  const liveReaders = new LiveReaders(clock, settings.liveReadersMax, options.handles, readerPart);
+  const { fanOut } = runtime;
+  const { liveReadersMax } = settings;
+  const liveReaders = new LiveReaders(clock, fanOut, liveReadersMax, options.handles, readerPart);
   const stalled = new StalledClients(clock, options.connections);
   return {
     streams: runtime.streams,
@@ -228,14 +230,14 @@ function createContext(
     tracer: io.tracer,
     room,
     bodies,
+    fanOut,
     liveReaders,
     stalled,
     outgoing: new Outgoing(clock, settings.outgoingBytesMax, stalled),
     proxy: new UpstreamProxy(settings, runtime.streams, clock, onError),
     peersSpeak: (protocol) => runtime.peersSpeak(protocol),
-    limiter: createLimiter(options, bodies, liveReaders),
+    limiter: createLimiter(options, bodies),
     recentReads: new RecentReads(),
-    largeReplies: new LargeReplies(clock),
     traffic: new Traffic(),
     samples: options.samples,
     tokenDays: options.tokenDays,
@@ -250,7 +252,6 @@ function createContext(
 function createLimiter(
   { runtime, io, settings, onError }: PlaneOptions,
   bodies: BodyReader,
-  liveReaders: LiveReaders,
 ): Limiter {
   return new Limiter({
     ...io,
@@ -258,7 +259,7 @@ function createLimiter(
     listings: runtime.listings,
     admission: runtime.admission,
     bodies,
-    queue: liveReaders.turns,
+    fanOut: runtime.fanOut,
     limits: settings.limits,
     trustedProxies: settings.trustedProxies,
     onError,

@@ -28,6 +28,7 @@ const STATE_PART_OF_HEAP = 0.6;
 export const READER_BYTES: number = 68 * 1024;
 /** If all clients take their responses at once, these are copied again. */
 const OUTGOING_BYTES_MAX = 256 * MiB;
+const FAN_OUT_BYTES_MAX = 256 * MiB;
 const RETAINED_BYTES_MAX = 512 * MiB;
 const KEPT_BYTES_MAX = 64 * MiB;
 const TABLE_CACHE_BYTES_MAX = 64 * MiB;
@@ -67,6 +68,8 @@ export interface MemoryBudget {
   readonly bodyBytes: number;
   /** Large responses that clients haven't taken yet. */
   readonly outgoingBytes: number;
+  /** Messages and signals that wait for the turns of live readers. */
+  readonly fanOutBytes: number;
   /** Blocks of cold objects that were read lately. */
   readonly coldCacheBytes: number;
   /** Blocks of the tables with parked streams. A listing needs one of each table at a time. */
@@ -122,6 +125,7 @@ export function memoryBudgetOf(
     hotBytes: Math.floor(totalBytes / 4),
     bodyBytes: chosenOr("maxBodyBytesInFlight", totalBytes / 4),
     outgoingBytes: Math.floor(Math.min(OUTGOING_BYTES_MAX, totalBytes / 16)),
+    fanOutBytes: Math.floor(Math.min(FAN_OUT_BYTES_MAX, totalBytes / 32)),
     coldCacheBytes: chosenOr("coldCacheBytes", totalBytes / 16),
     tableCacheBytes: Math.floor(Math.min(TABLE_CACHE_BYTES_MAX, totalBytes / 64)),
     foldBytes: Math.floor(dataBytes / 3),

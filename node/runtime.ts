@@ -1,12 +1,21 @@
 import { FoldExecutor } from "../folds/mod.ts";
 import type { Group, Unavailable } from "../group/mod.ts";
-import type { Clock, Disk, LogLine, Network, Random, Tracer } from "../io/mod.ts";
+import {
+  type Clock,
+  type Disk,
+  logFailure,
+  type LogLine,
+  type Network,
+  type Random,
+  type Tracer,
+} from "../io/mod.ts";
 import type { PeerInfo, PeerMessage, PeerReport } from "../peer/mod.ts";
 import { type BusyStreamList, mergeBusy } from "../protocol/mod.ts";
 import type { MemberId } from "../raft/mod.ts";
 import {
   type Admission,
   connectedMember,
+  FanOut,
   type FoldedState,
   type FoldQuestion,
   type GroupAccess,
@@ -98,6 +107,8 @@ export class ShardRuntime implements PeerReceiver, RunningShard {
   /** Limits writes from outside. Ask it first. */
   readonly admission: Admission;
   readonly usage: UsageLedger;
+  /** Schedules all work for readers. */
+  readonly fanOut: FanOut;
   readonly streams: Streams;
   readonly buckets: Buckets;
   readonly listings: Listings;
@@ -146,6 +157,8 @@ export class ShardRuntime implements PeerReceiver, RunningShard {
     this.zone = setup.placement?.zone ?? "";
     this.admission = shard.admission;
     this.usage = new UsageLedger(clock);
+    const onReaderError = logFailure(log, "cannot serve a reader", "error");
+    const fanOut = this.fanOut = new FanOut(clock, onReaderError, setup.fanOutBytesMax);
 
     // The ways to the groups come first, because everything else uses them.
     const nodesOf = (group: number) => this.placements?.table?.groups[group];
@@ -159,8 +172,16 @@ export class ShardRuntime implements PeerReceiver, RunningShard {
     // What clients and operators use.
     const forks = new Forks(access, clock);
     this.buckets = new Buckets(access, clock);
-    const streams = this.streams = new Streams(access, clock, this.buckets, forks);
-    this.signals = new Signals({ shard: setup.index, streams, mailboxes, peers, clock, log });
+    const streams = this.streams = new Streams(access, clock, this.buckets, forks, fanOut);
+    this.signals = new Signals({
+      shard: setup.index,
+      streams,
+      mailboxes,
+      peers,
+      fanOut,
+      clock,
+      log,
+    });
     this.listings = new Listings(access);
     this.shard.quotas = new FolderQuotas(
       clock,

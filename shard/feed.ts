@@ -1,54 +1,32 @@
-import { isBucketWatch, joinSlices, type LiveEvent } from "../group/mod.ts";
+import { isBucketWatch, type LiveEvent } from "../group/mod.ts";
 import type { StreamFacts, StreamKey } from "../stream/mod.ts";
-import { DenseList, type Slot } from "./dense_list.ts";
+import { Audience, type AudienceHost, type Seat } from "./fan_out/audience.ts";
+import type { FanOut } from "./fan_out/fan_out.ts";
+import { FeedBatch, joinEvents } from "./feed_batch.ts";
 import type { GroupAccess } from "./group_access.ts";
 
-/** New data of a stream for all live readers on this shard. It is rendered once for all of them. */
-export class FeedBatch {
-  readonly from: number;
-  readonly to: number;
-  /** Stored form of `from` to `to`; undefined if there was too much to send. */
-  readonly bytes: Uint8Array | undefined;
-  readonly closed: boolean;
-  /** Number of readers when it arrived. */
-  readonly readers: number;
-  readonly #renderings = new Map<string | number | bigint, unknown>();
-  #lastName: string | number | bigint | undefined;
-  #last: unknown;
-
-  constructor(event: LiveEvent, readers: number) {
-    this.readers = readers;
-    this.from = event.from;
-    this.to = event.to;
-    this.bytes = event.slices && joinSlices(event.slices);
-    this.closed = event.closed;
-  }
-
-  /** Returns what `render` returned when this was first called with this name. */
-  rendering<T>(name: string | number | bigint, render: () => T): T {
-    // Most readers ask for the same name as the reader before them.
-    if (name === this.#lastName) return this.#last as T;
-    let rendered = this.#renderings.get(name) as T | undefined;
-    if (rendered === undefined) this.#renderings.set(name, rendered = render());
-    this.#lastName = name;
-    this.#last = rendered;
-    return rendered;
-  }
-}
+/** Most batches that a feed caches. Readers that are served in a row mostly need the same one. */
+const BATCHES_MAX = 8;
+const EMPTY = new Uint8Array(0);
 
 /** A live reader. */
 export interface FeedReader {
-  /** Called with new data, or when the stream is closed. */
-  onBatch(batch: FeedBatch): void;
-  /** Called when the incarnation has ended, or this replica can no longer tell. End the read. */
+  /** Called in the reader's turn if the feed has changed. See {@linkcode Feed.batchFrom}. */
+  onTurn(): void;
+  /**
+   * Called after the last turn, when the incarnation has ended or this replica can no longer tell.
+   * End the read.
+   */
   onEnd(): void;
 }
 
 /** A stream with live readers on this shard. */
-export class Feed {
+export class Feed implements AudienceHost<FeedReader, LiveEvent> {
   readonly facts: StreamFacts;
-  readonly #readers = new DenseList<FeedReader>();
+  readonly #readers: Audience<FeedReader, LiveEvent>;
   readonly #onIdle: () => void;
+  /** Batches since the last event, each with the limit that it was made for. Newest first. */
+  #batches: { readonly batch: FeedBatch; readonly bytesMax: number }[] | undefined;
   /**
    * Readers that have asked for the feed and have not been added yet. The watch continues for them.
    */
@@ -58,8 +36,9 @@ export class Feed {
   #ended = false;
   #lost = false;
 
-  constructor(facts: StreamFacts, onIdle: () => void) {
+  constructor(facts: StreamFacts, fanOut: FanOut, onIdle: () => void) {
     this.facts = facts;
+    this.#readers = new Audience(fanOut, this);
     this.#position = facts.tail;
     this.#closed = facts.closed;
     this.#onIdle = onIdle;
@@ -70,7 +49,7 @@ export class Feed {
     return this.#readers.size;
   }
 
-  /** Offset up to which readers have received data. */
+  /** The end of the newest event. Readers only reach it in their next turn. */
   get position(): number {
     return this.#position;
   }
@@ -97,14 +76,14 @@ export class Feed {
   }
 
   /** Adds a reader. */
-  add(reader: FeedReader): Slot<FeedReader> {
+  add(reader: FeedReader): Seat<FeedReader> {
     if (this.#announced > 0) this.#announced--;
     return this.#readers.add(reader);
   }
 
   /** Removes a reader. */
-  remove(slot: Slot<FeedReader>): void {
-    if (!this.#readers.remove(slot) || this.#ended) return;
+  remove(seat: Seat<FeedReader>): void {
+    if (!this.#readers.remove(seat) || this.#ended) return;
     if (this.#readers.size === 0 && this.#announced === 0) this.#onIdle();
   }
 
@@ -114,28 +93,61 @@ export class Feed {
     if (this.#readers.size === 0 && this.#announced === 0 && !this.#ended) this.#onIdle();
   }
 
-  /** Passes an event on to all readers. */
+  /** Adds an event, in constant time. Readers get it in their next turn. */
   deliver(event: LiveEvent): void {
     if (event.ended) {
       this.#ended = true;
       this.#lost = event.lost === true;
-      this.#readers.forEach((reader) => reader.onEnd());
-      return;
+    } else {
+      this.#position = event.to;
+      this.#closed = event.closed;
     }
-    this.#position = event.to;
-    this.#closed = event.closed;
-    const batch = new FeedBatch(event, this.#readers.size);
-    this.#readers.forEach((reader) => reader.onBatch(batch));
+    this.#batches = undefined;
+    this.#readers.publish(event);
+  }
+
+  /**
+   * Returns the data after a reader's position. Returns undefined if the feed doesn't have it, and
+   * the reader has to read the stream itself.
+   *
+   * @param bytesMax limits how many events are merged. A single event can be longer
+   */
+  batchFrom(from: number, bytesMax: number): FeedBatch | undefined {
+    if (from === this.#position) return new FeedBatch(from, EMPTY, this);
+    for (const { batch, bytesMax: limit } of this.#batches ?? []) {
+      const fits = limit === bytesMax || (batch.upToDate && batch.bytes.length <= bytesMax);
+      if (batch.from === from && fits) return batch;
+    }
+    const bytes = joinEvents(this.#readers.retained, from, bytesMax);
+    if (bytes === undefined) return undefined;
+    const batch = new FeedBatch(from, bytes, this);
+    this.#batches = [{ batch, bytesMax }, ...this.#batches ?? []].slice(0, BATCHES_MAX);
+    return batch;
+  }
+
+  serve(reader: FeedReader): void {
+    reader.onTurn();
+    if (this.#ended) reader.onEnd();
+  }
+
+  bytesOf({ from, to, slices }: LiveEvent): number {
+    return slices === undefined ? 0 : to - from;
+  }
+
+  onSweepEnd(): void {
+    this.#batches = undefined;
   }
 }
 
 /** The feeds of one shard: one per stream and incarnation, however many readers it has. */
 export class Feeds {
   readonly #access: GroupAccess;
+  readonly #fanOut: FanOut;
   readonly #feeds = new Map<string, Promise<Feed | undefined> | Feed>();
 
-  constructor(access: GroupAccess) {
+  constructor(access: GroupAccess, fanOut: FanOut) {
     this.#access = access;
+    this.#fanOut = fanOut;
   }
 
   /** Number of streams that this shard watches. */
@@ -208,7 +220,7 @@ export class Feeds {
     const begin = (facts: StreamFacts | undefined): Feed | undefined => {
       this.#feeds.delete(name);
       if (facts === undefined) return undefined;
-      feed = new Feed(facts, () => {
+      feed = new Feed(facts, this.#fanOut, () => {
         this.#feeds.delete(name);
         this.#access.unwatch(group, key, watcher);
       });

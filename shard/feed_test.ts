@@ -4,8 +4,11 @@ import type { StreamFacts } from "../stream/mod.ts";
 import { sliceOf } from "../stream/mod.ts";
 import { textOf } from "../tests/fixtures/commands.ts";
 import { factsOf } from "../tests/fixtures/facts.ts";
+import { fanOutOf, RecordingReader } from "../tests/fixtures/fan_out.ts";
+import { SimClock } from "../tests/sim/clock.ts";
+import type { FanOut } from "./mod.ts";
 import type { GroupAccess } from "./group_access.ts";
-import { type Feed, type FeedBatch, type FeedReader, Feeds } from "./feed.ts";
+import { type Feed, Feeds } from "./feed.ts";
 
 const FACTS = factsOf();
 
@@ -18,12 +21,13 @@ class Owner {
   readonly unwatched: Watcher[] = [];
   readonly answers: PromiseWithResolvers<StreamFacts | undefined>[] = [];
   readonly feeds: Feeds;
+  readonly fanOut: FanOut = fanOutOf(new SimClock());
   continues = false;
 
   /** @param near whether the owner is on the same shard and answers immediately */
   constructor(near = true) {
     this.near = near;
-    this.feeds = new Feeds(this as unknown as GroupAccess); // the parts that feeds use
+    this.feeds = new Feeds(this as unknown as GroupAccess, this.fanOut); // the parts that feeds use
   }
 
   watch(_group: number, _key: string, _incarnation: string, watcher: Watcher) {
@@ -44,7 +48,13 @@ class Owner {
     return feed;
   }
 
+  /** Sends an event, and gives all readers their turn. */
   tell(from: number, text: string, more: Partial<LiveEvent> = {}): void {
+    this.publish(from, text, more);
+    this.fanOut.drain();
+  }
+
+  publish(from: number, text: string, more: Partial<LiveEvent> = {}): void {
     const bytes = new TextEncoder().encode(text);
     const to = from + bytes.length;
     this.watchers.at(-1)?.({
@@ -55,20 +65,6 @@ class Owner {
       ended: false,
       ...more,
     });
-  }
-}
-
-class Reader implements FeedReader {
-  readonly told: string[] = [];
-  readonly batches: FeedBatch[] = [];
-
-  onBatch(batch: FeedBatch): void {
-    this.batches.push(batch);
-    this.told.push(`${batch.from}-${batch.to} ${textOf(batch.bytes)}`);
-  }
-
-  onEnd(): void {
-    this.told.push("end");
   }
 }
 
@@ -106,8 +102,7 @@ Deno.test("Feeds.open() answers undefined when the incarnation is not there, and
 Deno.test("a Feed tells all readers the same batch, which is rendered once by name", async () => {
   const owner = new Owner();
   const feed = await owner.open();
-  const readers = [new Reader(), new Reader()];
-  for (const reader of readers) feed.add(reader);
+  const readers = [new RecordingReader(feed), new RecordingReader(feed)];
   owner.tell(3, "new");
   assert.equal(feed.position, 6);
   const [one, two] = readers.map(({ batches }) => batches[0]);
@@ -137,8 +132,7 @@ Deno.test("a Feed keeps what comes before the owner's answer", async () => {
 Deno.test("a Feed stops watching when its last reader leaves", async () => {
   const owner = new Owner();
   const [feed] = [await owner.open(), await owner.open()];
-  const [first, second] = [new Reader(), new Reader()];
-  const [one, other] = [feed.add(first), feed.add(second)];
+  const [one, other] = [new RecordingReader(feed).seat, new RecordingReader(feed).seat];
   feed.remove(one);
   assert.deepEqual([owner.unwatched.length, owner.feeds.size], [0, 1]);
   feed.remove(other);
@@ -154,14 +148,13 @@ Deno.test("a Feed goes on watching when somebody who asked for it has yet to rea
     const opening = [owner.open(), owner.open()];
     owner.answers[0]?.resolve(FACTS);
     const [feed] = await Promise.all(opening);
-    const [hasty, slow] = [new Reader(), new Reader()];
     assert.ok(feed !== undefined);
-    feed.remove(feed.add(hasty));
-    const slot = feed.add(slow);
+    feed.remove(new RecordingReader(feed).seat);
+    const slow = new RecordingReader(feed);
     owner.tell(3, "new");
     assert.deepEqual(slow.told, ["3-6 new"]);
     assert.deepEqual(owner.unwatched, []);
-    feed.remove(slot);
+    feed.remove(slow.seat);
     assert.equal(owner.unwatched.length, 1);
   }
 });
@@ -169,14 +162,12 @@ Deno.test("a Feed goes on watching when somebody who asked for it has yet to rea
 Deno.test("a Feed tells the end to everybody, and then leaves the owner alone", async () => {
   const owner = new Owner();
   const feed = await owner.open();
-  const [reader, leaver] = [new Reader(), new Reader()];
-  const slot = feed.add(leaver);
-  leaver.onEnd = () => feed.remove(slot);
-  const other = feed.add(reader);
-  owner.watchers[0]?.(ENDED);
+  const [leaver, reader] = [new RecordingReader(feed), new RecordingReader(feed)];
+  leaver.onEnd = () => feed.remove(leaver.seat);
+  owner.tell(3, "", ENDED);
   assert.deepEqual(reader.told, ["end"]);
   assert.equal(feed.ended, true);
-  feed.remove(other);
+  feed.remove(reader.seat);
   assert.deepEqual(owner.unwatched, []);
   assert.equal(owner.feeds.size, 0);
 });
@@ -184,20 +175,59 @@ Deno.test("a Feed tells the end to everybody, and then leaves the owner alone", 
 Deno.test("a reader may leave while it is told", async () => {
   const owner = new Owner();
   const feed = await owner.open();
-  const [leaver, reader] = [new Reader(), new Reader()];
-  const slot = feed.add(leaver);
-  leaver.onBatch = () => feed.remove(slot);
-  feed.add(reader);
+  const [leaver, reader] = [new RecordingReader(feed), new RecordingReader(feed)];
+  leaver.onTurn = () => feed.remove(leaver.seat);
   owner.tell(3, "a");
   owner.tell(4, "b");
   assert.deepEqual(reader.told, ["3-4 a", "4-5 b"]);
 });
 
+Deno.test("Feed.batchFrom() merges whole events from any position, up to a limit", async () => {
+  const owner = new Owner();
+  const feed = await owner.open();
+  owner.publish(3, "abc");
+  owner.publish(6, "de");
+  owner.publish(8, "f", { closed: true });
+  const shown = (from: number, bytesMax: number): string | undefined => {
+    const batch = feed.batchFrom(from, bytesMax);
+    return batch && `${textOf(batch.bytes)} ${batch.to} ${batch.upToDate} ${batch.closed}`;
+  };
+  assert.equal(shown(3, 6), "abcdef 9 true true");
+  assert.equal(shown(3, 5), "abcde 8 false false");
+  assert.equal(shown(3, 1), "abc 6 false false");
+  assert.equal(shown(5, 9), "cdef 9 true true");
+  assert.equal(shown(9, 9), " 9 true true");
+  assert.deepEqual([shown(2, 9), shown(10, 9)], [undefined, undefined]);
+  assert.equal(feed.batchFrom(3, 7), feed.batchFrom(3, 6));
+  owner.fanOut.drain();
+  assert.equal(shown(3, 6), undefined, "nothing stays once all readers have had their turn");
+});
+
+Deno.test("Feed.batchFrom() never skips an event without data", async () => {
+  const owner = new Owner();
+  const feed = await owner.open();
+  owner.publish(3, "a");
+  owner.publish(4, "b", { slices: undefined });
+  owner.publish(5, "c");
+  const texts = [3, 4, 5].map((from) => textOf(feed.batchFrom(from, Infinity)?.bytes));
+  assert.deepEqual(texts, ["a", "nothing", "c"]);
+});
+
+Deno.test("a Feed's end doesn't overtake its pending data", async () => {
+  for (const lost of [false, true]) {
+    const owner = new Owner();
+    const reader = new RecordingReader(await owner.open());
+    owner.publish(3, "a");
+    owner.publish(4, "b");
+    owner.tell(5, "", { ended: true, lost });
+    assert.deepEqual(reader.told, ["3-5 ab", "end"]);
+  }
+});
+
 Deno.test("a batch has no bytes when there were too many to send along", async () => {
   const owner = new Owner();
   const feed = await owner.open();
-  const reader = new Reader();
-  feed.add(reader);
+  const reader = new RecordingReader(feed);
   owner.tell(3, "much", { slices: undefined });
   assert.deepEqual(reader.told, ["3-7 nothing"]);
 });
@@ -229,8 +259,7 @@ async function resumed() {
   const opening = owner.open();
   owner.answers[0]?.resolve(FACTS);
   const feed = await opening;
-  const reader = new Reader();
-  const slot = feed.add(reader);
+  const reader = new RecordingReader(feed);
   owner.tell(FACTS.tail, "abc");
   const at = FACTS.tail + 3;
   owner.tell(at, "", { ended: true, lost: true });
@@ -239,8 +268,9 @@ async function resumed() {
     owner.answers[1]?.resolve(facts);
     await owner.answers[1]?.promise;
     await Promise.resolve();
+    owner.fanOut.drain();
   };
-  return { owner, feed, reader, slot, at, answer: result };
+  return { owner, feed, reader, at, answer: result };
 }
 
 Deno.test("Feeds continues on another node if this one can no longer tell", async () => {
@@ -250,8 +280,7 @@ Deno.test("Feeds continues on another node if this one can no longer tell", asyn
   owner.tell(at + 3, "g");
   assert.deepEqual(reader.told, [
     `${at - 3}-${at} abc`,
-    `${at}-${at + 2} nothing`,
-    `${at + 2}-${at + 3} f`,
+    `${at}-${at + 3} nothing`,
     `${at + 3}-${at + 4} g`,
   ]);
 });
@@ -273,8 +302,8 @@ Deno.test("Feeds ends reads if no node can tell, or messages were lost", async (
 });
 
 Deno.test("Feeds ends a new watch if all readers have left in the meantime", async () => {
-  const { owner, feed, slot, at, answer } = await resumed();
-  feed.remove(slot);
+  const { owner, feed, reader, at, answer } = await resumed();
+  feed.remove(reader.seat);
   await answer({ ...FACTS, tail: at });
   assert.equal(owner.unwatched.length, 2);
 });

@@ -11,6 +11,7 @@
  * | `rpc/` | how commands, reads and questions get to another shard or node |
  * | `replication/` | heartbeats, RaftSnapshots, and changes of leaders and members |
  * | `remote/` | reads and live reads of groups that only other nodes have |
+ * | `fan_out/` | the scheduler that makes readers take turns, so that writes don't wait for them |
  * | `load/` | measurements of memory, disk and clients, and the refusal of writes |
  * | `cold/` | data in objects; `cold/work.ts` brings its parts together |
  * | `backups/` | saving the state of a group for a backup |
@@ -57,7 +58,10 @@ export type {
   TrafficFacts,
 } from "./facts.ts";
 export { BusyStreams } from "./load/busy_streams.ts";
-export { Feed, FeedBatch, type FeedReader, Feeds } from "./feed.ts";
+export { Audience, type Seat } from "./fan_out/audience.ts";
+export { FanOut, REQUEST_COST } from "./fan_out/fan_out.ts";
+export { Feed, type FeedReader, Feeds } from "./feed.ts";
+export type { FeedBatch } from "./feed_batch.ts";
 export { foldedBuckets, type FoldedState, type FoldQuestion } from "./folds/fields.ts";
 export type { GroupAccess } from "./group_access.ts";
 export { sharedCounts } from "./load/state_memory.ts";

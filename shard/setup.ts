@@ -151,6 +151,8 @@ export interface ShardSetup {
   readonly memory?: MemorySetup;
   /** Limit for trimmed data that this shard keeps for bootstraps, in bytes. */
   readonly keptBytesMax?: number;
+  /** Limit for messages and signals that wait for the turns of this shard's readers, in bytes. */
+  readonly fanOutBytesMax?: number;
   /** Limit for the entries of all groups that stay in memory for other replicas, in bytes. */
   readonly allRetainedBytesMax?: number;
   /** Size of each lane's cache for the tables of parked streams. */

@@ -1,4 +1,4 @@
-import { Share, type TaskQueue } from "./task_queue.ts";
+import { Share, type Task, type TaskQueue } from "./task_queue.ts";
 
 /** Bytes of a request, and of a response, that are as much work as a small request. */
 export const BYTES_PER_COST: number = 8 * 1024;
@@ -18,7 +18,7 @@ const ALL_WAITING_MAX = 16_384;
 /** Shares are forgotten if they weren't used while this many others were. */
 const SHARES_MAX = 16_384;
 
-/** The requests of one user, or of one token or none at one address. */
+/** The reads or the writes of one user, or of one token or none at one address. */
 export class SenderShare extends Share {
   /** When its recent work no longer counts, and neither does its debt. */
   busyUntilMs = -Infinity;
@@ -33,6 +33,9 @@ export class SenderShare extends Share {
   }
 }
 
+/** A sender's writes have their own share, so that they never queue behind its readers. */
+type Shares = Readonly<Record<"reads" | "writes", SenderShare>>;
+
 /**
  * Keeps one sender from starving others in an overloaded shard. Requests of those that send little
  * begin at once. The others wait in a {@linkcode TaskQueue}, and get what is left. A sender that is
@@ -40,9 +43,9 @@ export class SenderShare extends Share {
  */
 export class Fairness {
   readonly #queue: TaskQueue;
-  #shares = new Map<string, SenderShare>();
-  #older = new Map<string, SenderShare>();
-  #last: SenderShare | undefined;
+  #shares = new Map<string, Shares>();
+  #older = new Map<string, Shares>();
+  #last: Shares | undefined;
   #contestedUntilMs = -Infinity;
 
   constructor(queue: TaskQueue) {
@@ -55,18 +58,18 @@ export class Fairness {
   }
 
   /** Returns the share of a request's sender. */
-  shareOf(name: string, nowMs: number): SenderShare {
-    let share = this.#shares.get(name);
-    if (share === undefined) {
-      share = this.#older.get(name) ?? new SenderShare();
+  shareOf(name: string, kind: keyof Shares, nowMs: number): SenderShare {
+    let shares = this.#shares.get(name);
+    if (shares === undefined) {
+      shares = this.#older.get(name) ?? { reads: new SenderShare(), writes: new SenderShare() };
       if (this.#shares.size >= SHARES_MAX) [this.#older, this.#shares] = [this.#shares, new Map()];
-      this.#shares.set(name, share);
+      this.#shares.set(name, shares);
     }
-    if (share !== this.#last && this.#last !== undefined) {
+    if (shares !== this.#last && this.#last !== undefined) {
       this.#contestedUntilMs = nowMs + PRESENT_MS;
     }
-    this.#last = share;
-    return share;
+    this.#last = shares;
+    return shares[kind];
   }
 
   /** Calls `goOn` when it is the turn of a request, or with false if it can't wait for that. */
@@ -74,13 +77,36 @@ export class Fairness {
     if (share.waiting.length >= WAITING_MAX || this.#queue.size >= ALL_WAITING_MAX) {
       return goOn(false);
     }
-    const untilMs = this.#queue.elapsedMs + WAIT_MS_MAX;
-    const isLate = () => this.#queue.elapsedMs > untilMs;
-    this.#queue.add(share, {
-      get cost() {
-        return isLate() ? 1 : cost;
-      },
-      begin: () => goOn(!isLate()),
-    });
+    this.#queue.add(share, new WaitingRequest(this.#queue, cost, goOn));
+  }
+}
+
+/**
+ * A request in the queue. This is a class because V8 allocates the getter of an object literal in the
+ * old generation, which would keep every request alive until a full garbage collection.
+ */
+class WaitingRequest implements Task {
+  readonly #queue: TaskQueue;
+  readonly #cost: number;
+  readonly #goOn: (isInTime: boolean) => void;
+  readonly #untilMs: number;
+
+  constructor(queue: TaskQueue, cost: number, goOn: (isInTime: boolean) => void) {
+    this.#queue = queue;
+    this.#cost = cost;
+    this.#goOn = goOn;
+    this.#untilMs = queue.elapsedMs + WAIT_MS_MAX;
+  }
+
+  get cost(): number {
+    return this.#isLate ? 1 : this.#cost;
+  }
+
+  begin(): void {
+    this.#goOn(!this.#isLate);
+  }
+
+  get #isLate(): boolean {
+    return this.#queue.elapsedMs > this.#untilMs;
   }
 }

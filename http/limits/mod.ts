@@ -26,7 +26,7 @@ import {
   RETRY_AFTER,
   type Route,
 } from "../../protocol/mod.ts";
-import type { Admission, GroupAccess, MaybePromise } from "../../shard/mod.ts";
+import type { Admission, FanOut, GroupAccess, MaybePromise } from "../../shard/mod.ts";
 import { type Limits, ownerOf } from "../auth/mod.ts";
 import type { Exchange } from "../exchange.ts";
 import { type Reply, respondError } from "../reply.ts";
@@ -39,7 +39,7 @@ import { type Identity, Senders } from "./senders.ts";
 import { canOnlyClose, headerBytesOf, inputBytesOf } from "./stored_headers.ts";
 import { type Addition, SubscriptionSizes } from "./subscription_sizes.ts";
 import { SubscriptionPlaces } from "./subscriptions.ts";
-import type { TaskQueue } from "./task_queue.ts";
+import { TaskQueue } from "./task_queue.ts";
 import { type Counters, Usage } from "./usage.ts";
 
 /** If bodies of this size wait for their response, the shard counts as overloaded. */
@@ -69,7 +69,7 @@ export interface LimiterOptions {
   readonly listings: Pick<Listings, "sizeOf">;
   readonly admission: Pick<Admission, "isBusy">;
   readonly bodies: Pick<BodyReader, "bytesInFlight" | "bytesMax" | "count">;
-  readonly queue: TaskQueue;
+  readonly fanOut: Pick<FanOut, "waiting">;
   /** The limits of everybody whose token has none. */
   readonly limits?: Limits | undefined;
   readonly trustedProxies?: readonly string[] | undefined;
@@ -96,7 +96,8 @@ export class Limiter {
   #busyUntilMs = -Infinity;
 
   constructor(options: LimiterOptions) {
-    const { access, clock, queue, onError } = this.#options = options;
+    const { access, clock, onError } = this.#options = options;
+    const queue = new TaskQueue(clock);
     const senders = new Senders(clock, options.limits);
     const reports = new Reports(options, () => senders.all(), onError);
     const sizes = new BucketSizes(clock, options.listings);
@@ -132,7 +133,9 @@ export class Limiter {
       ? this.addresses.networkOf(request.headers, arrival)
       : "";
     const sender = senders.of(identity, address, nowMs);
-    const share = hasShare ? this.#shareOf(identity, sender, address, purpose, nowMs) : undefined;
+    const share = hasShare
+      ? this.#shareOf(identity, sender, address, purpose, exchange)
+      : undefined;
     const usage = exchange.usage = new Usage(this.#counters, identity, sender, share);
     const needsLength = isBusy || sender.bytes !== undefined || senders.bytes.isCounting ||
       (purpose.target !== undefined && identity.limits.bucketBytes !== undefined);
@@ -231,8 +234,9 @@ export class Limiter {
   }
 
   #isBusy(nowMs: number): boolean {
-    const { admission, bodies, queue } = this.#options;
-    if (admission.isBusy || bodies.bytesInFlight > BODIES_BYTES_BUSY || queue.size > 0) {
+    const { admission, bodies, fanOut } = this.#options;
+    const hasQueue = this.#counters.queue.size > 0 || fanOut.waiting > 0;
+    if (admission.isBusy || bodies.bytesInFlight > BODIES_BYTES_BUSY || hasQueue) {
       this.#busyUntilMs = nowMs + BUSY_MS;
     }
     return nowMs < this.#busyUntilMs;
@@ -243,11 +247,12 @@ export class Limiter {
     { isUser, isPerAddress }: Identity,
     { name }: Sender,
     address: string,
-    { isFree }: Purpose,
-    nowMs: number,
+    { isFree, staysOpen }: Purpose,
+    { method, startMs }: Exchange,
   ): SenderShare {
     const own = isUser || isPerAddress ? name : `${name} at ${address}`;
-    return this.#fairness.shareOf(isFree ? `free ${own}` : own, nowMs);
+    const kind = staysOpen || method === "GET" ? "reads" : "writes";
+    return this.#fairness.shareOf(isFree ? `free ${own}` : own, kind, startMs);
   }
 
   /**

@@ -59,7 +59,6 @@ export class TaskQueue {
   /** A clock for how long tasks wait. It stands still while the process is suspended. */
   elapsedMs = 0;
   readonly #clock: Clock;
-  readonly #common = new Share();
   /** Shares with tasks, in the order of their turns. */
   readonly #shares = new Set<Share>();
   /** Work since the last pause, and what was left of earlier work. */
@@ -68,11 +67,6 @@ export class TaskQueue {
 
   constructor(clock: Clock) {
     this.#clock = clock;
-  }
-
-  /** Resolves when the next task of a share can begin. */
-  next(share: Share = this.#common): Promise<void> {
-    return new Promise((begin) => this.add(share, { cost: 0, begin }));
   }
 
   add(share: Share, task: Task): void {

@@ -2,14 +2,19 @@ import assert from "node:assert/strict";
 import { SimClock } from "../../tests/sim/clock.ts";
 import { Share, TaskQueue } from "./task_queue.ts";
 
+/** Resolves when a task without a cost begins. */
+function next(queue: TaskQueue, share: Share): Promise<void> {
+  return new Promise((begin) => queue.add(share, { cost: 0, begin }));
+}
+
 Deno.test("TaskQueue lets other events happen between many tasks, and keeps their order", async () => {
   const clock = new SimClock();
-  const turns = new TaskQueue(clock);
+  const turns = new TaskQueue(clock), share = new Share();
   const done: (number | string)[] = [];
   let nowMs = 0;
   clock.monotonicMs = () => nowMs;
   const tasks = Array.from({ length: 6 }, async (_, n) => {
-    await turns.next();
+    await next(turns, share);
     nowMs += 1;
     done.push(n);
   });
@@ -17,7 +22,7 @@ Deno.test("TaskQueue lets other events happen between many tasks, and keeps thei
   await clock.until(Promise.all(tasks));
   assert.deepEqual(done.slice(0, 4), [0, 1, "event", 2]);
   assert.deepEqual(done.filter((what) => what !== "event"), [0, 1, 2, 3, 4, 5]);
-  await clock.until(turns.next());
+  await clock.until(next(turns, share));
 });
 
 Deno.test("TaskQueue gives each share the same work, however large its tasks are", async () => {
@@ -38,7 +43,7 @@ Deno.test("TaskQueue holds a share back while much of its work runs, but not for
   const queue = new TaskQueue(clock);
   const slow = Object.assign(new Share(), { beganMs: clock.monotonicMs() });
   slow.run(1_000);
-  const tookMs = (share: Share) => queue.next(share).then(() => clock.monotonicMs() - startMs);
+  const tookMs = (share: Share) => next(queue, share).then(() => clock.monotonicMs() - startMs);
   const startMs = clock.monotonicMs();
   const [held, other] = await clock.until(Promise.all([tookMs(slow), tookMs(new Share())]));
   assert.ok(other < 10 && held >= 250 && held < 300, `${other} and ${held} ms`);
@@ -56,11 +61,11 @@ Deno.test("TaskQueue doesn't stand still for work that was done long ago", async
     pauses++;
     return setTimer(ms, callback);
   };
-  await clock.until(queue.next(other));
+  await clock.until(next(queue, other));
   assert.ok(pauses <= 20, `${pauses} pauses`);
 
   let before = 0;
   for (let n = 0; n < 10_000; n++) queue.add(other, { cost: 1, begin: () => before++ });
-  const missed = await clock.until(queue.next(reader).then(() => before));
+  const missed = await clock.until(next(queue, reader).then(() => before));
   assert.ok(missed >= 1_000 && missed <= 5_000, `${missed} tasks came first`);
 });

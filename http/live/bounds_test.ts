@@ -4,6 +4,7 @@ import type { ReadPlan } from "../../stream/mod.ts";
 import { givenPlane, SETTINGS } from "../../tests/fixtures/plane.ts";
 import { SimClock } from "../../tests/sim/clock.ts";
 import { factsOf } from "../../tests/fixtures/facts.ts";
+import { fanOutOf } from "../../tests/fixtures/fan_out.ts";
 import type { Reply } from "../reply.ts";
 import type { HttpContext } from "../plane_context.ts";
 import type { Exchange } from "../exchange.ts";
@@ -35,13 +36,15 @@ const PARAMS: ReadParams = {
 /** A plane with room for `max` live reads of one stream. The test provides the stream's events. */
 function given(max: number) {
   const clock = new SimClock();
-  const liveReaders = new LiveReaders(clock, max);
+  const fanOut = fanOutOf(clock);
+  const liveReaders = new LiveReaders(clock, fanOut, max);
   let idle = 0;
-  const feed = new Feed(FACTS, () => idle++);
+  const feed = new Feed(FACTS, fanOut, () => idle++);
   const context = {
     clock,
     random: { next: () => 0 },
     settings: SETTINGS,
+    fanOut,
     liveReaders,
     stalled: new StalledClients(clock),
     outgoing: new Outgoing(clock, SETTINGS.outgoingBytesMax),
@@ -71,7 +74,7 @@ Deno.test("a replica without a leader returns 503 for long-polls, and ends SSE",
   const poll = ask("long-poll");
   await Promise.resolve();
   feed.deliver(LOST);
-  const { status, headers, body } = await poll;
+  const { status, headers, body } = await clock.until(poll, 0);
   assert.deepEqual([status, headers["retry-after"]], [503, "1"]);
   assert.match(String(body), /no_leader/);
   assert.equal(events.status, 200);
@@ -84,7 +87,7 @@ Deno.test("a replica without a leader returns 503 for long-polls, and ends SSE",
 
 for (const live of ["sse", "long-poll"] as const) {
   Deno.test(`the number of live readers (${live}) is limited if many connect at once`, async () => {
-    const { liveReaders, feed, ask, idle } = given(3);
+    const { clock, liveReaders, feed, ask, idle } = given(3);
     const asked = Array.from({ length: 8 }, () => ask(live));
     const refused = [];
     for (const reply of asked) {
@@ -102,6 +105,7 @@ for (const live of ["sse", "long-poll"] as const) {
     assert.deepEqual([liveReaders.count, liveReaders.refused], [3, 5]);
     assert.equal(idle(), 0, "the others are still fed");
     feed.deliver(LOST);
+    await clock.run(0);
     assert.equal(liveReaders.count, 0);
     liveReaders.close();
   });
@@ -127,6 +131,7 @@ Deno.test("with the maximum of live readers, other requests work, and a new one 
   const events = await clock.until(begin("GET", "/v1/stream/a?offset=3&live=sse"));
   assert.equal(events.status, 200);
   assert.equal((await ask("POST", "/v1/stream/a", "d")).status, 204);
+  await clock.run(0);
   assert.equal(await (await polls[1])?.text(), "d");
   await events.body?.cancel();
   await close();

@@ -10,8 +10,11 @@ const INTERVAL_MS = 20_000;
 /** 2024-10-09T00:00:00Z, the start of the first interval (protocol §10.1). */
 const EPOCH_MS = 1_728_432_000_000;
 
-/** Maximum of the random step, for a client whose cursor isn't behind (protocol §10.1). */
-const JITTER_SECONDS_MAX = 3_600;
+/**
+ * How much a long-poll's cursor rises with each byte of the stream. An empty response only adds 1, and
+ * release 0.6.0 added up to 180, so new data soon brings all readers back to the same cursor.
+ */
+const STEPS_PER_BYTE = 200n;
 
 /** Maximum number of digits. Other servers send 20. */
 const CURSOR_DIGITS_MAX = 64;
@@ -29,16 +32,19 @@ export function parseCursor(text: string): Cursor | undefined {
   return cursor < EXACT_MAX ? cursor : BigInt(text);
 }
 
+/** Number of the current interval (protocol §10.1). */
+export function intervalAt(wallMs: number): number {
+  return Math.floor((wallMs - EPOCH_MS) / INTERVAL_MS);
+}
+
 /**
- * Cursor of a live response (protocol §10.1): the number of the current interval. If the client's
- * cursor isn't lower, the result is higher than that, so that cursors always increase.
+ * Cursor of a live response (protocol §10.1): the current interval, or the client's cursor plus 1 if
+ * that is higher. A random step would keep readers from sharing their rendered events.
  */
-export function cursorAfter(client: Cursor | undefined, wallMs: number, random: number): Cursor {
-  const interval = Math.floor((wallMs - EPOCH_MS) / INTERVAL_MS);
+export function cursorAfter(client: Cursor | undefined, wallMs: number): Cursor {
+  const interval = intervalAt(wallMs);
   if (client === undefined || client < interval) return interval;
-  const jitterMs = (1 + Math.floor(random * JITTER_SECONDS_MAX)) * 1_000;
-  const step = Math.max(1, Math.floor(jitterMs / INTERVAL_MS));
-  return typeof client === "bigint" ? client + BigInt(step) : client + step;
+  return typeof client === "bigint" ? client + 1n : client + 1;
 }
 
 /** The last eight digits of a long-poll's cursor depend on the incarnation. */
@@ -59,18 +65,23 @@ export function isMarked(client: Cursor | undefined, mark: number): boolean {
 }
 
 /**
- * Cursor of a long-poll, which ends with the mark of the incarnation. Most clients only send the offset
- * and the cursor. Because of the mark, their URLs differ from those for an earlier stream at the same
- * path, so caches can keep the responses.
+ * Cursor of a long-poll. It depends on the time and the position, so all readers at one position
+ * request the same URL next, and a cache can collapse their requests. The client's cursor only
+ * matters if the result wouldn't be higher.
+ *
+ * It ends with the mark of the incarnation. Most clients only send the offset and the cursor, and the
+ * mark makes their URLs differ from those for an earlier stream at the same path.
+ *
+ * @param position the end of the response
  */
 export function markedCursorAfter(
   client: Cursor | undefined,
   mark: number,
   wallMs: number,
-  random: number,
+  position: number,
 ): Cursor {
   const marks = BigInt(MARKS);
-  const before = client === undefined ? undefined : BigInt(client) / marks;
-  const interval = cursorAfter(before, wallMs, random);
-  return BigInt(interval) * marks + BigInt(mark);
+  const shared = BigInt(intervalAt(wallMs)) + BigInt(position) * STEPS_PER_BYTE;
+  const least = client === undefined ? 0n : BigInt(client) / marks + 1n;
+  return (shared > least ? shared : least) * marks + BigInt(mark);
 }

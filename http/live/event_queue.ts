@@ -1,4 +1,5 @@
 import type { SharedContext } from "../context.ts";
+import { type DirectWrite, type DirectWriter, directWriters } from "../transport/direct_writes.ts";
 import { SHARE_BYTES_MIN } from "../transport/outgoing.ts";
 
 /** What a waiting event takes besides its bytes. */
@@ -18,28 +19,46 @@ interface Counted {
  * The runtime keeps an event until it is sent, and only then takes the next one. The `pull` of a stream
  * would tell when, but it would cost time for each event of all readers. So this looks when it is used.
  */
-export class EventQueue {
+export class EventQueue implements DirectWriter {
   readonly body: ReadableStream<Uint8Array<ArrayBuffer>>;
-  readonly #context: Pick<SharedContext, "outgoing" | "stalled">;
+  readonly #context: Pick<SharedContext, "fanOut" | "outgoing" | "stalled">;
+  readonly #key: string;
   #controller!: ReadableStreamDefaultController<Uint8Array>;
+  /** Set while events can bypass the body. */
+  #write: DirectWrite | undefined;
   /** Size of all events so far. */
   #total = 0;
   #lastSize = 0;
+  #isCancelled = false;
   /** Oldest first. Most readers never have any. */
   #counted: Counted[] | undefined;
 
-  /** @param onCancel called if the client has left */
-  constructor(context: Pick<SharedContext, "outgoing" | "stalled">, onCancel: () => void) {
+  /**
+   * @param key the key under which the response takes its turns
+   * @param onCancel called if the client has left
+   */
+  constructor(
+    context: Pick<SharedContext, "fanOut" | "outgoing" | "stalled">,
+    key: string,
+    onCancel: () => void,
+  ) {
     this.#context = context;
+    this.#key = key;
     this.body = new ReadableStream<Uint8Array<ArrayBuffer>>({
       start: (controller) => {
         this.#controller = controller;
       },
       cancel: () => {
+        this.#isCancelled = true;
         this.#letGoBefore(Infinity);
         onCancel();
       },
     }, { highWaterMark: 0, size: sizeOf });
+    directWriters.set(this.body, this);
+  }
+
+  offer(write: DirectWrite): void {
+    if (this.#controller.desiredSize === 0) this.#write = write;
   }
 
   /** Whether another event may be added. */
@@ -59,19 +78,32 @@ export class EventQueue {
 
   /** Adds an event, or a part of one. Readers that get the same array share its memory. */
   add(event: Uint8Array): void {
-    this.#controller.enqueue(event);
+    this.#context.fanOut.chargeWrite(event.length);
+    if (!this.#write?.(event)) {
+      this.#write = undefined;
+      this.#controller.enqueue(event);
+    }
     this.#total += this.#lastSize = sizeOf(event);
     if (this.settle() === 0 && this.#lastSize <= SHARE_BYTES_MIN) return;
     const letGo = this.#context.outgoing.hold(event, EVENT_BYTES);
     (this.#counted ??= []).push({ end: this.#total, letGo });
   }
 
-  /** Ends the response after the events that wait. */
-  close(): void {
-    this.settle();
-    if (this.#counted !== undefined) this.#context.stalled.handedOver(this.body);
-    this.#letGoBefore(Infinity);
-    this.#controller.close();
+  /**
+   * Ends the response after the events that wait. This takes a turn, because a revoked token can end
+   * thousands of responses at once.
+   *
+   * @param last an event to add before the end
+   */
+  close(last?: Uint8Array): void {
+    this.#context.fanOut.resume(this.#key, () => {
+      if (this.#isCancelled) return;
+      if (last !== undefined) this.add(last);
+      this.settle();
+      if (this.#counted !== undefined) this.#context.stalled.handedOver(this.body);
+      this.#letGoBefore(Infinity);
+      this.#controller.close();
+    });
   }
 
   /** Closes the connection. */

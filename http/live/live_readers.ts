@@ -1,9 +1,9 @@
 import type { Clock, Timer } from "../../io/mod.ts";
-import { DenseList, type Feed, type Slot } from "../../shard/mod.ts";
-import { type Share, TaskQueue } from "../limits/task_queue.ts";
+import { Audience, type FanOut, type Feed, type Seat } from "../../shard/mod.ts";
+import type { Share } from "../limits/task_queue.ts";
 import type { Usage } from "../limits/usage.ts";
 import type { FileHandleMonitor } from "../transport/handle_monitor.ts";
-import { type Cursor, cursorAfter } from "./cursor.ts";
+import { type Cursor, intervalAt } from "./cursor.ts";
 
 /** Minimum time before a client reconnects after an error. */
 const RETRY_MS = 1_000;
@@ -14,8 +14,6 @@ const RETURNS_PER_MS = 5;
 
 /** How often live reads are checked. */
 const CHECK_MS = 500;
-/** Maximum number of live reads to check in one turn of the event loop. */
-const CHECKS_PER_TURN = 200;
 /** How often to check live reads whose client hasn't taken its data yet. */
 const ROOM_MS = 10;
 
@@ -35,13 +33,13 @@ export interface LiveReader {
 
 /** All live reads of a shard. Limits their number, and runs all their timers with a single one. */
 export class LiveReaders {
-  /** For the start of reads, as many clients can connect at once after a failure. */
-  readonly turns: TaskQueue;
+  readonly #fanOut: FanOut;
   readonly #clock: Clock;
   readonly #max: number;
   readonly #part: () => number;
   readonly #handles: FileHandleMonitor | undefined;
-  readonly #readers = new DenseList<LiveReader>();
+  /** Each published item starts a check of all readers. */
+  readonly #readers: Audience<LiveReader, undefined>;
   /** Streams of all readers. */
   #streams = 0;
   #crowded = new Set<LiveReader>();
@@ -58,9 +56,19 @@ export class LiveReaders {
    * @param handles refuses new reads while file handles are scarce, as each needs a connection
    * @param part returns how much of `max` there is memory for, from 0 to 1
    */
-  constructor(clock: Clock, max: number, handles?: FileHandleMonitor, part = (): number => 1) {
+  constructor(
+    clock: Clock,
+    fanOut: FanOut,
+    max: number,
+    handles?: FileHandleMonitor,
+    part = (): number => 1,
+  ) {
     this.#part = part;
-    this.turns = new TaskQueue(clock);
+    this.#fanOut = fanOut;
+    this.#readers = new Audience(fanOut, {
+      serve: (reader) => reader.onTime(this.#nowMs),
+      bytesOf: () => 0,
+    });
     this.#clock = clock;
     this.#max = max;
     this.#handles = handles;
@@ -119,7 +127,7 @@ export class LiveReaders {
   }
 
   /** @param streams how many it reads */
-  add(reader: LiveReader, streams = 1): Slot<LiveReader> {
+  add(reader: LiveReader, streams = 1): Seat<LiveReader> {
     this.#streams += streams;
     const { usage } = reader;
     if (usage !== undefined) usage.isFollowed = true;
@@ -149,39 +157,44 @@ export class LiveReaders {
   }
 
   /** @param streams how many it reads now */
-  remove(slot: Slot<LiveReader>, streams = 1): void {
-    if (this.#readers.remove(slot)) {
+  remove(seat: Seat<LiveReader>, streams = 1): void {
+    if (this.#readers.remove(seat)) {
       this.#streams -= streams;
-      slot.item.usage?.release();
+      seat.item.reader.usage?.release();
     }
-    if (this.#crowded.size > 0) this.#crowded.delete(slot.item);
+    if (this.#crowded.size > 0) this.#crowded.delete(seat.item.reader);
   }
 
   /** Checks all live reads now, because tokens may have been removed. */
   checkAll(): void {
     const nowMs = this.#clock.monotonicMs();
-    for (const { index, item } of this.#readers.slots()) if (index >= 0) item.onTime(nowMs);
+    for (const { index, item } of this.#readers.seats()) if (index >= 0) item.reader.onTime(nowMs);
   }
 
-  /** Ends all live reads and refuses new ones. */
+  /** Finishes the deliveries in progress, ends all live reads, and refuses new ones. */
   close(): void {
     this.#closed = true;
     this.#timer?.cancel();
     this.#roomTimer?.cancel();
-    this.#readers.forEach((reader) => reader.onShutdown("shutting_down"));
+    this.#fanOut.drain();
+    for (const { index, item } of this.#readers.seats()) {
+      if (index >= 0) item.reader.onShutdown("shutting_down");
+    }
+    // The ends of the responses are queued, too.
+    this.#fanOut.drain();
   }
 
   /** Ends reads of the sender with the most streams, as long as it keeps twice as many as this one. */
   #makeRoom(share: Share | undefined, streams: number): boolean {
     if (share === undefined) return false;
-    const { counts, largest, slots } = this.#shares ??= sharesOf(this.#readers.slots());
+    const { counts, largest, seats } = this.#shares ??= sharesOf(this.#readers.seats());
     const own = (counts.get(share) ?? 0) + streams;
     let most = counts.get(largest) ?? 0;
     if (most - streams < 2 * own) return false;
     const wanted = this.#streams - streams;
-    for (let slot; this.#streams > wanted && (slot = slots.pop()) !== undefined;) {
-      most -= slot.item.streamCount ?? 1;
-      if (slot.index >= 0) slot.item.onShutdown("overloaded");
+    for (let seat; this.#streams > wanted && (seat = seats.pop()) !== undefined;) {
+      most -= seat.item.reader.streamCount ?? 1;
+      if (seat.index >= 0) seat.item.reader.onShutdown("overloaded");
     }
     counts.set(largest, most).set(share, own);
     return this.#streams <= wanted;
@@ -190,22 +203,13 @@ export class LiveReaders {
   #schedule(): void {
     this.#shares = undefined;
     this.#nowMs = this.#clock.monotonicMs();
-    this.#cursor = cursorAfter(undefined, this.#clock.wallMs(), 0);
+    this.#cursor = intervalAt(this.#clock.wallMs());
     this.#timer = this.#clock.setTimer(CHECK_MS, () => {
-      this.#nowMs = this.#clock.monotonicMs();
-      this.#checkFrom(this.#readers.slots(), 0);
+      this.#timer = undefined;
+      if (this.#readers.size === 0) return;
+      this.#schedule();
+      this.#readers.publish(undefined);
     });
-  }
-
-  #checkFrom(slots: readonly Slot<LiveReader>[], from: number): void {
-    const end = Math.min(slots.length, from + CHECKS_PER_TURN);
-    for (const slot of slots.slice(from, end)) {
-      if (slot.index >= 0) slot.item.onTime(this.#nowMs);
-    }
-    if (this.#closed) return;
-    if (end < slots.length) return this.#clock.defer(() => this.#checkFrom(slots, end));
-    this.#timer = undefined;
-    if (this.#readers.size > 0) this.#schedule();
   }
 }
 
@@ -214,18 +218,19 @@ interface Shares {
   readonly counts: Map<Share | undefined, number>;
   /** The sender with the most, and its reads. */
   readonly largest: Share | undefined;
-  readonly slots: Slot<LiveReader>[];
+  readonly seats: Seat<LiveReader>[];
 }
 
-function sharesOf(all: readonly Slot<LiveReader>[]): Shares {
+function sharesOf(all: readonly Seat<LiveReader>[]): Shares {
   const counts = new Map<Share | undefined, number>();
   let largest: Share | undefined, most = 0;
-  for (const { item: { usage, streamCount = 1 } } of all) {
+  for (const { item } of all) {
+    const { usage, streamCount = 1 } = item.reader;
     const share = usage?.share;
     if (share === undefined) continue;
     const count = (counts.get(share) ?? 0) + streamCount;
     counts.set(share, count);
     if (count > most) [largest, most] = [share, count];
   }
-  return { counts, largest, slots: all.filter(({ item }) => item.usage?.share === largest) };
+  return { counts, largest, seats: all.filter(({ item }) => item.reader.usage?.share === largest) };
 }

@@ -11,6 +11,7 @@ import type { ReadPlan, StreamKey } from "../../stream/mod.ts";
 import { offsetText, truncationHeaders } from "../offsets.ts";
 import { type HeaderMap, type Reply, respond, respondError, respondFailure } from "../reply.ts";
 import type { ReadParams } from "../streams/read_request.ts";
+import { readInTurn } from "../turns.ts";
 import type { LiveContext } from "./context.ts";
 import type { Cursor } from "./cursor.ts";
 
@@ -40,13 +41,8 @@ export async function respondEnded(
   params: ReadParams,
   incarnation: string,
 ): Promise<Reply> {
-  const result = await context.streams.read({
-    key,
-    from: "now",
-    maxBytes: 0,
-    incarnation,
-    touch: false,
-  });
+  const asked = { key, from: "now", maxBytes: 0, incarnation, touch: false } as const;
+  const result = await readInTurn(context, key, () => context.streams.read(asked));
   if ("plan" in result) return respondError("no_leader");
   const renewed = "refused" in result && result.refused === "incarnation_mismatch";
   if (renewed && (params.incarnation === undefined || params.follows)) {

@@ -1,6 +1,12 @@
 import type { Timer } from "../../io/mod.ts";
 import { CACHE_CONTROL, ETAG, STREAM_CURSOR, STREAM_TRUNCATED_OFFSET } from "../../protocol/mod.ts";
-import type { Feed, FeedBatch, FeedReader, Slot } from "../../shard/mod.ts";
+import {
+  type Feed,
+  type FeedBatch,
+  type FeedReader,
+  REQUEST_COST,
+  type Seat,
+} from "../../shard/mod.ts";
 import type { ReadPlan, StreamFacts, StreamKey } from "../../stream/mod.ts";
 import type { Exchange } from "../exchange.ts";
 import { truncationHeaders } from "../offsets.ts";
@@ -28,7 +34,9 @@ import {
   type ReadParams,
 } from "../streams/read_request.ts";
 import { clientBytes, jsonArray } from "../transport/client_bytes.ts";
+import { REPLY_BYTES_MIN } from "../transport/outgoing.ts";
 import { SharedBody } from "../transport/shared_body.ts";
+import { readInTurn } from "../turns.ts";
 import type { LiveContext } from "./context.ts";
 import { type Cursor, isMarked, markedCursorAfter, markOf } from "./cursor.ts";
 import type { LiveReader } from "./live_readers.ts";
@@ -71,8 +79,8 @@ class LongPoll implements FeedReader, LiveReader {
   #plan: ReadPlan;
   /** The feed, or undefined when not waiting. */
   #feed: Feed | undefined;
-  #feedSlot: Slot<FeedReader> | undefined;
-  #liveSlot: Slot<LiveReader> | undefined;
+  #feedSeat: Seat<FeedReader> | undefined;
+  #liveSeat: Seat<LiveReader> | undefined;
   #checks = 0;
   #timer: Timer | undefined;
   #onAbort: (() => void) | undefined;
@@ -100,7 +108,7 @@ class LongPoll implements FeedReader, LiveReader {
     this.#plan = plan;
     if (plan.next > plan.from) {
       const replyPlan = replyPlanOf(plan, this.#params);
-      const headers = this.#headersOf(replyPlan, this.#nextCursor(this.#context.random.next()));
+      const headers = this.#headersOf(replyPlan, this.#cursorAt(replyPlan.next));
       if (addsOffsets(this.#params, plan.facts)) {
         const body = eventsBody(this.#context, this.#key, plan, replyPlan.next);
         return this.#reply(respond(200, headers, body));
@@ -124,42 +132,54 @@ class LongPoll implements FeedReader, LiveReader {
     if (!liveReaders.admits(this.usage, feed)) return this.#reply(respondError("overloaded"));
     this.#feed = feed;
     this.#checks = 0;
-    this.#feedSlot = feed.add(this);
+    this.#feedSeat = feed.add(this);
+    if (this.#hasNews) return this.onTurn();
     if (feed.ended) return this.onEnd();
-    if (feed.position > this.#plan.from || feed.closed) return this.#leaveAndRead();
-    this.#liveSlot = liveReaders.add(this);
+    this.#liveSeat = liveReaders.add(this);
     const leftMs = this.#deadlineMs - clock.monotonicMs();
     if (leftMs < SHORT_WAIT_MS) this.#setTimer(leftMs);
   }
 
   #setTimer(leftMs: number): void {
-    this.#timer = this.#context.clock.setTimer(Math.max(0, leftMs), () => this.#timeIsUp());
+    this.#timer = this.#context.clock.setTimer(Math.max(0, leftMs), () => {
+      // A reader whose turn is coming gets its data instead.
+      if (!this.#hasNews) this.#timeIsUp();
+    });
   }
 
-  onBatch(batch: FeedBatch): void {
+  /** Whether the feed has data or an end for this reader. */
+  get #hasNews(): boolean {
+    const feed = this.#feed;
+    return feed !== undefined && (feed.position > this.#plan.from || feed.closed);
+  }
+
+  onTurn(): void {
+    const feed = this.#feed;
+    if (feed === undefined || !this.#hasNews) return;
     const { from, facts } = this.#plan;
-    if (batch.to <= from && !batch.closed) return;
-    const { bytes } = batch;
-    const isNext = batch.from === from && batch.to > from;
-    if (!isNext || bytes === undefined || bytes.length > this.#params.maxBytes) {
+    const hasOffsets = addsOffsets(this.#params, facts);
+    const bytesMax = Math.min(this.#params.maxBytes, hasOffsets ? STATE_PART_BYTES : Infinity);
+    // Shared bodies don't count as outgoing memory, so merged ones have to be short.
+    const batch = feed.batchFrom(from, Math.min(bytesMax, REPLY_BYTES_MIN));
+    // Only a complete batch has the same headers for everybody, because `Link` repeats the URL.
+    if (!batch?.upToDate || batch.bytes.length > bytesMax) {
       return this.#leaveAndRead();
     }
-    const hasOffsets = addsOffsets(this.#params, facts);
-    if (hasOffsets && bytes.length > STATE_PART_BYTES) return this.#leaveAndRead();
+    const { bytes } = batch;
     const form = this.#params.isState ? "state long-poll" : "long-poll";
+    const isShared = feed.size > 1;
     this.#leave();
+    this.#context.fanOut.charge(REQUEST_COST);
+    this.#context.fanOut.chargeBytes(bytes.length);
+    if (bytes.length === 0) {
+      return this.#reply(respondNothing(planOf(facts, batch), this.#params, undefined));
+    }
     try {
-      // All readers of a batch share the random number and so the next cursor. This allows caches
-      // to combine their requests.
-      const { body, chance } = batch.rendering(form, () => {
+      const body = batch.rendering(form, () => {
         const messages = hasOffsets ? eventOffsetsOf(this.#plan).add(bytes) : bytes;
-        const stored = facts.json ? jsonArray(messages) : messages;
-        return {
-          body: new SharedBody(stored, batch.readers > 1),
-          chance: this.#context.random.next(),
-        };
+        return new SharedBody(facts.json ? jsonArray(messages) : messages, isShared);
       });
-      const cursor = this.#nextCursor(chance);
+      const cursor = this.#cursorAt(batch.to);
       const { from } = this.#params;
       const cut = truncationHeaders(facts, from)[STREAM_TRUNCATED_OFFSET];
       const headers = batch.rendering(
@@ -177,7 +197,7 @@ class LongPoll implements FeedReader, LiveReader {
     const lost = this.#feed?.lost;
     if (!this.#leave()) return;
     // This node is no longer the leader. Waiting for a new one here would only delay the reader.
-    if (lost) this.#reply(respondError("no_leader"));
+    if (lost) this.#replyInTurn(() => respondError("no_leader"));
     else this.#soon(this.#replyEnded());
   }
 
@@ -200,8 +220,16 @@ class LongPoll implements FeedReader, LiveReader {
 
   #timeIsUp(): void {
     if (!this.#leave()) return;
-    const cursor = this.#nextCursor(this.#context.random.next());
-    this.#reply(respondNothing(this.#plan, this.#params, cursor));
+    this.#replyInTurn(() => this.#nothing());
+  }
+
+  #nothing(): Reply {
+    return respondNothing(this.#plan, this.#params, this.#cursorAt(this.#plan.from));
+  }
+
+  /** Thousands of long-polls can end at the same moment. */
+  #replyInTurn(reply: () => Reply): void {
+    this.#context.fanOut.start(this.#key, () => this.#reply(reply()));
   }
 
   /** Stops waiting. Returns whether it was waiting. */
@@ -211,9 +239,9 @@ class LongPoll implements FeedReader, LiveReader {
     this.#feed = undefined;
     this.#timer?.cancel();
     this.#timer = undefined;
-    if (this.#liveSlot !== undefined) this.#context.liveReaders.remove(this.#liveSlot);
-    if (this.#feedSlot !== undefined) feed.remove(this.#feedSlot);
-    this.#liveSlot = this.#feedSlot = undefined;
+    if (this.#liveSeat !== undefined) this.#context.liveReaders.remove(this.#liveSeat);
+    if (this.#feedSeat !== undefined) feed.remove(this.#feedSeat);
+    this.#liveSeat = this.#feedSeat = undefined;
     return true;
   }
 
@@ -225,13 +253,16 @@ class LongPoll implements FeedReader, LiveReader {
   async #readAgain(): Promise<void> {
     const { from, facts } = this.#plan;
     const { streams, outgoing } = this.#context;
-    const result = await streams.read({
-      key: this.#key,
-      from,
-      maxBytes: Math.min(this.#params.maxBytes, outgoing.replyBytesMax),
-      incarnation: facts.incarnation,
-      touch: false,
-    });
+    const result = await readInTurn(this.#context, this.#key, () =>
+      streams.read({
+        key: this.#key,
+        from,
+        maxBytes: Math.min(this.#params.maxBytes, outgoing.replyBytesMax),
+        incarnation: facts.incarnation,
+        touch: false,
+      }));
+    // The result can have messages from after the token ended.
+    if (this.#exchange.hasTokenEnded) return this.#reply(this.#nothing());
     if ("plan" in result) return this.replyOrWait(result.plan);
     // The stream still exists.
     const goesOn = "unavailable" in result || result.refused === "offset_trimmed";
@@ -252,9 +283,9 @@ class LongPoll implements FeedReader, LiveReader {
     work.catch((reason) => this.#exchange.fail(reason));
   }
 
-  #nextCursor(chance: number): Cursor {
+  #cursorAt(position: number): Cursor {
     const mark = markOf(this.#plan.facts.incarnation);
-    return markedCursorAfter(this.#params.cursor, mark, this.#context.clock.wallMs(), chance);
+    return markedCursorAfter(this.#params.cursor, mark, this.#context.clock.wallMs(), position);
   }
 
   #cacheControl(): string {

@@ -35,10 +35,10 @@ Deno.test("a long-poll returns when there is new data", async () => {
   const tail = poll("now");
   await clock.run(10_000);
   await ask("POST", PATH, "de");
-  const response = await waiting;
+  const response = await clock.until(waiting, 0);
   assert.equal(response.headers.get("etag")?.split(":").slice(1).join(":"), '3:5:u"');
   assert.equal(await shown(response), "200 de|5 up to date, cursor");
-  const late = await tail;
+  const late = await clock.until(tail, 0);
   assert.equal(late.headers.get("cache-control"), "no-store, no-transform");
   assert.equal(await shown(late), "200 de|5 up to date, cursor");
   await close();
@@ -64,7 +64,7 @@ Deno.test("a long-poll at the end of a closed stream doesn't wait", async () => 
   const waiting = poll("3");
   await clock.run(1);
   await ask("POST", PATH, undefined, { "stream-closed": "true" });
-  for (const response of [await waiting, await clock.until(poll("3"), 0)]) {
+  for (const response of [await clock.until(waiting, 0), await clock.until(poll("3"), 0)]) {
     assert.equal(await shown(response), "204 |3 up to date, closed");
   }
   await close();
@@ -75,7 +75,7 @@ Deno.test("a long-poll returns the last data together with the end of the stream
   const waiting = poll("0");
   await clock.run(1);
   await ask("POST", PATH, "end", { "content-type": "text/plain", "stream-closed": "true" });
-  const response = await waiting;
+  const response = await clock.until(waiting, 0);
   assert.match(response.headers.get("etag") ?? "", /:0:3:c"$/);
   assert.equal(await shown(response), "200 end|3 up to date, closed, cursor");
   await close();
@@ -86,7 +86,7 @@ Deno.test("a long-poll returns up to `max_bytes`, or a whole message", async () 
   const waiting = poll("0", "&max_bytes=2");
   await clock.run(1);
   await ask("POST", PATH, "abc");
-  assert.equal(await shown(await waiting), "200 abc|3 up to date, cursor");
+  assert.equal(await shown(await clock.until(waiting, 0)), "200 abc|3 up to date, cursor");
   await ask("POST", PATH, "d");
   assert.equal(await shown(await clock.until(poll("0", "&max_bytes=2"))), "200 abc|3 cursor");
   await close();
@@ -146,7 +146,7 @@ Deno.test("a long-poll of a JSON stream returns an array", async () => {
   const polls = [0, 1].map(() => begin("GET", "/v1/stream/j?live=long-poll&offset=-1"));
   await clock.run(1);
   await ask("POST", "/v1/stream/j", "[1, 2]", headers);
-  for (const response of await Promise.all(polls)) {
+  for (const response of await clock.until(Promise.all(polls), 0)) {
     assert.deepEqual(await response.json(), [1, 2]);
   }
   await close();

@@ -9,7 +9,7 @@ import {
   STREAM_SSE_DATA_ENCODING,
   STREAM_TRUNCATED_OFFSET,
 } from "../../protocol/mod.ts";
-import type { Feed, FeedBatch, FeedReader, Slot } from "../../shard/mod.ts";
+import type { Feed, FeedBatch, FeedReader, MaybePromise, Seat } from "../../shard/mod.ts";
 import { joinBytes, type ReadPlan, type StreamFacts, type StreamKey } from "../../stream/mod.ts";
 import { offsetText, truncationHeaders } from "../offsets.ts";
 import {
@@ -31,6 +31,7 @@ import {
 } from "../streams/read_request.ts";
 import { readOn, shortened } from "../transport/client_bytes.ts";
 import { SHARE_BYTES_MIN } from "../transport/outgoing.ts";
+import { type Found, readInTurn } from "../turns.ts";
 import type { LiveContext } from "./context.ts";
 import { type Cursor, cursorAfter } from "./cursor.ts";
 import { EventQueue } from "./event_queue.ts";
@@ -153,8 +154,8 @@ export class SseReader implements FeedReader, LiveReader {
   /** The state of the stream when the read started. */
   readonly #facts: StreamFacts;
   readonly #endsAtMs: number;
-  readonly #liveSlot: Slot<LiveReader>;
-  readonly #feedSlot: Slot<FeedReader> | undefined;
+  readonly #liveSeat: Seat<LiveReader>;
+  readonly #feedSeat: Seat<FeedReader> | undefined;
   readonly #queue: EventQueue;
   #cursor: Cursor | undefined;
   #offset: number;
@@ -190,10 +191,10 @@ export class SseReader implements FeedReader, LiveReader {
       msUntilTokenExpires(start.params, context.clock),
     );
     this.#endsAtMs = this.#lastSentMs + ageMs;
-    this.#queue = new EventQueue(context, () => this.#leave());
+    this.#queue = new EventQueue(context, start.key, () => this.#leave());
     this.body = this.#queue.body;
-    this.#liveSlot = context.liveReaders.add(this);
-    this.#feedSlot = start.feed?.add(this);
+    this.#liveSeat = context.liveReaders.add(this);
+    this.#feedSeat = start.feed?.add(this);
     this.#opening = this.#open(plan);
     if (plan.from === 0 || start.form !== "text") this.#textEnd = WHOLE;
     const first = this.#shortened(plan);
@@ -246,20 +247,31 @@ export class SseReader implements FeedReader, LiveReader {
   }
 
   #follow(): void {
+    this.onTurn();
     if (this.#feed?.ended) this.onEnd();
-    else this.#catchUp();
   }
 
-  onBatch(batch: FeedBatch): void {
-    if (this.#done || (batch.to < this.#offset && !batch.closed)) return;
-    const { bytes } = batch;
-    const fits = this.#offset === batch.from && bytes !== undefined &&
-      bytes.length <= this.#params.maxBytes && this.#hasRoom && !this.#fetching &&
-      !this.#isWithin && this.#mayRender(batch, bytes);
-    // A reader that can't use the batch now catches up itself, as soon as there is space.
-    if (!fits || !this.#canShare(batch, bytes)) return this.#catchUp();
-    this.#send(this.#render(batch, bytes), batch.to);
-    if (batch.closed) this.#close();
+  onTurn(): void {
+    if (this.#fetching) return;
+    this.#sendBatches();
+    // If the reader still lags, it reads the stream itself, as soon as there is space.
+    this.#catchUp();
+  }
+
+  /** Sends what the feed has after the reader's position, as far as other readers can share it. */
+  #sendBatches(): void {
+    const { outgoing } = this.#context;
+    while (!this.#done && !this.#isWithin && this.#lags && this.#hasRoom) {
+      // Merged messages without line breaks would become one long line.
+      const mergedMax = this.#form === "text" ? LINE_BYTES : outgoing.shareBytes;
+      const batch = this.#feed?.batchFrom(this.#offset, Math.min(this.#params.maxBytes, mergedMax));
+      if (batch === undefined) return;
+      const { bytes } = batch;
+      const fits = bytes.length <= this.#params.maxBytes && this.#mayRender(batch, bytes);
+      if (!fits || !this.#canShare(batch, bytes)) return;
+      this.#send(this.#render(batch, bytes), batch.to);
+      if (batch.closed) this.#close();
+    }
   }
 
   onRoom(): void {
@@ -333,7 +345,8 @@ export class SseReader implements FeedReader, LiveReader {
     return batch.rendering(this.#addsOffsets ? `state ${cursor}` : cursor, () => {
       const nextOffset = offsetText(this.#facts, batch.to);
       const { incarnation } = this.#facts;
-      const control = { nextOffset, incarnation, cursor, upToDate: true, closed: batch.closed };
+      const { upToDate, closed } = batch;
+      const control = { nextOffset, incarnation, cursor, upToDate, closed };
       if (bytes.length === 0) return controlEvent(control);
       const isShortJson = this.#form === "json" && bytes.length <= SHORT_BYTES_MAX;
       if (isShortJson) return shortJsonEvents(this.#textOf(batch, bytes), control);
@@ -365,31 +378,39 @@ export class SseReader implements FeedReader, LiveReader {
    * would be missed. This never waits for the client, because a plan keeps whole slabs in memory.
    */
   async #fetch(): Promise<void> {
-    const { streams, outgoing } = this.#context;
+    const { fanOut, outgoing } = this.#context;
     this.#fetching = true;
     try {
       do {
         if (this.#long !== undefined) {
-          await outgoing.turn(outgoing.shareBytes);
+          await fanOut.turn(this.#key, outgoing.shareBytes);
           await this.#sendNextPart(this.#long);
           continue;
         }
-        const maxBytes = Math.min(this.#maxBytes, outgoing.shareBytes);
-        const { incarnation } = this.#facts;
-        const asked = { key: this.#key, from: this.#offset, maxBytes, incarnation, touch: false };
-        const result = await outgoing.during(maxBytes, Promise.resolve(streams.read(asked)));
+        const result = await readInTurn(this.#context, this.#key, () => this.#read());
         if (this.#done) return;
         if (!("plan" in result)) return this.#close();
         if (this.#isTooLong(result.plan)) continue;
         const plan = this.#shortened(result.plan);
         const isSent = this.#isSimple(plan) ? this.#sendPlan(plan) : await this.#sendLater(plan);
         if (!isSent && (this.#feed?.position ?? 0) <= plan.next) return;
-        if (this.#lags) await outgoing.turn(plan.next - plan.from);
+        this.#sendBatches();
       } while (!this.#done && this.#lags && this.#hasRoom);
     } finally {
       this.#fetching = false;
     }
     this.#catchUp();
+  }
+
+  #read(): MaybePromise<Found> {
+    // The client may have left while the read waited for its turn.
+    if (this.#done) return { unavailable: "stopping" };
+    const { streams, outgoing } = this.#context;
+    const maxBytes = Math.min(this.#maxBytes, outgoing.shareBytes);
+    const { incarnation } = this.#facts;
+    const asked = { key: this.#key, from: this.#offset, maxBytes, incarnation, touch: false };
+    const result = streams.read(asked);
+    return result instanceof Promise ? outgoing.during(maxBytes, result) : result;
   }
 
   /** Whether the plan can be sent without reading more. */
@@ -517,10 +538,10 @@ export class SseReader implements FeedReader, LiveReader {
    * interval (protocol §10.1).
    */
   #nextCursor(): Cursor {
-    const { clock, random, liveReaders } = this.#context;
+    const { clock, liveReaders } = this.#context;
     const cursor = this.#cursor;
     if (cursor === undefined) {
-      return this.#cursor = cursorAfter(this.#params.cursor, clock.wallMs(), random.next());
+      return this.#cursor = cursorAfter(this.#params.cursor, clock.wallMs());
     }
     return liveReaders.cursor > cursor ? this.#cursor = liveReaders.cursor : cursor;
   }
@@ -528,22 +549,21 @@ export class SseReader implements FeedReader, LiveReader {
   /** Ends an old response. The client reconnects soon. */
   #retire(): void {
     const { liveReaders, random } = this.#context;
-    this.#queue.add(retryLine(liveReaders.soonMs(random.next())));
-    this.#close();
+    this.#close(retryLine(liveReaders.soonMs(random.next())));
   }
 
   #leave(): void {
     this.#done = true;
-    if (this.#feedSlot !== undefined) this.#feed?.remove(this.#feedSlot);
-    this.#context.liveReaders.remove(this.#liveSlot);
+    if (this.#feedSeat !== undefined) this.#feed?.remove(this.#feedSeat);
+    this.#context.liveReaders.remove(this.#liveSeat);
   }
 
-  #close(): void {
+  #close(last?: Uint8Array): void {
     if (this.#done) return;
     // After a normal end, some clients would use an incomplete event.
     if (this.#isWithin) return this.#cutOff();
     this.#leave();
-    this.#queue.close();
+    this.#queue.close(last);
   }
 
   #cutOff(): void {

@@ -4,6 +4,7 @@ import { formatOffset } from "../../protocol/mod.ts";
 import { Feed } from "../../shard/mod.ts";
 import { type ReadFrom, type ReadPlan, sliceOf, type StreamFacts } from "../../stream/mod.ts";
 import { factsOf } from "../../tests/fixtures/facts.ts";
+import { fanOutOf } from "../../tests/fixtures/fan_out.ts";
 import { SETTINGS } from "../../tests/fixtures/plane.ts";
 import { SimClock } from "../../tests/sim/clock.ts";
 import type { LiveContext } from "./context.ts";
@@ -31,7 +32,8 @@ const PARAMS: ReadParams = {
 /** A stream with its feed and readers. */
 class Stage {
   readonly clock = new SimClock();
-  readonly liveReaders = new LiveReaders(this.clock, 10);
+  readonly fanOut = fanOutOf(this.clock);
+  readonly liveReaders = new LiveReaders(this.clock, this.fanOut, 10);
   readonly outgoing = new Outgoing(this.clock, SETTINGS.outgoingBytesMax);
   readonly feed: Feed;
   idle = 0;
@@ -45,7 +47,7 @@ class Stage {
 
   constructor(text = "") {
     this.#bytes = encoder.encode(text);
-    this.feed = new Feed(this.facts, () => this.idle++);
+    this.feed = new Feed(this.facts, this.fanOut, () => this.idle++);
   }
 
   get facts(): StreamFacts {
@@ -66,7 +68,14 @@ class Stage {
     };
   }
 
+  /** Appends, and gives all readers their turn. */
   append(added: string | Uint8Array, more: Partial<LiveEvent> = {}): void {
+    this.appendUnsent(added, more);
+    this.fanOut.drain();
+  }
+
+  /** Appends while the shard is too busy to give readers their turn. */
+  appendUnsent(added: string | Uint8Array, more: Partial<LiveEvent> = {}): void {
     const bytes = typeof added === "string" ? encoder.encode(added) : added;
     const from = this.#bytes.length;
     const all = new Uint8Array(from + bytes.length);
@@ -95,6 +104,7 @@ class Stage {
     const context = {
       clock: this.clock,
       random: { next: () => 0 },
+      fanOut: this.fanOut,
       liveReaders: this.liveReaders,
       stalled: new StalledClients(this.clock),
       outgoing: this.outgoing,
@@ -159,6 +169,48 @@ Deno.test("a batch immediately after the previous one isn't missed", async () =>
   stage.append("b");
   assert.equal(await taken, "a|1 up to date");
   assert.equal(await client.next(), "b|2 up to date");
+});
+
+Deno.test("a reader gets everything that is new in one write, without reading the stream", async () => {
+  const stage = new Stage();
+  const early = stage.open();
+  await early.next();
+  stage.appendUnsent("a");
+  const late = stage.open({ from: 1 });
+  stage.appendUnsent("b");
+  stage.appendUnsent("c");
+  assert.equal(await late.next(), "|1 up to date");
+  assert.equal(await early.next(), "abc|3 up to date");
+  assert.equal(await late.next(), "bc|3 up to date");
+  assert.equal(stage.reads, 0);
+});
+
+Deno.test("merged messages stay within `max_bytes`, and don't become long lines", async () => {
+  const stage = new Stage();
+  const small = stage.open({ params: { maxBytes: 2 } });
+  await small.next();
+  for (const text of "abc") stage.appendUnsent(text);
+  assert.deepEqual([await small.next(), await small.next()], ["ab|2", "c|3 up to date"]);
+  await small.reader.cancel();
+  const plain = stage.open({ from: 3 });
+  await plain.next();
+  for (let n = 0; n < 4; n++) stage.appendUnsent("x".repeat(12_000));
+  assert.equal(await plain.next(), "24000 bytes|24003");
+  assert.equal(await plain.next(), "24000 bytes|48003 up to date");
+  assert.equal(stage.reads, 0);
+});
+
+Deno.test("a reader gets pending messages before a delete or a shutdown ends it", async () => {
+  for (const end of [(stage: Stage) => stage.end(), (stage: Stage) => stage.liveReaders.close()]) {
+    const stage = new Stage();
+    const client = stage.open();
+    await client.next();
+    stage.resultOf = () => ({ refused: "stream_not_found" });
+    stage.appendUnsent("a");
+    stage.appendUnsent("b");
+    end(stage);
+    assert.deepEqual([await client.next(), await client.next()], ["ab|2 up to date", "end"]);
+  }
 });
 
 Deno.test("a reader that starts at an older offset catches up", async () => {
@@ -444,7 +496,10 @@ const PLAN: ReadPlan = {
 
 /** Requests events of a stream that can't be watched. `found` is the result of a read. */
 async function refusal(found: unknown): Promise<number> {
+  const clock = new SimClock();
   const context = {
+    fanOut: fanOutOf(clock),
+    outgoing: new Outgoing(clock, SETTINGS.outgoingBytesMax),
     liveReaders: { admits: () => true },
     streams: { watch: () => Promise.resolve(undefined), read: () => Promise.resolve(found) },
   } as unknown as LiveContext; // whatever else there is must not be needed

@@ -1,7 +1,13 @@
-import type { Signal, SignalFailure, SignalListener } from "../../node/signals/signals.ts";
+import type {
+  EndReason,
+  Signal,
+  SignalFailure,
+  SignalListener,
+} from "../../node/signals/signals.ts";
 import { CACHE_CONTROL, CONTENT_SECURITY_POLICY, ERRORS } from "../../protocol/mod.ts";
-import type { Slot } from "../../shard/mod.ts";
+import type { Seat } from "../../shard/mod.ts";
 import type { Exchange } from "../exchange.ts";
+import { EventQueue } from "../live/event_queue.ts";
 import { isEventSource } from "../live/event_source.ts";
 import type { LiveReader } from "../live/live_readers.ts";
 import {
@@ -32,16 +38,21 @@ const STALL_MS = 30_000;
 /** After this time without a signal, the response shows that the server is still there. */
 const KEEP_ALIVE_MS = 15_000;
 
-/** Returns the event of a signal. */
-type Render = (signal: Signal) => Uint8Array;
+/** Returns the events of some signals. */
+type Render = (signals: readonly Signal[]) => Uint8Array;
 
-/** Creates each event only once for all clients of this shard. */
-export function onceForAll(render: Render): Render {
-  const events = new WeakMap<Signal, Uint8Array>();
-  return (signal) => {
-    let event = events.get(signal);
-    if (event === undefined) events.set(signal, event = render(signal));
-    return event;
+/** Creates each event only once for all clients of this shard, and joins each batch only once. */
+export function onceForAll(render: (signal: Signal) => Uint8Array): Render {
+  const eventOf = cached(render);
+  return cached((signals) => joinAll(signals.map(eventOf)));
+}
+
+function cached<Key extends object>(make: (key: Key) => Uint8Array): (key: Key) => Uint8Array {
+  const known = new WeakMap<Key, Uint8Array>();
+  return (key) => {
+    let bytes = known.get(key);
+    if (bytes === undefined) known.set(key, bytes = make(key));
+    return bytes;
   };
 }
 
@@ -77,6 +88,7 @@ export async function respondSignals(
   if (!context.liveReaders.admits(usage)) return respondError("overloaded");
   const events = new SignalEvents(
     context,
+    key,
     { credentials, usage },
     isEventSource(request.headers),
     render,
@@ -87,8 +99,7 @@ export async function respondSignals(
     return respondSignalFailure(listening);
   }
   events.begin(() => listening.stop());
-  for (const signal of earlier()) events.onSignal(signal);
-  events.onBatchEnd();
+  events.onSignals(earlier());
   return respond(200, {
     ...eventHeaders(request.headers),
     [CONTENT_SECURITY_POLICY]: CLIENT_DATA_CSP,
@@ -104,17 +115,16 @@ class SignalEvents implements SignalListener, LiveReader {
   readonly usage: Exchange["usage"];
   readonly #sign: Uint8Array;
   readonly #render: Render;
-  readonly #slot: Slot<LiveReader>;
+  readonly #seat: Seat<LiveReader>;
   readonly #endsAtMs: number;
-  #controller!: ReadableStreamDefaultController<Uint8Array>;
+  readonly #queue: EventQueue;
   #lastSentMs: number;
-  /** Events that are written together. */
-  #waiting: Uint8Array[] = [];
   #stop: (() => void) | undefined;
   #done = false;
 
   constructor(
     context: SignalsContext,
+    key: string,
     { credentials, usage }: Pick<Exchange, "credentials" | "usage">,
     isEventSource: boolean,
     render: Render,
@@ -128,13 +138,9 @@ class SignalEvents implements SignalListener, LiveReader {
     this.#lastSentMs = clock.monotonicMs();
     // There is no other limit, because clients miss signals while they reconnect.
     this.#endsAtMs = this.#lastSentMs + msUntilTokenExpires({ credentials }, clock);
-    this.body = new ReadableStream<Uint8Array<ArrayBuffer>>({
-      start: (controller) => {
-        this.#controller = controller;
-      },
-      cancel: () => this.leave(),
-    }, { highWaterMark: QUEUE_BYTES_MAX, size: (chunk) => chunk?.byteLength ?? 0 });
-    this.#slot = liveReaders.add(this);
+    this.#queue = new EventQueue(context, key, () => this.leave());
+    this.body = this.#queue.body;
+    this.#seat = liveReaders.add(this);
     this.#send(opening(liveReaders.retryMs(random.next())));
   }
 
@@ -144,17 +150,11 @@ class SignalEvents implements SignalListener, LiveReader {
     else this.#stop = stop;
   }
 
-  onSignal(signal: Signal): void {
-    if (!this.#done && this.#hasRoom) this.#waiting.push(this.#render(signal));
+  onSignals(signals: readonly Signal[]): void {
+    if (!this.#done && signals.length > 0 && this.#hasRoom) this.#send(this.#render(signals));
   }
 
-  onBatchEnd(): void {
-    const events = this.#waiting;
-    this.#waiting = [];
-    if (!this.#done && events.length > 0) this.#send(joinAll(events));
-  }
-
-  onEnd(reason: "stream_not_found" | "shutting_down"): void {
+  onEnd(reason: EndReason): void {
     const { liveReaders, random } = this.#context;
     if (reason === "shutting_down") return this.#close();
     const { status, message } = ERRORS[reason];
@@ -168,13 +168,13 @@ class SignalEvents implements SignalListener, LiveReader {
       const { liveReaders, random } = this.#context;
       return this.#close(retryLine(liveReaders.soonMs(random.next())));
     }
+    this.#queue.settle();
     const silenceMs = nowMs - this.#lastSentMs;
     if (silenceMs < KEEP_ALIVE_MS) return;
     if (this.#hasRoom) return this.#send(this.#sign);
     if (silenceMs < STALL_MS) return;
     this.leave();
-    const fail = () => this.#controller.error(new Error("the client stopped reading"));
-    this.#context.stalled.cutOff(this.body, fail);
+    this.#queue.cutOff();
   }
 
   /** It never waits for room. */
@@ -188,24 +188,23 @@ class SignalEvents implements SignalListener, LiveReader {
   leave(): void {
     if (this.#done) return;
     this.#done = true;
-    this.#context.liveReaders.remove(this.#slot);
+    this.#context.liveReaders.remove(this.#seat);
     this.#stop?.();
   }
 
   get #hasRoom(): boolean {
-    return (this.#controller.desiredSize ?? 0) > 0;
+    return this.#queue.hasRoom && this.#queue.settle() < QUEUE_BYTES_MAX;
   }
 
   #send(event: Uint8Array): void {
     this.#lastSentMs = this.#context.liveReaders.nowMs;
     this.usage?.addBytes(event.length, this.#lastSentMs);
-    this.#controller.enqueue(event);
+    this.#queue.add(event);
   }
 
   #close(last?: Uint8Array): void {
     if (this.#done) return;
     this.leave();
-    if (last !== undefined) this.#send(last);
-    this.#controller.close();
+    this.#queue.close(last);
   }
 }

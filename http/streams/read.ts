@@ -23,6 +23,7 @@ import {
   respondBeyondTail,
   respondError,
   respondFailure,
+  respondOutlasted,
   varyBy,
 } from "../reply.ts";
 import type { HttpRequest } from "../request.ts";
@@ -32,6 +33,7 @@ import { encodeBody, mayCompress, negotiate } from "../transport/compress.ts";
 import { encode, type Encoding } from "../transport/encoders.ts";
 import { REPLY_BYTES_MIN } from "../transport/outgoing.ts";
 import { SharedBody } from "../transport/shared_body.ts";
+import { type Found, useInTurn } from "../turns.ts";
 import { respondParts } from "./bootstrap.ts";
 import type { ReadContext } from "./context.ts";
 import {
@@ -88,11 +90,13 @@ function find(
     omitBytes: compares || wantsParts(params, exchange.request.headers),
     touch: true,
   });
-  if (!(found instanceof Promise)) {
-    return respondRead(context, exchange, route, params, found, compares);
-  }
-  found.then((result) => respondRead(context, exchange, route, params, result, compares))
-    .catch((reason) => exchange.fail(reason));
+  useInTurn(
+    context,
+    route.key,
+    found,
+    (result) => respondRead(context, exchange, route, params, result, compares),
+    (reason) => exchange.fail(reason),
+  );
 }
 
 async function readCompacted(
@@ -102,13 +106,15 @@ async function readCompacted(
   params: ReadParams,
   facts: StreamFacts,
 ): Promise<void> {
-  const { clock, random, settings } = context;
+  const { clock, settings } = context;
   const { request } = exchange;
   const found = await findCompacted(context, route.key, facts, settings.longPollTimeoutMs);
   if (found === undefined) {
     return find(context, exchange, route, { ...params, wantsMessages: true });
   }
   if ("status" in found) return exchange.reply(found);
+  // All readers that have waited for the fold get here at once.
+  await context.fanOut.turn(route.key, found.body.length);
   const plan = planOf(found);
   if (params.live === "sse") {
     return exchange.replyWith(serverSentEvents(context, request, route.key, params, plan));
@@ -118,7 +124,7 @@ async function readCompacted(
   headers[CACHE_CONTROL] = "no-cache";
   const etag = headers[ETAG] = etagOf(plan, params).replace(":0:", ":rows:");
   if (params.live !== undefined && !plan.facts.closed) {
-    headers[STREAM_CURSOR] = String(cursorAfter(params.cursor, clock.wallMs(), random.next()));
+    headers[STREAM_CURSOR] = String(cursorAfter(params.cursor, clock.wallMs()));
   }
   if (matchesEtag(request.headers.get(IF_NONE_MATCH), etag)) {
     return exchange.reply(respond(304, headers));
@@ -135,7 +141,7 @@ function respondRead(
   exchange: Exchange,
   route: Route,
   params: ReadParams,
-  result: Awaited<ReturnType<ReadContext["streams"]["read"]>>,
+  result: Found,
   compares: boolean,
 ): void {
   if (!("plan" in result)) {
@@ -148,6 +154,10 @@ function respondRead(
     if (!isOver || !params.follows) return exchange.reply(respondFailure(result));
     const renewed = { from: "start", incarnation: undefined } as const;
     return find(context, exchange, route, { ...params, ...renewed, isRenewed: true });
+  }
+  // Until a live read has begun, nothing else notices that its token ends.
+  if (params.live !== undefined && exchange.hasTokenEnded) {
+    return exchange.reply(respondOutlasted());
   }
   const { plan } = result;
   if (params.last === undefined && isBeyondTail(plan.facts, params.from)) {
@@ -224,14 +234,13 @@ function catchUp(
     return respondEncoded(context, headers, encoding, length, encode(encoding, slices));
   }
   if (slices.length <= 1 || length <= REPLY_BYTES_MIN) {
-    return respondInTurn(context, headers, joinSlices(slices));
+    return respond(200, headers, joinSlices(slices));
   }
   headers["content-length"] = String(length);
-  const reply = respond(200, headers, context.outgoing.copiedBody(slices));
-  return context.largeReplies.turn(length)?.then(() => reply) ?? reply;
+  return respond(200, headers, context.outgoing.copiedBody(slices));
 }
 
-/** Sends data that is in memory: compressed, or when it is the turn of a large response. */
+/** Sends data that is in memory, compressed if the client accepts that. */
 function respondData(
   context: ReadContext,
   request: HttpRequest,
@@ -240,7 +249,7 @@ function respondData(
   body: Uint8Array | SharedBody,
 ): MaybePromise<Reply> {
   const encoding = negotiate(request, contentType, headers, body.length);
-  if (encoding === undefined) return respondInTurn(context, headers, body);
+  if (encoding === undefined) return respond(200, headers, body);
   const held = body instanceof SharedBody ? 0 : body.length;
   return respondEncoded(context, headers, encoding, held, encodeBody(encoding, body));
 }
@@ -257,29 +266,15 @@ async function respondEncoded(
   return respond(200, headers, await outgoing.during(held, body));
 }
 
-function respondInTurn(
-  context: ReadContext,
-  headers: HeaderMap,
-  body: Uint8Array | SharedBody,
-): MaybePromise<Reply> {
-  const turn = context.largeReplies.turn(body.length);
-  if (turn === undefined) return respond(200, headers, body);
-  const letGo = context.outgoing.hold(body instanceof SharedBody ? body.bytes : body);
-  return turn.then(() => {
-    letGo();
-    return respond(200, headers, body);
-  });
-}
-
 /**
  * Whether the complete response is in memory and can stay there until the client has taken it.
  * Otherwise, it is read while the client takes it. Without this, hundreds of clients would wait for
  * each other's copies.
  */
-function isForNow({ largeReplies, outgoing }: ReadContext, plan: ReadPlan): boolean {
+function isForNow({ fanOut, outgoing }: ReadContext, plan: ReadPlan): boolean {
   const length = plan.next - plan.from;
   if (length <= REPLY_BYTES_MIN) return true;
-  if (largeReplies.isFull || length > outgoing.replyBytesMax) return false;
+  if (fanOut.waiting > 0 || length > outgoing.replyBytesMax) return false;
   return plan.slices.reduce((bytes, { start, end }) => bytes + end - start, 0) === length;
 }
 

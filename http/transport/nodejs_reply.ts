@@ -9,6 +9,7 @@ import type { ServerResponse } from "node:http";
 import type { Http2ServerResponse } from "node:http2";
 import { setImmediate } from "node:timers";
 import type { Reply } from "../reply.ts";
+import { type DirectWrite, directWriters } from "./direct_writes.ts";
 import { written } from "./piece_pool.ts";
 import { SharedBody } from "./shared_body.ts";
 
@@ -60,8 +61,15 @@ async function pump(body: ReadableStream<Uint8Array>, to: ServerResponse): Promi
   reader.closed.catch(() => to.destroy());
   // The client needs the headers before the first event.
   const flush = setImmediate(() => to.flushHeaders());
+  const producer = directWriters.get(body);
+  const write: DirectWrite = (bytes) => {
+    if (isGone(to) || to.writableLength + bytes.length >= to.writableHighWaterMark) return false;
+    to.write(bytes);
+    return true;
+  };
   try {
     for (;;) {
+      producer?.offer(write);
       const { done, value } = await reader.read();
       clearImmediate(flush);
       if (isGone(to)) return;

@@ -15,8 +15,6 @@ const REPLY_PART = 1 / 8;
 export const SHARE_BYTES_MIN: number = 8 * 1024;
 /** Part of the remaining memory that is read for a client at once. */
 const SHARE_PART = 1 / 64;
-/** Events have to be rendered, so a turn only has time for a part of the bytes of other responses. */
-const EVENT_COST = 4;
 /** Part of the memory for responses that is kept for the next ones. */
 const POOL_PART = 1 / 8;
 /** Time for a client to take a part, or it is disconnected. 2 KiB per second are enough. */
@@ -69,15 +67,6 @@ export class Outgoing {
     return Math.max(SHARE_BYTES_MIN, Math.min(bytes, PIECE_BYTES));
   }
 
-  /**
-   * Call this for each part of a live response that is behind, and wait for the result. The system takes
-   * megabytes for each connection at once, so hundreds of readers would block the thread for seconds.
-   */
-  turn(bytes: number): Promise<void> | undefined {
-    if (bytes < SHARE_BYTES_MIN / 2) return undefined;
-    return this.#turns.turn(EVENT_COST * Math.max(bytes, LARGE_BYTES_MIN / 2));
-  }
-
   /** Whether this many bytes fit into the remaining memory. */
   hasRoomFor(bytes: number): boolean {
     return this.bytes + bytes <= this.#bytesMax;
@@ -101,10 +90,15 @@ export class Outgoing {
     };
   }
 
+  /** Counts this many bytes until the returned function is called. */
+  reserve(bytes: number): () => void {
+    this.bytes += bytes;
+    return () => this.bytes -= bytes;
+  }
+
   /** Counts so many bytes until some work with them has ended. */
   during<T>(bytes: number, work: Promise<T>): Promise<T> {
-    this.bytes += bytes;
-    return work.finally(() => this.bytes -= bytes);
+    return work.finally(this.reserve(bytes));
   }
 
   /** Creates a body from these bytes. They count until the client has taken them. */
@@ -135,8 +129,7 @@ export class Outgoing {
    * @param next returns the next part; if it throws, the connection is closed
    */
   stream(held: number, next: () => MaybePromise<Piece>): ReadableStream<Uint8Array> {
-    this.bytes += held;
-    return this.#stream(() => this.bytes -= held, next);
+    return this.#stream(this.reserve(held), next);
   }
 
   #stream(letGo: () => void, next: () => MaybePromise<Piece>): ReadableStream<Uint8Array> {
@@ -249,11 +242,6 @@ export class LargeReplies {
 
   constructor(clock: Clock) {
     this.#clock = clock;
-  }
-
-  /** Whether no more responses can start in this turn. */
-  get isFull(): boolean {
-    return this.#scheduled && (this.#bytesLeft <= 0 || this.#waiting.length > 0);
   }
 
   /** Returns undefined if a response of this length can start. Otherwise, resolves when it can. */

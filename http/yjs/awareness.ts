@@ -8,7 +8,7 @@
  * @module
  */
 
-import type { Signal } from "../../node/signals/signals.ts";
+import type { Listening, Signal } from "../../node/signals/signals.ts";
 import {
   CACHE_CONTROL,
   CONTENT_TYPE,
@@ -22,6 +22,7 @@ import {
   STREAM_UP_TO_DATE,
   streamKeyOf,
 } from "../../protocol/mod.ts";
+import { REQUEST_COST } from "../../shard/mod.ts";
 import { DEFAULT_CONTENT_TYPE, joinBytes } from "../../stream/mod.ts";
 import { CREATE, DELETE, READ, SIGNAL, type Variant } from "../action.ts";
 import { type Exchange, OPERATION } from "../exchange.ts";
@@ -144,10 +145,18 @@ const KEPT_MAX = 100;
 /** They outlast their request and so count for no sender. These limit each channel, and the shard. */
 const KEPT_BYTES_MAX = 64 * 1024;
 const KEPT_CHANNELS_MAX = 1_000;
-const kept = new WeakMap<YjsContext["signals"], Map<string, Signal[]>>();
 
-function keptBy({ signals }: YjsContext): Map<string, Signal[]> {
-  const channels = kept.get(signals) ?? new Map<string, Signal[]>();
+/** The recent signals of a channel. */
+interface Kept {
+  readonly signals: Signal[];
+  /** Undefined until the channel was found. */
+  listening?: Listening;
+}
+
+const kept = new WeakMap<YjsContext["signals"], Map<string, Kept>>();
+
+function keptBy({ signals }: YjsContext): Map<string, Kept> {
+  const channels = kept.get(signals) ?? new Map<string, Kept>();
   kept.set(signals, channels);
   return channels;
 }
@@ -159,14 +168,17 @@ async function begin(context: YjsContext, { key, offset: name }: Route): Promise
   if (!channels.has(id) && channels.size < KEPT_CHANNELS_MAX) {
     const missed: Signal[] = [];
     let bytes = 0;
-    channels.set(id, missed);
+    const channel: Kept = { signals: missed };
+    channels.set(id, channel);
     const onEnd = () => {
       timer.cancel();
       channels.delete(id);
     };
-    const onSignal = (signal: Signal) => {
-      missed.push(signal);
-      bytes += signal.bytes.length;
+    const onSignals = (added: readonly Signal[]) => {
+      for (const signal of added) {
+        missed.push(signal);
+        bytes += signal.bytes.length;
+      }
       while (missed.length > KEPT_MAX || bytes > KEPT_BYTES_MAX) {
         bytes -= missed.shift()?.bytes.length ?? 0;
       }
@@ -175,12 +187,13 @@ async function begin(context: YjsContext, { key, offset: name }: Route): Promise
       onEnd();
       void listening.then((found) => "stop" in found && found.stop());
     });
-    const listening = signals.listen(key, name, { onSignal, onEnd });
+    const listening = signals.listen(key, name, { onSignals, onEnd });
     const found = await listening;
     if (!("stop" in found)) {
       onEnd();
       return respondSignalFailure(found);
     }
+    channel.listening = found;
   }
   return await find(context, key);
 }
@@ -247,7 +260,12 @@ async function follow(
   exchange: Exchange,
   { key, offset: name }: Route,
 ): Promise<Reply> {
-  const missed = () => keptBy(context).get(`${key}//${name}`) ?? [];
+  const missed = (): readonly Signal[] => {
+    const channel = keptBy(context).get(`${key}//${name}`);
+    channel?.listening?.catchUp();
+    // A copy, because the events of an array are cached.
+    return [...channel?.signals ?? []];
+  };
   const reply = await respondSignals(context, exchange, key, name, eventOf, missed);
   if (reply.status === 200) reply.headers[STREAM_SSE_DATA_ENCODING] = "base64";
   return reply;
@@ -259,13 +277,17 @@ async function poll(
   { credentials, usage }: Exchange,
   { key, offset: name }: Route,
 ): Promise<Reply> {
-  const { clock, liveReaders, settings, signals } = context;
+  const { clock, fanOut, liveReaders, settings, signals } = context;
   if (!liveReaders.admits(usage)) return respondError("overloaded");
   const next = Promise.withResolvers<Signal | undefined>();
-  const stop = () => next.resolve(undefined);
+  const finish = (signal: Signal | undefined): void => {
+    fanOut.charge(REQUEST_COST);
+    next.resolve(signal);
+  };
+  const stop = () => finish(undefined);
   const endsAtMs = clock.monotonicMs() +
     Math.min(settings.longPollTimeoutMs, msUntilTokenExpires({ credentials }, clock));
-  const slot = liveReaders.add({
+  const seat = liveReaders.add({
     usage,
     onTime: (nowMs) =>
       void ((nowMs >= endsAtMs || isRevoked({ credentials, usage }, nowMs)) && stop()),
@@ -273,7 +295,8 @@ async function poll(
     onShutdown: stop,
   });
   try {
-    const listening = await signals.listen(key, name, { onSignal: next.resolve, onEnd: stop });
+    const onSignals = ([first]: readonly Signal[]) => finish(first);
+    const listening = await signals.listen(key, name, { onSignals, onEnd: stop });
     if (!("stop" in listening)) return respondSignalFailure(listening);
     const signal = await next.promise;
     listening.stop();
@@ -281,6 +304,6 @@ async function poll(
       ? respond(204, { ...HEADERS })
       : respond(200, { ...HEADERS }, signal.bytes);
   } finally {
-    liveReaders.remove(slot);
+    liveReaders.remove(seat);
   }
 }

@@ -16,6 +16,7 @@ import {
   sharedTables,
 } from "../../stream/export/reconcile.ts";
 import { GroupState } from "../../stream/state.ts";
+import { fanOutOf } from "../../tests/fixtures/fan_out.ts";
 
 const GROUPS = 3;
 const BUCKETS = ["one", "two"];
@@ -60,7 +61,7 @@ async function backUp(steps: readonly Step[]): Promise<GroupState[]> {
   const access = new LossyAccess(shard, clock);
   const buckets = new Buckets(access, clock);
   const forks = new Forks(access, clock);
-  const streams = new Streams(access, clock, buckets, forks);
+  const streams = new Streams(access, clock, buckets, forks, fanOutOf(clock));
   const exports = new Map<number, Uint8Array[]>();
   const capture = (group: number) => {
     exports.set(group, [...shard.group(group).state.export()]);

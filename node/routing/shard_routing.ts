@@ -1,6 +1,7 @@
 import type { Clock, LogLine, Random, Tracer } from "../../io/mod.ts";
 import type { PeerPlane } from "../../peer/mod.ts";
 import {
+  type FanOut,
   journalOf,
   Line,
   type LineEnd,
@@ -17,7 +18,7 @@ import { Cluster } from "./cluster.ts";
 /** Options of {@linkcode connectShard}. */
 export interface ShardRoutingOptions {
   /** The shard that handles what arrives for its own groups. */
-  readonly running: RunningShard & { readonly zone: string };
+  readonly running: RunningShard & { readonly zone: string; readonly fanOut: FanOut };
   readonly setup: ShardSetup;
   readonly io: {
     readonly clock: Clock;
@@ -48,7 +49,7 @@ export interface ShardRouting {
 /** Connects a shard to the other shards of its node, and to the other nodes. */
 export function connectShard(options: ShardRoutingOptions): ShardRouting {
   const { running, setup, io, lines, peers, nodesOf, log } = options;
-  const { shard, zone } = running;
+  const { shard, zone, fanOut } = running;
   const { groupCount, journalCount, ownerCount } = setup;
   const { clock } = io;
   const replicas = new Replicas({ groupCount, peers, clock, zone, nodesOf, log });
@@ -67,5 +68,6 @@ export function connectShard(options: ShardRoutingOptions): ShardRouting {
     admission: shard.admission,
     largeBytes: setup.largeBodyBytes,
   });
-  return { mailboxes, local, cluster, served: new ServedWatches(local, groupCount, clock, log) };
+  const served = new ServedWatches(local, groupCount, clock, fanOut, log);
+  return { mailboxes, local, cluster, served };
 }

@@ -1,4 +1,4 @@
-import type { Feed, FeedReader, Slot } from "../../shard/mod.ts";
+import { Audience, type FanOut, type Feed, type FeedReader, type Seat } from "../../shard/mod.ts";
 import type { StreamKey } from "../../stream/mod.ts";
 import type { Signal } from "./outlet.ts";
 
@@ -7,15 +7,30 @@ export const SIGNALS_PER_SECOND = 1_000;
 /** Larger signals count as several. */
 export const COUNTED_BYTES = 1 << 10;
 
+/** Why listening ends: the stream has been deleted or has expired, or the node stops. */
+export type EndReason = "stream_not_found" | "shutting_down";
+
 /** Someone who listens to a channel. */
 export interface SignalListener {
-  /** Must drop signals that it has no room for. All listeners of a shard get the same object. */
-  onSignal(signal: Signal): void;
-  /** Called after some signals, so that they can be written together. */
-  onBatchEnd?(): void;
-  /** Called once, unless it was stopped: the stream has been deleted or has expired, or the node stops. */
-  onEnd(reason: "stream_not_found" | "shutting_down"): void;
+  /**
+   * Gets the signals since the listener's last turn, in order. It must drop those that it has no room
+   * for. Listeners that get the same signals mostly get the same array.
+   */
+  onSignals(signals: readonly Signal[]): void;
+  /** Called once, after the last signals, unless the listener was stopped. */
+  onEnd(reason: EndReason): void;
 }
+
+/** A listener's connection to its channel. */
+export interface Listening {
+  /** Gives the listener its turn now. */
+  catchUp(): void;
+  /** Can be called more than once. */
+  stop(): void;
+}
+
+/** Its items are signals, and the reason for the end after the last one. */
+type Channel = Audience<SignalListener, Signal | EndReason>;
 
 /** A stream to which this shard sends signals, or for which it has listeners. */
 export class Room implements FeedReader {
@@ -26,20 +41,26 @@ export class Room implements FeedReader {
   /** Resolves when the other shards of the node send signals here. */
   announced: Promise<unknown> | undefined;
   readonly #onFeedEnd: (room: Room) => void;
-  readonly #channels = new Map<string, Set<SignalListener>>();
-  /** Signals that {@linkcode Room.deliver} will pass on. */
-  #waiting: Signal[] = [];
+  readonly #fanOut: FanOut;
+  readonly #channels = new Map<string, Channel>();
   #feed: Feed | undefined;
-  #slot: Slot<FeedReader> | undefined;
+  #seat: Seat<FeedReader> | undefined;
   #left = SIGNALS_PER_SECOND;
   #countedMs: number;
   #isOver = false;
 
   /** @param feed tells when the stream ends */
-  constructor(key: StreamKey, feed: Feed, nowMs: number, onFeedEnd: (room: Room) => void) {
+  constructor(
+    key: StreamKey,
+    feed: Feed,
+    fanOut: FanOut,
+    nowMs: number,
+    onFeedEnd: (room: Room) => void,
+  ) {
     this.key = key;
     this.incarnation = feed.facts.incarnation;
     this.usedMs = this.#countedMs = nowMs;
+    this.#fanOut = fanOut;
     this.#onFeedEnd = onFeedEnd;
     this.follow(feed);
   }
@@ -57,10 +78,15 @@ export class Room implements FeedReader {
     return this.#feed?.lost === true;
   }
 
+  /** Whether the stream no longer exists. The room itself only ends in its next turn. */
+  get isDeleted(): boolean {
+    return this.#feed?.ended === true && !this.isLost;
+  }
+
   /** Learns from a feed when the stream ends. */
   follow(feed: Feed): void {
     this.#feed = feed;
-    this.#slot = feed.add(this);
+    this.#seat = feed.add(this);
   }
 
   /** Whether the stream accepts another signal now. */
@@ -74,55 +100,53 @@ export class Room implements FeedReader {
     return true;
   }
 
-  add(channel: string, listener: SignalListener): void {
-    const listeners = this.#channels.get(channel);
-    if (listeners === undefined) this.#channels.set(channel, new Set([listener]));
-    else listeners.add(listener);
+  add(name: string, listener: SignalListener): Listening {
+    const channel = this.#channels.get(name) ?? newChannel(this.#fanOut);
+    this.#channels.set(name, channel);
+    const seat = channel.add(listener);
+    return {
+      catchUp: () => channel.serve(seat),
+      stop: () => {
+        if (channel.remove(seat) && channel.size === 0) this.#channels.delete(name);
+      },
+    };
   }
 
-  remove(channel: string, listener: SignalListener): void {
-    const listeners = this.#channels.get(channel);
-    listeners?.delete(listener);
-    if (listeners?.size === 0) this.#channels.delete(channel);
-  }
-
-  /** Keeps a signal for {@linkcode Room.deliver}. Returns false if nobody wants it. */
-  enqueue(signal: Signal): boolean {
-    const isWanted = signal.incarnation === this.incarnation && this.#channels.has(signal.channel);
-    if (isWanted) this.#waiting.push(signal);
-    return isWanted;
-  }
-
-  /** Passes all signals on. Returns how many listeners have got some. */
-  deliver(): number {
-    const waiting = this.#waiting;
-    this.#waiting = [];
-    const reached = new Set<SignalListener>();
-    for (const signal of waiting) {
-      for (const listener of this.#channels.get(signal.channel) ?? []) {
-        reached.add(listener);
-        listener.onSignal(signal);
-      }
+  /** Passes a signal to the listeners of its channel, each in its turn. */
+  publish(signal: Signal): void {
+    if (signal.incarnation === this.incarnation) {
+      this.#channels.get(signal.channel)?.publish(signal);
     }
-    for (const listener of reached) listener.onBatchEnd?.();
-    return reached.size;
   }
 
   /** Ends the room and everybody in it. */
-  end(reason: Parameters<SignalListener["onEnd"]>[0]): void {
+  end(reason: EndReason): void {
     if (this.#isOver) return;
     this.#isOver = true;
-    this.deliver();
-    if (this.#slot !== undefined) this.#feed?.remove(this.#slot);
-    const channels = [...this.#channels.values()];
+    if (this.#seat !== undefined) this.#feed?.remove(this.#seat);
+    for (const channel of this.#channels.values()) channel.publish(reason);
     this.#channels.clear();
-    for (const listeners of channels) for (const listener of listeners) listener.onEnd(reason);
   }
 
-  /** Messages of the stream are no signals. */
-  onBatch(): void {}
+  /** A room ignores the messages of its stream. */
+  onTurn(): void {}
 
   onEnd(): void {
     if (!this.#isOver) this.#onFeedEnd(this);
   }
+}
+
+function newChannel(fanOut: FanOut): Channel {
+  const channel: Channel = new Audience(fanOut, {
+    bytesOf: (item) => typeof item === "string" ? 0 : item.bytes.length,
+    serve(listener, unseen) {
+      const items = channel.latest(unseen);
+      const last = items.at(-1);
+      // Only the last item can be a reason.
+      const signals = (typeof last === "string" ? items.slice(0, -1) : items) as readonly Signal[];
+      if (signals.length > 0) listener.onSignals(signals);
+      if (typeof last === "string") listener.onEnd(last);
+    },
+  });
+  return channel;
 }

@@ -3,7 +3,7 @@
  *
  * ```ts
  * const refused = await signals.send("chats/1", "typing", { bytes, isText: true });
- * const listening = await signals.listen("chats/1", "typing", { onSignal, onEnd });
+ * const listening = await signals.listen("chats/1", "typing", { onSignals, onEnd });
  * if ("stop" in listening) listening.stop();
  * ```
  *
@@ -18,6 +18,7 @@
 import { BackgroundTask, type Clock, logFailure, type LogLine, pause } from "../../io/mod.ts";
 import type { PeerInfo } from "../../peer/mod.ts";
 import {
+  type FanOut,
   Feed,
   type Mailbox,
   type MaybePromise,
@@ -27,11 +28,10 @@ import {
 } from "../../shard/mod.ts";
 import type { StreamKey } from "../../stream/mod.ts";
 import type { Streams } from "../streams/streams.ts";
-import { SignalDelivery } from "./delivery.ts";
 import { Outlet, readSignals, type Signal } from "./outlet.ts";
-import { Room, type SignalListener } from "./room.ts";
+import { type EndReason, type Listening, Room, type SignalListener } from "./room.ts";
 
-export type { Signal, SignalListener };
+export type { EndReason, Listening, Signal, SignalListener };
 
 /** Maximum size of a signal. An offer of WebRTC fits, which is the largest usual one. */
 export const SIGNAL_BYTES_MAX = 16 << 10;
@@ -47,12 +47,6 @@ export type SignalFailure =
   | Exclude<Awaited<ReturnType<Streams["read"]>>, { readonly plan: unknown }>
   | { readonly refused: "payload_too_large" | "signal_limit" };
 
-/** The result of {@linkcode Signals.listen}. */
-export interface Listening {
-  /** Can be called more than once. */
-  stop(): void;
-}
-
 /** Options of {@linkcode Signals}. */
 export interface SignalsOptions {
   /** Index of this shard. */
@@ -62,6 +56,7 @@ export interface SignalsOptions {
   readonly mailboxes: readonly (Pick<Mailbox, "ask"> | undefined)[];
   /** Connections to the other nodes; undefined on a single one. */
   readonly peers: Pick<Peers, "call" | "peer" | "nodes"> | undefined;
+  readonly fanOut: FanOut;
   readonly clock: Clock;
   readonly log: LogLine;
 }
@@ -74,7 +69,6 @@ export class Signals {
   readonly #listening = new Map<StreamKey, Set<number>>();
   readonly #shards: readonly (Outlet | undefined)[];
   readonly #nodes = new Map<number, Outlet>();
-  readonly #delivery: SignalDelivery;
   /** Runs while there are rooms. */
   readonly #task: BackgroundTask;
 
@@ -86,7 +80,6 @@ export class Signals {
       repeat: { clock: options.clock, everyMs: IDLE_MS },
     });
     const { clock, mailboxes } = options;
-    this.#delivery = new SignalDelivery(clock);
     this.#shards = mailboxes.map((mailbox) =>
       mailbox && new Outlet(clock, (batch) => mailbox.ask(0, "signals", { batch }))
     );
@@ -125,12 +118,13 @@ export class Signals {
     if (!(room instanceof Room)) return room;
     // It may have ended just now.
     if (room.isOver) return await this.listen(key, channel, listener);
-    room.add(channel, listener);
+    const { catchUp, stop } = room.add(channel, listener);
     await (room.announced ??= this.#announce(key, true));
     return {
+      catchUp,
       stop: () => {
+        stop();
         if (room.isOver) return;
-        room.remove(channel, listener);
         room.usedMs = this.#options.clock.monotonicMs();
         if (room.hasListeners || room.announced === undefined) return;
         room.announced = undefined;
@@ -164,9 +158,9 @@ export class Signals {
   /** Ends everything. */
   close(): void {
     void this.#task.stop();
-    this.#delivery.close();
     for (const room of this.#rooms.values()) if (room instanceof Room) room.end("shutting_down");
     this.#rooms.clear();
+    this.#options.fanOut.drain();
   }
 
   /** Delivers a signal on this node. */
@@ -177,7 +171,7 @@ export class Signals {
 
   #deliverHere(signal: Signal): void {
     const room = this.#rooms.get(signal.key);
-    if (room instanceof Room) this.#delivery.add(room, signal);
+    if (room instanceof Room) room.publish(signal);
   }
 
   #outletTo(node: number): Outlet | undefined {
@@ -202,7 +196,8 @@ export class Signals {
 
   #find(key: StreamKey): Room | Promise<Room | SignalFailure> {
     const known = this.#rooms.get(key);
-    if (known !== undefined) return known;
+    if (known instanceof Room && known.isDeleted) this.#end(known);
+    else if (known !== undefined) return known;
     if (this.#rooms.size >= ROOMS_MAX) return Promise.resolve({ unavailable: "overloaded" });
     const opening = this.#open(key);
     this.#rooms.set(key, opening);
@@ -214,8 +209,8 @@ export class Signals {
     try {
       const feed = await this.#watch(key);
       if (!(feed instanceof Feed)) return feed;
-      const { clock } = this.#options;
-      room = new Room(key, feed, clock.monotonicMs(), (room) => void this.#lost(room));
+      const { clock, fanOut } = this.#options;
+      room = new Room(key, feed, fanOut, clock.monotonicMs(), (room) => void this.#lost(room));
       // Replaces this search at once. Otherwise, there could be two rooms.
       this.#rooms.set(key, room);
       this.#task.start();

@@ -2,15 +2,21 @@ import assert from "node:assert/strict";
 import type { CallFailed, PeerInfo } from "../../peer/mod.ts";
 import { Feed, type Mailbox, SIGNALS_PROTOCOL } from "../../shard/mod.ts";
 import { factsOf } from "../../tests/fixtures/facts.ts";
+import { fanOutOf } from "../../tests/fixtures/fan_out.ts";
 import { SimClock } from "../../tests/sim/clock.ts";
-import { type SignalListener, Signals } from "./signals.ts";
+import { type Signal, type SignalListener, Signals } from "./signals.ts";
 
 const KEY = "chats/1";
 const NOT_SENT: CallFailed = { failed: "not_sent" };
 
+function textOf({ bytes }: Signal): string {
+  return new TextDecoder().decode(bytes);
+}
+
 /** Nodes with some shards each. Each way takes a millisecond. */
 function given(nodeCount = 3, shardCount = 2) {
   const clock = new SimClock();
+  const fanOut = fanOutOf(clock);
   const state = {
     /** Incarnation of the stream; undefined while it doesn't exist. */
     incarnation: "f0.1" as string | undefined,
@@ -40,7 +46,7 @@ function given(nodeCount = 3, shardCount = 2) {
       return { plan: { facts, from: 0, next: 0, slices: [], upToDate: true } };
     },
     watch: (_key: string, incarnation: string) => {
-      const feed = new Feed({ ...factsOf(), incarnation }, () => feeds.delete(feed));
+      const feed = new Feed({ ...factsOf(), incarnation }, fanOut, () => feeds.delete(feed));
       feeds.add(feed);
       return feed.announce();
     },
@@ -84,6 +90,7 @@ function given(nodeCount = 3, shardCount = 2) {
         streams: streams as never, // answers as `Streams` does
         mailboxes: shards.map((other) => other === shard ? undefined : mailboxTo(node, other)),
         peers: nodeCount > 1 ? peersOf(node) : undefined,
+        fanOut,
         clock,
         log: (line) => state.lines.push(line),
       })
@@ -94,7 +101,7 @@ function given(nodeCount = 3, shardCount = 2) {
   const listen = async (signals: Signals, channel = "typing") => {
     const heard: string[] = [];
     const listener: SignalListener = {
-      onSignal: ({ bytes }) => heard.push(new TextDecoder().decode(bytes)),
+      onSignals: (signals) => heard.push(...signals.map(textOf)),
       onEnd: (reason) => heard.push(`end: ${reason}`),
     };
     const listening = await clock.until(signals.listen(KEY, channel, listener));
@@ -112,12 +119,13 @@ function given(nodeCount = 3, shardCount = 2) {
       feeds.delete(feed);
       feed.deliver(event);
     }
+    fanOut.drain();
   };
   const close = async () => {
     for (const signals of nodes.flat()) signals.close();
     await clock.run(10);
   };
-  return { clock, state, feeds, at, listen, send, endFeeds, close };
+  return { clock, fanOut, state, feeds, at, listen, send, endFeeds, close };
 }
 
 Deno.test("signals reach every shard of every node once, and only their channel", async () => {
@@ -184,7 +192,7 @@ Deno.test("a missing stream is refused at once, and streams are only read once",
   const { clock, state, at, send, close } = given();
   state.incarnation = undefined;
   assert.deepEqual(await send(at(0), "a"), { refused: "stream_not_found" });
-  const listener = { onSignal() {}, onEnd() {} };
+  const listener = { onSignals() {}, onEnd() {} };
   const refused = await clock.until(at(0).listen(KEY, "a", listener));
   assert.deepEqual(refused, { refused: "stream_not_found" });
   state.incarnation = "f0.2";
@@ -198,7 +206,7 @@ Deno.test("who listens while the stream is found hears those who send at that mo
   const { clock, state, at, send, close } = given(1, 1);
   const heard: string[] = [];
   const listener: SignalListener = {
-    onSignal: ({ bytes }) => heard.push(new TextDecoder().decode(bytes)),
+    onSignals: (signals) => heard.push(...signals.map(textOf)),
     onEnd: () => {},
   };
   // One of these senders comes between any two steps of the search.
@@ -212,6 +220,7 @@ Deno.test("who listens while the stream is found hears those who send at that mo
   await clock.until(at(0).listen(KEY, "typing", listener));
   await clock.run(10);
   await send(at(0), "Kim");
+  await clock.run(0);
   assert.deepEqual(heard, ["Kim"]);
   await close();
 });
@@ -346,30 +355,49 @@ Deno.test("signals of another node that can't be read are logged", async () => {
   await close();
 });
 
-Deno.test("with many listeners, signals wait a moment for each other", async () => {
+Deno.test("with many listeners, each gets the signals since its last turn at once", async () => {
   const { clock, at, send, close } = given(1, 1);
-  let heard = 0, batches = 0;
-  const listener = () => ({
-    onSignal: () => void heard++,
-    onBatchEnd: () => void batches++,
-    onEnd() {},
-  });
-  const all = Array.from({ length: 1_000 }, () => at(0).listen(KEY, "typing", listener()));
+  const batches = Array.from({ length: 10_000 }, (): string[] => []);
+  const all = batches.map((own) =>
+    at(0).listen(KEY, "typing", {
+      onSignals: (signals) => void own.push(signals.map(textOf).join("")),
+      onEnd() {},
+    })
+  );
   await clock.until(Promise.all(all));
-  await send(at(0), "first");
-  assert.deepEqual([heard, batches], [1_000, 1_000]);
-  for (let n = 0; n < 10; n++) await send(at(0), `${n}`);
-  assert.equal(heard, 1_000);
-  await clock.run(50);
-  assert.deepEqual([heard, batches], [11_000, 2_000]);
+  await send(at(0), "a");
+  assert.deepEqual(batches.flat(), [], "the sender doesn't wait for them");
+  await clock.step();
+  for (const text of "bcd") await send(at(0), text);
+  await clock.run(0);
+  assert.deepEqual(new Set(batches.map(String)), new Set(["a,bcd", "abcd"]));
+  await close();
+});
+
+Deno.test("a new stream has signals before the listeners of the old one have had their turn", async () => {
+  const { clock, state, feeds, at, listen, send, close } = given(1, 1);
+  const old = await listen(at(0));
+  await send(at(0), "old");
+  state.incarnation = "f0.2";
+  for (const feed of feeds) {
+    feed.deliver({ from: 0, to: 0, slices: [], closed: false, ended: true });
+  }
+  const next = await listen(at(0));
+  await send(at(0), "new");
+  await clock.run(0);
+  assert.deepEqual([old.heard, next.heard], [["old", "end: stream_not_found"], ["new"]]);
   await close();
 });
 
 Deno.test("other requests have their turn while signals are passed on in many streams", async () => {
-  const { clock, at, close } = given(1, 1);
+  const { clock, fanOut, at, close } = given(1, 1);
   const keys = Array.from({ length: 50 }, (_, n) => `chats/${n}`);
   let heard = 0;
-  const listener = () => ({ onSignal: () => void heard++, onEnd() {} });
+  const onSignals = (): void => {
+    fanOut.chargeWrite(1);
+    heard++;
+  };
+  const listener = () => ({ onSignals, onEnd() {} });
   const all = keys.flatMap((key) =>
     Array.from({ length: 10 }, () => at(0).listen(key, "typing", listener()))
   );

@@ -8,6 +8,7 @@ import { Buckets } from "./buckets.ts";
 import { Forks } from "./forks.ts";
 import { Streams } from "./streams.ts";
 import { pause } from "../../io/mod.ts";
+import { fanOutOf } from "../../tests/fixtures/fan_out.ts";
 
 const GROUPS = 3;
 const HOME = groupOf("demo", GROUPS);
@@ -18,7 +19,7 @@ async function givenRules(version: number) {
   followOlderRules(shard, version);
   const access = new LossyAccess(shard, clock);
   const buckets = new Buckets(access, clock);
-  const streams = new Streams(access, clock, buckets, new Forks(access, clock));
+  const streams = new Streams(access, clock, buckets, new Forks(access, clock), fanOutOf(clock));
   const ids = [0, 1, 2];
   const phaseIn = (group: number) => askNow(shard, group, "bucket", { bucket: "demo" }).view?.phase;
   /** Groups that don't know the bucket ask its home. */

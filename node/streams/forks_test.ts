@@ -4,6 +4,7 @@ import { askNow, LossyAccess } from "../../tests/fixtures/access.ts";
 import { appendOf, createOf, textOf } from "../../tests/fixtures/commands.ts";
 import { givenShard, keyIn } from "../../tests/fixtures/shard.ts";
 import type { CreateStream } from "../../stream/mod.ts";
+import { fanOutOf } from "../../tests/fixtures/fan_out.ts";
 import { Buckets } from "./buckets.ts";
 import { Forks } from "./forks.ts";
 import { StreamSnapshots } from "./stream_snapshots.ts";
@@ -21,7 +22,7 @@ async function given() {
   const access = new LossyAccess(shard, clock);
   const buckets = new Buckets(access, clock);
   const forks = new Forks(access, clock);
-  const streams = new Streams(access, clock, buckets, forks);
+  const streams = new Streams(access, clock, buckets, forks, fanOutOf(clock));
   const put = (key: string, source?: string, more: Partial<CreateStream> = {}) => {
     const fork = source === undefined ? undefined : { source, subOffset: 0 };
     return clock.until(streams.create(createOf(key, { fork, ...more }), "refuse"));

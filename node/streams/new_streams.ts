@@ -1,6 +1,6 @@
 import { bucketWatch } from "../../group/mod.ts";
 import type { Clock, Timer } from "../../io/mod.ts";
-import type { Feed, FeedBatch, FeedReader, Feeds, Slot } from "../../shard/mod.ts";
+import { Audience, type FanOut, type Feed, type Feeds } from "../../shard/mod.ts";
 import type { StreamKey } from "../../stream/mod.ts";
 
 /** Who wants to know of new streams. */
@@ -20,10 +20,12 @@ export class NewStreams {
   readonly #feeds: Feeds;
   readonly #groupCount: number;
   readonly #clock: Clock;
+  readonly #fanOut: FanOut;
   readonly #buckets = new Map<string, BucketReaders>();
 
-  constructor(feeds: Feeds, groupCount: number, clock: Clock) {
+  constructor(feeds: Feeds, groupCount: number, clock: Clock, fanOut: FanOut) {
     this.#clock = clock;
+    this.#fanOut = fanOut;
     this.#feeds = feeds;
     this.#groupCount = groupCount;
   }
@@ -35,65 +37,103 @@ export class NewStreams {
       const groups = Array.from({ length: this.#groupCount }, (_, group) => group);
       // Feeds tell streams apart by their incarnations.
       const feeds = groups.map((group) => this.#feeds.open(group, bucketWatch(bucket), `${group}`));
-      const added = readers = new BucketReaders(Promise.all(feeds), this.#clock, () => {
-        if (this.#buckets.get(bucket) === added) this.#buckets.delete(bucket);
-      });
+      const added = readers = new BucketReaders(
+        Promise.all(feeds),
+        this.#clock,
+        this.#fanOut,
+        () => {
+          if (this.#buckets.get(bucket) === added) this.#buckets.delete(bucket);
+        },
+      );
       this.#buckets.set(bucket, added);
     }
-    readers.all.add(reader);
+    const leave = readers.add(reader);
     await readers.ready;
-    return () => readers.remove(reader);
+    return leave;
   }
 }
 
-class BucketReaders implements FeedReader {
-  readonly all = new Set<NewStreamsReader>();
+/** The readers of one bucket. */
+class BucketReaders {
   readonly ready: Promise<void>;
+  /** Its items are the keys of new streams, and `undefined` after the last one. */
+  readonly #readers: Audience<NewStreamsReader, StreamKey | undefined>;
   readonly #onOver: () => void;
-  #watches: { readonly feed: Feed; readonly slot: Slot<FeedReader> }[] = [];
+  /** Each of these leaves the feed of one group. */
+  #unwatch: (() => void)[] = [];
   #timer: Timer | undefined;
+  #isLost = false;
 
   /** @param onOver called when no reader may be added any more */
-  constructor(feeds: Promise<(Feed | undefined)[]>, clock: Clock, onOver: () => void) {
+  constructor(
+    feeds: Promise<(Feed | undefined)[]>,
+    clock: Clock,
+    fanOut: FanOut,
+    onOver: () => void,
+  ) {
     this.#onOver = onOver;
+    this.#readers = new Audience(fanOut, {
+      serve: (reader, unseen) => this.#serve(reader, unseen),
+      bytesOf: (key) => key?.length ?? 0,
+    });
     this.ready = feeds.then((found) => {
       // Groups without a leader are missing. Readers find their streams when they connect again. Those
       // that come later need watches of their own, because the groups may have leaders then.
       if (found.includes(undefined)) {
         onOver();
-        this.#timer = clock.setTimer(INCOMPLETE_MS, () => this.onEnd());
+        this.#timer = clock.setTimer(INCOMPLETE_MS, () => this.#lose());
       }
-      this.#watches = found.filter((feed) => feed !== undefined)
-        .map((feed) => ({ feed, slot: feed.add(this) }));
+      this.#unwatch = found.filter((feed) => feed !== undefined).map((feed) => this.#watch(feed));
       // A feed can end while another one is opened.
-      if (this.all.size === 0 || found.some((feed) => feed?.ended)) this.onEnd();
+      if (found.some((feed) => feed?.ended)) this.#lose();
     });
   }
 
-  remove(reader: NewStreamsReader): void {
-    if (this.all.delete(reader) && this.all.size === 0) this.#end();
+  /** Adds a reader, and returns a function that removes it. */
+  add(reader: NewStreamsReader): () => void {
+    const seat = this.#readers.add(reader);
+    return () => {
+      if (this.#readers.remove(seat) && this.#readers.size === 0) this.#end();
+    };
   }
 
-  onBatch(batch: FeedBatch): void {
-    // Another node had too many names to send.
-    if (batch.bytes === undefined) return this.onEnd();
-    for (const key of decoder.decode(batch.bytes).split("\n")) {
-      if (key !== "") { for (const reader of [...this.all]) reader.onCreated(key); }
+  /** Publishes the keys that a group's feed reports. Returns a function that stops this. */
+  #watch(feed: Feed): () => void {
+    let { position } = feed;
+    const onTurn = (): void => {
+      while (position < feed.position) {
+        const batch = feed.batchFrom(position, Infinity);
+        // There were too many names to send or to retain.
+        if (batch === undefined) return this.#lose();
+        position = batch.to;
+        for (const key of decoder.decode(batch.bytes).split("\n")) {
+          if (key !== "") this.#readers.publish(key);
+        }
+      }
+    };
+    const seat = feed.add({ onTurn, onEnd: () => this.#lose() });
+    return () => feed.remove(seat);
+  }
+
+  #serve(reader: NewStreamsReader, unseen: number): void {
+    const keys = this.#readers.latest(unseen);
+    if (keys.length < unseen) return reader.onLost();
+    for (const key of keys) {
+      if (key === undefined) reader.onLost();
+      else reader.onCreated(key);
     }
   }
 
-  onEnd(): void {
-    const readers = [...this.all];
-    this.all.clear();
+  #lose(): void {
+    if (this.#isLost) return;
+    this.#isLost = true;
     this.#end();
-    for (const reader of readers) reader.onLost();
+    this.#readers.publish(undefined);
   }
 
   #end(): void {
     this.#onOver();
     this.#timer?.cancel();
-    const watches = this.#watches;
-    this.#watches = [];
-    for (const { feed, slot } of watches) feed.remove(slot);
+    for (const unwatch of this.#unwatch.splice(0)) unwatch();
   }
 }

@@ -1,8 +1,10 @@
 import assert from "node:assert/strict";
 import type { Watcher } from "../../group/mod.ts";
 import { Feeds, groupOf } from "../../shard/mod.ts";
+import { sliceOf } from "../../stream/mod.ts";
 import { LossyAccess } from "../../tests/fixtures/access.ts";
 import { createOf, openBucketOf } from "../../tests/fixtures/commands.ts";
+import { fanOutOf } from "../../tests/fixtures/fan_out.ts";
 import { givenShard } from "../../tests/fixtures/shard.ts";
 import { NewStreams } from "./new_streams.ts";
 
@@ -37,7 +39,8 @@ async function given() {
       await clock.until(access.submit(group, openBucketOf(bucket)));
     }
   }
-  const newStreams = new NewStreams(new Feeds(access), GROUPS, clock);
+  const fanOut = fanOutOf(clock);
+  const newStreams = new NewStreams(new Feeds(access, fanOut), GROUPS, clock, fanOut);
   const follow = async (bucket: string) => {
     const heard: string[] = [];
     const leave = await clock.until(newStreams.follow(bucket, {
@@ -98,10 +101,11 @@ Deno.test("readers are told to come again after a loss, even if other nodes coul
 });
 
 Deno.test("readers are told to come again if names are missing in an event", async () => {
-  const { follow, access } = await given();
+  const { clock, follow, access } = await given();
   const { heard } = await follow("demo");
   const [watcher = assert.fail()] = access.watchers;
   watcher({ from: 0, to: 300_000, slices: undefined, closed: false, ended: false });
+  await clock.run(0);
   assert.deepEqual([heard, access.watchers.size], [["lost"], 0]);
 });
 
@@ -113,7 +117,9 @@ Deno.test("readers are told to come again if a group is lost while they wait for
     args[0] > 0 ? watch(...args) : late.promise.then(() => watch(...args));
   clock.setTimer(5, lose);
   clock.setTimer(10, late.resolve);
-  assert.deepEqual((await follow("demo")).heard, ["lost"]);
+  const { heard } = await follow("demo");
+  await clock.run(0);
+  assert.deepEqual(heard, ["lost"]);
 });
 
 Deno.test("readers hear of new streams in a group that had no leader before they came", async () => {
@@ -142,4 +148,14 @@ Deno.test("readers who came while a group had no leader are soon told to come ag
   assert.deepEqual([early.heard, complete.heard], [["lost"], []]);
   complete.leave();
   assert.equal(access.watchers.size, 0);
+});
+
+Deno.test("readers are told to come again if names were dropped before their turn", async () => {
+  const { clock, follow, access } = await given();
+  const { heard } = await follow("demo");
+  const [watcher = assert.fail()] = access.watchers;
+  const names = new TextEncoder().encode("demo/a\n".repeat(20_000));
+  watcher({ from: 0, to: names.length, slices: [sliceOf(names)], closed: false, ended: false });
+  await clock.run(0);
+  assert.deepEqual(heard, ["lost"]);
 });

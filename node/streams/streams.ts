@@ -15,6 +15,7 @@ import type { Clock } from "../../io/mod.ts";
 import { bucketOf } from "../../protocol/mod.ts";
 import {
   BusyStreams,
+  type FanOut,
   type Feed,
   Feeds,
   type GroupAccess,
@@ -55,13 +56,13 @@ export class Streams {
   readonly newStreams: NewStreams;
   readonly busy: BusyStreams;
 
-  constructor(access: GroupAccess, clock: Clock, buckets: Buckets, forks: Forks) {
+  constructor(access: GroupAccess, clock: Clock, buckets: Buckets, forks: Forks, fanOut: FanOut) {
     this.#access = access;
     this.#clock = clock;
     this.#buckets = buckets;
     this.#forks = forks;
-    this.#feeds = new Feeds(access);
-    this.newStreams = new NewStreams(this.#feeds, access.groupCount, clock);
+    this.#feeds = new Feeds(access, fanOut);
+    this.newStreams = new NewStreams(this.#feeds, access.groupCount, clock, fanOut);
     this.busy = new BusyStreams(clock, this.#feeds);
   }
 

@@ -5,6 +5,7 @@ import { pause } from "../../io/mod.ts";
 import { groupOf } from "../../shard/mod.ts";
 import { LossyAccess } from "../../tests/fixtures/access.ts";
 import { createOf } from "../../tests/fixtures/commands.ts";
+import { fanOutOf } from "../../tests/fixtures/fan_out.ts";
 import { followOlderRules, givenShard, keyIn } from "../../tests/fixtures/shard.ts";
 import { Buckets } from "../streams/buckets.ts";
 import { Forks } from "../streams/forks.ts";
@@ -28,6 +29,7 @@ async function given(older: readonly number[] = []) {
     clock,
     new Buckets(access, clock),
     new Forks(access, clock),
+    fanOutOf(clock),
   );
   const changes = new SubscriptionChanges(access, clock);
   const subscribe = (id: string, links: string[] = [], pattern?: string) =>

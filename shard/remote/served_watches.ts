@@ -1,7 +1,14 @@
 import type { LiveEvent, Watcher } from "../../group/mod.ts";
 import { BackgroundTask, type Clock, logFailure, type LogLine } from "../../io/mod.ts";
 import type { PeerInfo } from "../../peer/mod.ts";
-import { copySlices, sliceOf, type StreamFacts, type StreamKey } from "../../stream/mod.ts";
+import {
+  copySlices,
+  type Slice,
+  sliceOf,
+  type StreamFacts,
+  type StreamKey,
+} from "../../stream/mod.ts";
+import type { FanOut } from "../fan_out/fan_out.ts";
 import { PEER_KINDS } from "../rpc/peers.ts";
 import { decodeValue, encodeValue, MalformedCall } from "../rpc/sent_values.ts";
 import {
@@ -34,15 +41,23 @@ export class ServedWatches {
   readonly #replicas: OwnReplicas;
   readonly #groupCount: number;
   readonly #clock: Clock;
+  readonly #fanOut: FanOut;
   readonly #log: LogLine;
   readonly #channels = new Map<string, ServedChannel>();
   /** Runs while there are channels. */
   readonly #task: BackgroundTask;
 
-  constructor(replicas: OwnReplicas, groupCount: number, clock: Clock, log: LogLine) {
+  constructor(
+    replicas: OwnReplicas,
+    groupCount: number,
+    clock: Clock,
+    fanOut: FanOut,
+    log: LogLine,
+  ) {
     this.#replicas = replicas;
     this.#groupCount = groupCount;
     this.#clock = clock;
+    this.#fanOut = fanOut;
     this.#log = log;
     this.#task = new BackgroundTask({
       step: () => this.#keepAlive(),
@@ -90,7 +105,7 @@ export class ServedWatches {
 
   #open(id: string): ServedChannel | undefined {
     if (this.#task.signal.aborted || this.#channels.size >= CHANNELS_MAX) return undefined;
-    const channel = new ServedChannel(this.#replicas, this.#clock);
+    const channel = new ServedChannel(this.#replicas, this.#clock, this.#fanOut);
     this.#channels.set(id, channel);
     this.#task.start();
     return channel;
@@ -117,13 +132,20 @@ interface ServedWatch {
   readonly watcher: Watcher;
 }
 
+/** The events of a watch since the last reply, merged. */
+interface QueuedEvent extends Omit<WatchEvent, "bytes"> {
+  /** Undefined if there is too much data. */
+  readonly slices: Slice[] | undefined;
+}
+
 /** The streams that a thread of another node watches here. */
 class ServedChannel {
   readonly #replicas: OwnReplicas;
   readonly #clock: Clock;
+  readonly #fanOut: FanOut;
   readonly #watches = new Map<number, ServedWatch>();
   /** What the next reply contains, by watch. */
-  readonly #queue = new Map<number, WatchEvent>();
+  readonly #queue = new Map<number, QueuedEvent>();
   #queuedBytes = 0;
   #waiting: Respond[] = [];
   #scheduled = false;
@@ -131,8 +153,9 @@ class ServedChannel {
   #repliedMs: number;
   #ended = false;
 
-  constructor(replicas: OwnReplicas, clock: Clock) {
+  constructor(replicas: OwnReplicas, clock: Clock, fanOut: FanOut) {
     this.#replicas = replicas;
+    this.#fanOut = fanOut;
     this.#clock = clock;
     this.#heardMs = this.#repliedMs = clock.monotonicMs();
   }
@@ -183,42 +206,35 @@ class ServedChannel {
     if (this.#ended || !this.#watches.has(watch)) return;
     if (event.ended) this.#watches.delete(watch);
     const before = this.#queue.get(watch);
-    this.#queuedBytes -= before?.bytes?.length ?? 0;
-    const { from, to, closed, ended, lost = false } = event;
-    const bytes = this.#join(before, event);
-    this.#queue.set(watch, {
-      watch,
-      from: before?.from ?? from,
-      to,
-      closed: closed || before?.closed === true,
-      ended,
-      lost,
-      bytes,
-    });
-    this.#queuedBytes += bytes?.length ?? 0;
+    if (before?.slices !== undefined) this.#queuedBytes -= before.to - before.from;
+    const { to, ended, lost = false } = event;
+    const from = before?.from ?? event.from;
+    const closed = event.closed || before?.closed === true;
+    const fits = to - from <= EVENT_BYTES_MAX && this.#queuedBytes + to - from <= EVENTS_BYTES_MAX;
+    const slices = fits ? this.#merge(before, event) : undefined;
+    this.#queue.set(watch, { watch, from, to, closed, ended, lost, slices });
+    if (slices !== undefined) this.#queuedBytes += to - from;
     this.#schedule();
   }
 
-  /** Bytes of a stream since the last reply; undefined if there are too many. */
-  #join(before: WatchEvent | undefined, { slices }: LiveEvent): Uint8Array | undefined {
-    if (slices === undefined || (before !== undefined && before.bytes === undefined)) {
-      return undefined;
-    }
-    const bytes = before?.bytes === undefined
-      ? copySlices(slices)
-      : copySlices([sliceOf(before.bytes), ...slices]);
-    const fits = bytes.length <= EVENT_BYTES_MAX &&
-      this.#queuedBytes + bytes.length <= EVENTS_BYTES_MAX;
-    return fits ? bytes : undefined;
+  /** Adds an event's data to the queued data. Returns undefined if a part is missing. */
+  #merge(before: QueuedEvent | undefined, { slices }: LiveEvent): Slice[] | undefined {
+    const merged = before === undefined ? [] : before.slices;
+    if (merged === undefined || slices === undefined) return undefined;
+    // A slice keeps its whole slab in memory, and a slow node may not ask again for seconds.
+    if (this.#waiting.length === 0) merged.push(sliceOf(copySlices(slices)));
+    else for (const slice of slices) merged.push(slice);
+    return merged;
   }
 
-  /** Replies at the end of the turn, which may have events of many streams. */
+  /** The other node takes its turn like a reader, and then gets the events of all its streams. */
   #schedule(): void {
     if (this.#scheduled || this.#waiting.length === 0) return;
     this.#scheduled = true;
-    this.#clock.defer(() => {
+    this.#fanOut.deliver(() => {
       this.#scheduled = false;
-      if (this.#queue.size > 0) this.#reply();
+      if (this.#queue.size > 0) this.#fanOut.guard(() => this.#reply());
+      return false;
     });
   }
 
@@ -226,7 +242,11 @@ class ServedChannel {
   #reply(): void {
     const respond = this.#waiting.shift();
     if (respond === undefined) return;
-    const events = [...this.#queue.values()];
+    const events = Array.from(
+      this.#queue.values(),
+      ({ slices, ...event }) => ({ ...event, bytes: slices && copySlices(slices) }),
+    );
+    this.#fanOut.chargeWrite(this.#queuedBytes);
     this.#queue.clear();
     this.#queuedBytes = 0;
     this.#repliedMs = this.#clock.monotonicMs();

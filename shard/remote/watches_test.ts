@@ -4,6 +4,7 @@ import type { CallFailed, PeerInfo } from "../../peer/mod.ts";
 import { sliceOf, type StreamFacts } from "../../stream/mod.ts";
 import { joined } from "../../tests/fixtures/bytes.ts";
 import { factsOf } from "../../tests/fixtures/facts.ts";
+import { fanOutOf } from "../../tests/fixtures/fan_out.ts";
 import { SimClock } from "../../tests/sim/clock.ts";
 import { SimRandom } from "../../tests/sim/random.ts";
 import { PEER_KINDS } from "../rpc/peers.ts";
@@ -29,7 +30,7 @@ function given(key = KEY) {
     },
     unwatch: (_group: number, _key: string, watcher: Watcher) => void watched.delete(watcher),
   };
-  const served = new ServedWatches(own, 4, clock, log);
+  const served = new ServedWatches(own, 4, clock, fanOutOf(clock), log);
   const from = { nodeId: 1 } as PeerInfo; // the only part that is used
   const way = () => new Promise<void>((resolve) => clock.setTimer(1, resolve));
   const call = async (

@@ -11,6 +11,7 @@ import { PEER_PROTOCOL_VERSION, type PeerInfo } from "../../peer/mod.ts";
 import { runningOf } from "../../tests/fixtures/access.ts";
 import { joined } from "../../tests/fixtures/bytes.ts";
 import { appendOf, createOf, openBucketOf, textOf } from "../../tests/fixtures/commands.ts";
+import { fanOutOf } from "../../tests/fixtures/fan_out.ts";
 import { GivenShards } from "../../tests/fixtures/shards.ts";
 import { decodeQuestion, decodeQuestionResult } from "./call_codec.ts";
 import type { Mailbox } from "./mailbox.ts";
@@ -63,7 +64,7 @@ async function given() {
     const others = { replicas, peers, clock, random, log };
     const groups = new NodeGroups(runningOf(open.shard), () => undefined, others);
     own.set(id, groups);
-    served.set(id, new ServedWatches(groups, 1, clock, () => {}));
+    served.set(id, new ServedWatches(groups, 1, clock, fanOutOf(clock), () => {}));
   }
   await shards.elected();
   for (const command of [openBucketOf("demo"), createOf(KEY)]) {

@@ -14,6 +14,7 @@ import { Streams } from "../../node/streams/streams.ts";
 import { Subscriptions } from "../../node/subscriptions/subscriptions.ts";
 import { bodyOf, type Command, COMMAND_VERSION, encodeHeader } from "../../stream/mod.ts";
 import { LossyAccess } from "../fixtures/access.ts";
+import { fanOutOf } from "../fixtures/fan_out.ts";
 import { givenShard } from "../fixtures/shard.ts";
 import { SimRandom } from "../sim/random.ts";
 import { countSteps } from "./steps.ts";
@@ -56,7 +57,7 @@ export async function givenNode(groupCount: number): Promise<CountedNode> {
     return false;
   };
   const buckets = new Buckets(access, clock);
-  const streams = new Streams(access, clock, buckets, new Forks(access, clock));
+  const streams = new Streams(access, clock, buckets, new Forks(access, clock), fanOutOf(clock));
   return {
     buckets,
     folds: new Folds(access, clock, streams, { check: () => Promise.reject() }),

@@ -177,8 +177,9 @@ Deno.test("live readers on a node whose disk hangs get new data from another nod
       feed: await streams.watch(KEY, incarnation),
     }));
     assert.ok("feed" in found && found.feed !== undefined);
-    found.feed.add({
-      onBatch: ({ to }) => heard.push(`${node.id}: ${to}`),
+    const { feed } = found;
+    feed.add({
+      onTurn: () => heard.push(`${node.id}: ${feed.position}`),
       onEnd: () => heard.push(`${node.id}: end`),
     });
   }

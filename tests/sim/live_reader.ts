@@ -1,5 +1,5 @@
 import { joinSlices, type ReadRequest, type ReadResult } from "../../group/mod.ts";
-import type { Feed, FeedBatch, FeedReader, Slot } from "../../shard/mod.ts";
+import type { Feed, FeedReader, Seat } from "../../shard/mod.ts";
 import { show } from "./check/path_model.ts";
 import { takePlan } from "./requests.ts";
 import type { SimNode } from "./sim_node.ts";
@@ -28,7 +28,7 @@ export class LiveReader implements FeedReader {
   readonly #key: string;
   readonly #incarnation: string;
   #feed: Feed | undefined;
-  #slot: Slot<FeedReader> | undefined;
+  #seat: Seat<FeedReader> | undefined;
   #offset: number;
   #over = false;
   readonly #beganMs: number;
@@ -85,24 +85,22 @@ export class LiveReader implements FeedReader {
     return !this.#over && this.#isServed;
   }
 
-  onBatch(batch: FeedBatch): void {
+  onTurn(): void {
+    const feed = this.#feed;
+    if (this.#over || feed === undefined) return;
     this.#guard(() => {
       const key = this.#key;
       this.#world.trace.line(
-        `${this.#who} hears ${key} ${batch.from}..${batch.to}${batch.closed ? " closed" : ""}`,
+        `${this.#who} hears ${key} up to ${feed.position}${feed.closed ? " closed" : ""}`,
       );
-      if (batch.to < batch.from || (batch.to === batch.from && !batch.closed)) {
-        throw new Violation("live", `${key}: an event without news at ${batch.from}`);
-      }
-      if (batch.from === this.#offset && batch.bytes !== undefined) {
-        if (batch.bytes.length !== batch.to - batch.from) {
-          throw new Violation("live", `${key}: ${batch.bytes.length} bytes to ${batch.to}`);
+      while (this.#offset < feed.position) {
+        const batch = feed.batchFrom(this.#offset, CATCH_UP_BYTES);
+        if (batch === undefined) return this.#catchUp();
+        if (batch.from !== this.#offset || batch.to <= batch.from || batch.to > feed.position) {
+          throw new Violation("live", `${key}: ${batch.from}..${batch.to} after ${this.#offset}`);
         }
-        const { ledger } = this.#world;
-        ledger.read(key, this.#incarnation, batch.from, batch.bytes, this.#who);
+        this.#world.ledger.read(key, this.#incarnation, batch.from, batch.bytes, this.#who);
         this.#offset = batch.to;
-      } else if (batch.to > this.#offset && this.#feed !== undefined) {
-        this.#catchUp();
       }
     });
   }
@@ -129,7 +127,7 @@ export class LiveReader implements FeedReader {
       this.#feed = feed;
       this.#world.readers.add(this);
       this.#world.namespace.path(this.#key).hold(this.#incarnation);
-      this.#slot = feed.add(this);
+      this.#seat = feed.add(this);
       if (feed.ended) this.onEnd();
       else if (feed.position > this.#offset) this.#catchUp();
     });
@@ -218,7 +216,7 @@ export class LiveReader implements FeedReader {
     this.#world.readers.delete(this);
     const untilMs = this.node.groupTimes().min - TOUCHED_BEFORE_MS;
     this.#world.namespace.path(this.#key).release(this.#incarnation, untilMs);
-    if (this.#slot !== undefined) this.#feed?.remove(this.#slot);
+    if (this.#seat !== undefined) this.#feed?.remove(this.#seat);
   }
 
   /** Stores errors instead of throwing them, because the server would handle them. */

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import type { FeedReader } from "../../shard/mod.ts";
+import { RecordingReader } from "../fixtures/fan_out.ts";
 import { ClusterStage } from "./cluster_stage.ts";
 import type { ColdPlan } from "./plan.ts";
 import type { SimNode } from "./sim_node.ts";
@@ -31,20 +31,12 @@ async function follow(stage: ClusterStage, node: SimNode, key: string, touch = t
   const found = await stage.do(node, ({ streams }) => streams.read(request));
   assert.ok("plan" in found, JSON.stringify(found));
   const { incarnation } = found.plan.facts;
-  const heard: string[] = [];
-  const reader: FeedReader = {
-    onBatch: ({ from, to, bytes }) => {
-      heard.push(`${from}-${to} ${bytes && new TextDecoder().decode(bytes)}`);
-    },
-    onEnd: () => heard.push("end"),
-  };
-  const opened = await stage.do(node, async ({ streams }) => {
-    const feed = await streams.watch(key, incarnation, touch);
-    const slot = feed?.add(reader);
-    return { feed, leave: () => slot && feed?.remove(slot) };
-  });
+  const opened = await stage.do(node, async ({ streams }) => ({
+    feed: await streams.watch(key, incarnation, touch),
+  }));
   assert.ok("feed" in opened && opened.feed !== undefined);
-  return { heard, ...opened };
+  const { feed } = opened, reader = new RecordingReader(feed);
+  return { heard: reader.told, feed, leave: () => feed.remove(reader.seat) };
 }
 
 Deno.test("a node without the group serves appends and reads of its streams", async () => {

@@ -22,19 +22,22 @@ export interface NamedChannel {
 
 const encoder = new TextEncoder();
 
-/** The last event that was created. Most clients use the same name for a channel. */
-let latest: { signal: Signal; name: string; event: Uint8Array } | undefined;
+/** The last events that were created. Most clients get the same signals, under the same name. */
+let latest: { signals: readonly Signal[]; name: string; events: Uint8Array } | undefined;
 
-function eventOf(signal: Signal, name: string): Uint8Array {
-  if (latest?.signal === signal && latest.name === name) return latest.event;
-  const { isText, bytes } = signal;
+function eventsOf(signals: readonly Signal[], name: string): Uint8Array {
+  if (latest?.signals !== signals || latest.name !== name) {
+    latest = { signals, name, events: joinAll(signals.map((signal) => eventOf(signal, name))) };
+  }
+  return latest.events;
+}
+
+function eventOf({ isText, bytes }: Signal, name: string): Uint8Array {
   const content = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);
   const fields = isText
     ? { stream: name, encoding: "json", data: [content.toString()] }
     : { stream: name, encoding: "base64", data: content.toString("base64") };
-  const event = encoder.encode(`event:data\ndata:${JSON.stringify(fields)}\n\n`);
-  latest = { signal, name, event };
-  return event;
+  return encoder.encode(`event:data\ndata:${JSON.stringify(fields)}\n\n`);
 }
 
 /**
@@ -48,15 +51,12 @@ export async function listenTo(
   credentials: Credentials | undefined,
   writer: EventWriter,
 ): Promise<() => void> {
-  let events: Uint8Array[] = [];
   const fail = (code: ErrorCode) =>
     writer.write(controlEvent({ stream: name, error: errorOf(code) }));
   const listening = mayRead(credentials, key)
     ? await signals.listen(key, channel, {
-      onSignal: (signal) => void events.push(eventOf(signal, name)),
-      onBatchEnd: () => {
-        if (writer.isReady) writer.write(joinAll(events));
-        events = [];
+      onSignals: (signals) => {
+        if (writer.isReady) writer.write(eventsOf(signals, name));
       },
       onEnd: (reason) => {
         if (reason === "stream_not_found") fail(reason);

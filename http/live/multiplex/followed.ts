@@ -1,5 +1,5 @@
 import type { SinceTime } from "../../../protocol/mod.ts";
-import type { Feed, FeedBatch, FeedReader, Slot } from "../../../shard/mod.ts";
+import type { Feed, FeedReader, Seat } from "../../../shard/mod.ts";
 import { offsetAt, type ReadFrom, type StreamKey } from "../../../stream/mod.ts";
 import { formatPlace, type Place, shortMark } from "./places.ts";
 
@@ -24,7 +24,7 @@ export interface NamedStream {
 
 /** Receives the events of all followed streams. */
 export interface FollowedStreams {
-  onBatch(stream: FollowedStream, batch: FeedBatch): void;
+  onStreamTurn(stream: FollowedStream): void;
   onStreamEnd(stream: FollowedStream): void;
 }
 
@@ -60,7 +60,7 @@ export class FollowedStream implements FeedReader {
   hasNext = false;
   /** Undefined until somebody asks, because most readers need no `id`. */
   #place: string | undefined;
-  #slot: Slot<FeedReader> | undefined;
+  #seat: Seat<FeedReader> | undefined;
   readonly #streams: FollowedStreams;
 
   constructor(streams: FollowedStreams, named: NamedStream, place: Place | undefined) {
@@ -108,7 +108,7 @@ export class FollowedStream implements FeedReader {
   /** Starts waiting for new data. */
   join(feed: Feed): void {
     this.feed = feed;
-    this.#slot = feed.add(this);
+    this.#seat = feed.add(this);
     this.problem = undefined;
   }
 
@@ -116,8 +116,8 @@ export class FollowedStream implements FeedReader {
   leave(): void {
     const { feed } = this;
     this.feed = undefined;
-    if (this.#slot !== undefined) feed?.remove(this.#slot);
-    this.#slot = undefined;
+    if (this.#seat !== undefined) feed?.remove(this.#seat);
+    this.#seat = undefined;
   }
 
   /** Changes the position after data was sent. */
@@ -137,11 +137,12 @@ export class FollowedStream implements FeedReader {
     this.from = "start";
   }
 
-  onBatch(batch: FeedBatch): void {
-    this.#streams.onBatch(this, batch);
+  onTurn(): void {
+    this.#streams.onStreamTurn(this);
   }
 
   onEnd(): void {
-    this.#streams.onStreamEnd(this);
+    // The last turn may have left the feed.
+    if (this.feed !== undefined) this.#streams.onStreamEnd(this);
   }
 }

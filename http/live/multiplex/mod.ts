@@ -23,6 +23,7 @@ import {
   respondBodyError,
   respondError,
 } from "../../reply.ts";
+import { handleInTurn } from "../../turns.ts";
 import { isEventSource } from "../event_source.ts";
 import { eventHeaders } from "../sse_events.ts";
 import type { MultiplexContext } from "./context.ts";
@@ -36,17 +37,41 @@ import { mayRead } from "./rights.ts";
 /** Maximum size of a POST. It is enough for a thousand of the longest names, encoded, with offsets. */
 const BODY_BYTES_MAX = 4 * 1024 * 1024;
 
+/** The first stream or pattern in the parameters, still encoded. */
+const FIRST_NAME = /(?:^|[?&])(?:stream|pattern)=([^&]{0,256})/;
+
 /** GET and POST /__ursula/live. */
-export async function readLive(context: MultiplexContext, exchange: Exchange): Promise<Reply> {
+export function readLive(context: MultiplexContext, exchange: Exchange): void {
+  paramsOf(context, exchange).then((text) => {
+    if (typeof text !== "string") return exchange.reply(text);
+    // One queue for the whole response, so that naming more streams doesn't earn more turns. The
+    // prefix keeps it apart from plain reads, because the name isn't authorized yet.
+    const queue = `/${FIRST_NAME.exec(text)?.[1]}`;
+    const handle = () => exchange.replyWith(respondLive(context, exchange, text, queue));
+    handleInTurn(context, exchange, queue, handle);
+  }).catch((reason) => exchange.fail(reason));
+}
+
+/** Returns the parameters in the URL or body, or the response if the body can't be read. */
+async function paramsOf(
+  { bodies }: MultiplexContext,
+  { request, method }: Exchange,
+): Promise<string | Reply> {
+  if (method !== "POST") return new URL(request.url).search;
+  const bytes = await bodies.read(request, BODY_BYTES_MAX);
+  return typeof bytes === "string"
+    ? respondBodyError(bytes, BODY_BYTES_MAX)
+    : new TextDecoder().decode(bytes);
+}
+
+async function respondLive(
+  context: MultiplexContext,
+  exchange: Exchange,
+  text: string,
+  queue: string,
+): Promise<Reply> {
   const { request, method, credentials, usage } = exchange;
   const isPost = method === "POST";
-  await context.liveReaders.turns.next(usage?.share);
-  let text = new URL(request.url).search;
-  if (isPost) {
-    const bytes = await context.bodies.read(request, BODY_BYTES_MAX);
-    if (typeof bytes === "string") return respondBodyError(bytes, BODY_BYTES_MAX);
-    text = new TextDecoder().decode(bytes);
-  }
   const { headers } = request;
   const streamsMax = isPost ? BODY_STREAMS_MAX : URL_STREAMS_MAX;
   const params = await parseLiveParams(text, headers, streamsMax, new TimeSlices(context.clock));
@@ -66,6 +91,7 @@ export async function readLive(context: MultiplexContext, exchange: Exchange): P
     credentials,
     usage,
     reportsTrimmed,
+    queue,
   };
   // Browsers reconnect forever unless the status is 204 (HTML, 9.2.3).
   if (await hasAll(context, wanted)) return respond(204, { [CACHE_CONTROL]: "no-store" });

@@ -1,6 +1,6 @@
 import { cutSlices, joinSlices } from "../../../group/mod.ts";
 import { type ErrorCode, formatOffset } from "../../../protocol/mod.ts";
-import type { Feed, FeedBatch, Slot } from "../../../shard/mod.ts";
+import type { Feed, MaybePromise, Seat } from "../../../shard/mod.ts";
 import {
   cutBefore,
   offsetAt,
@@ -16,6 +16,7 @@ import { isBeyondTail, offsetText } from "../../offsets.ts";
 import type { Failure } from "../../reply.ts";
 import { ownBytes, readOn, shortened } from "../../transport/client_bytes.ts";
 import { SHARE_BYTES_MIN } from "../../transport/outgoing.ts";
+import { type Found, readInTurn } from "../../turns.ts";
 import { ABSENT } from "../event_source.ts";
 import type { LiveReader } from "../live_readers.ts";
 import { LINE_BYTES } from "../sse_events.ts";
@@ -40,6 +41,8 @@ export interface Wanted extends Search {
   readonly channels: readonly NamedChannel[];
   readonly reportsTrimmed?: boolean;
   readonly usage?: Usage | undefined;
+  /** The key under which all reads of this response take their turns. */
+  readonly queue: string;
 }
 
 /**
@@ -55,7 +58,7 @@ export class StreamsReader implements LiveReader, FollowedStreams, MatchesReader
   readonly #streams: StreamSet;
   /** End the search for new matches, and listening to signals. */
   readonly #leaving: (() => void)[] = [];
-  readonly #liveSlot: Slot<LiveReader>;
+  readonly #liveSeat: Seat<LiveReader>;
   /** Streams that are behind, in the order of their turns. */
   readonly #behind = new Set<FollowedStream>();
   /** Streams to look for again. */
@@ -86,6 +89,7 @@ export class StreamsReader implements LiveReader, FollowedStreams, MatchesReader
       places: patternPlaces,
       credentials,
       reportsTrimmed,
+      queue: wanted.queue,
     };
     this.#writer = new EventWriter(outlet, context.liveReaders, this);
     const named = streams.map((stream, at) => new FollowedStream(this, stream, places?.named[at]));
@@ -103,7 +107,7 @@ export class StreamsReader implements LiveReader, FollowedStreams, MatchesReader
     this.settled = promise;
     this.#onSettled = resolve;
     if (this.isSettled) resolve(true);
-    this.#liveSlot = context.liveReaders.add(this, this.streamCount);
+    this.#liveSeat = context.liveReaders.add(this, this.streamCount);
   }
 
   /** The `id` for the client's current places; undefined while it would lack streams. */
@@ -154,20 +158,33 @@ export class StreamsReader implements LiveReader, FollowedStreams, MatchesReader
     this.#absent.clear();
     for (const stream of this.#streams) stream.leave();
     for (const leave of this.#leaving) leave();
-    this.#context.liveReaders.remove(this.#liveSlot, this.streamCount);
+    this.#context.liveReaders.remove(this.#liveSeat, this.streamCount);
   }
 
-  onBatch(stream: FollowedStream, batch: FeedBatch): void {
-    const { from, to, bytes, closed } = batch;
+  onStreamTurn(stream: FollowedStream): void {
+    if (this.#isOver || !stream.lags) return;
+    this.#sendBatches(stream);
+    if (stream.lags) this.#fallBehind(stream);
+    else this.#idle();
+  }
+
+  /** Sends what the feed has after the stream's position, in events that other readers share. */
+  #sendBatches(stream: FollowedStream): void {
     const { feed, name } = stream;
-    if (this.#isOver || feed === undefined || (to < stream.position && !closed)) return;
-    const isNext = stream.position === from && to > from;
-    const fits = isNext && bytes !== undefined && bytes.length <= LINE_BYTES;
-    if (!fits || !this.isSettled || !this.#writer.isReady) return this.#fallBehind(stream);
-    const { facts } = feed;
-    const event = batch.rendering(name, () => dataEvent({ name, facts, to, closed }, bytes));
-    this.#send(stream, feed, event, to, closed);
-    this.#idle();
+    if (feed === undefined || !this.isSettled) return;
+    while (stream.lags && this.#writer.isReady) {
+      const batch = feed.batchFrom(stream.position, LINE_BYTES);
+      if (batch === undefined) return;
+      const { to, bytes, closed } = batch;
+      if (bytes.length > LINE_BYTES) return;
+      const event = batch.rendering(name, () => {
+        const { facts } = feed;
+        return bytes.length > 0
+          ? dataEvent({ name, facts, to, closed }, bytes)
+          : controlEvent({ stream: name, offset: placeText(facts, to), closed });
+      });
+      this.#send(stream, feed, event, to, closed);
+    }
   }
 
   onStreamEnd(stream: FollowedStream): void {
@@ -247,15 +264,14 @@ export class StreamsReader implements LiveReader, FollowedStreams, MatchesReader
   /** Opens a stream, and starts waiting for new data. */
   async #open(stream: FollowedStream): Promise<void> {
     const { key } = stream;
-    const { streams, liveReaders } = this.#context;
-    await liveReaders.turns.next(this.usage?.share);
-    if (!this.#wants(stream)) return;
+    const { streams } = this.#context;
     const isAllowed = mayRead(this.#wanted.credentials, stream.key);
     const touch = isAllowed && !stream.isMatch;
     // What the token doesn't cover takes as long as what doesn't exist.
     const { since } = stream;
     const place = since === undefined ? {} : { since, omitBytes: true };
-    const result = await streams.read({ key, from: "now", ...place, maxBytes: 0, touch });
+    const asked = { key, from: "now", ...place, maxBytes: 0, touch } as const;
+    const result = await this.#readInTurn(stream, () => streams.read(asked));
     if (!this.#wants(stream)) return;
     if (!isAllowed) {
       return stream.isMatch ? this.#forget(stream) : this.#sendError(stream, "stream_not_found");
@@ -276,6 +292,13 @@ export class StreamsReader implements LiveReader, FollowedStreams, MatchesReader
     if (!this.#wants(stream)) return feed?.cancel();
     if (feed === undefined) return this.#retryLater(stream, "no_leader");
     this.#follow(stream, feed);
+  }
+
+  /** Skips the read if the response drops the stream before its turn. */
+  #readInTurn(stream: FollowedStream, read: () => MaybePromise<Found>): Promise<Found> {
+    const readIfWanted = (): MaybePromise<Found> =>
+      this.#wants(stream) ? read() : { unavailable: "stopping" };
+    return readInTurn(this.#context, this.#wanted.queue, readIfWanted);
   }
 
   /** Whether the response still has this stream. Newer matches can evict one while it opens. */
@@ -326,11 +349,8 @@ export class StreamsReader implements LiveReader, FollowedStreams, MatchesReader
       for (const stream of this.#behind) {
         if (!this.#writer.isReady) return this.#context.liveReaders.whenRoom(this);
         this.#behind.delete(stream);
-        const { position } = stream;
         await this.#read(stream);
-        if (stream.lags) {
-          await this.#context.outgoing.turn(Math.min(stream.position - position, LINE_BYTES));
-        }
+        this.#sendBatches(stream);
         if (this.#isOver) return;
         if (stream.lags) this.#behind.add(stream);
       }
@@ -348,10 +368,11 @@ export class StreamsReader implements LiveReader, FollowedStreams, MatchesReader
     // The oldest messages may have been deleted.
     const from: ReadFrom = position === 0 ? "start" : position;
     const asked = { key, from, maxBytes: LINE_BYTES, incarnation, touch: false };
-    const result =
-      await (position === 0
-        ? readBeginning(this.#context, asked)
-        : this.#context.streams.read(asked));
+    const result = await this.#readInTurn(
+      stream,
+      () =>
+        position === 0 ? readBeginning(this.#context, asked) : this.#context.streams.read(asked),
+    );
     if (this.#isOver || stream.feed !== feed || stream.position !== position) return;
     if (!("plan" in result)) return this.#fail(stream, result);
     const plan = shortened(result.plan, Math.max(LINE_BYTES, this.#context.outgoing.shareBytes));
@@ -418,7 +439,8 @@ export class StreamsReader implements LiveReader, FollowedStreams, MatchesReader
       yield event.write(bytes, at === end);
       if (at === end) return;
       await this.#writer.room();
-      await this.#context.outgoing.turn(Math.min(end - at, this.#context.outgoing.shareBytes));
+      const { fanOut, outgoing } = this.#context;
+      await fanOut.turn(this.#wanted.queue, Math.min(end - at, outgoing.shareBytes));
       if (this.#isOver) return;
       try {
         bytes = ownBytes(await readOn(this.#context, key, plan, at, end));
@@ -443,7 +465,12 @@ export class StreamsReader implements LiveReader, FollowedStreams, MatchesReader
   /** The client has received all data of a closed stream. */
   #close(stream: FollowedStream): void {
     // The feed of a match still tells when the stream is deleted.
-    if (!stream.isMatch) stream.leave();
+    if (!stream.isMatch) {
+      // The news of the next stream with this name can arrive before the end of this one.
+      const isReplaced = stream.hasNext && stream.feed?.ended;
+      stream.leave();
+      if (isReplaced) this.#soon(this.#open(stream));
+    }
     if (this.#wanted.patterns.length + this.#wanted.channels.length > 0) return;
     for (const { isOver } of this.#streams) if (!isOver) return;
     this.#end();

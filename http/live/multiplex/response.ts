@@ -38,7 +38,7 @@ abstract class LiveBody implements Outlet {
     this.#sender = { credentials: wanted.credentials, usage: wanted.usage };
     this.#beganMs = this.#lastSentMs = context.clock.monotonicMs();
     this.#expiresAtMs = this.#beganMs + msUntilTokenExpires(wanted, context.clock);
-    this.#queue = new EventQueue(context, () => this.reader.leave());
+    this.#queue = new EventQueue(context, wanted.queue, () => this.reader.leave());
     this.body = this.#queue.body;
     this.reader = new StreamsReader(context, wanted, this);
   }
@@ -90,8 +90,9 @@ abstract class LiveBody implements Outlet {
   protected finish(isOld: boolean): void {
     this.reader.leave();
     const last = this.last(isOld);
-    if (last.length > 0) this.send(last);
-    this.#queue.close();
+    if (last.length === 0) return this.#queue.close();
+    this.#sender.usage?.addBytes(last.length, this.context.liveReaders.nowMs);
+    this.#queue.close(last);
   }
 }
 

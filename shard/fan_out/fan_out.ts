@@ -1,0 +1,184 @@
+import type { Clock } from "../../io/mod.ts";
+import { ReadQueues, type ReadTask } from "./read_queues.ts";
+import { Rotation, type Step } from "./rotation.ts";
+
+/**
+ * Costs are estimates, in short writes to a socket. A clock can't measure them, because both
+ * runtimes only write after the code that asked for it has returned.
+ */
+const WRITE_COST = 1;
+/** Parsing a request, or rendering a response with its headers. */
+export const REQUEST_COST = 4;
+/** A step that writes nothing. */
+const STEP_COST = 1 / 32;
+const BYTES_PER_COST = 8 * 1024;
+const COST_PER_MS = 64;
+
+/** Budget of a slice on a shard with little other work: about a millisecond. */
+const SLICE_COST_MIN = COST_PER_MS;
+const SLICE_COST_MAX = 16 * COST_PER_MS;
+/**
+ * If other work takes long, a slice gets this fraction of that time, so that readers don't starve. It
+ * is small because writes that cost more than estimated also look like other work.
+ */
+const OTHER_WORK_FRACTION = 1 / 8;
+
+/**
+ * Schedules all work that a shard does for readers, so that it never delays writes for long.
+ *
+ * The work runs in slices of about a millisecond, and the event loop handles I/O between two slices.
+ * There is no timer: while the core has nothing else to do, one slice follows the other. Deliveries
+ * to connected readers and reads share each slice equally, and streams take turns within both.
+ */
+export class FanOut {
+  /** Bytes that all audiences retain for readers whose turn hasn't come. They update it. */
+  retainedBytes = 0;
+  readonly retainedBytesMax: number;
+  readonly #clock: Clock;
+  readonly #onError: (error: Error) => void;
+  readonly #deliveries = new Rotation();
+  readonly #reads = new ReadQueues();
+  #budget = SLICE_COST_MIN;
+  /** Cost of the work in this slice. On a quiet shard, a slice spans many turns of the event loop. */
+  #spent = 0;
+  /** Deliveries that were queued during this slice. Each adds one write to the next budget. */
+  #queued = 0;
+  /** Whether the slice is used up, and the next one is scheduled. */
+  #isYielding = false;
+  /** Whether `#work()` is scheduled for the end of this turn. */
+  #isDeferred = false;
+
+  /** @param onError gets what a reader throws. Other readers aren't affected */
+  constructor(clock: Clock, onError: (error: Error) => void, retainedBytesMax = Infinity) {
+    this.#clock = clock;
+    this.#onError = onError;
+    this.retainedBytesMax = retainedBytesMax;
+  }
+
+  /** Number of tasks from {@linkcode FanOut.start} and {@linkcode FanOut.resume} that wait. */
+  get waiting(): number {
+    return this.#reads.size;
+  }
+
+  /** Number of tasks that wait under a key. */
+  waitingFor(key: string): number {
+    return this.#reads.sizeOf(key);
+  }
+
+  /** Queues a delivery. It never begins before the caller's turn of the event loop ends. */
+  deliver(step: Step): void {
+    this.#deliveries.add(step);
+    this.#queued++;
+    if (this.#isYielding || this.#isDeferred) return;
+    this.#isDeferred = true;
+    this.#clock.defer(this.#workDeferred);
+  }
+
+  /**
+   * Runs a task for one reader: immediately if the slice has room, or else in its turn.
+   *
+   * @param key tasks with the same key share one queue; usually the key of their stream
+   */
+  start(key: string, task: ReadTask): void {
+    this.#run(key, task, "starts");
+  }
+
+  /** Like {@linkcode FanOut.start}, for a task that finishes earlier work. It skips the queue. */
+  resume(key: string, task: ReadTask): void {
+    this.#run(key, task, "continuations");
+  }
+
+  /** Like {@linkcode FanOut.start}, as a promise. @param bytes how much the caller will send */
+  turn(key: string, bytes = 0): Promise<void> {
+    return new Promise((resolve) =>
+      this.start(key, () => {
+        this.chargeBytes(bytes);
+        resolve();
+      })
+    );
+  }
+
+  /** Counts a write to a client. */
+  chargeWrite(bytes: number): void {
+    this.charge(WRITE_COST + bytes / BYTES_PER_COST);
+  }
+
+  /** Counts data that is read or rendered for a client. */
+  chargeBytes(bytes: number): void {
+    this.charge(bytes / BYTES_PER_COST);
+  }
+
+  /** Counts work against the current slice. */
+  charge(cost: number): void {
+    this.#spent += cost;
+    if (this.#spent >= this.#budget) this.#yield();
+  }
+
+  /** Calls reader code, and reports what it throws. */
+  guard(work: () => void): void {
+    try {
+      work();
+    } catch (reason) {
+      this.#onError(reason instanceof Error ? reason : new Error(String(reason)));
+    }
+  }
+
+  /** Does all queued work now. Only for a shutdown, because it blocks the event loop. */
+  drain(): void {
+    while (this.#hasWork) this.#step(!this.#deliveries.isEmpty);
+  }
+
+  get #hasWork(): boolean {
+    return !this.#deliveries.isEmpty || this.#reads.size > 0;
+  }
+
+  #run(key: string, task: ReadTask, kind: "starts" | "continuations"): void {
+    const charged = (): void => {
+      this.charge(REQUEST_COST);
+      this.guard(task);
+    };
+    // Tasks only wait after a slice was used up, so the next slice is scheduled or running.
+    if (this.#isYielding || this.#reads.size > 0) this.#reads.add(key, charged, kind);
+    else charged();
+  }
+
+  readonly #workDeferred = (): void => {
+    this.#isDeferred = false;
+    this.#work();
+  };
+
+  #work(): void {
+    const endMs = this.#clock.monotonicMs() + this.#budget / COST_PER_MS;
+    /** How much more deliveries have cost than reads. */
+    let lead = 0;
+    while (this.#hasWork && !this.#isYielding) {
+      const isDelivery = this.#reads.size === 0 || (lead <= 0 && !this.#deliveries.isEmpty);
+      const before = this.#spent;
+      this.#step(isDelivery);
+      lead += isDelivery ? this.#spent - before : before - this.#spent;
+      // The estimates can be too low, for example on a slow machine.
+      if (this.#clock.monotonicMs() >= endMs) this.#yield();
+    }
+  }
+
+  #step(isDelivery: boolean): void {
+    if (isDelivery) this.#deliveries.step();
+    else this.#reads.step();
+    this.charge(STEP_COST);
+  }
+
+  #yield(): void {
+    if (this.#isYielding) return;
+    this.#isYielding = true;
+    const sinceMs = this.#clock.monotonicMs();
+    this.#clock.afterIo(() => {
+      // The pause includes the writes that the slice has caused.
+      const otherWork = (this.#clock.monotonicMs() - sinceMs) * COST_PER_MS - this.#spent;
+      const wanted = otherWork * OTHER_WORK_FRACTION + this.#queued * WRITE_COST;
+      this.#budget = Math.min(SLICE_COST_MAX, Math.max(SLICE_COST_MIN, wanted));
+      this.#spent = this.#queued = 0;
+      this.#isYielding = false;
+      this.#work();
+    });
+  }
+}
