@@ -38,6 +38,15 @@ export function heapLimitBytes(machineBytes: number, flags: string = visibleFlag
   return Math.max(limit - young, limit / 8);
 }
 
+/**
+ * Keeps V8 from allocating objects straight in the old generation. Once it does so for a part of a
+ * waiting request, all such requests survive until a full collection, and each minor collection takes
+ * four times as long. This affects the whole process. Deno only takes the flag on its command line.
+ */
+export function disablePretenuring(): void {
+  if (!isDeno) v8.setFlagsFromString("--no-allocation-site-pretenuring");
+}
+
 /** Deno doesn't show the flags on its command line. */
 function visibleFlags(): string {
   if (!isDeno) return [process.env.NODE_OPTIONS, ...process.execArgv].join(" ");
