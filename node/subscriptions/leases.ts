@@ -1,9 +1,9 @@
-import type { CommandResult, Unavailable } from "../../group/mod.ts";
+import { type CommandResult, isUnknown, type Unavailable } from "../../group/mod.ts";
 import type { Clock } from "../../io/mod.ts";
 import { type GroupAccess, groupOf, type ResultOf } from "../../shard/mod.ts";
 import type { LastLease, OfferedStream, StreamReturn, SubscriptionView } from "../../stream/mod.ts";
 import { isUnavailable } from "../routing/cluster.ts";
-import { submitUntilKnown } from "../routing/retry.ts";
+import { retryWhile, submitUntilKnown } from "../routing/retry.ts";
 import { refusalOf, type SubscriptionRefusal } from "./changes.ts";
 import { FolderTurns } from "./folder_turns.ts";
 import type { Acknowledged, Wake, Work } from "./subscriptions.ts";
@@ -89,7 +89,15 @@ export class StreamLeases {
           : { refused: "subscription_idle" };
       }
       const offer = { type: "offer_streams", id, version, generation, limit: 1 } as const;
-      const offered = await this.#submit(group, { ...offer, folder: folderTurns?.take(group) });
+      const command = { ...offer, folder: folderTurns?.take(group) };
+      let wasUnknown = false;
+      const offered = await retryWhile(this.#clock, async () => {
+        const result = await this.#access.submit(group, command);
+        wasUnknown ||= isUnknown(result);
+        return result;
+      }, isUnknown);
+      // The group may have given this lease a stream. Only the lease's expiry takes that back.
+      if (wasUnknown && isUnavailable(offered)) return { unavailable: "no_leader" };
       if ("ok" in offered && offered.ok === "offered") {
         const { streams, more, over, turn: number } = offered;
         if (streams.length > 0) {

@@ -1,4 +1,5 @@
 import assert from "node:assert/strict";
+import type { Command } from "../../stream/mod.ts";
 import {
   allOf,
   type GivenSubscriptions,
@@ -140,4 +141,23 @@ Deno.test("expire() gives the stream to another worker, as one more attempt", as
   const result = await finish(given, late);
   assert.equal("refused" in result && result.refused, "subscription_fenced");
   assert.deepEqual(await finish(given, next), { hasMore: false });
+});
+
+Deno.test("a stream is offered again if the outcome of its offer was unknown", async () => {
+  const given = await givenSubscriptions();
+  const { subscribe, write, claim, access, clock, subscriptions } = given;
+  await subscribe(ID, PARALLEL);
+  await write("demo/a");
+  const driver = given.drive();
+  await clock.run(1_000);
+  // The group applies the offer, and then loses its leader.
+  let offers = 0;
+  const isOffer = (command: Command) => command.type === "offer_streams" && command.generation > 0;
+  access.refuses = (_, command) => isOffer(command) && offers++ > 0;
+  access.forgets = (_, command) => isOffer(command);
+  assert.ok("unavailable" in await clock.until(subscriptions.claim(ID, "worker")));
+  access.refuses = access.forgets = () => false;
+  await clock.run(2 * LEASE_MS);
+  assert.deepEqual(keysOf(workOf(await claim(ID))), ["demo/a"]);
+  driver.stop();
 });
