@@ -18,6 +18,8 @@ const LAST_BYTES_MS = 60_000;
 /** How long a client can continue to send a body that was refused. */
 const REFUSED_MS = 30_000;
 
+const CRLF = Buffer.from("\r\n");
+
 /** Sends a reply. Never throws. */
 export function send({ status, headers, body }: Reply, to: ServerResponse): void {
   if (isGone(to)) {
@@ -62,14 +64,9 @@ async function pump(body: ReadableStream<Uint8Array>, to: ServerResponse): Promi
   // The client needs the headers before the first event.
   const flush = setImmediate(() => to.flushHeaders());
   const producer = directWriters.get(body);
-  const write: DirectWrite = (bytes) => {
-    if (isGone(to) || to.writableLength + bytes.length >= to.writableHighWaterMark) return false;
-    to.write(bytes);
-    return true;
-  };
+  const write: DirectWrite = (bytes) => writeDirectly(to, bytes);
   try {
     for (;;) {
-      producer?.offer(write);
       const { done, value } = await reader.read();
       clearImmediate(flush);
       if (isGone(to)) return;
@@ -77,10 +74,35 @@ async function pump(body: ReadableStream<Uint8Array>, to: ServerResponse): Promi
       // Until then, Node may still read the bytes. It also calls back if it gives up.
       const hasRoom = to.write(value, (error) => error || isGone(to) || written(value));
       if (!hasRoom) await new Promise<void>((resolve) => wake = resolve);
+      // Not before the first write, which also sends the headers.
+      producer?.offer(write);
     }
   } catch {
     to.destroy();
   }
+}
+
+function writeDirectly(to: ServerResponse, bytes: Uint8Array): boolean {
+  if (isGone(to)) return false;
+  const { writableLength } = to;
+  if (writableLength + bytes.length >= to.writableHighWaterMark) return false;
+  // `to.write()` frames a chunk again for each reader, which costs a third of a short event.
+  const isFramed = to.chunkedEncoding && writableLength === 0 && bytes.length > 0;
+  if (isFramed && to.socket?.writable) to.socket.write(chunkOf(bytes));
+  else to.write(bytes);
+  return true;
+}
+
+/** The last chunk that was framed. The readers of a stream get the same bytes one after the other. */
+let latest: { readonly bytes: Uint8Array; readonly chunk: Buffer } | undefined;
+
+/** Frames bytes for the chunked encoding of HTTP/1.1 (RFC 9112, 7.1). */
+function chunkOf(bytes: Uint8Array): Buffer {
+  if (latest?.bytes !== bytes) {
+    const size = Buffer.from(`${bytes.length.toString(16)}\r\n`);
+    latest = { bytes, chunk: Buffer.concat([size, bytes, CRLF]) };
+  }
+  return latest.chunk;
 }
 
 function finish(to: ServerResponse, bytes?: Uint8Array): void {
