@@ -159,7 +159,7 @@ function serve<Context extends SharedContext>(
     ? respondError("invalid_delivery")
     : refusePrecondition(exchange.fields, precondition);
   if (refusal !== undefined) return exchange.reply(refusal);
-  // Every `GET` that names a stream takes turns with the other reads of that stream.
+  // Every `GET` of a stream or subscription takes turns with the other reads of the same one.
   if (exchange.method === "GET" && route.key !== "") {
     handleInTurn(
       context,

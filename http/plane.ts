@@ -28,6 +28,7 @@ import { Outgoing } from "./transport/outgoing.ts";
 import { responseOf } from "./transport/response.ts";
 import { RecentReads } from "./transport/shared_body.ts";
 import { type Arrival, StalledClients } from "./transport/stalled_clients.ts";
+import { waitingReadsMax } from "./turns.ts";
 
 /** How long used tokens are reported. Reports are more frequent. */
 const TOKENS_USED_MS = 60_000;
@@ -260,6 +261,7 @@ function createLimiter(
     admission: runtime.admission,
     bodies,
     fanOut: runtime.fanOut,
+    waitingReadsMax: waitingReadsMax(settings),
     limits: settings.limits,
     trustedProxies: settings.trustedProxies,
     onError,

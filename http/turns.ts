@@ -13,12 +13,21 @@ import type { FanOut, MaybePromise } from "../shard/mod.ts";
 import type { SharedContext } from "./context.ts";
 import type { Exchange } from "./exchange.ts";
 import { respondError, respondOutlasted } from "./reply.ts";
+import type { HttpSettings } from "./settings.ts";
 
-/** Requests for one stream that can wait, unless the shard admits even more live readers. */
-const WAITING_MAX = 16_384;
+/** Reads of one stream that can wait, however little memory the shard has. */
+const WAITING_MIN = 4_096;
+
+/** How much a live reader catches up before it goes to the back of its queue again. */
+const CATCH_UP_BYTES = 1024 * 1024;
 
 /** The result of a read of a stream. */
 export type Found = Awaited<ReturnType<Streams["read"]>>;
+
+/** How many reads of one stream or sender can wait: as many as the shard admits live readers. */
+export function waitingReadsMax({ liveReadersMax }: HttpSettings): number {
+  return Math.max(WAITING_MIN, liveReadersMax);
+}
 
 /**
  * Handles a request in its turn. Refuses it if too many wait, or if its token ends meanwhile.
@@ -32,7 +41,7 @@ export function handleInTurn(
   handle: () => void,
 ): void {
   // One stream can only fill half of the places, so that the others aren't refused.
-  const max = Math.max(WAITING_MAX, settings.liveReadersMax);
+  const max = waitingReadsMax(settings);
   if (fanOut.waiting >= 2 * max || (fanOut.waiting >= max && fanOut.waitingFor(key) >= max)) {
     return exchange.reply(respondError("overloaded"));
   }
@@ -48,18 +57,48 @@ export function handleInTurn(
   hasWaited = true;
 }
 
+/**
+ * The reads with which a live reader catches up. Once its turn has come, they skip the queue. If
+ * thousands of readers advanced by one read each, the stream could grow faster than they do.
+ */
+export class CatchUp {
+  readonly #context: TurnContext;
+  readonly #key: string;
+  /** How much more it can read in its current turn. The request's own turn is the first one. */
+  #bytesLeft = CATCH_UP_BYTES;
+
+  constructor(context: TurnContext, key: string) {
+    this.#context = context;
+    this.#key = key;
+  }
+
+  /** Like {@linkcode readInTurn}. */
+  async read(read: () => MaybePromise<Found>): Promise<Found> {
+    const hasTurn = this.#bytesLeft > 0;
+    const found = await readInTurn(this.#context, this.#key, read, hasTurn ? "resume" : "start");
+    this.#bytesLeft = (hasTurn ? this.#bytesLeft : CATCH_UP_BYTES) - bytesOf(found);
+    return found;
+  }
+
+  /** Call this when the reader has caught up, or waits for its client. */
+  endTurn(): void {
+    this.#bytesLeft = 0;
+  }
+}
+
 /** Calls `read` in its turn, and resolves with the result when there is time to send it. */
 export function readInTurn(
   context: TurnContext,
   key: string,
   read: () => MaybePromise<Found>,
+  how: "start" | "resume" = "start",
 ): Promise<Found> {
   return new Promise((resolve, reject) => {
     const use = (found: Found): void => {
       keepData(found);
       resolve(found);
     };
-    context.fanOut.start(key, () => {
+    context.fanOut[how](key, () => {
       try {
         useInTurn(context, key, read(), use, reject);
       } catch (reason) {

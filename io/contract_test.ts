@@ -248,7 +248,7 @@ for (const [name, run] of [["SystemClock", onRealClock], ["SimClock", onSimClock
 Deno.test("SystemClock.afterIo() lets the event loop see data that has arrived", async () => {
   const clock = new SystemClock();
   using listener = Deno.listen({ hostname: "127.0.0.1", port: 0 });
-  using sender = await Deno.connect(listener.addr);
+  using sender = await Deno.connect({ hostname: "127.0.0.1", port: listener.addr.port });
   using receiver = await listener.accept();
   for (let round = 0; round < 20; round++) {
     let hasArrived = false, pauses = 0;

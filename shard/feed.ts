@@ -25,7 +25,7 @@ export class Feed implements AudienceHost<FeedReader, LiveEvent> {
   readonly facts: StreamFacts;
   readonly #readers: Audience<FeedReader, LiveEvent>;
   readonly #onIdle: () => void;
-  /** Batches since the last event, each with the limit that it was made for. Newest first. */
+  /** Batches since the last event, each with the limit that it was made for. */
   #batches: { readonly batch: FeedBatch; readonly bytesMax: number }[] | undefined;
   /**
    * Readers that have asked for the feed and have not been added yet. The watch continues for them.
@@ -121,7 +121,8 @@ export class Feed implements AudienceHost<FeedReader, LiveEvent> {
     const bytes = joinEvents(this.#readers.retained, from, bytesMax);
     if (bytes === undefined) return undefined;
     const batch = new FeedBatch(from, bytes, this);
-    this.#batches = [{ batch, bytesMax }, ...this.#batches ?? []].slice(0, BATCHES_MAX);
+    const batches = this.#batches ??= [];
+    if (batches.push({ batch, bytesMax }) > BATCHES_MAX) batches.shift();
     return batch;
   }
 

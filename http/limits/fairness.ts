@@ -12,7 +12,7 @@ const HEAVY_MS_MAX = 1_000;
 const PRESENT_MS = 10_000;
 /** A request that has waited longer for its turn is refused. An ordinary burst must fit in. */
 const WAIT_MS_MAX = 5_000;
-/** Most requests that wait: of one sender, and of all. */
+/** Most writes of one sender that wait, and most requests of all besides one sender's reads. */
 const WAITING_MAX = 4_096;
 const ALL_WAITING_MAX = 16_384;
 /** Shares are forgotten if they weren't used while this many others were. */
@@ -22,6 +22,12 @@ const SHARES_MAX = 16_384;
 export class SenderShare extends Share {
   /** When its recent work no longer counts, and neither does its debt. */
   busyUntilMs = -Infinity;
+  readonly waitingMax: number;
+
+  constructor(waitingMax: number) {
+    super();
+    this.waitingMax = waitingMax;
+  }
 
   /** Counts work. Returns whether it was little enough that it doesn't have to wait. */
   use(cost: number, nowMs: number): boolean {
@@ -43,13 +49,16 @@ type Shares = Readonly<Record<"reads" | "writes", SenderShare>>;
  */
 export class Fairness {
   readonly #queue: TaskQueue;
+  readonly #readsMax: number;
   #shares = new Map<string, Shares>();
   #older = new Map<string, Shares>();
   #last: Shares | undefined;
   #contestedUntilMs = -Infinity;
 
-  constructor(queue: TaskQueue) {
+  /** @param readsMax most reads of one sender that wait. A whole audience can share one address */
+  constructor(queue: TaskQueue, readsMax: number) {
     this.#queue = queue;
+    this.#readsMax = readsMax;
   }
 
   /** Whether several senders have made requests lately. */
@@ -61,7 +70,8 @@ export class Fairness {
   shareOf(name: string, kind: keyof Shares, nowMs: number): SenderShare {
     let shares = this.#shares.get(name);
     if (shares === undefined) {
-      shares = this.#older.get(name) ?? { reads: new SenderShare(), writes: new SenderShare() };
+      shares = this.#older.get(name) ??
+        { reads: new SenderShare(this.#readsMax), writes: new SenderShare(WAITING_MAX) };
       if (this.#shares.size >= SHARES_MAX) [this.#older, this.#shares] = [this.#shares, new Map()];
       this.#shares.set(name, shares);
     }
@@ -73,10 +83,9 @@ export class Fairness {
   }
 
   /** Calls `goOn` when it is the turn of a request, or with false if it can't wait for that. */
-  wait(share: Share, cost: number, goOn: (isInTime: boolean) => void): void {
-    if (share.waiting.length >= WAITING_MAX || this.#queue.size >= ALL_WAITING_MAX) {
-      return goOn(false);
-    }
+  wait(share: SenderShare, cost: number, goOn: (isInTime: boolean) => void): void {
+    const isFull = this.#queue.size >= ALL_WAITING_MAX + this.#readsMax;
+    if (isFull || share.waiting.length >= share.waitingMax) return goOn(false);
     this.#queue.add(share, new WaitingRequest(this.#queue, cost, goOn));
   }
 }

@@ -70,6 +70,8 @@ export interface LimiterOptions {
   readonly admission: Pick<Admission, "isBusy">;
   readonly bodies: Pick<BodyReader, "bytesInFlight" | "bytesMax" | "count">;
   readonly fanOut: Pick<FanOut, "waiting">;
+  /** How many reads of one sender can wait for their turn. */
+  readonly waitingReadsMax: number;
   /** The limits of everybody whose token has none. */
   readonly limits?: Limits | undefined;
   readonly trustedProxies?: readonly string[] | undefined;
@@ -103,7 +105,7 @@ export class Limiter {
     const sizes = new BucketSizes(clock, options.listings);
     this.#counters = { clock, senders, reports, sizes, queue };
     this.addresses = new Addresses(options.trustedProxies);
-    this.#fairness = new Fairness(queue);
+    this.#fairness = new Fairness(queue, options.waitingReadsMax);
     this.#subscriptionSizes = new SubscriptionSizes(access, clock);
     this.#places = new SubscriptionPlaces((...asked) =>
       countSubscriptions(access, clock, ...asked)

@@ -188,8 +188,8 @@ Deno.test("under overload, the sender with the most requests waits, unless it is
 });
 
 /** An overloaded node on which the sender `heavy` has to wait for its turns. */
-async function contested() {
-  const node = await given({});
+async function contested(settings: Partial<HttpSettings> = {}) {
+  const node = await given(settings);
   Object.defineProperty(node.runtime.admission, "isBusy", { get: () => true, set() {} });
   await node.ask("polite", "GET", S);
   /** Sends requests at once, and returns their different statuses. */
@@ -200,6 +200,19 @@ async function contested() {
   await node.clock.until(burst(200));
   return { ...node, burst };
 }
+
+Deno.test("an audience at one address is not refused, and its writer doesn't queue behind it", async () => {
+  await using node = await contested({ liveReadersMax: 5_000 });
+  let served = 0;
+  const reads = Array.from({ length: 5_000 }, async () => {
+    const { status } = await node.begin("heavy", "GET", S);
+    served++;
+    return status;
+  });
+  assert.equal((await node.ask("heavy", "POST", S, "x")).status, 204);
+  assert.ok(served < 200, `${served} reads came first`);
+  assert.deepEqual(new Set(await node.clock.until(Promise.all(reads))), new Set([200]));
+});
 
 Deno.test("a slow upload doesn't hold up the other requests of its sender for long", async () => {
   await using node = await contested();

@@ -9,6 +9,7 @@ import type { Reply } from "../reply.ts";
 import type { HttpContext } from "../plane_context.ts";
 import type { Exchange } from "../exchange.ts";
 import { Outgoing } from "../transport/outgoing.ts";
+import { RecentReads } from "../transport/shared_body.ts";
 import { StalledClients } from "../transport/stalled_clients.ts";
 import { LiveReaders } from "./live_readers.ts";
 import { longPoll } from "./long_poll.ts";
@@ -48,6 +49,7 @@ function given(max: number) {
     liveReaders,
     stalled: new StalledClients(clock),
     outgoing: new Outgoing(clock, SETTINGS.outgoingBytesMax),
+    recentReads: new RecentReads(),
     streams: {
       // In another shard or on a follower, all clients wait for the feed at the same time.
       watch: () => Promise.resolve(feed.announce()),

@@ -31,7 +31,8 @@ import {
 } from "../streams/read_request.ts";
 import { readOn, shortened } from "../transport/client_bytes.ts";
 import { SHARE_BYTES_MIN } from "../transport/outgoing.ts";
-import { type Found, readInTurn } from "../turns.ts";
+import { SharedBody } from "../transport/shared_body.ts";
+import { CatchUp, type Found } from "../turns.ts";
 import type { LiveContext } from "./context.ts";
 import { type Cursor, cursorAfter } from "./cursor.ts";
 import { EventQueue } from "./event_queue.ts";
@@ -56,8 +57,11 @@ import {
   canFollow,
   charsetOf,
   endOf,
+  firstByte,
   hasLongLine,
+  isSelfContained,
   LOOK_BACK_BYTES,
+  mayHaveLongLine,
   textAfter,
   type TextEnd,
   TextReader,
@@ -68,6 +72,9 @@ import {
 const STALL_MS = 30_000;
 /** After this time without an event, a comment line is sent. */
 const KEEP_ALIVE_MS = 15_000;
+
+/** Feeds of streams in which a reader has found a long line, so that the others needn't search. */
+const withLongLines = new WeakSet<Feed>();
 
 const UNKNOWN_CHARSET =
   "this text can't be sent as events, because the charset in its Content-Type is not known: read it with live=long-poll";
@@ -157,6 +164,7 @@ export class SseReader implements FeedReader, LiveReader {
   readonly #liveSeat: Seat<LiveReader>;
   readonly #feedSeat: Seat<FeedReader> | undefined;
   readonly #queue: EventQueue;
+  readonly #reads: CatchUp;
   #cursor: Cursor | undefined;
   #offset: number;
   /** Maximum size of an event, except for longer messages. */
@@ -193,6 +201,7 @@ export class SseReader implements FeedReader, LiveReader {
     this.#endsAtMs = this.#lastSentMs + ageMs;
     this.#queue = new EventQueue(context, start.key, () => this.#leave());
     this.body = this.#queue.body;
+    this.#reads = new CatchUp(context, start.key);
     this.#liveSeat = context.liveReaders.add(this);
     this.#feedSeat = start.feed?.add(this);
     this.#opening = this.#open(plan);
@@ -229,7 +238,11 @@ export class SseReader implements FeedReader, LiveReader {
 
   /** Whether to read fewer messages at once, see {@linkcode hasLongLine}. */
   #isTooLong(plan: ReadPlan): boolean {
-    if (this.#form !== "text" || this.#maxBytes <= LINE_BYTES || !hasLongLine(plan)) return false;
+    if (this.#form !== "text" || this.#maxBytes <= LINE_BYTES) return false;
+    const feed = this.#feed;
+    const isKnown = feed !== undefined && withLongLines.has(feed) && mayHaveLongLine(plan);
+    if (!isKnown && !hasLongLine(plan)) return false;
+    if (feed !== undefined) withLongLines.add(feed);
     this.#maxBytes = LINE_BYTES;
     return true;
   }
@@ -362,9 +375,12 @@ export class SseReader implements FeedReader, LiveReader {
   }
 
   #catchUp(): void {
-    if (this.#done || this.#fetching || !this.#lags) return;
-    if (!this.#hasRoom) return this.#context.liveReaders.whenRoom(this);
-    this.#fetch().catch((reason) => this.#break(reason));
+    if (this.#done || this.#fetching) return;
+    if (this.#lags && this.#hasRoom) {
+      return void this.#fetch().catch((reason) => this.#break(reason));
+    }
+    this.#reads.endTurn();
+    if (this.#lags) this.#context.liveReaders.whenRoom(this);
   }
 
   /** Whether there is data that the reader doesn't have. */
@@ -387,7 +403,7 @@ export class SseReader implements FeedReader, LiveReader {
           await this.#sendNextPart(this.#long);
           continue;
         }
-        const result = await readInTurn(this.#context, this.#key, () => this.#read());
+        const result = await this.#reads.read(() => this.#read());
         if (this.#done) return;
         if (!("plan" in result)) return this.#close();
         if (this.#isTooLong(result.plan)) continue;
@@ -417,7 +433,10 @@ export class SseReader implements FeedReader, LiveReader {
   #isSimple(plan: ReadPlan): boolean {
     if (plan.messageEnd !== undefined) return false;
     if (this.#textEnd !== undefined || plan.next === plan.from) return true;
-    return canFollow(undefined, this.#textIn(plan)[0]);
+    return canFollow(
+      undefined,
+      this.#charset === undefined ? firstByte(plan) : this.#textIn(plan)[0],
+    );
   }
 
   /** Returns the data of a read, with text as UTF-8. */
@@ -433,12 +452,43 @@ export class SseReader implements FeedReader, LiveReader {
     const closed = plan.upToDate && plan.facts.closed;
     const isEmpty = next === plan.from;
     if (isEmpty && !isFirst && !closed) return false;
-    const bytes = isEmpty ? EMPTY : this.#continued(this.#textIn(plan), closed);
     const control = this.#controlOf(plan, next, closed);
-    const data = bytes.length === 0 ? EMPTY : dataEvent(bytes, this.#form, this.#idAt(next));
-    this.#send(data.length === 0 ? control : joinBytes([data, control]), next);
+    const shared = this.#sharedEvent(plan);
+    if (shared !== undefined) {
+      // The opening goes first, because joining it would copy the event.
+      if (this.#opening !== undefined) this.#send(EMPTY, this.#offset);
+      this.#send(shared, next);
+      this.#send(control, next);
+    } else {
+      const bytes = isEmpty ? EMPTY : this.#continued(this.#textIn(plan), closed);
+      const data = bytes.length === 0 ? EMPTY : dataEvent(bytes, this.#form, this.#idAt(next));
+      this.#send(data.length === 0 ? control : joinBytes([data, control]), next);
+    }
     if (closed) this.#close();
     return true;
+  }
+
+  /**
+   * Returns the `data` event of a long read that other readers have just made, too. After a restart,
+   * thousands catch up from the same few offsets.
+   */
+  #sharedEvent(plan: ReadPlan): Uint8Array | undefined {
+    const { facts, from, next } = plan;
+    const { recentReads } = this.#context;
+    const kind = `${"isRows" in plan ? "rows" : "messages"} ${
+      this.#addsOffsets ? "state" : this.#form
+    }`;
+    const name = `${facts.incarnation}:${from}:${next}:${kind}`;
+    if (!recentReads.isRepeated(name, next - from)) return undefined;
+    if (this.#form === "text") {
+      if (this.#charset !== undefined || !isSelfContained(plan, this.#textEnd)) return undefined;
+      this.#textEnd = WHOLE;
+    }
+    const event = recentReads.body(
+      name,
+      () => dataEvent(this.#textIn(plan), this.#form, this.#idAt(next)),
+    );
+    return event instanceof SharedBody ? event.bytes : event;
   }
 
   /** Sends a plan if more has to be read first or the message is too long for one read. */

@@ -14,6 +14,7 @@ import type { DataForm } from "./sse_events.ts";
 import { serverSentEvents, SseReader } from "./sse_reader.ts";
 import { hasLongLine } from "./sse_text.ts";
 import { Outgoing } from "../transport/outgoing.ts";
+import { RecentReads } from "../transport/shared_body.ts";
 import { StalledClients } from "../transport/stalled_clients.ts";
 
 const encoder = new TextEncoder();
@@ -35,6 +36,7 @@ class Stage {
   readonly fanOut = fanOutOf(this.clock);
   readonly liveReaders = new LiveReaders(this.clock, this.fanOut, 10);
   readonly outgoing = new Outgoing(this.clock, SETTINGS.outgoingBytesMax);
+  readonly recentReads = new RecentReads();
   readonly feed: Feed;
   idle = 0;
   reads = 0;
@@ -108,6 +110,7 @@ class Stage {
       liveReaders: this.liveReaders,
       stalled: new StalledClients(this.clock),
       outgoing: this.outgoing,
+      recentReads: this.recentReads,
       settings: SETTINGS,
       streams: {
         read: async ({ from, maxBytes }: { from: ReadFrom; maxBytes: number }) => {
@@ -473,6 +476,28 @@ Deno.test("text of a closed stream can end with an incomplete character", async 
   const { value } = await client.reader.read();
   assert.match(new TextDecoder().decode(value), /^id:\d+~i\nevent: data\ndata:a\ufffd\n\n/);
   assert.equal(await client.next(), "end");
+});
+
+Deno.test("readers that catch up from the same offset share the event, unless text is split", async () => {
+  const eventsFrom = async (stage: Stage, from: number): Promise<Uint8Array[]> => {
+    const longest = [];
+    for (const { reader } of [0, 1, 2].map(() => stage.open({ from }))) {
+      let chunk: Uint8Array = new Uint8Array(0);
+      while (chunk.length < 16 * KIB) {
+        chunk = (await stage.clock.until(reader.read())).value ?? assert.fail();
+      }
+      longest.push(chunk);
+    }
+    return longest;
+  };
+  const [first, second, third] = await eventsFrom(new Stage(`${LINE.repeat(20)}😀`), KIB / 2 - 1);
+  assert.equal(second, third);
+  assert.ok(new TextDecoder().decode(first).includes(new TextDecoder().decode(second)));
+  const split = new Stage(LINE.repeat(20));
+  split.append(encoder.encode("😀").subarray(0, 2));
+  const events = await eventsFrom(split, 0);
+  assert.notEqual(events[1], events[2]);
+  for (const event of events) new TextDecoder("utf-8", { fatal: true }).decode(event);
 });
 
 Deno.test("all readers get the same bytes", async () => {

@@ -91,6 +91,24 @@ export function canFollow(end: TextEnd | undefined, first: number | undefined): 
   return end.half.length === 0 && !(end.isCr && first === LF);
 }
 
+/** The first byte of a read. */
+export function firstByte({ slices }: ReadPlan): number | undefined {
+  const first = slices.find(({ start, end }) => start < end);
+  return first?.slab.bytes[first.start];
+}
+
+/** Whether a read of UTF-8 can be sent unchanged after `before`, and leaves nothing incomplete. */
+export function isSelfContained(plan: ReadPlan, before: TextEnd | undefined): boolean {
+  const last = joinSlices(
+    plan.slices.slice(-LOOK_BACK_BYTES).map((slice) => ({
+      ...slice,
+      start: Math.max(slice.start, slice.end - LOOK_BACK_BYTES),
+    })),
+  );
+  return canFollow(before, firstByte(plan)) && last.length >= LOOK_BACK_BYTES &&
+    endOf(last) === WHOLE;
+}
+
 /** Returns what to send of a text after `before`. @param isFinal whether no more text follows */
 export function textAfter(
   before: TextEnd,
@@ -108,9 +126,9 @@ export function textAfter(
  * Whether a read contains a line that some readers refuse, see {@linkcode LINE_BYTES}. Lines can't
  * be split, but one can consist of several messages, which can be separate events.
  */
-export function hasLongLine({ from, next, messageEnd, slices }: ReadPlan): boolean {
-  if (next - from <= 2 * LINE_BYTES || messageEnd !== undefined) return false;
-  const text = joinSlices(slices);
+export function hasLongLine(plan: ReadPlan): boolean {
+  if (!mayHaveLongLine(plan)) return false;
+  const text = joinSlices(plan.slices);
   for (let at = 0; text.length - at > 2 * LINE_BYTES;) {
     const line = text.subarray(at, at + 2 * LINE_BYTES);
     const end = Math.max(line.lastIndexOf(LF), line.lastIndexOf(CR));
@@ -118,6 +136,11 @@ export function hasLongLine({ from, next, messageEnd, slices }: ReadPlan): boole
     at += end + 1;
   }
   return false;
+}
+
+/** Whether a read is long enough for {@linkcode hasLongLine}, and can be read in smaller parts. */
+export function mayHaveLongLine({ from, next, messageEnd }: ReadPlan): boolean {
+  return next - from > 2 * LINE_BYTES && messageEnd === undefined;
 }
 
 /** Number of bytes at the end that begin an incomplete character, from 0 to 3. */

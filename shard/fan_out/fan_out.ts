@@ -8,10 +8,10 @@ import { Rotation, type Step } from "./rotation.ts";
  */
 const WRITE_COST = 1;
 /** Parsing a request, or rendering a response with its headers. */
-export const REQUEST_COST = 4;
+export const REQUEST_COST = 3;
 /** A step that writes nothing. */
 const STEP_COST = 1 / 32;
-const BYTES_PER_COST = 8 * 1024;
+const BYTES_PER_COST = 32 * 1024;
 const COST_PER_MS = 64;
 
 /** Budget of a slice on a shard with little other work: about a millisecond. */
@@ -22,6 +22,9 @@ const SLICE_COST_MAX = 16 * COST_PER_MS;
  * is small because writes that cost more than estimated also look like other work.
  */
 const OTHER_WORK_FRACTION = 1 / 8;
+
+/** Microtasks to wait after a read, so that the slice's time includes the promises that it starts. */
+const MICROTASKS_PER_READ = 8;
 
 /**
  * Schedules all work that a shard does for readers, so that it never delays writes for long.
@@ -39,13 +42,13 @@ export class FanOut {
   readonly #deliveries = new Rotation();
   readonly #reads = new ReadQueues();
   #budget = SLICE_COST_MIN;
-  /** Cost of the work in this slice. On a quiet shard, a slice spans many turns of the event loop. */
+  /** Cost of the work in this slice. Tasks that run immediately add to it. */
   #spent = 0;
   /** Deliveries that were queued during this slice. Each adds one write to the next budget. */
   #queued = 0;
   /** Whether the slice is used up, and the next one is scheduled. */
   #isYielding = false;
-  /** Whether `#work()` is scheduled for the end of this turn. */
+  /** Whether a slice is scheduled for the end of this turn. */
   #isDeferred = false;
 
   /** @param onError gets what a reader throws. Other readers aren't affected */
@@ -144,10 +147,19 @@ export class FanOut {
 
   readonly #workDeferred = (): void => {
     this.#isDeferred = false;
-    this.#work();
+    // The scheduler had nothing left to do, so earlier work no longer counts.
+    if (!this.#isYielding) this.#beginSlice(0);
   };
 
-  #work(): void {
+  /** @param otherWork the cost of what the event loop has done since the last slice */
+  #beginSlice(otherWork: number): void {
+    const wanted = Math.max(0, otherWork) * OTHER_WORK_FRACTION + this.#queued * WRITE_COST;
+    this.#budget = Math.min(SLICE_COST_MAX, Math.max(SLICE_COST_MIN, wanted));
+    this.#spent = this.#queued = 0;
+    void this.#work();
+  }
+
+  async #work(): Promise<void> {
     const endMs = this.#clock.monotonicMs() + this.#budget / COST_PER_MS;
     /** How much more deliveries have cost than reads. */
     let lead = 0;
@@ -155,10 +167,13 @@ export class FanOut {
       const isDelivery = this.#reads.size === 0 || (lead <= 0 && !this.#deliveries.isEmpty);
       const before = this.#spent;
       this.#step(isDelivery);
+      for (let left = isDelivery ? 0 : MICROTASKS_PER_READ; left > 0; left--) await undefined;
       lead += isDelivery ? this.#spent - before : before - this.#spent;
       // The estimates can be too low, for example on a slow machine.
       if (this.#clock.monotonicMs() >= endMs) this.#yield();
     }
+    // Tasks that run immediately aren't timed, so they don't inherit a long slice.
+    this.#budget = Math.min(this.#budget, this.#spent + SLICE_COST_MIN);
   }
 
   #step(isDelivery: boolean): void {
@@ -174,11 +189,8 @@ export class FanOut {
     this.#clock.afterIo(() => {
       // The pause includes the writes that the slice has caused.
       const otherWork = (this.#clock.monotonicMs() - sinceMs) * COST_PER_MS - this.#spent;
-      const wanted = otherWork * OTHER_WORK_FRACTION + this.#queued * WRITE_COST;
-      this.#budget = Math.min(SLICE_COST_MAX, Math.max(SLICE_COST_MIN, wanted));
-      this.#spent = this.#queued = 0;
       this.#isYielding = false;
-      this.#work();
+      this.#beginSlice(otherWork);
     });
   }
 }

@@ -356,6 +356,30 @@ Deno.test("a read that has waited returns nothing if its token has ended meanwhi
   }
 });
 
+Deno.test("every read of a stream waits for its turn, and is refused if its token ends meanwhile", async () => {
+  const reads = routeRequests().filter(({ name, isPublic }) =>
+    /^GET .*(\{stream\}|\/__ursula\/live|\/proxy\/\{id\})/.test(name) && !isPublic
+  );
+  assert.ok(reads.length > 20);
+  await using node = await GuardedNode.start();
+  const { clock, runtime: { fanOut } } = node.given;
+  await tryAll(node, async (trial) => {
+    // Uses up the slice, and holds the next one back.
+    const { afterIo } = clock, nextSlices: (() => void)[] = [];
+    await clock.run(1);
+    clock.afterIo = (callback) => void nextSlices.push(callback);
+    fanOut.charge(Infinity);
+    const followed = await trial.send();
+    const waits = fanOut.waiting > 0;
+    node.allow({});
+    clock.afterIo = afterIo;
+    for (const slice of nextSlices) slice();
+    await trial.wait();
+    assert.ok(waits, "it doesn't wait");
+    assert.match(followed.text, /token has expired or changed/);
+  }, reads);
+});
+
 /** What the node stores for its users, by kind. */
 function storedBy({ given: { groups } }: GuardedNode): Record<string, number> {
   const stored = { streams: 0, bytes: 0, inputs: 0, modules: 0 };

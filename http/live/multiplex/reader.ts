@@ -16,7 +16,7 @@ import { isBeyondTail, offsetText } from "../../offsets.ts";
 import type { Failure } from "../../reply.ts";
 import { ownBytes, readOn, shortened } from "../../transport/client_bytes.ts";
 import { SHARE_BYTES_MIN } from "../../transport/outgoing.ts";
-import { type Found, readInTurn } from "../../turns.ts";
+import { CatchUp, type Found } from "../../turns.ts";
 import { ABSENT } from "../event_source.ts";
 import type { LiveReader } from "../live_readers.ts";
 import { LINE_BYTES } from "../sse_events.ts";
@@ -56,6 +56,7 @@ export class StreamsReader implements LiveReader, FollowedStreams, MatchesReader
   readonly #wanted: Omit<Wanted, "streams" | "known">;
   readonly #writer: EventWriter;
   readonly #streams: StreamSet;
+  readonly #reads: CatchUp;
   /** End the search for new matches, and listening to signals. */
   readonly #leaving: (() => void)[] = [];
   readonly #liveSeat: Seat<LiveReader>;
@@ -92,6 +93,7 @@ export class StreamsReader implements LiveReader, FollowedStreams, MatchesReader
       queue: wanted.queue,
     };
     this.#writer = new EventWriter(outlet, context.liveReaders, this);
+    this.#reads = new CatchUp(context, wanted.queue);
     const named = streams.map((stream, at) => new FollowedStream(this, stream, places?.named[at]));
     const matched = known.map((stream) => new FollowedStream(this, stream, undefined));
     const hasPatterns = patterns.length > 0;
@@ -298,7 +300,7 @@ export class StreamsReader implements LiveReader, FollowedStreams, MatchesReader
   #readInTurn(stream: FollowedStream, read: () => MaybePromise<Found>): Promise<Found> {
     const readIfWanted = (): MaybePromise<Found> =>
       this.#wants(stream) ? read() : { unavailable: "stopping" };
-    return readInTurn(this.#context, this.#wanted.queue, readIfWanted);
+    return this.#reads.read(readIfWanted);
   }
 
   /** Whether the response still has this stream. Newer matches can evict one while it opens. */
@@ -356,6 +358,7 @@ export class StreamsReader implements LiveReader, FollowedStreams, MatchesReader
       }
     } finally {
       this.#isReading = false;
+      if (this.#opening === 0) this.#reads.endTurn();
     }
     this.#idle();
   }

@@ -1,0 +1,192 @@
+/** A large audience on a node with simulated time. */
+
+import assert from "node:assert/strict";
+import { CountingReader, READER_KINDS, type ReaderKind } from "../tests/fixtures/audience.ts";
+import { givenPlane } from "../tests/fixtures/plane.ts";
+import { authFileOf, bearer } from "../tests/fixtures/tokens.ts";
+import { SimClock } from "../tests/sim/clock.ts";
+
+const ALL = { scopes: ["read", "write"], buckets: ["*"], limits: { connections: "none" } };
+const JSON_TYPE = { "content-type": "application/json" };
+const SIZE = 300;
+
+/** A clock on which each slice of the scheduler takes a millisecond. */
+class BusyClock extends SimClock {
+  override afterIo(callback: () => void): void {
+    this.setTimer(1, callback);
+  }
+}
+
+/** A node with the streams `demo/news` and `demo/chat`, and the tokens `owner` and `guest`. */
+async function given() {
+  const clock = new BusyClock();
+  const tokens = authFileOf({ owner: ALL, guest: ALL });
+  const node = await givenPlane({ liveReadersMax: 10_000 }, {}, undefined, tokens, clock);
+  const send = async (method: string, stream: string, body?: string, more = {}) => {
+    const headers = { ...JSON_TYPE, ...bearer("owner"), ...more };
+    assert.ok((await node.ask(method, `/v1/stream/${stream}`, body, headers)).ok);
+  };
+  for (const stream of ["demo/news", "demo/chat"]) await send("PUT", stream);
+  let isOver = false;
+  const reads: Promise<void>[] = [];
+  const join = (kind: ReaderKind, count = SIZE, stream = "demo/news"): CountingReader[] =>
+    Array.from({ length: count }, () => {
+      const reader = new CountingReader(kind, stream);
+      reads.push((async () => {
+        while (reader.end === undefined && !isOver) {
+          await reader.take(await node.begin("GET", reader.path, { headers: bearer("guest") }));
+        }
+      })());
+      return reader;
+    });
+  return {
+    ...node,
+    send,
+    join,
+    revoke: () =>
+      node.plane.context.gate?.renew({ text: authFileOf({ owner: ALL }), keyFiles: new Map() }),
+    async [Symbol.asyncDispose]() {
+      isOver = true;
+      await node.close();
+      await clock.until(Promise.all(reads));
+      assert.deepEqual([node.errors, node.lines.filter((line) => /reader/.test(line))], [[], []]);
+      assert.equal(node.runtime.fanOut.retainedBytes, 0);
+    },
+  };
+}
+
+/** The distinct states of some readers. */
+function statesOf(readers: readonly CountingReader[]): string[] {
+  return [...new Set(readers.map(({ count, end = "open" }) => `${count} ${end}`))].sort();
+}
+
+for (const kind of READER_KINDS) {
+  Deno.test(`a writer and a chat don't wait for an audience (${kind})`, async () => {
+    await using node = await given();
+    const audience = node.join(kind), chat = node.join(kind, 1, "demo/chat");
+    await node.clock.run(1_000);
+    await node.send("POST", "demo/news", "0");
+    assert.deepEqual(statesOf(audience), ["0 open"]);
+    await node.send("POST", "demo/chat", "0");
+    while (chat[0]?.count === 0) await node.clock.step();
+    assert.ok(audience.filter(({ count }) => count === 0).length > SIZE / 2);
+    await node.clock.run(1_000);
+    assert.deepEqual(statesOf(audience), ["1 open"]);
+  });
+
+  Deno.test(`more messages mean larger batches (${kind})`, async () => {
+    await using node = await given();
+    const audience = node.join(kind);
+    await node.clock.run(1_000);
+    for (let n = 0; n < 100; n++) {
+      await node.send("POST", "demo/news", `${n}`);
+      await node.clock.run(1);
+    }
+    await node.clock.run(300);
+    assert.deepEqual(statesOf(audience), ["100 open"]);
+    const most = Math.max(...audience.map(({ batches }) => batches));
+    assert.ok(most <= 25, `${most} batches`);
+  });
+
+  Deno.test(`a close or delete doesn't overtake a delivery (${kind})`, async () => {
+    for (const end of ["closed", "deleted"]) {
+      await using node = await given();
+      const audience = node.join(kind);
+      await node.clock.run(1_000);
+      await node.send("POST", "demo/news", "0");
+      await node.clock.run(0);
+      assert.deepEqual(statesOf(audience).slice(0, 1), ["0 open"]);
+      if (end === "deleted") await node.send("DELETE", "demo/news");
+      else await node.send("POST", "demo/news", undefined, { "stream-closed": "true" });
+      await node.clock.run(1_000);
+      assert.deepEqual(statesOf(audience), [`1 ${end}`]);
+    }
+  });
+
+  Deno.test(`a revoked token gets no later message (${kind})`, async () => {
+    await using node = await given();
+    const audience = node.join(kind);
+    await node.clock.run(1_000);
+    await node.send("POST", "demo/news", "0");
+    // These still wait for their first turn.
+    audience.push(...node.join(kind));
+    await node.clock.run(1);
+    node.revoke();
+    await node.send("POST", "demo/news", "1");
+    await node.clock.run(1_000);
+    assert.deepEqual(statesOf(audience), ["0 revoked", "1 revoked"]);
+  });
+
+  Deno.test(`writes continue while readers return at once (${kind})`, async () => {
+    await using node = await given();
+    await node.send("POST", "demo/news", "[0, 1]");
+    const audience = node.join(kind);
+    const startMs = node.clock.monotonicMs();
+    await node.send("POST", "demo/news", "2");
+    const chat = node.join(kind, 1, "demo/chat");
+    await node.send("POST", "demo/chat", "0");
+    while (chat[0]?.count === 0) await node.clock.step();
+    assert.ok(node.clock.monotonicMs() - startMs <= 5);
+    assert.ok(audience.filter(({ count }) => count === 0).length > SIZE / 2);
+    await node.clock.run(1_000);
+    assert.deepEqual(statesOf(audience), ["3 open"]);
+  });
+}
+
+Deno.test("readers that have waited for a leader are served in turns", async () => {
+  await using node = await given();
+  await node.send("POST", "demo/news", "0");
+  const { streams } = node.runtime, read = streams.read.bind(streams);
+  const elected = Promise.withResolvers<void>();
+  streams.read = (request) => elected.promise.then(() => read(request));
+  const audience = node.join("sse");
+  await node.clock.run(1_000);
+  elected.resolve();
+  await node.clock.run(0);
+  assert.ok(audience.filter(({ count }) => count > 0).length <= 22);
+  await node.clock.run(1_000);
+  assert.deepEqual(statesOf(audience), ["1 open"]);
+});
+
+Deno.test("a reader that needs several reads finishes before the next ones begin", async () => {
+  await using node = await given();
+  const count = 30_000;
+  for (let from = 0; from < count; from += 1_000) {
+    await node.send("POST", "demo/news", `[${Array.from({ length: 1_000 }, (_, n) => from + n)}]`);
+  }
+  const audience = node.join("multiplexed", 100);
+  for (let ms = 0; audience.some((reader) => reader.count < count); ms++) {
+    const midway = audience.filter((reader) => reader.count > 0 && reader.count < count).length;
+    assert.ok(midway <= 22 && ms < 1_000, `${midway} readers are midway after ${ms} ms`);
+    await node.clock.run(1);
+  }
+});
+
+Deno.test("a pattern follows a named stream that is replaced during a delivery", async () => {
+  await using node = await given();
+  node.join("sse");
+  await node.clock.run(1_000);
+  const path = "/__ursula/live?stream=demo/news&pattern=demo/*";
+  const { body } = await node.clock.until(node.begin("GET", path, { headers: bearer("guest") }));
+  const text = new Response(body).text();
+  await node.clock.run(100);
+  await node.send("POST", "demo/news", "0", { "stream-closed": "true" });
+  await node.send("DELETE", "demo/news");
+  await node.send("PUT", "demo/news", "7");
+  await node.clock.run(1_000);
+  node.plane.endLiveReads();
+  assert.deepEqual((await text).match(/"data":\[\d\]|"recreated"/g), [
+    '"data":[0]',
+    '"recreated"',
+    '"data":[7]',
+  ]);
+});
+
+Deno.test("a stream with too many waiting reads is refused, and another one isn't", async () => {
+  const { runtime: { fanOut }, ask, close } = await givenPlane();
+  for (const stream of ["demo/news", "demo/chat"]) await ask("PUT", `/v1/stream/${stream}`);
+  for (let n = 0; n < 4_200; n++) fanOut.start("demo/news", () => {});
+  const statuses = [await ask("GET", "/demo/news"), await ask("GET", "/demo/chat")];
+  assert.deepEqual(statuses.map(({ status }) => status), [503, 200]);
+  await close();
+});
