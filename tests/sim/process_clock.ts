@@ -4,7 +4,7 @@ import type { Clock, CoreTime, Timer } from "../../io/mod.ts";
 const CONTENDED_MS = 2_000;
 
 /** Simulated work takes no time, so its pauses do. Other events then fall between two slices. */
-const AFTER_IO_MS = 2;
+const AFTER_IO_MS = 8;
 
 const NO_TIMER: Timer = { cancel() {} };
 

@@ -1,7 +1,8 @@
-/** Tests that the checkers of leases and folds find a bug in each of these groups. */
+/** Tests that the checkers of leases, folds and audiences find each of these bugs. */
 
 import assert from "node:assert/strict";
 import type { Group } from "../../../group/mod.ts";
+import { Feed } from "../../../shard/mod.ts";
 import { INVARIANTS } from "../../../stream/invariant.ts";
 import type { Command } from "../../../stream/mod.ts";
 import { CursorTable } from "../../../stream/subscriptions/cursor_table.ts";
@@ -16,8 +17,9 @@ const SEEDS_MAX = 12;
 async function noticed(
   onGroup: (group: Group) => void,
   features: readonly string[] = ["leases"],
+  faults: Plan["faults"] = ["stop"],
 ): Promise<string> {
-  const plan = (drawn: Plan): Plan => ({ ...onlyFeatures(features)(drawn), faults: ["stop"] });
+  const plan = (drawn: Plan): Plan => ({ ...onlyFeatures(features)(drawn), faults });
   for (let seed = 1; seed <= SEEDS_MAX; seed++) {
     const { failure } = await simulate(seed, { nodes: 1, plan, onGroup });
     if (failure === undefined) continue;
@@ -115,3 +117,18 @@ Deno.test("the checker finds groups that don't know a bucket's fold", async () =
   );
   assert.match(await noticed(stale, ["folds"]), /^features: not all groups have the bucket's fold/);
 });
+
+for (const end of ["closed", "ended"] as const) {
+  Deno.test(`the checker finds a feed that drops "${end}" during a delivery`, async () => {
+    const { deliver } = Feed.prototype;
+    Feed.prototype.deliver = function (event) {
+      const isDelivering = this.batchFrom(event.from - 1, Infinity) !== undefined;
+      if (!isDelivering || !event[end]) deliver.call(this, event);
+    };
+    try {
+      assert.match(await noticed(() => {}, ["audience"], []), /doesn't learn of the end/);
+    } finally {
+      Feed.prototype.deliver = deliver;
+    }
+  });
+}

@@ -12,6 +12,8 @@ export interface FeatureWorld {
   readonly urls: readonly string[];
   /** Whether the run is ending. Users complete what they do, and begin nothing new. */
   readonly draining: boolean;
+  /** Whether no fault has happened or will. @default false */
+  readonly isCalm?: boolean;
   /** Whether the clock of a machine has been wrong, which can delay limits of age. @default false */
   readonly hadWrongClock?: boolean;
   /** Set once a user has deleted a dead-letter stream, whose open letters are then lost. */
@@ -22,6 +24,8 @@ export interface FeatureWorld {
   readonly states?: readonly GroupState[];
   /** Ends the run with an error that can't be thrown. */
   fail(error: unknown): void;
+  /** Replaces a file on all machines, also on later ones. Returns false if they don't have it. */
+  replaceFile?(path: string, text: string): boolean;
   /** Returns a URL whose webhooks reach `handle`. Without this, users subscribe no webhooks. */
   receive?(handle: (request: Request) => Promise<Response>): string;
 }

@@ -5,6 +5,7 @@
  */
 
 import { manyAnswers } from "./answers.ts";
+import { Audiences } from "./audience.ts";
 import { Editors } from "./documents.ts";
 import type { Feature, FeatureWorld } from "./feature.ts";
 import { compactingFolds, failingFolds, folds, trimmingFolds } from "./folds.ts";
@@ -22,7 +23,7 @@ import { follower, readers, visitors } from "./readers.ts";
 import { Scene, type TraitOf } from "./scene.ts";
 import { snapshots } from "./snapshots.ts";
 import { decidingWorkers, loneWorkers, parallelWorkers, webhooks } from "./subscriptions.ts";
-import { AUTH_FILE } from "./tokens.ts";
+import { authFileFor } from "./tokens.ts";
 
 const scenes = new WeakMap<FeatureWorld, Scene>();
 
@@ -53,10 +54,11 @@ export const FEATURES: Readonly<Record<string, Feature>> = {
   full_memory: row(fullMemory, { options: { maxMemoryBytes: SCENE_MEMORY_BYTES } }),
   tokens: row(trespasses, {
     options: { authFile: "/auth.json" },
-    files: { "/auth.json": AUTH_FILE },
+    files: { "/auth.json": authFileFor(0) },
   }),
   policy: row(bucketPolicy),
   documents: { users: (world, random) => new Editors(world, random) },
+  audience: { users: (world, random) => new Audiences(world, random) },
 };
 
 /** Returns a feature that adds a trait to the scene of its world. */

@@ -47,6 +47,8 @@ export class FeatureRun implements FeatureWorld {
   readonly #world: World;
   readonly #random: SimRandom;
   readonly #features: readonly Feature[];
+  /** The files that every machine has, by their paths. */
+  readonly #files: Map<string, string>;
   readonly #elections = new Elections();
   #users: readonly FeatureUsers[] = [];
   #globals: Disposable | undefined;
@@ -65,10 +67,15 @@ export class FeatureRun implements FeatureWorld {
       if (feature === undefined) throw new Error(`there is no feature ${name}`);
       return feature;
     });
+    this.#files = new Map(this.#features.flatMap(({ files = {} }) => Object.entries(files)));
   }
 
   get urls(): string[] {
     return this.#world.nodes.map(({ hostname }) => `http://${hostname}:${CLIENT_PORT}`);
+  }
+
+  get isCalm(): boolean {
+    return this.#isCalm;
   }
 
   get draining(): boolean {
@@ -101,10 +108,15 @@ export class FeatureRun implements FeatureWorld {
 
   /** Gives a machine the options and files that the features need. */
   equip(node: SimNode): void {
-    for (const { options, files = {} } of this.#features) {
-      node.options = { ...node.options, ...options };
-      for (const [path, text] of Object.entries(files)) node.files.set(path, text);
-    }
+    for (const { options } of this.#features) node.options = { ...node.options, ...options };
+    for (const [path, text] of this.#files) node.files.set(path, text);
+  }
+
+  replaceFile(path: string, text: string): boolean {
+    if (!this.#files.has(path)) return false;
+    this.#files.set(path, text);
+    for (const { files } of this.#world.nodes) files.set(path, text);
+    return true;
   }
 
   /** Lets the users work until the run is draining. Globals are simulated until {@linkcode end}. */

@@ -28,9 +28,21 @@ const RIGHTS = {
 /** The token `operator` may do everything. */
 export type Token = keyof typeof RIGHTS;
 
-/** The auth file with all tokens. */
-export const AUTH_FILE: string = JSON.stringify({
-  tokens: Object.entries(RIGHTS).map(([name, rights]) => (
-    { name, sha256: createHash("sha256").update(name).digest("hex"), ...rights }
-  )),
-});
+/** Number of tokens that can be revoked, one after the other. */
+const GUESTS = 8;
+
+/** The token of a guest, who can only read. */
+export function guestToken(number: number): string {
+  return `guest-${number}`;
+}
+
+/** The auth file with all tokens, except for those of the guests before this one. */
+export function authFileFor(firstGuest: number): string {
+  const guests = Array.from({ length: GUESTS }, (_, number) => guestToken(number)).slice(firstGuest)
+    .map((name) => [name, { ...ALL, scopes: ["read"] }] as const);
+  return JSON.stringify({
+    tokens: [...Object.entries(RIGHTS), ...guests].map(([name, rights]) => (
+      { name, sha256: createHash("sha256").update(name).digest("hex"), ...rights }
+    )),
+  });
+}
