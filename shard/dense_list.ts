@@ -44,9 +44,4 @@ export class DenseList<T> {
   slots(): Slot<T>[] {
     return this.#slots.slice();
   }
-
-  /** Calls `visit` for all current items, except those that are removed before their turn. */
-  forEach(visit: (item: T) => void): void {
-    for (const slot of this.slots()) if (slot.index >= 0) visit(slot.item);
-  }
 }

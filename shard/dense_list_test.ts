@@ -2,9 +2,7 @@ import assert from "node:assert/strict";
 import { DenseList, type Slot } from "./dense_list.ts";
 
 function itemsOf(list: DenseList<number>): number[] {
-  const items: number[] = [];
-  list.forEach((item) => items.push(item));
-  return items.sort((a, b) => a - b);
+  return list.slots().map(({ item }) => item).sort((a, b) => a - b);
 }
 
 Deno.test("remove() lets anybody go, once", () => {
@@ -27,16 +25,16 @@ Deno.test("remove() lets anybody go, once", () => {
   assert.equal(list.size, 0);
 });
 
-Deno.test("forEach() leaves out who goes before its turn, and who comes meanwhile", () => {
+Deno.test("slots() returns a copy, in which later removals are marked", () => {
   const list = new DenseList<number>();
-  const slots = [1, 2, 3].map((item) => list.add(item));
-  const visited: number[] = [];
-  list.forEach((item) => {
-    visited.push(item);
-    if (item !== 1) return;
-    for (const slot of slots.slice(0, 2)) list.remove(slot);
-    list.add(4);
-  });
-  assert.deepEqual(visited, [1, 3]);
+  const added = [1, 2, 3].map((item) => list.add(item));
+  const slots = list.slots();
+  for (const slot of added.slice(0, 2)) list.remove(slot);
+  list.add(4);
+  assert.deepEqual(slots.map(({ item, index }) => [item, index >= 0]), [
+    [1, false],
+    [2, false],
+    [3, true],
+  ]);
   assert.deepEqual(itemsOf(list), [3, 4]);
 });
