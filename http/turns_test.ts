@@ -182,6 +182,29 @@ Deno.test("a pattern follows a named stream that is replaced during a delivery",
   ]);
 });
 
+Deno.test("a long-poll whose patterns are still opening gets nothing after its token is revoked", async () => {
+  await using node = await given();
+  const { streams } = node.runtime, read = streams.read.bind(streams);
+  const elected = Promise.withResolvers<void>();
+  streams.read = (request) => elected.promise.then(() => read(request));
+  const path = "/__ursula/live?pattern=demo/*&id=~&live=long-poll";
+  const text = node.begin("GET", path, { headers: bearer("guest") }).then((got) => got.text());
+  await node.clock.run(100);
+  node.revoke();
+  await node.send("POST", "demo/news", '"secret"');
+  elected.resolve();
+  assert.doesNotMatch(await node.clock.until(text), /secret/);
+});
+
+Deno.test("reads don't wait for a turn after the node has closed", async () => {
+  const { begin, close } = await givenPlane();
+  await close();
+  const responses = await Promise.all(
+    Array.from({ length: 100 }, () => begin("GET", "/demo/news")),
+  );
+  assert.ok(responses.every(({ ok }) => !ok));
+});
+
 Deno.test("a stream with too many waiting reads is refused, and another one isn't", async () => {
   const { runtime: { fanOut }, ask, close } = await givenPlane();
   for (const stream of ["demo/news", "demo/chat"]) await ask("PUT", `/v1/stream/${stream}`);

@@ -176,12 +176,10 @@ export class LiveReaders {
     this.#closed = true;
     this.#timer?.cancel();
     this.#roomTimer?.cancel();
-    this.#fanOut.drain();
+    this.#fanOut.close();
     for (const { index, item } of this.#readers.seats()) {
       if (index >= 0) item.reader.onShutdown("shutting_down");
     }
-    // The ends of the responses are queued, too.
-    this.#fanOut.drain();
   }
 
   /** Ends reads of the sender with the most streams, as long as it keeps twice as many as this one. */

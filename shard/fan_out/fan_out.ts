@@ -3,8 +3,8 @@ import { ReadQueues, type ReadTask } from "./read_queues.ts";
 import { Rotation, type Step } from "./rotation.ts";
 
 /**
- * Costs are estimates, in short writes to a socket. A clock can't measure them, because both
- * runtimes only write after the code that asked for it has returned.
+ * Costs are estimates, in short writes to a socket. A clock can't measure them, because the runtime
+ * often writes after the code that asked for it has returned.
  */
 const WRITE_COST = 1;
 /** Parsing a request, or rendering a response with its headers. */
@@ -50,6 +50,7 @@ export class FanOut {
   #isYielding = false;
   /** Whether a slice is scheduled for the end of this turn. */
   #isDeferred = false;
+  #isClosed = false;
 
   /** @param onError gets what a reader throws. Other readers aren't affected */
   constructor(clock: Clock, onError: (error: Error) => void, retainedBytesMax = Infinity) {
@@ -131,6 +132,12 @@ export class FanOut {
     while (this.#hasWork) this.#step(!this.#deliveries.isEmpty);
   }
 
+  /** Drains the queues, and runs all later tasks immediately, because the clock is about to stop. */
+  close(): void {
+    this.#isClosed = true;
+    this.drain();
+  }
+
   get #hasWork(): boolean {
     return !this.#deliveries.isEmpty || this.#reads.size > 0;
   }
@@ -141,7 +148,8 @@ export class FanOut {
       this.guard(task);
     };
     // Tasks only wait after a slice was used up, so the next slice is scheduled or running.
-    if (this.#isYielding || this.#reads.size > 0) this.#reads.add(key, charged, kind);
+    const waits = !this.#isClosed && (this.#isYielding || this.#reads.size > 0);
+    if (waits) this.#reads.add(key, charged, kind);
     else charged();
   }
 

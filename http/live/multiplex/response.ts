@@ -58,7 +58,7 @@ abstract class LiveBody implements Outlet {
 
   onTime(nowMs: number, isWithin: boolean): void {
     const endsAtMs = Math.min(this.#beganMs + this.maxAgeMs, this.#expiresAtMs);
-    const isOld = nowMs >= endsAtMs || isRevoked(this.#sender, nowMs);
+    const isOld = nowMs >= endsAtMs || this.isRevoked(nowMs);
     if (isOld && !isWithin) return this.finish(true);
     const silenceMs = nowMs - this.#lastSentMs;
     if (this.hasRoom) {
@@ -79,6 +79,10 @@ abstract class LiveBody implements Outlet {
 
   fail(reason: unknown): void {
     this.#queue.fail(reason);
+  }
+
+  protected isRevoked(nowMs: number): boolean {
+    return isRevoked(this.#sender, nowMs);
   }
 
   protected send(bytes: Uint8Array): void {
@@ -190,7 +194,7 @@ export class EventList extends LiveBody {
   }
 
   override onTime(nowMs: number, isWithin: boolean): void {
-    if (!this.reader.isSettled) return;
+    if (!this.reader.isSettled && !this.isRevoked(nowMs)) return;
     // Don't wait for streams that take longer.
     if (this.#hasEvents && !isWithin) this.finish(false);
     else super.onTime(nowMs, isWithin);
