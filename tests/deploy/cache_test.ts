@@ -97,5 +97,13 @@ Deno.test({
     // nginx logs a request after its response, so the window can be off by one append.
     assert.ok(log.length >= READERS * (APPENDS - 1), `${log.length} requests`);
     assert.ok(misses <= APPENDS + 2, `${misses} of ${log.length} requests reached the server`);
+
+    // nginx would pass uncacheable requests for one URL to the server one by one.
+    for (const live of ["sse", "long-poll"]) {
+      const before = (await cache.log()).length;
+      await (await fetch(`${cache.url}${path}?offset=-1&live=${live}`)).text();
+      await eventually(async () => (await cache.log()).length > before, "nginx logs the request");
+      assert.equal((await cache.log()).at(-1), "-", `${live} bypasses the cache`);
+    }
   },
 });
