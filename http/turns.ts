@@ -58,8 +58,8 @@ export function handleInTurn(
 }
 
 /**
- * The reads with which a live reader catches up. Once its turn has come, they skip the queue. If
- * thousands of readers advanced by one read each, the stream could grow faster than they do.
+ * Schedules the reads with which a live reader catches up. Only the first read waits behind other
+ * readers. If thousands of readers took turns for each read, the stream could outgrow them all.
  */
 export class CatchUp {
   readonly #context: TurnContext;

@@ -1,6 +1,8 @@
 /** A large audience on a node with simulated time. */
 
 import assert from "node:assert/strict";
+import { pause } from "../io/mod.ts";
+import { Feed } from "../shard/feed.ts";
 import { CountingReader, READER_KINDS, type ReaderKind } from "../tests/fixtures/audience.ts";
 import { givenPlane } from "../tests/fixtures/plane.ts";
 import { authFileOf, bearer } from "../tests/fixtures/tokens.ts";
@@ -212,4 +214,105 @@ Deno.test("a stream with too many waiting reads is refused, and another one isn'
   const statuses = [await ask("GET", "/demo/news"), await ask("GET", "/demo/chat")];
   assert.deepEqual(statuses.map(({ status }) => status), [503, 200]);
   await close();
+});
+
+/** Reads a response as text until it ends, and pauses before each chunk. */
+async function readSlowly(clock: SimClock, response: Promise<Response>, pauseMs = 0) {
+  const decoder = new TextDecoder();
+  let text = "";
+  for await (const chunk of (await response).body ?? []) {
+    text += decoder.decode(chunk, { stream: true });
+    if (pauseMs > 0) await pause(clock, pauseMs);
+  }
+  return text;
+}
+
+const LIVE_PATHS = {
+  "sse": "/demo/news?offset=now&live=sse",
+  "long-poll": "/demo/news?offset=now&live=long-poll",
+  "multiplexed": "/__ursula/live?stream=demo/news&from=now",
+};
+
+for (const [kind, path] of Object.entries(LIVE_PATHS)) {
+  Deno.test(`a delete doesn't overtake long messages (${kind})`, async () => {
+    const long = "x".repeat(40_000), short = JSON.stringify(Array(4_000).fill("12345678"));
+    const cases = [
+      { type: "application/json", bodies: [`"${long}"`, short, `"${long}end"`] },
+      { type: "text/plain", bodies: [`${long}end`] },
+    ];
+    for (const { type, bodies } of cases) {
+      await using node = await given();
+      const headers = { "content-type": type };
+      await node.send("DELETE", "demo/news");
+      await node.send("PUT", "demo/news", undefined, headers);
+      const texts = Array.from(
+        { length: 20 },
+        () => readSlowly(node.clock, node.begin("GET", path, { headers: bearer("guest") })),
+      );
+      await node.clock.run(1_000);
+      // No reader gets a turn before the delete.
+      node.runtime.fanOut.charge(1_000);
+      for (const [at, body] of bodies.entries()) {
+        const closed = `${at === bodies.length - 1}`;
+        await node.send("POST", "demo/news", body, { ...headers, "stream-closed": closed });
+      }
+      await node.send("DELETE", "demo/news");
+      for (const text of await node.clock.until(Promise.all(texts))) {
+        assert.equal(text.split(long).length - 1, bodies.length === 1 ? 1 : 2);
+        assert.equal(text.split("12345678").length - 1, bodies.length === 1 ? 0 : 4_000);
+        assert.match(text, /xend/);
+        if (kind !== "long-poll") assert.ok(text.split("\n").every((line) => line.length < 41_000));
+      }
+    }
+  });
+}
+
+for (const kind of ["sse", "multiplexed"] as const) {
+  Deno.test(`a revoked reader only finishes the long message that it has begun (${kind})`, async () => {
+    await using node = await given();
+    const response = node.begin("GET", LIVE_PATHS[kind], { headers: bearer("guest") });
+    const text = readSlowly(node.clock, response, 300);
+    await node.clock.run(1_000);
+    const long = "x".repeat(2_000_000);
+    await node.send("POST", "demo/news", `"${long}public"`);
+    await node.clock.run(400);
+    node.revoke();
+    for (let n = 0; n < 2; n++) await node.send("POST", "demo/news", `"secret${long}"`);
+    assert.deepEqual((await node.clock.until(text)).match(/public|secret/g), ["public"]);
+  });
+
+  Deno.test(`an error in a reader's turn aborts its response (${kind})`, async () => {
+    await using node = await given();
+    const response = node.begin("GET", LIVE_PATHS[kind], { headers: bearer("guest") });
+    const aborted = assert.rejects(readSlowly(node.clock, response), /a bug/);
+    await node.clock.run(1_000);
+    const { batchFrom } = Feed.prototype;
+    Feed.prototype.batchFrom = () => assert.fail("a bug");
+    try {
+      await node.send("POST", "demo/news", "0");
+      await node.clock.run(100);
+    } finally {
+      Feed.prototype.batchFrom = batchFrom;
+    }
+    await node.clock.until(aborted);
+  });
+}
+
+Deno.test("a stream's name doesn't select another reader's rendering", async () => {
+  for (const name of ["room", "end", "text", "long-poll"]) {
+    await using node = await given();
+    const headers = { "content-type": "text/plain" };
+    await node.send("PUT", name, undefined, headers);
+    const [, , multiplexed] = [
+      `/v1/stream/${name}?offset=now&live=sse`,
+      `/v1/stream/${name}?offset=now&live=long-poll`,
+      `/__ursula/live?stream=${name}&from=now`,
+    ].map((path, at) => {
+      const begin = () => node.begin("GET", path, { headers: bearer("guest") });
+      return readSlowly(node.clock, pause(node.clock, 10 * at).then(begin));
+    });
+    await node.clock.run(1_000);
+    await node.send("POST", name, "x".repeat(9_000), { ...headers, "stream-closed": "true" });
+    assert.match(await node.clock.until(multiplexed ?? assert.fail()), /"data":"x{9000}"/, name);
+  }
 });

@@ -3,7 +3,6 @@ import type { Group, Unavailable } from "../group/mod.ts";
 import {
   type Clock,
   type Disk,
-  logFailure,
   type LogLine,
   type Network,
   type Random,
@@ -157,7 +156,7 @@ export class ShardRuntime implements PeerReceiver, RunningShard {
     this.zone = setup.placement?.zone ?? "";
     this.admission = shard.admission;
     this.usage = new UsageLedger(clock);
-    const onReaderError = logFailure(log, "cannot serve a reader", "error");
+    const onReaderError = ({ message }: Error) => log(`cannot serve a reader: ${message}`, "error");
     const fanOut = this.fanOut = new FanOut(clock, onReaderError, setup.fanOutBytesMax);
 
     // The ways to the groups come first, because everything else uses them.

@@ -12,8 +12,9 @@ const HEAVY_MS_MAX = 1_000;
 const PRESENT_MS = 10_000;
 /** A request that has waited longer for its turn is refused. An ordinary burst must fit in. */
 const WAIT_MS_MAX = 5_000;
-/** Most writes of one sender that wait, and most requests of all besides one sender's reads. */
+/** Most writes of one sender that can wait. */
 const WAITING_MAX = 4_096;
+/** Most requests of all senders that can wait. The limit for one sender's reads is added to it. */
 const ALL_WAITING_MAX = 16_384;
 /** Shares are forgotten if they weren't used while this many others were. */
 const SHARES_MAX = 16_384;

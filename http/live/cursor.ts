@@ -11,8 +11,9 @@ const INTERVAL_MS = 20_000;
 const EPOCH_MS = 1_728_432_000_000;
 
 /**
- * How much a long-poll's cursor rises with each byte of the stream. An empty response only adds 1, and
- * release 0.6.0 added up to 180, so new data soon brings all readers back to the same cursor.
+ * How much a long-poll's cursor rises with each byte of the stream. A reader's cursor can be ahead of
+ * the others: by 1 after an empty response, and by up to 180 after a response from an older server.
+ * One new byte outweighs either.
  */
 const STEPS_PER_BYTE = 200n;
 
@@ -22,7 +23,7 @@ const CURSOR_DIGITS_MAX = 64;
 /** Sums of smaller numbers are exact. */
 const EXACT_MAX = 2 ** 52;
 
-/** A cursor. Those of this server are numbers, but other servers may have larger ones. */
+/** A cursor. It is a `bigint` if it may be too large for a number. */
 export type Cursor = number | bigint;
 
 /** Parses a cursor from a client. Returns undefined if it isn't valid. */

@@ -34,7 +34,6 @@ import {
   type ReadParams,
 } from "../streams/read_request.ts";
 import { clientBytes, jsonArray } from "../transport/client_bytes.ts";
-import { REPLY_BYTES_MIN } from "../transport/outgoing.ts";
 import { SharedBody } from "../transport/shared_body.ts";
 import { readInTurn } from "../turns.ts";
 import type { LiveContext } from "./context.ts";
@@ -159,9 +158,8 @@ class LongPoll implements FeedReader, LiveReader {
     const { from, facts } = this.#plan;
     const hasOffsets = addsOffsets(this.#params, facts);
     const bytesMax = Math.min(this.#params.maxBytes, hasOffsets ? STATE_PART_BYTES : Infinity);
-    // Shared bodies don't count as outgoing memory, so merged ones have to be short.
-    const batch = feed.batchFrom(from, Math.min(bytesMax, REPLY_BYTES_MIN));
-    // Only a complete batch has the same headers for everybody, because `Link` repeats the URL.
+    const batch = feed.batchFrom(from, Math.min(bytesMax, this.#context.outgoing.replyBytesMax));
+    // A response that stops before the tail can't be shared: its `Link` repeats the reader's URL.
     if (!batch?.upToDate || batch.bytes.length > bytesMax) {
       return this.#leaveAndRead();
     }

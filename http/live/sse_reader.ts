@@ -266,7 +266,11 @@ export class SseReader implements FeedReader, LiveReader {
 
   onTurn(): void {
     if (this.#fetching) return;
-    this.#sendBatches();
+    try {
+      this.#sendBatches();
+    } catch (reason) {
+      return this.#break(reason);
+    }
     // If the reader still lags, it reads the stream itself, as soon as there is space.
     this.#catchUp();
   }
@@ -301,8 +305,7 @@ export class SseReader implements FeedReader, LiveReader {
 
   onTime(nowMs: number): void {
     // Don't interrupt an event. Otherwise, a client that needs longer for it would never get it.
-    const isOver = nowMs >= this.#endsAtMs || isRevoked(this.#params, nowMs);
-    if (isOver && !this.#isWithin) return this.#retire();
+    if (!this.#isWithin && this.#isOver(nowMs)) return this.#retire();
     this.#queue.settle();
     const silenceMs = nowMs - this.#lastSentMs;
     // Most readers stop here, and there can be many.
@@ -313,6 +316,11 @@ export class SseReader implements FeedReader, LiveReader {
     } else if (silenceMs >= STALL_MS) {
       this.#cutOff();
     }
+  }
+
+  /** Whether the response has reached its maximum age, or its token has ended. */
+  #isOver(nowMs: number): boolean {
+    return nowMs >= this.#endsAtMs || isRevoked(this.#params, nowMs);
   }
 
   get #isWithin(): boolean {
@@ -529,6 +537,8 @@ export class SseReader implements FeedReader, LiveReader {
     this.#long = undefined;
     this.#send(this.#controlOf({ facts, upToDate: end === facts.tail }, end, closed), end);
     if (closed) this.#close();
+    // A slow client is nearly always inside an event when `onTime` is called.
+    else if (this.#isOver(this.#context.liveReaders.nowMs)) this.#retire();
   }
 
   /** Returns the end of the text before a plan. */

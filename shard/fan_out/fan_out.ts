@@ -18,8 +18,8 @@ const COST_PER_MS = 64;
 const SLICE_COST_MIN = COST_PER_MS;
 const SLICE_COST_MAX = 16 * COST_PER_MS;
 /**
- * If other work takes long, a slice gets this fraction of that time, so that readers don't starve. It
- * is small because writes that cost more than estimated also look like other work.
+ * A slice lasts at least this fraction of the pause before it, so that readers don't starve on a busy
+ * shard. The fraction is small, because the previous slice's socket writes also lengthen the pause.
  */
 const OTHER_WORK_FRACTION = 1 / 8;
 
@@ -87,7 +87,7 @@ export class FanOut {
     this.#run(key, task, "starts");
   }
 
-  /** Like {@linkcode FanOut.start}, for a task that finishes earlier work. It skips the queue. */
+  /** Like {@linkcode FanOut.start}, but the task goes before those of its key that begin a new read. */
   resume(key: string, task: ReadTask): void {
     this.#run(key, task, "continuations");
   }
@@ -169,7 +169,7 @@ export class FanOut {
 
   async #work(): Promise<void> {
     const endMs = this.#clock.monotonicMs() + this.#budget / COST_PER_MS;
-    /** How much more deliveries have cost than reads. */
+    /** Cost of this slice's deliveries minus that of its reads. The side that is behind goes next. */
     let lead = 0;
     while (this.#hasWork && !this.#isYielding) {
       const isDelivery = this.#reads.size === 0 || (lead <= 0 && !this.#deliveries.isEmpty);

@@ -39,7 +39,10 @@ export class ReadQueues {
     this.#rotation.step();
   }
 
-  /** A job only covers the tasks that wait now, or a busy queue would stay the oldest forever. */
+  /**
+   * Adds the tasks that wait under a key to the rotation. Later tasks get a new job, because the
+   * rotation favors its oldest job, and a busy key would otherwise keep that place forever.
+   */
   #addJob(key: string, waiting: Waiting): void {
     let left = countOf(waiting);
     this.#rotation.add(() => {

@@ -14,6 +14,7 @@ import { readBeginning } from "../../folds/compacted.ts";
 import type { Usage } from "../../limits/usage.ts";
 import { isBeyondTail, offsetText } from "../../offsets.ts";
 import type { Failure } from "../../reply.ts";
+import { wholeMessagesLength } from "../../state_events/mod.ts";
 import { ownBytes, readOn, shortened } from "../../transport/client_bytes.ts";
 import { SHARE_BYTES_MIN } from "../../transport/outgoing.ts";
 import { CatchUp, type Found } from "../../turns.ts";
@@ -165,7 +166,11 @@ export class StreamsReader implements LiveReader, FollowedStreams, MatchesReader
 
   onStreamTurn(stream: FollowedStream): void {
     if (this.#isOver || !stream.lags) return;
-    this.#sendBatches(stream);
+    try {
+      this.#sendBatches(stream);
+    } catch (reason) {
+      return this.#break(reason);
+    }
     if (stream.lags) this.#fallBehind(stream);
     else this.#idle();
   }
@@ -177,13 +182,21 @@ export class StreamsReader implements LiveReader, FollowedStreams, MatchesReader
     while (stream.lags && this.#writer.isReady) {
       const batch = feed.batchFrom(stream.position, LINE_BYTES);
       if (batch === undefined) return;
-      const { to, bytes, closed } = batch;
-      if (bytes.length > LINE_BYTES) return;
-      const event = batch.rendering(name, () => {
-        const { facts } = feed;
-        return bytes.length > 0
-          ? dataEvent({ name, facts, to, closed }, bytes)
+      const { facts } = feed, { from, bytes } = batch;
+      if (bytes.length > LINE_BYTES) {
+        // The feed doesn't know where other messages than JSON end, so only a read can avoid a long
+        // line. But the last messages of a stream may be deleted before a read gets its turn.
+        const prefersRead = !facts.json && !feed.closed && !feed.ended;
+        if (prefersRead || !this.#context.outgoing.hasRoomFor(bytes.length)) return;
+      }
+      const { event, to, closed } = batch.rendering(`multiplexed ${name}`, () => {
+        const isSplit = facts.json && bytes.length > LINE_BYTES;
+        const length = isSplit ? wholeMessagesLength(bytes, LINE_BYTES) : bytes.length;
+        const to = from + length, closed = batch.closed && to === batch.to;
+        const event = length > 0
+          ? dataEvent({ name, facts, to, closed }, bytes.subarray(0, length))
           : controlEvent({ stream: name, offset: placeText(facts, to), closed });
+        return { event, to, closed };
       });
       this.#send(stream, feed, event, to, closed);
     }
@@ -531,10 +544,12 @@ export class StreamsReader implements LiveReader, FollowedStreams, MatchesReader
   }
 
   #soon(work: Promise<void>): void {
-    work.catch((reason) => {
-      if (this.#isOver) return;
-      this.leave();
-      this.#writer.fail(reason);
-    });
+    work.catch((reason) => this.#break(reason));
+  }
+
+  #break(reason: unknown): void {
+    if (this.#isOver) return;
+    this.leave();
+    this.#writer.fail(reason);
   }
 }

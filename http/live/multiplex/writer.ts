@@ -25,6 +25,8 @@ export class EventWriter {
   readonly #reader: LiveReader;
   /** Whether the last event is incomplete. */
   #isWithin = false;
+  /** Whether the last `onTime` came during an event, when the response couldn't end. */
+  #hasMissedCheck = false;
   /** Events that wait for the end of this one. */
   #held: Uint8Array[] = [];
   /** Called when there is space again. */
@@ -66,6 +68,8 @@ export class EventWriter {
     const held = this.#held;
     this.#held = [];
     for (const event of held) this.#outlet.write(event, true);
+    // A slow client is nearly always inside an event, so its response could otherwise never end.
+    if (this.#hasMissedCheck) this.onTime(this.#liveReaders.nowMs);
   }
 
   /** Resolves when there is space again, or the reader has left. */
@@ -84,6 +88,7 @@ export class EventWriter {
   }
 
   onTime(nowMs: number): void {
+    this.#hasMissedCheck = this.#isWithin;
     this.#outlet.onTime(nowMs, this.#isWithin);
   }
 
