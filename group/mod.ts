@@ -69,6 +69,12 @@ export {
   type WireItem,
   WireWriter,
 } from "./wire.ts";
-export { bucketWatch, isBucketWatch, type LiveEvent, type Watcher } from "./watch.ts";
+export {
+  bucketWatch,
+  EVENT_BYTES_MAX,
+  isBucketWatch,
+  type LiveEvent,
+  type Watcher,
+} from "./watch.ts";
 export { compactedFacts } from "./results.ts";
 export { refuseIfDamaged } from "./results.ts";

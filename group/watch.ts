@@ -5,13 +5,18 @@ import { SILENT_MS_MAX } from "./options.ts";
 import type { ReadIndex } from "./read_index.ts";
 
 /** If there are more new bytes than this, readers fetch them themselves. */
-const EVENT_BYTES_MAX = 256 * 1024;
+const NEW_BYTES_MAX = 256 * 1024;
+/**
+ * The data of an event is only longer than this if it is a single message. Readers don't know where
+ * messages end, so they can only split data between events. This much fits into a line of SSE.
+ */
+export const EVENT_BYTES_MAX = 30_000;
 
 /** An event of a stream, for each shard that has live readers of it. */
 export interface LiveEvent {
   /** Offset of the first byte. The last event ended exactly here. */
   readonly from: number;
-  /** The current tail. */
+  /** The end of a message. Unless another event follows at once, this is the tail. */
   readonly to: number;
   /** Bytes from `from` to `to`, in stored form; undefined if there are too many, or some are gone. */
   readonly slices: readonly Slice[] | undefined;
@@ -146,13 +151,16 @@ export class Watches {
     const watched = this.streams.get(key);
     if (watched === undefined) return;
     const read = (from: ReadFrom) => state.read(key, from, EVENT_BYTES_MAX, watched.incarnation);
-    let result = read(watched.sent);
-    // The same turn has deleted some of the new messages. Readers find that out by themselves.
-    if ("refused" in result && result.refused === "offset_trimmed") result = read("now");
-    if (!("slices" in result)) return this.#end(key, watched, false);
-    const event = eventOf(result, watched.sent);
-    watched.sent = event.to;
-    for (const watcher of [...watched.watchers]) watcher(event);
+    for (let isLast = false; !isLast;) {
+      let result = read(watched.sent);
+      // The same turn has deleted some of the new messages. Readers find that out by themselves.
+      if ("refused" in result && result.refused === "offset_trimmed") result = read("now");
+      if (!("slices" in result)) return this.#end(key, watched, false);
+      const event = eventOf(result, watched.sent);
+      watched.sent = event.to;
+      isLast = event.to === result.facts.tail;
+      for (const watcher of [...watched.watchers]) watcher(event);
+    }
   }
 
   /**
@@ -198,6 +206,7 @@ export class Watches {
 
 function eventOf(plan: ReadPlan, from: number): LiveEvent {
   const { tail, closed } = plan.facts;
-  const whole = plan.from === from && plan.upToDate && plan.cold === undefined;
-  return { from, to: tail, slices: whole ? plan.slices : undefined, closed, ended: false };
+  const hasData = plan.from === from && tail - from <= NEW_BYTES_MAX && plan.cold === undefined;
+  const to = hasData ? plan.next : tail, slices = hasData ? plan.slices : undefined;
+  return { from, to, slices, closed: closed && to === tail, ended: false };
 }

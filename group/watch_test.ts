@@ -66,6 +66,19 @@ Deno.test("Watches.wake() sends no bytes along when there are more than 256 KiB"
   assert.deepEqual(told, ["0-262144 262144", "262144-524289 too much", "524289-524290 z"]);
 });
 
+Deno.test("Watches.wake() only makes an event longer than 30,000 bytes for a single message", () => {
+  const stage = new Stage();
+  const { told } = stage.watch();
+  const appends = [10_000, 20_000, 10, 50_000].map((bytes) => appendOf(KEY, "x".repeat(bytes)));
+  stage.apply(...appends, appendOf(KEY, "z", { closed: true }));
+  assert.deepEqual(told, [
+    "0-30000 30000",
+    "30000-30010 10",
+    "30010-80010 50000",
+    "80010-80011 z closed",
+  ]);
+});
+
 Deno.test("Watches.wake() tells that the stream closed, with its last bytes or without", () => {
   const stage = new Stage();
   const { told } = stage.watch();

@@ -235,33 +235,34 @@ const LIVE_PATHS = {
 
 for (const [kind, path] of Object.entries(LIVE_PATHS)) {
   Deno.test(`a delete doesn't overtake long messages (${kind})`, async () => {
-    const long = "x".repeat(40_000), short = JSON.stringify(Array(4_000).fill("12345678"));
+    const long = `"${"x".repeat(40_000)}"`, short = Array<string>(4_000).fill('"12345678"');
     const cases = [
-      { type: "application/json", bodies: [`"${long}"`, short, `"${long}end"`] },
-      { type: "text/plain", bodies: [`${long}end`] },
+      { type: "application/json", bodies: [long, `[${short}]`, long] },
+      {
+        type: "text/plain",
+        bodies: [long, ...Array<string>(100).fill(`${short.slice(-40)}`), long],
+      },
     ];
-    for (const { type, bodies } of cases) {
+    // The delete arrives before the first turn, or in the middle of the sweep.
+    for (const [{ type, bodies }, delayMs] of cases.flatMap((c) => [[c, 0], [c, 2]] as const)) {
       await using node = await given();
       const headers = { "content-type": type };
       await node.send("DELETE", "demo/news");
       await node.send("PUT", "demo/news", undefined, headers);
       const texts = Array.from(
-        { length: 20 },
+        { length: 40 },
         () => readSlowly(node.clock, node.begin("GET", path, { headers: bearer("guest") })),
       );
       await node.clock.run(1_000);
-      // No reader gets a turn before the delete.
       node.runtime.fanOut.charge(1_000);
-      for (const [at, body] of bodies.entries()) {
-        const closed = `${at === bodies.length - 1}`;
-        await node.send("POST", "demo/news", body, { ...headers, "stream-closed": closed });
-      }
+      await Promise.all(bodies.map((body) => node.send("POST", "demo/news", body, headers)));
+      await node.clock.run(delayMs);
       await node.send("DELETE", "demo/news");
       for (const text of await node.clock.until(Promise.all(texts))) {
-        assert.equal(text.split(long).length - 1, bodies.length === 1 ? 1 : 2);
-        assert.equal(text.split("12345678").length - 1, bodies.length === 1 ? 0 : 4_000);
-        assert.match(text, /xend/);
-        if (kind !== "long-poll") assert.ok(text.split("\n").every((line) => line.length < 41_000));
+        assert.equal(text.split(long.slice(1, -1)).length - 1, 2);
+        assert.equal(text.split("12345678").length - 1, 4_000);
+        if (kind !== "multiplexed") continue;
+        assert.ok(text.split("\n").every((line) => line.length < 41_000), "messages aren't merged");
       }
     }
   });

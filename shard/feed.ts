@@ -6,7 +6,7 @@ import { FeedBatch, joinEvents } from "./feed_batch.ts";
 import type { GroupAccess } from "./group_access.ts";
 
 /** Most batches that a feed caches. Readers that are served in a row mostly need the same one. */
-const BATCHES_MAX = 8;
+const BATCHES_MAX = 16;
 const EMPTY = new Uint8Array(0);
 
 /** A live reader. */

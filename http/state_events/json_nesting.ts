@@ -1,5 +1,3 @@
-import { Buffer } from "node:buffer";
-
 const QUOTE = 0x22, COMMA = 0x2c, BACKSLASH = 0x5c;
 const OPEN_ARRAY = 0x5b, CLOSE_ARRAY = 0x5d, OPEN_OBJECT = 0x7b, CLOSE_OBJECT = 0x7d;
 
@@ -26,21 +24,6 @@ export class JsonNesting {
     }
     return -1;
   }
-}
-
-/**
- * Returns the length of the stored JSON messages that fit into `bytesMax`, or that of the first one if
- * it is longer.
- */
-export function wholeMessagesLength(stored: Uint8Array, bytesMax: number): number {
-  const text = Buffer.from(stored.buffer, stored.byteOffset, stored.length).toString("latin1");
-  const nesting = new JsonNesting();
-  let length = 0;
-  for (let at = nesting.next(text, 0); at >= 0; at = nesting.next(text, at + 1)) {
-    if (at >= bytesMax && length > 0) break;
-    if (nesting.depth === 0 && text[at] === ",") length = at + 1;
-  }
-  return length;
 }
 
 /** Returns the members of a JSON object without white space, each as `"key":value`. */

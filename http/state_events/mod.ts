@@ -8,4 +8,3 @@
 
 export { eventOffsetsOf, eventsBody, rowsBody, STATE_PART_BYTES } from "./bodies.ts";
 export type { EventOffsets } from "./event_offsets.ts";
-export { wholeMessagesLength } from "./json_nesting.ts";

@@ -1,4 +1,4 @@
-import type { LiveEvent, Watcher } from "../../group/mod.ts";
+import { EVENT_BYTES_MAX, type LiveEvent, type Watcher } from "../../group/mod.ts";
 import { BackgroundTask, type Clock, logFailure, type LogLine } from "../../io/mod.ts";
 import type { PeerInfo } from "../../peer/mod.ts";
 import {
@@ -31,7 +31,7 @@ const CHANNELS_MAX = 4_096;
 /** FOLLOW calls of a channel that can wait. */
 const FOLLOWS_MAX = 64;
 /** If a stream has more new bytes than this, readers fetch them themselves. */
-const EVENT_BYTES_MAX = 256 * 1024;
+const NEW_BYTES_MAX = 256 * 1024;
 
 /** Sends the reply to a call. It must use the bytes before it returns. */
 type Respond = (bytes: Uint8Array) => void;
@@ -136,6 +136,18 @@ interface ServedWatch {
 interface QueuedEvent extends Omit<WatchEvent, "bytes"> {
   /** Undefined if there is too much data. */
   readonly slices: Slice[] | undefined;
+  /** Positions at which the reply splits the data, to keep to `EVENT_BYTES_MAX`. */
+  readonly cuts: number[];
+}
+
+function watchEventsOf({ slices, cuts, ...event }: QueuedEvent): WatchEvent[] {
+  if (slices === undefined) return [{ ...event, bytes: undefined }];
+  const bytes = copySlices(slices);
+  return [event.from, ...cuts].map((from, at) => {
+    const to = cuts[at] ?? event.to;
+    const part = { ...event, from, to, bytes: bytes.subarray(from - event.from, to - event.from) };
+    return at === cuts.length ? part : { ...part, closed: false, ended: false, lost: false };
+  });
 }
 
 /** The streams that a thread of another node watches here. */
@@ -210,9 +222,12 @@ class ServedChannel {
     const { to, ended, lost = false } = event;
     const from = before?.from ?? event.from;
     const closed = event.closed || before?.closed === true;
-    const fits = to - from <= EVENT_BYTES_MAX && this.#queuedBytes + to - from <= EVENTS_BYTES_MAX;
+    const fits = to - from <= NEW_BYTES_MAX && this.#queuedBytes + to - from <= EVENTS_BYTES_MAX;
     const slices = fits ? this.#merge(before, event) : undefined;
-    this.#queue.set(watch, { watch, from, to, closed, ended, lost, slices });
+    const cuts = before?.cuts ?? [], partFrom = cuts.at(-1) ?? from;
+    const isInner = slices !== undefined && partFrom < event.from && event.from < to;
+    if (isInner && to - partFrom > EVENT_BYTES_MAX) cuts.push(event.from);
+    this.#queue.set(watch, { watch, from, to, closed, ended, lost, slices, cuts });
     if (slices !== undefined) this.#queuedBytes += to - from;
     this.#schedule();
   }
@@ -242,10 +257,7 @@ class ServedChannel {
   #reply(): void {
     const respond = this.#waiting.shift();
     if (respond === undefined) return;
-    const events = Array.from(
-      this.#queue.values(),
-      ({ slices, ...event }) => ({ ...event, bytes: slices && copySlices(slices) }),
-    );
+    const events = [...this.#queue.values()].flatMap(watchEventsOf);
     this.#fanOut.chargeWrite(this.#queuedBytes);
     this.#queue.clear();
     this.#queuedBytes = 0;

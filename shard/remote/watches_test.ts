@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { bucketWatch, type LiveEvent, type Watcher } from "../../group/mod.ts";
+import { bucketWatch, joinSlices, type LiveEvent, type Watcher } from "../../group/mod.ts";
 import type { CallFailed, PeerInfo } from "../../peer/mod.ts";
 import { sliceOf, type StreamFacts } from "../../stream/mod.ts";
 import { joined } from "../../tests/fixtures/bytes.ts";
@@ -110,6 +110,22 @@ Deno.test("events that are too large to send arrive without their bytes", async 
     [tail + 301_000, tail + 301_005, true],
   ]);
   assert.equal(events.at(-1)?.closed, true);
+  close();
+});
+
+Deno.test("events are merged up to 30,000 bytes, and the last one has the close and the end", async () => {
+  const { clock, watch, tell, close } = given();
+  const events: LiveEvent[] = [];
+  await watch(events);
+  let at = FACTS.tail;
+  for (const bytes of [10_000, 20_000, 10, 50_000]) tell((at += bytes) - bytes, bytes);
+  tell(at, 0, { closed: true });
+  tell(at, 0, { ended: true });
+  await clock.run(10);
+  assert.deepEqual(
+    events.map(({ slices = [], closed, ended }) => [joinSlices(slices).length, closed, ended]),
+    [[30_000, false, false], [10, false, false], [50_000, true, false], [0, false, true]],
+  );
   close();
 });
 

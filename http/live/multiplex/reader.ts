@@ -14,7 +14,6 @@ import { readBeginning } from "../../folds/compacted.ts";
 import type { Usage } from "../../limits/usage.ts";
 import { isBeyondTail, offsetText } from "../../offsets.ts";
 import type { Failure } from "../../reply.ts";
-import { wholeMessagesLength } from "../../state_events/mod.ts";
 import { ownBytes, readOn, shortened } from "../../transport/client_bytes.ts";
 import { SHARE_BYTES_MIN } from "../../transport/outgoing.ts";
 import { CatchUp, type Found } from "../../turns.ts";
@@ -182,21 +181,14 @@ export class StreamsReader implements LiveReader, FollowedStreams, MatchesReader
     while (stream.lags && this.#writer.isReady) {
       const batch = feed.batchFrom(stream.position, LINE_BYTES);
       if (batch === undefined) return;
-      const { facts } = feed, { from, bytes } = batch;
-      if (bytes.length > LINE_BYTES) {
-        // The feed doesn't know where other messages than JSON end, so only a read can avoid a long
-        // line. But the last messages of a stream may be deleted before a read gets its turn.
-        const prefersRead = !facts.json && !feed.closed && !feed.ended;
-        if (prefersRead || !this.#context.outgoing.hasRoomFor(bytes.length)) return;
-      }
-      const { event, to, closed } = batch.rendering(`multiplexed ${name}`, () => {
-        const isSplit = facts.json && bytes.length > LINE_BYTES;
-        const length = isSplit ? wholeMessagesLength(bytes, LINE_BYTES) : bytes.length;
-        const to = from + length, closed = batch.closed && to === batch.to;
-        const event = length > 0
-          ? dataEvent({ name, facts, to, closed }, bytes.subarray(0, length))
+      const { to, bytes, closed } = batch;
+      // A longer batch is a single message, which a read would send in parts.
+      if (bytes.length > LINE_BYTES && !this.#context.outgoing.hasRoomFor(bytes.length)) return;
+      const event = batch.rendering(`multiplexed ${name}`, () => {
+        const { facts } = feed;
+        return bytes.length > 0
+          ? dataEvent({ name, facts, to, closed }, bytes)
           : controlEvent({ stream: name, offset: placeText(facts, to), closed });
-        return { event, to, closed };
       });
       this.#send(stream, feed, event, to, closed);
     }
