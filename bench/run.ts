@@ -18,6 +18,7 @@ import { chatChunks } from "./scenarios/chat_chunks.ts";
 import { cores } from "./scenarios/cores.ts";
 import { emptyStreams } from "./scenarios/empty_streams.ts";
 import { failover } from "./scenarios/failover.ts";
+import { longPollFanOut, reconnectStorm, sseFanOut } from "./scenarios/fan_out.ts";
 import { foldedStreams } from "./scenarios/folded_streams.ts";
 import { follow } from "./scenarios/follow.ts";
 import { latency } from "./scenarios/latency.ts";
@@ -38,7 +39,6 @@ import { parked, parkedHuge } from "./scenarios/parked.ts";
 import { restore } from "./scenarios/restore.ts";
 import type { Scenario, Settings } from "./scenarios/scenario.ts";
 import { snapshots } from "./scenarios/snapshots.ts";
-import { sseFanOut } from "./scenarios/sse_fan_out.ts";
 import { subscriptions } from "./scenarios/subscriptions.ts";
 import { threeNodes } from "./scenarios/three_nodes.ts";
 import { threeNodesMemory } from "./scenarios/three_nodes_memory.ts";
@@ -65,6 +65,8 @@ const SCENARIOS: Scenario[] = [
   follow,
   restore,
   sseFanOut,
+  longPollFanOut,
+  reconnectStorm,
   liveSpread,
   pages,
   catchUp,

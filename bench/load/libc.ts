@@ -28,6 +28,7 @@ const libc = library.symbols;
 
 const AF_INET = 2;
 const SOCK_STREAM = 1;
+const SOCK_NONBLOCK = 0x800;
 const IPPROTO_TCP = 6;
 const TCP_NODELAY = 1;
 const MSG_DONTWAIT = 0x40;
@@ -36,6 +37,7 @@ const CLOCK_MONOTONIC = 1;
 const EPOLL_CTL_ADD = 1;
 const EPOLL_CTL_DEL = 2;
 const EPOLLIN = 1;
+const EPOLLOUT = 4;
 
 /** `struct epoll_event` is packed on x86-64 only. */
 const EVENT_BYTES = Deno.build.arch === "x86_64" ? 12 : 16;
@@ -53,14 +55,23 @@ const encoder = new TextEncoder();
  * @throws {Error} when the server refuses, or the limit of open files is reached
  */
 export function connect(port: number): number {
-  const fd = libc.socket(AF_INET, SOCK_STREAM, 0);
+  return open(port, true);
+}
+
+/** Like {@linkcode connect}, without waiting. See {@linkcode Poller.addConnecting}. */
+export function beginConnect(port: number): number {
+  return open(port, false);
+}
+
+function open(port: number, waits: boolean): number {
+  const fd = libc.socket(AF_INET, SOCK_STREAM | (waits ? 0 : SOCK_NONBLOCK), 0);
   if (fd < 0) throw new Error("no socket left: raise the limit of open files (ulimit -n)");
   const address = new Uint8Array(16);
   const view = new DataView(address.buffer);
   view.setUint16(0, AF_INET, true);
   view.setUint16(2, port, false);
   address.set([127, 0, 0, 1], 4);
-  if (libc.connect(fd, address, address.length) !== 0) {
+  if (libc.connect(fd, address, address.length) !== 0 && waits) {
     libc.close(fd);
     throw new Error(`nothing accepts connections on 127.0.0.1:${port}`);
   }
@@ -114,15 +125,20 @@ export class Poller {
     this.#control(EPOLL_CTL_ADD, fd);
   }
 
+  /** Watches a socket, which is ready once it has connected or failed. */
+  addConnecting(fd: number): void {
+    this.#control(EPOLL_CTL_ADD, fd, EPOLLOUT);
+  }
+
   /** Stops watching a descriptor. */
   remove(fd: number): void {
     this.#control(EPOLL_CTL_DEL, fd);
   }
 
-  #control(operation: number, fd: number): void {
+  #control(operation: number, fd: number, events = EPOLLIN): void {
     const event = new Uint8Array(EVENT_BYTES);
     const view = new DataView(event.buffer);
-    view.setUint32(0, EPOLLIN, true);
+    view.setUint32(0, events, true);
     view.setInt32(EVENT_DATA_AT, fd, true);
     libc.epoll_ctl(this.#epoll, operation, fd, event);
   }

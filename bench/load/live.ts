@@ -7,18 +7,13 @@
  * @module
  */
 
-import { headerOf, ResponseReader } from "./http_response.ts";
-import { connect, Poller, receive, sendText } from "./libc.ts";
+import { connect, Poller } from "./libc.ts";
+import { type Connection, receiveInto, SseReader, startReader, Writer } from "./live_clients.ts";
 import { answer, type LivePlan, type LiveResult, planOf } from "./plan.ts";
-import { appendRequest, createRequest, postRequest, readRequest } from "./requests.ts";
+import { createRequest, postRequest } from "./requests.ts";
 import { sendAll } from "./seed.ts";
-import { Latencies, nowMicros, stamped, StampScanner } from "./stamp.ts";
+import { Latencies, nowMicros, stamped } from "./stamp.ts";
 import { residentBytes, Window } from "./window.ts";
-
-/** A connection that takes what arrives on it. */
-interface Connection {
-  take(bytes: Uint8Array, length: number): void;
-}
 
 const plan = planOf<LivePlan>();
 const pathOf = (stream: number) => `${plan.prefix}s${stream}`;
@@ -31,97 +26,13 @@ const WRITERS_MAX = 200;
 const latencies = new Latencies(expected * 2);
 const poller = new Poller();
 const connections = new Map<number, Connection>();
-let begun = 0;
-
-/** SSE is one response without an end: the stamps are all there is to find in it. */
-class SseReader implements Connection {
-  readonly #scanner = new StampScanner();
-  #begun = false;
-
-  take(bytes: Uint8Array, length: number): void {
-    if (!this.#begun) {
-      const status = new TextDecoder().decode(bytes.subarray(9, 12));
-      if (status !== "200") throw new Error(`SSE was answered with ${status}`);
-      this.#begun = true;
-      begun++;
-    }
-    this.#scanner.scan(bytes, 0, length, latencies);
-  }
-}
-
-/** Asks again as soon as it was answered, from where the answer ended. */
-class LongPollReader implements Connection {
-  readonly #scanner = new StampScanner();
-  readonly #fd: number;
-  readonly #path: string;
-  #offset = "-1";
-  #cursor: string | undefined;
-  readonly #responses = new ResponseReader({
-    onHead: (status, head) => {
-      if (status !== 200 && status !== 204) throw new Error(`long-poll: ${head.slice(0, 200)}`);
-      this.#offset = headerOf(head, "stream-next-offset") ?? this.#offset;
-      this.#cursor = headerOf(head, "stream-cursor");
-    },
-    onBody: (bytes, from, to) => this.#scanner.scan(bytes, from, to, latencies),
-    onEnd: () => this.ask(),
-  });
-
-  constructor(fd: number, path: string) {
-    this.#fd = fd;
-    this.#path = path;
-    begun++;
-  }
-
-  ask(): void {
-    const cursor = this.#cursor === undefined ? "" : `&cursor=${this.#cursor}`;
-    sendText(
-      this.#fd,
-      readRequest(this.#path, `offset=${this.#offset}&live=long-poll${cursor}`),
-    );
-  }
-
-  take(bytes: Uint8Array, length: number): void {
-    this.#responses.feed(bytes, length);
-  }
-}
-
-/** Writes whether or not the last write was answered: its rate does not follow the server's. */
-class Writer implements Connection {
-  readonly #fd: number;
-  readonly #responses = new ResponseReader({
-    onHead(status, head) {
-      if (status >= 300) throw new Error(`an append was answered ${head.slice(0, 200)}`);
-    },
-    onBody() {},
-    onEnd() {},
-  });
-
-  constructor(fd: number) {
-    this.#fd = fd;
-  }
-
-  write(path: string): void {
-    sendText(this.#fd, appendRequest(path, stamped(nowMicros(), plan.messageBytes)));
-  }
-
-  take(bytes: Uint8Array, length: number): void {
-    this.#responses.feed(bytes, length);
-  }
-}
-
-const buffer = new Uint8Array(1 << 16);
 
 function poll(timeoutMs: number): void {
   const ready = poller.wait(timeoutMs);
-  for (let i = 0; i < ready; i++) {
-    const fd = poller.ready(i);
-    const length = receive(fd, buffer);
-    if (length === 0) throw new Error("the server closed a live connection");
-    if (length > 0) connections.get(fd)?.take(buffer, length);
-  }
+  for (let i = 0; i < ready; i++) receiveInto(poller.ready(i), connections.get(poller.ready(i)));
 }
 
-function open(make: (fd: number) => Connection): Connection {
+function open<C extends Connection>(make: (fd: number) => C): C {
   const fd = connect(plan.port);
   const connection = make(fd);
   connections.set(fd, connection);
@@ -130,6 +41,7 @@ function open(make: (fd: number) => Connection): Connection {
 }
 
 function openReaders(): void {
+  const readers: { readonly hasBegun: boolean }[] = [];
   for (let i = 0; i < plan.readers; i++) {
     const path = pathOf(i % plan.streams);
     if (silentEach !== undefined) {
@@ -138,26 +50,15 @@ function openReaders(): void {
         return plan.streams + i * silentEach + at;
       });
       const names = [...busy, ...silent].map((n) => `s${n}`);
-      open((fd) => {
-        sendText(fd, postRequest("/__ursula/live", `stream=${names.join("&from=now&stream=")}`));
-        return new SseReader();
-      });
-    } else if (plan.mode === "sse") {
-      open((fd) => {
-        sendText(fd, readRequest(path, "offset=-1&live=sse"));
-        return new SseReader();
-      });
+      const request = postRequest("/__ursula/live", `stream=${names.join("&from=now&stream=")}`);
+      readers.push(open((fd) => new SseReader(fd, request, latencies)));
     } else {
-      open((fd) => {
-        const reader = new LongPollReader(fd, path);
-        reader.ask();
-        return reader;
-      });
+      readers.push(open((fd) => startReader(fd, plan.mode, path, latencies)));
     }
     poll(0);
   }
   const deadline = performance.now() + 10_000;
-  while (begun < plan.readers && performance.now() < deadline) poll(50);
+  while (readers.some(({ hasBegun }) => !hasBegun) && performance.now() < deadline) poll(50);
 }
 
 /** Writes to the streams in turn, evenly over time, while `seconds` pass. */
@@ -170,7 +71,10 @@ function writeFor(seconds: number, writers: Writer[]): void {
     const now = nowMicros();
     if (now >= end) return;
     if (now >= due) {
-      writers[n % writers.length]?.write(pathOf(n++ % plan.streams));
+      writers[n % writers.length]?.write(
+        pathOf(n++ % plan.streams),
+        stamped(now, plan.messageBytes),
+      );
       due += interval;
       poll(0);
     } else {
@@ -183,14 +87,10 @@ function writeFor(seconds: number, writers: Writer[]): void {
 
 const silent = plan.readers * (silentEach ?? 0);
 sendAll(plan.port, plan.streams + silent, (n) => createRequest(pathOf(n)));
-const writers: Writer[] = [];
-for (let n = 0; n < Math.min(plan.streams, WRITERS_MAX); n++) {
-  open((fd) => {
-    const writer = new Writer(fd);
-    writers.push(writer);
-    return writer;
-  });
-}
+const writers = Array.from(
+  { length: Math.min(plan.streams, WRITERS_MAX) },
+  () => open((fd) => new Writer(fd)),
+);
 // So that the first messages don't count as memory for readers.
 writeFor(plan.warmSeconds, writers);
 const beforeBytes = residentBytes(plan.pid);

@@ -220,6 +220,35 @@ export interface LiveResult {
   othersShare: number;
 }
 
+/** For `audience.ts`. */
+export interface AudiencePlan extends Place {
+  mode: "sse" | "long-poll";
+  readers: number;
+  /** Whether all readers connect at once when the measurement begins, and not before the warm-up. */
+  isStorm?: boolean;
+  /** Appends per second to the popular stream. */
+  hz: number;
+  messageBytes: number;
+  warmSeconds: number;
+  seconds: number;
+}
+
+/** From `audience.ts`, which fails unless every message has reached every reader. */
+export interface AudienceResult {
+  /** Until a reader has a message. */
+  p50Ms: number;
+  p99Ms: number;
+  /** Until an append is acknowledged: to the popular stream, and to the other one. */
+  writerP99Ms: number;
+  bystanderP50Ms: number;
+  bystanderP99Ms: number;
+  /** The server's and the load generator's shares of their cores, 0 to 1. */
+  serverShare: number;
+  loadShare: number;
+  /** What other processes took of the two cores, as a share of one. */
+  othersShare: number;
+}
+
 /** For `jobs.ts`. */
 export interface JobsPlan {
   port: number;

@@ -1,23 +1,66 @@
-/** The chart of latency against load. @module */
+/** The charts of latency against load. @module */
 
 import { median } from "../samples.ts";
+import {
+  AUDIENCES,
+  BYSTANDER_P99,
+  FAN_OUT_SERVERS,
+  READER_P99,
+  subjectOf,
+} from "../scenarios/fan_out.ts";
 import { RATES } from "../scenarios/latency.ts";
 import { CLUSTERS, format, roundsOf } from "./figures.ts";
 
 const [WIDTH, HEIGHT] = [760, 340];
 /** The area of a panel's lines. */
 const [TOP, BOTTOM, PANEL_WIDTH] = [44, 254, 290];
-const PANELS = [
-  { title: "Median latency, ms", figure: "p50 ms", left: 50 },
-  { title: "p99 latency, ms", figure: "p99 ms", left: 430 },
-] as const;
+const PANEL_LEFTS = [50, 430];
 /** Readers with a color vision deficiency can tell these apart. */
 const COLORS = ["#0072b2", "#009e73", "#d55e00"];
 const GRID_LINES_MAX = 5;
 
+/** Two panels, each with a line for each server. */
+interface Chart {
+  readonly servers: readonly string[];
+  /** The title and the values of the horizontal axis. */
+  readonly axis: string;
+  readonly loads: readonly number[];
+  /** The title of each panel, and its figure. */
+  readonly panels: Readonly<Record<string, string>>;
+  /** The rounds behind one point. */
+  readonly rounds: (server: string, load: number, figure: string) => number[];
+}
+
 /** The text of `bench/latency.svg`. */
 export function latencyChart(): string {
-  const legend = Object.keys(CLUSTERS).flatMap((label, at) => [
+  const subjects: Readonly<Record<string, string>> = CLUSTERS;
+  return svgOf({
+    servers: Object.keys(CLUSTERS),
+    axis: "Appends a second",
+    loads: RATES,
+    panels: { "Median latency, ms": "p50 ms", "p99 latency, ms": "p99 ms" },
+    rounds: (server, rate, figure) =>
+      roundsOf("latency", subjects[server] ?? "", `${rate}/s ${figure}`),
+  });
+}
+
+/** The text of `bench/fan_out.svg`. */
+export function fanOutChart(): string {
+  return svgOf({
+    servers: Object.keys(FAN_OUT_SERVERS),
+    axis: "SSE readers",
+    loads: AUDIENCES,
+    panels: {
+      "p99 to the reader, ms": READER_P99,
+      "p99 of an append to another stream, ms": BYSTANDER_P99,
+    },
+    rounds: (server, readers, figure) =>
+      roundsOf("sse-fan-out", subjectOf(server, readers), figure),
+  });
+}
+
+function svgOf(chart: Chart): string {
+  const legend = chart.servers.flatMap((label, at) => [
     `<rect x="${200 + 120 * at}" y="316" width="18" height="3" fill="${COLORS[at]}" />`,
     text(224 + 120 * at, 322, "start", label),
   ]);
@@ -26,19 +69,26 @@ export function latencyChart(): string {
     `<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 ${WIDTH} ${HEIGHT}" ` +
     'font-family="sans-serif" font-size="13" fill="#222">',
     `<rect width="${WIDTH}" height="${HEIGHT}" fill="#fff" />`,
-    ...PANELS.flatMap(panel),
+    ...Object.entries(chart.panels).flatMap(([title, figure], at) =>
+      panel(chart, title, figure, PANEL_LEFTS[at] ?? 0)
+    ),
     ...legend,
     "</svg>\n",
   ].join("\n");
 }
 
 /** Both axes are linear, and begin at zero. */
-function panel({ title, figure, left }: typeof PANELS[number]): string[] {
-  const lines = Object.values(CLUSTERS).map((subject) =>
-    RATES.map((rate) => ({ rate, ms: median(roundsOf("latency", subject, `${rate}/s ${figure}`)) }))
+function panel(
+  { servers, axis, loads, rounds }: Chart,
+  title: string,
+  figure: string,
+  left: number,
+): string[] {
+  const lines = servers.map((server) =>
+    loads.map((load) => ({ load, ms: median(rounds(server, load, figure)) }))
   );
   const grid = gridUpTo(Math.max(...lines.flat().map(({ ms }) => ms)));
-  const x = (rate: number): number => Math.round(left + PANEL_WIDTH * rate / Math.max(...RATES));
+  const x = (load: number): number => Math.round(left + PANEL_WIDTH * load / Math.max(...loads));
   const y = (ms: number): number => Math.round(BOTTOM - (BOTTOM - TOP) * ms / Math.max(...grid));
   return [
     text(left, TOP - 18, "start", title),
@@ -46,13 +96,13 @@ function panel({ title, figure, left }: typeof PANELS[number]): string[] {
       `<path d="M${left} ${y(ms)}h${PANEL_WIDTH}" stroke="#ddd" />`,
       text(left - 8, y(ms) + 4, "end", format(ms)),
     ]),
-    ...RATES.map((rate) => text(x(rate), BOTTOM + 18, "middle", format(rate))),
-    text(left + PANEL_WIDTH / 2, BOTTOM + 38, "middle", "Appends a second"),
+    ...loads.map((load) => text(x(load), BOTTOM + 18, "middle", format(load))),
+    text(left + PANEL_WIDTH / 2, BOTTOM + 38, "middle", axis),
     ...lines.flatMap((points, at) => [
-      `<polyline points="${points.map(({ rate, ms }) => `${x(rate)},${y(ms)}`).join(" ")}" ` +
+      `<polyline points="${points.map(({ load, ms }) => `${x(load)},${y(ms)}`).join(" ")}" ` +
       `fill="none" stroke="${COLORS[at]}" stroke-width="2" />`,
-      ...points.map(({ rate, ms }) =>
-        `<circle cx="${x(rate)}" cy="${y(ms)}" r="3" fill="${COLORS[at]}" />`
+      ...points.map(({ load, ms }) =>
+        `<circle cx="${x(load)}" cy="${y(ms)}" r="3" fill="${COLORS[at]}" />`
       ),
     ]),
   ];

@@ -3,6 +3,7 @@
 import { withTable } from "../../docs/generators/page_table.ts";
 import { readResults } from "../results.ts";
 import { median } from "../samples.ts";
+import { BYSTANDER_P99, FAN_OUT_SERVERS, READER_P99, subjectOf } from "../scenarios/fan_out.ts";
 import { cellOf, CLUSTERS, format, roundsOf } from "./figures.ts";
 
 /** A table with a row for each subject of a scenario, and a column for each figure. */
@@ -72,18 +73,10 @@ const TABLES: readonly Table[] = [
     },
     columns: { "Server CPU per append, µs": "server µs", "Median, ms": "p50 ms" },
   },
-  {
-    heading: "Live reads",
-    scenario: "sse-fan-out",
-    corner: "Server",
-    rows: {
-      "On Node": "this server on Node, memory",
-      "On Deno": "this server, memory",
-      "Ursula in Rust": "Ursula in Rust, no fsync",
-      [OFFICIAL]: "official Rust, memory",
-    },
-    columns: { "CPU per delivery, µs": "CPU µs/delivery", ...PERCENTILES },
-  },
+  audienceOf("long-poll-fan-out", "1,000 long-polls", 1_000, {
+    "p99 to the reader, ms": READER_P99,
+  }),
+  audienceOf("reconnect-storm", "10,000 readers return", 10_000),
   {
     heading: "History",
     scenario: "history",
@@ -197,6 +190,19 @@ function latencyAt(rate: number, more: Table["columns"] = {}): Table {
   };
   const corner = `${format(rate)} a second`;
   return { heading: "Latency", scenario: "latency", corner, rows: CLUSTERS, columns };
+}
+
+function audienceOf(
+  scenario: string,
+  corner: string,
+  readers: number,
+  more: Table["columns"] = {},
+): Table {
+  const rows = Object.fromEntries(
+    Object.keys(FAN_OUT_SERVERS).map((label) => [label, subjectOf(label, readers)]),
+  );
+  const columns = { ...more, "p99 of the other append, ms": BYSTANDER_P99 };
+  return { heading: "Live reads", scenario, corner, rows, columns };
 }
 
 function asNamed(...subjects: string[]): Table["rows"] {

@@ -1,0 +1,115 @@
+/** What a popular stream costs its readers, and the writers of other streams. @module */
+
+import { BUDGETS, type Verdict } from "../budgets.ts";
+import type { AudiencePlan, AudienceResult } from "../load/plan.ts";
+import { runLoad } from "../load/run.ts";
+import { officialWal } from "../peers/official.ts";
+import { oursFsync, oursFsyncNode } from "../peers/ours.ts";
+import { interleave, OTHERS, type Sample } from "../samples.ts";
+import { absolute, labelled, ratio, type Scenario, type Settings } from "./scenario.ts";
+
+/** The numbers of SSE readers in the chart. */
+export const AUDIENCES: readonly number[] = [1_000, 5_000, 10_000, 15_000];
+
+/** The servers, by their labels. */
+export const FAN_OUT_SERVERS = {
+  "On Node": oursFsyncNode,
+  "On Deno": oursFsync,
+  "Official Rust server": officialWal,
+} as const;
+
+/** The names of the two main figures. */
+export const READER_P99 = "reader p99 ms", BYSTANDER_P99 = "bystander p99 ms";
+
+type Shape = Pick<AudiencePlan, "mode" | "readers" | "isStorm">;
+
+/** The name of a server with this many readers in the results. */
+export function subjectOf(label: string, readers: number): string {
+  return `${label}, ${readers} readers`;
+}
+
+/** Returns a sample for each of {@linkcode FAN_OUT_SERVERS}. */
+function measure(shape: Shape, settings: Settings): Promise<Sample[]> {
+  const load = { ...shape, hz: 50, messageBytes: 256, warmSeconds: 3, seconds: settings.seconds };
+  return interleave(
+    Object.entries(FAN_OUT_SERVERS).map(([label, peer]) => ({
+      name: subjectOf(label, shape.readers),
+      peer,
+      async measure({ port, pid, prefix }) {
+        const result = await runLoad<AudienceResult>("audience.ts", { ...load, port, pid, prefix });
+        return {
+          "reader p50 ms": result.p50Ms,
+          [READER_P99]: result.p99Ms,
+          "writer p99 ms": result.writerP99Ms,
+          "bystander p50 ms": result.bystanderP50Ms,
+          [BYSTANDER_P99]: result.bystanderP99Ms,
+          "server share": result.serverShare,
+          "load share": result.loadShare,
+          [OTHERS]: result.othersShare,
+        };
+      },
+    })),
+    settings,
+  );
+}
+
+/** Compares a figure of both runtimes with a budget, or its ratio to that of the official server. */
+function verdicts(
+  name: keyof typeof BUDGETS,
+  figure: string,
+  [node, deno, official]: readonly Sample[] = [],
+  isRatio = false,
+): Verdict[] {
+  return [node, deno].map((ours) => {
+    const budget = labelled(ours?.subject ?? "", BUDGETS[name]);
+    return isRatio ? ratio(budget, figure, ours, official) : absolute(budget, figure, ours);
+  });
+}
+
+/** See the budgets `sse…`. */
+export const sseFanOut: Scenario = {
+  name: "sse-fan-out",
+  about: "1,000 to 15,000 SSE readers of a stream with 50 synced appends a second, and a bystander",
+  async run(settings) {
+    const samples = new Map<number, Sample[]>();
+    for (const readers of AUDIENCES) {
+      samples.set(readers, await measure({ mode: "sse", readers }, settings));
+    }
+    return {
+      samples: [...samples.values()].flat(),
+      verdicts: [
+        ...verdicts("sse1000Reader", READER_P99, samples.get(1_000), true),
+        ...verdicts("sse5000Reader", READER_P99, samples.get(5_000), true),
+        ...verdicts("sse5000Bystander", BYSTANDER_P99, samples.get(5_000), true),
+        ...verdicts("sse15000Reader", READER_P99, samples.get(15_000)),
+        ...verdicts("sse15000Bystander", BYSTANDER_P99, samples.get(15_000)),
+      ],
+    };
+  },
+};
+
+/** See the budgets `poll…`. */
+export const longPollFanOut: Scenario = {
+  name: "long-poll-fan-out",
+  about: "the same with 1,000 long-polls",
+  async run(settings) {
+    const samples = await measure({ mode: "long-poll", readers: 1_000 }, settings);
+    return {
+      samples,
+      verdicts: [
+        ...verdicts("pollReader", READER_P99, samples),
+        ...verdicts("pollBystander", BYSTANDER_P99, samples),
+      ],
+    };
+  },
+};
+
+/** See the budget `stormBystander`. */
+export const reconnectStorm: Scenario = {
+  name: "reconnect-storm",
+  about: "the same while 10,000 SSE readers connect at once, and catch up on 150 messages",
+  async run(settings) {
+    const samples = await measure({ mode: "sse", readers: 10_000, isStorm: true }, settings);
+    return { samples, verdicts: verdicts("stormBystander", BYSTANDER_P99, samples) };
+  },
+};
