@@ -74,6 +74,7 @@ export {
   EVENT_BYTES_MAX,
   isBucketWatch,
   type LiveEvent,
+  NEW_BYTES_MAX,
   type Watcher,
 } from "./watch.ts";
 export { compactedFacts } from "./results.ts";

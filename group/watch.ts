@@ -5,7 +5,7 @@ import { SILENT_MS_MAX } from "./options.ts";
 import type { ReadIndex } from "./read_index.ts";
 
 /** If there are more new bytes than this, readers fetch them themselves. */
-const NEW_BYTES_MAX = 256 * 1024;
+export const NEW_BYTES_MAX: number = 256 * 1024;
 /**
  * The data of an event is only longer than this if it is a single message. Readers don't know where
  * messages end, so they can only split data between events. This much fits into a line of SSE.

@@ -159,24 +159,12 @@ function serve<Context extends SharedContext>(
     ? respondError("invalid_delivery")
     : refusePrecondition(exchange.fields, precondition);
   if (refusal !== undefined) return exchange.reply(refusal);
+  const handle = (): void => {
+    const reply = action.handle(context, exchange, route, query);
+    if (reply !== undefined) exchange.replyWith(reply);
+  };
   // Every `GET` of a stream or subscription takes turns with the other reads of the same one.
-  if (exchange.method === "GET" && route.key !== "") {
-    handleInTurn(
-      context,
-      exchange,
-      route.key,
-      () => handle(context, exchange, route, query, action),
-    );
-  } else handle(context, exchange, route, query, action);
-}
-
-function handle<Context extends SharedContext>(
-  context: Context,
-  exchange: Exchange,
-  route: Route,
-  query: Query,
-  action: Handling<Context>,
-): void {
-  const reply = action.handle(context, exchange, route, query);
-  if (reply !== undefined) exchange.replyWith(reply);
+  const takesTurns = exchange.method === "GET" && route.key !== "";
+  if (takesTurns) handleInTurn(context, exchange, route.key, handle);
+  else handle();
 }

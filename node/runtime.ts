@@ -1,13 +1,6 @@
 import { FoldExecutor } from "../folds/mod.ts";
 import type { Group, Unavailable } from "../group/mod.ts";
-import {
-  type Clock,
-  type Disk,
-  type LogLine,
-  type Network,
-  type Random,
-  type Tracer,
-} from "../io/mod.ts";
+import type { Clock, Disk, LogLine, Network, Random, Tracer } from "../io/mod.ts";
 import type { PeerInfo, PeerMessage, PeerReport } from "../peer/mod.ts";
 import { type BusyStreamList, mergeBusy } from "../protocol/mod.ts";
 import type { MemberId } from "../raft/mod.ts";

@@ -1,4 +1,5 @@
 import { Buffer } from "node:buffer";
+import { EVENT_BYTES_MAX } from "../../group/mod.ts";
 import { CONTENT_TYPE, formatEventId } from "../../protocol/mod.ts";
 import { joinBytes } from "../../stream/mod.ts";
 import type { HeaderMap } from "../reply.ts";
@@ -22,7 +23,7 @@ const COMMA = 0x2c;
  * Maximum number of stored bytes in a line, if it can be split. Many readers refuse lines of 64
  * KiB, such as `bufio.Scanner` in Go, and base64 or UTF-8 can double the length.
  */
-export const LINE_BYTES = 30_000;
+export const LINE_BYTES: number = EVENT_BYTES_MAX;
 /** Up to this length, copying data takes less time than allocating an array for it. */
 export const SHORT_BYTES_MAX = 1_024;
 

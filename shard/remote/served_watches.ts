@@ -1,4 +1,4 @@
-import { EVENT_BYTES_MAX, type LiveEvent, type Watcher } from "../../group/mod.ts";
+import { EVENT_BYTES_MAX, type LiveEvent, NEW_BYTES_MAX, type Watcher } from "../../group/mod.ts";
 import { BackgroundTask, type Clock, logFailure, type LogLine } from "../../io/mod.ts";
 import type { PeerInfo } from "../../peer/mod.ts";
 import {
@@ -30,8 +30,6 @@ const IDLE_MS_MAX = 5_000;
 const CHANNELS_MAX = 4_096;
 /** FOLLOW calls of a channel that can wait. */
 const FOLLOWS_MAX = 64;
-/** If a stream has more new bytes than this, readers fetch them themselves. */
-const NEW_BYTES_MAX = 256 * 1024;
 
 /** Sends the reply to a call. It must use the bytes before it returns. */
 type Respond = (bytes: Uint8Array) => void;
