@@ -280,7 +280,8 @@ Deno.test("Feeds continues on another node if this one can no longer tell", asyn
   owner.tell(at + 3, "g");
   assert.deepEqual(reader.told, [
     `${at - 3}-${at} abc`,
-    `${at}-${at + 3} nothing`,
+    `${at}-${at + 2} nothing`,
+    `${at + 2}-${at + 3} f`,
     `${at + 3}-${at + 4} g`,
   ]);
 });

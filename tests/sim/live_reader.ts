@@ -15,6 +15,8 @@ const TOUCHED_BEFORE_MS = 100;
  * leader only notices that after a second.
  */
 const EVENT_MS_MAX = 2_500;
+/** Time until all readers of a feed have had their turn. */
+const SWEEP_MS_MAX = 100;
 
 /**
  * A live read, implemented like in the HTTP server: a normal read first, then the feed. If it
@@ -29,6 +31,8 @@ export class LiveReader implements FeedReader {
   readonly #incarnation: string;
   #feed: Feed | undefined;
   #seat: Seat<FeedReader> | undefined;
+  /** Position of the feed at the last turn, or when the reader joined. */
+  #heard = 0;
   #offset: number;
   #over = false;
   readonly #beganMs: number;
@@ -93,6 +97,11 @@ export class LiveReader implements FeedReader {
       this.#world.trace.line(
         `${this.#who} hears ${key} up to ${feed.position}${feed.closed ? " closed" : ""}`,
       );
+      const hasEnd = feed.closed || feed.ended;
+      if (feed.position < this.#heard || (feed.position === this.#heard && !hasEnd)) {
+        throw new Violation("live", `${key}: a turn without news at ${this.#heard}`);
+      }
+      this.#heard = feed.position;
       while (this.#offset < feed.position) {
         const batch = feed.batchFrom(this.#offset, CATCH_UP_BYTES);
         if (batch === undefined) return this.#catchUp();
@@ -128,6 +137,7 @@ export class LiveReader implements FeedReader {
       this.#world.readers.add(this);
       this.#world.namespace.path(this.#key).hold(this.#incarnation);
       this.#seat = feed.add(this);
+      this.#heard = feed.position;
       if (feed.ended) this.onEnd();
       else if (feed.position > this.#offset) this.#catchUp();
     });
@@ -184,6 +194,9 @@ export class LiveReader implements FeedReader {
     );
     if (!this.waits || "lost" in answer) return;
     if (!("plan" in answer)) {
+      // A read can overtake the sweep that tells the feed's readers about its end.
+      if (feed.ended) await pause(this.#world, SWEEP_MS_MAX);
+      if (!this.waits) return;
       // The leader of a fork's group may not be able to reach this node. Then the group doesn't
       // know here yet what the group of its path already knows.
       if (this.#world.mayBeDeaf(this.node)) return this.#leave();
