@@ -3,7 +3,6 @@ import fc from "fast-check";
 import { isLong } from "../../tests/long.ts";
 import { Buckets } from "../streams/buckets.ts";
 import { Forks } from "../streams/forks.ts";
-import { Streams } from "../streams/streams.ts";
 import { LossyAccess } from "../../tests/fixtures/access.ts";
 import { createOf } from "../../tests/fixtures/commands.ts";
 import { givenShard, keyIn } from "../../tests/fixtures/shard.ts";
@@ -16,7 +15,7 @@ import {
   sharedTables,
 } from "../../stream/export/reconcile.ts";
 import { GroupState } from "../../stream/state.ts";
-import { fanOutOf } from "../../tests/fixtures/fan_out.ts";
+import { streamsOf } from "../../tests/fixtures/streams.ts";
 
 const GROUPS = 3;
 const BUCKETS = ["one", "two"];
@@ -61,7 +60,7 @@ async function backUp(steps: readonly Step[]): Promise<GroupState[]> {
   const access = new LossyAccess(shard, clock);
   const buckets = new Buckets(access, clock);
   const forks = new Forks(access, clock);
-  const streams = new Streams(access, clock, buckets, forks, fanOutOf(clock));
+  const streams = streamsOf(access, clock, buckets, forks);
   const exports = new Map<number, Uint8Array[]>();
   const capture = (group: number) => {
     exports.set(group, [...shard.group(group).state.export()]);

@@ -6,13 +6,11 @@ import { groupOf } from "../../shard/mod.ts";
 import type { Command } from "../../stream/mod.ts";
 import { accessTo, LossyAccess } from "../../tests/fixtures/access.ts";
 import { createOf } from "../../tests/fixtures/commands.ts";
-import { fanOutOf } from "../../tests/fixtures/fan_out.ts";
+import { streamsOf } from "../../tests/fixtures/streams.ts";
 import { followOlderRules, givenShard, keyIn } from "../../tests/fixtures/shard.ts";
 import { Buckets } from "./buckets.ts";
 import { Folds } from "../folds/folds.ts";
-import { Forks } from "./forks.ts";
 import { Listings } from "./listing.ts";
-import { Streams } from "./streams.ts";
 
 const GROUPS = 5;
 const HOME = groupOf("demo", GROUPS);
@@ -23,7 +21,7 @@ async function given() {
   const { clock, shard } = await givenShard({ groupCount: GROUPS });
   const access = new LossyAccess(shard, clock);
   const buckets = new Buckets(access, clock);
-  const streams = new Streams(access, clock, buckets, new Forks(access, clock), fanOutOf(clock));
+  const streams = streamsOf(access, clock, buckets);
   const make = (key: string, source?: string) => {
     const fork = source === undefined ? undefined : { source, subOffset: 0 };
     return streams.create(createOf(key, { fork }), "make");

@@ -5,10 +5,8 @@ import { askNow, LossyAccess } from "../../tests/fixtures/access.ts";
 import { followOlderRules, givenShard, keyIn } from "../../tests/fixtures/shard.ts";
 import { type Command, COMMAND_VERSION } from "../../stream/mod.ts";
 import { Buckets } from "./buckets.ts";
-import { Forks } from "./forks.ts";
-import { Streams } from "./streams.ts";
 import { pause } from "../../io/mod.ts";
-import { fanOutOf } from "../../tests/fixtures/fan_out.ts";
+import { streamsOf } from "../../tests/fixtures/streams.ts";
 
 const GROUPS = 3;
 const HOME = groupOf("demo", GROUPS);
@@ -19,7 +17,7 @@ async function givenRules(version: number) {
   followOlderRules(shard, version);
   const access = new LossyAccess(shard, clock);
   const buckets = new Buckets(access, clock);
-  const streams = new Streams(access, clock, buckets, new Forks(access, clock), fanOutOf(clock));
+  const streams = streamsOf(access, clock, buckets);
   const ids = [0, 1, 2];
   const phaseIn = (group: number) => askNow(shard, group, "bucket", { bucket: "demo" }).view?.phase;
   /** Groups that don't know the bucket ask its home. */

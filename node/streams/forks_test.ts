@@ -4,11 +4,10 @@ import { askNow, LossyAccess } from "../../tests/fixtures/access.ts";
 import { appendOf, createOf, textOf } from "../../tests/fixtures/commands.ts";
 import { givenShard, keyIn } from "../../tests/fixtures/shard.ts";
 import type { CreateStream } from "../../stream/mod.ts";
-import { fanOutOf } from "../../tests/fixtures/fan_out.ts";
+import { streamsOf } from "../../tests/fixtures/streams.ts";
 import { Buckets } from "./buckets.ts";
 import { Forks } from "./forks.ts";
 import { StreamSnapshots } from "./stream_snapshots.ts";
-import { Streams } from "./streams.ts";
 
 const GROUPS = 3;
 /** The source is in group 0. Its forks have paths in groups 1 and 2, and one in 0. */
@@ -22,7 +21,7 @@ async function given() {
   const access = new LossyAccess(shard, clock);
   const buckets = new Buckets(access, clock);
   const forks = new Forks(access, clock);
-  const streams = new Streams(access, clock, buckets, forks, fanOutOf(clock));
+  const streams = streamsOf(access, clock, buckets, forks);
   const put = (key: string, source?: string, more: Partial<CreateStream> = {}) => {
     const fork = source === undefined ? undefined : { source, subOffset: 0 };
     return clock.until(streams.create(createOf(key, { fork, ...more }), "refuse"));

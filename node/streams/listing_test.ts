@@ -6,11 +6,9 @@ import { givenShard } from "../../tests/fixtures/shard.ts";
 import { factsOf } from "../../tests/fixtures/facts.ts";
 import { type GroupAccess, groupOf } from "../../shard/mod.ts";
 import { compareUtf8, type ListedStream } from "../../stream/mod.ts";
-import { fanOutOf } from "../../tests/fixtures/fan_out.ts";
+import { streamsOf } from "../../tests/fixtures/streams.ts";
 import { Buckets } from "./buckets.ts";
-import { Forks } from "./forks.ts";
 import { type Listing, Listings } from "./listing.ts";
-import { Streams } from "./streams.ts";
 
 /** The result of a listing. */
 function listed<T>(listing: Listing<T> | Unavailable): Listing<T> {
@@ -27,7 +25,7 @@ async function given(bucketIds: string[], streamIds: string[] = []) {
   const { clock, shard } = await givenShard({ groupCount: GROUPS });
   const access = accessTo(shard);
   const buckets = new Buckets(access, clock);
-  const streams = new Streams(access, clock, buckets, new Forks(access, clock), fanOutOf(clock));
+  const streams = streamsOf(access, clock, buckets);
   for (const bucket of bucketIds) await clock.until(buckets.create(bucket));
   for (const id of streamIds) {
     await clock.until(streams.create(createOf(`${bucketIds[0]}/${id}`), "refuse"));

@@ -2,11 +2,8 @@ import assert from "node:assert/strict";
 import type { GroupAccess } from "../../shard/mod.ts";
 import type { StreamFacts } from "../../stream/mod.ts";
 import { factsOf } from "../../tests/fixtures/cluster.ts";
-import { fanOutOf } from "../../tests/fixtures/fan_out.ts";
+import { streamsOf } from "../../tests/fixtures/streams.ts";
 import { SimClock } from "../../tests/sim/clock.ts";
-import { Buckets } from "./buckets.ts";
-import { Forks } from "./forks.ts";
-import { Streams } from "./streams.ts";
 
 /** Groups of which one answers watches with these values. Every read has the same answer. */
 function given(watches: readonly (StreamFacts | undefined)[], read: unknown) {
@@ -25,13 +22,7 @@ function given(watches: readonly (StreamFacts | undefined)[], read: unknown) {
     ask: () => ({ link: undefined }),
   } as unknown as GroupAccess; // the parts that a watch uses
   const clock = new SimClock();
-  const streams = new Streams(
-    access,
-    clock,
-    new Buckets(access, clock),
-    new Forks(access, clock),
-    fanOutOf(clock),
-  );
+  const streams = streamsOf(access, clock);
   return { asked, watch: () => clock.until(Promise.resolve(streams.watch("demo/a", "i"))) };
 }
 
@@ -70,13 +61,7 @@ Deno.test("create() never says of a bucket that it was to make that it is missin
       ),
   } as unknown as GroupAccess; // the parts that a create uses
   const clock = new SimClock();
-  const streams = new Streams(
-    access,
-    clock,
-    new Buckets(access, clock),
-    new Forks(access, clock),
-    fanOutOf(clock),
-  );
+  const streams = streamsOf(access, clock);
   const command = { type: "create", key: "demo/a", closed: false } as const;
   const made = await clock.until(streams.create(command, "make"));
   assert.deepEqual(made, { unavailable: "no_leader" });

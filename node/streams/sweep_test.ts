@@ -1,12 +1,11 @@
 import assert from "node:assert/strict";
 import { askNow, LossyAccess } from "../../tests/fixtures/access.ts";
 import { createOf } from "../../tests/fixtures/commands.ts";
-import { fanOutOf } from "../../tests/fixtures/fan_out.ts";
+import { streamsOf } from "../../tests/fixtures/streams.ts";
 import { followOlderRules, givenShard, keyIn } from "../../tests/fixtures/shard.ts";
 import { Buckets } from "./buckets.ts";
 import { Folds } from "../folds/folds.ts";
 import { Forks } from "./forks.ts";
-import { Streams } from "./streams.ts";
 import { SubscriptionChanges } from "../subscriptions/changes.ts";
 import { Sweep } from "./sweep.ts";
 
@@ -20,7 +19,7 @@ async function given() {
   const access = new LossyAccess(shard);
   const buckets = new Buckets(access, clock);
   const forks = new Forks(access, clock);
-  const streams = new Streams(access, clock, buckets, forks, fanOutOf(clock));
+  const streams = streamsOf(access, clock, buckets, forks);
   await clock.until(buckets.create("demo"));
   await clock.until(streams.create(createOf(SOURCE), "refuse"));
   const folds = new Folds(access, clock, streams, { check: () => Promise.reject() });

@@ -5,11 +5,8 @@ import { pause } from "../../io/mod.ts";
 import { groupOf } from "../../shard/mod.ts";
 import { LossyAccess } from "../../tests/fixtures/access.ts";
 import { createOf } from "../../tests/fixtures/commands.ts";
-import { fanOutOf } from "../../tests/fixtures/fan_out.ts";
+import { streamsOf } from "../../tests/fixtures/streams.ts";
 import { followOlderRules, givenShard, keyIn } from "../../tests/fixtures/shard.ts";
-import { Buckets } from "../streams/buckets.ts";
-import { Forks } from "../streams/forks.ts";
-import { Streams } from "../streams/streams.ts";
 import { SubscriptionChanges } from "./changes.ts";
 
 const GROUPS = 6;
@@ -24,13 +21,7 @@ async function given(older: readonly number[] = []) {
   const { clock, shard } = await givenShard({ groupCount: GROUPS });
   followOlderRules({ groups: older, group: (id) => shard.group(id) }, 5);
   const access = new LossyAccess(shard, clock);
-  const streams = new Streams(
-    access,
-    clock,
-    new Buckets(access, clock),
-    new Forks(access, clock),
-    fanOutOf(clock),
-  );
+  const streams = streamsOf(access, clock);
   const changes = new SubscriptionChanges(access, clock);
   const subscribe = (id: string, links: string[] = [], pattern?: string) =>
     changes.change({

@@ -3,12 +3,11 @@ import { groupOf, type ResultOf } from "../../shard/mod.ts";
 import { COMMAND_VERSION } from "../../stream/mod.ts";
 import { askNow, LossyAccess } from "../../tests/fixtures/access.ts";
 import { createOf } from "../../tests/fixtures/commands.ts";
-import { fanOutOf } from "../../tests/fixtures/fan_out.ts";
+import { streamsOf } from "../../tests/fixtures/streams.ts";
 import { followOlderRules, givenShard } from "../../tests/fixtures/shard.ts";
 import { Buckets } from "../streams/buckets.ts";
 import { Folds } from "../folds/folds.ts";
 import { Forks } from "../streams/forks.ts";
-import { Streams } from "../streams/streams.ts";
 import { Sweep } from "../streams/sweep.ts";
 import { type SubscriptionChange, SubscriptionChanges } from "./changes.ts";
 
@@ -46,7 +45,7 @@ async function givenRules(version: number) {
   const remove = () => clock.until(buckets.delete("shop"));
   const sweep = async (meanwhile: () => Promise<unknown> = () => clock.run(3_500)) => {
     const forks = new Forks(access, clock);
-    const streams = new Streams(access, clock, buckets, forks, fanOutOf(clock));
+    const streams = streamsOf(access, clock, buckets, forks);
     const folds = new Folds(access, clock, streams, { check: () => Promise.reject() });
     const groups = [0, 1, 2].map((id) => shard.group(id));
     const subscriptions = changes;
@@ -102,7 +101,7 @@ test("a bucket with streams keeps its subscriptions when somebody tries to delet
   const { clock, access, buckets, subscribe, left, create, remove, sweep } = await given();
   await create();
   for (const id of IDS) await subscribe(id, "**");
-  const streams = new Streams(access, clock, buckets, new Forks(access, clock), fanOutOf(clock));
+  const streams = streamsOf(access, clock, buckets);
   assert.ok("ok" in await clock.until(streams.create(createOf("shop/orders"), "refuse")));
   assert.deepEqual(await remove(), { refused: "bucket_not_empty" });
   await sweep();

@@ -8,13 +8,12 @@
 import assert from "node:assert/strict";
 import { Buckets } from "../../node/streams/buckets.ts";
 import { Folds } from "../../node/folds/folds.ts";
-import { Forks } from "../../node/streams/forks.ts";
 import { Listings } from "../../node/streams/listing.ts";
-import { Streams } from "../../node/streams/streams.ts";
+import type { Streams } from "../../node/streams/streams.ts";
 import { Subscriptions } from "../../node/subscriptions/subscriptions.ts";
 import { bodyOf, type Command, COMMAND_VERSION, encodeHeader } from "../../stream/mod.ts";
 import { LossyAccess } from "../fixtures/access.ts";
-import { fanOutOf } from "../fixtures/fan_out.ts";
+import { streamsOf } from "../fixtures/streams.ts";
 import { givenShard } from "../fixtures/shard.ts";
 import { SimRandom } from "../sim/random.ts";
 import { countSteps } from "./steps.ts";
@@ -57,7 +56,7 @@ export async function givenNode(groupCount: number): Promise<CountedNode> {
     return false;
   };
   const buckets = new Buckets(access, clock);
-  const streams = new Streams(access, clock, buckets, new Forks(access, clock), fanOutOf(clock));
+  const streams = streamsOf(access, clock, buckets);
   return {
     buckets,
     folds: new Folds(access, clock, streams, { check: () => Promise.reject() }),
