@@ -1,7 +1,7 @@
 /**
  * Operations on the sockets of this process that `Deno.serve` doesn't offer. It can't close a
  * connection: while a client reads nothing, it doesn't look at the response's body, and so doesn't
- * notice that the body has ended. And with TLS, it leaves Nagle's algorithm on.
+ * notice that the body has ended. It sends no TCP keepalives, and with TLS, it leaves Nagle's algorithm on.
  *
  * @module
  */
@@ -22,11 +22,19 @@ export interface Connections {
   untaken(remotes: readonly RemoteAddress[]): Map<RemoteAddress, number>;
 }
 
+/**
+ * After this many idle seconds, the system checks whether a client is still there. Otherwise, the socket
+ * of one that has lost its network would stay open.
+ */
+export const KEEPALIVE_SECONDS = 30;
+/** Unanswered checks, a second apart, after which the socket is closed. Node has the same. */
+const KEEPALIVE_PROBES = 10;
+
 const HANDLES_FOLDER = "/proc/self/fd";
 /** Constants from Linux's `sys/socket.h` and `asm-generic/socket.h`. */
-const [AF_INET, AF_INET6, SOL_SOCKET, SO_LINGER, SHUT_RDWR] = [2, 10, 1, 13, 2];
+const [AF_INET, AF_INET6, SOL_SOCKET, SO_KEEPALIVE, SO_LINGER, SHUT_RDWR] = [2, 10, 1, 9, 13, 2];
 /** Constants from `netinet/in.h` and `netinet/tcp.h`. */
-const [IPPROTO_TCP, TCP_NODELAY] = [6, 1];
+const [IPPROTO_TCP, TCP_NODELAY, TCP_KEEPIDLE, TCP_KEEPINTVL, TCP_KEEPCNT] = [6, 1, 4, 5, 6];
 /** Returns the number of bytes that were not sent or acknowledged yet (`tcp(7)`, SIOCOUTQ). */
 const SIOCOUTQ = 0x5411n;
 /** Length of a `sockaddr_in6`, which is longer than a `sockaddr_in`. */
@@ -78,22 +86,29 @@ export function untakenBytes(remotes: readonly RemoteAddress[]): Map<RemoteAddre
 }
 
 /**
- * Sets `TCP_NODELAY` on the sockets of a local port, where the system allows it. New connections
- * inherit it from their listener.
+ * Sets `TCP_NODELAY` and keepalives on the sockets of a local port, where the system allows it. New
+ * connections inherit them from their listener.
  */
-export function setNoDelay(port: number): void {
+export function setSocketOptions(port: number): void {
   if (!canCloseConnections()) return;
   const address = new Uint8Array(ADDRESS_BYTES), view = new DataView(address.buffer);
-  const on = new Int32Array([1]);
+  const options = [
+    [IPPROTO_TCP, TCP_NODELAY, 1],
+    [IPPROTO_TCP, TCP_KEEPIDLE, KEEPALIVE_SECONDS],
+    [IPPROTO_TCP, TCP_KEEPINTVL, 1],
+    [IPPROTO_TCP, TCP_KEEPCNT, KEEPALIVE_PROBES],
+    [SOL_SOCKET, SO_KEEPALIVE, 1],
+  ] as const;
   try {
     eachHandle(({ getsockname, setsockopt }, handle) => {
       const isSocket = getsockname(handle, address, new Uint32Array([ADDRESS_BYTES])) === 0;
-      if (isSocket && view.getUint16(2) === port) {
-        setsockopt(handle, IPPROTO_TCP, TCP_NODELAY, on, on.byteLength);
+      if (!isSocket || view.getUint16(2) !== port) return;
+      for (const [level, name, value] of options) {
+        setsockopt(handle, level, name, new Int32Array([value]), Int32Array.BYTES_PER_ELEMENT);
       }
     });
   } catch {
-    // Without glibc or access to `/proc`, the server is slower, but works.
+    // Without glibc or access to `/proc`, the server works with the system's defaults.
   }
 }
 

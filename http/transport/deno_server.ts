@@ -1,4 +1,4 @@
-import { setNoDelay } from "../../io/connections.ts";
+import { setSocketOptions } from "../../io/connections.ts";
 import type { Handler } from "../handler.ts";
 import { responseOf } from "./response.ts";
 import type { HttpServer, ServerOptions } from "./server.ts";
@@ -15,7 +15,6 @@ export function serveOnDeno(handle: Handler, options: ServerOptions): HttpServer
   }, (request, arrival) => handle(request, arrival).then(responseOf));
   const { addr, finished } = server;
   const { hostname: host, port: own } = addr;
-  // Otherwise, the parts of a response wait 40 ms for the client's delayed ACK.
-  if (tls !== undefined) setNoDelay(own);
+  setSocketOptions(own);
   return { hostname: host, port: own, finished, shutdown: () => server.shutdown() };
 }

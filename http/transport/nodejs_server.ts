@@ -8,6 +8,7 @@ import { once } from "node:events";
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from "node:http";
 import { createSecureServer, type Http2SecureServer, type ServerHttp2Session } from "node:http2";
 import { type AddressInfo, Server as TcpServer, type Socket } from "node:net";
+import { KEEPALIVE_SECONDS } from "../../io/connections.ts";
 import { type Backoff, backoffMs } from "../../io/mod.ts";
 import type { Handler } from "../handler.ts";
 import { send } from "./nodejs_reply.ts";
@@ -101,6 +102,10 @@ class NodejsServer implements HttpServer {
     on("request", (message, to) => this.#accept(message, to, false));
     on("checkContinue", (message, to) => this.#accept(message, to, true));
     on("checkExpectation", (message, to) => this.#accept(message, to, false));
+    server.on(
+      "connection",
+      (socket: Socket) => socket.setKeepAlive(true, 1_000 * KEEPALIVE_SECONDS),
+    );
     server.on(tls === undefined ? "connection" : "secureConnection", (socket: Socket) => {
       if (this.#relief === undefined && this.#isFull()) this.#relieve();
       if ("alpnProtocol" in socket && socket.alpnProtocol === "h2") return;
