@@ -80,6 +80,12 @@ spec:
                 3=http://ursula-2.ursula-nodes:4437
             - name: URSULA_RAFT_INIT_MEMBERSHIP
               value: "on"
+            # Kubernetes 1.35 copies this label from the machine to the pod. For older versions, see
+            # docs/deploy.md#zones.
+            - name: URSULA_ZONE
+              valueFrom:
+                fieldRef:
+                  fieldPath: metadata.labels['topology.kubernetes.io/zone']
             - name: URSULA_CLUSTER_SECRET
               valueFrom:
                 secretKeyRef:
