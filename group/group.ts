@@ -52,7 +52,7 @@ import {
   type ReadRequest,
   type ReadResult,
   readState,
-  refuseIfDamaged,
+  refuseIfUnreadable,
   type Unavailable,
 } from "./results.ts";
 import { SnapshotExports, type SnapshotSource } from "./snapshot_source.ts";
@@ -89,6 +89,10 @@ export class Group {
   caughtUp = false;
   /** Whether there is room for entries, as last set with {@linkcode Group.acceptEntries}. */
   hasRoom = true;
+  /** Whether committed entries wait, because there are no file descriptors for its tables. */
+  waitsForTables = false;
+  /** The last term in which this replica has begun to transfer its leadership. */
+  transferTerm = 0;
   /** Whether the state takes so much memory on some node that streams are flushed and parked early. */
   isMemoryShort = false;
   /** When to call {@linkcode Group.tick} again, in ms. Until then, it would do nothing. */
@@ -186,7 +190,7 @@ export class Group {
     try {
       if (this.state.streams.tables.length > 0) prefetch(this.state, command);
     } catch (error) {
-      return refuseIfDamaged(error);
+      return refuseIfUnreadable(error);
     }
   }
 
@@ -359,8 +363,10 @@ export class Group {
   /** Applies what is committed and durable here, and passes the results to those who wait. */
   advance(): void {
     const raft = this.#raft;
-    const committed = raft.takeCommitted();
-    if (committed.length > 0) this.#apply(committed);
+    // An entry can't wait for a file halfway. The next tick asks for another turn.
+    this.waitsForTables = raft.hasCommitted &&
+      !this.state.streams.tables.every((table) => table.keepOpen());
+    if (raft.hasCommitted && !this.waitsForTables) this.#apply(raft.takeCommitted());
     if (raft.hasReads) this.#reads.receive(raft.takeReads());
     if (this.#reads.pending.length > 0) this.#reads.applied(raft.appliedIndex);
   }
@@ -447,6 +453,7 @@ export class Group {
   /** Starts to transfer leadership to a voter. Returns why it was refused, or undefined. */
   transfer(to: MemberId): RefusalReason | undefined {
     const refused = this.#raft.transferLeadership(to);
+    if (refused === undefined) this.transferTerm = this.core.term;
     this.#markIfReady();
     return refused?.refused;
   }
@@ -471,7 +478,7 @@ export class Group {
     try {
       result = readState(this.state, request, this.time);
     } catch (error) {
-      return refuseIfDamaged(error);
+      return refuseIfUnreadable(error);
     }
     const touches = request.touch && factsRead(result)?.ttlSeconds !== undefined;
     if (touches) this.deadlines.touch(this.state, [request.key], this.time.now());

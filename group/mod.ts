@@ -78,4 +78,4 @@ export {
   type Watcher,
 } from "./watch.ts";
 export { compactedFacts } from "./results.ts";
-export { refuseIfDamaged } from "./results.ts";
+export { refuseIfUnreadable } from "./results.ts";

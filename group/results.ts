@@ -10,6 +10,7 @@ import {
   type Slice,
   type StreamKey,
   TableDamaged,
+  TableUnreadable,
 } from "../stream/mod.ts";
 import { factsOf, type StreamFacts } from "../stream/mod.ts";
 import type { GroupTime } from "./group_time.ts";
@@ -50,9 +51,10 @@ export interface Unavailable {
   readonly fullMemory?: { readonly node: number; readonly use: string };
 }
 
-/** Returns the result of a request that needs a damaged table, and throws any other error. */
-export function refuseIfDamaged(error: unknown): Unavailable {
+/** Returns the result of a request that needs a table which can't be read, and throws any other error. */
+export function refuseIfUnreadable(error: unknown): Unavailable {
   if (error instanceof TableDamaged) return { unavailable: "overloaded", isDamaged: true };
+  if (error instanceof TableUnreadable) return { unavailable: "overloaded" };
   throw error;
 }
 

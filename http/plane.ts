@@ -3,6 +3,7 @@ import { MemoryRoom } from "../io/heap.ts";
 import type { ProcessUsage } from "../io/machine.ts";
 import type { Clock, LogLine, MetricRow, Random, Tracer } from "../io/mod.ts";
 import { READER_BYTES } from "../node/memory_budget.ts";
+import { lackingZones } from "../node/placement/table.ts";
 import { groupsOf, type ShardRuntime } from "../node/runtime.ts";
 import type { PlaneFacts, ShardPlane } from "../shard/mod.ts";
 import { handleForwarded } from "./admin/mod.ts";
@@ -272,7 +273,8 @@ function createLimiter(
 async function nodeFacts(options: PlaneOptions, startedMs: number): Promise<NodeFacts> {
   const { runtime, io: { clock } } = options;
   const shards = await runtime.shards();
-  const takesGroups = runtime.placements?.table?.nodes.some(({ id, role, state }) =>
+  const table = runtime.placements?.table;
+  const takesGroups = table?.nodes.some(({ id, role, state }) =>
     id === options.identity.nodeId && role === "full" && state !== "leaving"
   );
   return {
@@ -284,6 +286,7 @@ async function nodeFacts(options: PlaneOptions, startedMs: number): Promise<Node
     stopping: runtime.stopping,
     draining: runtime.draining,
     takesGroups: takesGroups ?? true,
+    lackingZones: table && lackingZones(table),
     groups: groupsOf(shards),
     shards,
     health: shards.find(({ plane }) => plane?.health !== undefined)?.plane?.health,

@@ -434,7 +434,7 @@ networkTest("connect() is refused when nobody listens any more", async (between)
   await listener.close();
   await listener.close();
   const again = here.connect({ hostname, port: listener.port });
-  await settle(breaksWith("unreachable", again));
+  await settle(breaksWith("refused", again));
   // The accepted connection stays open.
   await settle(dialled.write(bytes(9)));
   assert.deepEqual(await settle(readAll(accepted, 1)), bytes(9));

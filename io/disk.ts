@@ -10,34 +10,35 @@ import { dirname } from "node:path";
 import process from "node:process";
 import { messageOf } from "./errors.ts";
 import { lockedFile } from "./lock.ts";
-import { type Disk, DiskError, type DiskErrorCode, type DiskFile, type DiskLock } from "./mod.ts";
+import {
+  type Disk,
+  DiskError,
+  type DiskErrorCode,
+  type DiskFile,
+  type DiskLock,
+  type SyncFile,
+} from "./mod.ts";
 import { isGranted } from "./runtime.ts";
+import { currentShortage, despiteShortage, isShortage } from "./shortage.ts";
 
 const { O_CREAT, O_RDONLY, O_RDWR, R_OK } = fs.constants;
-/** Without a free file handle, opening a file waits up to this long, and checks this often. */
-const HANDLE_WAIT_MS = 10_000;
-const HANDLE_PAUSE_MS = 20;
 /** Most bytes of an asynchronous write. Deno copies them, which blocks the event loop. */
 const WRITE_BYTES_MAX = 1 << 20;
 
 export const systemDisk: Disk = {
+  get shortage(): string | undefined {
+    return currentShortage();
+  },
   async open(path, { create, readOnly = false }): Promise<DiskFile> {
     const flags = (readOnly ? O_RDONLY : O_RDWR) | (create ? O_CREAT : 0);
     return new SystemFile(path, await opened(path, flags));
   },
-  readSync(path: string, into: Uint8Array, position: number): number {
-    let handle: number | undefined, done = 0;
-    try {
-      handle = fs.openSync(path, O_RDONLY);
-      for (let count = 1; count > 0 && done < into.length; done += count) {
-        count = fs.readSync(handle, into, done, into.length - done, position + done);
-      }
-      return done;
-    } catch (error) {
-      throw diskError(path, error);
-    } finally {
-      if (handle !== undefined) fs.closeSync(handle);
-    }
+  openSync(path: string): SyncFile {
+    const handle = reading(path, () => fs.openSync(path, O_RDONLY));
+    return {
+      read: (into, position) => readSync(path, handle, into, position),
+      close: () => fs.closeSync(handle),
+    };
   },
   async makeDirectory(path: string): Promise<void> {
     const made: string[] = [];
@@ -48,7 +49,7 @@ export const systemDisk: Disk = {
     }
   },
   async list(path: string): Promise<string[]> {
-    return (await mapped(path, withHandle(() => readdir(path)))).sort();
+    return (await mapped(path, despiteShortage(() => readdir(path)))).sort();
   },
   rename: (from, to) => mapped(from, rename(from, to)),
   remove: (path) => mapped(path, unlink(path)),
@@ -65,12 +66,35 @@ export const systemDisk: Disk = {
   freeBytes: (path) => mapped(path, statfs(path)).then(({ bavail, bsize }) => bavail * bsize),
   volumeBytes: (path) => mapped(path, statfs(path)).then(({ blocks, bsize }) => blocks * bsize),
   async lock(path, { readOnly } = { readOnly: false }): Promise<DiskLock> {
-    const lock = await mapped(path, withHandle(() => lockedFile(path, readOnly)));
+    const lock = await mapped(path, despiteShortage(() => lockedFile(path, readOnly)));
     if (lock === undefined) throw new DiskError("locked", path, "another process holds this lock");
     // The file stays. If it were removed, two processes could lock two files with this name.
     return lock;
   },
 };
+
+function readSync(path: string, handle: number, into: Uint8Array, position: number): number {
+  // The data would still be there until the next start, and nobody would repair it by then.
+  if (reading(path, () => fs.fstatSync(handle)).nlink === 0) {
+    throw new DiskError("not_found", path, "the file was removed");
+  }
+  let done = 0;
+  for (let count = 1; count > 0 && done < into.length; done += count) {
+    const at = done;
+    count = reading(path, () => fs.readSync(handle, into, at, into.length - at, position + at));
+  }
+  return done;
+}
+
+/** Runs a blocking operation that changes nothing, so that a shortage does no harm. */
+function reading<T>(path: string, operation: () => T): T {
+  try {
+    return operation();
+  } catch (error) {
+    if (isShortage(error)) throw new DiskError("shortage", path, messageOf(error));
+    throw diskError(path, error);
+  }
+}
 
 async function isMissing(path: string): Promise<boolean> {
   return await stat(path).then(() => false, (error) => codeOf(error) === "ENOENT");
@@ -96,9 +120,9 @@ class SystemFile implements DiskFile {
   async read(into: Uint8Array, position: number): Promise<number> {
     let done = 0;
     while (done < into.length) {
-      const count = await this.#called<number>((end) =>
-        fs.read(this.#handle, into, done, into.length - done, position + done, end)
-      );
+      const read: Call<number> = (end) =>
+        fs.read(this.#handle, into, done, into.length - done, position + done, end);
+      const count = await mapped(this.path, despiteShortage(() => called(read)));
       if (count === 0) break;
       done += count;
     }
@@ -129,9 +153,13 @@ class SystemFile implements DiskFile {
     await this.#called<void>((done) => fs.fdatasync(handle, done));
   }
 
-  /** Returns undefined if there is another file at the path because this one was renamed. */
+  /**
+   * Returns undefined if there is another file at the path because this one was renamed. Doesn't wait
+   * for a descriptor, because the sync would wait, too.
+   */
   async #openAgain(): Promise<number | undefined> {
-    const again = await opened(this.path, O_RDWR).catch(() => undefined);
+    const again = await called<number>((done) => fs.open(this.path, O_RDWR, done))
+      .catch(() => undefined);
     if (again === undefined) return undefined;
     const [own, other] = [fs.fstatSync(this.#handle), fs.fstatSync(again)];
     if (own.ino !== 0 && own.ino === other.ino && own.dev === other.dev) return again;
@@ -177,27 +205,8 @@ function called<T>(call: Call<T>): Promise<T> {
 }
 
 function opened(path: string, flags: number): Promise<number> {
-  return mapped(path, withHandle(() => called((done) => fs.open(path, flags, done))));
+  return mapped(path, despiteShortage(() => called((done) => fs.open(path, flags, done))));
 }
-
-/**
- * Waits if there are no file handles left. Clients can use all of them for a moment, until the node
- * closes connections. Without a next file for the journal, the node would have to exit.
- */
-async function withHandle<T>(open: () => Promise<T>): Promise<T> {
-  const deadlineMs = performance.now() + HANDLE_WAIT_MS;
-  for (;;) {
-    try {
-      return await open();
-    } catch (error) {
-      if (!lacksHandle(error) || performance.now() > deadlineMs) throw error;
-    }
-    await new Promise((resolve) => setTimeout(resolve, HANDLE_PAUSE_MS));
-  }
-}
-
-/** Whether the process or the machine has no file handles left. */
-const lacksHandle = (error: unknown) => ["EMFILE", "ENFILE"].includes(String(codeOf(error)));
 
 async function mapped<T>(path: string, outcome: Promise<T>): Promise<T> {
   try {

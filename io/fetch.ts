@@ -9,6 +9,7 @@ import * as http from "node:http";
 import * as https from "node:https";
 import process from "node:process";
 import type { Readable } from "node:stream";
+import { socketLookup } from "./dns.ts";
 import { type Environment, noProxyOf, proxyFor } from "./egress/proxies.ts";
 import { isDeno, isNodeBefore } from "./runtime.ts";
 
@@ -28,6 +29,14 @@ export function fetchWithProxy(
   return proxy === undefined ? direct(input, init) : follow(input, init, proxy);
 }
 
+/**
+ * {@linkcode fetchWithProxy} for a server. Node's own `fetch` would look up a name once for each shard,
+ * which delays all other look-ups if it is slow; see `dns.ts`.
+ */
+export function fetchFromShard(url: string, init: RequestInit): Promise<Response> {
+  return isDeno ? fetch(url, init) : follow(url, init, proxyFor(url, process.env));
+}
+
 /** A warning if the environment names a proxy that this version of Node would go around. */
 export function proxyWarning(env: Environment): string | undefined {
   if (!isNodeBefore(NODE_WITH_PROXIES) || noProxyOf(env) === undefined) return undefined;
@@ -38,7 +47,7 @@ export function proxyWarning(env: Environment): string | undefined {
 async function follow(
   input: string | URL | Request,
   init: RequestInit | undefined,
-  proxy: string,
+  proxy: string | undefined,
 ): Promise<Response> {
   const request = new Request(input, init);
   const { method, headers, redirect } = request;
@@ -75,11 +84,15 @@ interface Sent {
   readonly signal: AbortSignal;
 }
 
-function send(url: URL, { method, headers, body, signal }: Sent, proxy: string): Promise<Response> {
+function send(
+  url: URL,
+  { method, headers, body, signal }: Sent,
+  proxy: string | undefined,
+): Promise<Response> {
   const { Agent, request } = url.protocol === "https:" ? https : http;
   // Deno's types don't have this option of Node.
-  const proxyEnv = { HTTP_PROXY: proxy, HTTPS_PROXY: proxy };
-  const agent = new Agent({ proxyEnv } as http.AgentOptions);
+  const proxyEnv = proxy === undefined ? undefined : { HTTP_PROXY: proxy, HTTPS_PROXY: proxy };
+  const agent = new Agent({ proxyEnv, lookup: socketLookup() } as http.AgentOptions);
   return new Promise<http.IncomingMessage>((resolve, reject) => {
     const options = { method, headers: Object.fromEntries(headers), agent, signal };
     // While the proxy hasn't opened the tunnel, the request itself doesn't report an abort.

@@ -8,6 +8,7 @@ import { closeSync, openSync, readdirSync, readFileSync, statSync } from "node:f
 import { availableParallelism, totalmem } from "node:os";
 import process from "node:process";
 import type { CoreTime } from "./mod.ts";
+import { isShortage } from "./shortage.ts";
 
 /** The cgroups of this process, one per line: `0::/a/b` for v2, `4:memory:/a/b` for v1. */
 const CGROUPS_FILE = "/proc/self/cgroup";
@@ -118,16 +119,12 @@ export function handleUse(
   readText: (path: string) => string | undefined = textOf,
 ): HandleUse | undefined {
   const max = /^Max open files +(\d+)/m.exec(readText(LIMITS_FILE) ?? "")?.[1];
-  if (max !== undefined) return { open: openHandles(), max: last.handlesMax = Number(max) };
-  return isOutOfHandles() ? { open: last.handlesMax, max: last.handlesMax } : undefined;
-}
-
-function isOutOfHandles(): boolean {
   try {
+    if (max !== undefined) return { max: last.handlesMax = Number(max), open: openHandles() };
+    // Finds out whether the limits can't be read because there is no handle for that.
     closeSync(openSync(HANDLES_FOLDER, "r"));
-    return false;
   } catch (error) {
-    return (error as NodeJS.ErrnoException).code === "EMFILE";
+    if (isShortage(error)) return { open: last.handlesMax, max: last.handlesMax };
   }
 }
 

@@ -97,15 +97,20 @@ export interface Random {
  *
  * Written data is durable after {@linkcode DiskFile.sync}. Creating, renaming or removing a file is
  * durable after {@linkcode Disk.syncDirectory} of its folder.
+ *
+ * Asynchronous operations wait out a shortage of file descriptors or kernel memory, however long it
+ * lasts. Writes and syncs need neither, and fail.
  */
 export interface Disk {
+  /** The error because of which an operation has been waiting for a second; undefined if none has. */
+  readonly shortage?: string | undefined;
   /**
    * Opens a file for reading and, without `readOnly`, for writing. If it doesn't exist, `create`
    * creates it. Otherwise, this fails with `not_found`.
    */
   open(path: string, options: { create: boolean; readOnly?: boolean }): Promise<DiskFile>;
-  /** Like {@linkcode DiskFile.read}, but blocks the event loop, and keeps no file open. */
-  readSync(path: string, into: Uint8Array, position: number): number;
+  /** Opens a file for reads that block the event loop. It can't wait, so it can throw `shortage`. */
+  openSync(path: string): SyncFile;
   /** Creates a folder and those above it, durably. Does nothing if it exists. */
   makeDirectory(path: string): Promise<void>;
   /** Names in a folder, sorted by UTF-16 code units. Fails with `not_found` if it doesn't exist. */
@@ -154,13 +159,20 @@ export interface DiskFile {
   close(): void;
 }
 
+/** A file of {@linkcode Disk.openSync}. */
+export interface SyncFile {
+  /** Like {@linkcode DiskFile.read}. Throws `not_found` once the file was removed or replaced. */
+  read(into: Uint8Array, position: number): number;
+  close(): void;
+}
+
 /** A held lock of {@linkcode Disk.lock}. */
 export interface DiskLock {
   release(): void;
 }
 
-/** Why a file operation failed. */
-export type DiskErrorCode = "not_found" | "locked" | "full" | "failed";
+/** Why a file operation failed. `shortage`: `EMFILE`, `ENFILE` or `ENOMEM`; the file may be fine. */
+export type DiskErrorCode = "not_found" | "locked" | "full" | "shortage" | "failed";
 
 /** A failed file operation. */
 export class DiskError extends Error {
@@ -189,10 +201,31 @@ export interface NetworkAddress {
   readonly port: number;
 }
 
-/** TCP connections between processes. All promises reject with a {@linkcode NetworkError}. */
+/** The IP addresses of a host. */
+export interface Resolved {
+  readonly addresses: readonly string[];
+  /** Whether they are from an earlier look-up, because DNS is slow or fails. */
+  readonly isStale: boolean;
+}
+
+/** Options of {@linkcode Network.connect}. */
+export interface ConnectOptions {
+  /** From {@linkcode Network.resolve}. Without them, connecting includes the look-up. */
+  readonly addresses?: readonly string[];
+  /** Ends the attempt, and closes its socket. It has no effect on an open connection. */
+  readonly signal?: AbortSignal;
+}
+
+/** TCP connections between processes. */
 export interface Network {
-  /** Opens a connection. Fails with `unreachable` if nobody accepts it. Has no own timeout. */
-  connect(address: NetworkAddress): Promise<Connection>;
+  /** Resolves a host name, see `name_cache.ts`. @throws Error that names DNS and the host */
+  resolve(hostname: string): Promise<Resolved>;
+  /**
+   * Opens a connection. Has no own timeout.
+   *
+   * @throws NetworkError `refused` if nothing listens at the port, otherwise `unreachable`
+   */
+  connect(address: NetworkAddress, options?: ConnectOptions): Promise<Connection>;
   /** Like `connect()`, but with TLS even if that doesn't use it yet. Missing without a certificate. */
   connectWithTls?(address: NetworkAddress): Promise<Connection>;
   /** Why others can't accept this end's certificate, such as `has expired`; undefined if none is known. */
@@ -246,7 +279,13 @@ export interface NetworkListener extends NetworkAddress {
 }
 
 /** Why a network operation failed. `untrusted`: the other end's certificate was refused. */
-export type NetworkErrorCode = "unreachable" | "untrusted" | "in_use" | "broken" | "failed";
+export type NetworkErrorCode =
+  | "refused"
+  | "unreachable"
+  | "untrusted"
+  | "in_use"
+  | "broken"
+  | "failed";
 
 /** A failed network operation. */
 export class NetworkError extends Error {

@@ -1,15 +1,35 @@
 import { connect, createServer, type Socket } from "node:net";
+import { resolveName, socketLookup } from "./dns.ts";
 import { formatHostPort } from "./host_port.ts";
-import type { Connection, Network, NetworkAddress, NetworkListener } from "./mod.ts";
-import { closed, listening, networkError, portOf, remoteOf, SocketConnection } from "./socket.ts";
+import type {
+  Connection,
+  ConnectOptions,
+  Network,
+  NetworkAddress,
+  NetworkListener,
+} from "./mod.ts";
+import {
+  abortBefore,
+  closed,
+  connectError,
+  listening,
+  portOf,
+  remoteOf,
+  SocketConnection,
+} from "./socket.ts";
 
 /** TCP without TLS. */
 export const tcpNetwork: Network = {
-  connect({ hostname, port }: NetworkAddress): Promise<Connection> {
+  resolve: (hostname) => resolveName(hostname),
+  connect(
+    { hostname, port }: NetworkAddress,
+    { addresses, signal }: ConnectOptions = {},
+  ): Promise<Connection> {
     const address = formatHostPort(hostname, port);
     return new Promise((resolve, reject) => {
-      const socket = connect({ host: hostname, port });
-      const fail = (reason: Error) => reject(networkError("unreachable", address, reason));
+      const socket = connect({ host: hostname, port, lookup: socketLookup(addresses) });
+      abortBefore(socket, "connect", signal);
+      const fail = (reason: Error) => reject(connectError(address, reason));
       socket.once("error", fail);
       socket.once("connect", () => {
         socket.off("error", fail);

@@ -11,13 +11,32 @@ import { X509Certificate } from "node:crypto";
 import {
   createServer as createTcpServer,
   isIP,
+  type LookupFunction,
   type Server as TcpServer,
   type Socket,
 } from "node:net";
 import { connect, createServer, type Server, type TLSSocket } from "node:tls";
+import { socketLookup } from "./dns.ts";
 import { formatHostPort } from "./host_port.ts";
-import type { CertifiedKey, Connection, Network, NetworkAddress, NetworkListener } from "./mod.ts";
-import { closed, listening, networkError, portOf, remoteOf, SocketConnection } from "./socket.ts";
+import type {
+  CertifiedKey,
+  Connection,
+  ConnectOptions,
+  Network,
+  NetworkAddress,
+  NetworkListener,
+  Resolved,
+} from "./mod.ts";
+import {
+  abortBefore,
+  closed,
+  connectError,
+  listening,
+  networkError,
+  portOf,
+  remoteOf,
+  SocketConnection,
+} from "./socket.ts";
 import { tcpNetwork } from "./tcp.ts";
 
 /** Maximum number of connections without a verified certificate. Others are closed immediately. */
@@ -72,14 +91,25 @@ export class TlsNetwork implements Network {
       (isSigned ? undefined : "is not signed by an authority in --cluster-tls-ca");
   }
 
-  connect(address: NetworkAddress): Promise<Connection> {
-    return this.#mode === "accept" ? tcpNetwork.connect(address) : this.connectWithTls(address);
+  resolve(hostname: string): Promise<Resolved> {
+    return tcpNetwork.resolve(hostname);
   }
 
-  connectWithTls({ hostname, port }: NetworkAddress): Promise<Connection> {
+  connect(address: NetworkAddress, options?: ConnectOptions): Promise<Connection> {
+    return this.#mode === "accept"
+      ? tcpNetwork.connect(address, options)
+      : this.connectWithTls(address, options);
+  }
+
+  async connectWithTls(
+    { hostname, port }: NetworkAddress,
+    { addresses, signal }: ConnectOptions = {},
+  ): Promise<Connection> {
     const address = formatHostPort(hostname, port);
-    return new Promise((resolve, reject) => {
-      const socket = connect({ host: hostname, port, ...optionsOf(this.#key) });
+    const lookup = socketLookup(addresses ?? (await this.resolve(hostname)).addresses);
+    return await new Promise((resolve, reject) => {
+      const socket = connect({ host: hostname, port, lookup, ...optionsOf(this.#key) });
+      abortBefore(socket, "secureConnect", signal);
       // There is no other timeout for the handshake.
       const timer = setTimeout(
         () => socket.destroy(new Error("the TLS handshake timed out")),
@@ -90,11 +120,13 @@ export class TlsNetwork implements Network {
       const fail = async (reason: Error & { code?: string }) => {
         clearTimeout(timer);
         const why = CERTIFICATE_ERROR.test(reason.code ?? "")
-          ? await this.#whyUntrusted({ hostname, port })
+          ? await this.#whyUntrusted({ hostname, port }, lookup)
           : undefined;
         if (why !== undefined) return reject(networkError("untrusted", address, why));
         const isEnded = isConnected && reason.code === "ECONNRESET";
-        reject(networkError("unreachable", address, isEnded ? NO_TLS : reason));
+        reject(
+          isEnded ? networkError("unreachable", address, NO_TLS) : connectError(address, reason),
+        );
       };
       socket.once("error", fail);
       socket.once("secureConnect", () => {
@@ -109,12 +141,16 @@ export class TlsNetwork implements Network {
    * Finds out what is wrong with a certificate. The library only says that it can't verify it, so
    * this opens another connection without checks, and sends nothing on it.
    */
-  #whyUntrusted({ hostname, port }: NetworkAddress): Promise<string | undefined> {
+  #whyUntrusted(
+    { hostname, port }: NetworkAddress,
+    lookup: LookupFunction,
+  ): Promise<string | undefined> {
     const { authorities } = this.#key;
     return new Promise((resolve) => {
       const socket = connect({
         host: hostname,
         port,
+        lookup,
         ca: authorities,
         minVersion: VERSION,
         rejectUnauthorized: false,

@@ -1,7 +1,7 @@
 import { FoldExecutor } from "../folds/mod.ts";
 import type { Group, Unavailable } from "../group/mod.ts";
 import type { Clock, Disk, LogLine, Network, Random, Tracer } from "../io/mod.ts";
-import type { PeerInfo, PeerMessage, PeerReport } from "../peer/mod.ts";
+import { FITNESS, type PeerInfo, type PeerMessage, type PeerReport } from "../peer/mod.ts";
 import { type BusyStreamList, mergeBusy } from "../protocol/mod.ts";
 import type { MemberId } from "../raft/mod.ts";
 import {
@@ -180,7 +180,8 @@ export class ShardRuntime implements PeerReceiver, RunningShard {
       this.listings,
       (reason) => log(`cannot check a quota: ${reason}`, "error"),
     );
-    this.snapshots = new StreamSnapshots(access, clock, tier);
+    const storeFailsHere = (): boolean => shard.fitness.has(FITNESS.coldStore);
+    this.snapshots = new StreamSnapshots(access, clock, tier, storeFailsHere);
     this.copies = new Copies(
       access,
       clock,

@@ -64,7 +64,7 @@ const visit = fc.tuple(hello, fc.array(step, { maxLength: 8 }), fc.boolean())
 /** A network that reports how much memory its listener provides for incoming data. */
 function watched(network: Network, offered: (bytes: number) => void): Network {
   return {
-    connect: (address) => network.connect(address),
+    ...network,
     listen: (address, shared, accept) =>
       network.listen(address, shared, (connection) =>
         accept({

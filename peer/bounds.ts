@@ -8,12 +8,18 @@
  * The newest version of the protocol between nodes. Two nodes use the newest one that both support.
  * Check `PeerInfo.protocol` before you send anything that older versions don't have.
  */
-export const PEER_PROTOCOL_VERSION = 14;
+export const PEER_PROTOCOL_VERSION = 15;
 /** The oldest supported version, which is that of the last release. */
 export const PEER_PROTOCOL_OLDEST = 3;
 
 /** Since this version, the pieces of several long messages can arrive in turn. */
 export const INTERLEAVED_PROTOCOL = 6;
+
+/** Since this version, pings have a node's fitness, and nodes echo probes. */
+export const FITNESS_PROTOCOL = 15;
+
+/** Payload of a probe. It needs a full packet, even with jumbo frames. */
+export const PROBE_BYTES = 16 << 10;
 
 /** Maximum payload of a frame. A heartbeat waits for one bulk frame at most, and for sent data. */
 export const FRAME_BYTES_MAX = 256 << 10;

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { isLong } from "../tests/long.ts";
 import { CALL_MS_MAX } from "./bounds.ts";
-import { Calls } from "./link.ts";
+import { Calls } from "./calls.ts";
 import { bytesOf, TestPlanes, textOf } from "./testing/planes_test.ts";
 
 Deno.test("a link connects again after its connection is lost, and logs both", async () => {

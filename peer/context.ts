@@ -1,4 +1,5 @@
 import type { Clock, LogLine, Network, Random } from "../io/mod.ts";
+import type { Fitness } from "./fitness.ts";
 import type {
   PeerAddress,
   PeerInfo,
@@ -14,8 +15,7 @@ export interface PlaneContext {
   self: PeerSelf;
   /** Whether this node is being drained. Peers learn it with the next ping. */
   draining: boolean;
-  /** Whether this node's disk is almost full. */
-  diskLow: boolean;
+  fitness: Fitness;
   /** Undefined until the node has opened its data. */
   memory?: PeerMemory;
   readonly peers: ReadonlyMap<number, PeerAddress>;
@@ -32,7 +32,7 @@ export interface PlaneContext {
   readonly onCall: PeerPlaneOptions["onCall"];
   /** The `flow` of calls of a kind, and of their replies. */
   readonly flowOf: (kind: PeerKind) => number | undefined;
-  /** Ids of the nodes to which this one is connected. */
+  /** Ids of the nodes to which this one has a link that works. */
   readonly reached: () => number[];
   /** Called after each successful handshake, on connections in both directions. */
   readonly onSeen: (info: PeerInfo) => void;

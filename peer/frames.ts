@@ -18,8 +18,10 @@ export const WHOLE_FRAME_BYTES_MAX = FRAME_HEADER_BYTES + FRAME_BYTES_MAX;
 /** Size of the length at the beginning of a split message. */
 export const BEGIN_LENGTH_BYTES = 4;
 
-/** State of the sender, see `session.ts`. */
+/** State of the sender, see `ping.ts`. `call` is its fitness. */
 export const PING = 1;
+/** Kinds of {@linkcode PING} that only have padding: a test for large packets, and its reply. */
+export const PROBE = 1, ECHO = 2;
 /** Formation id of the sender, which has just joined one. */
 export const FORMED = 2;
 /** `call` is the number of bytes that the sender has read on this connection, modulo 2^32. */

@@ -1,18 +1,15 @@
 import { messageOf } from "../io/errors.ts";
-import { backoffMs, type Clock, type Connection, NetworkError, type Timer } from "../io/mod.ts";
-import {
-  BACKOFF_MS_MAX,
-  BACKOFF_MS_MIN,
-  CALL_MS_MAX,
-  CALLS_PENDING_MAX,
-  HANDSHAKE_MS_MAX,
-} from "./bounds.ts";
+import { backoffMs, type Connection, NetworkError, type Resolved, type Timer } from "../io/mod.ts";
+import type { UnreachableCause } from "../protocol/mod.ts";
+import { BACKOFF_MS_MAX, BACKOFF_MS_MIN, HANDSHAKE_MS_MAX } from "./bounds.ts";
+import { Calls, NOT_SENT } from "./calls.ts";
 import { ANY_NODE, CHECK_IDS, Refusal } from "./compatibility.ts";
 import type { PeerProblem, PlaneContext } from "./context.ts";
+import { FITNESS } from "./fitness.ts";
 import { CALL, MESSAGE, ProtocolViolation, REPLY } from "./frames.ts";
 import { dial, type Hello } from "./handshake.ts";
-import type { Handed } from "./long_message.ts";
-import { Session, type SessionOwner } from "./session.ts";
+import { LinkQuality } from "./link_quality.ts";
+import { Session, type SessionOwner, Silence } from "./session.ts";
 import type {
   CallFailed,
   CallOptions,
@@ -22,14 +19,12 @@ import type {
   PeerLane,
 } from "./types.ts";
 
-/**
- * A network that loses large packets lets handshakes pass, and then a connection hangs at its first
- * longer message. So a link is unstable if this many connections in a row ended soon, although the next
- * one could be made at once.
- */
-const BREAKS_MIN = 3;
-const STABLE_MS = 20_000;
-const AT_ONCE_MS = 500;
+/** What the kinds of problems say about a peer that isn't connected. */
+const CAUSES: Readonly<Record<string, UnreachableCause>> = {
+  dns: "dns",
+  slow: "silent",
+  unreachable: "silent",
+};
 
 /**
  * The connection to a peer. Connects again and again, with growing pauses, and sends this node's
@@ -38,6 +33,9 @@ const AT_ONCE_MS = 500;
 export class Link implements SessionOwner {
   /** The protocol version of the current or last connection; 0 before the first. */
   protocol = 0;
+  readonly quality: LinkQuality;
+  /** See `PeerReport.unreachable`. */
+  unreachable: UnreachableCause | undefined;
   readonly #context: PlaneContext;
   readonly #address: PeerAddress;
   readonly #name: string;
@@ -51,15 +49,13 @@ export class Link implements SessionOwner {
   #isPausing = false;
   /** Failures since the last connection that lasted. */
   #failures = 0;
-  /** Number of the current attempt. Results of earlier ones are ignored. */
-  #attempt = 0;
+  /** Aborted when the current attempt to connect has ended, so that its result is ignored. */
+  #attempt = new AbortController();
+  /** Whether the current or last attempt has used addresses from an earlier look-up. */
+  #isStale = false;
   #upSinceMs = 0;
-  #dialledMs = 0;
-  /** Whether the last connection has ended, and the current attempt is the first since then. */
-  #hasBroken = false;
-  #breaks = 0;
-  /** The peer's process in the last connection. If it has restarted, the network isn't at fault. */
-  #processId: string | undefined;
+  /** The peer as the last connection knew it. */
+  #lastInfo: PeerInfo | undefined;
   #closed = false;
 
   /** @param onChange called when the peer connects, disconnects or changes its state */
@@ -69,6 +65,7 @@ export class Link implements SessionOwner {
     this.#name = `node ${address.nodeId}`;
     this.#onChange = onChange;
     this.#calls = new Calls(context.clock);
+    this.quality = new LinkQuality(context.clock, this.#name, context.log);
   }
 
   get info(): PeerInfo | undefined {
@@ -79,13 +76,10 @@ export class Link implements SessionOwner {
     return this.#session;
   }
 
-  /** Whether connections break again and again, although the peer runs and can be reached. */
-  get isUnstable(): boolean {
-    return this.#breaks >= BREAKS_MIN && !this.#isLong;
-  }
-
-  get #isLong(): boolean {
-    return this.#context.clock.monotonicMs() - this.#upSinceMs >= STABLE_MS;
+  /** The peer's last known state, also between two connections of a link that loses large packets. */
+  get lastInfo(): PeerInfo | undefined {
+    // A new connection has no state until its first ping.
+    return this.info?.reaches.length ? this.info : this.#lastInfo;
   }
 
   /** Starts to connect. Call this once. */
@@ -103,8 +97,7 @@ export class Link implements SessionOwner {
   /** Ends the session, because the peer has connected with another store. That isn't the network's fault. */
   endForOtherStore(): void {
     this.#session?.end(new Error("the node restarted with other data"));
-    this.#hasBroken = false;
-    this.#breaks = 0;
+    this.quality.noteOutage();
   }
 
   /** Tries a second connection, with TLS, and closes it again. Returns why it failed. */
@@ -156,12 +149,17 @@ export class Link implements SessionOwner {
     for (const call of this.#session?.unfinished() ?? []) this.#calls.touch(call);
     this.#calls.expire();
     this.#session?.tick();
+    const session = this.#session;
+    if (session === undefined) return;
+    // Another shard may have found what this link hasn't, because it only had short messages.
+    const isSuspect = ((this.#context.fitness | session.info.fitness) & FITNESS.hasBadLink) !== 0;
+    if (this.quality.isProbeDue(isSuspect) && session.probe()) this.quality.noteProbe();
   }
 
   /** Ends the session and doesn't connect again. */
   close(): void {
     this.#closed = true;
-    this.#attempt++;
+    this.#attempt.abort();
     this.#timer?.cancel();
     this.#dialling?.close();
     this.#session?.end(new Error("this node closed it"));
@@ -178,15 +176,20 @@ export class Link implements SessionOwner {
     this.#onChange();
   }
 
+  echoed(): void {
+    this.quality.noteEcho();
+  }
+
   ended(reason: Error): void {
     const { clock, log } = this.#context;
+    this.#lastInfo = this.info;
     this.#session = undefined;
     const calls = this.#calls;
     this.#calls = new Calls(clock);
     calls.fail();
     if (this.#closed) return;
-    if (this.#isLong) this.#breaks = 0;
-    this.#hasBroken = true;
+    this.quality.noteEnd();
+    this.unreachable = reason instanceof Silence ? "silent" : undefined;
     log(`the connection to ${this.#name} is lost: ${withoutAddress(reason)}`, "warn");
     if (clock.monotonicMs() - this.#upSinceMs >= BACKOFF_MS_MAX) this.#failures = 0;
     this.#pause();
@@ -194,23 +197,46 @@ export class Link implements SessionOwner {
   }
 
   #dial(): void {
-    const { clock, network } = this.#context;
-    const attempt = ++this.#attempt;
-    this.#isPausing = false;
-    this.#dialledMs = clock.monotonicMs();
-    this.#timer = clock.setTimer(HANDSHAKE_MS_MAX, () => this.#giveUp(attempt));
-    network.connect(this.#address).then((connection) => {
-      if (attempt !== this.#attempt) return connection.close();
+    const { signal: attempt } = this.#attempt = new AbortController();
+    const { hostname } = this.#address;
+    this.#isPausing = this.#isStale = false;
+    // A look-up continues after its timeout, and a later attempt gets its addresses.
+    this.#limit(attempt, () => dnsProblem(`DNS is slow to resolve ${hostname}`));
+    this.#context.network.resolve(hostname).then(
+      (resolved) => attempt.aborted || this.#connect(resolved, attempt),
+      (reason) => this.#failed(attempt, dnsProblem(messageOf(reason))),
+    );
+  }
+
+  #connect({ addresses, isStale }: Resolved, attempt: AbortSignal): void {
+    this.#isStale = isStale;
+    this.quality.noteDial();
+    this.#limit(attempt, () => ({
+      kind: "slow",
+      problem: this.#dialling === undefined
+        ? "can't be reached: no response"
+        : "did not complete the handshake in time",
+    }));
+    const options = { addresses, signal: attempt };
+    this.#context.network.connect(this.#address, options).then((connection) => {
+      if (attempt.aborted) return connection.close();
       this.#dialling = connection;
       this.#shakeHands(connection, attempt);
     }, (reason) => this.#failed(attempt, whyUnconnected(reason)));
   }
 
-  async #shakeHands(connection: Connection, attempt: number): Promise<void> {
+  /** Sets the timeout for the next step of an attempt. */
+  #limit(attempt: AbortSignal, problem: () => PeerProblem): void {
+    this.#timer?.cancel();
+    const fail = () => this.#failed(attempt, problem());
+    this.#timer = this.#context.clock.setTimer(HANDSHAKE_MS_MAX, fail);
+  }
+
+  async #shakeHands(connection: Connection, attempt: AbortSignal): Promise<void> {
     const { self } = this.#context;
     try {
       const hello = await this.#greet(connection);
-      if (attempt !== this.#attempt) return connection.close();
+      if (attempt.aborted) return connection.close();
       this.#timer?.cancel();
       this.#dialling = undefined;
       this.#begin(new Session(connection, this.#context, self, hello, this));
@@ -238,12 +264,11 @@ export class Link implements SessionOwner {
     const { clock, problems, log, onSeen, self } = this.#context;
     this.#session = session;
     this.#upSinceMs = clock.monotonicMs();
-    const isAtOnce = this.#hasBroken && this.#upSinceMs - this.#dialledMs < AT_ONCE_MS;
-    this.#breaks = isAtOnce && session.processId === this.#processId ? this.#breaks + 1 : 0;
-    this.#processId = session.processId;
+    this.unreachable = undefined;
+    this.quality.noteStart(session.processId);
     this.protocol = session.info.protocol;
     problems.settle(this.#name);
-    log(`connected to ${this.#name}`);
+    log(`connected to ${this.#name}${this.#staleRemark}`, this.#isStale ? "warn" : "info");
     session.start(self);
     if (session.isOver) return;
     onSeen(session.info);
@@ -256,18 +281,18 @@ export class Link implements SessionOwner {
     return new Refusal("node", `says that it is node ${hello.nodeId}; ${CHECK_IDS}`);
   }
 
-  #giveUp(attempt: number): void {
-    const detail = this.#dialling === undefined
-      ? "can't be reached: no response"
-      : "did not complete the handshake in time";
-    this.#failed(attempt, { kind: "slow", problem: detail });
+  get #staleRemark(): string {
+    const { hostname } = this.#address;
+    return this.#isStale ? ` (at the last known address of ${hostname}: DNS is slow or fails)` : "";
   }
 
-  #failed(attempt: number, { kind, problem }: PeerProblem): void {
-    if (attempt !== this.#attempt) return;
-    this.#attempt++;
-    this.#hasBroken = false;
-    this.#breaks = 0;
+  #failed(attempt: AbortSignal, { kind, problem: reason }: PeerProblem): void {
+    if (attempt.aborted) return;
+    this.#attempt.abort();
+    this.#lastInfo = undefined;
+    this.quality.noteOutage();
+    this.unreachable = CAUSES[kind];
+    const problem = reason + this.#staleRemark;
     this.#timer?.cancel();
     this.#dialling?.close();
     this.#dialling = undefined;
@@ -284,10 +309,18 @@ export class Link implements SessionOwner {
   }
 }
 
+function dnsProblem(detail: string): PeerProblem {
+  return { kind: "dns", problem: `can't be reached: ${detail}` };
+}
+
 function whyUnconnected(reason: unknown): PeerProblem {
-  return reason instanceof NetworkError && reason.code === "untrusted"
-    ? { kind: "certificate", problem: `can't be trusted: ${withoutAddress(reason)}` }
-    : { kind: "unreachable", problem: `can't be reached: ${withoutAddress(reason)}` };
+  const code = reason instanceof NetworkError ? reason.code : undefined;
+  const detail = withoutAddress(reason);
+  if (code === "untrusted") return { kind: "certificate", problem: `can't be trusted: ${detail}` };
+  return {
+    kind: code === "refused" ? "down" : "unreachable",
+    problem: `can't be reached: ${detail}`,
+  };
 }
 
 /** Removes the address at the start of a network error. The log line already names the node. */
@@ -295,110 +328,4 @@ function withoutAddress(reason: unknown): string {
   const message = messageOf(reason);
   const prefix = reason instanceof NetworkError ? `${reason.address}: ` : "";
   return message.startsWith(prefix) ? message.slice(prefix.length) : message;
-}
-
-/** The peer has received no part of the call. */
-export const NOT_SENT: CallFailed = { failed: "not_sent" };
-/** It is unknown whether the peer has handled the call. */
-export const NO_REPLY: CallFailed = { failed: "unanswered" };
-
-interface PendingCall {
-  readonly resolve: (reply: Uint8Array | CallFailed) => void;
-  /** How much of the call the peer may have received. */
-  readonly handed: Handed;
-  /** Since when it waits for a reply. */
-  sinceMs: number;
-}
-
-/**
- * Answered calls at the start of the window are removed if there are more than this, and if they
- * are more than half of the window.
- */
-const RESOLVED_MAX = 256;
-
-/**
- * Calls on a connection that have no reply yet.
- *
- * Keeps them in an array, beginning with the oldest one. In a `Map` with thousands of short-lived
- * entries, V8 would leave old tables behind that keep calls in memory until a full garbage
- * collection.
- */
-export class Calls {
-  readonly #clock: Clock;
-  /** Calls from `#head` on, by their numbers; undefined once they are answered. */
-  readonly #window: (PendingCall | undefined)[] = [];
-  #head = 0;
-  /** Number of the call at `#head`, modulo 2^32. */
-  #first = 0;
-  #size = 0;
-
-  constructor(clock: Clock) {
-    this.#clock = clock;
-  }
-
-  /** Starts a call. `queue` copies it with this number, or returns undefined. */
-  begin(queue: (call: number) => Handed | undefined): Promise<Uint8Array | CallFailed> {
-    if (this.#size >= CALLS_PENDING_MAX) return Promise.resolve(NOT_SENT);
-    const handed = queue((this.#first + this.#window.length - this.#head) >>> 0);
-    if (handed === undefined) return Promise.resolve(NOT_SENT);
-    this.#size++;
-    return new Promise((resolve) => {
-      this.#window.push({ resolve, handed, sinceMs: this.#clock.monotonicMs() });
-    });
-  }
-
-  /** Notes that a part of the reply has arrived. */
-  touch(call: number): void {
-    const pending = this.#window[this.#head + ((call - this.#first) >>> 0)];
-    if (pending !== undefined) pending.sinceMs = this.#clock.monotonicMs();
-  }
-
-  /** Handles a reply. Ignores it if the call has timed out. */
-  resolve(call: number, bytes: Uint8Array): void {
-    const at = this.#head + ((call - this.#first) >>> 0);
-    const pending = this.#window[at];
-    if (pending === undefined) return;
-    this.#window[at] = undefined;
-    this.#size--;
-    if (at === this.#head) this.#advance();
-    pending.resolve(bytes);
-  }
-
-  /** Gives up calls that have waited for too long since they were sent. */
-  expire(): void {
-    const nowMs = this.#clock.monotonicMs();
-    const late: PendingCall[] = [];
-    for (let at = this.#head; at < this.#window.length; at++) {
-      const pending = this.#window[at];
-      if (pending === undefined) continue;
-      if (!pending.handed.all) pending.sinceMs = nowMs;
-      if (nowMs - pending.sinceMs < CALL_MS_MAX) continue;
-      this.#window[at] = undefined;
-      this.#size--;
-      late.push(pending);
-    }
-    if (late.length > 0) this.#advance();
-    for (const { resolve } of late) resolve(NO_REPLY);
-  }
-
-  /** The connection is lost. */
-  fail(): void {
-    const pending = this.#window.filter((call) => call !== undefined);
-    this.#window.length = this.#head = this.#size = 0;
-    for (const { resolve, handed } of pending) resolve(handed.any ? NO_REPLY : NOT_SENT);
-  }
-
-  /** Moves on to the oldest call without a reply. */
-  #advance(): void {
-    const window = this.#window;
-    const before = this.#head;
-    while (this.#head < window.length && window[this.#head] === undefined) this.#head++;
-    this.#first = (this.#first + this.#head - before) >>> 0;
-    if (this.#head === window.length) {
-      window.length = this.#head = 0;
-    } else if (this.#head > RESOLVED_MAX && this.#head * 2 > window.length) {
-      window.splice(0, this.#head);
-      this.#head = 0;
-    }
-  }
 }

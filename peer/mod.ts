@@ -24,7 +24,7 @@
  * A connection begins with a handshake: both ends identify themselves, and prove that they know the
  * secret if there is one. A connection ends when it breaks, after 2 s without data (idle nodes send
  * pings), when the other end violates the protocol, or when the peer connects with another store
- * id.
+ * id. After a break, a link probes whether large packets pass (`link_quality.ts`).
  *
  * @module
  */
@@ -33,5 +33,6 @@ export * from "./types.ts";
 export { PEER_PROTOCOL_VERSION } from "./bounds.ts";
 export { ANY_NODE, GUEST, MOVES_TO } from "./compatibility.ts";
 export type { PeerProblem } from "./context.ts";
+export { FITNESS, type Fitness, IMPAIRED, impairmentsOf, rankOf } from "./fitness.ts";
 export { matchSecrets, proveSecrets, secretMatchesIn } from "./secrets.ts";
 export { causeOf, copyProblem, isOtherVersion, PeerPlane } from "./plane.ts";

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { Buffer } from "node:buffer";
-import { decodePing, encodePing } from "./session.ts";
+import { decodePing, encodePing } from "./ping.ts";
 
 const FLAGS = [[false, false], [true, false], [false, true], [true, true]] as const;
 

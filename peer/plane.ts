@@ -2,8 +2,10 @@ import type { NetworkAddress, NetworkListener, Timer } from "../io/mod.ts";
 import type { LockoutCause } from "../protocol/mod.ts";
 import { AcceptedConnections } from "./accepted.ts";
 import { CLOSE_MS_MAX, SILENT_TICKS_MAX, TICK_MS } from "./bounds.ts";
+import { NOT_SENT } from "./calls.ts";
 import { type PeerProblem, type PlaneContext, Problems } from "./context.ts";
-import { Link, NOT_SENT } from "./link.ts";
+import type { Fitness } from "./fitness.ts";
+import { Link } from "./link.ts";
 import type { Session } from "./session.ts";
 import { Twins } from "./twins.ts";
 import type {
@@ -73,7 +75,7 @@ export class PeerPlane {
     this.#context = {
       self,
       draining: false,
-      diskLow: false,
+      fitness: 0,
       peers: this.#peers,
       ...io,
       secret,
@@ -196,6 +198,16 @@ export class PeerPlane {
     return this.#links.get(nodeId)?.info;
   }
 
+  /** Whether the link to a node loses large packets. It is then of no use, even while it is connected. */
+  hasBadLink(nodeId: number): boolean {
+    return this.#links.get(nodeId)?.quality.losesLargePackets ?? false;
+  }
+
+  /** The nodes that a peer reaches. Unlike `peer()`, this also knows it between two connections. */
+  reachedBy(nodeId: number): readonly number[] {
+    return this.#links.get(nodeId)?.lastInfo?.reaches ?? [];
+  }
+
   /**
    * Command versions from the last handshake with a node, even if it isn't connected any more. Before
    * the first, only those that groups use are certain: nodes without them are refused.
@@ -223,11 +235,12 @@ export class PeerPlane {
   /** State of all peers, for operators. */
   report(): PeerReport[] {
     const { problems, clock } = this.#context;
-    return Array.from(this.#links, ([nodeId, { info, isUnstable }]) => ({
+    return Array.from(this.#links, ([nodeId, { info, quality: { isUnstable }, unreachable }]) => ({
       nodeId,
       connected: info !== undefined,
       storeId: info?.storeId,
       ...isUnstable && { isUnstable },
+      ...unreachable && { unreachable },
       wallOffsetMs: info?.wallOffsetMs,
       problem: problems.current(`node ${nodeId}`),
       copyAt: this.#copyOf(nodeId),
@@ -252,9 +265,11 @@ export class PeerPlane {
     for (const session of this.#sessions()) session.ping();
   }
 
-  /** Sets whether this node's disk is almost full. Peers learn it within a second. */
-  set diskLow(diskLow: boolean) {
-    this.#context.diskLow = diskLow;
+  /** Sets the fitness of this node. Peers learn a change at once. */
+  set fitness(fitness: Fitness) {
+    if (fitness === this.#context.fitness) return;
+    this.#context.fitness = fitness;
+    for (const session of this.#sessions()) session.ping();
   }
 
   /** Sets how full this node's memory is. Peers learn a change at once. */
@@ -339,8 +354,8 @@ export class PeerPlane {
 
   #reached(): number[] {
     const reached: number[] = [];
-    for (const [nodeId, { session }] of this.#links) {
-      if (session !== undefined) reached.push(nodeId);
+    for (const [nodeId, { session, quality }] of this.#links) {
+      if (session !== undefined && !quality.losesLargePackets) reached.push(nodeId);
     }
     return reached;
   }

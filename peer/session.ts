@@ -1,16 +1,36 @@
 import { type Clock, type Connection, NetworkError } from "../io/mod.ts";
-import { INTERLEAVED_PROTOCOL, PING_TICKS_MAX, REPORT_BYTES, SILENT_TICKS_MAX } from "./bounds.ts";
+import {
+  FITNESS_PROTOCOL,
+  INTERLEAVED_PROTOCOL,
+  PING_TICKS_MAX,
+  PROBE_BYTES,
+  REPORT_BYTES,
+  SILENT_TICKS_MAX,
+} from "./bounds.ts";
 import { commonProtocol, sameFormation } from "./compatibility.ts";
 import type { PlaneContext } from "./context.ts";
+import { FITNESS, type Fitness } from "./fitness.ts";
 import { FrameSender } from "./frame_sender.ts";
-import { FORMED, FrameReader, PING, ProtocolViolation, READ } from "./frames.ts";
+import { ECHO, FORMED, FrameReader, PING, PROBE, ProtocolViolation, READ } from "./frames.ts";
 import { decodeId, type Hello, processOf } from "./handshake.ts";
+import { decodePing, encodePing } from "./ping.ts";
 import type { PeerInfo, PeerMemory, PeerSelf, Versions } from "./types.ts";
 
 const encoder = new TextEncoder();
 
 /** Since this version, pings say how full the memory is. */
 const MEMORY_PROTOCOL = 10;
+
+const PADDING = new Uint8Array(PROBE_BYTES);
+
+/** Older releases only give no groups to a node that says that it is being drained. */
+const LIKE_DRAINING = FITNESS.slowDisk | FITNESS.damagedTable | FITNESS.fileHandles |
+  FITNESS.network;
+
+/** Nothing has arrived on a connection for too long. */
+export class Silence extends Error {
+  override readonly message = "it stopped responding";
+}
 
 /** The state of a peer, as its handshake and messages describe it. */
 class KnownPeer implements PeerInfo {
@@ -23,7 +43,7 @@ class KnownPeer implements PeerInfo {
   formationId: string;
   reaches: readonly number[] = [];
   draining = false;
-  diskLow = false;
+  fitness: Fitness = 0;
   memory: PeerMemory | undefined;
   readonly #clock: Clock;
   /** The peer's wall clock minus the own monotonic clock, because the own wall clock may jump. */
@@ -61,6 +81,8 @@ export interface SessionOwner {
   receive(type: number, kind: number, call: number, bytes: Uint8Array): void;
   /** The peer has another formation id. */
   formationChanged(): void;
+  /** A probe has reached the other end, and its echo has returned. */
+  echoed?(): void;
   /** The session has ended. Called once. */
   ended(reason: Error): void;
 }
@@ -68,7 +90,7 @@ export interface SessionOwner {
 /** The parts of a plane that a session uses. */
 export type SessionContext = Pick<
   PlaneContext,
-  "self" | "clock" | "reached" | "draining" | "diskLow" | "memory" | "onVersionUsed"
+  "self" | "clock" | "reached" | "draining" | "fitness" | "memory" | "onVersionUsed"
 >;
 
 /** A connection after a successful handshake. */
@@ -139,6 +161,8 @@ export class Session {
   start(self: PeerSelf): void {
     this.update(self);
     if (this.#ended) return;
+    // Large messages may follow that never arrive, and nothing overtakes them.
+    this.ping();
     this.#incoming.run().then(
       () =>
         this.end(new NetworkError("broken", this.#connection.remote, "the other node closed it")),
@@ -158,7 +182,7 @@ export class Session {
   tick(): void {
     this.#silentTicks = this.#heard ? 0 : this.#silentTicks + 1;
     this.#heard = false;
-    if (this.#silentTicks >= SILENT_TICKS_MAX) return this.end(new Error("it stopped responding"));
+    if (this.#silentTicks >= SILENT_TICKS_MAX) return this.end(new Silence());
     // An earlier report may have been dropped, and the other end waits for it.
     this.#report();
     const { outgoing } = this;
@@ -170,16 +194,26 @@ export class Session {
   /** Sends the state of this node. */
   ping(): void {
     this.#pinglessTicks = 0;
-    const { self, clock, draining, diskLow, memory, reached } = this.#context;
+    const { self, clock, draining, fitness, memory, reached } = this.#context;
+    const isOlder = this.#info.protocol < FITNESS_PROTOCOL;
     const ping = encodePing({
       wallMs: clock.wallMs(),
-      draining,
-      diskLow,
+      draining: draining || (isOlder && (fitness & LIKE_DRAINING) !== 0),
+      diskLow: (fitness & FITNESS.fullDisk) !== 0,
       memory: this.#info.protocol >= MEMORY_PROTOCOL ? memory : undefined,
       versionUsed: self.commandVersions.min,
       reaches: reached(),
     });
-    this.outgoing.queue("control", PING, 0, 0, [ping]);
+    this.outgoing.queue("control", PING, 0, isOlder ? 0 : fitness, [ping]);
+  }
+
+  /**
+   * Tests whether large packets pass in both directions. If they don't, the session falls silent and
+   * ends. Returns false if the other end is too old for this.
+   */
+  probe(): boolean {
+    return this.#info.protocol >= FITNESS_PROTOCOL &&
+      this.outgoing.queue("control", PING, PROBE, 0, [PADDING]) !== undefined;
   }
 
   /** Ends the session. Waiting messages are lost. */
@@ -206,13 +240,17 @@ export class Session {
 
   readonly #onFrame = (type: number, kind: number, call: number, bytes: Uint8Array): void => {
     if (type > READ) return this.#owner.receive(type, kind, call, bytes);
-    if (type === PING) {
+    if (type === PING && kind === PROBE) {
+      this.outgoing.queue("control", PING, ECHO, 0, [PADDING]);
+    } else if (type === PING && kind === ECHO) {
+      this.#owner.echoed?.();
+    } else if (type === PING) {
       const ping = decodePing(bytes);
       if (ping === undefined) throw new ProtocolViolation("sent a malformed ping");
       this.#info.setWall(ping.wallMs);
       this.#info.reaches = ping.reaches;
       this.#info.draining = ping.draining;
-      this.#info.diskLow = ping.diskLow;
+      this.#info.fitness = call | (ping.diskLow ? FITNESS.fullDisk : 0);
       this.#info.memory = ping.memory;
       this.#context.onVersionUsed(ping.versionUsed);
     } else if (type === READ) {
@@ -236,69 +274,4 @@ export class Session {
     if (sameFormation(this.#self.formationId, this.#info.formationId)) return;
     this.end(new ProtocolViolation("now belongs to another cluster with the same id"));
   }
-}
-
-/**
- * The state of a node. Each node sends it about every second, and more often if it is idle.
- *
- * | bytes | |
- * | --- | --- |
- * | 8 | wall clock, in ms since the Unix epoch, as a little-endian float |
- * | 1 | 1 if the node is being drained, plus 2 if its disk is almost full, plus 4 for each 1/32 of its memory in use |
- * | 1 | the newest command version in use, minus 1 |
- * | 2 | 1024 log2(bytes of that memory), little-endian; 0 if it doesn't say |
- * | 4 each | ids of the nodes to which it is connected, little-endian |
- */
-export interface Ping {
-  readonly wallMs: number;
-  /** Whether it hands over its groups and must not get others. */
-  readonly draining: boolean;
-  /** Whether its disk is almost full, so that it should get no new data. */
-  readonly diskLow: boolean;
-  readonly memory?: PeerMemory | undefined;
-  /** The newest command version that a group uses, as far as the node knows. */
-  readonly versionUsed: number;
-  readonly reaches: readonly number[];
-}
-
-const WALL_BYTES = 8;
-const VERSION_AT = WALL_BYTES + 1;
-const MEMORY_AT = VERSION_AT + 1;
-const LOG_STEPS = 1024;
-const USED_STEPS = 32;
-const USED_MAX = 63;
-const HEAD_BYTES = WALL_BYTES + 4;
-const ID_BYTES = 4;
-
-export function encodePing(ping: Ping): Uint8Array {
-  const { wallMs, draining, diskLow, memory, versionUsed, reaches } = ping;
-  const bytes = new Uint8Array(HEAD_BYTES + ID_BYTES * reaches.length);
-  const view = new DataView(bytes.buffer);
-  view.setFloat64(0, wallMs, true);
-  const used = Math.min(Math.floor(USED_STEPS * (memory?.usedPart ?? 0)), USED_MAX);
-  bytes[WALL_BYTES] = Number(draining) + 2 * Number(diskLow) + 4 * used;
-  view.setUint16(MEMORY_AT, Math.floor(LOG_STEPS * Math.log2(memory?.bytesMax ?? 1)), true);
-  bytes[VERSION_AT] = versionUsed - 1;
-  reaches.forEach((id, at) => view.setUint32(HEAD_BYTES + ID_BYTES * at, id, true));
-  return bytes;
-}
-
-/** Returns undefined if the bytes aren't a ping. */
-export function decodePing(bytes: Uint8Array): Ping | undefined {
-  const count = (bytes.length - HEAD_BYTES) / ID_BYTES;
-  if (count < 0 || !Number.isInteger(count)) return undefined;
-  const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
-  const wallMs = view.getFloat64(0, true);
-  if (!Number.isFinite(wallMs)) return undefined;
-  const flags = view.getUint8(WALL_BYTES);
-  const bytesMax = Math.floor(2 ** (view.getUint16(MEMORY_AT, true) / LOG_STEPS));
-  const idOf = (_: unknown, at: number) => view.getUint32(HEAD_BYTES + ID_BYTES * at, true);
-  return {
-    wallMs,
-    draining: (flags & 1) !== 0,
-    diskLow: (flags & 2) !== 0,
-    ...bytesMax > 1 && { memory: { bytesMax, usedPart: (flags >> 2) / USED_STEPS } },
-    versionUsed: view.getUint8(VERSION_AT) + 1,
-    reaches: Array.from({ length: count }, idOf),
-  };
 }

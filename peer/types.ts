@@ -1,4 +1,6 @@
 import type { Clock, LogLine, Network, NetworkAddress, Random } from "../io/mod.ts";
+import type { UnreachableCause } from "../protocol/mod.ts";
+import type { Fitness } from "./fitness.ts";
 
 /** Type of a message, as one byte. The user of the plane defines the meaning. */
 export type PeerKind = number;
@@ -48,12 +50,12 @@ export interface PeerInfo {
   readonly protocol: number;
   /** How far the peer's wall clock is ahead, in ms. The error is the delay of its message. */
   readonly wallOffsetMs: number;
-  /** Ids of the nodes to which the peer was connected about a second ago. */
+  /** Ids of the nodes to which the peer had a working link about a second ago. */
   readonly reaches: readonly number[];
   /** Whether it was being drained then, and must not get more groups. */
   readonly draining: boolean;
-  /** Whether its disk was almost full then, so that it should get no new data. */
-  readonly diskLow: boolean;
+  /** What it couldn't do well then. */
+  readonly fitness: Fitness;
   /** How full its memory was then; undefined if it doesn't say. */
   readonly memory?: PeerMemory | undefined;
 }
@@ -102,6 +104,8 @@ export interface PeerReport {
   readonly storeId?: string | undefined;
   /** Set if connections break again and again, although it runs and can be reached. */
   readonly isUnstable?: true | undefined;
+  /** Why there is no connection, unless its machine says that nothing listens. */
+  readonly unreachable?: UnreachableCause | undefined;
   /** How far its wall clock is ahead of this node's, in ms; undefined without a connection. */
   readonly wallOffsetMs: number | undefined;
   /** Its current problem. The text is the end of a sentence that begins with the node. */

@@ -22,7 +22,13 @@ import {
 import { trustAuthorities } from "../io/authorities.ts";
 import { proxyWarning } from "../io/fetch.ts";
 import { availableCores } from "../io/machine.ts";
-import { formatHostPort, type LogLine, messageOf, type Network } from "../io/mod.ts";
+import {
+  BackgroundTask,
+  formatHostPort,
+  type LogLine,
+  messageOf,
+  type Network,
+} from "../io/mod.ts";
 import { isDeno } from "../io/runtime.ts";
 import {
   adminProblem,
@@ -92,6 +98,7 @@ export async function startNode(
 ): Promise<UrsulaNode> {
   let security: Security | undefined;
   let node: Node | undefined;
+  const shortages = logShortages(machine, log);
   try {
     security = await Security.open(config, machine.clock, log, machine.files);
     const parts = await prepareParts(config, log, machine, security, options);
@@ -115,7 +122,20 @@ export async function startNode(
     node?.abandon();
     machine.clock.close();
     throw reason;
+  } finally {
+    void shortages.stop();
   }
+}
+
+/** Says why a start waits. Without clients, the limit is too low, so waiting may not help. */
+function logShortages({ clock, disk }: Machine, log: Log): BackgroundTask {
+  return new BackgroundTask({
+    step() {
+      if (disk.shortage !== undefined) throw new Error(disk.shortage);
+    },
+    onError: ({ message }) => log("warn", `the start waits: ${message}; check ulimit -n`),
+    repeat: { clock, everyMs: 1_000 },
+  }).start();
 }
 
 /** What a node has before it opens its data directory. */
@@ -202,6 +222,7 @@ function openNode(parts: Parts, onFatal: (reason: Error) => void): Promise<Node>
     io,
     log,
     memory,
+    handlesMax: parts.handles.limit,
     bootId: machine.bootId(),
     sharesPorts: machine.canSharePort(),
     spawn: () => machine.spawn(memory.heapBytes),

@@ -1,5 +1,6 @@
 import { readFile, stat } from "node:fs/promises";
 import { BackgroundTask, type Clock, logFailure, messageOf } from "../io/mod.ts";
+import { despiteShortage } from "../io/shortage.ts";
 import type { Log } from "../node/log.ts";
 
 /** How often to check the files. */
@@ -13,7 +14,10 @@ export interface SettingsFiles {
 }
 
 /** The files of the real machine. */
-export const systemFiles: SettingsFiles = { read: (path) => readFile(path), versionOf };
+export const systemFiles: SettingsFiles = {
+  read: (path) => despiteShortage(() => readFile(path)),
+  versionOf,
+};
 
 /** Files that belong together, and what to do when they change. */
 export interface WatchedFiles<T> {

@@ -24,7 +24,7 @@ import type { Probe } from "../node/mod.ts";
 import type { Webhooks } from "../node/subscriptions/delivery.ts";
 import { type SettingsFiles, systemFiles } from "./file_watch.ts";
 import { networkOf, type SecuritySetup } from "./security.ts";
-import { spawnWorker } from "./spawn.ts";
+import { spawnShard } from "./spawn.ts";
 import { webhooksOf } from "./webhooks.ts";
 
 /** The I/O with which `startNode()` assembles a node. A simulation can pass its own. */
@@ -83,7 +83,7 @@ export function systemMachine(): Machine {
     listen,
     connections: ownConnections,
     canSharePort,
-    spawn: spawnWorker,
+    spawn: spawnShard,
     memoryBytes: availableMemoryBytes,
     totalMemoryBytes: totalmem,
     heap: {

@@ -15,6 +15,7 @@ import { trustAuthorities } from "../io/authorities.ts";
 import { SystemClock } from "../io/clock.ts";
 import { ownConnections } from "../io/connections.ts";
 import { systemDisk } from "../io/disk.ts";
+import { forwardLookups } from "../io/dns.ts";
 import { limitGarbage } from "../io/heap.ts";
 import { handleUse, processUsage, residentBytes } from "../io/machine.ts";
 import type { LineLevel, Network } from "../io/mod.ts";
@@ -30,6 +31,7 @@ import { memberOf } from "../storage/member.ts";
 import { type NodeThreadData, serveNode } from "./node_thread.ts";
 import { networkOf, renewNetwork, type SecuritySetup } from "./security.ts";
 import type { PlaneSetup } from "./settings.ts";
+import type { LookupsOrder } from "./spawn.ts";
 import { webhooksOf } from "./webhooks.ts";
 
 // Each thread has its own authorities. The main thread logs what is wrong with them.
@@ -58,8 +60,10 @@ const fail = (reason: unknown) => {
   postToMain({ type: "failed", reason: message, name });
 };
 
-async function obey(order: ToWorker): Promise<void> {
+async function obey(order: ToWorker | LookupsOrder): Promise<void> {
   switch (order.type) {
+    case "lookups":
+      return forwardLookups(order.port);
     case "start": {
       const { settings, identity, security, shortBytes } = order.extra as PlaneSetup;
       limitGarbage(machine.clock, () => residentBytes() > shortBytes);
@@ -143,7 +147,7 @@ if (workerData) {
   const { config } = workerData as NodeThreadData;
   serveNode(port, async (log) => await (await import("./embed.ts")).startNode(config, log));
 } else {
-  port.on("message", (order: ToWorker) => {
+  port.on("message", (order: ToWorker | LookupsOrder) => {
     obey(order).catch(fail);
   });
 }

@@ -1,5 +1,5 @@
 import type { Group } from "../group/mod.ts";
-import type { PeerProblem, PeerReport } from "../peer/mod.ts";
+import type { Fitness, PeerProblem, PeerReport } from "../peer/mod.ts";
 import type { BusyStreamList, Health, LimitName, Transfer } from "../protocol/mod.ts";
 import type { HaltReason } from "../raft/mod.ts";
 import type { Journal } from "../storage/journal/mod.ts";
@@ -293,6 +293,8 @@ export interface ShardOwnFacts {
   readonly writeGapMs: number;
   /** Whether a write to a journal has recently taken a second; see `load/disk.ts`. */
   readonly diskSlow: boolean;
+  /** Of the whole node. */
+  readonly fitness?: Fitness;
   /** Undefined in memory mode. */
   readonly journal: JournalFacts | undefined;
   /** Undefined if there is no cold storage. */

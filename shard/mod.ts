@@ -13,6 +13,7 @@
  * | `remote/` | reads and live reads of groups that only other nodes have |
  * | `fan_out/` | the scheduler that makes readers take turns, so that writes don't wait for them |
  * | `load/` | measurements of memory, disk and clients, and the refusal of writes |
+ * | `fitness/` | what this node can't do well, so that other nodes take it over |
  * | `cold/` | data in objects; `cold/work.ts` brings its parts together |
  * | `backups/` | saving the state of a group for a backup |
  * | `parking/` | moving idle streams into tables, and merging and repairing these |
@@ -29,6 +30,7 @@
 export { Admission, proposeAdmitted } from "./load/admission.ts";
 export type { ColdFacts, ColdTrouble } from "./cold/facts.ts";
 export type { BackupStep } from "./backups/group_backups.ts";
+export { sharedFitness } from "./fitness/mod.ts";
 export { TimeSlices } from "./time_slices.ts";
 export { createObject, type ObjectGroup, STAGED_BYTES_MAX } from "./cold/new_object.ts";
 export type { NewObjectName } from "./cold/object_numbers.ts";

@@ -27,6 +27,7 @@ import { Sweeper } from "./cold/sweeper.ts";
 import { ColdTier } from "./cold/tier.ts";
 import { ColdWork } from "./cold/work.ts";
 import { journalFactsOf } from "./facts.ts";
+import { FitnessMonitor } from "./fitness/mod.ts";
 import { CoreContention, Lane } from "./lane.ts";
 import { loadReplicas, openFiles } from "./lane_files.ts";
 import { DiskPace, DiskSpace } from "./load/disk.ts";
@@ -232,6 +233,8 @@ export async function openShard(
   const ids = parts.groups.map(({ id }) => id);
   const backups = openGroupBackups(setup, io, ids, tier, hooks.log);
   const parking = parkingOf(lanes, setup, io, hooks, space, () => shard.fullestPart);
+  const pace = space && new DiskPace(lanes.map(({ lane }) => lane), hooks.log);
+  const keepTablesOpen = (filesMax = 0) => lanes.forEach(({ tables }) => tables.keepOpen(filesMax));
   const shard: Shard = new Shard({
     index: setup.index,
     groupCount: setup.groupCount,
@@ -242,9 +245,8 @@ export async function openShard(
     lanes: lanes.map(({ lane }) => lane),
     schedulers: lanes.flatMap(({ scheduler }) => scheduler ?? []),
     contention,
-    pace: setup.directory === undefined
-      ? undefined
-      : new DiskPace(lanes.map(({ lane }) => lane), hooks.log),
+    pace,
+    fitness: new FitnessMonitor({ ...parts, setup, peers, pace, room: space, tier, io }),
     disk: space,
     journal: space && (() => journalFactsOf(journals, syncs.cells)),
     cluster: clusterPartsOf(peers, raftSender, lanes, setup, io, hooks, cold),
@@ -260,6 +262,7 @@ export async function openShard(
     submitTouch: hooks.submitTouch,
   });
   if (isAlone()) await shard.lead();
+  keepTablesOpen(setup.openTablesMax);
   return {
     shard,
     tier,
@@ -274,11 +277,13 @@ export async function openShard(
         lane.storeCommitIndexes();
         await journal?.close();
       }
+      keepTablesOpen(0);
     },
     abandon() {
       space?.stop();
       void backups?.stop();
       shard.abandon();
+      keepTablesOpen(0);
       tier?.close();
     },
   };

@@ -157,6 +157,10 @@ export interface ShardSetup {
   readonly allRetainedBytesMax?: number;
   /** Size of each lane's cache for the tables of parked streams. */
   readonly tableCacheBytes?: number;
+  /** File descriptors of each lane for those tables. Default: each read opens its file. */
+  readonly openTablesMax?: number;
+  /** The fitness that each shard has found, see `sharedFitness()`. Undefined in tests. */
+  readonly fitness?: Int32Array;
   /** Writes are refused if all of them wait longer than this. */
   readonly appendWaitMsMax?: number;
   /**

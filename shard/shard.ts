@@ -12,6 +12,7 @@ import {
   type WireItem,
 } from "../group/mod.ts";
 import { type Clock, type LogLine, pause, type Random, type Timer } from "../io/mod.ts";
+import { FITNESS } from "../peer/mod.ts";
 import { isSoleVoter, type MemberId } from "../raft/mod.ts";
 import type { Command, ObjectName, StreamFacts, StreamKey } from "../stream/mod.ts";
 import type { GroupBackups } from "./backups/group_backups.ts";
@@ -23,6 +24,7 @@ import { ownResult } from "./cold/ranges.ts";
 import type { Sweeper } from "./cold/sweeper.ts";
 import type { ColdWork } from "./cold/work.ts";
 import { factsOf, type GroupFacts, type JournalFacts, type ShardOwnFacts } from "./facts.ts";
+import type { FitnessMonitor } from "./fitness/mod.ts";
 import { GroupTicks } from "./group_ticks.ts";
 import type { CoreContention, Lane } from "./lane.ts";
 import { Admission } from "./load/admission.ts";
@@ -36,7 +38,8 @@ import { type MemorySetup, StateMemory } from "./load/state_memory.ts";
 import type { Parking } from "./parking/mod.ts";
 import { Elections } from "./replication/elections.ts";
 import type { Heartbeats } from "./replication/heartbeats.ts";
-import { type LeaderBalancer, LeaderChanges } from "./replication/leader_balancer.ts";
+import type { LeaderBalancer } from "./replication/leader_balancer.ts";
+import { LeaderChanges } from "./replication/leader_changes.ts";
 import type { Orders } from "./replication/orders.ts";
 import type { RaftSnapshotScheduler } from "./replication/raft_snapshot_scheduler.ts";
 import type {
@@ -64,9 +67,6 @@ const CHECK_MS = 1_000;
 /** Longest time for handing over leaderships, and how often this is checked. */
 const HAND_OVER_MS = 2_000;
 const HAND_OVER_POLL_MS = 2;
-
-/** Other nodes take over the groups of a shard with a damaged table. */
-const UNFIT_DISK = { slow: true, tooSlowToLead: true };
 
 const NOTHING = new Uint8Array(0);
 const NO_TROUBLE: ColdTrouble = { uploads: undefined, reads: undefined };
@@ -106,6 +106,8 @@ export class Shard {
   readonly #schedulers: readonly RaftSnapshotScheduler[];
   readonly #contention: CoreContention | undefined;
   readonly #pace: DiskPace | undefined;
+  /** What this node can't do well. */
+  readonly fitness: FitnessMonitor;
   readonly #disk: DiskRoom | undefined;
   readonly #journal: (() => JournalFacts) | undefined;
   readonly #groups = new Map<number, Group>();
@@ -161,6 +163,7 @@ export class Shard {
     contention: CoreContention | undefined;
     /** Measures the journals' disk; undefined in memory mode. */
     pace: DiskPace | undefined;
+    fitness: FitnessMonitor;
     /** Free space on the disk; undefined in memory mode. */
     disk: DiskRoom | undefined;
     /** Returns the status of the journals; undefined in memory mode. */
@@ -192,6 +195,7 @@ export class Shard {
     this.#schedulers = options.schedulers;
     this.#contention = options.contention;
     this.#pace = options.pace;
+    this.fitness = options.fitness;
     this.#disk = options.disk;
     this.#journal = options.journal;
     this.#cluster = options.cluster;
@@ -354,6 +358,7 @@ export class Shard {
       loopDelay: this.#loopDelay.cells,
       writeGapMs: this.#contention?.gapMs ?? 0,
       diskSlow: this.#pace?.slow ?? false,
+      fitness: this.fitness.flags,
       journal: this.#journal?.(),
       hotBytes: { now, max, refused },
       memory: this.memory.facts(this.#groups.values().map(({ state }) => state)),
@@ -461,6 +466,7 @@ export class Shard {
   /** Accepts no new commands, finishes those in progress and ends live reads. */
   async stop(): Promise<void> {
     this.#stopping = true;
+    this.fitness.stop();
     this.orders.stop();
     this.#cluster.sender.stop();
     for (const group of this.#groups.values()) group.endWatches();
@@ -475,6 +481,7 @@ export class Shard {
   /** Stops immediately. Commands in progress have an unknown outcome. */
   abandon(): void {
     this.#stopping = true;
+    this.fitness.stop();
     this.orders.stop();
     this.#cluster.sender.stop();
     this.cold?.abandon();
@@ -534,13 +541,17 @@ export class Shard {
     this.#mayLackRoom = this.#hot.overloaded || this.#diskLow || this.#groupsOutOfDisk.size > 0;
     this.cold?.tick(nowMs, this.#hot);
     this.#pace?.tick(nowMs);
+    this.fitness.tick();
     this.#sweeper?.poll(nowMs);
     this.#tickCluster(this.#cluster, nowMs);
   }
 
   #tickCluster(cluster: ClusterParts, nowMs: number): void {
     const { receiver, balancer, removals, stalled } = cluster;
-    const hasRoom = !this.#hot.full && this.#disk?.full !== true;
+    // Entries that can't be applied stay in memory, and count nowhere.
+    const isStuck = this.fitness.has(FITNESS.fileHandles) &&
+      this.#groups.values().some(({ waitsForTables }) => waitsForTables);
+    const hasRoom = !this.#hot.full && this.#disk?.full !== true && !isStuck;
     // Without a majority that has disk space, leaders only send entries such as deletes.
     this.#ticks.setRoom(hasRoom, this.#hot.full ? new Set() : this.#groupsOutOfDisk);
     if (nowMs - this.#checkedMs < CHECK_MS) return;
@@ -553,16 +564,21 @@ export class Shard {
       cluster.forNode?.({ task: "give_up_data" }).catch(() => {});
     }
     if (!this.#isAlone()) this.#leaders.check(this.#groups.values().filter(isHere));
-    const isDamaged = this.#groups.values().some(({ damage }) => damage !== undefined);
-    if (this.#pace) balancer.setDiskState(isDamaged ? UNFIT_DISK : this.#pace, this.#diskLow);
+    const { fitness } = this;
+    fitness.check(nowMs);
+    balancer.setFitness(fitness);
+    // Reads that hang continue on other nodes, once no group has to be read here.
+    if (fitness.has(FITNESS.coldStore) && !this.#groups.values().some(({ leads }) => leads)) {
+      this.cold?.reads.giveUp();
+    }
     this.#groupsOutOfDisk = new Set(
       [...this.#groups.values()].filter((group) => balancer.lacksDisk(group)).map(({ id }) => id),
     );
     for (const group of this.#groups.values()) {
       // Readers see new data on other nodes.
-      if (this.#pace?.hangs) group.endWatches();
+      if (this.#pace?.hangs || fitness.has(FITNESS.network)) group.endWatches();
       stalled.check(group);
-      balancer.check(group, nowMs, this.#diskLow);
+      balancer.check(group, nowMs);
     }
   }
 

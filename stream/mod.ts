@@ -263,6 +263,7 @@ export {
   type ParkedTable,
   type Row,
   TableDamaged,
+  TableUnreadable,
 } from "./parking/table.ts";
 export type { RetentionClock } from "./write/retention_queue.ts";
 export { finishedStreams } from "./cold/flush_plan.ts";

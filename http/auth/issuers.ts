@@ -1,7 +1,7 @@
 import type { JSONWebKeySet, JWTPayload, JWTVerifyGetKey, JWTVerifyOptions } from "jose";
 import { isUnknownAuthority, UNKNOWN_AUTHORITY } from "../../io/authorities.ts";
 import { UrlPatterns, urlPatterns } from "../../io/egress/mod.ts";
-import { fetchWithProxy } from "../../io/fetch.ts";
+import { fetchFromShard } from "../../io/fetch.ts";
 import type { Clock } from "../../io/mod.ts";
 import { type IssuerEntry, parseText } from "./auth_file.ts";
 import { claimIn, type ClaimValue, type RequiredClaims } from "./claims.ts";
@@ -63,6 +63,8 @@ export class Issuers {
     this.#keyFiles = keyFiles;
     this.#clock = clock;
     this.#log = log;
+    // When the first token comes, clients may have taken the file descriptors that the import needs.
+    if (entries.length > 0) this.#load().catch(() => {});
   }
 
   get count(): number {
@@ -73,6 +75,14 @@ export class Issuers {
   get problem(): string | undefined {
     for (const { problem } of this.#keys.values()) if (problem !== undefined) return problem;
     return undefined;
+  }
+
+  #load(): Promise<Jose> {
+    return this.#jose ??= import("jose").catch((reason) => {
+      this.#log(`cannot load the library for tokens: ${reason}`);
+      this.#jose = undefined;
+      throw reason;
+    });
   }
 
   /**
@@ -88,7 +98,8 @@ export class Issuers {
     isInUrl: boolean,
     hasDefaultLimits: boolean,
   ): Promise<Verified | "no keys" | undefined> {
-    const jose = await (this.#jose ??= import("jose"));
+    const jose = await this.#load().catch(() => undefined);
+    if (jose === undefined) return "no keys";
     let entry: IssuerEntry | undefined;
     try {
       // Only selects the issuer: the token isn't verified yet.
@@ -403,7 +414,10 @@ const AGE_MS_MAX = 600_000;
 const PAUSE_MS = 30_000;
 /** Minimum pause before keys are fetched again after a failure. */
 const RETRY_PAUSE_MS = 5_000;
-const FETCH_MS_MAX = 5_000;
+/** How long requests wait for keys. */
+const WAIT_MS_MAX = 5_000;
+/** The fetch goes on for later requests, because slow DNS alone can take longer. */
+const FETCH_MS_MAX = 30_000;
 /** Show a failure to operators for this time. */
 const PROBLEM_MS = 60_000;
 
@@ -451,29 +465,41 @@ class FetchedKeySet implements KeySet {
     return this.#keys !== before;
   };
 
-  /** Fetches the keys, unless that was done recently. Never rejects. */
+  /** Fetches the keys, unless that was done recently. Never rejects, and never waits long. */
   #ask(): Promise<void> {
     if (this.#asking !== undefined) return this.#asking;
     const nowMs = this.#clock.monotonicMs();
     const pauseMs = this.#problem === undefined ? PAUSE_MS : RETRY_PAUSE_MS;
     if (nowMs - this.#askedMs < pauseMs) return Promise.resolve();
     this.#askedMs = nowMs;
-    return this.#asking = this.#fetch().then((keys) => {
+    const waiting = Promise.withResolvers<void>();
+    const timer = this.#clock.setTimer(WAIT_MS_MAX, () => {
+      this.#failed(`no response from DNS or the server within ${WAIT_MS_MAX / 1000} s`);
+      waiting.resolve();
+    });
+    this.#fetch().then((keys) => {
       if (this.#problem !== undefined) {
         this.#log(`the keys at ${this.#url} are available again`);
       }
       this.#problem = undefined;
       this.#keys = finderOf(this.#jose, keys);
       this.#fetchedMs = this.#clock.monotonicMs();
-    }, (reason) => {
-      const problem = `cannot get the keys at ${this.#url}: ${detailOf(reason)}`;
-      if (this.#problem === undefined) this.#log(problem);
-      this.#problem = problem;
-    }).finally(() => this.#asking = undefined);
+    }).catch((reason) => this.#failed(detailOf(reason))).finally(() => {
+      this.#asking = undefined;
+      timer.cancel();
+      waiting.resolve();
+    });
+    return this.#asking = waiting.promise;
+  }
+
+  #failed(detail: string): void {
+    const problem = `cannot get the keys at ${this.#url}: ${detail}`;
+    if (this.#problem === undefined) this.#log(problem);
+    this.#problem = problem;
   }
 
   async #fetch(): Promise<JSONWebKeySet> {
-    const response = await fetchWithProxy(this.#url, {
+    const response = await fetchFromShard(this.#url, {
       headers: { accept: "application/json" },
       redirect: "error",
       signal: AbortSignal.timeout(FETCH_MS_MAX),

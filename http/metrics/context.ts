@@ -29,6 +29,8 @@ export interface NodeFacts extends NodeIdentity {
   readonly draining: boolean;
   /** False if the table of nodes gives it no groups, whatever other nodes do. @default true */
   readonly takesGroups?: boolean;
+  /** The nodes that should have a zone, and don't. */
+  readonly lackingZones?: readonly number[] | undefined;
   readonly groups: readonly GroupFacts[];
   readonly shards: readonly ShardFacts[];
   /** Health of the cluster; undefined while the node starts. */

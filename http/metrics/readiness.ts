@@ -1,5 +1,5 @@
-import { isOtherVersion } from "../../peer/mod.ts";
-import type { AdminError, FormationProblem } from "../../protocol/mod.ts";
+import { impairmentsOf, isOtherVersion } from "../../peer/mod.ts";
+import type { AdminError, FormationProblem, Impairment } from "../../protocol/mod.ts";
 import { nodeOf } from "../../storage/member.ts";
 import { type Reply, respond, respondError } from "../reply.ts";
 import type { NodeFacts } from "./context.ts";
@@ -31,10 +31,18 @@ export function isPlaced({ shards }: Pick<NodeFacts, "shards">): boolean {
   return shards.some(({ groupsElsewhere }) => groupsElsewhere !== undefined);
 }
 
+/** What keeps the node from doing all its jobs, the worst first. */
+export function impairmentsIn({ shards }: Pick<NodeFacts, "shards">): Impairment[] {
+  return impairmentsOf(shards.reduce((all, { fitness = 0 }) => all | fitness, 0));
+}
+
 /** The reason if the node isn't ready. */
 export function whyNotReady(facts: NodeFacts): string | undefined {
   const { stopping, groups, nodeId, isConnected, shards } = facts;
   if (stopping) return "this node is shutting down";
+  if (impairmentsIn(facts).includes("network")) {
+    return "large packets get lost between this node and the others; check the MTU";
+  }
   if (isPlaced(facts)) {
     // A node that has all groups may be their only voter.
     const needsOthers = shards.some(({ groupsElsewhere = 0 }) => groupsElsewhere > 0);

@@ -1,10 +1,16 @@
-import type { ColdMoveMetrics, NodeWarning } from "../../protocol/mod.ts";
+import {
+  type ColdMoveMetrics,
+  type Impairment,
+  named,
+  type NodeWarning,
+} from "../../protocol/mod.ts";
 import type { RefusedFor, ShardFacts } from "../../shard/mod.ts";
 import { nodeOf } from "../../storage/member.ts";
 import { expiryProblem } from "../transport/certificates.ts";
 import type { NodeFacts } from "./context.ts";
 import { roomWarning, stateWarning } from "./features/memory.ts";
 import { peerWarningsOf } from "./peers.ts";
+import { impairmentsIn } from "./readiness.ts";
 
 /** A warning about this node: its code and message. */
 type Warning = readonly [code: string, message: string];
@@ -16,6 +22,7 @@ const GIB = 1024 ** 3;
 export function warningsOf(facts: NodeFacts): NodeWarning[] {
   const own = [
     ...refusalsOf(facts),
+    ...impairmentWarningsOf(facts),
     ...coldProblemsOf(facts.shards),
     ...backupProblemOf(facts.shards),
     ...keysProblemOf(facts.shards),
@@ -34,6 +41,7 @@ export function warningsOf(facts: NodeFacts): NodeWarning[] {
     ...peerWarningsOf(facts),
     ...heldBackOf(facts),
     ...fullNodesOf(facts),
+    ...zonesOf(facts),
   ];
 }
 
@@ -87,6 +95,19 @@ const REFUSED_LATELY: Partial<Readonly<Record<RefusedFor, string>>> = {
   bootstrap_kept_bytes:
     "ended bootstraps within the last minute, because they keep too much deleted data in memory",
 };
+
+/** Warnings for the impairments that have no other one. */
+const IMPAIRED: Partial<Readonly<Record<Impairment, string>>> = {
+  network: "serves no requests, because large packets get lost on its links; check the MTU",
+  file_handles: "waits to open files, because it is out of file descriptors or kernel memory",
+  cold_store: "leaves its groups and reads to other nodes, because cold storage only fails here",
+};
+
+function impairmentWarningsOf(facts: NodeFacts): Warning[] {
+  return impairmentsIn(facts).flatMap((code): Warning[] =>
+    IMPAIRED[code] ? [[code, IMPAIRED[code]]] : []
+  );
+}
 
 function coldProblemsOf(shards: readonly ShardFacts[]): Warning[] {
   const uploads = shards.find(({ coldTrouble }) => coldTrouble.uploads !== undefined);
@@ -189,6 +210,15 @@ function fullNodesOf({ groups }: NodeFacts): NodeWarning[] {
     "they are; give it more memory, add a node, or delete streams";
   const nodes = new Set(groups.flatMap(({ fullNode }) => fullNode ?? []));
   return Array.from(nodes, (node_id) => ({ code: "no_room_for_groups", node_id, message }));
+}
+
+/** All nodes know this, so all name the same one. */
+function zonesOf({ lackingZones = [] }: NodeFacts): NodeWarning[] {
+  const [node_id, ...others] = lackingZones;
+  if (node_id === undefined) return [];
+  const message = `has no zone${others.length > 0 ? `, like ${named(others)}` : ""}, so the loss ` +
+    "of one zone can stop groups; set --zone, to the same name on all nodes if there is only one";
+  return [{ code: "no_zone", node_id, message }];
 }
 
 /** A burst of scheduled messages takes less time than this. */

@@ -58,5 +58,7 @@ function documentFor(api: "CLIENT_API" | "ADMIN_API", server?: string): Promise<
     return new SharedBody(new TextEncoder().encode(text), true);
   })();
   documents.set(key, document);
+  // Its modules can't be loaded while there are no file descriptors.
+  document.catch(() => documents.delete(key));
   return document;
 }

@@ -78,13 +78,17 @@ export class StalledClients {
     this.#timer = undefined;
     const stalled = this.#stalled;
     this.#stalled = [];
-    try {
-      this.#connections?.close(stalled.map(({ remote }) => remote));
-    } catch {
-      // Systems with another C library. Only the bodies end.
-    }
+    this.#disconnect(stalled.map(({ remote }) => remote));
     // By then, Deno has ended the bodies of closed connections.
     this.#clock.setTimer(GATHER_MS, () => stalled.forEach(({ fail }) => fail()));
+  }
+
+  #disconnect(remotes: readonly RemoteAddress[]): void {
+    try {
+      this.#connections?.close(remotes);
+    } catch {
+      // The system has another C library, or no descriptor is left. Only the bodies end.
+    }
   }
 
   #untaken(remotes: readonly RemoteAddress[]): Map<RemoteAddress, number> | undefined {
@@ -109,7 +113,7 @@ export class StalledClients {
       ending.sinceMs = nowMs;
       ending.untaken = bytes;
     }
-    if (stalled.length > 0) this.#connections?.close(stalled);
+    if (stalled.length > 0) this.#disconnect(stalled);
     if (this.#ending.size === 0) return;
     this.#endingTimer = this.#clock.setTimer(LAST_BYTES_MS, () => this.#checkEndings());
   }

@@ -9,6 +9,7 @@ import { Buffer } from "node:buffer";
 import { type ClientRequest, request } from "node:http";
 import { connect, type Socket } from "node:net";
 import { connect as connectTls } from "node:tls";
+import { socketLookup } from "../dns.ts";
 import type { Clock } from "../mod.ts";
 import { type IpAddress, parseAddress } from "./addresses.ts";
 import { withoutDot } from "./allow_list.ts";
@@ -162,7 +163,9 @@ function connectTcp(
   { clock }: ConnectionOptions,
 ): Promise<Socket> {
   return new Promise((resolve, reject) => {
-    const socket = sockets.add(() => connect({ host, port, noDelay: true }));
+    const socket = sockets.add(() =>
+      connect({ host, port, noDelay: true, lookup: socketLookup() })
+    );
     const fail = (detail: string) => {
       timer.cancel();
       socket.destroy();

@@ -1,12 +1,15 @@
-import { lookup } from "node:dns/promises";
+import { resolveName } from "../dns.ts";
 import type { Clock } from "../mod.ts";
 import { type IpAddress, isLoopback, parseAddress, specialAddress } from "./addresses.ts";
 import { AllowedTargets, type WebhookAllowList } from "./allow_list.ts";
 import type { WebhookFailure, WebhookFailureKind } from "./mod.ts";
 
 const URL_LENGTH_MAX = 2048;
-/** Time for {@linkcode Destinations.check}, for which a client waits. */
-const CHECK_MS_MAX = 5_000;
+/**
+ * Time for {@linkcode Destinations.check}, for which a client waits. A resolver asks the next name
+ * server after 5 s.
+ */
+const CHECK_MS_MAX = 8_000;
 
 /** Why a webhook can't be sent. The message becomes the detail of a {@linkcode WebhookFailure}. */
 export class EgressError extends Error {
@@ -36,7 +39,7 @@ export interface DestinationOptions {
 
 /** Asks the system, which also knows `/etc/hosts`. */
 export async function resolveHost(hostname: string): Promise<readonly string[]> {
-  return (await lookup(hostname, { all: true })).map(({ address }) => address);
+  return (await resolveName(hostname, "user")).addresses;
 }
 
 /** Decides which URLs and addresses webhooks can reach. */

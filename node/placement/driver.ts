@@ -1,6 +1,7 @@
 import type { Group } from "../../group/mod.ts";
 import { BackgroundTask, type Clock, logFailure, type LogLine } from "../../io/mod.ts";
-import type { PeerPlane } from "../../peer/mod.ts";
+import { type Fitness, impairmentsOf, type PeerPlane } from "../../peer/mod.ts";
+import type { MembershipChange } from "../../raft/mod.ts";
 import {
   hasPeerBefore,
   type LeaderBalancer,
@@ -13,6 +14,7 @@ import { COMMANDS } from "../../stream/mod.ts";
 import { type ClusterPeer, isAnyHost } from "../config/mod.ts";
 import { isUnavailable } from "../routing/cluster.ts";
 import { observed, type Sighting } from "./absence.ts";
+import { type ImpairmentsOf, newlyFull, withImpairments, withoutMovesTo } from "./fitness.ts";
 import { type FirstTable, PLACEMENT_GROUP, type Placements } from "./placements.ts";
 import { hasReplicas, isSame, peersOf, type PlacedNode, type PlacementTable } from "./table.ts";
 
@@ -41,7 +43,9 @@ export interface PlacementDriverOptions {
   /** Whether a restarted node has no data, so that it replaces itself at once. */
   readonly isMemory: boolean;
   /** Asks a group's leader for all its members; undefined if there is no reply. */
-  readonly membersOf?: (group: number) => Promise<readonly string[] | undefined>;
+  readonly membersOf?: (group: number) => Promise<MembershipChange | undefined>;
+  /** Returns the fitness of this node. */
+  readonly fitness?: () => Fitness;
   /** Set on the first shard, which speaks for the node. */
   readonly own?: OwnPlace | undefined;
   /** The first table, for a cluster that has none; undefined if all nodes should have all groups. */
@@ -56,7 +60,7 @@ export interface PlacementDriverOptions {
  * Brings groups to where the table of nodes and groups says, and keeps the table up to date.
  *
  * Each shard moves the groups that it leads, and connects to the nodes in the table. The leader of
- * group 0 notes which nodes are gone.
+ * group 0 notes which nodes are gone or impaired.
  */
 export class PlacementDriver {
   readonly #options: PlacementDriverOptions;
@@ -149,7 +153,10 @@ export class PlacementDriver {
     }
     await this.#introduce(table);
     if (leading === undefined) this.#goneSinceMs.clear();
-    else await this.#observe(table, leading);
+    else {
+      await this.#observe(table, leading);
+      await this.#noteImpairments(table);
+    }
     return true;
   }
 
@@ -245,7 +252,8 @@ export class PlacementDriver {
     const planned = [...groups.keys()].filter((group) => groups[group]?.includes(id));
     for (const group of planned.length > 0 ? planned : groups.keys()) {
       const members = await this.#options.membersOf?.(group);
-      if (members?.includes(memberOf({ nodeId: id, storeId: store })) !== false) return false;
+      const all = members && [...members.voters, ...members.learners];
+      if (all?.includes(memberOf({ nodeId: id, storeId: store })) !== false) return false;
     }
     return true;
   }
@@ -274,6 +282,28 @@ export class PlacementDriver {
     };
     if (observed(table, see, nowMs) === undefined) return;
     await this.#change((now) => now && observed(now, see, nowMs));
+  }
+
+  async #noteImpairments(table: PlacementTable): Promise<void> {
+    const { peers, self, fitness, membersOf } = this.#options;
+    const flags = new Map(table.nodes.map(({ id }) => [
+      id,
+      id === self.nodeId ? fitness?.() : peers.peer(id)?.fitness,
+    ]));
+    const known: ImpairmentsOf = (id) => {
+      const found = flags.get(id);
+      return found === undefined ? undefined : impairmentsOf(found);
+    };
+    const next = withImpairments(table, known);
+    if (next === undefined) return;
+    const full = newlyFull(table, next), voters = new Map<number, number[]>();
+    await Promise.all(table.groups.map(async (planned, group) => {
+      const members = full.some((id) => planned.includes(id))
+        ? await membersOf?.(group)
+        : undefined;
+      if (members !== undefined) voters.set(group, members.voters.map(nodeOf));
+    }));
+    await this.#change((now) => now && withImpairments(withoutMovesTo(now, full, voters), known));
   }
 
   async #change(change: Parameters<Placements["change"]>[0]): Promise<void> {

@@ -145,7 +145,8 @@ async function storeAfterWipe(role: PlacedNode["role"], members: readonly string
     groups: [],
     balancer: { moveTowards: () => "arrived" },
     own: { host: "node-2", port: 14_437, url: "http://node-2:4437", zone: "", role },
-    membersOf: (group) => Promise.resolve(group === 1 ? members : ["1.s1"]),
+    membersOf: (group) =>
+      Promise.resolve({ voters: group === 1 ? members : ["1.s1"], learners: [] }),
     peers: {
       nodes: [],
       peer: () => undefined,

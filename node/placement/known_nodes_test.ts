@@ -26,6 +26,7 @@ Deno.test("withKnownNodes() finds nodes and bucket in the data directory while n
   const [clock, random] = [new SimClock(), new SimRandom(1)];
   const disk = new SimDisk({ random });
   const network: Network = {
+    resolve: (hostname) => Promise.resolve({ addresses: [hostname], isStale: false }),
     connect: () => Promise.reject(new Error("everybody is down")),
     listen: () => Promise.reject(new Error("a guest doesn't listen")),
   };

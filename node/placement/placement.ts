@@ -21,7 +21,7 @@ const encoder = new TextEncoder();
 /** Options of {@linkcode Placement}. */
 export interface PlacementOptions {
   readonly setup: ShardSetup;
-  readonly shard: Pick<Shard, "groups" | "group" | "balancer" | "orders">;
+  readonly shard: Pick<Shard, "groups" | "group" | "balancer" | "orders" | "fitness">;
   readonly access: GroupAccess;
   readonly peers: PeerPlane;
   readonly io: { readonly clock: Clock; readonly disk: Disk };
@@ -58,8 +58,9 @@ export class Placement {
       isMemory: directory === undefined,
       membersOf: async (group) => {
         const members = await options.access.ask(group, "members", {});
-        return isUnavailable(members) ? undefined : [...members.voters, ...members.learners];
+        return isUnavailable(members) ? undefined : members;
       },
+      fitness: () => shard.fitness.flags,
       own: isFirst ? this.#placeOf(cluster.self.nodeId) : undefined,
       first: replicas === undefined ? undefined : () => this.#firstAsConfigured(),
       nodes: placement.nodes,

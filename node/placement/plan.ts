@@ -3,6 +3,8 @@ export interface Candidate {
   readonly id: number;
   /** Nodes of a zone can fail together. Empty if it isn't known. */
   readonly zone: string;
+  /** With any, it keeps its replicas, and only gets new ones that no other node can take. */
+  readonly impairments?: readonly string[] | undefined;
 }
 
 /**
@@ -42,12 +44,14 @@ interface Step {
 class Plan {
   readonly groups: number[][];
   readonly #zoneOf: ReadonlyMap<number, string>;
+  readonly #impaired: ReadonlySet<number>;
   /** Groups of each node. */
   readonly #loads: Map<number, number>;
 
   constructor(groups: readonly (readonly number[])[], nodes: readonly Candidate[]) {
     const sorted = nodes.toSorted((one, other) => one.id - other.id);
     this.#zoneOf = new Map(sorted.map(({ id, zone }) => [id, zone]));
+    this.#impaired = new Set(nodes.filter((node) => node.impairments?.length).map(({ id }) => id));
     this.#loads = new Map(sorted.map(({ id }) => [id, 0]));
     this.groups = groups.map((voters) => voters.filter((id) => this.#zoneOf.has(id)));
     for (const id of this.groups.flat()) this.#add(id, 1);
@@ -65,7 +69,10 @@ class Plan {
         this.#add(worst, -1);
       }
       while (voters.length < size) {
-        const others = [...this.#loads.keys()].filter((id) => !voters.includes(id));
+        const fit = this.#targetsFor(voters);
+        const others = fit.length > 0
+          ? fit
+          : [...this.#impaired].filter((id) => !voters.includes(id));
         const best = this.#best(others, (id) => [this.#sharing(voters, id), this.#load(id)]);
         voters.push(best);
         this.#add(best, 1);
@@ -79,7 +86,7 @@ class Plan {
       for (let at = 0; at < voters.length; at++) {
         const from = voters[at] ?? 0;
         const rest = voters.filter((id) => id !== from);
-        const others = [...this.#loads.keys()].filter((id) => !voters.includes(id));
+        const others = this.#targetsFor(voters);
         if (others.length === 0 || this.#sharing(rest, from) === 0) continue;
         const to = this.#best(others, (id) => [this.#sharing(rest, id), this.#load(id)]);
         if (this.#sharing(rest, to) < this.#sharing(rest, from)) this.#replace(voters, from, to);
@@ -100,6 +107,7 @@ class Plan {
         const rest = voters.filter((id) => id !== from);
         const shared = this.#sharing(rest, from);
         for (const to of this.#loads.keys()) {
+          if (this.#impaired.has(to)) continue;
           if (seen.has(to) || voters.includes(to) || this.#sharing(rest, to) > shared) continue;
           seen.add(to);
           steps.push({ group, from, to });
@@ -128,6 +136,11 @@ class Plan {
       voters.unshift(...voters.splice(voters.indexOf(to), 1));
     }
     return chain !== undefined;
+  }
+
+  /** The nodes that a replica of a group can move to. */
+  #targetsFor(voters: readonly number[]): number[] {
+    return [...this.#loads.keys()].filter((id) => !voters.includes(id) && !this.#impaired.has(id));
   }
 
   #load(id: number): number {

@@ -9,6 +9,7 @@
  * @module
  */
 
+import type { Impairment } from "../../protocol/mod.ts";
 import type { ClusterPeer } from "../config/mod.ts";
 import { planGroups } from "./plan.ts";
 
@@ -34,6 +35,8 @@ export interface PlacedNode {
   readonly state: "active" | "leaving" | "lost";
   /** Since when no other node reaches it, in group time of group 0; undefined if it is there. */
   readonly absentSinceMs?: number | undefined;
+  /** What it can't do well, as the leader of group 0 has noted. With any, it gets no new replicas. */
+  readonly impairments?: readonly Impairment[] | undefined;
 }
 
 /** The content of the table. */
@@ -86,6 +89,16 @@ export function peersOf({ nodes }: PlacementTable): ClusterPeer[] {
 /** Whether a node should have replicas. */
 export function hasReplicas({ role, state }: Pick<PlacedNode, "role" | "state">): boolean {
   return role === "full" && state === "active";
+}
+
+/**
+ * The nodes with replicas that have no zone, if that matters: with more nodes than replicas, a group can
+ * have a majority in one zone.
+ */
+export function lackingZones({ nodes, replicas }: PlacementTable): number[] {
+  const full = nodes.filter(hasReplicas);
+  if (replicas === 1 || full.length <= replicas) return [];
+  return full.filter(({ zone }) => zone === "").map(({ id }) => id);
 }
 
 /** The table with a changed node. */

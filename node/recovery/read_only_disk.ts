@@ -1,4 +1,10 @@
-import { type Disk, type DiskFile, type DiskLock, isMissingFile } from "../../io/mod.ts";
+import {
+  type Disk,
+  type DiskFile,
+  type DiskLock,
+  isMissingFile,
+  type SyncFile,
+} from "../../io/mod.ts";
 
 /**
  * A disk that stays as it is, for the data of a lost cluster: it may be mounted read-only, or be the
@@ -15,8 +21,8 @@ export class ReadOnlyDisk implements Disk {
     return new ReadOnlyFile(await this.#disk.open(path, { create: false, readOnly: true }));
   }
 
-  readSync(path: string, into: Uint8Array, position: number): number {
-    return this.#disk.readSync(path, into, position);
+  openSync(path: string): SyncFile {
+    return this.#disk.openSync(path);
   }
 
   /** Some tools don't copy empty folders, so a missing one is empty. */

@@ -57,9 +57,19 @@ export class StreamSnapshots {
   readonly #access: GroupAccess;
   readonly #clock: Clock;
   readonly #tier: ColdTier | undefined;
+  readonly #failsHere: () => boolean;
 
-  /** @param tier this shard's cold store; undefined if there is none */
-  constructor(access: GroupAccess, clock: Clock, tier: ColdTier | undefined) {
+  /**
+   * @param tier this shard's cold store; undefined if there is none
+   * @param failsHere returns whether that store fails, although it works on other nodes
+   */
+  constructor(
+    access: GroupAccess,
+    clock: Clock,
+    tier: ColdTier | undefined,
+    failsHere: () => boolean = () => false,
+  ) {
+    this.#failsHere = failsHere;
     this.#access = access;
     this.#clock = clock;
     this.#tier = tier;
@@ -110,6 +120,8 @@ export class StreamSnapshots {
     if ("plan" in found && cutBefore(found.plan.facts.gaps, offset) !== undefined) {
       return { refused: "snapshot_beyond_tail", facts: found.plan.facts };
     }
+    // The upload would hang, and the client can try another node.
+    if (this.#tier?.store.isShared && this.#failsHere()) return STORE_UNAVAILABLE;
     try {
       const made = await createObject(
         { tier: this.#tier, clock: this.#clock },

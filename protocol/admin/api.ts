@@ -197,6 +197,21 @@ export interface CertificateMetrics {
 /** What keeps two nodes apart that both run. `tls`: only one of them uses it. */
 export type LockoutCause = "secret" | "certificate" | "tls" | "version" | "settings";
 
+/**
+ * Why a node isn't connected, if its process may well be running. `silent`: nothing comes back from its
+ * address. `dns`: its name can't be resolved.
+ */
+export type UnreachableCause = "silent" | "dns";
+
+/** What keeps a node that runs from doing all its jobs; `peer/fitness.ts` describes each. */
+export type Impairment =
+  | "network"
+  | "file_handles"
+  | "slow_disk"
+  | "damaged_table"
+  | "full_disk"
+  | "cold_store";
+
 /** The connection from a node to another one. */
 export interface PeerMetrics {
   readonly connected: boolean;
@@ -210,6 +225,8 @@ export interface PeerMetrics {
   readonly problem?: string | null;
   /** Set if one of the two refuses the other. Older nodes leave it out. */
   readonly cause?: LockoutCause | null;
+  /** Not set if the machine of the other node says that nothing listens. Older nodes leave it out. */
+  readonly unreachable?: UnreachableCause;
 }
 
 /** Response of `GET metrics`, as far as clients use it. Releases can add fields. */
@@ -230,6 +247,8 @@ export interface NodeMetrics extends Infer<typeof NODE_METRICS> {
   readonly clock?: { readonly ahead_ms: number } | null;
   /** Whether its disk is almost full, so that it accepts no new data. Older nodes leave it out. */
   readonly disk_low?: boolean;
+  /** The worst first. Older nodes leave it out. */
+  readonly impairments?: readonly Impairment[];
   /** Null if it keeps its data in memory only. */
   readonly journal?: { readonly bytes: number } | null;
   /** Its shards. */

@@ -55,6 +55,10 @@ export const HEALTH_CODES = {
     severity: "page",
     meaning: "A node runs, but doesn't catch up with the others. Another failure may stop writes.",
   },
+  node_impaired: {
+    severity: "page",
+    meaning: "A node is out of file descriptors, or cold storage fails on it but not on others.",
+  },
   requests_failing: {
     severity: "page",
     meaning: "Requests have been failing with the same server error for 15 seconds or more.",

@@ -23,7 +23,16 @@ import {
   startCommands,
 } from "./commands.ts";
 import { count, groupsOf, type GroupState, type VoterState } from "./groups.ts";
-import { areSpare, brokenLinks, haveQuorums, runningTwice, unstableLinks } from "./links.ts";
+import { impaired, impairedBy } from "./impairments.ts";
+import {
+  areSpare,
+  brokenLinks,
+  commonEnd,
+  haveQuorums,
+  runningTwice,
+  unreachableCauses,
+  unstableLinks,
+} from "./links.ts";
 import { lockoutOf, lockoutWords } from "./lockouts.ts";
 import { fragility, shortage } from "./sizes.ts";
 import { memoryTroubleOf } from "./memory.ts";
@@ -64,6 +73,7 @@ export type HealthMetrics =
     | "groups_elsewhere"
     | "takes_groups"
     | "disk_low"
+    | "impairments"
     | "journal"
     | "memory"
     | "warnings"
@@ -98,7 +108,7 @@ export function healthOf(cluster: ClusterState): Health {
     weakened(cluster, groups) ?? lacksMemory(cluster, "memory_full") ??
     shortage(cluster, groups) ?? lacksMemory(cluster, "memory_short") ?? unused(cluster) ??
     failingBackups(cluster.nodes) ?? working(cluster, groups);
-  const cause = lockedOut(cluster, groups, health) ?? health;
+  const cause = lockedOut(cluster, groups, health) ?? withDns(cluster, health);
   // An urgent cause says more than the errors that follow from it.
   return cause.severity === "page" ? cause : failingRequests(cluster.nodes) ?? cause;
 }
@@ -125,6 +135,40 @@ function lockedOut(
     count(voters.filter(({ id }) => !lockout.ids.includes(id)), "up") > quorum
   );
   return say("node_down", `${writesGoOn(isSpare)}: ${what}. ${help}`, lockout.ids);
+}
+
+/** Adds which of the affected nodes can't be reached because of DNS. */
+function withDns({ nodes }: ClusterState, health: Health): Health {
+  const ids = nodes.map(({ id }) => id).filter((id) =>
+    unreachableCauses(nodes, id).includes("dns")
+  );
+  if (!ids.some((id) => health.nodes.includes(id))) return health;
+  const names = ids.length === 1 ? "name" : "names";
+  return {
+    ...health,
+    sentence: `${health.sentence} DNS doesn't resolve the ${names} of ${named(ids)}.`,
+  };
+}
+
+/**
+ * Says that nodes are down, and what to do. That is only certain if their machines refuse connections.
+ *
+ * @returns undefined if it is certain
+ */
+function silence(nodes: readonly NodeState[], ids: readonly number[]): string | undefined {
+  const silent = ids.filter((id) => {
+    const causes = unreachableCauses(nodes, id);
+    return causes.length > 0 && !causes.includes(undefined);
+  });
+  if (silent.length === 0) return undefined;
+  const down = ids.filter((id) => !silent.includes(id));
+  const also = down.length === 0 ? "" : ` Also start ${named(down)}.`;
+  const [it, machines] = silent.length === 1
+    ? ["it", "its machine runs"]
+    : ["them", "their machines run"];
+  return `${
+    named(silent)
+  } can't be reached. Check the network to ${it}, and that ${machines}.${also}`;
 }
 
 function lacksMemory({ nodes }: ClusterState, code: HealthCode): Health | undefined {
@@ -319,7 +363,8 @@ function unstable({ nodes }: ClusterState, groups: readonly GroupState[]): Healt
   }));
   // A node that gets no long replies from any other one can't know more about them.
   const isBlind = nodes.filter(({ metrics }) => metrics).length === 1;
-  const goesOn = !isBlind && haveQuorums(pairs, running);
+  const isolated = impairedBy(nodes, "network");
+  const goesOn = (!isBlind || isolated.length > 0) && haveQuorums(pairs, running);
   const effect = goesOn ? writesGoOn(areSpare(pairs, running)) : "Writes stop repeatedly";
   const code = goesOn ? "node_down" : "majority_down";
   const twice = runningTwice(nodes);
@@ -329,9 +374,13 @@ function unstable({ nodes }: ClusterState, groups: readonly GroupState[]): Healt
       "Stop the wrong one; ursulactl status shows their addresses.";
     return say(code, sentence, twice);
   }
-  const sentence = `${effect}: connections between ${named(ids)} break soon after they are made. ` +
+  const blamed = isolated.length > 0 ? isolated : [commonEnd(pairs) ?? []].flat();
+  const which = blamed.length > 0
+    ? `the connections of ${named(blamed)}`
+    : `connections between ${named(ids)}`;
+  const sentence = `${effect}: ${which} break soon after they are made. ` +
     "Check the MTU of the network, which may lose large packets.";
-  return say(code, sentence, ids);
+  return say(code, sentence, blamed.length > 0 ? blamed : ids);
 }
 
 /** Why some or all groups accept no writes; undefined if all do. */
@@ -405,7 +454,7 @@ function majorityDown(
   const isCutOff = ids.length > 1 && ids.length === nodes.length - 1 &&
     !ids.includes(seenFrom ?? 0);
   const sentence = seenFrom === undefined
-    ? `${writes(short, groups)} stopped: ${what}. ${start}`
+    ? `${writes(short, groups)} stopped: ${silence(nodes, ids) ?? `${what}. ${start}`}`
     : isCutOff
     ? `${
       writes(short, groups)
@@ -485,11 +534,14 @@ function weakened(cluster: ClusterState, groups: readonly GroupState[]): Health 
   const cutOff = membersOf(groups, "cut off");
   const down = membersOf(groups, "down");
   if (down.length > 0) {
-    const sentence = `${goOn}: ${named(down)} ${is(down)} down. Start ${
-      down.length === 1 ? "it" : "them"
-    }.`;
-    const stopped = nodes.filter(({ id }) => down.includes(id));
-    return say("node_down", sentence, down, startCommands(stopped, cluster.seenFrom));
+    const silent = silence(nodes, down);
+    const what = silent ??
+      `${named(down)} ${is(down)} down. Start ${down.length === 1 ? "it" : "them"}.`;
+    // A restart can help a process that hangs, but a node only suggests starts.
+    const stopped = silent && cluster.seenFrom !== undefined
+      ? []
+      : nodes.filter(({ id }) => down.includes(id));
+    return say("node_down", `${goOn}: ${what}`, down, startCommands(stopped, cluster.seenFrom));
   }
   if (cutOff.length > 0) {
     const sentence = `${goOn}: ${
@@ -527,6 +579,9 @@ function weakened(cluster: ClusterState, groups: readonly GroupState[]): Health 
       damaged,
     );
   }
+  // A journal that waits for a file looks like a slow disk.
+  const unfit = impaired(nodes);
+  if (unfit !== undefined) return unfit;
   const slow = nodes.filter(({ metrics }) => metrics?.cores?.some(({ disk_slow }) => disk_slow));
   if (slow.length > 0) {
     const ids = slow.map(({ id }) => id);

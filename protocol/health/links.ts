@@ -5,7 +5,7 @@
  * @module
  */
 
-import type { NodeMetrics } from "../admin/api.ts";
+import type { NodeMetrics, UnreachableCause } from "../admin/api.ts";
 import { inOrder } from "./words.ts";
 
 /** What a node reports; undefined if it hasn't responded. */
@@ -41,6 +41,22 @@ export function unstableLinks(nodes: readonly Reporter[]): Pair[] {
 export function runningTwice(nodes: readonly Reporter[]): number[] {
   const peers = nodes.flatMap(({ metrics }) => Object.entries(metrics?.peers?.nodes ?? {}));
   return inOrder(peers.filter(([, { runs_twice }]) => runs_twice).map(([id]) => Number(id)));
+}
+
+/** The node at one end of all these links, if they are several and there is one. */
+export function commonEnd(pairs: readonly Pair[]): number | undefined {
+  return pairs.length > 1
+    ? pairs[0]?.find((id) => pairs.every((pair) => pair.includes(id)))
+    : undefined;
+}
+
+/** What each node that lacks a connection to this one knows about the cause. */
+export function unreachableCauses(
+  nodes: readonly Reporter[],
+  id: number,
+): (UnreachableCause | undefined)[] {
+  return nodes.flatMap(({ metrics }) => metrics?.peers?.nodes?.[id] ?? [])
+    .filter(({ connected }) => !connected).map(({ unreachable }) => unreachable);
 }
 
 function links(nodes: readonly Reporter[], isWanted: (peer: Peer) => boolean): Pair[] {

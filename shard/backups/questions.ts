@@ -1,3 +1,4 @@
+import { FITNESS } from "../../peer/mod.ts";
 import { optional, record } from "../../stream/codec/fields.ts";
 import { toAnyReplica, toLeader, toReplica } from "../rpc/question.ts";
 import { backupFields, backupStep } from "./group_backups.ts";
@@ -17,8 +18,10 @@ export const BACKUP_QUESTIONS = {
     ...toAnyReplica(
       backupFields,
       record({ step: optional(backupStep) }),
-      async (group, fields, { backups }) =>
-        await group.catchUp() ?? { step: backups?.step(group, fields) },
+      async (group, fields, { backups, fitness }) =>
+        fitness.has(FITNESS.coldStore)
+          ? { step: undefined }
+          : await group.catchUp() ?? { step: backups?.step(group, fields) },
     ),
     since: 14,
   },

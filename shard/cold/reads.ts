@@ -126,6 +126,14 @@ export class ColdReads {
     for (const aborting of this.#underWay) aborting.abort(STOPPING);
   }
 
+  /** Ends all reads in progress with `cold_unavailable`, because the store fails on this node. */
+  giveUp(): void {
+    const { name } = this.#tier.store;
+    for (const aborting of this.#underWay) {
+      aborting.abort(new ColdError("unavailable", name, undefined, "it fails on this node"));
+    }
+  }
+
   /**
    * Returns a read's result with all of its bytes in memory. Call this before any more entries are
    * applied. A result that needs no object is returned unchanged.

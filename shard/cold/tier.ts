@@ -16,6 +16,7 @@ import type { ColdPiece, ObjectName } from "../../stream/mod.ts";
 import type { ColdSetup, ShardIo } from "../setup.ts";
 import type { ColdCounters } from "./facts.ts";
 import { HeldStore } from "./held_store.ts";
+import { MonitoredStore } from "./monitored_store.ts";
 import type { Repair } from "./object_bytes.ts";
 import type { ObjectNumbers } from "./object_numbers.ts";
 import { ObjectSizes } from "./object_sizes.ts";
@@ -26,6 +27,10 @@ import { StoredObjects, TrackedStore } from "./own_store.ts";
 export class ColdTier {
   readonly setup: ColdSetup;
   readonly store: ColdStore;
+  /** Sees all requests of `store`. */
+  readonly monitored: MonitoredStore;
+  /** The same store for probes, which neither count as its requests nor as its objects. */
+  readonly probed: ColdStore;
   readonly reader: ColdReader;
   /** How much room the objects take in the store. */
   readonly sizes: ObjectSizes = new ObjectSizes();
@@ -55,12 +60,13 @@ export class ColdTier {
     this.users = store.isShared && setup.presence !== undefined
       ? new OtherUsers(store, setup.formation, setup.presence, clock)
       : undefined;
-    this.held = store.isShared ? undefined : new HeldStore(store);
+    this.probed = this.users === undefined ? store : new GuardedStore(store, this.users);
+    const guarded = this.users && new GuardedStore(new RecoveredStore(store), this.users);
+    const monitored = this.monitored = new MonitoredStore(guarded ?? store, clock);
+    this.held = store.isShared ? undefined : new HeldStore(monitored);
     this.store = this.stored !== undefined
-      ? new TrackedStore(this.held ?? store, this.stored)
-      : this.users !== undefined
-      ? new GuardedStore(new RecoveredStore(store), this.users)
-      : store;
+      ? new TrackedStore(this.held ?? monitored, this.stored)
+      : monitored;
     this.reader = new ColdReader({ store: this.store, clock, cacheBytesMax: setup.cacheBytesMax });
   }
 

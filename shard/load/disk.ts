@@ -34,7 +34,7 @@ interface LaneWrites {
  *
  * A leader can stay one without a working disk. So if its disk hangs, nobody can write to its
  * groups, although the other nodes' disks work. Nodes therefore tell each other about slow disks;
- * see `LeaderBalancer.setDiskState`. The node keeps running, because its disk may recover. If all disks
+ * see `shard/fitness/`. The node keeps running, because its disk may recover. If all disks
  * hang, as network disks can, there would otherwise be no node left when they recover.
  */
 export class DiskPace {

@@ -49,8 +49,8 @@ export interface RemoteGroupsOptions {
   readonly replicas: Replicas;
   readonly peers: Pick<Peers, "call">;
   readonly own: OwnReplicas;
-  /** Read objects from a store that all nodes share; undefined if there is none. */
-  readonly objects?: ObjectReads | undefined;
+  /** Returns what reads objects from a shared store; undefined if there is none, or it fails here. */
+  readonly objects?: (() => ObjectReads | undefined) | undefined;
   readonly clock: Clock;
   readonly random: Random;
   readonly log: LogLine;
@@ -107,7 +107,12 @@ export class RemoteGroups {
     if (id !== undefined) return await this.#continue(group, question, id);
     if (question === "fetch") {
       const { object, offset, length } = fields as FieldsOf<"fetch">;
-      const found = await this.#options.objects?.reads.fetchStored(group, object, offset, length);
+      const found = await this.#options.objects?.()?.reads.fetchStored(
+        group,
+        object,
+        offset,
+        length,
+      );
       if (found instanceof Uint8Array) return found as ResultOf<Q>;
     }
     return await this.#ask(group, question, fields);
@@ -142,7 +147,7 @@ export class RemoteGroups {
 
   /** Reads objects here, so that their bytes don't take the way through the other node. */
   async #read(group: number, request: ReadRequest): Promise<ReadResult> {
-    const { objects } = this.#options;
+    const objects = this.#options.objects?.();
     if (objects === undefined) return await this.#askForBytes(group, request);
     const planning = {
       id: group,
@@ -247,7 +252,7 @@ export class RemoteGroups {
     group: number,
     { node, session }: Session,
   ): Promise<ResultOf<"next_stretch"> | Unavailable> {
-    const { objects } = this.#options;
+    const objects = this.#options.objects?.();
     // A stretch can't be asked for twice, so the other node reads it if the store fails here.
     if (objects === undefined || objects.reads.recentFailure !== undefined) {
       return await this.replicas.ask(node, group, "next_stretch", { session }) ?? STRETCH_LOST;

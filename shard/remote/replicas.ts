@@ -4,7 +4,7 @@ import type { PeerPlane } from "../../peer/mod.ts";
 import type { MemberId } from "../../raft/mod.ts";
 import { nodeOf } from "../../storage/member.ts";
 import { decodeQuestionResult, encodeQuestion } from "../rpc/call_codec.ts";
-import { PEER_KINDS, REPLICA_PROTOCOL } from "../rpc/peers.ts";
+import { PEER_KINDS, type Peers, REPLICA_PROTOCOL } from "../rpc/peers.ts";
 import { type FieldsOf, type QuestionName, questionOf, type ResultOf } from "../rpc/questions.ts";
 
 /** A replica on another node. */
@@ -17,7 +17,7 @@ export interface Place {
 /** Options of {@linkcode Replicas}. */
 export interface ReplicasOptions {
   readonly groupCount: number;
-  readonly peers: Pick<PeerPlane, "nodes" | "peer" | "call">;
+  readonly peers: Pick<PeerPlane, "nodes" | "peer" | "call"> & Pick<Peers, "hasBadLink">;
   readonly clock: Clock;
   /** Zone of this node; empty if zones don't matter. */
   readonly zone: string;
@@ -145,7 +145,8 @@ export class Replicas {
   }
 
   #reaches(node: number): boolean {
-    return (this.#options.peers.peer(node)?.protocol ?? 0) >= REPLICA_PROTOCOL;
+    const { peers } = this.#options;
+    return (peers.peer(node)?.protocol ?? 0) >= REPLICA_PROTOCOL && !peers.hasBadLink?.(node);
   }
 
   #search(group: number): Promise<Place | undefined> {

@@ -1,8 +1,9 @@
 import { type Group, LEARNER_LAG_ENTRIES_MAX } from "../../group/mod.ts";
 import type { LogLine } from "../../io/mod.ts";
+import { FITNESS, type Fitness, IMPAIRED, rankOf } from "../../peer/mod.ts";
 import type { MemberId, RaftStatus } from "../../raft/mod.ts";
 import { hasReplaced, nodeOf, replaces } from "../../storage/member.ts";
-import type { DiskPace } from "../load/disk.ts";
+import type { FitnessMonitor } from "../fitness/mod.ts";
 import { connectedMember, type Peers } from "../rpc/peers.ts";
 import {
   canLead,
@@ -28,6 +29,9 @@ const GIVEN_BACK_PART = 1 / 16;
 /** A voter that has been silent for longer may be reachable for another leader. */
 const UNREACHABLE_MS = 5_000;
 
+/** A node that is drained or stops prefers others to one that is at least as impaired as this. */
+const TOO_IMPAIRED = FITNESS.damagedTable;
+
 /** A group that this node leads. */
 interface Led {
   /** The term in which it leads: leadership can leave and return between two checks. */
@@ -44,7 +48,7 @@ interface Led {
 
 /**
  * Manages the groups that this node leads. It distributes leaders over the nodes, and moves a group
- * to a node that reaches more of the others. It also replaces a member whose node has given up its
+ * to a node that is fitter, or reaches more of the others. It also replaces a member whose node has given up its
  * data. In memory mode, each restart does that.
  */
 export class LeaderBalancer {
@@ -59,11 +63,13 @@ export class LeaderBalancer {
   /** Groups given back in the current check. */
   #givenBack = 0;
   #checkedMs = -Infinity;
+  /** Since when other nodes have had a link to a node, and this one hasn't. */
+  #missedSinceMs = new Map<number, number>();
+  #surveyedMs = -Infinity;
   #stopped = false;
   #draining = false;
-  #diskSlow = false;
-  #diskLow = false;
-  #diskTooSlowToLead = false;
+  #fitness: Fitness = 0;
+  #shouldHandOver = false;
 
   /**
    * @param replaces whether every other store of a node replaces the one before
@@ -101,68 +107,69 @@ export class LeaderBalancer {
     this.#tellPeers();
   }
 
-  /**
-   * Sets the state of this node's disk. If it is slow, other nodes keep the groups that they lead,
-   * and get those that this node leads.
-   */
-  setDiskState(
-    { slow, tooSlowToLead }: Pick<DiskPace, "slow" | "tooSlowToLead">,
-    isLow = false,
-  ): void {
-    this.#diskTooSlowToLead = tooSlowToLead;
-    this.#diskSlow = slow;
-    this.#peers.diskLow = this.#diskLow = isLow;
-    this.#tellPeers();
+  /** Sets the fitness of this node. Call this before each round of checks. */
+  setFitness({ flags, shouldHandOver }: Pick<FitnessMonitor, "flags" | "shouldHandOver">): void {
+    this.#fitness = flags;
+    this.#shouldHandOver = shouldHandOver;
   }
 
   /** Whether no majority has disk space, so that the leader only accepts what adds no data. */
   lacksDisk(group: Group): boolean {
     const { voters } = group.status().membership;
-    const low = voters.filter((id) => id === group.member ? this.#diskLow : this.#isDiskLow(id));
+    const low = voters.filter((id) =>
+      (id === group.member ? this.#fitness : this.#fitnessOf(id)) & FITNESS.fullDisk
+    );
     return 2 * (voters.length - low.length) <= voters.length;
   }
 
   #tellPeers(): void {
-    this.#peers.draining = this.#draining || this.#diskSlow || this.#stopped;
+    this.#peers.draining = this.#draining || this.#stopped;
   }
 
   /**
-   * The voter that should get a group if this node is about to stop, preferably one that isn't
-   * being drained.
+   * The voter that should get a group if this node is about to stop, preferably one that is neither
+   * drained nor impaired.
    */
   transferTargetOf(status: RaftStatus): MemberId | undefined {
-    return this.#availableTargetOf(status) ?? transferTargetOf(status);
+    const below = (rank: Fitness) =>
+      transferTargetOf(status, (id) => !this.#mayGetGroups(id) || this.#rankOf(id) >= rank);
+    return below(1) ?? below(TOO_IMPAIRED) ?? transferTargetOf(status);
   }
 
   /**
-   * Starts to hand a group over because this node is being drained. Returns whether that is in
+   * Starts to hand a group over, because this node is being drained. Returns whether that is in
    * progress. There is no hurry, so only voters that can lead immediately get groups.
+   *
+   * @param below only nodes with a lower rank get it, see {@linkcode rankOf}
    */
-  handsOver(group: Group): boolean {
+  handsOver(group: Group, below: Fitness = TOO_IMPAIRED): boolean {
     if (!group.leads) return false;
     const status = group.status();
     if (status.transferringTo !== undefined) return true;
-    const targets = othersOf(status).filter(({ id }) =>
-      canLead(id, status) && !this.#isDraining(id)
+    const able = othersOf(status).map(({ id }) => id).filter((id) =>
+      canLead(id, status) && this.#mayGetGroups(id) && this.#rankOf(id) < below
     );
+    const costOf = (id: MemberId) =>
+      2 * this.#rankOf(id) + Number((this.#fitnessOf(id) & FITNESS.onProbation) !== 0);
+    const targets = able.filter((id) => able.every((other) => costOf(id) <= costOf(other)));
     const target = targets[group.id % targets.length];
-    return target !== undefined && group.transfer(target.id) === undefined;
+    return target !== undefined && group.transfer(target) === undefined;
   }
 
-  /**
-   * Checks a group, above all if this node leads it. Call this about every second.
-   *
-   * @param isDiskLow whether this node refuses writes that another node might accept
-   */
-  check(group: Group, nowMs: number, isDiskLow: boolean): void {
+  /** Checks a group, above all if this node leads it. Call this about every second. */
+  check(group: Group, nowMs: number): void {
     this.#peers.versionUsed = group.state.commandVersion;
     if (!group.leads) {
       this.#led.delete(group.id);
       this.#moves.forget(group.id);
       return;
     }
-    const leaves = this.#draining || this.#diskTooSlowToLead;
-    if (leaves && !this.#stopped && this.handsOver(group)) return;
+    // If the other nodes are as impaired, the group stays.
+    const below = Math.max(
+      this.#draining ? TOO_IMPAIRED : 0,
+      this.#shouldHandOver ? rankOf(this.#fitness) : 0,
+    );
+    if (below > 0 && !this.#stopped && this.handsOver(group, below)) return;
     const led = this.#led.get(group.id);
     const status = group.status();
     const { term, membership, transferringTo } = status;
@@ -172,11 +179,6 @@ export class LeaderBalancer {
     }
     if (membership.outgoing.length > 0 || transferringTo !== undefined || this.#stopped) return;
     if (led.place === undefined && this.#replace(group, status, nowMs)) return;
-    if (isDiskLow) {
-      const target = this.#availableTargetOf(status);
-      if (target !== undefined) group.transfer(target);
-      return;
-    }
     if (this.#moveToBetterConnected(group, status, led, nowMs)) return;
     this.#giveBack(group, status, led, nowMs);
   }
@@ -252,23 +254,50 @@ export class LeaderBalancer {
    * voter should lead.
    */
   #moveToBetterConnected(group: Group, status: RaftStatus, led: Led, nowMs: number): boolean {
-    const unreachable = othersOf(status).filter(({ id, silentMs }) =>
-      silentMs > UNREACHABLE_MS && !this.#isReplaced(id)
+    const unreachable = othersOf(status).filter((other) =>
+      this.#isUnreachable(other) && !this.#isReplaced(other.id) &&
+      (this.#fitnessOf(other.id) & FITNESS.network) === 0
     );
-    if (unreachable.length === 0) return false;
+    const voters = status.membership.voters.map(nodeOf);
+    const missed = this.#missedNodes(nowMs).filter((node) => !voters.includes(node));
+    if (unreachable.length + missed.length === 0) return false;
     // A node that starts is connected long before its replicas reply, to whichever node leads.
     const wasDown = nowMs - (led.downMs ?? -Infinity) < UNREACHABLE_MS;
-    const isDown = unreachable.every(({ id }) =>
-      (wasDown && this.#reaches(id, status.id)) ||
-      !othersOf(status).some((other) => this.#reaches(other.id, id))
-    );
+    const isDown = missed.length === 0 &&
+      unreachable.every(({ id }) =>
+        (wasDown && this.#reaches(id, status.id)) ||
+        !othersOf(status).some((other) => this.#reaches(other.id, id))
+      );
     if (isDown) led.downMs = nowMs;
     if (wasDown) return false;
     const target = othersOf(status).find(({ id }) =>
-      canLead(id, status) && !this.#isDraining(id) && this.#reachesAll(id, status) &&
-      unreachable.some((other) => this.#reaches(id, other.id) && !this.#lacks(other.id, id))
+      this.#isReady(id, status) &&
+      (unreachable.some((other) => this.#reaches(id, other.id) && !this.#lacks(other.id, id)) ||
+        missed.some((node) => this.#reachedBy(nodeOf(id)).includes(node)))
     );
     return target !== undefined && group.transfer(target.id) === undefined;
+  }
+
+  /** The nodes that others have reached for a while, and this one hasn't. They may have no replicas. */
+  #missedNodes(nowMs: number): number[] {
+    if (this.#surveyedMs !== nowMs) {
+      const { nodes = [] } = this.#peers, before = this.#missedSinceMs;
+      const missed = nodes.filter((node) =>
+        !this.#hasLinkTo(node) && nodes.some((other) => this.#reachedBy(other).includes(node))
+      );
+      this.#missedSinceMs = new Map(missed.map((node) => [node, before.get(node) ?? nowMs]));
+      this.#surveyedMs = nowMs;
+    }
+    return [...this.#missedSinceMs].filter(([, sinceMs]) => nowMs - sinceMs > UNREACHABLE_MS)
+      .map(([node]) => node);
+  }
+
+  #hasLinkTo(node: number): boolean {
+    return this.#peers.peer(node) !== undefined && !this.#peers.hasBadLink?.(node);
+  }
+
+  #reachedBy(node: number): readonly number[] {
+    return this.#peers.peer(node)?.reaches ?? [];
   }
 
   /**
@@ -279,26 +308,36 @@ export class LeaderBalancer {
     return present !== undefined && present !== member;
   }
 
-  #isDraining(member: MemberId): boolean {
-    return this.#peers.peer(nodeOf(member))?.draining ?? false;
+  #fitnessOf(member: MemberId): Fitness {
+    return this.#peers.peer(nodeOf(member))?.fitness ?? 0;
   }
 
-  #isDiskLow(member: MemberId): boolean {
-    return this.#peers.peer(nodeOf(member))?.diskLow ?? false;
+  #rankOf(member: MemberId): Fitness {
+    return rankOf(this.#fitnessOf(member));
   }
 
-  #availableTargetOf(status: RaftStatus): MemberId | undefined {
-    return transferTargetOf(
-      status,
-      (member) => this.#isDraining(member) || this.#isDiskLow(member),
-    );
+  #mayGetGroups(member: MemberId): boolean {
+    const node = nodeOf(member);
+    return !this.#peers.peer(node)?.draining && !this.#peers.hasBadLink?.(node);
   }
 
-  /** Whether the voter is connected to all others that this node hears from. */
-  #reachesAll(voter: MemberId, status: RaftStatus): boolean {
-    return othersOf(status).every(({ id, silentMs }) =>
-      id === voter || silentMs > UNREACHABLE_MS || this.#reaches(voter, id)
-    );
+  #isUnreachable({ id, silentMs }: RaftStatus["others"][number]): boolean {
+    return silentMs > UNREACHABLE_MS || this.#peers.hasBadLink?.(nodeOf(id)) === true;
+  }
+
+  /** Whether a voter could lead at once, would keep the group, and reaches all that this node does. */
+  #isReady(voter: MemberId, status: RaftStatus): boolean {
+    if (!canLead(voter, status) || !this.#mayGetGroups(voter)) return false;
+    if (this.#rankOf(voter) > rankOf(this.#fitness)) return false;
+    const voters = status.membership.voters.map(nodeOf);
+    const served = [
+      ...othersOf(status).filter((other) => !this.#isUnreachable(other)).map(({ id }) =>
+        nodeOf(id)
+      ),
+      ...this.#peers.nodes?.filter((node) => !voters.includes(node) && this.#hasLinkTo(node)) ?? [],
+    ];
+    const own = nodeOf(voter), reached = new Set(this.#reachedBy(own));
+    return served.every((node) => node === own || reached.has(node));
   }
 
   /**
@@ -310,20 +349,19 @@ export class LeaderBalancer {
   }
 
   #reaches(from: MemberId, to: MemberId): boolean {
-    return this.#peers.peer(nodeOf(from))?.reaches.includes(nodeOf(to)) ?? false;
+    return this.#reachedBy(nodeOf(from)).includes(nodeOf(to));
   }
 
   /**
    * Gives a group back to its preferred leader, so that all nodes lead the same number of groups.
    * Only a few move at a time, because a group accepts no commands while it moves. None move to a
-   * node that is being drained.
+   * node that is being drained, is impaired, or is on probation.
    */
   #giveBack(group: Group, status: RaftStatus, led: Led, nowMs: number): void {
     const preferred = preferredOf(group.id, status, led.place);
     if (preferred === status.id) return;
-    const isReady = canLead(preferred, status) && !this.#isDraining(preferred) &&
-      this.#reachesAll(preferred, status);
-    if (!isReady) {
+    const isFit = (this.#fitnessOf(preferred) & (IMPAIRED | FITNESS.onProbation)) === 0;
+    if (!isFit || !this.#isReady(preferred, status)) {
       led.readySinceMs = undefined;
       return;
     }
@@ -370,46 +408,6 @@ export function transferTargetOf(
     most = match;
   }
   return target;
-}
-
-/** Logs who leads a shard's groups, with one line for all changes since the last check. */
-export class LeaderChanges {
-  readonly #log: LogLine;
-  #known: ReadonlyMap<number, MemberId | undefined> = new Map();
-  /** The groups that had no leader at the last check. */
-  readonly #vacant = new Set<number>();
-
-  constructor(log: LogLine) {
-    this.#log = log;
-  }
-
-  /** Checks the groups. Call this about every second. */
-  check(groups: Iterable<Group>): void {
-    let changed = 0;
-    const led = new Map<number, number>();
-    let leaderless = 0;
-    const before = this.#known;
-    const known = this.#known = new Map<number, MemberId | undefined>();
-    for (const group of groups) {
-      const { leader: current, membership: { voters, learners } } = group.status();
-      // A planned transfer leaves a group without a leader for a moment, which is no reason to warn.
-      const leader = current ?? (this.#vacant.has(group.id) ? undefined : before.get(group.id));
-      if (current === undefined) this.#vacant.add(group.id);
-      else this.#vacant.delete(group.id);
-      // A replica that was removed hears no more of the group.
-      if (!voters.includes(group.member) && !learners.includes(group.member)) continue;
-      if (!before.has(group.id) || before.get(group.id) !== leader) changed++;
-      known.set(group.id, leader);
-      if (leader === undefined) leaderless++;
-      else led.set(nodeOf(leader), (led.get(nodeOf(leader)) ?? 0) + 1);
-    }
-    if (changed === 0) return;
-    const nodes = [...led].sort(([one], [other]) => one - other);
-    const parts = nodes.map(([node, count]) => `node ${node} leads ${count}`);
-    if (leaderless > 0) parts.push(`${leaderless} have no leader`);
-    const line = `leaders changed in ${changed} of ${known.size} groups: ${parts.join(", ")}`;
-    this.#log(line, leaderless > 0 ? "warn" : "info");
-  }
 }
 
 /** Whether a place has more copies than the group's log asks for, and lacks one of its voters. */

@@ -1,8 +1,9 @@
 import assert from "node:assert/strict";
 import type { Group } from "../../group/mod.ts";
-import type { PeerInfo } from "../../peer/mod.ts";
+import { FITNESS, type Fitness, type PeerInfo } from "../../peer/mod.ts";
 import type { MembershipChange, RaftStatus } from "../../raft/mod.ts";
-import { LeaderBalancer, LeaderChanges, transferTargetOf } from "./leader_balancer.ts";
+import { LeaderBalancer, transferTargetOf } from "./leader_balancer.ts";
+import { LeaderChanges } from "./leader_changes.ts";
 import type { Peers } from "../rpc/peers.ts";
 
 const VOTERS = ["1.a", "2.a", "3.a"];
@@ -71,15 +72,20 @@ function peersWith(
   stores: Record<number, string>,
   cut: Record<number, number[]> = {},
   drained: readonly number[] = [],
+  fitness: Record<number, Fitness> = {},
 ): Peers {
   return {
     peer(nodeId: number) {
       const draining = drained.includes(nodeId);
       const reaches = [1, 2, 3, 4, 5].filter((other) => !cut[nodeId]?.includes(other));
       const storeId = stores[nodeId];
-      return storeId === undefined
-        ? undefined
-        : { nodeId, storeId, reaches, draining } as unknown as PeerInfo;
+      return storeId === undefined ? undefined : {
+        nodeId,
+        storeId,
+        reaches,
+        draining,
+        fitness: fitness[nodeId] ?? 0,
+      } as unknown as PeerInfo;
     },
   } as unknown as Peers; // the parts that a LeaderBalancer uses
 }
@@ -88,13 +94,13 @@ const ALL = { 2: "a", 3: "a" };
 
 /** Checks the group after this node has led it for a while. */
 function checked(balancer: LeaderBalancer, group: Group): void {
-  for (const nowMs of [0, 1_000]) balancer.check(group, nowMs, false);
+  for (const nowMs of [0, 1_000]) balancer.check(group, nowMs);
 }
 
 /** Checks the group until the current leader and the preferred one have been ready long enough. */
 function settled(balancer: LeaderBalancer, group: Group): void {
   checked(balancer, group);
-  balancer.check(group, 6_000, false);
+  balancer.check(group, 6_000);
 }
 
 Deno.test("check() gives a group to the voter whose turn it is, once it has settled", () => {
@@ -103,10 +109,10 @@ Deno.test("check() gives a group to the voter whose turn it is, once it has sett
   ) {
     const { group, done } = given({ id });
     const balancer = new LeaderBalancer(peersWith(ALL), false);
-    balancer.check(group, 0, false);
-    balancer.check(group, 1_000, false);
+    balancer.check(group, 0);
+    balancer.check(group, 1_000);
     assert.deepEqual(done, [], "not before");
-    balancer.check(group, 6_000, false);
+    balancer.check(group, 6_000);
     assert.deepEqual(done, to);
   }
 });
@@ -117,9 +123,9 @@ Deno.test("check() keeps a group that left and returned between two checks", () 
   const balancer = new LeaderBalancer(peersWith(ALL), false);
   checked(balancer, group);
   Object.assign(group, { status: () => ({ ...status, term: 3 }) });
-  for (const nowMs of [6_000, 7_000]) balancer.check(group, nowMs, false);
+  for (const nowMs of [6_000, 7_000]) balancer.check(group, nowMs);
   assert.deepEqual(done, []);
-  balancer.check(group, 12_000, false);
+  balancer.check(group, 12_000);
   assert.deepEqual(done, ["transfer 2.a"]);
 });
 
@@ -144,7 +150,7 @@ Deno.test("check() gives nothing to a voter that is not back for long", () => {
   const others = () => [second, member("3.a")];
   Object.assign(group, { status: () => ({ ...status, others: others() }) });
   const balancer = new LeaderBalancer(peersWith(ALL), false);
-  const check = (nowMs: number) => balancer.check(group, nowMs, false);
+  const check = (nowMs: number) => balancer.check(group, nowMs);
   [0, 1_000, 2_000].forEach(check);
   second = member("2.a", { silentMs: 900 });
   check(3_000);
@@ -168,7 +174,7 @@ Deno.test("check() keeps a group while a node that was down connects and loads i
   const balancer = new LeaderBalancer(peersWith(stores, cut), false);
   let nowMs = 0;
   const pass = (seconds: number) => {
-    while (seconds-- > 0) balancer.check(group, nowMs += 1_000, false);
+    while (seconds-- > 0) balancer.check(group, nowMs += 1_000);
   };
   pass(3);
   cut[3] = [];
@@ -213,7 +219,7 @@ Deno.test("check() gives back a few groups at a time", () => {
   const balancer = new LeaderBalancer(peersWith(ALL), false);
   const back = () => groups.filter(({ done }) => done.length > 0).length;
   for (const [nowMs, count] of [[0, 0], [1_000, 0], [6_000, 4]] as const) {
-    for (const { group } of groups) balancer.check(group, nowMs, false);
+    for (const { group } of groups) balancer.check(group, nowMs);
     assert.equal(back(), count);
   }
 });
@@ -233,7 +239,7 @@ Deno.test("stop() ends transfers, also those of other nodes to this one", () => 
   balancer.stop();
   assert.equal(peers.draining, true);
   settled(balancer, group);
-  balancer.setDiskState({ slow: false, tooSlowToLead: false });
+  balancer.draining = false;
   assert.deepEqual([done, peers.draining], [[], true]);
 });
 
@@ -270,7 +276,7 @@ Deno.test("a node whose program is too old is not taken in, and the log names it
   const log = (line: string) => void lines.push(line);
   const balancer = new LeaderBalancer(peersWith({ 2: "b", 3: "a" }), true, undefined, log);
   checked(balancer, group);
-  balancer.check(group, 2_000, false);
+  balancer.check(group, 2_000);
   assert.deepEqual(done, []);
   assert.equal(lines.length, 1);
   assert.match(lines[0] ?? "", /^node 2 cannot join: it runs an older release/);
@@ -314,11 +320,11 @@ Deno.test("check() lets no learner vote that lacks objects", () => {
   };
   const balancer = new LeaderBalancer(peersWith({ 2: "b", 3: "a" }), true, learners);
   checked(balancer, group);
-  balancer.check(group, 2_000, false);
+  balancer.check(group, 2_000);
   assert.deepEqual(done, []);
   assert.deepEqual(asked, ["2.b 1000", "2.b 2000"], "asked at every check");
   hasAllObjects = true;
-  balancer.check(group, 3_000, false);
+  balancer.check(group, 3_000);
   assert.deepEqual(done, ["voters 1.a,3.a,2.b learners "]);
 });
 
@@ -333,7 +339,8 @@ Deno.test("check() gives nothing to a node that is being drained, whatever the r
   assert.deepEqual(yielded.done, []);
   const full = given();
   const balancer = drained(2);
-  for (const nowMs of [0, 1_000]) balancer.check(full.group, nowMs, true);
+  balancer.setFitness({ flags: FITNESS.fullDisk, shouldHandOver: true });
+  balancer.check(full.group, 0);
   assert.deepEqual(full.done, ["transfer 3.a"]);
 });
 
@@ -350,27 +357,63 @@ Deno.test("a node that is being drained gives away what it leads at once, to who
     const balancer = new LeaderBalancer(peers, false);
     balancer.draining = true;
     assert.equal(peers.draining, true, "others are told");
-    balancer.check(group, 0, false);
+    balancer.check(group, 0);
     assert.deepEqual(done, expected);
   }
 });
 
-Deno.test("a node whose disk is slow says so, and gives its groups away while it is too slow to lead", () => {
+Deno.test("a node whose disk is slow only gives its groups away while it is too slow to lead", () => {
   const { group, done } = given();
-  const peers = peersWith(ALL);
-  const balancer = new LeaderBalancer(peers, false);
-  balancer.setDiskState({ slow: true, tooSlowToLead: false });
-  assert.equal(peers.draining, true);
-  balancer.check(group, 0, false);
+  const balancer = new LeaderBalancer(peersWith(ALL), false);
+  balancer.setFitness({ flags: FITNESS.slowDisk, shouldHandOver: false });
+  balancer.check(group, 0);
   assert.deepEqual(done, []);
-  balancer.setDiskState({ slow: true, tooSlowToLead: true });
-  balancer.check(group, 1_000, false);
+  balancer.setFitness({ flags: FITNESS.slowDisk, shouldHandOver: true });
+  balancer.check(group, 1_000);
   assert.deepEqual(done, ["transfer 2.a"]);
-  balancer.draining = true;
-  balancer.setDiskState({ slow: false, tooSlowToLead: false });
-  assert.equal(peers.draining, true, "it is being drained all the same");
-  balancer.draining = false;
-  assert.equal(peers.draining, false);
+});
+
+Deno.test("an impaired node gives its groups to the fittest other one, unless none is fitter", () => {
+  const { coldStore, storeFails, slowDisk, fullDisk, onProbation } = FITNESS;
+  const rows: [own: Fitness, two: Fitness, three: Fitness, done: string[]][] = [
+    [coldStore, 0, 0, ["transfer 2.a"]],
+    [coldStore, storeFails, 0, ["transfer 3.a"]],
+    [coldStore, storeFails, coldStore, []],
+    [coldStore, onProbation, 0, ["transfer 3.a"]],
+    [coldStore, onProbation, slowDisk, ["transfer 2.a"]],
+    [slowDisk, slowDisk, slowDisk, []],
+    [slowDisk | onProbation, slowDisk, slowDisk, []],
+    [slowDisk, fullDisk, coldStore, ["transfer 3.a"]],
+    [fullDisk, fullDisk, slowDisk, []],
+  ];
+  for (const [flags, two, three, expected] of rows) {
+    const { group, done } = given();
+    const balancer = new LeaderBalancer(peersWith(ALL, {}, [], { 2: two, 3: three }), false);
+    balancer.setFitness({ flags, shouldHandOver: true });
+    balancer.check(group, 0);
+    assert.deepEqual(done, expected, `${[flags, two, three]}`);
+  }
+});
+
+Deno.test("check() gives no group back to a node that is impaired or on probation", () => {
+  const { storeWorks, storeIsSuspect, hasBadLink, ...unfit } = FITNESS;
+  const doneWith = (flag: Fitness) => {
+    const { group, done } = given({ id: 1 });
+    settled(new LeaderBalancer(peersWith(ALL, {}, [], { 2: flag }), false), group);
+    return done;
+  };
+  for (const [name, flag] of Object.entries(unfit)) assert.deepEqual(doneWith(flag), [], name);
+  assert.deepEqual(doneWith(storeWorks | storeIsSuspect | hasBadLink), ["transfer 2.a"]);
+});
+
+Deno.test("check() moves a group to a voter that reaches a node without a replica of it", () => {
+  const { group, done } = given();
+  const peers = { ...peersWith(ALL, { 2: [4] }), nodes: [2, 3, 4] };
+  const balancer = new LeaderBalancer(peers, false);
+  checked(balancer, group);
+  assert.deepEqual(done, [], "the node may just have started");
+  balancer.check(group, 7_000);
+  assert.deepEqual(done, ["transfer 3.a"]);
 });
 
 Deno.test("transferTargetOf() of a node that ends is one that is being drained where there is no other", () => {
@@ -427,8 +470,8 @@ Deno.test("moveTowards() names the leader, and alone changes the members from th
   const balancer = new LeaderBalancer(peersWith({ 2: "b", 3: "a" }), true);
   const place = { voters: VOTERS, leader: "3.a" };
   assert.equal(balancer.moveTowards(group, place, 0), "waiting", "it has not seen the group yet");
-  balancer.check(group, 0, false);
+  balancer.check(group, 0);
   assert.equal(balancer.moveTowards(group, place, 0), "arrived");
-  for (const nowMs of [1_000, 6_000]) balancer.check(group, nowMs, false);
+  for (const nowMs of [1_000, 6_000]) balancer.check(group, nowMs);
   assert.deepEqual(done, ["transfer 3.a"]);
 });

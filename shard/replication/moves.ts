@@ -1,4 +1,5 @@
 import { DROP_VERSION, type Group } from "../../group/mod.ts";
+import { FITNESS } from "../../peer/mod.ts";
 import type { MemberId, MembershipChange, RaftStatus } from "../../raft/mod.ts";
 import { nodeOf } from "../../storage/member.ts";
 import { type GroupSize, stateBytesOf } from "../../stream/mod.ts";
@@ -119,7 +120,7 @@ export class Moves {
       if (present === undefined || silentMs > SILENT_MS) {
         return { reason: `node ${nodeOf(group.member)} doesn't reach node ${node}` };
       }
-      if (this.#peers.peer(node)?.diskLow) {
+      if (this.#isFull(member)) {
         return { reason: `the disk of node ${node} is almost full` };
       }
       const isNew = !others.some(({ id }) => id === member);
@@ -230,11 +231,16 @@ export class Moves {
     return progress;
   }
 
-  /** Whether a node has memory for a new replica of a group that should have this many voters. */
+  #isFull(member: MemberId): boolean {
+    return ((this.#peers.peer(nodeOf(member))?.fitness ?? 0) & FITNESS.fullDisk) !== 0;
+  }
+
+  /** Whether a node has memory and disk space for a new replica of a group that should have this many voters. */
   #hasRoom(group: Group, member: MemberId, votersWanted: number, sentBytes: number): boolean {
     const status = group.status();
     const isUrgent =
       status.membership.voters.filter((id) => isUp(id, status)).length < votersWanted;
+    if (this.#isFull(member) && !isUrgent) return false;
     const memory = this.#peers.peer(nodeOf(member))?.memory;
     return hasRoomFor(memory, stateBytesOf(group.state) + sentBytes, isUrgent);
   }

@@ -7,6 +7,7 @@ import {
   type Unavailable,
   type Watcher,
 } from "../../group/mod.ts";
+import { FITNESS } from "../../peer/mod.ts";
 import type { MemberId } from "../../raft/mod.ts";
 import type { Command, StreamFacts, StreamKey } from "../../stream/mod.ts";
 import { groupOfRequest } from "../cold/requests.ts";
@@ -59,9 +60,10 @@ export class NodeGroups implements ServedGroups {
     ownerOf: (group: number) => Mailbox | undefined,
     others?: Omit<RemoteGroupsOptions, "own" | "objects">,
   ) {
-    const { groupCount, cold, bootstraps } = running.shard;
+    const { groupCount, cold, bootstraps, fitness } = running.shard;
     const isShared = cold !== undefined && cold.own === undefined;
-    const objects = isShared ? { reads: cold.reads, bootstraps } : undefined;
+    const reads = isShared ? { reads: cold.reads, bootstraps } : undefined;
+    const objects = () => fitness.has(FITNESS.coldStore) ? undefined : reads;
     this.groupCount = groupCount;
     this.#running = running;
     this.#shard = running.shard;
@@ -89,9 +91,17 @@ export class NodeGroups implements ServedGroups {
       return this.#reads.read(readNameOf(group, request), () => owner.read(group, request));
     }
     const remote = this.#remote;
-    return remote === undefined || serves(this.#shard, group)
-      ? this.#shard.read(group, request)
-      : remote.read(group, request);
+    if (remote === undefined) return this.#shard.read(group, request);
+    if (!serves(this.#shard, group)) return remote.read(group, request);
+    const result = this.#shard.read(group, request);
+    if (!(result instanceof Promise) || this.#shard.cold === undefined) return result;
+    // This node may have found out meanwhile that its store fails.
+    return result.then((found) =>
+      "unavailable" in found && found.unavailable === "cold_unavailable" &&
+        !serves(this.#shard, group)
+        ? remote.read(group, request)
+        : found
+    );
   }
 
   ask<Q extends QuestionName>(

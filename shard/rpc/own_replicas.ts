@@ -5,6 +5,7 @@
  */
 
 import { type Group, SILENT_MS_MAX } from "../../group/mod.ts";
+import { FITNESS } from "../../peer/mod.ts";
 import type { MemberId } from "../../raft/mod.ts";
 import type { Shard } from "../shard.ts";
 
@@ -23,16 +24,20 @@ export function replicaWithLeader(shard: Shard, group: number): Group | undefine
   if (!shard.owns(group)) return undefined;
   const replica = shard.group(group);
   // A leader without a majority resigns by itself.
-  const hears = replica.leads || replica.silentMs(shard.nowMs) <= SILENT_MS_MAX;
-  return hears ? replica : undefined;
+  if (replica.leads) return replica;
+  // Heartbeats are short, so they also pass a link that loses entries.
+  if (shard.fitness.has(FITNESS.network)) return undefined;
+  return replica.silentMs(shard.nowMs) <= SILENT_MS_MAX ? replica : undefined;
 }
 
 /** Whether there is a replica of the group that can serve reads. */
 export function serves(shard: Shard, group: number): boolean {
   const replica = replicaWithLeader(shard, group);
   if (replica?.caughtUp !== true) return false;
-  // Without a working disk, only a leader knows what is committed.
-  return replica.leads || !shard.hangs && replica.damage === undefined;
+  // A leader may have the only replica. If it is impaired, it hands the group over where it can.
+  if (replica.leads) return true;
+  const keepsUp = !shard.hangs && replica.hasRoom && !replica.waitsForTables;
+  return keepsUp && replica.damage === undefined && !shard.fitness.isWorseThan(replica.core.leader);
 }
 
 /** What other nodes need to know to choose a replica. @param zone that of this node */

@@ -1,7 +1,7 @@
 import {
   type Group,
   type MaybePromise,
-  refuseIfDamaged,
+  refuseIfUnreadable,
   type Unavailable,
 } from "../../group/mod.ts";
 import type { MemberId } from "../../raft/mod.ts";
@@ -64,7 +64,7 @@ export function toLeader<F extends Fields, A>(
         try {
           return failure ?? resultOf(replica, fields, shard);
         } catch (error) {
-          return refuseIfDamaged(error);
+          return refuseIfUnreadable(error);
         }
       };
       return leading instanceof Promise ? leading.then(answer) : answer(leading);

@@ -101,3 +101,8 @@ export function objectNameOf(key: string): ColdObjectName | undefined {
     return undefined;
   }
 }
+
+/** Key of the object with which a node tests its store. */
+export function probeKey(formation: string, nodeId: number): string {
+  return `${formationPrefix(formation)}probes/${nodeId}.bin`;
+}

@@ -45,6 +45,7 @@ export {
   mayBeCompressed,
   objectKey,
   objectNameOf,
+  probeKey,
 } from "./keys.ts";
 export { type ColdObject, decodeHeader, HEADER_BYTES, ObjectLayout, plainBytes } from "./layout.ts";
 export {

@@ -7,7 +7,9 @@
  */
 
 import type { S3Client } from "@aws-sdk/client-s3";
+import type { LookupFunction } from "node:net";
 import process from "node:process";
+import { isSlowName, socketLookup } from "../../io/dns.ts";
 import { type Clock, proxyFor, type Random } from "../../io/mod.ts";
 import { S3Requests, Sha256 } from "./s3_requests.ts";
 import { S3ColdStore } from "./s3_store.ts";
@@ -73,7 +75,10 @@ export async function openS3ColdStore(options: S3ColdStoreOptions): Promise<Cold
   }
   const sdk = await import("@aws-sdk/client-s3");
   const isVirtual = options.addressingStyle === "virtual";
-  const agent = { keepAlive: true, maxSockets: CONNECTIONS_MAX, ...proxyOf(options) };
+  // Only the SDK knows the host name.
+  let host = "";
+  const lookup: LookupFunction = (hostname, ...rest) => socketLookup()(host = hostname, ...rest);
+  const agent = { keepAlive: true, maxSockets: CONNECTIONS_MAX, lookup, ...proxyOf(options) };
   const client = new sdk.S3Client({
     ...FRESH_FILES,
     ...(endpoint === undefined
@@ -108,6 +113,7 @@ export async function openS3ColdStore(options: S3ColdStoreOptions): Promise<Cold
     requestMsMax: options.requestMsMax ?? REQUEST_MS_MAX,
     repeatMsMax: options.repeatMsMax ?? REPEAT_MS_MAX,
     renew: () => renewCredentials(client),
+    slowName: () => isSlowName(host) ? host : undefined,
   });
   const { encryption, encryptionKey } = options;
   const uploads = {

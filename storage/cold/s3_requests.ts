@@ -28,6 +28,8 @@ export interface S3RequestsOptions {
   readonly repeatMsMax: number;
   /** Looks for new credentials. Returns whether they have changed. */
   readonly renew: () => Promise<boolean>;
+  /** Returns the store's host name if DNS is slow to resolve it now. */
+  readonly slowName?: () => string | undefined;
 }
 
 /** Options of a request. */
@@ -133,7 +135,7 @@ export class S3Requests {
     work: (abortSignal: AbortSignal) => Promise<T>,
   ): Promise<T> {
     signal?.throwIfAborted();
-    const { clock, name } = this.#options;
+    const { clock, name, slowName } = this.#options;
     const ending = new AbortController();
     const abort = () => ending.abort(signal?.reason);
     signal?.addEventListener("abort", abort, { once: true });
@@ -146,8 +148,11 @@ export class S3Requests {
       return await work(ending.signal);
     } catch (error) {
       if (signal?.aborted) throw signal.reason;
-      if (!isLate) throw s3Error(error, name, key);
-      const detail = `no response within ${msMax} ms`;
+      const host = isLate || factsOf(error).name === "TimeoutError" ? slowName?.() : undefined;
+      if (!isLate && host === undefined) throw s3Error(error, name, key);
+      const detail = host === undefined
+        ? `no response within ${msMax} ms`
+        : `no response, and DNS is slow to resolve ${host}`;
       throw new ColdError("unavailable", name, key, detail, { cause: error });
     } finally {
       timer.cancel();

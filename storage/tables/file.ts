@@ -6,6 +6,7 @@
 
 import { Buffer } from "node:buffer";
 import { type Disk, type DiskFile, isMissingFile } from "../../io/mod.ts";
+import type { OpenFiles } from "./open_files.ts";
 
 /** Bytes to write at once, and to sync at once. With more, a sync of the journal would have to wait. */
 const WRITE_BYTES = 512 << 10;
@@ -14,19 +15,22 @@ const WRITE_BYTES = 512 << 10;
 export interface TableFile extends Pick<DiskFile, "read" | "size"> {
   readonly path: string;
   readSync(into: Uint8Array, position: number): number;
+  /** Opens it for `readSync()`. Missing if it is in memory. @throws DiskError */
+  keepOpen?(): void;
   /** Set if it is in memory. */
   readonly memoryBytes?: number;
 }
 
-/** Opens the file for each read, because thousands of tables would use up the handles for connections. */
-export function fileAt(disk: Disk, path: string): TableFile {
+/** A file of a group. Only blocking reads keep it open, because the others can wait for a descriptor. */
+export function fileAt(disk: Disk, open: OpenFiles, group: number, path: string): TableFile {
   const withFile = async <T>(use: (file: DiskFile) => Promise<T>): Promise<T> => {
     const file = await disk.open(path, { create: false, readOnly: true });
     return await use(file).finally(() => file.close());
   };
   return {
     path,
-    readSync: (into, position) => disk.readSync(path, into, position),
+    readSync: (into, position) => open.read(group, path, into, position),
+    keepOpen: () => void open.open(group, path),
     read: (into, position) => withFile((file) => file.read(into, position)),
     size: () => withFile((file) => file.size()),
   };
@@ -83,12 +87,11 @@ export class GrowingFile {
     return Buffer.concat(this.#chunks.splice(0));
   }
 
-  /** Call this after `end()`, and then sync the directory. */
-  async publish(): Promise<TableFile> {
+  /** Call this after `end()`, and then sync the directory. Returns the file if it is in memory. */
+  async publish(): Promise<TableFile | undefined> {
     if (this.#disk === undefined) return fileOf(this.#take());
     await this.#disk.rename(this.#path, this.#finalPath);
     this.#exists = false;
-    return fileAt(this.#disk, this.#finalPath);
   }
 
   async discard(): Promise<void> {

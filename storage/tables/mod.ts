@@ -14,6 +14,7 @@ import type { Disk } from "../../io/mod.ts";
 import { Serial } from "../../io/serial.ts";
 import { holdTables, type ParkedTable, TableDamaged } from "../../stream/mod.ts";
 import { fileAt, GrowingFile, type TableFile, unlessMissing } from "./file.ts";
+import { OpenFiles } from "./open_files.ts";
 import { type BlockCache, newBlockCache, Table } from "./table.ts";
 
 export { BLOCK_BYTES, TableEncoder } from "./format.ts";
@@ -44,6 +45,7 @@ export interface NewTable {
 /** The tables of a lane's groups. */
 export class TableStore {
   readonly #place: TablePlace | undefined;
+  readonly #files: OpenFiles | undefined;
   readonly #cache: BlockCache;
   /** By group and id. */
   readonly #open = new Map<number, Map<string, Table>>();
@@ -55,14 +57,20 @@ export class TableStore {
   constructor(place?: TablePlace, cacheBytesMax?: number) {
     this.#cache = newBlockCache(cacheBytesMax);
     this.#place = place;
+    this.#files = place && new OpenFiles(place.disk);
+  }
+
+  /** Keeps this many files open between reads. Call it with 0 to close them. */
+  keepOpen(filesMax: number): void {
+    this.#files?.keep(filesMax);
   }
 
   /** Returns a table that a RaftSnapshot names. @throws TableDamaged, also if it is missing */
   async open(group: number, id: string): Promise<ParkedTable> {
-    const known = this.#tablesOf(group).get(id), disk = this.#place?.disk;
+    const known = this.#tablesOf(group).get(id);
     if (known !== undefined) return known;
-    if (disk === undefined) throw new TableDamaged(`the table ${id} is missing`);
-    return await this.#add(group, id, this.#pathsOf(group, id).map((path) => fileAt(disk, path)));
+    if (this.#place === undefined) throw new TableDamaged(`the table ${id} is missing`);
+    return await this.#add(group, id, this.#filesOf(group, id));
   }
 
   /** Begins a table. If the store has one with this id, that gets the new files. */
@@ -78,7 +86,9 @@ export class TableStore {
       finish: async () => {
         for (const file of files) await file.end();
         return await this.#naming.run(async () => {
-          const copies = await Array.fromAsync(files, (file) => file.publish());
+          const [inMemory] = await Array.fromAsync(files, (file) => file.publish());
+          for (const path of this.#pathsOf(group, id)) this.#files?.close(path);
+          const copies = inMemory ? [inMemory] : this.#filesOf(group, id);
           await this.#place?.disk.syncDirectory(this.#place.directory);
           const table = this.#tablesOf(group).get(id) ?? await this.#add(group, id, copies);
           table.flaw = table.damage = undefined;
@@ -114,6 +124,7 @@ export class TableStore {
         // mark: a table that nothing needs is deleted
         tables.delete(id);
         for (const path of this.#pathsOf(group, id)) {
+          this.#files?.close(path);
           await this.#place?.disk.remove(path).catch(unlessMissing);
         }
       }
@@ -139,6 +150,13 @@ export class TableStore {
     let tables = this.#open.get(group);
     if (tables === undefined) this.#open.set(group, tables = new Map());
     return tables;
+  }
+
+  #filesOf(group: number, id: string): TableFile[] {
+    const disk = this.#place?.disk, open = this.#files;
+    return disk && open
+      ? this.#pathsOf(group, id).map((path) => fileAt(disk, open, group, path))
+      : [];
   }
 
   #pathsOf(group: number, id: string): string[] {

@@ -2,7 +2,13 @@ import { Buffer } from "node:buffer";
 import { crc32 } from "node:zlib";
 import { DiskError } from "../../io/mod.ts";
 import { Recent } from "../../io/recent.ts";
-import { type ParkedTable, type Row, SUMMARY_BYTES, TableDamaged } from "../../stream/mod.ts";
+import {
+  type ParkedTable,
+  type Row,
+  SUMMARY_BYTES,
+  TableDamaged,
+  TableUnreadable,
+} from "../../stream/mod.ts";
 import { decompressBlock } from "../cold/compression.ts";
 import type { TableFile } from "./file.ts";
 import { hashOf, passes } from "./filter.ts";
@@ -73,6 +79,19 @@ export class Table implements ParkedTable {
       else return Object.assign(new Table(id, copies, cache, index), { flaw });
     }
     throw flaw;
+  }
+
+  keepOpen(): boolean {
+    for (const file of this.#copies) {
+      try {
+        file.keepOpen?.();
+        if (this.flaw === undefined) break;
+      } catch (error) {
+        // A read reports any other error, if it needs this copy.
+        if (error instanceof DiskError && error.code === "shortage") return false;
+      }
+    }
+    return true;
   }
 
   mayHave(name: string): boolean {
@@ -240,9 +259,10 @@ async function readIndex(id: string, file: TableFile): Promise<Buffer | TableDam
   );
 }
 
-/** Throws an error that doesn't come from the disk. */
+/** Throws an error that says nothing about the file. */
 function damageOf({ path }: TableFile, error: unknown): TableDamaged {
   if (!(error instanceof DiskError)) throw error;
+  if (error.code === "shortage") throw new TableUnreadable(error.message);
   return new TableDamaged(
     error.code === "not_found" ? `${path}: the table is missing` : error.message,
   );

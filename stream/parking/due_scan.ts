@@ -11,7 +11,7 @@ import type { Bucket } from "../write/buckets.ts";
 import { deadlineOf } from "../write/deadlines.ts";
 import { cutInMs, type RetentionClock } from "../write/retention_queue.ts";
 import { lowerBound, SUMMARY, upperBound } from "./summary.ts";
-import { type ParkedTable, TableDamaged } from "./table.ts";
+import { type ParkedTable, TableUnreadable } from "./table.ts";
 
 /** Streams are loaded this long before they are due. */
 export const LOOKAHEAD_MS = 2_000;
@@ -114,7 +114,7 @@ export class DueScan {
         else loaded.push(stream);
       }
     } catch (error) {
-      if (error instanceof TableDamaged) return RETRY_MS;
+      if (error instanceof TableUnreadable) return RETRY_MS;
       throw error;
     }
     return nextMs;

@@ -8,7 +8,7 @@ import type { StreamKey } from "../types.ts";
  * Reads the rows that a command needs. A leader does this before it proposes one, because an entry that
  * can't be applied would stop a single server at every start.
  *
- * @throws TableDamaged
+ * @throws TableUnreadable
  */
 export function prefetch(state: GroupData, command: Command): void {
   const { streams, cursorSets } = state;

@@ -3,7 +3,7 @@
  *
  * Each replica decides for itself what to park, so no result may depend on it. A lookup tries the
  * resident streams, the tombstones, and then the tables from the newest to the oldest. Every method that
- * looks something up can throw `TableDamaged`.
+ * looks something up can throw `TableUnreadable`.
  *
  * @module
  */
@@ -11,7 +11,7 @@
 import { invariant } from "../invariant.ts";
 import type { Stream } from "../stream.ts";
 import type { StreamKey } from "../types.ts";
-import { mergeRows, type ParkedTable, type Row, type RowRange, TableDamaged } from "./table.ts";
+import { mergeRows, type ParkedTable, type Row, type RowRange, TableUnreadable } from "./table.ts";
 
 /** What the map uses of its `GroupData` when it loads or evicts a stream. */
 export interface StreamOwner {
@@ -125,7 +125,7 @@ export class StreamMap {
       if (!this.writing?.has(key) && this.#find(key) === undefined) return;
     } catch (error) {
       // An unneeded tombstone does no harm.
-      if (!(error instanceof TableDamaged)) throw error;
+      if (!(error instanceof TableUnreadable)) throw error;
     }
     this.addTombstone(key);
   }

@@ -16,7 +16,7 @@ export interface Row {
 /** Tests the summary of a row or of a block, see `summary.ts`. */
 export type SummaryTest = (summary: Uint8Array) => boolean;
 
-/** Immutable rows, sorted by key, in blocks. Reading a block can throw {@linkcode TableDamaged}. */
+/** Immutable rows, sorted by key, in blocks. Reading a block can throw {@linkcode TableUnreadable}. */
 export interface ParkedTable {
   /** 16 hex digits. Tables with the same id have the same bytes. */
   readonly id: string;
@@ -30,6 +30,11 @@ export interface ParkedTable {
   readonly damage: TableDamaged | undefined;
   /** Set once one of its copies has failed, until it is written again. */
   readonly flaw: TableDamaged | undefined;
+  /**
+   * Opens its file, so that reads in this turn of the event loop only fail if it is damaged. Returns
+   * false if there is no file descriptor for that now.
+   */
+  keepOpen(): boolean;
   /** False if it certainly lacks a key, or all keys in a folder that ends with a slash. Reads nothing. */
   mayHave(name: string): boolean;
   find(key: StreamKey): Uint8Array | undefined;
@@ -46,8 +51,13 @@ export interface ParkedTable {
   holds: number;
 }
 
-/** A part of a table can't be read, so it is unknown which streams it has. */
-export class TableDamaged extends Error {
+/** A part of a table can't be read now, so it is unknown which streams it has. */
+export class TableUnreadable extends Error {
+  override readonly name: string = "TableUnreadable";
+}
+
+/** A part of a table can't be read, and trying again won't help. */
+export class TableDamaged extends TableUnreadable {
   override readonly name = "TableDamaged";
 }
 

@@ -191,7 +191,8 @@ class ShapedNetwork extends SimNetwork {
     const network = super.of(machine);
     const shaped = (connection: Connection) => this.#shaped(machine, connection);
     return {
-      connect: async (address) => shaped(await network.connect(address)),
+      ...network,
+      connect: async (...given) => shaped(await network.connect(...given)),
       listen: (address, shared, accept) =>
         network.listen(address, shared, (connection) => accept(shaped(connection))),
     };

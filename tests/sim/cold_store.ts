@@ -20,6 +20,7 @@ import type { SimRandom } from "./random.ts";
 
 /** Maximum duration of a slow request. A real client waits for 30 s. */
 const SLOW_MS_MAX = 4_000;
+const TIMEOUT_MS = 30_000;
 /** Keys per page of a listing. There are few, so that a lot happens between two pages. */
 const PAGE_KEYS_MAX = 4;
 
@@ -44,6 +45,10 @@ export interface BucketFaults {
   drags: number;
   /** Nodes that can't reach the store. */
   readonly cutOff: Set<number>;
+  /** Nodes whose requests get no response until they time out. */
+  readonly silent: Set<number>;
+  /** Nodes that may only read. */
+  readonly readOnly: Set<number>;
 }
 
 /** Options of a {@linkcode SimBucket}. */
@@ -94,6 +99,8 @@ export class SimBucket {
     failsLate: 0,
     drags: 0,
     cutOff: new Set(),
+    silent: new Set(),
+    readOnly: new Set(),
   };
   /** Number of received requests. */
   requests = 0;
@@ -132,7 +139,7 @@ export class SimBucket {
     const { faults } = this;
     faults.isDown = faults.isFull = false;
     faults.fails = faults.failsLate = faults.drags = 0;
-    faults.cutOff.clear();
+    for (const nodes of [faults.cutOff, faults.silent, faults.readOnly]) nodes.clear();
   }
 
   /** Stores an object. Only for {@linkcode SimBucketStore}. */
@@ -165,8 +172,11 @@ export class SimBucket {
       const abort = () => reject(signal?.reason);
       if (signal?.aborted) return abort();
       signal?.addEventListener("abort", abort, { once: true });
-      clock.setTimer(there, () => {
-        const answer = this.#arrive(node, key, fate, work);
+      const isLost = this.faults.silent.has(node);
+      clock.setTimer(isLost ? TIMEOUT_MS : there, () => {
+        const answer = isLost
+          ? { error: new ColdError("unavailable", this.name, key, "no response") }
+          : this.#arrive(node, key, fate, work);
         process.setTimer(back, () => {
           signal?.removeEventListener("abort", abort);
           if ("error" in answer) reject(answer.error);
@@ -229,7 +239,11 @@ class SimBucketStore implements ColdStore {
       bytes.set(part, filled);
       filled += part.length;
     }
-    await this.#request(key, signal, () => this.bucket.put(key, bytes));
+    await this.#request(key, signal, () => {
+      const isDenied = this.bucket.faults.readOnly.has(this.node);
+      if (isDenied) throw new ColdError("denied", this.name, key, "access denied");
+      this.bucket.put(key, bytes);
+    });
   }
 
   async get(

@@ -17,11 +17,13 @@ import {
   type DiskErrorCode,
   type DiskFile,
   type DiskLock,
+  type SyncFile,
 } from "../../io/mod.ts";
 import { applied, Inode, Medium, parentOf, SECTOR_BYTES } from "./medium.ts";
 import type { SimRandom } from "./random.ts";
 
 const VOLUME_BYTES = Number.MAX_SAFE_INTEGER;
+const EMFILE = "EMFILE: too many open files";
 
 /** Operations that {@linkcode SimDisk.failAt} can let fail. */
 export type SimDiskOperation =
@@ -67,6 +69,11 @@ export class SimDisk implements Disk {
 
   /** Minimum duration of a sync. Faults use it for slow disks. */
   syncMsMin = 0;
+
+  /** Number of files that are open for blocking reads. */
+  openFiles = 0;
+  /** Set while there are no file descriptors: the operations that wait for one, and since when. */
+  #starved: { readonly sinceMs: number; readonly resume: () => void }[] | undefined;
 
   /** Number of calls of each operation. */
   readonly counts: Record<SimDiskOperation, number> = {
@@ -122,6 +129,25 @@ export class SimDisk implements Disk {
     this.#capacityBytes = bytes;
   }
 
+  /** Takes all file descriptors away, or gives them back. Open files keep working. */
+  starve(isStarved: boolean): void {
+    const waiting = this.#starved;
+    this.#starved = isStarved ? waiting ?? [] : undefined;
+    if (!isStarved) waiting?.forEach(({ resume }) => resume());
+  }
+
+  get shortage(): string | undefined {
+    const { sinceMs = Infinity } = this.#starved?.[0] ?? {};
+    return (this.options.clock?.monotonicMs() ?? 0) - sinceMs >= 1_000 ? EMFILE : undefined;
+  }
+
+  /** Runs an operation that needs a file descriptor, once there is one. */
+  #withHandle<T>(operation: () => Promise<T>): Promise<T> {
+    const waiting = this.#starved, sinceMs = this.options.clock?.monotonicMs() ?? 0;
+    if (waiting === undefined) return operation();
+    return new Promise<void>((resume) => waiting.push({ sinceMs, resume })).then(operation);
+  }
+
   /** Flips one bit of a file, in the cache and on the medium. */
   rot(path: string, position: number, bit = 0): void {
     const inode = this.#inode(path);
@@ -162,6 +188,10 @@ export class SimDisk implements Disk {
   }
 
   open(path: string, options: { create: boolean }): Promise<DiskFile> {
+    return this.#withHandle(() => this.#open(path, options));
+  }
+
+  #open(path: string, options: { create: boolean }): Promise<DiskFile> {
     return this.run("open", path, () => {
       let inode = this.#medium.names.get(path);
       if (inode === undefined) {
@@ -173,12 +203,20 @@ export class SimDisk implements Disk {
     });
   }
 
-  /** No fault is injected here, because the checkers also read tables. Use `rot()` instead. */
-  readSync(path: string, into: Uint8Array, position: number): number {
-    const { bytes, length } = this.#inode(path);
-    const found = bytes.subarray(position, length).subarray(0, into.length);
-    into.set(found);
-    return found.length;
+  /** `failAt()` doesn't apply here, because the checkers also read tables. Use `rot()` instead. */
+  openSync(path: string): SyncFile {
+    if (this.#starved !== undefined) throw new DiskError("shortage", path, EMFILE);
+    const inode = this.#inode(path);
+    this.openFiles++;
+    return {
+      read: (into, position) => {
+        if (this.#inode(path) !== inode) throw missing(path);
+        const found = inode.bytes.subarray(position, inode.length).subarray(0, into.length);
+        into.set(found);
+        return found.length;
+      },
+      close: () => void this.openFiles--,
+    };
   }
 
   makeDirectory(path: string): Promise<void> {
@@ -214,6 +252,10 @@ export class SimDisk implements Disk {
   }
 
   syncDirectory(path: string): Promise<void> {
+    return this.#withHandle(() => this.#syncDirectory(path));
+  }
+
+  #syncDirectory(path: string): Promise<void> {
     const medium = this.#medium;
     const taken = new Set(medium.changes.filter((change) => change.directory === path));
     return this.run("sync", path, () => {

@@ -176,7 +176,7 @@ function infoOf(nodeId: number, reaches: readonly number[]): PeerInfo {
     commandVersions: { min: 1, max: COMMAND_VERSION },
     wallOffsetMs: 0,
     draining: false,
-    diskLow: false,
+    fitness: 0,
     protocol: PEER_PROTOCOL_VERSION,
     remote: "",
     reaches,

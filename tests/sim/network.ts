@@ -10,11 +10,13 @@
 
 import {
   type Connection,
+  type ConnectOptions,
   type Network,
   type NetworkAddress,
   NetworkError,
   type NetworkListener,
 } from "../../io/mod.ts";
+import { NameCache } from "../../io/name_cache.ts";
 import type { SimClock } from "./clock.ts";
 import { SimEnd } from "./network_end.ts";
 import type { SimRandom } from "./random.ts";
@@ -53,14 +55,22 @@ interface Host {
 }
 
 const EPHEMERAL_PORT = 40_000;
+/** The longest write that passes a link with a wrong MTU. */
+const SMALL_BYTES_MAX = 1_400;
+/** How long a resolver waits for a name server that is silent. */
+const DNS_TIMEOUT_MS = 5_000;
 
 /** A simulated {@linkcode Network} for several nodes. The host name of node 2 is `node-2`. */
 export class SimNetwork {
   readonly faults: SimNetworkFaults = { connect: 0, break: 0, stall: 0 };
+  /** By node: whether its first name server is silent, so that look-ups are `slow`, or all are. */
+  readonly dns = new Map<number, "slow" | "down">();
   readonly #options: SimNetworkOptions;
   readonly #hosts = new Map<number, Host>();
   /** Blocked directions, as `from>to`. */
   readonly #cuts = new Set<string>();
+  /** Directions that lose large packets. */
+  readonly #narrow = new Set<string>();
   readonly #isolated = new Set<number>();
   #hanging: (() => void)[] = [];
   /** Ends that wait until a connection isn't blocked any more. They may be closed. */
@@ -81,8 +91,10 @@ export class SimNetwork {
     host.isDown = host.isPaused = false;
     const { life } = host;
     this.#retry();
+    const names = new NameCache((name) => this.#lookUp(host, life, name), this.#options.clock);
     return {
-      connect: (address) => this.#connect(host, life, address),
+      resolve: (hostname) => names.resolve(hostname),
+      connect: (address, options) => this.#connect(host, life, address, options),
       listen: (address, shared, accept) => this.#listen(host, life, address, shared, accept),
     };
   }
@@ -97,6 +109,11 @@ export class SimNetwork {
     if (options.reset) this.break(from, to);
   }
 
+  /** Loses large packets from `from` to `to`. A connection hangs at the first one. */
+  loseLargePackets(from: number, to: number): void {
+    this.#narrow.add(`${from}>${to}`);
+  }
+
   /** Blocks everything between a node and all others, also those that don't exist yet. */
   isolate(nodeId: number): void {
     this.#isolated.add(nodeId);
@@ -105,6 +122,7 @@ export class SimNetwork {
   /** Ends all blocks. Hanging connections and attempts to connect continue. */
   heal(): void {
     this.#cuts.clear();
+    this.#narrow.clear();
     this.#isolated.clear();
     const stalled = [...this.#stalled];
     this.#stalled.clear();
@@ -195,7 +213,25 @@ export class SimNetwork {
     return Promise.resolve(listener);
   }
 
-  #connect(from: Host, life: number, address: NetworkAddress): Promise<Connection> {
+  /** The address of a host is its name. */
+  #lookUp(host: Host, life: number, hostname: string): Promise<readonly string[]> {
+    const fault = this.dns.get(host.nodeId);
+    if (fault === undefined) return Promise.resolve([hostname]);
+    return new Promise((resolve, reject) => {
+      this.#after(DNS_TIMEOUT_MS, () => {
+        if (life !== host.life) return;
+        if (fault === "slow") resolve([hostname]);
+        else reject(new Error("EAI_AGAIN"));
+      });
+    });
+  }
+
+  #connect(
+    from: Host,
+    life: number,
+    address: NetworkAddress,
+    { signal }: ConnectOptions = {},
+  ): Promise<Connection> {
     const name = `${address.hostname}:${address.port}`;
     const nodeId = /^node-(\d+)$/.exec(address.hostname)?.[1];
     const to = nodeId === undefined ? undefined : this.#host(Number(nodeId));
@@ -203,6 +239,7 @@ export class SimNetwork {
       const refuse = (detail: string) => reject(new NetworkError("unreachable", name, detail));
       const attempt = () => {
         if (life !== from.life) return;
+        if (signal?.aborted) return refuse("the attempt was abandoned");
         if (to === undefined) return refuse("no such host");
         const isCut = this.#isCut(from, to) || this.#isCut(to, from);
         if (isCut || to.isDown) return void this.#hanging.push(attempt);
@@ -212,7 +249,9 @@ export class SimNetwork {
         }
         const listeners = to.listeners.get(address.port);
         const listener = listeners?.[random.below(listeners.length)];
-        if (listener === undefined) return refuse("connection refused");
+        if (listener === undefined) {
+          return reject(new NetworkError("refused", name, "connection refused"));
+        }
         const end = this.#join(from, to, address.port, listener);
         this.#after(this.#latencyMs(), () => {
           if (life === from.life) resolve(end);
@@ -242,7 +281,9 @@ export class SimNetwork {
         if (random.chance(this.faults.break)) this.#breakSoon(end);
         return this.#latencyMs();
       },
-      isCut: () => this.#isCut(host, other),
+      isCut: (bytes) =>
+        this.#isCut(host, other) ||
+        (bytes > SMALL_BYTES_MAX && this.#narrow.has(`${host.nodeId}>${other.nodeId}`)),
       isPaused: () => host.isPaused,
       isDown: () => host.isDown,
       after: (delayMs, callback) => this.#after(delayMs, callback),

@@ -15,8 +15,8 @@ type Parcel = Uint8Array | "fin" | "reset";
 export interface EndSurroundings {
   /** Returns a random delay for the next parcel from this end, in ms. */
   latencyMs(): number;
-  /** Whether the direction to the other end is blocked. */
-  isCut(): boolean;
+  /** Whether the direction to the other end is blocked for a parcel of this size. */
+  isCut(bytes: number): boolean;
   /** Whether the process of this end is paused, so that it receives nothing. */
   isPaused(): boolean;
   /** Whether the machine has no power, so that it doesn't respond for ended processes. */
@@ -179,7 +179,8 @@ export class SimEnd implements Connection {
   /** Each timer delivers the first parcel, so that their order never changes. */
   #arrive(): void {
     if (this.#transit.length === this.#stalled) return;
-    if (this.#stalled > 0 || this.surroundings.isCut()) {
+    const [next] = this.#transit;
+    if (this.#stalled > 0 || this.surroundings.isCut(typeof next === "object" ? next.length : 0)) {
       this.#stalled++;
       return this.surroundings.onStall();
     }

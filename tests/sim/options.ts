@@ -20,6 +20,7 @@ export interface Options {
   readonly operator?: true;
   readonly features?: true;
   readonly copies?: true;
+  readonly impaired?: true;
   readonly nodes?: number;
   readonly only?: readonly string[];
   readonly replicas?: number;
@@ -36,6 +37,7 @@ const CONFLICTS = [
   ["only", ["operator", "features"]],
   ["replicas", ["operator"]],
   ["copies", ["only", "operator", "features", "replicas"]],
+  ["impaired", ["only", "operator", "features", "copies"]],
 ] as const;
 
 /** Why these flags don't work together; undefined if they do. */
@@ -66,6 +68,7 @@ export function parseOptions(args: readonly string[]): Options {
     .option("--operator", "give every seed an operator")
     .option("--features", "let every seed switch on some features")
     .option("--copies", "only simulate restores, and copies between two clusters")
+    .option("--impaired", "only simulate nodes that are half broken, and check liveness")
     .option("--nodes <count>", "number of nodes at the beginning", atLeast(1))
     .option("--replicas <count>", "replicas of each group (default: one on each node)", atLeast(1))
     .option(

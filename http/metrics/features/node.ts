@@ -6,7 +6,7 @@ import type { NodeFacts } from "../context.ts";
 import { type JsonObject, sum } from "../json.ts";
 import { counter, gauge, type Section } from "../metric.ts";
 import { clocksOf, isMismatched, peersOf } from "../peers.ts";
-import { whyNotReady } from "../readiness.ts";
+import { impairmentsIn, whyNotReady } from "../readiness.ts";
 import { moveOf, warningsOf } from "../warnings.ts";
 
 /** Metrics of the node as a whole, its process and its peers. */
@@ -112,6 +112,7 @@ export function nodeReport(facts: NodeFacts, shown: (text: string) => string): J
     files_rejected: sum(shards, ({ plane }) => plane?.fileProblems?.length ?? 0),
     clock: aheadMs === undefined ? null : { ahead_ms: aheadMs },
     disk_low: shards.some(({ disk }) => disk.low),
+    impairments: impairmentsIn(facts),
     peers: peers(facts),
     process: process === undefined ? null : {
       resident_bytes: process.residentBytes,
@@ -149,6 +150,7 @@ function peers(facts: NodeFacts): JsonObject {
         clock_ahead_ms: clocks.get(peer.nodeId) ?? null,
         problem: peer.connected ? null : peer.problem?.problem ?? null,
         cause: causeOf(peer) ?? null,
+        ...peer.unreachable && { unreachable: peer.unreachable },
       }]),
     ),
   };

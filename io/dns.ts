@@ -1,0 +1,136 @@
+/**
+ * Resolves the host names of all outgoing connections, with the system's resolver.
+ *
+ * That resolver knows `/etc/hosts` and search domains, but each look-up blocks a thread of the pool that
+ * file operations use, too. Deno has 32 such threads for each shard. Node has four for the whole process,
+ * and lets look-ups take half of them. So there is only one look-up of a name at a time, on Node for all
+ * shards together, and the names that users choose can't take more than half of the pool.
+ *
+ * @module
+ */
+
+import { lookup } from "node:dns/promises";
+import { isIP, type LookupFunction } from "node:net";
+import process from "node:process";
+import type { MessagePort } from "node:worker_threads";
+import { messageOf } from "./errors.ts";
+import type { Resolved } from "./mod.ts";
+import { NameCache } from "./name_cache.ts";
+import { Places } from "./places.ts";
+import { isDeno } from "./runtime.ts";
+
+/** Who has chosen a name: the operator in the configuration, or a user in a request. */
+export type Chooser = "operator" | "user";
+
+/** Users' hosts aren't always authenticated, and their addresses can go to somebody else. */
+const USER_STALE_MS_MAX = 60 * 60_000;
+/** A look-up that has waited this long for a thread has no callers any more. */
+const QUEUED_MS_MAX = 30_000;
+
+const CLOCK = {
+  monotonicMs: (): number => performance.now(),
+  setTimer(delayMs: number, callback: () => void) {
+    const timer = setTimeout(callback, delayMs);
+    return { cancel: (): void => clearTimeout(timer) };
+  },
+};
+
+const caches: Readonly<Record<Chooser, NameCache>> = {
+  operator: new NameCache((hostname) => lookUp(hostname, "operator"), CLOCK),
+  user: new NameCache((hostname) => lookUp(hostname, "user"), CLOCK, USER_STALE_MS_MAX),
+};
+const userThreads = new Places([
+  isDeno ? 16 : Math.ceil((Number(process.env.UV_THREADPOOL_SIZE) || 4) / 2),
+]);
+/** The look-ups of this thread and of those that it serves, by chooser and name. */
+const running = new Map<string, Promise<readonly string[]>>();
+let lookUp = lookUpHere;
+
+/** The addresses of a host name or IP address. @throws Error that names DNS and the host */
+export function resolveName(hostname: string, chooser: Chooser = "operator"): Promise<Resolved> {
+  if (isIP(hostname) !== 0) return Promise.resolve({ addresses: [hostname], isStale: false });
+  return caches[chooser].resolve(hostname);
+}
+
+/** Whether DNS is slow to resolve a name of the configuration now. */
+export function isSlowName(hostname: string): boolean {
+  return caches.operator.isSlow(hostname);
+}
+
+/**
+ * The option `lookup` of sockets and HTTP agents. They keep the name, so TLS still verifies it.
+ *
+ * @param known addresses to use instead of resolving the name
+ */
+export function socketLookup(known?: readonly string[]): LookupFunction {
+  return (hostname, { all }, done) => {
+    const found = known ?? resolveName(hostname).then(({ addresses }) => addresses);
+    Promise.resolve(found).then((texts) => {
+      const addresses = texts.map((address) => ({ address, family: isIP(address) }));
+      if (all) done(null, addresses);
+      else done(null, addresses[0]?.address ?? "", addresses[0]?.family);
+    }, (reason) => done(reason, []));
+  };
+}
+
+function lookUpHere(hostname: string, chooser: Chooser): Promise<readonly string[]> {
+  const key = `${chooser} ${hostname}`;
+  const result = running.get(key) ??
+    (chooser === "user" ? askInTurn(hostname) : askSystem(hostname))
+      .finally(() => running.delete(key));
+  running.set(key, result);
+  return result;
+}
+
+async function askInTurn(hostname: string): Promise<readonly string[]> {
+  const leave = await userThreads.enter([], AbortSignal.timeout(QUEUED_MS_MAX));
+  if (leave === undefined) throw new Error("too many look-ups are slow");
+  return await askSystem(hostname).finally(leave);
+}
+
+async function askSystem(hostname: string): Promise<readonly string[]> {
+  try {
+    return (await lookup(hostname, { all: true })).map(({ address }) => address);
+  } catch (reason) {
+    if ((reason as NodeJS.ErrnoException).code === "ENOTFOUND") return [];
+    throw reason;
+  }
+}
+
+interface Query {
+  readonly id: number;
+  readonly hostname: string;
+  readonly chooser: Chooser;
+}
+
+interface Reply {
+  readonly id: number;
+  /** The addresses, or the message of the error. */
+  readonly result: readonly string[] | string;
+}
+
+/** Does the look-ups of the thread at the other end, which calls {@linkcode forwardLookups}. */
+export function serveLookups(port: MessagePort): void {
+  port.on("message", async ({ id, hostname, chooser }: Query) => {
+    const result = await lookUp(hostname, chooser).catch(messageOf);
+    port.postMessage({ id, result } satisfies Reply);
+  });
+  port.unref();
+}
+
+/** Has the thread at the other end do all look-ups of this one. */
+export function forwardLookups(port: MessagePort): void {
+  const waiting = new Map<number, PromiseWithResolvers<readonly string[]>>();
+  let nextId = 0;
+  port.on("message", ({ id, result }: Reply) => {
+    if (typeof result === "string") waiting.get(id)?.reject(new Error(result));
+    else waiting.get(id)?.resolve(result);
+    waiting.delete(id);
+  });
+  lookUp = (hostname, chooser) => {
+    const id = nextId++, reply = Promise.withResolvers<readonly string[]>();
+    waiting.set(id, reply);
+    port.postMessage({ id, hostname, chooser } satisfies Query);
+    return reply.promise;
+  };
+}

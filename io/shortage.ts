@@ -1,0 +1,48 @@
+/**
+ * Waits out a shortage of file descriptors or of kernel memory. Clients can use all descriptors until
+ * the node closes their connections, and that says nothing about the file.
+ *
+ * @module
+ */
+
+import { messageOf } from "./errors.ts";
+
+const CODES: readonly unknown[] = ["EMFILE", "ENFILE", "ENOMEM"];
+const RETRY_MS = 20;
+/** A shorter wait isn't worth reporting. */
+const REPORT_MS = 1_000;
+
+/** The operations of this thread that wait, oldest first. */
+const waiting = new Set<{ readonly sinceMs: number; readonly reason: string }>();
+
+/** Whether an operation has failed because of such a shortage. */
+export function isShortage(error: unknown): boolean {
+  if (!(error instanceof Error)) return false;
+  // The errors of Deno's own API have no code for these, only the system's number.
+  return "code" in error && CODES.includes(error.code) ||
+    /\(os error (?:12|23|24)\)/.test(error.message);
+}
+
+/** Repeats `open` for as long as it fails because of a shortage. */
+export async function despiteShortage<T>(open: () => Promise<T>): Promise<T> {
+  let wait: { readonly sinceMs: number; readonly reason: string } | undefined;
+  try {
+    for (;;) {
+      try {
+        return await open();
+      } catch (error) {
+        if (!isShortage(error)) throw error;
+        waiting.add(wait ??= { sinceMs: performance.now(), reason: messageOf(error) });
+      }
+      await new Promise((resolve) => setTimeout(resolve, RETRY_MS));
+    }
+  } finally {
+    if (wait !== undefined) waiting.delete(wait);
+  }
+}
+
+/** The error of an operation of this thread that has been waiting for a second or more. */
+export function currentShortage(): string | undefined {
+  const [oldest] = waiting;
+  return oldest && performance.now() - oldest.sinceMs >= REPORT_MS ? oldest.reason : undefined;
+}

@@ -1,0 +1,143 @@
+/**
+ * Finds out what this node can't do well, so that other nodes take those jobs over. The result is one set
+ * of flags for the node (`peer/fitness.ts`), which its pings carry.
+ *
+ * | who acts on it | how |
+ * | --- | --- |
+ * | `replication/leader_balancer.ts` | hands groups to a fitter node, and none to an impaired one |
+ * | `rpc/own_replicas.ts` | lets other nodes serve reads |
+ * | `node/placement/fitness.ts` | plans no new replicas on an impaired node |
+ * | `http/metrics/readiness.ts` | fails the readiness check of an isolated node |
+ *
+ * @module
+ */
+
+import type { Group } from "../../group/mod.ts";
+import type { Clock, Disk, LogLine } from "../../io/mod.ts";
+import { FITNESS, type Fitness, IMPAIRED, rankOf } from "../../peer/mod.ts";
+import { everyMember, type MemberId } from "../../raft/mod.ts";
+import { probeKey } from "../../storage/cold/mod.ts";
+import { nodeOf } from "../../storage/member.ts";
+import type { ColdTier } from "../cold/tier.ts";
+import type { DiskPace, DiskRoom } from "../load/disk.ts";
+import type { Peers } from "../rpc/peers.ts";
+import type { ShardSetup } from "../setup.ts";
+import { isIsolated } from "./isolation.ts";
+import { NodeFitness, sharedFitness } from "./node_fitness.ts";
+import { Probation } from "./probation.ts";
+import { StoreProbe } from "./store_probe.ts";
+
+export { sharedFitness };
+
+/** Options of {@linkcode FitnessMonitor}. */
+export interface FitnessMonitorOptions {
+  readonly setup: Pick<ShardSetup, "index" | "member" | "fitness">;
+  readonly groups: readonly Group[];
+  readonly peers: Peers;
+  /** Both are undefined in memory mode. */
+  readonly pace: Pick<DiskPace, "slow" | "tooSlowToLead"> | undefined;
+  readonly room: Pick<DiskRoom, "low"> | undefined;
+  readonly tier: ColdTier | undefined;
+  readonly io: { readonly clock: Clock; readonly disk: Pick<Disk, "shortage"> };
+  readonly log: LogLine;
+}
+
+/** Turns what a shard observes into flags of its node. */
+export class FitnessMonitor {
+  readonly #options: FitnessMonitorOptions;
+  readonly #self: number;
+  readonly #node: NodeFitness;
+  readonly #probe: StoreProbe | undefined;
+  readonly #probation = new Probation();
+  /** The groups that were led here at the last check, with their terms. */
+  #led = new Map<Group, number>();
+
+  constructor(options: FitnessMonitorOptions) {
+    const { setup: { index, member, fitness: cells }, peers, tier, io: { clock }, log } = options;
+    this.#options = options;
+    this.#self = nodeOf(member);
+    const fitness = this.#node = new NodeFitness(
+      cells ?? sharedFitness(index + 1),
+      index,
+      peers,
+      log,
+    );
+    if (tier === undefined || index > 0) return;
+    const key = probeKey(tier.setup.formation, this.#self), isBusy = () => tier.monitored.isBusy;
+    this.#probe = new StoreProbe({ store: tier.probed, key, isBusy, fitness, peers, clock, log });
+  }
+
+  /** The fitness of the whole node. */
+  get flags(): Fitness {
+    return this.#node.flags;
+  }
+
+  /** Whether any of these flags is set. */
+  has(flags: Fitness): boolean {
+    return this.#node.has(flags);
+  }
+
+  /** Whether this node is impaired, and that of another member is less so. */
+  isWorseThan(member: MemberId | undefined): boolean {
+    if (member === undefined || !this.has(IMPAIRED)) return false;
+    const peer = this.#options.peers.peer(nodeOf(member));
+    return peer !== undefined && rankOf(peer.fitness) < rankOf(this.flags);
+  }
+
+  /** Whether fitter nodes should get the groups that this shard leads. */
+  get shouldHandOver(): boolean {
+    // A disk counts as slow long after its last slow write.
+    return this.has(IMPAIRED & ~FITNESS.slowDisk) || this.#options.pace?.tooSlowToLead === true;
+  }
+
+  /** Call this on each tick. */
+  tick(): void {
+    this.#node.set(FITNESS.storeIsSuspect, this.#options.tier?.monitored.isSuspect ?? false);
+    this.#node.refresh();
+  }
+
+  /** Call this about every second. */
+  check(nowMs: number): void {
+    const { groups, peers, pace, room, io } = this.#options, node = this.#node;
+    const hasBadLink = peers.nodes?.some((id) => peers.hasBadLink?.(id)) ?? false;
+    const waits = io.disk.shortage !== undefined || groups.some((group) => group.waitsForTables);
+    node.set(FITNESS.slowDisk, pace?.slow ?? false);
+    node.set(FITNESS.fullDisk, room?.low ?? false);
+    node.set(FITNESS.damagedTable, groups.some(({ damage }) => damage !== undefined));
+    node.set(FITNESS.fileHandles, waits);
+    node.set(FITNESS.hasBadLink, hasBadLink);
+    node.set(FITNESS.network, hasBadLink && this.#isIsolated());
+    node.refresh();
+    const hasLostGroups = this.#hasLostGroups();
+    if (peers.isAlone) return node.set(FITNESS.onProbation, false);
+    node.set(FITNESS.onProbation, this.#probation.check(nowMs, node.has(IMPAIRED), hasLostGroups));
+  }
+
+  stop(): void {
+    this.#probe?.stop();
+  }
+
+  #isIsolated(): boolean {
+    const { groups, peers, setup } = this.#options;
+    const electorates = groups.filter(({ core, member }) =>
+      everyMember(core.membership).includes(member)
+    )
+      .map(({ core }) => core.membership.voters.map(nodeOf));
+    // A node without replicas needs whichever nodes have them.
+    if (electorates.length === 0 && setup.index === 0) {
+      electorates.push([this.#self, ...peers.nodes ?? []]);
+    }
+    return electorates.some((voters) => isIsolated(this.#self, voters, peers));
+  }
+
+  /** Whether a leadership has ended since the last check that this node didn't give up. */
+  #hasLostGroups(): boolean {
+    const before = this.#led;
+    const led = this.#options.groups.filter(({ leads }) => leads);
+    this.#led = new Map(led.map((group) => [group, group.core.term]));
+    return before.entries().some(([group, term]) =>
+      this.#led.get(group) !== term && group.transferTerm < term &&
+      group.core.membership.voters.includes(group.member)
+    );
+  }
+}

@@ -1,0 +1,38 @@
+import { type Backoff, backoffMs } from "../../io/mod.ts";
+
+/** Probation after the second incident. It doubles with each further one. */
+const PROBATION: Backoff = { minMs: 30_000, maxMs: 8 * 60_000 };
+/** Incidents are forgotten after this time without one. */
+const FORGET_MS = 15 * 60_000;
+/** Groups that are lost within this time are one incident. */
+const SAME_LOSS_MS = 3_000;
+/** An impairment that is found within this time after a loss is taken for its cause. */
+const DIAGNOSIS_MS = 15_000;
+
+/**
+ * Keeps leaders from moving back and forth with a fault that comes and goes (flap damping). An incident
+ * is an impairment, or the loss of groups that the node didn't hand over, whatever the cause.
+ */
+export class Probation {
+  #incidents = 0;
+  #wasImpaired = false;
+  /** When groups were last lost, and when anything was last wrong, on the monotonic clock. */
+  #lostMs = -Infinity;
+  #failedMs = -Infinity;
+
+  /** Call this about every second. Returns whether the node is on probation. */
+  check(nowMs: number, isImpaired: boolean, hasLostGroups: boolean): boolean {
+    if (nowMs - this.#failedMs > FORGET_MS) this.#incidents = 0;
+    const isNew = !this.#wasImpaired &&
+      (isImpaired
+        ? nowMs - this.#lostMs > DIAGNOSIS_MS
+        : hasLostGroups && nowMs - this.#lostMs > SAME_LOSS_MS);
+    if (isNew) this.#incidents++;
+    // A loss explains only one impairment.
+    if (isImpaired || hasLostGroups) this.#lostMs = isImpaired ? -Infinity : nowMs;
+    if (isImpaired || hasLostGroups) this.#failedMs = nowMs;
+    this.#wasImpaired = isImpaired;
+    return this.#incidents > 1 &&
+      nowMs - this.#failedMs < backoffMs(PROBATION, this.#incidents - 1);
+  }
+}
