@@ -26,7 +26,8 @@ jobs:
     runs-on: ubuntu-latest
     container:
       image: node:24-bookworm
-      options: --init
+      # Without --privileged, the network tests can't create namespaces, and are skipped.
+      options: --init --privileged
     timeout-minutes: 300
     steps:
       - uses: actions/checkout@v5

@@ -15,7 +15,8 @@ jobs:
     # .ci/run installs Debian's Chromium and nginx, and needs to be root for that.
     container:
       image: node:24-bookworm
-      options: --init
+      # Without --privileged, the network tests can't create namespaces, and are skipped.
+      options: --init --privileged
     timeout-minutes: 90
     steps:
       - uses: actions/checkout@v5

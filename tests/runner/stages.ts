@@ -50,6 +50,7 @@ const SOURCE = [
 const UNITS = [
   ...SOURCE,
   ...["tests/conformance", "tests/runner", "tests/conventions", "tests/soak", "tests/writers"],
+  "tests/network/history",
 ];
 /** Tests that count steps or measure the heap, at large sizes. */
 const SCALING = ["tests/scaling"];
@@ -72,6 +73,8 @@ const CONTRACT = ["tests/contract"];
 const HTTP = ["tests/http"];
 /** Most of these run in the simulator, and in the long run also with processes. */
 const CLUSTERS = ["tests/cluster"];
+/** Clusters in Linux network namespaces, whose packets are dropped. */
+const NETWORK = ["tests/network/scenarios"];
 const INSTALL = ["tests/install"];
 /** Servers that run on Node. */
 const NODE = ["tests/nodejs"];
@@ -136,6 +139,7 @@ export function stages(isLong: boolean): Stage[] {
     tests("contract", 2, CONTRACT),
     // It only uses one core, so the other one would be idle if this were the last stage to end.
     { ...tests("simulated", isLong ? 2 : 1, SIMULATED), modules: isLong ? 4 : 1, ...slow },
+    { ...tests("network", 1, NETWORK), needs: "network namespace with iproute2 and nftables" },
     shared(tests("manual", 2, MANUAL)),
     tests("install", 1, INSTALL),
     tests("node", 2, NODE),
