@@ -1,6 +1,7 @@
 import type { Worker } from "node:worker_threads";
 import { startThread } from "../io/thread.ts";
-import type { Clock, Timer } from "../io/mod.ts";
+import { type Clock, messageOf, type Timer } from "../io/mod.ts";
+import { requireDescriptors } from "../io/shortage.ts";
 import type { Order, WorkerReply } from "./orders.ts";
 
 /**
@@ -10,6 +11,9 @@ import type { Order, WorkerReply } from "./orders.ts";
 const REPLY_MS = { min: 40_000, perMib: 20_000, max: 120_000 };
 /** Without work, the worker ends after this time, and frees its memory. */
 const IDLE_MS = 60_000;
+
+/** File descriptors for a new thread and its modules. Without them, Deno ends the whole process. */
+const START_DESCRIPTORS = 64;
 
 const MIB = 2 ** 20;
 
@@ -60,7 +64,13 @@ export class FoldWorker {
   send(order: Order, done: (outcome: Outcome) => void): void {
     this.#timer?.cancel();
     this.#done = done;
-    const worker = this.#worker ??= this.#start();
+    let worker: Worker;
+    try {
+      worker = this.#worker ??= this.#start();
+    } catch (error) {
+      this.#timer = this.#clock.setTimer(0, () => this.end(startFailure(messageOf(error))));
+      return;
+    }
     const mib = transferable(order).reduce((sum, { byteLength }) => sum + byteLength, 0) / MIB;
     const replyMs = Math.min(REPLY_MS.min + mib * REPLY_MS.perMib, REPLY_MS.max);
     this.#timer = this.#clock.setTimer(replyMs, () => this.#lose(worker, "it doesn't respond"));
@@ -81,6 +91,8 @@ export class FoldWorker {
     worker.on("message", (reply: WorkerReply) => {
       if (worker !== this.#worker) return;
       if (reply.type === "ready") return void (this.#isReady = true);
+      // A thread remembers that an import has failed, so the next order gets a new one.
+      if (reply.type === "failed") return this.end(reply.reason);
       if (reply.type === "forgotten") this.#sentModules.clear();
       this.#timer?.cancel();
       this.#timer = this.#clock.setTimer(IDLE_MS, () => this.#terminate());
@@ -95,7 +107,7 @@ export class FoldWorker {
 
   #lose(worker: Worker, reason: string, isOutOfMemory = false): void {
     if (worker !== this.#worker) return;
-    if (!this.#isReady) return this.end(`the worker for folds doesn't start: ${reason}`);
+    if (!this.#isReady) return this.end(startFailure(reason));
     this.#terminate();
     this.#finish({ type: "crashed", reason: `the worker failed: ${reason}`, isOutOfMemory });
   }
@@ -117,8 +129,13 @@ export class FoldWorker {
   }
 }
 
+function startFailure(reason: string): string {
+  return `the worker for folds doesn't start: ${reason}`;
+}
+
 /** Not a web worker: if one of those has no memory left, the whole process ends. */
 function spawnWorker(heapBytes: number): Worker {
+  requireDescriptors(START_DESCRIPTORS);
   const heapMib = Math.ceil(heapBytes / MIB);
   const resourceLimits = {
     maxOldGenerationSizeMb: heapMib,

@@ -1,4 +1,5 @@
 import type { CommandResult, Unavailable } from "../group/mod.ts";
+import { isShortage } from "../io/shortage.ts";
 import {
   type ErrorCode,
   ERRORS,
@@ -278,6 +279,11 @@ export function respondBodyError(
   const message = `the body is too large: one ${what} can have up to ${bytesMax} bytes; ` +
     `${wayOut} --max-${what}-bytes on every node`;
   return respondError(code, headers, { message });
+}
+
+/** The response to an error that no handler has expected. */
+export function respondUnexpected(reason: unknown): Reply {
+  return respondError(isShortage(reason) ? "overloaded" : "internal");
 }
 
 /**

@@ -9,6 +9,7 @@ import {
   type Reply,
   respondError,
   respondFailure,
+  respondUnexpected,
 } from "./reply.ts";
 
 /** All refusals of the state machine and of buckets. TypeScript complains if one is missing. */
@@ -156,4 +157,9 @@ Deno.test("refusalMessage() is undefined without such values", () => {
     undefined,
   );
   assert.equal(refusalMessage({ refused: "stream_not_found" }, {}), undefined);
+});
+
+Deno.test("an unexpected shortage of file descriptors counts as overload", () => {
+  const statusOf = (code: string) => respondUnexpected(Object.assign(new Error(), { code })).status;
+  assert.deepEqual(["EMFILE", "EIO"].map(statusOf), [503, 500]);
 });

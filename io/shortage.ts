@@ -5,7 +5,10 @@
  * @module
  */
 
+import { closeSync, openSync } from "node:fs";
+import { devNull } from "node:os";
 import { messageOf } from "./errors.ts";
+import { isGranted } from "./runtime.ts";
 
 const CODES: readonly unknown[] = ["EMFILE", "ENFILE", "ENOMEM"];
 const RETRY_MS = 20;
@@ -45,4 +48,17 @@ export async function despiteShortage<T>(open: () => Promise<T>): Promise<T> {
 export function currentShortage(): string | undefined {
   const [oldest] = waiting;
   return oldest && performance.now() - oldest.sinceMs >= REPORT_MS ? oldest.reason : undefined;
+}
+
+/** Throws the system's error unless the process can open `count` more files. */
+export function requireDescriptors(count: number): void {
+  if (!isGranted({ name: "read", path: devNull })) return;
+  const taken: number[] = [];
+  try {
+    while (taken.length < count) taken.push(openSync(devNull, "r"));
+  } catch (error) {
+    if (isShortage(error)) throw error;
+  } finally {
+    for (const descriptor of taken) closeSync(descriptor);
+  }
 }

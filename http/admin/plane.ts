@@ -4,7 +4,7 @@ import { ADMIN_NEED, type Credentials, type Gate, refusalOf } from "../auth/mod.
 import { handleConsole } from "../console/mod.ts";
 import type { Handler } from "../handler.ts";
 import { respondUnformed } from "../metrics/readiness.ts";
-import { type Reply, respondError } from "../reply.ts";
+import { type Reply, respondError, respondUnexpected } from "../reply.ts";
 import type { HttpHeaders, HttpRequest } from "../request.ts";
 import type { RequestLog } from "../request_log.ts";
 import { needsOf, routeOf } from "../routes.ts";
@@ -73,7 +73,7 @@ export function createAdminHandler(options: AdminOptions): Handler {
       reply = await handleRequest(options, request, arrival, asking);
     } catch (reason) {
       onError(reason);
-      reply = respondError("internal");
+      reply = respondUnexpected(reason);
     }
     if (audit !== undefined || requestLog !== undefined) {
       const { path, search } = partsOf(request.url);
