@@ -4,6 +4,7 @@ import { systemRandom } from "../io/random.ts";
 import { tcpNetwork } from "../io/tcp.ts";
 import { SimNetwork } from "../tests/sim/network.ts";
 import { ANY_NODE, GUEST } from "./compatibility.ts";
+import { FITNESS } from "./fitness.ts";
 import { encodeHello } from "./handshake.ts";
 import { PeerPlane } from "./plane.ts";
 import { bytesOf, PORT, selfOf, TestPlanes, textOf } from "./testing/planes_test.ts";
@@ -416,7 +417,7 @@ Deno.test("report() contains the version of a node with another protocol", async
   assert.deepEqual([peer?.nodeId, peer?.connected, peer?.problem?.kind], [2, false, "version"]);
   assert.match(
     peer?.problem?.problem ?? "",
-    /^speaks version 99 of .*, but this node speaks versions 3 to 14/,
+    /^speaks version 99 of .*, but this node speaks versions 3 to 15/,
   );
 });
 
@@ -519,4 +520,72 @@ Deno.test("allSpeak() remembers a peer that is down, and doubts one that it has 
   await two.plane.close();
   await planes.run(3_000);
   assert.deepEqual([one.plane.allSpeak(12), one.plane.allSpeak(99)], [true, false]);
+});
+
+Deno.test("a link connects again while DNS is slow or down, and its log says so", async () => {
+  for (const fault of ["slow", "down"] as const) {
+    const planes = new TestPlanes();
+    const [one] = await planes.pair();
+    planes.network.dns.set(1, fault);
+    planes.network.break(1, 2);
+    await planes.run(1_000);
+    assert.ok(one.plane.peer(2), fault);
+    assert.match(one.lines.at(-1) ?? "", /^connected to node 2 .*node-2: DNS is slow/);
+  }
+});
+
+Deno.test("a first look-up that takes longer than an attempt is used by a later one", async () => {
+  const planes = new TestPlanes();
+  planes.network.dns.set(1, "slow");
+  const [one] = await planes.pair();
+  await planes.run(3_000);
+  const [{ unreachable, problem } = assert.fail()] = one.plane.report();
+  assert.equal(unreachable, "dns");
+  assert.equal(problem?.problem, "can't be reached: DNS is slow to resolve node-2");
+  await planes.run(3_000);
+  assert.ok(one.plane.peer(2));
+});
+
+Deno.test("report() tells a node that is silent from one whose machine refuses connections", async () => {
+  const planes = new TestPlanes();
+  const [one, two] = await planes.pair();
+  planes.network.cut(1, 2);
+  await planes.run(5_000);
+  assert.equal(one.plane.report()[0]?.unreachable, "silent");
+  planes.network.heal();
+  await planes.clock.until(two.plane.close());
+  await planes.run(5_000);
+  assert.equal(one.plane.report()[0]?.unreachable, undefined);
+});
+
+Deno.test("a link that loses large packets stays bad without traffic, until a probe passes", async () => {
+  const planes = new TestPlanes();
+  const [one, two] = await planes.pair();
+  planes.network.loseLargePackets(1, 2);
+  one.plane.send(2, "bulk", 1, [patterned(2_000)]);
+  await planes.run(60_000);
+  assert.deepEqual([one.plane.hasBadLink(2), two.plane.hasBadLink(1)], [true, false]);
+  // The other end has only sent short messages. It probes once it hears of a bad link.
+  one.plane.fitness = FITNESS.hasBadLink;
+  await planes.run(8_000);
+  assert.ok(two.plane.hasBadLink(1));
+  planes.network.heal();
+  await planes.run(3_000);
+  assert.deepEqual([one.plane.hasBadLink(2), two.plane.hasBadLink(1)], [false, false]);
+});
+
+Deno.test("an older release takes an impaired node for a drained one, and gets no probes", async () => {
+  for (const [max, expected] of [[14, [true, FITNESS.fullDisk]], [15, [false, 10]]] as const) {
+    const planes = new TestPlanes();
+    const one = await planes.start(1);
+    const two = await planes.start(2, { protocols: { min: 3, max } });
+    await planes.run(500);
+    one.plane.fitness = FITNESS.slowDisk | FITNESS.fullDisk;
+    planes.network.break(1, 2);
+    if (max === 14) planes.network.loseLargePackets(1, 2);
+    await planes.run(10_000);
+    const { draining, fitness } = two.plane.peer(1) ?? assert.fail();
+    assert.deepEqual([draining, fitness], expected);
+    assert.equal(one.lines.filter((line) => line.includes("is lost")).length, 1);
+  }
 });

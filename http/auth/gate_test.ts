@@ -1,7 +1,7 @@
 import { exportJWK, generateKeyPair, type JWK, type JWTPayload, SignJWT } from "jose";
 import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
-import { type Clock, pause } from "../../io/mod.ts";
+import { type Clock, pause, type Timer } from "../../io/mod.ts";
 import { givenPlane } from "../../tests/fixtures/plane.ts";
 import { authFileOf, bearer, tokenOf } from "../../tests/fixtures/tokens.ts";
 import { refuseUrl } from "../proxy/access.ts";
@@ -16,8 +16,11 @@ class HandClock implements Clock {
   atMs = 0;
   monotonicMs = () => this.atMs;
   wallMs = () => NOW_MS + this.atMs;
-  setTimer(): never {
-    throw new Error("a gate sets no timer");
+  /** The callbacks of the timers that are set. Only the test calls them. */
+  readonly timers = new Set<() => void>();
+  setTimer(_delayMs: number, callback: () => void): Timer {
+    this.timers.add(callback);
+    return { cancel: () => void this.timers.delete(callback) };
   }
   defer(): never {
     throw new Error("a gate defers nothing");
@@ -496,6 +499,29 @@ Deno.test("the problem with keys from a URL contains the reason", async () => {
   const gate = gateOf({ jwks_url: url });
   assert.equal(await shown(gate, await ours.sign()), "no keys");
   assert.match(gate.problem ?? "", /^cannot get the keys at http:\S+: client error.*refused/);
+});
+
+Deno.test("keys that take longer than a request can wait are there for the next one", async () => {
+  const [ours, clock, response] = [
+    await signer("a"),
+    new HandClock(),
+    Promise.withResolvers<void>(),
+  ];
+  const state = { asked: 0 };
+  await using server = Deno.serve({ hostname: "127.0.0.1", port: 0, onListen() {} }, async () => {
+    state.asked++;
+    await response.promise;
+    return Response.json({ keys: [ours.jwk] });
+  });
+  const gate = gateOf({ jwks_url: `http://127.0.0.1:${server.addr.port}/jwks` }, { clock });
+  const token = await ours.sign(), first = shown(gate, token);
+  await untilAsked(state, 1);
+  for (const timeOut of clock.timers) timeOut();
+  assert.equal(await first, "no keys");
+  assert.match(gate.problem ?? "", /no response from DNS or the server/);
+  response.resolve();
+  while (gate.problem !== undefined) await new Promise((resolve) => setTimeout(resolve, 5));
+  assert.deepEqual([await shown(gate, token), state.asked], ["login: read write", 1]);
 });
 
 async function untilAsked(state: { asked: number }, count: number): Promise<void> {

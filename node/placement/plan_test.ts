@@ -89,3 +89,17 @@ Deno.test("planGroups() plans 1,024 groups of 100 nodes in 3 zones", () => {
   const less = nodes.filter(({ id }) => id !== 7);
   assert(spread(countsOf(planGroups(groups, less, 3), less).replicas) <= 2);
 });
+
+Deno.test("planGroups() gives an impaired node no new replicas while another node can take them", () => {
+  const nodes = nodesIn(5), before = planGroups(none(20), nodes, 3);
+  const impaired = (id: number) =>
+    nodes.map((node) => node.id === id ? { ...node, impairments: ["full_disk"] } : node);
+  const groupsOf = (groups: readonly (readonly number[])[], id: number) =>
+    [...groups.keys()].filter((group) => groups[group]?.includes(id));
+  assert.deepEqual(planGroups(before, impaired(1), 3), before);
+  const withoutFive = planGroups(before, impaired(1).slice(0, 4), 3);
+  assert.deepEqual(groupsOf(withoutFive, 1), groupsOf(before, 1));
+  const joined = planGroups(before, [...nodes, { id: 6, zone: "1", impairments: ["network"] }], 3);
+  assert.deepEqual(joined, before);
+  assert.equal(groupsOf(planGroups(before, impaired(1).slice(0, 3), 3), 1).length, 20);
+});

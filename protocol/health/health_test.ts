@@ -390,6 +390,40 @@ Deno.test("healthOf() says to check the MTU if connections break again and again
       "soon after they are made. Check the MTU of the network, which may lose large packets.",
   );
   assert.match(sentenceOf([1, 2], [1, 3], [2, 3]), /^Writes stop repeatedly: .* 1, 2 and 3 /);
+  assert.match(sentenceOf([1, 3], [2, 3]), /^Writes continue, .*the connections of node 3 break/);
+});
+
+Deno.test("healthOf() only tells to start a node whose machine refuses connections", () => {
+  const seenAs = (unreachable?: "silent" | "dns") => {
+    const peers = { nodes: { 3: { connected: false, unreachable } } };
+    const state = given({ 1: "a", 2: "b" }, [{ voters: THREE, leader: 1 }]);
+    const { sentence, nodes, commands } = healthOf({
+      ...changed(state, { 1: { peers }, 2: { peers } }),
+      seenFrom: 1,
+    });
+    assert.deepEqual(nodes, [3]);
+    return [sentence.replace(/^.*?: /, ""), commands.length];
+  };
+  const check = "node 3 can't be reached. Check the network to it, and that its machine runs.";
+  assert.deepEqual(seenAs(), ["node 3 is down. Start it.", 1]);
+  assert.deepEqual(seenAs("silent"), [check, 0]);
+  assert.deepEqual(seenAs("dns"), [`${check} DNS doesn't resolve the name of node 3.`, 0]);
+});
+
+Deno.test("healthOf() names an impaired node, and not those whose requests fail because of it", () => {
+  const failing = { recent_failures: { overloaded: [0, 8, 16] } };
+  const state = changed(given(THREE), { 1: { impairments: ["cold_store"] }, 2: failing });
+  const { code, sentence, nodes } = healthOf(state);
+  assert.deepEqual([code, nodes], ["node_impaired", [1]]);
+  assert.match(sentence, /cold storage fails on node 1/);
+  const starved = {
+    impairments: ["file_handles", "slow_disk"],
+    cores: [{ disk_slow: true }],
+  } as const;
+  assert.match(
+    healthOf(changed(given(THREE), { 2: starved })).sentence,
+    /node 2 is out of file desc/,
+  );
 });
 
 Deno.test("healthOf() doesn't blame the network or a disk if two processes use one id", () => {

@@ -77,9 +77,9 @@ export class FitnessMonitor {
     return this.#node.has(flags);
   }
 
-  /** Whether this node is impaired, and that of another member is less so. */
+  /** Whether this node is impaired now, and that of another member is less so. */
   isWorseThan(member: MemberId | undefined): boolean {
-    if (member === undefined || !this.has(IMPAIRED)) return false;
+    if (member === undefined || !this.shouldHandOver) return false;
     const peer = this.#options.peers.peer(nodeOf(member));
     return peer !== undefined && rankOf(peer.fitness) < rankOf(this.flags);
   }

@@ -153,6 +153,7 @@ export function stages(isLong: boolean): Stage[] {
     program("seeds", ...SIM, "1", "--seeds", "3"),
     program("sim", ...SIM, "4", ...seeds),
     program("sim-replicas", ...SIM, "1", ...placed, ...PLACED),
+    program("sim-impaired", ...SIM, "1", ...placed, "--impaired"),
     check("docs", "doc", "--lint", "mod.ts", "client/mod.ts", "client/fetch.ts", "ctl/mod.ts"),
     // Another stage checks the types.
     check("publish", "publish", "--dry-run", "--allow-dirty", "--no-check"),

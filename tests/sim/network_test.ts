@@ -125,14 +125,14 @@ Deno.test("SimNetwork.kill() ends all connections of a process, silently without
     assert.deepEqual(there, []);
     assert.equal(network.connectionsOf(2), 0);
     assert.equal(back?.length, silent ? 0 : 1);
-    assert.equal(outcome, silent ? "hangs" : "unreachable");
+    assert.equal(outcome, silent ? "hangs" : "refused");
     if (!silent) continue;
     // The machine is running again, but doesn't know the connection.
     network.of(2);
     await dialled.write(new Uint8Array([2]));
     await clock.run(100);
     assert.match(back?.join() ?? "", /reset$/);
-    assert.equal(outcome, "unreachable");
+    assert.equal(outcome, "refused");
   }
 });
 

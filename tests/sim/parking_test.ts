@@ -144,3 +144,24 @@ Deno.test("a recovered cluster has the parked streams on all its nodes", async (
     assert.equal(await given.text(node, keyOf(77)), "77");
   }
 });
+
+Deno.test("a follower without file descriptors waits with entries for parked streams", async () => {
+  const given = await Given.with(3), [node] = given.followers();
+  await given.clock.until(node.stop());
+  await given.clock.until(node.start());
+  await given.until(() => given.group(node).caughtUp);
+  const group = given.group(node);
+  node.disk.starve(true);
+  const deleted = await given.do(
+    given.leading,
+    ({ streams }) => streams.delete({ type: "delete", key: keyOf(7) }),
+  );
+  assert.ok("ok" in deleted);
+  await given.clock.run(5_000);
+  assert.deepEqual([node.fatal, group.damage], [undefined, undefined]);
+  assert.equal(await given.text(node, keyOf(7)), "stream_not_found");
+  assert.equal(await given.text(node, keyOf(8)), "8");
+  assert.ok(group.waitsForTables);
+  node.disk.starve(false);
+  await given.until(() => group.state.streamCount === COUNT - 1);
+});

@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { eventually, pause } from "../../http/expect.ts";
 import { variants } from "../../long.ts";
-import { GROUP_COUNT, NetworkCluster } from "../cluster.ts";
+import { ELECTION_MS_MAX, GROUP_COUNT, NetworkCluster } from "../cluster.ts";
 import type { Drop } from "../machine.ts";
 import { LARGE_PACKETS, randomPackets } from "../network.ts";
 import { networkTest } from "../network_case.ts";
@@ -18,8 +18,6 @@ const FAULT_MS_MIN = 4_000;
 /** How long a flapping link is down: around the election timeout, and around that of a connection. */
 const FLAPS_MS = [400, 1_000, 2_500];
 const LINK_UP_MS = 700;
-/** Long enough for several attempts to elect a leader that can replicate. */
-const BLACK_HOLE_MS = 10_000;
 
 const FAULTS: Readonly<Record<string, Fault>> = {
   "a leader is cut off from its peers": async (cluster, workload, leader) => {
@@ -97,15 +95,18 @@ networkTest(
 
 networkTest(
   import.meta,
-  "streams stay linearizable while a leader is behind an MTU black hole",
+  "streams stay linearizable, and only the node behind an MTU black hole is unready",
   async (network) => {
     const cluster = await NetworkCluster.prepare(network);
     await cluster.run(() =>
-      Workload.during(cluster, { messageBytes: 2_000 }, async () => {
+      Workload.during(cluster, { messageBytes: 2_000 }, async (workload) => {
         // Heartbeats still arrive, so the node looks healthy, but no message fits through.
-        const drop = await cluster.isolate(await cluster.leaderOf(0), LARGE_PACKETS);
-        await hasDropped(drop);
-        await pause(BLACK_HOLE_MS);
+        const leader = await cluster.leaderOf(0), peers = cluster.peersOf(leader);
+        const drop = await cluster.isolate(leader, LARGE_PACKETS);
+        const blamesMtu = async () => /check the MTU/.test(await readinessOf(leader));
+        await eventually(blamesMtu, "the node says why it isn't ready", ELECTION_MS_MAX);
+        await endure(workload, drop, peers);
+        for (const peer of peers) assert.match(await readinessOf(peer), /^ok/);
       })
     );
   },
@@ -123,4 +124,8 @@ async function endure(
 
 function hasDropped(drop: Drop): Promise<void> {
   return eventually(async () => await drop.packets() > 0, "the fault drops packets");
+}
+
+async function readinessOf({ url }: NetworkNode): Promise<string> {
+  return await (await fetch(`${url}/readyz`)).text();
 }
