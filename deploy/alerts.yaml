@@ -29,6 +29,13 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} has been unable to serve requests for 10 minutes."
           runbook: docs/alerts.md#ursulanodenotready
+      - alert: UrsulaNodeImpaired
+        expr: max by (job) (ursula_health{code="node_impaired"}) > 0
+        for: 2m
+        labels: { severity: page }
+        annotations:
+          summary: A node is out of file descriptors, or can't use cold storage although others can.
+          runbook: docs/alerts.md#ursulanodeimpaired
       - alert: UrsulaNodeEmpty
         expr: max by (job) (ursula_health{code="data_lost"}) > 0
         for: 5m
