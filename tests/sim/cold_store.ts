@@ -104,6 +104,8 @@ export class SimBucket {
   };
   /** Number of received requests. */
   requests = 0;
+  /** Number of uploads that `readOnly` has denied. */
+  denied = 0;
   readonly #objects = new Map<
     string,
     { readonly bytes: Uint8Array; readonly modifiedMs: number }
@@ -240,8 +242,10 @@ class SimBucketStore implements ColdStore {
       filled += part.length;
     }
     await this.#request(key, signal, () => {
-      const isDenied = this.bucket.faults.readOnly.has(this.node);
-      if (isDenied) throw new ColdError("denied", this.name, key, "access denied");
+      if (this.bucket.faults.readOnly.has(this.node)) {
+        this.bucket.denied++;
+        throw new ColdError("denied", this.name, key, "access denied");
+      }
       this.bucket.put(key, bytes);
     });
   }

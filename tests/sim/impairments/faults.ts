@@ -24,7 +24,7 @@ export interface Impaired {
   /** Whether it has to give all its groups to other nodes. */
   readonly handsOver?: boolean;
   /** What the health of another node has to say. It has to name only the impaired node. */
-  readonly diagnosis?: RegExp;
+  readonly diagnosis?: RegExp | undefined;
   readonly end: () => void;
 }
 
@@ -44,8 +44,18 @@ export const FAULTS: Readonly<Record<string, Fault>> = {
     const bucket = site.buckets.at(BUCKET);
     const how = oneOf(random, ["silent", "cutOff", "readOnly"] as const);
     bucket.faults[how].add(nodeId);
-    const diagnosis = /cold storage fails on node/;
-    return { detail: how, serves: true, handsOver: true, diagnosis, end: () => bucket.heal() };
+    const { denied } = bucket;
+    return {
+      detail: how,
+      serves: true,
+      handsOver: true,
+      get diagnosis() {
+        // A node that leads no group uploads nothing, so it can't know that it may only read.
+        const isLatent = how === "readOnly" && bucket.denied === denied;
+        return isLatent ? undefined : /cold storage fails on node/;
+      },
+      end: () => bucket.heal(),
+    };
   },
 
   "large packets"(site, victim, random) {
