@@ -82,7 +82,8 @@ export class S3Requests {
         this.#outage = undefined;
         return found;
       } catch (reason) {
-        if (!mayPass(reason) || isTimely && isTooLate(reason)) throw reason;
+        // The reason of an abort can look like a temporary error of the store.
+        if (signal?.aborted || !mayPass(reason) || isTimely && isTooLate(reason)) throw reason;
         const isOutage = this.#failed() >= repeatMsMax / 2;
         if (isOnce || isOutage || clock.monotonicMs() - beganMs >= repeatMsMax) throw reason;
       }

@@ -4,9 +4,11 @@ import { pause } from "../../io/mod.ts";
 import { failsWith, patterned } from "../../tests/cold/expectations.ts";
 import { SimClock } from "../../tests/sim/clock.ts";
 import { SimRandom } from "../../tests/sim/random.ts";
+import { ColdError, unlessAborted } from "./mod.ts";
 import { S3Requests, Sha256 } from "./s3_requests.ts";
 
 const REPEAT_MS = 10_000;
+const NEVER = new Promise<never>(() => {});
 
 /** An error of the AWS SDK. */
 function answered(name: string, status: number): Error {
@@ -149,4 +151,17 @@ Deno.test("Sha256.digest() returns an HMAC if there is a secret", async () => {
       assert.deepEqual(await hash.digest(), new Uint8Array(expected));
     }
   }
+});
+
+Deno.test("S3Requests.ask() doesn't repeat a request that its caller has given up", async () => {
+  const { clock, requests } = given();
+  const controller = new AbortController(), { signal } = controller;
+  const late = new ColdError("unavailable", "s3://objects", "a", "no response in time");
+  // A retry would spin without any timer, so the clock has to advance on its own.
+  let readings = 0;
+  clock.monotonicMs = () => readings++;
+  const asked = requests.ask("a", { signal }, (aborted) => unlessAborted(NEVER, aborted));
+  controller.abort(late);
+  await assert.rejects(asked, (reason) => reason === late);
+  assert.ok(readings < 10, `${readings}`);
 });
