@@ -265,11 +265,11 @@ export class LeaderBalancer {
     const wasDown = nowMs - (led.downMs ?? -Infinity) < UNREACHABLE_MS;
     const isDown = missed.length === 0 &&
       unreachable.every(({ id }) =>
-        (wasDown && this.#reaches(id, status.id)) ||
+        ((wasDown || this.#hasLinkTo(nodeOf(id))) && this.#reaches(id, status.id)) ||
         !othersOf(status).some((other) => this.#reaches(other.id, id))
       );
     if (isDown) led.downMs = nowMs;
-    if (wasDown) return false;
+    if (isDown || wasDown) return false;
     const target = othersOf(status).find(({ id }) =>
       this.#isReady(id, status) &&
       (unreachable.some((other) => this.#reaches(id, other.id) && !this.#lacks(other.id, id)) ||

@@ -164,7 +164,7 @@ Deno.test("check() gives nothing to a voter that is not back for long", () => {
 Deno.test("check() leaves a group to a voter that reaches one which this node does not hear", () => {
   const others = [member("2.a", { silentMs: 5_001 }), member("3.a")];
   const { group, done } = given({ others });
-  checked(new LeaderBalancer(peersWith(ALL), false), group);
+  checked(new LeaderBalancer(peersWith(ALL, { 2: [1] }), false), group);
   assert.deepEqual(done, ["transfer 3.a"]);
 });
 
@@ -194,11 +194,13 @@ Deno.test("check() keeps a group that nobody else would serve better", () => {
     [[member("2.a", unreachable), member("3.a")], { 3: [2] }],
     // It is locked out: it accepts connections, but its own are refused.
     [[member("2.a", unreachable), member("3.a")], { 2: [1, 3] }],
+    // It is connected to all, and still starts. Another leader would pass the group on again.
+    [[member("2.a", unreachable), member("3.a")], {}],
     // This is not long enough.
-    [[member("2.a", { silentMs: 4_999 }), member("3.a")], {}],
-    [[member("2.a", unreachable), member("3.a", { full: true })], {}],
+    [[member("2.a", { silentMs: 4_999 }), member("3.a")], { 2: [1] }],
+    [[member("2.a", unreachable), member("3.a", { full: true })], { 2: [1] }],
     // It reaches one more node, but another one less.
-    [[member("2.a", unreachable), member("3.a"), member("4.a")], { 3: [4], 4: [2, 3] }],
+    [[member("2.a", unreachable), member("3.a"), member("4.a")], { 2: [1], 3: [4], 4: [2, 3] }],
   ];
   for (const [others, cut] of rows) {
     const { group, done } = given({ voters: ["1.a", ...others.map(({ id }) => id)], others });

@@ -168,7 +168,8 @@ export class Moves {
     const isCopying = coming.length > 0 && coming.every((member) => learners.includes(member));
     if (!isCopying) this.#copying.delete(group.id);
     const late = coming.filter((member) =>
-      !learners.includes(member) || !mayVote(group, member, this.#learners, nowMs)
+      !learners.includes(member) || !mayVote(group, member, this.#learners, nowMs) ||
+      (place.voters.includes(member) && this.#isFull(member) && !lacksVoters(status, aim.voters))
     );
     const isSilent = (member: MemberId) =>
       status.others.some(({ id, silentMs }) => id === member && silentMs > GIVEN_UP_MS);
@@ -237,13 +238,16 @@ export class Moves {
 
   /** Whether a node has memory and disk space for a new replica of a group that should have this many voters. */
   #hasRoom(group: Group, member: MemberId, votersWanted: number, sentBytes: number): boolean {
-    const status = group.status();
-    const isUrgent =
-      status.membership.voters.filter((id) => isUp(id, status)).length < votersWanted;
+    const isUrgent = lacksVoters(group.status(), votersWanted);
     if (this.#isFull(member) && !isUrgent) return false;
     const memory = this.#peers.peer(nodeOf(member))?.memory;
     return hasRoomFor(memory, stateBytesOf(group.state) + sentBytes, isUrgent);
   }
+}
+
+/** Whether fewer voters are up than the group should have. */
+function lacksVoters(status: RaftStatus, wanted: number): boolean {
+  return status.membership.voters.filter((id) => isUp(id, status)).length < wanted;
 }
 
 function change(group: Group, membership: MembershipChange, aim: GroupSize): MoveProgress {

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import type { PeerInfo } from "../../peer/mod.ts";
+import { FITNESS, type PeerInfo } from "../../peer/mod.ts";
 import { appendOf, createOf, openBucketOf } from "../../tests/fixtures/commands.ts";
 import { GivenShards } from "../../tests/fixtures/shards.ts";
 import { storeOf } from "../../storage/member.ts";
@@ -20,6 +20,8 @@ class MovingGroup {
   readonly shards: GivenShards;
   /** The longest time between two answers to appends so far. */
   pauseMs = 0;
+  /** Nodes whose disk is almost full. */
+  readonly full = new Set<number>();
   #moves = new Map<number, Moves>();
 
   constructor(nodes: readonly number[]) {
@@ -119,7 +121,8 @@ class MovingGroup {
     const peer = (nodeId: number) => {
       const { member } = this.#running(nodeId) ?? {};
       const memory = this.shards.memory.get(nodeId);
-      return member && { nodeId, storeId: storeOf(member), memory } as unknown as PeerInfo;
+      const fitness = this.full.has(nodeId) ? FITNESS.fullDisk : 0;
+      return member && { nodeId, storeId: storeOf(member), memory, fitness } as unknown as PeerInfo;
     };
     return { peer } as unknown as Peers; // the part that Moves use
   }
@@ -391,4 +394,18 @@ Deno.test("step() counts the groups that are on their way against the memory of 
   setRoom(10);
   assert.equal(moves.step(other, place, 0), "changing");
   for (const { shards } of [first, second]) await shards.stop();
+});
+
+Deno.test("step() gives no vote to a learner whose disk turns out to be full", async () => {
+  const moving = new MovingGroup([1, 2, 3, 4]);
+  await moving.start();
+  const { id: leader } = moving.shards.leader;
+  const wanted = [leader, leader === 1 ? 2 : 1, 4];
+  moving.step(wanted);
+  moving.full.add(4);
+  await moving.keepTrying(wanted);
+  assert.deepEqual([moving.voters, moving.learners], [["1.a", "2.a", "3.a"], ["4.a"]]);
+  moving.full.clear();
+  await moving.until(wanted);
+  await moving.shards.stop();
 });
