@@ -214,6 +214,8 @@ export interface ConnectOptions {
   readonly addresses?: readonly string[];
   /** Ends the attempt, and closes its socket. It has no effect on an open connection. */
   readonly signal?: AbortSignal;
+  /** Called when the other machine has accepted the connection, and a TLS handshake begins. */
+  readonly onTlsHandshake?: () => void;
 }
 
 /** TCP connections between processes. */

@@ -43,6 +43,8 @@ import { tcpNetwork } from "./tcp.ts";
 const STRANGERS_MAX = 64;
 /** Maximum time for connecting and the TLS handshake. */
 const HANDSHAKE_MS_MAX = 2_000;
+/** A listener waits longer, so that a client can tell a stalled handshake from a refused one. */
+const STRANGER_MS_MAX = 3_000;
 const VERSION = "TLSv1.3";
 /** The first byte of every TLS connection: a record of the handshake. */
 const TLS_BEGINS = 22;
@@ -103,7 +105,7 @@ export class TlsNetwork implements Network {
 
   async connectWithTls(
     { hostname, port }: NetworkAddress,
-    { addresses, signal }: ConnectOptions = {},
+    { addresses, signal, onTlsHandshake }: ConnectOptions = {},
   ): Promise<Connection> {
     const address = formatHostPort(hostname, port);
     const lookup = socketLookup(addresses ?? (await this.resolve(hostname)).addresses);
@@ -116,7 +118,10 @@ export class TlsNetwork implements Network {
         HANDSHAKE_MS_MAX,
       );
       let isConnected = false;
-      socket.once("connect", () => isConnected = true);
+      socket.once("connect", () => {
+        isConnected = true;
+        onTlsHandshake?.();
+      });
       const fail = async (reason: Error & { code?: string }) => {
         clearTimeout(timer);
         const why = CERTIFICATE_ERROR.test(reason.code ?? "")
@@ -284,7 +289,7 @@ class TlsListener implements NetworkListener {
     this.#strangers.set(remote, socket);
     const timer = setTimeout(() => {
       if (this.#strangers.get(remote) === socket) socket.destroy();
-    }, HANDSHAKE_MS_MAX);
+    }, STRANGER_MS_MAX);
     socket.once("close", () => {
       clearTimeout(timer);
       if (this.#strangers.get(remote) === socket) this.#strangers.delete(remote);

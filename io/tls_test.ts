@@ -164,7 +164,7 @@ Deno.test("renew() only affects new connections", async () => {
   });
 });
 
-Deno.test("TlsNetwork limits connections without a handshake, and closes them after 2 s", async () => {
+Deno.test("TlsNetwork limits connections without a handshake, and closes them after 3 s", async () => {
   const authority = await makeAuthority();
   await listening(await keyOf(authority), async ({ listener, accepted, pass, time }) => {
     const address = { hostname: "127.0.0.1", port: listener.port };
@@ -194,7 +194,7 @@ Deno.test("TlsNetwork limits connections without a handshake, and closes them af
     });
     // Each connection that stays has a timer.
     while (ended + time.pending < 100) await pause(5);
-    await pass(1_900);
+    await pass(2_900);
     assert.equal(ended, 36, `${ended} of 100 were sent away at once`);
     await pass(100);
     await Promise.all(ends);
@@ -208,7 +208,12 @@ Deno.test("connect() fails if the other end doesn't finish the handshake", async
   const network = new TlsNetwork(await keyOf(await makeAuthority()));
   const { port } = listener.addr as Deno.NetAddr;
   const startMs = performance.now();
-  await assert.rejects(network.connect({ hostname: "127.0.0.1", port }), /TLS handshake timed out/);
+  let handshakes = 0;
+  await assert.rejects(
+    network.connect({ hostname: "127.0.0.1", port }, { onTlsHandshake: () => handshakes++ }),
+    /TLS handshake timed out/,
+  );
+  assert.equal(handshakes, 1);
   assert.ok(performance.now() - startMs < 30_000);
   (await accepted).close();
   listener.close();

@@ -22,8 +22,16 @@ import type {
 /** What the kinds of problems say about a peer that isn't connected. */
 const CAUSES: Readonly<Record<string, UnreachableCause>> = {
   dns: "dns",
+  handshake: "silent",
   slow: "silent",
+  stalled: "tls_stalls",
   unreachable: "silent",
+};
+
+/** Certificates fill whole packets, so with TLS, a wrong MTU already shows in the handshake. */
+const TLS_STALLS: PeerProblem = {
+  kind: "stalled",
+  problem: "accepts connections, but the TLS handshake stalls; check the MTU, and whether it hangs",
 };
 
 /**
@@ -211,13 +219,15 @@ export class Link implements SessionOwner {
   #connect({ addresses, isStale }: Resolved, attempt: AbortSignal): void {
     this.#isStale = isStale;
     this.quality.noteDial();
-    this.#limit(attempt, () => ({
-      kind: "slow",
-      problem: this.#dialling === undefined
-        ? "can't be reached: no response"
-        : "did not complete the handshake in time",
-    }));
-    const options = { addresses, signal: attempt };
+    let isInTls = false;
+    this.#limit(attempt, () =>
+      isInTls ? TLS_STALLS : {
+        kind: "slow",
+        problem: this.#dialling === undefined
+          ? "can't be reached: no response"
+          : "did not complete the handshake in time",
+      });
+    const options = { addresses, signal: attempt, onTlsHandshake: () => isInTls = true };
     this.#context.network.connect(this.#address, options).then((connection) => {
       if (attempt.aborted) return connection.close();
       this.#dialling = connection;
@@ -289,8 +299,10 @@ export class Link implements SessionOwner {
   #failed(attempt: AbortSignal, { kind, problem: reason }: PeerProblem): void {
     if (attempt.aborted) return;
     this.#attempt.abort();
-    this.#lastInfo = undefined;
-    this.quality.noteOutage();
+    if (kind !== TLS_STALLS.kind) {
+      this.#lastInfo = undefined;
+      this.quality.noteOutage();
+    }
     this.unreachable = CAUSES[kind];
     const problem = reason + this.#staleRemark;
     this.#timer?.cancel();

@@ -241,6 +241,7 @@ export class PeerPlane {
       storeId: info?.storeId,
       ...isUnstable && { isUnstable },
       ...unreachable && { unreachable },
+      ...info?.fitness && { fitness: info.fitness },
       wallOffsetMs: info?.wallOffsetMs,
       problem: problems.current(`node ${nodeId}`),
       copyAt: this.#copyOf(nodeId),

@@ -589,3 +589,18 @@ Deno.test("an older release takes an impaired node for a drained one, and gets n
     assert.equal(one.lines.filter((line) => line.includes("is lost")).length, 1);
   }
 });
+
+Deno.test("report() names a TLS handshake that stalls", async () => {
+  const planes = new TestPlanes();
+  const network = planes.network.of(1);
+  network.connect = (_, options) => {
+    options?.onTlsHandshake?.();
+    return new Promise(() => {});
+  };
+  planes.network.of = () => network;
+  const one = await planes.start(1);
+  await planes.run(5_000);
+  const [{ unreachable, problem } = assert.fail()] = one.plane.report();
+  assert.equal(unreachable, "tls_stalls");
+  assert.match(`${problem?.problem}`, /check the MTU/);
+});

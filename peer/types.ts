@@ -104,6 +104,8 @@ export interface PeerReport {
   readonly storeId?: string | undefined;
   /** Set if connections break again and again, although it runs and can be reached. */
   readonly isUnstable?: true | undefined;
+  /** What it says about itself; undefined without a connection. */
+  readonly fitness?: Fitness | undefined;
   /** Why there is no connection, unless its machine says that nothing listens. */
   readonly unreachable?: UnreachableCause | undefined;
   /** How far its wall clock is ahead of this node's, in ms; undefined without a connection. */

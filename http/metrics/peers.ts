@@ -5,7 +5,7 @@ import type { NodeFacts } from "./context.ts";
 /** Maximum difference of a clock without a warning, because TTLs depend on it. */
 const CLOCK_MS_MAX = 1_000;
 /** Problems that end when the other node is back. */
-const TEMPORARY: readonly string[] = ["down", "unreachable", "dns", "slow", "handshake"];
+const TEMPORARY: readonly string[] = ["down", "unreachable", "dns", "slow", "stalled", "handshake"];
 /** Problems that any port scan can cause. */
 const PORT_SCAN: readonly string[] = ["protocol", "hello", "many"];
 

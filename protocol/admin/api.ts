@@ -199,9 +199,10 @@ export type LockoutCause = "secret" | "certificate" | "tls" | "version" | "setti
 
 /**
  * Why a node isn't connected, if its process may well be running. `silent`: nothing comes back from its
- * address. `dns`: its name can't be resolved.
+ * address. `dns`: its name can't be resolved. `tls_stalls`: its machine accepts connections, but TLS
+ * handshakes time out.
  */
-export type UnreachableCause = "silent" | "dns";
+export type UnreachableCause = "silent" | "dns" | "tls_stalls";
 
 /** What keeps a node that runs from doing all its jobs; `peer/fitness.ts` describes each. */
 export type Impairment =
@@ -227,6 +228,8 @@ export interface PeerMetrics {
   readonly cause?: LockoutCause | null;
   /** Not set if the machine of the other node says that nothing listens. Older nodes leave it out. */
   readonly unreachable?: UnreachableCause;
+  /** What the other node says about itself, if it is connected and impaired. */
+  readonly impairments?: readonly Impairment[];
 }
 
 /** Response of `GET metrics`, as far as clients use it. Releases can add fields. */

@@ -9,7 +9,12 @@
  * @module
  */
 
-import type { FormationProblem, GroupMetrics, NodeMetrics } from "../admin/api.ts";
+import type {
+  FormationProblem,
+  GroupMetrics,
+  NodeMetrics,
+  UnreachableCause,
+} from "../admin/api.ts";
 import type { Health } from "../admin/schemas/monitoring.ts";
 import type { HealthCode } from "./codes.ts";
 import {
@@ -108,7 +113,7 @@ export function healthOf(cluster: ClusterState): Health {
     weakened(cluster, groups) ?? lacksMemory(cluster, "memory_full") ??
     shortage(cluster, groups) ?? lacksMemory(cluster, "memory_short") ?? unused(cluster) ??
     failingBackups(cluster.nodes) ?? working(cluster, groups);
-  const cause = lockedOut(cluster, groups, health) ?? withDns(cluster, health);
+  const cause = lockedOut(cluster, groups, health) ?? withCauses(cluster, health);
   // An urgent cause says more than the errors that follow from it.
   return cause.severity === "page" ? cause : failingRequests(cluster.nodes) ?? cause;
 }
@@ -137,17 +142,23 @@ function lockedOut(
   return say("node_down", `${writesGoOn(isSpare)}: ${what}. ${help}`, lockout.ids);
 }
 
-/** Adds which of the affected nodes can't be reached because of DNS. */
-function withDns({ nodes }: ClusterState, health: Health): Health {
-  const ids = nodes.map(({ id }) => id).filter((id) =>
-    unreachableCauses(nodes, id).includes("dns")
-  );
-  if (!ids.some((id) => health.nodes.includes(id))) return health;
-  const names = ids.length === 1 ? "name" : "names";
-  return {
-    ...health,
-    sentence: `${health.sentence} DNS doesn't resolve the ${names} of ${named(ids)}.`,
+/** Adds what is known about why the affected nodes can't be reached. */
+function withCauses({ nodes }: ClusterState, health: Health): Health {
+  const affectedBy = (cause: UnreachableCause) => {
+    const ids = nodes.map(({ id }) => id).filter((id) =>
+      unreachableCauses(nodes, id).includes(cause)
+    );
+    return ids.some((id) => health.nodes.includes(id)) ? ids : [];
   };
+  const unresolved = affectedBy("dns"), names = unresolved.length === 1 ? "name" : "names";
+  let { sentence } = health;
+  if (unresolved.length > 0) {
+    sentence += ` DNS doesn't resolve the ${names} of ${named(unresolved)}.`;
+  }
+  if (affectedBy("tls_stalls").length > 0) {
+    sentence += " TLS handshakes stall, so either the MTU is wrong or a process hangs.";
+  }
+  return { ...health, sentence };
 }
 
 /**

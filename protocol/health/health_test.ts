@@ -394,7 +394,7 @@ Deno.test("healthOf() says to check the MTU if connections break again and again
 });
 
 Deno.test("healthOf() only tells to start a node whose machine refuses connections", () => {
-  const seenAs = (unreachable?: "silent" | "dns") => {
+  const seenAs = (unreachable?: "silent" | "dns" | "tls_stalls") => {
     const peers = { nodes: { 3: { connected: false, unreachable } } };
     const state = given({ 1: "a", 2: "b" }, [{ voters: THREE, leader: 1 }]);
     const { sentence, nodes, commands } = healthOf({
@@ -408,6 +408,16 @@ Deno.test("healthOf() only tells to start a node whose machine refuses connectio
   assert.deepEqual(seenAs(), ["node 3 is down. Start it.", 1]);
   assert.deepEqual(seenAs("silent"), [check, 0]);
   assert.deepEqual(seenAs("dns"), [`${check} DNS doesn't resolve the name of node 3.`, 0]);
+  assert.match(`${seenAs("tls_stalls")}`, /^node 3 can't be reached.* TLS handshakes stall.* MTU/);
+});
+
+Deno.test("healthOf() learns from its peers that a node which doesn't respond is impaired", () => {
+  const peers = { nodes: { 3: { connected: true, impairments: ["file_handles"] } } } as const;
+  const state = changed(given(THREE), { 1: { peers } });
+  const nodes = state.nodes.map((node) =>
+    node.id === 3 ? { ...node, metrics: undefined, absence: "down" as const } : node
+  );
+  assert.match(healthOf({ nodes }).sentence, /node 3 is out of file descriptors/);
 });
 
 Deno.test("healthOf() names an impaired node, and not those whose requests fail because of it", () => {

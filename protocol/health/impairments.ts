@@ -9,10 +9,13 @@ import type { Health } from "../admin/schemas/monitoring.ts";
 import type { NodeState } from "./health.ts";
 import { is, named, say } from "./words.ts";
 
-/** The nodes that report an impairment. */
+/** The nodes that report an impairment. One that doesn't respond may have told its peers. */
 export function impairedBy(nodes: readonly NodeState[], impairment: Impairment): number[] {
-  return nodes.filter(({ metrics }) => metrics?.impairments?.includes(impairment))
-    .map(({ id }) => id);
+  const reportsOn = ({ id, metrics }: NodeState) =>
+    metrics ? [metrics] : nodes.flatMap((other) => other.metrics?.peers?.nodes?.[id] ?? []);
+  return nodes.filter((node) =>
+    reportsOn(node).some(({ impairments }) => impairments?.includes(impairment))
+  ).map(({ id }) => id);
 }
 
 /** Describes impairments that have no health code of their own; undefined without any. */

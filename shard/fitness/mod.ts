@@ -29,6 +29,9 @@ import { StoreProbe } from "./store_probe.ts";
 
 export { sharedFitness };
 
+/** A shortage counts for this long after the last wait, because single descriptors come and go. */
+const SHORTAGE_MS = 15_000;
+
 /** Options of {@linkcode FitnessMonitor}. */
 export interface FitnessMonitorOptions {
   readonly setup: Pick<ShardSetup, "index" | "member" | "fitness">;
@@ -51,6 +54,8 @@ export class FitnessMonitor {
   readonly #probation = new Probation();
   /** The groups that were led here at the last check, with their terms. */
   #led = new Map<Group, number>();
+  /** When this shard last waited for a file descriptor, on the monotonic clock. */
+  #waitedMs = -Infinity;
 
   constructor(options: FitnessMonitorOptions) {
     const { setup: { index, member, fitness: cells }, peers, tier, io: { clock }, log } = options;
@@ -101,10 +106,11 @@ export class FitnessMonitor {
     const { groups, peers, pace, room, io } = this.#options, node = this.#node;
     const hasBadLink = peers.nodes?.some((id) => peers.hasBadLink?.(id)) ?? false;
     const waits = io.disk.shortage !== undefined || groups.some((group) => group.waitsForTables);
+    if (waits) this.#waitedMs = nowMs;
     node.set(FITNESS.slowDisk, pace?.slow ?? false);
     node.set(FITNESS.fullDisk, room?.low ?? false);
     node.set(FITNESS.damagedTable, groups.some(({ damage }) => damage !== undefined));
-    node.set(FITNESS.fileHandles, waits);
+    node.set(FITNESS.fileHandles, nowMs - this.#waitedMs < SHORTAGE_MS);
     node.set(FITNESS.hasBadLink, hasBadLink);
     node.set(FITNESS.network, hasBadLink && this.#isIsolated());
     node.refresh();

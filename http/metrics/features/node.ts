@@ -1,4 +1,4 @@
-import { causeOf, PEER_PROTOCOL_VERSION } from "../../../peer/mod.ts";
+import { causeOf, IMPAIRED, impairmentsOf, PEER_PROTOCOL_VERSION } from "../../../peer/mod.ts";
 import { HEALTH_CODES } from "../../../protocol/mod.ts";
 import { nodeOf } from "../../../storage/member.ts";
 import { daysUntil } from "../../transport/certificates.ts";
@@ -151,6 +151,7 @@ function peers(facts: NodeFacts): JsonObject {
         problem: peer.connected ? null : peer.problem?.problem ?? null,
         cause: causeOf(peer) ?? null,
         ...peer.unreachable && { unreachable: peer.unreachable },
+        ...(peer.fitness ?? 0) & IMPAIRED && { impairments: impairmentsOf(peer.fitness ?? 0) },
       }]),
     ),
   };
