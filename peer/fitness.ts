@@ -34,7 +34,7 @@ export const FITNESS = {
   storeWorks: 1 << 10,
   /** Requests to its cold store fail or hang, so it probes the store. */
   storeIsSuspect: 1 << 11,
-  /** One of its links loses large packets. This asks all shards at both ends to probe theirs. */
+  /** One of its links may lose large packets. This asks all shards at both ends to probe theirs. */
   hasBadLink: 1 << 12,
 } as const;
 

@@ -203,6 +203,11 @@ export class PeerPlane {
     return this.#links.get(nodeId)?.quality.losesLargePackets ?? false;
   }
 
+  /** Whether the TLS handshake with a node stalls, which lost packets can cause. */
+  get hasStalledHandshake(): boolean {
+    return this.#links.values().some(({ unreachable }) => unreachable === "tls_stalls");
+  }
+
   /** The nodes that a peer reaches. Unlike `peer()`, this also knows it between two connections. */
   reachedBy(nodeId: number): readonly number[] {
     return this.#links.get(nodeId)?.lastInfo?.reaches ?? [];

@@ -601,6 +601,6 @@ Deno.test("report() names a TLS handshake that stalls", async () => {
   const one = await planes.start(1);
   await planes.run(5_000);
   const [{ unreachable, problem } = assert.fail()] = one.plane.report();
-  assert.equal(unreachable, "tls_stalls");
+  assert.deepEqual([unreachable, one.plane.hasStalledHandshake], ["tls_stalls", true]);
   assert.match(`${problem?.problem}`, /check the MTU/);
 });

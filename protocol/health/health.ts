@@ -169,7 +169,8 @@ function withCauses({ nodes }: ClusterState, health: Health): Health {
 function silence(nodes: readonly NodeState[], ids: readonly number[]): string | undefined {
   const silent = ids.filter((id) => {
     const causes = unreachableCauses(nodes, id);
-    return causes.length > 0 && !causes.includes(undefined);
+    const isConnected = nodes.some(({ metrics }) => metrics?.peers?.nodes?.[id]?.connected);
+    return isConnected || (causes.length > 0 && !causes.includes(undefined));
   });
   if (silent.length === 0) return undefined;
   const down = ids.filter((id) => !silent.includes(id));

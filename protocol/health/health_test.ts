@@ -394,8 +394,8 @@ Deno.test("healthOf() says to check the MTU if connections break again and again
 });
 
 Deno.test("healthOf() only tells to start a node whose machine refuses connections", () => {
-  const seenAs = (unreachable?: "silent" | "dns" | "tls_stalls") => {
-    const peers = { nodes: { 3: { connected: false, unreachable } } };
+  const seenAs = (unreachable?: "silent" | "dns" | "tls_stalls", connected = false) => {
+    const peers = { nodes: { 3: { connected, unreachable } } };
     const state = given({ 1: "a", 2: "b" }, [{ voters: THREE, leader: 1 }]);
     const { sentence, nodes, commands } = healthOf({
       ...changed(state, { 1: { peers }, 2: { peers } }),
@@ -407,6 +407,7 @@ Deno.test("healthOf() only tells to start a node whose machine refuses connectio
   const check = "node 3 can't be reached. Check the network to it, and that its machine runs.";
   assert.deepEqual(seenAs(), ["node 3 is down. Start it.", 1]);
   assert.deepEqual(seenAs("silent"), [check, 0]);
+  assert.deepEqual(seenAs(undefined, true), [check, 0]);
   assert.deepEqual(seenAs("dns"), [`${check} DNS doesn't resolve the name of node 3.`, 0]);
   assert.match(`${seenAs("tls_stalls")}`, /^node 3 can't be reached.* TLS handshakes stall.* MTU/);
 });

@@ -111,7 +111,7 @@ export class FitnessMonitor {
     node.set(FITNESS.fullDisk, room?.low ?? false);
     node.set(FITNESS.damagedTable, groups.some(({ damage }) => damage !== undefined));
     node.set(FITNESS.fileHandles, nowMs - this.#waitedMs < SHORTAGE_MS);
-    node.set(FITNESS.hasBadLink, hasBadLink);
+    node.set(FITNESS.hasBadLink, hasBadLink || peers.hasStalledHandshake === true);
     node.set(FITNESS.network, hasBadLink && this.#isIsolated());
     node.refresh();
     const hasLostGroups = this.#hasLostGroups();

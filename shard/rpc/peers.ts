@@ -14,6 +14,7 @@ export type Peers =
       | "draining"
       | "fitness"
       | "hasBadLink"
+      | "hasStalledHandshake"
       | "reachedBy"
       | "memory"
       | "versionUsed"

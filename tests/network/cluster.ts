@@ -25,6 +25,8 @@ import { NetworkNode, PORTS } from "./node.ts";
 export interface NetworkClusterOptions {
   /** Additional flags for every node. */
   readonly args?: readonly string[];
+  /** Number of shards of each node. @default 1 */
+  readonly cores?: number;
   /** Additional environment variables of every node. */
   readonly env?: Readonly<Record<string, string>>;
   /** Returns the host name by which peers connect to a node. Default: its address. */
@@ -54,7 +56,7 @@ export class NetworkCluster {
   /** Adds a machine for each node, without starting the nodes. */
   static async prepare(
     network: Network,
-    { args = [], env, peerName }: NetworkClusterOptions = {},
+    { args = [], cores = 1, env, peerName }: NetworkClusterOptions = {},
   ): Promise<NetworkCluster> {
     const machines: Machine[] = [];
     while (machines.length < NODE_COUNT) machines.push(await network.add());
@@ -64,7 +66,7 @@ export class NetworkCluster {
     });
     const flags = [
       ...[...peers, "--raft-init-membership"],
-      ...["--core-count", "1", "--raft-group-count", `${GROUP_COUNT}`, ...args],
+      ...["--core-count", `${cores}`, "--raft-group-count", `${GROUP_COUNT}`, ...args],
     ];
     const variables = { ...SMALL, URSULA_CLUSTER_SECRET: crypto.randomUUID(), ...env };
     const nodes = machines.map((machine, at) =>
