@@ -6,13 +6,19 @@ import type { HttpServer, ServerOptions } from "./server.ts";
 /** Starts a server of Deno. */
 export function serveOnDeno(handle: Handler, options: ServerOptions): HttpServer {
   const { hostname, port, reusePort, tls } = options;
+  let isFirstRequest = true;
   const server = Deno.serve({
     hostname,
     port,
     ...(reusePort ? { reusePort } : {}),
     ...(tls === undefined ? {} : { cert: tls.certificate, key: tls.key }),
     onListen() {},
-  }, (request, arrival) => handle(request, arrival).then(responseOf));
+  }, (request, arrival) => {
+    // Connections that were made before the listener had its options haven't inherited them.
+    if (isFirstRequest) setSocketOptions(own);
+    isFirstRequest = false;
+    return handle(request, arrival).then(responseOf);
+  });
   const { addr, finished } = server;
   const { hostname: host, port: own } = addr;
   setSocketOptions(own);
