@@ -236,15 +236,19 @@ const LIVE_PATHS = {
 for (const [kind, path] of Object.entries(LIVE_PATHS)) {
   Deno.test(`a delete doesn't overtake long messages (${kind})`, async () => {
     const long = `"${"x".repeat(40_000)}"`, short = Array<string>(4_000).fill('"12345678"');
+    const last = long.replace(/"$/, 'end"');
     const cases = [
-      { type: "application/json", bodies: [long, `[${short}]`, long] },
+      { type: "application/json", bodies: [long, `[${short}]`, last] },
       {
         type: "text/plain",
-        bodies: [long, ...Array<string>(100).fill(`${short.slice(-40)}`), long],
+        bodies: [long, ...Array<string>(100).fill(`${short.slice(-40)}`), last],
       },
     ];
     // The delete arrives before the first turn, or in the middle of the sweep.
-    for (const [{ type, bodies }, delayMs] of cases.flatMap((c) => [[c, 0], [c, 2]] as const)) {
+    const runs = cases.flatMap((one) =>
+      [0, 2].flatMap((delayMs) => [false, true].map((closes) => ({ ...one, delayMs, closes })))
+    );
+    for (const { type, bodies, delayMs, closes } of runs) {
       await using node = await given();
       const headers = { "content-type": type };
       await node.send("DELETE", "demo/news");
@@ -255,13 +259,17 @@ for (const [kind, path] of Object.entries(LIVE_PATHS)) {
       );
       await node.clock.run(1_000);
       node.runtime.fanOut.charge(1_000);
-      await Promise.all(bodies.map((body) => node.send("POST", "demo/news", body, headers)));
+      await Promise.all(bodies.map((body) => {
+        const closed = `${closes && body === last}`;
+        return node.send("POST", "demo/news", body, { ...headers, "stream-closed": closed });
+      }));
       await node.clock.run(delayMs);
       await node.send("DELETE", "demo/news");
       for (const text of await node.clock.until(Promise.all(texts))) {
         assert.equal(text.split(long.slice(1, -1)).length - 1, 2);
         assert.equal(text.split("12345678").length - 1, 4_000);
-        if (kind !== "multiplexed") continue;
+        assert.match(text, /xend/);
+        if (kind === "long-poll") continue;
         assert.ok(text.split("\n").every((line) => line.length < 41_000), "messages aren't merged");
       }
     }
