@@ -184,8 +184,10 @@ export interface CopyPublication {
 /** What has changed since a cursor. */
 export interface CopyChanges {
   readonly cluster: string;
-  /** Pass this as `after`. */
+  /** Pass this as `after`. It is a `LogPosition`. */
   readonly cursor: string;
+  /** Set if the token can't read all streams with the prefix. Older releases leave it out. */
+  readonly partial?: boolean | undefined;
   /** The time of each group. */
   readonly times: readonly number[];
   /** False without a cursor, or if some changes since are forgotten. */

@@ -97,16 +97,16 @@ export class Follower {
       try {
         if (!hasBegun) await begin();
         hasBegun = true;
-        const { cursorDelay, history } = this.#job;
+        const { cursorDelay, rules: { isPair } } = this.#job;
         // Nobody can fail over to a standby that has never caught up.
-        cursorDelay.isEnabled = !isLast && (!isFirst || history?.isPair === true);
+        cursorDelay.isEnabled = !isLast && (!isFirst || isPair);
         await this.#round();
         // From now on, the target's streams may be in use, because somebody has switched to it.
         this.#overwrites = false;
         await this.#job.rewindInputs();
         if (isLast) return await this.#check();
         if (isFirst && !cursorDelay.isEmpty) await this.#round();
-        if (isFirst && history?.isPair) await this.#warnOfActive();
+        if (isFirst && isPair) await this.#warnOfActive();
         hasCaughtUp = true;
         if (isFirst) await this.#screen.line("caught up; following until you press Ctrl-C");
         else if (trouble !== undefined) await this.#screen.note("following again");
@@ -159,7 +159,7 @@ export class Follower {
     );
     this.#completeMs = beganMs;
     if (this.#source.isNamed) return;
-    if (changes) history?.advance(changes.cluster, changes.times, this.#failed.size > 0);
+    if (changes) history?.advance(changes);
     if (report.created !== this.#created || beganMs - this.#recordedMs >= RECORD_MS) {
       await job.retrying(async () => await history?.store(true));
       [this.#created, this.#recordedMs] = [created, beganMs];
@@ -175,7 +175,10 @@ export class Follower {
       for (const name of names) if (this.#source.includes(name)) this.#changed.add(name);
     };
     const from = await job.retrying(() => this.#source.changes());
-    if (from !== undefined) note(from, [...from.streams, ...from.copies]);
+    if (from !== undefined) {
+      job.history?.observe(from);
+      note(from, [...from.streams, ...from.copies]);
+    }
     for (const id of from?.buckets ?? []) this.#buckets.add(id);
     const to = await job.retrying(() => target.supported(this.#targetFeed.next()));
     note(

@@ -4,7 +4,9 @@
  * | file | job |
  * | --- | --- |
  * | `job.ts` | goes through the streams, and retries what fails |
+ * | `mode.ts` | names the four jobs, and derives their rules |
  * | `visit.ts`, `plan.ts` | decide what to do with one stream |
+ * | `history.ts` | proves that a side has had a stream that it lacks |
  * | `stream_copy.ts` | builds it as a draft and publishes it, or extends it |
  * | `progress.ts`, `transfers.ts` | what lets a command go on after an interruption |
  * | `subscriptions.ts` | copies subscriptions |
@@ -22,16 +24,16 @@ import { messageOf } from "../errors.ts";
 import { retrying } from "../retry.ts";
 import { compareCopy } from "./compare.ts";
 import { CursorDelay } from "./cursor_delay.ts";
+import type { CopyHistory } from "./history.ts";
 import { streamsIn } from "./listing.ts";
+import { type Mode, type Rules, rulesOf } from "./mode.ts";
 import type { Renaming } from "./place.ts";
 import { isOutage, unless } from "./remote.ts";
 import { joinRemarks, type Outcome, type Report } from "./report.ts";
-import type { RetentionRule } from "./retention.ts";
 import { rewind } from "./rewind.ts";
 import { Changed, Conflict, Hopeless, type Listed, type Source } from "./source.ts";
 import { SubscriptionCopy } from "./subscriptions.ts";
 import type { Target } from "./target.ts";
-import type { CopyHistory } from "./transfers.ts";
 import { Visit } from "./visit.ts";
 
 /** Each has a few pieces in memory. */
@@ -41,23 +43,18 @@ const ATTEMPTS_MAX = 5;
 
 /** Options of a {@linkcode CopyJob}. */
 export interface JobOptions {
+  /** As far as the command line tells it. */
+  readonly mode: Mode;
   readonly source: Source;
   readonly target: Target;
   readonly renaming: Renaming;
   readonly report: Report;
   /** Whether to only find out what would happen. */
   readonly isDry: boolean;
-  /** Whether the source is a server, which can be the target itself. */
-  readonly isLive: boolean;
   /** How long a server may be out of reach. */
   readonly patienceMs: number;
-  /** Whether a copy follows its source when that is deleted or replaced. It is compared later then. */
-  readonly mirrors: boolean;
-  /** Whether events keep their ids, and subscriptions are copied. */
-  readonly keepsIds: boolean;
   /** Whether workers get all messages as new ones. */
   readonly wakes: boolean;
-  readonly retention: RetentionRule;
   /** Marks the streams that the command publishes. A restore keeps it until it is finished. */
   readonly run: string;
 }
@@ -69,25 +66,48 @@ export class CopyJob {
   readonly cursorDelay: CursorDelay = new CursorDelay();
   /** The time of each group of the target when the command began. Without it, nothing is overwritten. */
   beganMs: readonly number[] = [];
-  /** Only for a source that is a server. */
-  history: CopyHistory | undefined;
   /** Whether a stream of the source has turned out to be a copy from the target. */
-  isFailback = false;
+  hasReturningStreams = false;
   /** How often a stream was found that somebody had written to in the source. */
   news = 0;
   /** The inputs of outputs that were replaced, see `rewind.ts`. */
   readonly lostInputs: Set<string> = new Set();
   /** By their ids in the source: their settings there, once the target is prepared. */
   readonly #buckets = new Map<string, Promise<string | undefined>>();
+  #rules: Rules;
+  #history: CopyHistory | undefined;
 
   constructor(options: JobOptions) {
     this.options = options;
+    this.#rules = rulesOf(options.mode);
     const prepareBucket = (id: string): Promise<void> => this.prepareBucket(`${id}/`);
     this.subscriptions = new SubscriptionCopy({
       ...options,
       place: options.renaming.from,
+      keepsIds: options.renaming.keepsNames,
+      mirrors: () => this.repeatsDeletions,
       prepareBucket,
     });
+  }
+
+  get rules(): Rules {
+    return this.#rules;
+  }
+
+  /** Only for a source that is a server. */
+  get history(): CopyHistory | undefined {
+    return this.#history;
+  }
+
+  /** Whether what the source lacks or has replaced is deleted in the target. */
+  get repeatsDeletions(): boolean {
+    return this.#rules.mirrors && !this.#history?.hasSourceLostWrites;
+  }
+
+  /** Settles the mode of a copy. Call this before its first stream. */
+  adopt(history: CopyHistory): void {
+    this.#history = history;
+    this.#rules = rulesOf(history.modeFor(this.#rules.mirrors));
   }
 
   /** Copies all streams once. */
@@ -173,7 +193,7 @@ export class CopyJob {
     ).catch(async (error) => {
       const isFull = error instanceof OutOfReach && error.cause instanceof CallError &&
         error.cause.code === "overloaded";
-      if (isFull && !isDry && !this.options.mirrors) await discard();
+      if (isFull && !isDry && !this.#rules.mirrors) await discard();
       throw error;
     });
     if (outcome.why !== undefined && !isDry) await discard();
@@ -194,8 +214,8 @@ export class CopyJob {
   }
 
   #prepare(id: string, before?: string): Promise<string | undefined> {
-    const { source, target, renaming: { from, to }, renaming, retention, isDry, mirrors } =
-      this.options;
+    const { source, target, renaming: { from, to }, renaming, isDry } = this.options;
+    const { retention, mirrors, isPair } = this.#rules;
     const prepare = async (): Promise<string | undefined> => {
       const found = await source.bucket(id);
       const text = found &&
@@ -211,7 +231,7 @@ export class CopyJob {
       const limits = retention === "drop" && { max_age: undefined, max_bytes: undefined };
       const there = bucketOf(renaming.targetOf(`${id}/`)), isWhole = from.prefix + to.prefix === "";
       // Settings can have changed while a standby wasn't following.
-      const isMirror = mirrors && (before !== undefined || this.history?.isPair);
+      const isMirror = mirrors && (before !== undefined || isPair);
       const when = !isWhole ? "new" : isMirror ? "always" : "empty";
       const preparing = text !== before
         ? target.prepareBucket(there, { ...found, ...limits }, when)

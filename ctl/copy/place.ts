@@ -63,6 +63,11 @@ export class Renaming {
     this.to = isInto ? new Place(to.text + from.text.slice(from.text.lastIndexOf("/") + 1)) : to;
   }
 
+  /** Whether streams keep their names, and so their event ids and subscriptions. */
+  get keepsNames(): boolean {
+    return this.from.text === this.to.text;
+  }
+
   targetOf(name: string): string {
     const renamed = this.to.text + name.slice(this.from.text.length);
     return renamed.includes("/") ? renamed : `${DEFAULT_BUCKET}/${renamed}`;

@@ -15,7 +15,8 @@ export async function checkRestore(
   overwrites: boolean,
   mayDelete: boolean,
 ): Promise<void> {
-  const { source, target, renaming, retention, run } = job.options, { from, to } = renaming;
+  const { source, target, renaming, run } = job.options, { from, to } = renaming;
+  const { retention } = job.rules;
   const bucket = await job.retrying(() => target.bucketOf(to.text));
   const affected = new Set<string>(), ofBucket = new Set<keyof Limits>();
   let isEmpty = (await job.retrying(() => source.buckets())).length === 0, isOwn = false;

@@ -32,7 +32,10 @@ export async function inputsLostWith(
 }
 
 /** Moves the cursors of an input back, and holds its open jobs. */
-export async function rewind({ options, subscriptions }: CopyJob, name: string): Promise<void> {
+export async function rewind(
+  { options, rules, subscriptions }: CopyJob,
+  name: string,
+): Promise<void> {
   const { source, target, report } = options;
   const { description } = (await source.open(name)).stream ?? {};
   const { stream: present } = await target.describe(name);
@@ -44,7 +47,7 @@ export async function rewind({ options, subscriptions }: CopyJob, name: string):
     return;
   }
   const isShared = present.copied_ms !== present.written_ms;
-  await storeCursors(target, name, present, { cursors, live: options.isLive, shared: isShared });
+  await storeCursors(target, name, present, { cursors, live: rules.isLive, shared: isShared });
   const remark =
     "its jobs that the source hasn't finished run again, because their output was replaced";
   const outcome = report.outcomeOf(name);

@@ -11,7 +11,7 @@ import { CliError } from "../errors.ts";
 import { ChangeFeed } from "./changes.ts";
 import { bucketsIn, streamsIn } from "./listing.ts";
 import type { Place } from "./place.ts";
-import { openProtocolStream } from "./protocol_reader.ts";
+import { openProtocolStream, uncached } from "./protocol_reader.ts";
 import { isOutage, type Remote, unless } from "./remote.ts";
 import {
   Hopeless,
@@ -29,6 +29,7 @@ import {
   describePath,
   listScheduled,
   scheduleChanged,
+  subscriptionPath,
   subscriptionsIn,
   ursulaBucket,
   ursulaStream,
@@ -98,6 +99,15 @@ export class ServerSource implements Source {
   async subscriptions(): Promise<CopiedSubscriptions | undefined> {
     const { remote, place } = this.#options;
     return await this.#ifSupported(() => subscriptionsIn(remote, place.text));
+  }
+
+  async lacksSubscription(id: string): Promise<boolean> {
+    try {
+      await this.#options.remote.send(uncached(subscriptionPath(id))).catch(unless(403));
+      return false;
+    } catch (error) {
+      return unless("subscription_not_found", "bucket_not_found")(error) ?? true;
+    }
   }
 
   /** Other servers and proxies respond in any way. Once these routes have worked, an error is one. */

@@ -79,6 +79,8 @@ export interface Source {
   open(name: string, since?: string): Promise<SourcePath>;
   /** Those of the wanted streams; undefined if the source doesn't say. */
   subscriptions(): Promise<CopiedSubscriptions | undefined>;
+  /** Whether the source confirms that it has no subscription with this id. */
+  lacksSubscription(id: string): Promise<boolean>;
 }
 
 /** A stream has changed since it was described, so the work has to be planned again. */

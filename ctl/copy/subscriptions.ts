@@ -23,7 +23,7 @@ import type { Report, SubscriptionOutcome } from "./report.ts";
 import type { Source, SourceDescription } from "./source.ts";
 import { hasWork } from "./state.ts";
 import type { Target } from "./target.ts";
-import { subscriptionsIn } from "./ursula_reader.ts";
+import { subscriptionPath, subscriptionsIn } from "./ursula_reader.ts";
 
 /** As in the wake streams that the clients create. */
 const WAKE_BYTES_MAX = 64 * 1024;
@@ -41,7 +41,7 @@ export interface SubscriptionCopyOptions {
   /** False if the streams get other names. */
   readonly keepsIds: boolean;
   /** Whether held copies are deleted together with their source. */
-  readonly mirrors: boolean;
+  readonly mirrors: () => boolean;
   readonly prepareBucket: (id: string) => Promise<void>;
 }
 
@@ -130,14 +130,16 @@ export class SubscriptionCopy {
       const { id } = original;
       outcomes.set(id, await this.#copy(from.cluster, original, present.get(id)).catch(asFailure));
     }
-    for (const { id, copy_of } of mirrors && !isDry ? present.values() : []) {
+    for (const { id, copy_of } of mirrors() && !isDry ? present.values() : []) {
       const isFollowed = place.text === "" || report.subscriptions.get(id)?.is === "held";
       if (outcomes.has(id) || !isFollowed || !copy_of?.startsWith(`${from.cluster}.`)) continue;
-      if (present.get(id)?.streams.every((key) => place.includes(key))) await this.#delete(id);
+      const isWithin = present.get(id)?.streams.every((key) => place.includes(key));
+      // A list leaves out what the token doesn't cover, so only a direct request proves a deletion.
+      if (isWithin && await source.lacksSubscription(id)) await this.#delete(id);
     }
     for (const { id, copy_of } of this.#role === "copy" ? [] : present.values()) {
       if (outcomes.has(id) || copy_of || !id.startsWith(place.text)) continue;
-      const why = "only the target has it, so it stays; delete it if the source has deleted it";
+      const why = "only the target has it, and it may never have reached the source, so it stays";
       outcomes.set(id, { is: "kept", why });
     }
     this.#originals = new Map(from.subscriptions.map((one) => [one.id, one]));
@@ -207,17 +209,16 @@ export class SubscriptionCopy {
       wake_stream: pathOf(wake_stream),
       dead_letter_stream: pathOf(dead_letter_stream),
     });
-    await remote.send(urlOf(id), { method: "PUT", headers: { ...json, [COPY_OF]: copyOf }, body });
+    await remote.send(subscriptionPath(id), {
+      method: "PUT",
+      headers: { ...json, [COPY_OF]: copyOf },
+      body,
+    });
   }
 
   async #delete(id: string): Promise<void> {
-    await this.#options.target.remote.send(urlOf(id), { method: "DELETE" });
+    await this.#options.target.remote.send(subscriptionPath(id), { method: "DELETE" });
   }
-}
-
-function urlOf(id: string): string {
-  const root = encodeURIComponent(bucketOf(id)) || "v1/stream";
-  return `/${root}/__ds/subscriptions/${encodeURIComponent(streamIdOf(id))}`;
 }
 
 /** How a subscription of a bucket, or of all buckets, names a stream. */

@@ -9,6 +9,7 @@ import {
   type CopiedSettings,
   type FoldJson,
   isRegularBucketId,
+  STREAM_CLOSED,
   STREAM_DEFAULT_TTL,
   STREAM_FOLDER_QUOTA,
   STREAM_INCARNATION,
@@ -163,6 +164,16 @@ export class Target {
   async hasFoldFor(name: string, draft: CapturedStream, source: SourceStream): Promise<boolean> {
     const wanted = await this.foldOf(source.description.fold, source);
     return wanted.is(draft.fold) || !draft.fold && wanted.is((await this.bucketOf(name)).fold);
+  }
+
+  /** Closes a stream, unless it has another tail by now. */
+  async close(name: string, { incarnation, tail_offset }: CapturedStream): Promise<void> {
+    const headers = {
+      [STREAM_CLOSED]: "true",
+      [STREAM_INCARNATION]: incarnation,
+      "if-match": tail_offset,
+    };
+    await this.remote.send(pathsOf(name).flat, { method: "POST", headers });
   }
 
   async delete(name: string, { incarnation }: CapturedStream): Promise<void> {

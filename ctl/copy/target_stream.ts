@@ -15,8 +15,8 @@ import {
 } from "../../protocol/mod.ts";
 import { CallError } from "../client.ts";
 import { bodyOf, isJsonType, NO_MESSAGES, type Piece, timeRunsOf } from "./pieces.ts";
-import { formatProgress, type Progress } from "./progress.ts";
-import type { Call } from "./remote.ts";
+import { formatProgress, type Progress, progressOf } from "./progress.ts";
+import { type Call, unless } from "./remote.ts";
 import type { Limits } from "./retention.ts";
 import { Changed, type SourceStream } from "./source.ts";
 import { foldRequest, type Target } from "./target.ts";
@@ -201,4 +201,27 @@ export async function storeCursors(
     note,
     ...step,
   });
+}
+
+/**
+ * Deletes a stream, unless it has accepted a write since it was described. A delete can't depend on
+ * that, so the stream is closed first. @throws {Changed}
+ */
+export async function deleteIfUnchanged(
+  target: Target,
+  name: string,
+  present: CapturedStream,
+): Promise<void> {
+  if (!present.closed) {
+    // With this progress, the next attempt knows who has closed the stream.
+    const known = progressOf(present), { note = "" } = present;
+    const progress = known ? formatProgress({ ...known, closed: true }) : "none";
+    const step = { progress, note, closed: true, shared: present.copied_ms !== present.written_ms };
+    await new TargetStream(target, name, present, false).step(NO_MESSAGES, step).catch((error) => {
+      // `If-Match` overlooks a new scheduled message, but a full target accepts none.
+      unless("memory_full", "bucket_full", "overloaded")(error);
+      return target.close(name, present).catch(asChange);
+    });
+  }
+  await target.delete(name, present);
 }

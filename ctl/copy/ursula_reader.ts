@@ -9,6 +9,7 @@ import type { WaitingPage } from "../../client/writing/scheduled.ts";
 import { readMultipart } from "../../client/encoding/multipart.ts";
 import { pathsOf } from "../../client/encoding/path.ts";
 import {
+  bucketOf,
   type CapturedPath,
   type CopiedMessage,
   type CopiedQuotas,
@@ -17,6 +18,7 @@ import {
   COPY_PATHS,
   type FoldJson,
   type PathDescription,
+  streamIdOf,
 } from "../../protocol/mod.ts";
 import { CallError } from "../client.ts";
 import { type Gatherer, isJsonType, PIECE_BYTES } from "./pieces.ts";
@@ -167,4 +169,10 @@ export async function ursulaBucket(
     return (await listed.catch(unless(403, 404, "upgrade_unfinished")))?.quotas ?? [];
   };
   return { streams, max_age, max_bytes, default_ttl, folder_quota, fold, module, quotas };
+}
+
+/** @param id `bucket/id`; the bucket is empty for a subscription of all buckets */
+export function subscriptionPath(id: string): string {
+  const root = encodeURIComponent(bucketOf(id)) || "v1/stream";
+  return `/${root}/__ds/subscriptions/${encodeURIComponent(streamIdOf(id))}`;
 }

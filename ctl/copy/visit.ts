@@ -8,6 +8,7 @@ import type { CapturedPath, CapturedStream } from "../../protocol/mod.ts";
 import { CallError } from "../client.ts";
 import { CliError } from "../errors.ts";
 import { compareCopy } from "./compare.ts";
+import type { Names } from "./history.ts";
 import type { CopyJob } from "./job.ts";
 import { isCopyOf, type Plan, planFor, sharedLength } from "./plan.ts";
 import {
@@ -30,7 +31,7 @@ import {
 } from "./source.ts";
 import { hasWork } from "./state.ts";
 import { StreamCopy, type StreamCopyOptions } from "./stream_copy.ts";
-import { storeCursors } from "./target_stream.ts";
+import { deleteIfUnchanged, storeCursors } from "./target_stream.ts";
 
 type Opened = StreamCopyOptions["source"];
 
@@ -42,6 +43,8 @@ export class Visit {
   readonly #to: string;
   readonly #overwrites: boolean;
   readonly #onProgress: () => void;
+  /** Whether the target has had the source's stream, or the source has none. */
+  #isCovered = false;
 
   constructor(job: CopyJob, listed: Listed, overwrites: boolean, onProgress: () => void) {
     this.#job = job;
@@ -52,8 +55,19 @@ export class Visit {
   }
 
   /** @throws {Changed | Conflict} */
-  async run(): Promise<Outcome> {
-    const { source, target, renaming, isLive, isDry } = this.#job.options, { name } = this.#listed;
+  run(): Promise<Outcome> {
+    return this.#run().finally(() =>
+      this.#job.history?.noteVisit(this.#listed.name, this.#isCovered)
+    );
+  }
+
+  get #names(): Names {
+    return { from: this.#listed.name, to: this.#to };
+  }
+
+  async #run(): Promise<Outcome> {
+    const { source, target, renaming, isDry } = this.#job.options, { name } = this.#listed;
+    const { isLive } = this.#job.rules;
     const there = await target.describe(this.#to), present = there.stream;
     const from = await source.open(name, present ? noteOf(present).asOf : undefined);
     if (isLive && from.cluster === there.cluster && renaming.from.includes(this.#to)) {
@@ -63,17 +77,21 @@ export class Visit {
     }
     const opened = this.#opened(from);
     if (opened === undefined) {
+      this.#isCovered = true;
       if (there.has_draft && from.isExact && !isDry) await target.discardDraft(this.#to);
       return await this.#withoutSource(from, there);
     }
-    const { expires_at, has_wakes } = opened.description;
+    const { description } = opened, { expires_at, has_wakes, incarnation } = description;
+    const isReturning = progressOf(description)?.origin === originOf(there.cluster, this.#to);
+    const hadIt = isReturning ||
+      this.#job.history?.targetHad(from.cluster, this.#names, incarnation) === true;
+    this.#isCovered = hadIt || has_wakes === true ||
+      present !== null && sharedLength(description, present) !== undefined;
     if (Date.parse(expires_at ?? "") <= Date.now()) {
       return { is: "absent", remark: `it was left out, because it expired at ${expires_at}` };
     }
-    if (progressOf(opened.description)?.origin === originOf(there.cluster, this.#to)) {
-      this.#job.isFailback ||= isLive;
-    }
-    const remark = present ? undefined : this.#checkRevival(from.cluster, opened, there);
+    this.#job.hasReturningStreams ||= isReturning && isLive;
+    const remark = present ? undefined : this.#checkRevival(from.cluster, description, hadIt);
     try {
       const outcome = await this.#carryOut(this.#plan(opened, there), opened, there);
       return { ...outcome, remark: joinRemarks(outcome.remark, remark) };
@@ -95,8 +113,8 @@ export class Visit {
   }
 
   #plan(source: Opened, { stream: present }: CapturedPath): Plan {
-    const { mirrors, isLive, run } = this.#job.options;
-    const plan = planFor(source, present, mirrors);
+    const { options: { run }, rules: { isLive }, repeatsDeletions } = this.#job;
+    const plan = planFor(source, present, repeatsDeletions);
     if (plan.is === "keep" && isLive) {
       throw new Conflict("the target has it from a recovery or a disk, so it can't be continued");
     }
@@ -127,27 +145,30 @@ export class Visit {
   }
 
   /** Returns a remark if the target has deleted a stream that it lacks. @throws {Conflict} for a standby */
-  #checkRevival(cluster: string, { description }: Opened, there: CapturedPath): string | undefined {
-    const { history, options: { mirrors, report, renaming } } = this.#job;
+  #checkRevival(
+    cluster: string,
+    description: SourceDescription,
+    hadIt: boolean,
+  ): string | undefined {
+    const { history, options: { renaming }, rules: { mirrors, isPair } } = this.#job;
     const { created_ms = Infinity, ttl = Infinity, has_wakes } = description;
-    if (history === undefined || has_wakes || report.outcomeOf(this.#to)?.is === "failed") return;
-    const hadIt = history.wasCopied(cluster, this.#listed.name, this.#to, created_ms) ||
-      progressOf(description)?.origin === originOf(there.cluster, this.#to);
-    if (!hadIt) return;
+    if (history === undefined || has_wakes) return;
+    if (!hadIt && !history.targetMayHaveHad(cluster, this.#names, created_ms)) return;
     const mayHaveExpired = created_ms + ttl * 1_000 <= Date.now();
-    const isUnasked = mirrors || history.isPair && !renaming.from.isStream;
+    const isUnasked = mirrors || isPair && !renaming.from.isStream;
+    const what = `was deleted in the target${hadIt ? "" : ", or skipped by an older release"}`;
     if (isUnasked && !this.#overwrites && !mayHaveExpired) {
-      throw new Conflict(
-        "it was deleted in the target; to bring it back, copy only this stream, without --follow; if it was meant to be erased, delete it in the source, too",
-        "deleted",
-      );
+      const advice = hadIt
+        ? "to bring it back, copy only this stream, without --follow; if it was meant to be erased, delete it in the source, too"
+        : "to copy it, add --overwrite; see docs/upgrade.md";
+      throw new Conflict(`it ${what}; ${advice}`, "deleted");
     }
-    return `it ${mayHaveExpired ? "had expired or " : ""}was deleted in the target, and comes back`;
+    return `it ${mayHaveExpired ? "had expired or " : ""}${what}, and comes back`;
   }
 
   async #carryOut(plan: Plan, opened: Opened, there: CapturedPath): Promise<Outcome> {
-    const { target, report, isDry, isLive, mirrors, renaming } = this.#job.options,
-      { stream: present } = there;
+    const { target, report, isDry, renaming } = this.#job.options;
+    const { isLive, mirrors } = this.#job.rules, { stream: present } = there;
     if (plan.is === "keep") return await this.#keep(opened, present);
     const isBuilt = plan.is === "create" || plan.is === "replace";
     if (isBuilt) checkReplaceable(there);
@@ -187,6 +208,7 @@ export class Visit {
       if (isMissing) await this.#job.subscriptions.sync();
       throw error;
     });
+    this.#isCovered = true;
     if (hasNews && !description.has_wakes) this.#job.news++;
     const hasHeldJobs = options.cursors.some((one) =>
       plan.is === "leave" ? isFailback : hasWork(one, description)
@@ -200,8 +222,8 @@ export class Visit {
   }
 
   async #lostInputs(): Promise<string[]> {
-    const { source, target, keepsIds, wakes } = this.#job.options;
-    if (!this.#overwrites || !keepsIds || wakes) return [];
+    const { source, target, renaming, wakes } = this.#job.options;
+    if (!this.#overwrites || !renaming.keepsNames || wakes) return [];
     const { description } = (await source.open(this.#listed.name)).stream ?? {};
     return description?.work ? await inputsLostWith(target, this.#to, description) : [];
   }
@@ -229,9 +251,9 @@ export class Visit {
     opened: Opened,
     present: CapturedStream | null,
   ): Promise<StreamCopyOptions> {
-    const { options, subscriptions, cursorDelay } = this.#job;
+    const { options, rules, subscriptions, cursorDelay } = this.#job;
     // The source was only asked for what has changed since the last copy, which may be another's.
-    const isPartial = options.isLive && present !== null && noteOf(present).asOf !== undefined &&
+    const isPartial = rules.isLive && present !== null && noteOf(present).asOf !== undefined &&
       (plan.is === "replace" || !isCopyOf(present, opened.description));
     const source = isPartial ? this.#opened(await options.source.open(this.#listed.name)) : opened;
     if (source?.description.incarnation !== opened.description.incarnation) {
@@ -244,6 +266,8 @@ export class Visit {
     const cursors = options.wakes ? [] : await subscriptions.cursorsOf(description, rewinds);
     return {
       ...options,
+      ...rules,
+      keepsIds: options.renaming.keepsNames,
       source,
       scheduled: await source.scheduled(),
       cursors,
@@ -261,7 +285,7 @@ export class Visit {
   }
 
   async #withoutSource({ cluster, isExact }: SourcePath, there: CapturedPath): Promise<Outcome> {
-    const { history, isFailback, options: { mirrors } } = this.#job;
+    const { history, hasReturningStreams, repeatsDeletions, rules: { mirrors } } = this.#job;
     const { name, version } = this.#listed, { stream: present } = there;
     // Only the operator's names have no version. The others were deleted since the list was made.
     if (version === undefined && !(mirrors && isExact)) {
@@ -273,6 +297,9 @@ export class Visit {
     const progress = progressOf(present);
     // An empty cluster at the address of a lost one must not erase the standby.
     if (mirrors && progress?.origin === originOf(cluster, name)) {
+      if (!repeatsDeletions) {
+        throw new Conflict("the source lacks it, but has lost writes, so it stays");
+      }
       if (isUntouched(present, progress) && !hasOwnSchedule(present)) {
         return await this.#delete(present);
       }
@@ -280,16 +307,17 @@ export class Visit {
         "it stays although the source has deleted it, because somebody has written to it",
       );
     }
-    const untilMs = history?.standbyUntil(name, this.#to);
-    if (untilMs !== undefined && present.created_ms < untilMs) {
+    if (history?.sourceHad(cluster, this.#names, present.incarnation)) {
       if (!this.#overwrites) {
         throw new Conflict("the source had a copy of it, and has deleted that", "erased");
       }
       this.#checkUnwritten(there);
       return await this.#delete(present);
     }
-    if (untilMs !== undefined || isFailback) {
-      return staying("only the target has it, so it stays; delete it if the source has erased it");
+    if (history?.isReturning(this.#names) || hasReturningStreams) {
+      return staying(
+        "only the target has it, and it may never have reached the source, so it stays",
+      );
     }
     return staying(
       mirrors && progress ? "it stays, because it was copied from another source" : undefined,
@@ -299,7 +327,7 @@ export class Visit {
   async #delete(present: CapturedStream): Promise<Outcome> {
     const { target, isDry } = this.#job.options;
     if (isDry) return staying("it would be deleted, as in the source");
-    await target.delete(this.#to, present);
+    await deleteIfUnchanged(target, this.#to, present);
     return { is: "deleted" };
   }
 }

@@ -2,6 +2,7 @@ import { decodeText } from "../../protocol/mod.ts";
 import type { Context } from "../context.ts";
 import { ChangeFeed } from "../copy/changes.ts";
 import { Follower } from "../copy/follow.ts";
+import { CopyHistory } from "../copy/history.ts";
 import { CopyJob, OutOfReach } from "../copy/job.ts";
 import { parsePlaceUrl, Place, placeIn, type PlaceUrl, Renaming } from "../copy/place.ts";
 import { Remote } from "../copy/remote.ts";
@@ -9,7 +10,7 @@ import { Report } from "../copy/report.ts";
 import { ServerSource } from "../copy/server_source.ts";
 import type { Listed } from "../copy/source.ts";
 import { Target } from "../copy/target.ts";
-import { CopyHistory, transfersIn } from "../copy/transfers.ts";
+import { transfersIn } from "../copy/transfers.ts";
 import { CliError, messageOf, UsageError } from "../errors.ts";
 import { LongCommand } from "../long_command.ts";
 
@@ -77,8 +78,7 @@ export async function copy(
   const follows = options.follow === true && !isDry;
   const parts = {
     ...{ source, target, renaming, report, isDry, wakes, run: newRun() },
-    ...{ isLive: true, mirrors: follows, retention: "source" } as const,
-    keepsIds: renaming.from.text === renaming.to.text,
+    mode: { is: "migration", follows } as const,
   };
   using command = new LongCommand(context, {
     nextStep: () => "run this again to continue",
@@ -95,11 +95,11 @@ export async function copy(
     report,
     follows ? compare : () => copyOnce(context, job, source, overwrite),
   );
-  await report.print(screen, { ...parts, verb: "copied" });
+  await report.print(screen, { ...parts, keepsIds: renaming.keepsNames, verb: "copied" });
   if (report.streams + report.deleted === 0) {
     await screen.note(`the source has no streams in ${place}`);
   }
-  report.check("copied", isDry, job.isFailback || job.history?.isPair);
+  report.check("copied", isDry, job.hasReturningStreams || job.rules.isPair);
 }
 
 /** Returns an id for a command. */
@@ -125,15 +125,17 @@ async function begin(
   source: ServerSource,
   overwrites: boolean,
 ): Promise<void> {
-  const { target, renaming, mirrors } = job.options;
+  const { target, renaming } = job.options;
   await job.retrying(async () => {
     if (overwrites && job.beganMs.length === 0) {
       job.beganMs = await timesOf(context, target, renaming.to);
     }
     const known = await target.supported(transfersIn(target.remote, renaming.to));
-    job.history = new CopyHistory(target.remote, renaming, known, await source.transfers());
-    if (job.history.swapsRoles && !source.isNamed) await job.subscriptions.demote();
-    if (mirrors && !source.isNamed) await job.history.store(true);
+    const history = new CopyHistory(target.remote, renaming, known, await source.transfers());
+    job.adopt(history);
+    if (source.isNamed) return;
+    if (job.rules.demotes) await job.subscriptions.demote();
+    if (job.rules.mirrors) await history.store(true);
   });
 }
 
@@ -144,18 +146,21 @@ async function copyOnce(
   overwrites: boolean,
 ): Promise<void> {
   await begin(context, job, source, overwrites);
-  const { history, options: { report, renaming, isDry, keepsIds } } = job;
+  const { history, rules, options: { report, renaming, isDry } } = job;
   // A record outlasts its streams, and the name of a folder can be personal data.
-  const isRecorded = keepsIds && !isDry && !source.isNamed && renaming.to.prefix === "";
-  const before = isRecorded ? await job.retrying(() => source.changes()) : undefined;
+  const isRecorded = renaming.keepsNames && !isDry && !source.isNamed && renaming.to.prefix === "";
+  const before = isRecorded || rules.isPair
+    ? await job.retrying(() => source.changes())
+    : undefined;
+  if (before !== undefined) history?.observe(before);
   await job.run(overwrites);
-  if (!source.isNamed && (job.isFailback || history?.isFailback)) {
+  if (!source.isNamed && (job.hasReturningStreams || rules.visitsTarget)) {
     const unlessDone = async (stream: Listed): Promise<unknown> =>
       report.outcomeOf(renaming.targetOf(stream.name)) ?? await job.copy(stream, overwrites);
     await job.forEach(unlessDone, () => job.targetBatches());
   }
-  if (before === undefined || history === undefined || report.created === 0) return;
-  history.advance(before.cluster, before.times, report.named("failed").length > 0);
+  if (!isRecorded || before === undefined || history === undefined || report.created === 0) return;
+  history.advance(before);
   await job.retrying(() => history.store());
 }
 

@@ -77,9 +77,7 @@ export async function restore(
   using source = await store.streams(manifest, place, bucket);
   const job = new CopyJob({
     ...{ source, target, renaming, report, isDry, patienceMs, wakes, run },
-    ...{ isLive: false, mirrors: false },
-    keepsIds: options.as === undefined,
-    retention: options.retention === "drop" ? "drop" : "longer",
+    mode: { is: "restore", dropsRetention: options.retention === "drop" },
   });
   job.beganMs = beganMs;
   await runJob(context, report, () => checkRestore(job, overwrite, options.retention === "keep"));
@@ -96,7 +94,13 @@ export async function restore(
   const renewal = setInterval(() => remember().catch(() => {}), RENEW_MS);
   await runJob(context, report, () => job.run(overwrite)).finally(() => clearInterval(renewal));
   const fields = { backup: id, at, read_bytes: source.usage.bytes };
-  await report.print(screen, { ...job.options, verb: "restored", fields });
+  await report.print(screen, {
+    isDry,
+    wakes,
+    keepsIds: renaming.keepsNames,
+    verb: "restored",
+    fields,
+  });
   if (isDry) {
     const which = options.backup === undefined ? `--backup ${id} ` : "";
     await screen.line(`nothing was changed; to restore, add ${which}--yes`);

@@ -13,6 +13,7 @@ import {
   named,
   object,
   objectFor,
+  optional,
   text,
 } from "../../protocol/schema.ts";
 import { READ_CHECKED_BY_ROUTE, type Routes, WRITE_CHECKED_BY_ROUTE } from "../action.ts";
@@ -65,6 +66,7 @@ export const COPY_PREFIX_ROUTES: Routes<CopiesContext> = {
           objectFor<CopyChanges>({
             cluster: CLUSTER,
             cursor: text("For the next request."),
+            partial: optional(flag("Set if the token can't read all streams with the prefix.")),
             times: list(integer(), "The time of each group."),
             complete: flag("False if some changes are forgotten."),
             streams: list(text(), "Streams that have changed."),

@@ -38,7 +38,8 @@ import { missingPermissionToUse } from "../subscriptions/rights.ts";
 import type { CopiesContext } from "./context.ts";
 import { coversPrefix, hasRight, mayManage } from "./rights.ts";
 
-const TRANSFER_BYTES_MAX = 4_096;
+/** Enough for the log position of a source with 4,096 groups. */
+const TRANSFER_BYTES_MAX = 40_960;
 const TRANSFER = record({
   kind: oneOf("restore", "copy"),
   from: text,
@@ -46,6 +47,10 @@ const TRANSFER = record({
   run: optional(text),
   before: optional(text),
   synced_ms: optional(uint),
+  position: optional(text),
+  target: optional(text),
+  partial: optional(flag),
+  turn: optional(uint),
   following: optional(flag),
 });
 
@@ -80,6 +85,7 @@ export const listChanges: Handler<string> = async ({ access }, { credentials }, 
   const isShown = (key: string): boolean => isInPrefix(prefix, key) && mayRead(credentials, key);
   const changes: CopyChanges = {
     ...found,
+    partial: !mayRead(credentials, prefix) || undefined,
     streams: found.streams.filter(isShown),
     copies: found.copies.filter(isShown),
     buckets: found.buckets.filter((id) =>
@@ -171,9 +177,12 @@ export const putTransfer: Handler<string> = async ({ copies, bodies, clock }, { 
   if (!TRANSFER.accepts(sent)) {
     return respondError("invalid_json", {}, { message: "the body is not a record of a transfer" });
   }
-  const { kind, from, source, run, before, synced_ms, following } = sent as Transfer; // just checked
-  const updated_ms = Math.floor(clock.wallMs());
-  const transfer = { kind, to, from, source, updated_ms, run, before, synced_ms, following };
+  const { kind, from, source, run, before, following, turn, ...rest } = sent as Transfer; // just checked
+  const { synced_ms, position, target, partial } = rest, updated_ms = Math.floor(clock.wallMs());
+  const transfer = {
+    ...{ kind, to, from, source, updated_ms, run, before, following, turn },
+    ...{ synced_ms, position, target, partial },
+  };
   const result = await copies.record(kind, to, transfer);
   return "ok" in result ? respond(204, {}) : respondFailure(result);
 };

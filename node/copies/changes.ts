@@ -1,5 +1,5 @@
 import type { Unavailable } from "../../group/mod.ts";
-import type { CopyChanges } from "../../protocol/mod.ts";
+import { type CopyChanges, formatLogPosition, parseLogPosition } from "../../protocol/mod.ts";
 import type { GroupAccess } from "../../shard/mod.ts";
 import { SUBSCRIPTIONS_CHANGE } from "../../stream/mod.ts";
 import { allGroups, isUnavailable } from "../routing/cluster.ts";
@@ -14,13 +14,11 @@ export async function changesSince(
   prefix: string,
   cursor: string,
 ): Promise<CopyChanges | Unavailable> {
-  const [known, ...indexes] = cursor.split("~");
+  const { cluster: known, indexes } = parseLogPosition(cursor);
   const results = await Promise.all(
-    allGroups(access).map((group) => {
-      const text = indexes[group] ?? "";
-      const after = /^[\da-z]{1,10}$/.test(text) ? parseInt(text, 36) : undefined;
-      return access.ask(group, "changes", { prefix, after });
-    }),
+    allGroups(access).map((group) =>
+      access.ask(group, "changes", { prefix, after: indexes[group] })
+    ),
   );
   const failure = results.find(isUnavailable);
   if (failure !== undefined) return failure;
@@ -29,7 +27,7 @@ export async function changesSince(
   const subscriptions = settings.delete(SUBSCRIPTIONS_CHANGE);
   return {
     cluster,
-    cursor: [cluster, ...groups.map(({ index }) => index.toString(36))].join("~"),
+    cursor: formatLogPosition(cluster, groups.map(({ index }) => index)),
     times: groups.map(({ nowMs }) => nowMs),
     complete: known === cluster && groups.every((one) => one.streams && one.copies && one.settings),
     streams: groups.flatMap(({ streams = [] }) => streams),

@@ -136,7 +136,13 @@ export const TRANSFER = named(
     updated_ms: optional(integer("When it was stored, in Unix time.")),
     run: optional(text("Marks the streams that a restore has published.")),
     before: optional(text("The `--before` of a restore.")),
-    synced_ms: optional(integer("The copy has had all streams that its source had at this time.")),
+    position: optional(
+      text("The copy has had every stream that was created up to this cursor of its source."),
+    ),
+    synced_ms: optional(integer("The time of that cursor, on the source's clock.")),
+    target: optional(text("The id of the cluster that has reached `position`.")),
+    partial: optional(flag("Set if `position` only covers the streams that one token can read.")),
+    turn: optional(integer("Increases each time the two clusters swap roles.")),
     following: optional(flag("`--follow` hasn't ended with a failover.")),
   }),
 );
