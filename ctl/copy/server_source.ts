@@ -106,7 +106,9 @@ export class ServerSource implements Source {
       await this.#options.remote.send(uncached(subscriptionPath(id))).catch(unless(403));
       return false;
     } catch (error) {
-      return unless("subscription_not_found", "bucket_not_found")(error) ?? true;
+      // A 404 without an error code can come from a proxy.
+      if (error instanceof CallError && error.status === 404) return error.code !== undefined;
+      throw error;
     }
   }
 
