@@ -292,8 +292,8 @@ const TABLE = {
   offset_beyond_tail: refused(
     400,
     "the stream ends before this offset, so the server's data is older than this reader: its disk " +
-      "was put back to an earlier state (see docs/recovery.md), or the stream was created again; " +
-      "drop what you have read, and start over",
+      "was put back to an earlier state, it was recovered from the same backup again (see " +
+      "docs/recovery.md), or the stream was created again; drop what you have read, and start over",
   ),
 
   // Forks (protocol §4.2).

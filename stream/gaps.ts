@@ -3,9 +3,9 @@
  * count the bytes of a stream.
  *
  * They only differ in a cluster that was recovered from a backup. Changes after the backup are
- * lost, but clients may still know offsets of lost data. So everything written after the nth
- * recovery has offsets that are n × 2^40 higher than its positions. This leaves a _gap_ between the
- * offsets before and after a recovery.
+ * lost, but clients may still know offsets of lost data. So everything written after the recovery
+ * with the number n has offsets that are n × 2^40 higher than its positions. This leaves a _gap_
+ * between the offsets before and after a recovery. Clients rely on the multiples of 2^40.
  *
  * @module
  */
@@ -20,11 +20,11 @@
  */
 export type Gaps = readonly number[] | undefined;
 
-/** How much each recovery increases new offsets. This is far more than a backup can miss. */
+/** The unit by which recoveries increase new offsets. This is far more than a backup can miss. */
 export const GAP_BYTES: number = 2 ** 40;
 
 /**
- * Maximum number of recoveries. It leaves space for streams of 2^52 bytes, since offsets have to be
+ * The highest number of a recovery. It leaves space for streams of 2^52 bytes, since offsets have to be
  * integers below 2^53.
  */
 export const RECOVERIES_MAX: number = 2 ** 12 - 1;

@@ -87,7 +87,7 @@ Deno.test("recovered states are read and written as in testdata/recovered.gz", a
     ...GROUP,
     formation: "g",
     recoveredFrom: "f",
-    recoveredBefore: ["other"],
+    otherRecoveries: { numbers: new Map([["other", undefined]]), chance: 0 },
     allocate: newSlab,
   });
   const bytes = await exported(state);

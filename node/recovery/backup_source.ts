@@ -1,5 +1,12 @@
 import type { BackupManifest } from "../../protocol/mod.ts";
-import { listBackups, readManifest, readState, readTable } from "../../storage/backups/mod.ts";
+import {
+  intactBackups,
+  listBackups,
+  manifestKey,
+  readManifest,
+  readState,
+  readTable,
+} from "../../storage/backups/mod.ts";
 import { type ColdStore, olderFormations } from "../../storage/cold/mod.ts";
 import type { RecoveredGroup, RecoverySource } from "./source.ts";
 
@@ -12,6 +19,9 @@ export interface BackupPlace {
   /** Whether the new cluster uses the same store. */
   readonly isShared: boolean;
 }
+
+/** How many other backups to name if one is damaged. */
+const ALTERNATIVES_MAX = 3;
 
 /** A backup in a store or a folder. */
 export class BackupSource implements RecoverySource {
@@ -70,4 +80,16 @@ export class BackupSource implements RecoverySource {
   }
 
   close(): void {}
+}
+
+/** Names the newest backups that are intact, as values of `--recover`. @throws ColdError */
+export async function alternativesIn({ store, formation, isShared }: BackupPlace): Promise<string> {
+  const names: string[] = [];
+  for await (const id of intactBackups(store, formation)) {
+    const name = isShared ? `${formation}/${id}` : `${store.name}/${manifestKey(formation, id)}`;
+    if (names.push(`--recover ${name}`) === ALTERNATIVES_MAX) break;
+  }
+  return names.length === 0
+    ? `no backup in ${store.name}/${formation} is intact`
+    : `these backups are intact, the newest first: ${names.join(", ")}`;
 }

@@ -17,6 +17,7 @@ import {
   type SharedTables,
   sharedTables,
 } from "../../stream/export/reconcile.ts";
+import type { OtherRecoveries } from "../../stream/export/recoveries.ts";
 import { GroupState, newSlab } from "../../stream/mod.ts";
 import type { RecoverySource } from "./source.ts";
 
@@ -30,8 +31,8 @@ export interface RecoveryTarget {
   readonly journalCount: number;
   /** Full id of the new formation. */
   readonly formation: string;
-  /** Other clusters that were recovered from the same data. */
-  readonly others: readonly string[];
+  /** With full ids of formations. */
+  readonly others: OtherRecoveries;
   /** The first voters of all groups. */
   readonly voters: readonly string[];
   /** The cold store of the new cluster, or of this node; undefined without one. */
@@ -53,13 +54,16 @@ const NAMED_MAX = 20;
  * Writes Raft snapshots with the data of a lost cluster, which the shards of this node then start
  * from.
  *
+ * @returns the number of the recovery
  * @throws Error if a state can't be read; the directory can be used for another attempt then
  */
-export async function recover(source: RecoverySource, target: RecoveryTarget): Promise<void> {
+export async function recover(source: RecoverySource, target: RecoveryTarget): Promise<number> {
   // mark: a cluster is recovered
   const { clock, log } = target;
   const shortId = (formation: string) => formation.slice(0, FORMATION_LETTERS);
-  const tables: SharedTables[] = [];
+  const tables: SharedTables[] = [], { numbers, chance } = target.others;
+  const shortNumbers = new Map(Array.from(numbers, ([id, number]) => [shortId(id), number]));
+  let number = 0;
   for (let group = 0; group < source.groupCount; group++) {
     const { pieces, table, atMs } = await source.read(group);
     const { tables: store } = await snapshotsOf(group, target);
@@ -67,10 +71,11 @@ export async function recover(source: RecoverySource, target: RecoveryTarget): P
       group,
       formation: shortId(target.formation),
       recoveredFrom: shortId(source.formation),
-      recoveredBefore: target.others.map(shortId),
+      otherRecoveries: { numbers: shortNumbers, chance },
       allocate: newSlab,
       openTable: (id) => store.put(group, id, table(id)),
     });
+    number = Math.max(number, state.recoveries.number);
     dropUnpublished(state);
     await bringObjects(state, source, target);
     await write(state, target);
@@ -91,6 +96,7 @@ export async function recover(source: RecoverySource, target: RecoveryTarget): P
     applyReconciliation(state, change);
     await write(state, target);
   }
+  return number;
 }
 
 function snapshotsOf(group: number, { disk, directory, journalCount }: RecoveryTarget) {

@@ -47,7 +47,7 @@ async function recovered(states: readonly GroupState[]): Promise<GroupState[]> {
     directory: "/data",
     journalCount: 1,
     formation: NEW,
-    others: [],
+    others: { numbers: new Map(), chance: 0 },
     voters: ["1.a"],
     cold: new MemoryColdStore(),
     onGroup: () => {},

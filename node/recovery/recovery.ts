@@ -9,6 +9,7 @@ import {
 import {
   clustersIn,
   dateOfBackup,
+  isLoss,
   listBackups,
   type StoredCluster,
 } from "../../storage/backups/mod.ts";
@@ -19,8 +20,9 @@ import type { Store } from "../formation/store.ts";
 import { writeFormerNodes } from "../placement/known_nodes.ts";
 import { PLACEMENT_GROUP } from "../placement/placements.ts";
 import { type PlacedNode, readTable } from "../placement/table.ts";
-import { BackupSource } from "./backup_source.ts";
+import { alternativesIn, type BackupPlace, BackupSource } from "./backup_source.ts";
 import { DataDirectory } from "./data_directory.ts";
+import { recoveredFrom, RecoveryNotes } from "./notes.ts";
 import { FORMATION_LETTERS, recover } from "./recover.ts";
 import type { RecoverySource } from "./source.ts";
 
@@ -61,9 +63,6 @@ export function folderOfSource(name: string): string | undefined {
   return isInStore(name) ? undefined : MANIFEST_PATH.exec(name)?.[1] ?? name;
 }
 
-/** Folder with a file for each cluster that was recovered from a folder. */
-const USED = "recovered/";
-
 /** Begins a new cluster with the data of a lost one (`--recover`). */
 export class Recovery {
   readonly #options: RecoveryOptions;
@@ -71,8 +70,10 @@ export class Recovery {
   #lastCheck: { readonly atMs: number; readonly problem: Promise<string | undefined> } | undefined;
   /** The folder of the source, if it is in one. */
   #folder: ColdStore | undefined;
-  /** Clusters that were recovered from the same data, or may have been. */
-  #others: readonly string[] = [];
+  /** The backup that was last looked for. */
+  #place: BackupPlace | undefined;
+  /** Which backups work instead. Finding that out takes long, so it is only done once. */
+  #alternatives: Promise<string> | undefined;
   #done = 0;
 
   private constructor(options: RecoveryOptions) {
@@ -124,7 +125,8 @@ export class Recovery {
       allocate: newSlab,
       openTable: () => undefined,
     };
-    const { placement } = await GroupState.import(pieces, options);
+    const { placement } = await GroupState.import(pieces, options)
+      .catch(async (reason) => Promise.reject(await this.#withAdvice(reason)));
     return placement.version === 0 ? [] : readTable(placement.table).nodes;
   }
 
@@ -135,7 +137,7 @@ export class Recovery {
    * @throws Error if the source is damaged or can't be read
    */
   async run(cold: ColdStore | undefined): Promise<void> {
-    const { store: { record, directory, journalCount }, io, log } = this.#options;
+    const { store: { record, directory, journalCount }, shared, io, log } = this.#options;
     const source = this.#source;
     if (source === undefined || record === undefined || directory === undefined) {
       throw new Error("invariant: a recovery has a source, a formation and a data directory");
@@ -143,17 +145,20 @@ export class Recovery {
     log(`recovering the cluster ${source.clusterId} from ${source.name}`);
     await this.#markUsed(record.id);
     await removeOld(io.disk, `${directory}/snapshots`);
-    await recover(source, {
+    const others = { numbers: await this.#otherNumbers(record.id), chance: io.random.next() };
+    const number = await recover(source, {
       ...io,
       log,
       directory,
       journalCount,
       formation: record.id,
-      others: this.#others,
+      others,
       voters: record.voters ?? record.members,
       cold,
       onGroup: (done) => this.#done = done,
-    });
+    }).catch(async (reason) => Promise.reject(await this.#withAdvice(reason)));
+    await this.#markUsed(record.id, number);
+    if (shared !== undefined) await RecoveryNotes.inSharedStore(shared).write(record.id, number);
     const former = await this.nodes();
     if (former.length > 0) await writeFormerNodes(io.disk, directory, former);
     log("recovered all groups; changes after the times above are lost");
@@ -180,8 +185,34 @@ export class Recovery {
       }
       this.#source = found;
     } catch (reason) {
-      return `cannot recover from ${recover}: ${messageOf(reason)}`;
+      return `cannot recover from ${recover}: ${messageOf(await this.#withAdvice(reason))}`;
     }
+  }
+
+  /** Adds the backups that work to an error that says that this one doesn't. */
+  async #withAdvice(reason: unknown): Promise<unknown> {
+    if (!isLoss(reason) || this.#place === undefined) return reason;
+    this.#alternatives ??= alternativesIn(this.#place)
+      .catch((other) => `cannot check other backups: ${messageOf(other)}`);
+    return new Error(`${reason.message}; ${await this.#alternatives}`, { cause: reason });
+  }
+
+  /** By formation: the numbers of the other clusters that may have been recovered from the same data. */
+  async #otherNumbers(own: string): Promise<Map<string, number | undefined>> {
+    const { shared, config: { clusterId } } = this.#options, folder = this.#folder;
+    const numbers = new Map<string, number | undefined>();
+    const add = async (notes: RecoveryNotes, formations: readonly string[]): Promise<void> => {
+      for (const id of formations) numbers.set(id, numbers.get(id) ?? await notes.numberOf(id));
+    };
+    if (folder !== undefined) {
+      await add(RecoveryNotes.inFolder(folder), await recoveredFrom(folder));
+    }
+    if (shared !== undefined) {
+      const clusters = await clustersIn(shared, clusterId);
+      await add(RecoveryNotes.inSharedStore(shared), clusters.map(({ formation }) => formation));
+    }
+    numbers.delete(own);
+    return numbers;
   }
 
   /** Finds the source that the option names, or returns why there is none. */
@@ -207,7 +238,6 @@ export class Recovery {
     const { config: { clusterId, newCluster = "" }, store: { record } } = this.#options;
     const known = (await clustersIn(store, clusterId, signal))
       .filter(({ formation }) => formation !== record?.id);
-    this.#others = known.map(({ formation }) => formation);
     const replaced = newCluster.split(",");
     const candidates = formation === undefined
       ? known.filter(({ formation }) => !replaced.includes(formation))
@@ -215,7 +245,7 @@ export class Recovery {
     if (candidates.length > 1) return choiceOf(store.name, clusterId, id, candidates);
     const found = candidates[0]?.formation;
     if (found === undefined) return `${store.name} has no data of a cluster ${clusterId}`;
-    const place = {
+    const place = this.#place = {
       store,
       formation: found,
       id: id === "latest" ? undefined : id,
@@ -228,10 +258,8 @@ export class Recovery {
     const { io, log, config: { newCluster = "" }, store: { record } } = this.#options;
     const [, path = name, formation, id] = MANIFEST_PATH.exec(name) ?? [];
     const store = this.#folder = new FsColdStore({ ...io, root: path });
-    const used: string[] = [];
-    for await (const key of store.list(USED)) used.push(key.slice(USED.length, -".json".length));
-    this.#others = used.filter((id) => id !== record?.id);
-    const newer = this.#others.filter((id) => !newCluster.split(",").includes(id));
+    const newer = (await recoveredFrom(store))
+      .filter((id) => id !== record?.id && !newCluster.split(",").includes(id));
     if (newer.length > 0) {
       return `${path} was already recovered as the cluster ${
         newer.join(" and ")
@@ -246,16 +274,18 @@ export class Recovery {
       if (directory !== undefined) return directory;
     }
     const found = formation === undefined ? await newestIn(store, io.disk) : { formation, id };
-    const source = found && await BackupSource.open({ store, isShared: false, ...found });
+    this.#place = found && { store, isShared: false, ...found };
+    const source = this.#place && await BackupSource.open(this.#place);
     return source ?? `${path} has neither a backup nor the data of a node`;
   }
 
   /** Prevents that the option recovers the folder once more if the new data can't be found later. */
-  async #markUsed(formation: string): Promise<void> {
-    const bytes = new TextEncoder().encode("{}\n");
+  async #markUsed(formation: string, number?: number): Promise<void> {
+    if (this.#folder === undefined) return;
     try {
-      await this.#folder?.put(`${USED}${formation}.json`, bytes.length, [bytes]);
+      await RecoveryNotes.inFolder(this.#folder).write(formation, number);
     } catch (reason) {
+      if (number !== undefined) return;
       const detail = messageOf(reason);
       this.#options.log(`remove --recover from the options after this start: ${detail}`, "warn");
     }

@@ -3,8 +3,9 @@ import { storeBackup } from "../../tests/fixtures/stored_backup.ts";
 import { SimClock } from "../../tests/sim/clock.ts";
 import { SimDisk } from "../../tests/sim/disk.ts";
 import { SimRandom } from "../../tests/sim/random.ts";
-import { backupIdAt } from "../../storage/backups/mod.ts";
+import { backupIdAt, manifestKey, readManifest, writeManifest } from "../../storage/backups/mod.ts";
 import { type ColdStore, FsColdStore, MemoryColdStore, writeMark } from "../../storage/cold/mod.ts";
+import { RecoveryNotes } from "./notes.ts";
 import { Recovery } from "./recovery.ts";
 
 const OWN = "ff0000000000000002";
@@ -106,4 +107,49 @@ Deno.test("a folder is recovered once, unless somebody asks for it again", async
   store.record = { ...store.record, id: "cc0000000000000002" };
   assert.match((await look("/backup")).problem, new RegExp(`add --new-cluster ${OWN}$`));
   assert.equal((await look("/backup", { newCluster: OWN })).problem, "ready");
+});
+
+Deno.test("a recovery takes a higher number than those that its folder or its store knows", async () => {
+  const { disk, random, shared, store, look, clock } = machine();
+  const folder = new FsColdStore({ disk, random, root: "/backup" }), used: string[] = [];
+  await clock.until(storeBackup(folder, OLD, LATEST));
+  await storeBackup(shared, OLD, LATEST);
+  let last = 0;
+  for (let n = 10; n < 30; n++) {
+    // Only the store knows some of these, and after it is lost, only the folder knows the others.
+    const id = `${n}0000000000000002`, isInStore = n < 20 && n % 2 === 0;
+    store.record = { ...store.record, id };
+    const options = { newCluster: used.join(), ...n >= 20 && { shared: false } };
+    const { recovery } = await look(isInStore ? `${OLD}/latest` : "/backup", options);
+    await clock.until(recovery.run(undefined));
+    await writeMark(shared, id, { clusterId: "main", groupCount: 1 }, true);
+    const notes = isInStore ? RecoveryNotes.inSharedStore(shared) : RecoveryNotes.inFolder(folder);
+    const number = await clock.until(notes.numberOf(id)) ?? 0;
+    assert.ok(number > last, `${number} after ${last}`);
+    last = number;
+    used.push(id);
+  }
+});
+
+Deno.test("a recovery from a damaged backup names those that work", async () => {
+  const { shared, look, clock } = machine(),
+    [intact, broken] = [1_000, 1_500].map(backupIdAt) as [string, string];
+  await storeBackup(shared, OLD, intact);
+  const manifest = await readManifest(shared, OLD, intact);
+  const groups = manifest.groups.map((group) => ({
+    ...group,
+    files: group.files.map((file) => ({ ...file, key: file.key.replace("-01-", "-02-") })),
+  }));
+  for (const id of [broken, LATEST]) await writeManifest(shared, id, { ...manifest, groups });
+  const advice = new RegExp(
+    `; these backups are intact, the newest first: --recover ${OLD}/${intact}$`,
+  );
+  await assert.rejects(clock.until((await look("latest")).recovery.run(undefined)), advice);
+  await shared.put(manifestKey(OLD, LATEST), 1, [new Uint8Array(1)]);
+  assert.match((await look(`${OLD}/latest`)).problem, advice);
+  await shared.delete(manifestKey(OLD, intact));
+  await assert.rejects(
+    clock.until((await look(`${OLD}/${broken}`)).recovery.run(undefined)),
+    /no backup in .* is intact/,
+  );
 });

@@ -132,3 +132,26 @@ export async function readFile(
   if (hash.digest("hex") === sha256) return pieces;
   throw new ColdError("corrupt", store.name, key, "the checksum is wrong");
 }
+
+/**
+ * Says how a file of a backup is missing or damaged; undefined if it is intact.
+ *
+ * @throws ColdError if the store can't be read
+ */
+export async function damageIn(
+  store: ColdStore,
+  file: BackupFile,
+  options?: ReadFileOptions,
+): Promise<string | undefined> {
+  try {
+    await readFile(store, file, options);
+  } catch (reason) {
+    if (isLoss(reason)) return reason.message;
+    throw reason;
+  }
+}
+
+/** Whether an error says that a file is missing or damaged, and not just out of reach. */
+export function isLoss(reason: unknown): reason is ColdError {
+  return reason instanceof ColdError && (reason.kind === "not_found" || reason.kind === "corrupt");
+}

@@ -1,5 +1,5 @@
-import { ColdError, type ColdStore, formationsOf } from "../cold/mod.ts";
-import { listBackups, readManifest } from "./backups.ts";
+import { type ColdStore, formationsOf } from "../cold/mod.ts";
+import { isLoss, listBackups, readManifest } from "./backups.ts";
 
 /** Number of formations that are checked at the same time. */
 const FORMATIONS_AT_ONCE = 8;
@@ -54,8 +54,7 @@ async function nameIn(
   try {
     return (await readManifest(store, formation, id, signal)).cluster_id;
   } catch (reason) {
-    const isLost = reason instanceof ColdError && ["not_found", "corrupt"].includes(reason.kind);
-    if (isLost) return undefined;
+    if (isLoss(reason)) return undefined;
     throw reason;
   }
 }

@@ -20,6 +20,8 @@
 
 export { clustersIn, dateOfBackup, type StoredCluster, timeOfBackup } from "./clusters.ts";
 export {
+  damageIn,
+  isLoss,
   listBackups,
   readFile,
   readListedManifest,
@@ -39,6 +41,7 @@ export {
   statePartOf,
 } from "./keys.ts";
 export { heldBackups, holdBackup, releaseBackup } from "./holds.ts";
+export { intactBackups } from "./intact.ts";
 export { decodeManifest, encodeManifest } from "./manifest.ts";
 export { BackupPruner } from "./prune.ts";
 export { readSelectedState } from "./selected_state.ts";

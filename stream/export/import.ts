@@ -22,6 +22,7 @@ import { readItems } from "./framing.ts";
 import { EXPORT_MAGIC, EXPORT_VERSION, EXPORT_VERSION_HOT } from "./items.ts";
 import { damaged } from "./layout.ts";
 import { readRecord, type RecordOf, type RecordReaders, RECORDS } from "./records.ts";
+import type { OtherRecoveries } from "./recoveries.ts";
 import { countImported, StreamReader } from "./stream_reader.ts";
 
 /** Maximum size of a single append. */
@@ -33,8 +34,8 @@ export interface ImportOptions {
   readonly formation: string;
   /** Recovers a cluster from this older formation. New data is after a gap, see `stream/gaps.ts`. */
   readonly recoveredFrom?: string;
-  /** With `recoveredFrom`: formations of other clusters that were recovered from the same data. */
-  readonly recoveredBefore?: readonly string[];
+  /** With `recoveredFrom`. Without it, the recovery gets the next number. */
+  readonly otherRecoveries?: OtherRecoveries;
   /** Keeps flushed data in memory until `cold.unpin`, for stores that each node has for itself. */
   readonly pinsFlushed?: boolean;
   readonly allocate: SlabAllocator;
@@ -179,7 +180,7 @@ class Builder {
   #head({ group, formation, index, stampMs, commandVersion, rows }: RecordOf<"head">): void {
     if (this.#begun) throw damaged("a second head");
     this.#begun = true;
-    const { recoveredFrom, recoveredBefore = [] } = this.#options;
+    const { recoveredFrom, otherRecoveries = { numbers: new Map(), chance: 0 } } = this.#options;
     const wanted = recoveredFrom ?? this.#options.formation;
     if (group !== this.#options.group || formation !== wanted) {
       throw damaged(
@@ -200,7 +201,7 @@ class Builder {
     if (recoveredFrom === undefined) return;
     // The log begins after this entry, and index 0 would mean an empty log.
     state.index = Math.max(1, index);
-    state.recoveries.begin(recoveredFrom, state.index, recoveredBefore);
+    state.recoveries.begin(recoveredFrom, state.index, otherRecoveries);
   }
 
   #end(items: number): void {

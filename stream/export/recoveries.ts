@@ -16,6 +16,19 @@ export interface Recovery {
   readonly number: number;
 }
 
+/** What is known about other clusters that were recovered from the same data. */
+export interface OtherRecoveries {
+  /** By formation: the number of its recovery, or undefined if an older release has noted none. */
+  readonly numbers: ReadonlyMap<string, number | undefined>;
+  /** A random number from 0 up to 1, the same for all groups. It separates this one from unknown ones. */
+  readonly chance: number;
+}
+
+/** The highest numbers are never skipped, so that a cluster can be recovered at least so often. */
+const RESERVED_NUMBERS = 512;
+/** A recovery skips up to this part of the other free numbers. */
+const SKIPPED_PART = 1 / 4;
+
 /** The recoveries of a group. Only an import adds one. */
 export class Recoveries {
   private readonly group: number;
@@ -39,14 +52,16 @@ export class Recoveries {
   }
 
   /**
-   * Adds a new recovery. Its number has to be higher if others have already recovered the same
-   * backup, because the offsets of their clusters must not be used again.
-   *
-   * @param others formations of these clusters; earlier formations of this group are ignored
+   * Adds a new recovery. Two recoveries of one backup must not have the same number, or they would use
+   * the same offsets. So it is higher than the known ones, by a random step.
    */
-  begin(formation: string, index: number, others: readonly string[]): void {
+  begin(formation: string, index: number, { numbers, chance }: OtherRecoveries): void {
     const own = new Set([formation, ...this.all.map((recovery) => recovery.formation)]);
-    const number = this.number + 1 + new Set(others).difference(own).size;
+    const others = [...numbers].filter(([other]) => !own.has(other)).map(([, number]) => number);
+    const taken = Math.max(this.number, ...others.filter((number) => number !== undefined)) +
+      others.filter((number) => number === undefined).length;
+    const free = Math.max(0, RECOVERIES_MAX - RESERVED_NUMBERS - taken);
+    const number = taken + 1 + Math.floor(chance * SKIPPED_PART * free);
     this.add({ formation, index, number });
   }
 
@@ -56,7 +71,7 @@ export class Recoveries {
       throw new Error("a recovered group needs a new formation");
     }
     if (!(recovery.number > this.number && recovery.number <= RECOVERIES_MAX)) {
-      throw new Error(`a cluster can be recovered ${RECOVERIES_MAX} times at most`);
+      throw new Error("this data was recovered too often; restore it into a new cluster instead");
     }
     this.#prefixes.splice(-1, 0, this.#prefixIn(recovery.formation));
     this.all.push(recovery);

@@ -7,6 +7,7 @@ import { GAP_BYTES as G, offsetAt } from "../gaps.ts";
 import { copySlices, newSlab, sliceOf } from "../hot/log.ts";
 import type { Outcome, StreamFacts } from "../outcomes.ts";
 import { GroupState } from "../state.ts";
+import { Recoveries } from "./recoveries.ts";
 
 /** Applies commands to a state. */
 class Life {
@@ -65,9 +66,10 @@ function recover(
   pieces: readonly Uint8Array[],
   recoveredFrom: string | undefined,
   formation: string,
-  recoveredBefore?: readonly string[],
+  others: readonly string[] = [],
 ): Promise<GroupState> {
-  const options = { group: 3, formation, recoveredFrom, recoveredBefore, allocate: newSlab };
+  const otherRecoveries = { numbers: new Map(others.map((id) => [id, undefined])), chance: 0 };
+  const options = { group: 3, formation, recoveredFrom, otherRecoveries, allocate: newSlab };
   return GroupState.import(pieces, options);
 }
 
@@ -390,4 +392,16 @@ Deno.test("an offset always means the same data, whatever is written, forked, tr
     },
   );
   await fc.assert(property, { numRuns: isLong ? 300 : 100 });
+});
+
+Deno.test("recoveries of one backup rarely get the same number, and a chain of them is at least 512 long", () => {
+  const next = (recoveries: Recoveries, chance: number): number => {
+    recoveries.begin(`f${recoveries.all.length}`, 1, { numbers: new Map(), chance });
+    return recoveries.number;
+  };
+  const chances = Array.from({ length: 10_000 }, (_, n) => n / 10_000);
+  assert.equal(new Set(chances.map((chance) => next(new Recoveries(0, "new"), chance))).size, 896);
+  const chain = new Recoveries(0, "new");
+  for (let count = 0; count < 512; count++) next(chain, 0.999_999);
+  assert.throws(() => chances.forEach((chance) => next(chain, chance)), /recovered too often/);
 });
