@@ -3,7 +3,7 @@ import type { Membership, SnapshotMark } from "../raft/mod.ts";
 import type { RaftSnapshotMark, RaftSnapshots } from "../storage/raft_snapshots/mod.ts";
 import type { TableStore } from "../storage/tables/mod.ts";
 import type { StoredGroup } from "../storage/types.ts";
-import { GroupState, newSlab } from "../stream/mod.ts";
+import { GroupState, newSlab, TableDamaged } from "../stream/mod.ts";
 import type { ShardSetup } from "./setup.ts";
 
 /** The last entry that a RaftSnapshot covers. */
@@ -60,7 +60,18 @@ export async function loadReplica(
   const { dropped, terms, ...membership } = decode(found.meta) as StoredMeta;
   const mark = { index: found.index, term: found.term, membership, terms };
   if (dropped) return { id, state: emptyState(id, setup), mark: { ...mark, dropped } };
-  return { id, state: await importState(id, setup, found.chunks, snapshots.tables), mark };
+  const state = await importState(id, setup, found.chunks, snapshots.tables).catch(withAdvice);
+  return { id, state, mark };
+}
+
+/** Tells the operator what to do if neither copy of a table can be opened. */
+function withAdvice(reason: unknown): never {
+  if (!(reason instanceof TableDamaged)) throw reason;
+  throw new Error(
+    `${reason.message}, and its other copy can't be read either; replace the data of this node, ` +
+      "or recover a single server from a backup (see docs/recovery.md)",
+    { cause: reason },
+  );
 }
 
 /** Reads a group's state from a RaftSnapshot. @throws Error if it is damaged */

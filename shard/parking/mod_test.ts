@@ -129,6 +129,35 @@ Deno.test("a node starts with a damaged or missing copy of a table that its log 
   }
 });
 
+Deno.test("a node without both copies of a table says what to do", async () => {
+  const before = await given(), { clock, disk } = before;
+  await before.create(0, 100);
+  await clock.run(6_000);
+  await clock.until(before.open.stop());
+  for (const file of before.files()) await clock.until(disk.remove(file));
+  await assert.rejects(
+    given({ clock, disk: disk.kill() }),
+    /table is missing.*recover a single server/,
+  );
+});
+
+Deno.test("a merge of the newer tables keeps the tombstones that hide rows of an older one", async () => {
+  const { clock, streams, create, submit, open } = await given();
+  await create(0, 1_000);
+  await clock.run(5_000);
+  const oldest = streams.tables.at(-1), seen = new Set<unknown>();
+  await submit({ type: "delete", key: keyOf(0) });
+  for (let n = 0; n < 8; n++) {
+    await create(2_000 + n, 2_001 + n);
+    await clock.run(1_000);
+    seen.add(streams.tables.find((table) => table.deletions > 0));
+  }
+  assert.ok(seen.size > 1 && streams.tables.at(-1) === oldest, "only the newer tables were merged");
+  assert.ok(oldest?.find(keyOf(0))?.length, "the oldest table still has the row");
+  assert.equal(streams.get(keyOf(0)), undefined);
+  await clock.until(open.stop());
+});
+
 Deno.test("a block that is damaged in both copies only fails the requests that need it, at every start", async () => {
   let it = await given();
   const { clock } = it, damaged = { unavailable: "overloaded", isDamaged: true };
