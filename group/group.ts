@@ -13,6 +13,7 @@ import {
 import type { ReadableLog } from "../storage/types.ts";
 import {
   type Command,
+  type CursorSavepoint,
   finalKeyOf,
   type GroupSize,
   type GroupState,
@@ -375,10 +376,10 @@ export class Group {
    * Exports the current state for a RaftSnapshot; see {@linkcode SnapshotExports.begin}. `to` is
    * the member that will get it, if any.
    */
-  snapshot(to?: MemberId): SnapshotSource {
+  snapshot(to?: MemberId, savepoint?: CursorSavepoint): SnapshotSource {
     const mark = this.#raft.markAt(this.#raft.appliedIndex);
     if (to !== undefined) this.#raft.beginSnapshot(to, mark);
-    return this.exports.begin(this.state, mark);
+    return this.exports.begin(this.state, mark, savepoint);
   }
 
   /** Drops the log up to a RaftSnapshot that is durable. */

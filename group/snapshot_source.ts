@@ -1,5 +1,5 @@
 import type { SnapshotMark } from "../raft/mod.ts";
-import type { GroupState, ParkedTable } from "../stream/mod.ts";
+import type { CursorSavepoint, GroupState, ParkedTable } from "../stream/mod.ts";
 
 /** A RaftSnapshot to write or send. */
 export interface SnapshotSource {
@@ -29,10 +29,11 @@ export class SnapshotExports {
    * Exports the current state, which `mark` belongs to. Entries can still be applied in the
    * meantime.
    *
+   * @param savepoint only for a backup, whose cursors are older than the rest
    * @throws Error if an export is in progress; check {@linkcode underWay} first
    */
-  begin(state: GroupState, mark: SnapshotMark): SnapshotSource {
-    const pieces = state.export(this.#pieceBytes);
+  begin(state: GroupState, mark: SnapshotMark, savepoint?: CursorSavepoint): SnapshotSource {
+    const pieces = state.export(this.#pieceBytes, savepoint);
     // The export contains the state at the time of the first `next()`.
     const first = pieces.next();
     const { promise, resolve } = Promise.withResolvers<void>();

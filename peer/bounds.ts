@@ -8,7 +8,7 @@
  * The newest version of the protocol between nodes. Two nodes use the newest one that both support.
  * Check `PeerInfo.protocol` before you send anything that older versions don't have.
  */
-export const PEER_PROTOCOL_VERSION = 15;
+export const PEER_PROTOCOL_VERSION = 16;
 /** The oldest supported version, which is that of the last release. */
 export const PEER_PROTOCOL_OLDEST = 3;
 

@@ -121,3 +121,4 @@ export { largestKeysOf, Rates } from "./load/rates.ts";
 export { type Total, UsageLedger, type Use } from "./load/usage.ts";
 export { RecentFailures } from "./recent_failures.ts";
 export type { ProposalGate } from "./load/proposal_gate.ts";
+export { SAVEPOINT_LEASE_MS, type SavepointAction } from "./backups/savepoints.ts";

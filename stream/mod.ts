@@ -240,6 +240,7 @@ export {
 export type { PathEntry, UnlinkErrand } from "./write/paths.ts";
 export { PRODUCERS_PER_STREAM_MAX } from "./write/producers.ts";
 export type { Recovery } from "./export/recoveries.ts";
+export { CursorSavepoint } from "./subscriptions/savepoint.ts";
 export type { PackedRanges } from "./cold/packed_ranges.ts";
 export { copySlices, newSlab, SLAB_BYTES, type SlabAllocator, sliceOf } from "./hot/log.ts";
 export { SlabFiller } from "./hot/slab_filler.ts";

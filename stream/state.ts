@@ -21,6 +21,7 @@ import { planRead, type ReadRefusal } from "./read/read.ts";
 import type { ReadFrom, ReadPlan } from "./read/read_plan.ts";
 import { planSince, type Since } from "./read/times.ts";
 import { factsOf, type HomeLink } from "./stream.ts";
+import type { CursorSavepoint } from "./subscriptions/savepoint.ts";
 import type { Refusal, StreamKey } from "./types.ts";
 import type { BucketView } from "./write/buckets.ts";
 import { deadlineOf } from "./write/deadlines.ts";
@@ -254,9 +255,12 @@ export class GroupState extends GroupData {
    *
    * @param pieceBytes size of a part; only a larger single record exceeds it
    */
-  export(pieceBytes: number = EXPORT_PIECE_BYTES): Generator<Uint8Array, void, void> {
+  export(
+    pieceBytes: number = EXPORT_PIECE_BYTES,
+    savepoint?: CursorSavepoint,
+  ): Generator<Uint8Array, void, void> {
     audit(this);
-    return exportState(this, pieceBytes);
+    return exportState(this, pieceBytes, savepoint);
   }
 
   /**

@@ -21,7 +21,8 @@ import {
 } from "../../storage/backups/mod.ts";
 import { ColdError, type Life } from "../../storage/cold/mod.ts";
 import { Operations } from "../operations.ts";
-import { type BackupKind, type BackupParts, makeBackup, type NewBackup } from "./backup_round.ts";
+import { type BackupKind, type BackupParts, makeBackup, type NewBackup } from "./make_backup.ts";
+import { VerificationTurns } from "./shared_files.ts";
 import { StoredFiles } from "./stored_files.ts";
 
 /** How often a node checks at most whether a backup is due, and whether it has to make it. */
@@ -48,7 +49,6 @@ export interface BackupsOptions extends BackupParts {
   readonly local: GroupAccess;
   /** Undefined if each node has its own store. */
   readonly users: BackupUsers | undefined;
-  readonly log: LogLine;
 }
 
 /**
@@ -63,6 +63,7 @@ export class Backups {
   readonly #pruner: BackupPruner | undefined;
   /** Backups that were deleted here: a client may ask again after a lost response. */
   readonly #removed = new Set<string>();
+  readonly #turns: VerificationTurns;
   readonly #task: BackgroundTask;
   /** Whether this node leads group 0, and so makes the regular backups. */
   #leads = false;
@@ -85,6 +86,7 @@ export class Backups {
     this.#options = options;
     const { clock, random, store, setup, users } = options;
     this.#operations = new Operations(clock, random);
+    this.#turns = new VerificationTurns(random);
     this.#dueMs = clock.monotonicMs() + Math.min(FIRST_MS, setup.intervalMs);
     this.files = new StoredFiles(options.local, setup.formation);
     this.#pruner = store &&
@@ -319,7 +321,7 @@ export class Backups {
     });
     const signal = AbortSignal.any([this.#task.signal, late.signal]);
     try {
-      const made = await makeBackup(this.#options, kind, signal, onGroup);
+      const made = await makeBackup(this.#options, kind, this.#turns, signal, onGroup);
       this.#completed++;
       this.#madeAt(timeOfBackup(made.id));
       const { store, setup: { formation } } = this.#options;

@@ -1,4 +1,5 @@
 import assert from "node:assert/strict";
+import { createHash } from "node:crypto";
 import type { GroupAccess } from "../../shard/mod.ts";
 import { listBackups, statePartKey } from "../../storage/backups/mod.ts";
 import { SimClock } from "../../tests/sim/clock.ts";
@@ -23,7 +24,11 @@ function givenNodes() {
     intervalMs: 5 * MINUTE,
   };
   const name = { formation: FORMATION, group: 0, index: 0, life: "", random: "ab", part: 0 };
-  const state = { key: statePartKey(name), size: 1, sha256: "0".repeat(64) };
+  const state = {
+    key: statePartKey(name),
+    size: 1,
+    sha256: createHash("sha256").update(new Uint8Array(1)).digest("hex"),
+  };
   bucket.put(state.key, new Uint8Array(1));
   const step = {
     progress: "done",

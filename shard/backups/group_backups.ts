@@ -39,14 +39,25 @@ import {
   unlessAborted,
 } from "../../storage/cold/mod.ts";
 import { nodeOf } from "../../storage/member.ts";
-import { integer, list, oneOf, optional, record, text, uint } from "../../stream/codec/fields.ts";
+import {
+  flag,
+  integer,
+  list,
+  oneOf,
+  optional,
+  record,
+  text,
+  uint,
+} from "../../stream/codec/fields.ts";
 import type { Field, ObjectOf } from "../../stream/codec/fields.ts";
 import { holdTables } from "../../stream/mod.ts";
 import { leadsNow } from "../cold/new_object.ts";
 import { isDamage } from "../cold/object_bytes.ts";
 import type { OtherUsers } from "../cold/other_users.ts";
 import { TimeSlices } from "../time_slices.ts";
+import { BackupTimes } from "./backup_times.ts";
 import type { OwnBackups } from "./own_backups.ts";
+import { Savepoints } from "./savepoints.ts";
 import { isWhole, StateFiles } from "./state_files.ts";
 
 /** Bytes of a file that are read at a time. */
@@ -64,6 +75,8 @@ export const backupFields = {
   last: optional(text),
   /** The files of that state's tables, as far as the store still has them. */
   tables: optional(list(record(stateFile))),
+  /** The savepoint whose cursors the state gets. Older releases neither send nor read it. */
+  savepoint: optional(record({ name: text, indexMax: uint })),
 };
 
 type BackupFields = ObjectOf<typeof backupFields>;
@@ -86,6 +99,8 @@ export const backupStep: Field<BackupStep> = record({
   /** The node whose tables the files have, if there are any. */
   savedBy: optional(uint),
   error: optional(text),
+  /** Set if it has failed because the replica doesn't have the savepoint. */
+  lacksSavepoint: optional(flag),
 });
 
 /** How far a leader is with a group's state. */
@@ -100,6 +115,7 @@ export type BackupStep = ObjectOf<{
   nodeId: Field<number | undefined>;
   savedBy: Field<number | undefined>;
   error: Field<string | undefined>;
+  lacksSavepoint: Field<boolean | undefined>;
 }>;
 
 /** Options of {@linkcode GroupBackups}. */
@@ -137,6 +153,8 @@ interface Saving {
 
 /** See the top of this file. */
 export class GroupBackups {
+  readonly savepoints: Savepoints;
+  readonly times: BackupTimes = new BackupTimes();
   readonly #options: GroupBackupsOptions;
   /** By backup and group. */
   readonly #savings = new Map<string, Saving>();
@@ -147,6 +165,7 @@ export class GroupBackups {
 
   constructor(options: GroupBackupsOptions) {
     this.#options = options;
+    this.savepoints = new Savepoints(options.clock);
   }
 
   /** Bytes of states that were stored since the start. */
@@ -155,7 +174,7 @@ export class GroupBackups {
   }
 
   /** Begins to save the state of a replica that is current, or says how far that is. */
-  step(group: Group, { backup, last, tables = [] }: BackupFields): BackupStep {
+  step(group: Group, { backup, last, tables = [], savepoint }: BackupFields): BackupStep {
     const nowMs = this.#options.clock.monotonicMs();
     const name = `${backup}/${group.id}`;
     const known = this.#savings.get(name);
@@ -171,7 +190,7 @@ export class GroupBackups {
     this.#savings.set(name, saving);
     this.#tail = this.#tail.then(async () => {
       try {
-        saving.step = await this.#save(group, tables);
+        saving.step = await this.#save(group, tables, savepoint);
       } catch (reason) {
         const error = messageOf(reason);
         saving.step = this.#stepOf(group, { progress: "failed", error });
@@ -238,6 +257,7 @@ export class GroupBackups {
   /** Ends what is in progress. */
   async stop(): Promise<void> {
     this.#stopping.abort(new Error("the node is stopping"));
+    this.savepoints.stop();
     await Promise.all([this.#tail, this.#options.own?.stop()]);
   }
 
@@ -265,7 +285,11 @@ export class GroupBackups {
       name.life === lifeInKey(users.life) && name.index === group.status().appliedIndex;
   }
 
-  async #save(group: Group, known: readonly BackupFile[]): Promise<BackupStep> {
+  async #save(
+    group: Group,
+    known: readonly BackupFile[],
+    wanted: BackupFields["savepoint"],
+  ): Promise<BackupStep> {
     const { clock, users, own, formation, random } = this.#options;
     const { signal } = this.#stopping;
     // Without its life, nobody could tell later whose state this is.
@@ -281,11 +305,17 @@ export class GroupBackups {
     if (follows ? failure || !group.caughtUp : !leadsNow(group)) {
       throw new Error("the leader of the group has changed");
     }
+    const savepoint = wanted && this.savepoints.get(group, wanted.name, wanted.indexMax);
+    if (wanted && !savepoint && group.state.cursorSets.size > 0) {
+      // mark: a replica lacks the cursors from the beginning of a backup
+      return this.#stepOf(group, { progress: "failed", lacksSavepoint: true });
+    }
     const step = this.#stepOf(group, { progress: "done", ...follows && { atMs: askedMs } });
     const name = {
       formation,
       group: group.id,
-      index: step.index,
+      // With older cursors, the state must not pass for the current one in `#isUnchanged()`.
+      index: savepoint?.cursors.isEmpty === false ? savepoint.index : step.index,
       life: users?.life ?? "",
       random: Buffer.from(random.bytes(8)).toString("hex"),
     };
@@ -294,7 +324,8 @@ export class GroupBackups {
       this.#storedBytes += bytes;
     });
     const slices = new TimeSlices(clock);
-    const { chunks, tables } = group.snapshot(), release = holdTables(tables);
+    const { chunks, tables } = group.snapshot(undefined, savepoint?.cursors);
+    const release = holdTables(tables);
     try {
       for (const chunk of chunks) {
         // Indexing a part takes about as long as exporting it.

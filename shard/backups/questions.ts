@@ -1,12 +1,48 @@
 import { FITNESS } from "../../peer/mod.ts";
-import { optional, record } from "../../stream/codec/fields.ts";
+import { oneOf, optional, record, text, uint } from "../../stream/codec/fields.ts";
 import { toAnyReplica, toLeader, toReplica } from "../rpc/question.ts";
 import { backupFields, backupStep } from "./group_backups.ts";
 
 const NO_STORE = { failed: "not_found", message: "this node has no store" } as const;
 
+const savepointFields = { savepoint: text, action: oneOf("begin", "renew", "end") };
+
 /** Questions that save a group for a backup, and read what was saved. */
 export const BACKUP_QUESTIONS = {
+  /** Keeps the group's cursors as they are, for a backup that is about to save the groups. */
+  keep_cursors: {
+    ...toLeader(
+      savepointFields,
+      record({ index: uint }),
+      (group, { savepoint, action }, { backups }) => {
+        backups?.savepoints.change(group, savepoint, action);
+        return { index: group.state.index };
+      },
+    ),
+    since: 16,
+  },
+  /** The same for the replica that gets `back_up_replica`. */
+  keep_cursors_replica: {
+    ...toAnyReplica(
+      savepointFields,
+      record({ index: uint }),
+      async (group, { savepoint, action }, shard) => {
+        const failure = action === "begin" ? await group.catchUp() : undefined;
+        if (failure === undefined) shard.backups?.savepoints.change(group, savepoint, action);
+        return failure ?? { index: group.state.index };
+      },
+    ),
+    since: 16,
+  },
+  /** In group 0: reserves the time for a backup's id, which is the wanted one or soon after it. */
+  backup_time: {
+    ...toLeader(
+      { wantedMs: uint },
+      record({ ms: uint }),
+      (_, { wantedMs }, { backups }) => ({ ms: backups?.times.take(wantedMs) ?? wantedMs }),
+    ),
+    since: 16,
+  },
   /** Saves the group's state for a backup. Ask again until it is done. */
   back_up: toLeader(
     backupFields,

@@ -2,6 +2,7 @@ import { createHash } from "node:crypto";
 import { backoffMs, type Clock, pause, type Random } from "../../io/mod.ts";
 import type { BackupFile } from "../../protocol/mod.ts";
 import {
+  damageIn,
   filesOf,
   IndexWriter,
   type StateName,
@@ -91,13 +92,13 @@ export class StateFiles {
     let pieces: Uint8Array[] = [], size = 0;
     const cut = async (): Promise<void> => {
       const key = tablePartKey({ ...this.name, id: table.id, part: files.length });
-      // An attempt that ran out of time can have stored it.
-      const isStored = (await this.parts.store.stat(key, this.signal))?.size === size;
-      files.push(
-        isStored
-          ? { key, size, sha256: await this.#sumOf(pieces) }
-          : await this.#store(key, size, pieces),
-      );
+      const file = { key, size, sha256: await this.#sumOf(pieces) };
+      // The store can have it from an attempt that ran out of time, or with some other part damaged.
+      const { store, clock } = this.parts;
+      if (await damageIn(store, file, { clock, signal: this.signal })) {
+        await this.#store(file, pieces);
+      }
+      files.push(file);
       [pieces, size] = [[], 0];
     };
     for await (let chunk of table.chunks()) {
@@ -128,7 +129,11 @@ export class StateFiles {
     this.#waiting += size;
     this.#tail = this.#tail.then(async () => {
       try {
-        if (this.#failure === undefined) this.#files.push(await this.#store(key, size, pieces));
+        if (this.#failure === undefined) {
+          const file = { key, size, sha256: await this.#sumOf(pieces) };
+          await this.#store(file, pieces);
+          this.#files.push(file);
+        }
       } catch (reason) {
         this.#failure = { reason };
       }
@@ -136,16 +141,14 @@ export class StateFiles {
     });
   }
 
-  async #store(key: string, size: number, pieces: readonly Uint8Array[]): Promise<BackupFile> {
+  async #store({ key, size }: BackupFile, pieces: readonly Uint8Array[]): Promise<void> {
     const { store, clock, random } = this.parts;
-    const sha256 = await this.#sumOf(pieces);
     for (let failures = 1;; failures++) {
       this.signal.throwIfAborted();
       try {
         await store.put(key, size, pieces, this.signal);
         this.onStored(size);
-        await this.#giveWay(size * STORE_MS_PER_BYTE);
-        return { key, size, sha256 };
+        return await this.#giveWay(size * STORE_MS_PER_BYTE);
       } catch (reason) {
         const mayPass = reason instanceof ColdError && reason.kind === "unavailable";
         if (!mayPass || failures >= TRIES_MAX) throw reason;

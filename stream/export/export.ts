@@ -10,6 +10,7 @@ import type { GroupData } from "../group_data.ts";
 import { waitingItems } from "../later/items.ts";
 import { parkedItems, totalItems } from "../parking/items.ts";
 import type { ExportHook, Stream } from "../stream.ts";
+import type { CursorSavepoint } from "../subscriptions/savepoint.ts";
 import { ITEM_HEADER_BYTES, TAG_RAW, TAG_RECORD } from "./framing.ts";
 import { pinnedItems, tableItems } from "./items.ts";
 import { type Item, recordOf } from "./records.ts";
@@ -66,13 +67,16 @@ export function encodeItem(item: Item): Uint8Array {
 export function* exportState(
   state: GroupData,
   pieceBytes: number,
+  savepoint?: CursorSavepoint,
 ): Generator<Uint8Array, void, void> {
   const writer = new PieceWriter(pieceBytes);
   const waiting = waitingItems(state.waiting);
   const streams = new FrozenStreams(state);
   try {
     let full: Uint8Array | undefined;
-    for (const item of itemsBeforeStreams(state)) if ((full = writer.add(item))) yield full;
+    for (const item of itemsBeforeStreams(state, savepoint)) {
+      if ((full = writer.add(item))) yield full;
+    }
     // There are millions of these items, and another generator around them would be slow.
     for (const stream of streams.all) {
       const { record, items } = streams.take(stream);
@@ -90,9 +94,12 @@ export function* exportState(
 }
 
 /** Returns the tables and the pinned ranges as of the first call. */
-function* itemsBeforeStreams(state: GroupData): Generator<Item, void, void> {
+function* itemsBeforeStreams(
+  state: GroupData,
+  savepoint: CursorSavepoint | undefined,
+): Generator<Item, void, void> {
   const pinned = [...state.cold.pinned()];
-  yield* [...tableItems(state), ...parkedItems(state)];
+  yield* [...tableItems(state, savepoint), ...parkedItems(state)];
   for (const range of pinned) yield* pinnedItems(range);
 }
 

@@ -13,6 +13,7 @@ import type { PinnedRange } from "../cold/state.ts";
 import { foldItems } from "../folds/items.ts";
 import type { GroupData } from "../group_data.ts";
 import { subscriptionItems } from "../subscriptions/items.ts";
+import type { CursorSavepoint } from "../subscriptions/savepoint.ts";
 import { chunkItems } from "./log_items.ts";
 import { type Item, recordOf, recordsOf } from "./records.ts";
 
@@ -32,7 +33,7 @@ export const EXPORT_VERSION_HOT = 1;
 export const EXPORT_MAGIC = "ursula-group";
 
 /** Returns all tables except the streams. They are small and are read at once. */
-export function tableItems(state: GroupData): Item[] {
+export function tableItems(state: GroupData, savepoint?: CursorSavepoint): Item[] {
   const { buckets, paths, placement, intendedSize } = state;
   const objects = objectItems(state.cold.objects);
   const items: Item[] = [headOf(state, objects.length > 0), ...objects];
@@ -54,7 +55,7 @@ export function tableItems(state: GroupData): Item[] {
   for (const entry of paths.entries()) items.push(recordOf("path", entry));
   for (const errand of paths.errands()) items.push(recordOf("errand", errand));
   // There can be more of these than a call can have arguments.
-  for (const item of subscriptionItems(state)) items.push(item);
+  for (const item of subscriptionItems(state, savepoint)) items.push(item);
   for (const item of foldItems(state.folds)) items.push(item);
   for (const [id, json] of state.transfers) items.push(recordOf("transfer", { id, json }));
   if (placement.version > 0) items.push(recordOf("placement", placement));

@@ -177,7 +177,12 @@ export const TABLE_FIELDS: Readonly<Record<string, Readonly<Record<string, Unsto
   SubscriptionSettings: {} satisfies Rest<SubscriptionSettings, RecordOf<"subscription">>,
   Lease: {} satisfies Rest<Lease, RowOf<"leases">>,
 
-  CursorTable: { unreported: INDEX, backfilling: INDEX, size: GETTER } satisfies Rest<CursorTable>,
+  CursorTable: {
+    unreported: INDEX,
+    backfilling: INDEX,
+    size: GETTER,
+    savepoints: notReplicated("belong to the backups of this replica"),
+  } satisfies Rest<CursorTable>,
   CursorSet: {
     links: inRecords("cursorSetLinks"),
     cursors: inRecords("cursors"),

@@ -38,6 +38,7 @@ export function canPark(
     // Before command version 17, a backfill walks the resident streams.
     if (cursorSet.past?.after === undefined && isAhead(cursorSet, stream)) return false;
   }
+  for (const savepoint of cursorSets.savepoints) if (savepoint.refersTo(stream)) return false;
   return cursorSets.size === 0 || !cursorSets.of(stream).some((one) => refersTo(one, stream));
 }
 

@@ -219,6 +219,13 @@ export function applyAck(state: GroupData, command: CommandOf<"ack">): Outcome {
   const cursorSet = state.cursorSets.get(id);
   const missing: StreamKey[] = [];
   if (cursorSet?.version !== version) return { refused: "subscription_not_found" };
+  for (const savepoint of state.cursorSets.savepoints) {
+    for (const { key } of acks) {
+      // A stream with a cursor is resident.
+      const stream = state.streams.resident.get(key);
+      if (stream !== undefined) savepoint.preserve(cursorSet, stream);
+    }
+  }
   if (cursorSet.queue !== undefined) {
     const outcome = ackOne(state, cursorSet, cursorSet.queue, command);
     if (!("isLate" in outcome)) settleRisks(state, cursorSet, command);

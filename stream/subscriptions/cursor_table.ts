@@ -27,6 +27,7 @@ import { weighCursorSet, weighPositions } from "../weights.ts";
 import { CursorIndex } from "./cursor_index.ts";
 import { type CursorSet, enqueue, isAhead } from "./cursor_set.ts";
 import { Queue } from "./queue.ts";
+import type { CursorSavepoint } from "./savepoint.ts";
 
 /** How long the revision of a deleted subscription is stored, in ms of group time. */
 const TOMBSTONE_MS = 3_600_000;
@@ -43,6 +44,8 @@ export class CursorTable {
   readonly #withBacklog = new Set<CursorSet>();
   /** Cursor sets that still look for existing messages. */
   readonly backfilling = new Set<CursorSet>();
+  /** One for each backup that this replica takes part in. */
+  readonly savepoints = new Set<CursorSavepoint>();
   readonly #footprint = new Tally(weighCursorSet);
   readonly #positionFootprint = new Tally(weighPositions);
 
@@ -366,6 +369,7 @@ export class CursorTable {
 
   /** Called when a stream has ended. Removes its cursors. */
   ended(stream: Stream): void {
+    for (const savepoint of this.savepoints) savepoint.forget(stream);
     if (this.size === 0) return;
     for (const cursorSet of this.of(stream)) {
       dropCursor(cursorSet, stream);

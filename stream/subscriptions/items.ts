@@ -20,11 +20,13 @@ import { addRisk, type Cursor, CursorSet, type Hold } from "./cursor_set.ts";
 import type { OpenLetter } from "./letters.ts";
 import { Pattern } from "./pattern.ts";
 import { type Decision, Queue, type Retry, type Trouble } from "./queue.ts";
+import type { CursorSavepoint } from "./savepoint.ts";
 import { Subscription } from "./subscriptions.ts";
 
 /** Returns all records, or none without subscriptions. */
 export function* subscriptionItems(
   { subscriptions, cursorSets }: GroupData,
+  savepoint?: CursorSavepoint,
 ): Generator<Item, void, void> {
   const { keysVersion: version, keys, resumedAt, resumedBeside } = subscriptions;
   if (version > 0 || resumedAt > 0) {
@@ -36,7 +38,7 @@ export function* subscriptionItems(
     yield* recordsOf("leases", {}, subscription.leases.values());
     yield* recordsOf("groupLosses", {}, groupLossesOf(subscription));
   }
-  for (const cursorSet of cursorSets.all()) {
+  for (const cursorSet of savepoint?.cursorSets() ?? cursorSets.all()) {
     const queue = cursorSet.queue && { ...cursorSet.queue, ...stored(cursorSet.queue.settings) };
     const begun = cursorSet.begun && [...cursorSet.begun];
     yield recordOf("cursorSet", { ...cursorSet, pattern: cursorSet.pattern?.text, queue, begun });

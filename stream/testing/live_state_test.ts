@@ -44,6 +44,7 @@ export const MAY_DIFFER: Readonly<Record<string, readonly string[]>> = {
   ColdState: ["pinsFlushed", "hot", "fragmented", "oldestHotMs"],
   StreamMap: ["isChanging", "writing", "settingsChanges"],
   Objects: ["added"],
+  CursorTable: ["savepoints"],
   FoldTable: ["pressing"],
   SubscriptionTable: ["news"],
   Subscription: ["change"],

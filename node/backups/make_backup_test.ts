@@ -1,12 +1,15 @@
 import assert from "node:assert/strict";
+import { createHash } from "node:crypto";
 import type { Unavailable } from "../../group/mod.ts";
 import { pause } from "../../io/mod.ts";
+import { BackupTimes } from "../../shard/backups/backup_times.ts";
 import type { BackupStep, GroupAccess } from "../../shard/mod.ts";
 import { listBackups, manifestKey, readManifest, statePartKey } from "../../storage/backups/mod.ts";
 import { MemoryColdStore } from "../../storage/cold/mod.ts";
 import { SimClock } from "../../tests/sim/clock.ts";
 import { SimRandom } from "../../tests/sim/random.ts";
-import { makeBackup } from "./backup_round.ts";
+import { makeBackup } from "./make_backup.ts";
+import { VerificationTurns } from "./shared_files.ts";
 
 const FORMATION = "f0";
 const GROUPS = 3;
@@ -18,9 +21,10 @@ function given() {
   const clock = new SimClock();
   const random = new SimRandom(1);
   const store = new MemoryColdStore();
-  const begunMs = new Map<string, number>();
+  const begunMs = new Map<string, number>(), times = new BackupTimes();
   const state = {
     keepsMs: 3_600_000,
+    asked: [] as string[],
     result: (_group: number): StepResult | undefined => undefined,
   };
   const save = async (group: number, backup: string): Promise<StepResult> => {
@@ -42,26 +46,40 @@ function given() {
       part: 0,
     });
     await store.put(key, 1, [new Uint8Array(1)]);
-    const files = [{ key, size: 1, sha256: "0".repeat(64) }];
+    const files = [{
+      key,
+      size: 1,
+      sha256: createHash("sha256").update(new Uint8Array(1)).digest("hex"),
+    }];
     return { step: { ...step, progress: "done", files } };
   };
   const access = {
     groupCount: GROUPS,
-    ask: (group: number, _question: string, { backup }: { backup: string }) => save(group, backup),
+    ask(
+      group: number,
+      question: string,
+      fields: { backup: string; wantedMs: number; action: string },
+    ) {
+      state.asked.push(`${question} ${fields.action ?? ""}`.trim());
+      if (question === "backup_time") return { ms: times.take(fields.wantedMs) };
+      return question === "back_up" ? save(group, fields.backup) : { index: 1 };
+    },
   } as unknown as GroupAccess; // the only parts that are used
-  const make = () => {
+  const begin = () => {
     const setup = { formation: FORMATION, clusterId: "main", version: "1", intervalMs: 0 };
-    const parts = { access, store, setup, clock, random };
-    return clock.until(makeBackup(parts, "automatic", new AbortController().signal));
+    const parts = { access, store, setup, clock, random, log() {} };
+    const turns = new VerificationTurns(random);
+    return makeBackup(parts, "automatic", turns, new AbortController().signal);
   };
+  const make = () => clock.until(begin());
   const ids = () => listBackups(store, FORMATION);
-  return { clock, store, state, make, ids };
+  return { clock, store, state, begin, make, ids };
 }
 
 /** What a leader says if it can't save its group. */
-function failed(error: string): StepResult {
+function failed(error: string, lacksSavepoint?: true): StepResult {
   const rest = { atMs: 0, keepsMs: 0, index: 0, streams: 0, files: [] };
-  return { step: { progress: "failed", error, ...rest } };
+  return { step: { progress: "failed", error, lacksSavepoint, ...rest } };
 }
 
 Deno.test("a backup has all groups, and later ones have later names", async () => {
@@ -126,4 +144,37 @@ Deno.test("a group can fail twice, and be without a leader for a minute", async 
   state.result = (group) => group === 2 ? { unavailable: "no_leader" } : undefined;
   await assert.rejects(make(), /group 2 has no leader/);
   assert.equal((await ids()).length, 2);
+});
+
+Deno.test("backups that end in the same millisecond get different ids", async () => {
+  const { clock, begin, ids } = given();
+  const made = await clock.until(Promise.all(Array.from({ length: 24 }, begin)));
+  assert.equal(new Set(made.map(({ manifest }) => manifest.ended_at)).size, 1);
+  assert.equal((await ids()).length, 24);
+});
+
+Deno.test("a backup begins again if a replica lacks its savepoint, and renews savepoints while it waits", async () => {
+  const { clock, state, make } = given(),
+    count = (what: string) => state.asked.filter((one) => one === what).length;
+  let lacks = 0;
+  state.result = (group) =>
+    group !== 1
+      ? undefined
+      : clock.monotonicMs() < 50_000
+      ? { unavailable: "no_leader" }
+      : lacks++ === 0
+      ? failed("", true)
+      : undefined;
+  await make();
+  assert.deepEqual(state.asked.slice(0, GROUPS + 1), [
+    ...Array(GROUPS).fill("keep_cursors begin"),
+    "back_up",
+  ]);
+  assert.deepEqual(["begin", "renew", "end"].map((action) => count(`keep_cursors ${action}`)), [
+    2 * GROUPS,
+    3,
+    2 * GROUPS,
+  ]);
+  state.result = () => failed("", true);
+  await assert.rejects(make(), /keeps changing its leader/);
 });

@@ -1,0 +1,150 @@
+import { type Backoff, backoffMs, pause } from "../../io/mod.ts";
+import type { BackupGroup, BackupManifest } from "../../protocol/mod.ts";
+import type { BackupStep } from "../../shard/mod.ts";
+import { filesOf, tablePartOf } from "../../storage/backups/mod.ts";
+import { unlessAborted } from "../../storage/cold/mod.ts";
+import { newId } from "../formation/store.ts";
+import type { BackupParts } from "./make_backup.ts";
+import { RoundSavepoints, SavepointLost } from "./savepoints.ts";
+import type { SharedFiles } from "./shared_files.ts";
+
+/** Groups to ask at the same time. Each shard only saves one. */
+const GROUPS_AT_ONCE = 16;
+/** Pause before a group is asked again. */
+const BACKOFF: Backoff = { minMs: 20, maxMs: 1_000 };
+/** How often a leader may fail to save its group. */
+const FAILURES_MAX = 3;
+/** How long a group may be without a leader. */
+const LEADERLESS_MS_MAX = 60_000;
+
+/** One attempt to save the states of all groups. */
+export class Round {
+  readonly #parts: BackupParts;
+  readonly #last: BackupManifest | undefined;
+  readonly #shared: SharedFiles | undefined;
+  readonly #failing = new AbortController();
+  readonly #signal: AbortSignal;
+  readonly #name: string;
+  readonly #savepoints: RoundSavepoints;
+  /** When the first group that needs it soonest has to be part of a complete backup. */
+  #untilMs = Infinity;
+
+  /** @param shared the files of `last`, the previous backup */
+  constructor(
+    parts: BackupParts,
+    last: BackupManifest | undefined,
+    shared: SharedFiles | undefined,
+    signal: AbortSignal,
+  ) {
+    this.#parts = parts;
+    this.#last = last;
+    this.#shared = shared;
+    this.#signal = AbortSignal.any([signal, this.#failing.signal]);
+    this.#name = newId(parts);
+    this.#savepoints = new RoundSavepoints(parts.access, this.#name, last);
+  }
+
+  /**
+   * @param onGroup called with the number of groups that are saved
+   * @throws SavepointLost if another round can succeed
+   */
+  async run(onGroup: (count: number) => void): Promise<BackupGroup[]> {
+    const { access, clock } = this.#parts, groups: BackupGroup[] = [];
+    using savepoints = this.#savepoints;
+    await unlessAborted(savepoints.begin(clock), this.#signal);
+    const left = Array.from({ length: access.groupCount }, (_, group) => group).values();
+    let saved = 0;
+    const saveSome = async () => {
+      for (const group of left) {
+        groups[group] = await this.#saveIntact(group);
+        savepoints.end(group);
+        onGroup(++saved);
+      }
+    };
+    try {
+      await Promise.all(Array.from({ length: GROUPS_AT_ONCE }, saveSome));
+    } catch (reason) {
+      // The other groups are of no use any more.
+      this.#failing.abort(reason);
+      throw reason;
+    }
+    if (clock.monotonicMs() < this.#untilMs) return groups;
+    throw new Error("it took longer than --bootstrap-max-age, so old data may be missing");
+  }
+
+  /** Saves a group a second time if it has taken over a damaged file. */
+  async #saveIntact(group: number): Promise<BackupGroup> {
+    for (let isRepair = false;; isRepair = true) {
+      const saved = await this.#save(group, isRepair ? `${this.#name}-repair` : this.#name);
+      const damage = await this.#shared?.verify(saved.files, this.#signal);
+      if (damage === undefined) return saved;
+      if (isRepair) throw new Error(`group ${group}: ${damage}`);
+    }
+  }
+
+  /** Has a group's state saved: by its leader, or by the replica whose tables the store has already. */
+  async #save(group: number, name: string): Promise<BackupGroup> {
+    const { clock, access } = this.#parts, last = this.#last?.groups[group];
+    let node = last?.saved_by;
+    const usable = last?.files.filter((file) => this.#shared?.isUsable(file)) ?? [];
+    const hasState = filesOf(usable).length === filesOf(last?.files ?? []).length;
+    const known = {
+      last: hasState ? last?.files[0]?.key : undefined,
+      ...node !== undefined && { tables: usable.filter(({ key }) => tablePartOf(key)) },
+      savepoint: this.#savepoints.of(group),
+    };
+    let leaderlessMs: number | undefined;
+    let failures = 0;
+    let pauses = 0;
+    let beganMs = clock.monotonicMs();
+    for (;;) {
+      this.#signal.throwIfAborted();
+      const fields = { backup: `${name}-${failures}`, ...known };
+      const saved = node === undefined
+        ? undefined
+        : await access.askNode?.(node, group, "back_up_replica", fields);
+      const isSaving = saved && "step" in saved && saved.step && saved.step.progress !== "failed";
+      if (!isSaving) node = undefined;
+      const result = isSaving ? saved : await access.ask(group, "back_up", fields);
+      const nowMs = clock.monotonicMs();
+      if ("unavailable" in result) {
+        leaderlessMs ??= nowMs;
+        if (nowMs - leaderlessMs > LEADERLESS_MS_MAX) {
+          throw new Error(
+            `group ${group} has no leader, or its leader runs a release that makes no backups`,
+          );
+        }
+      } else {
+        leaderlessMs = undefined;
+        const { step } = result;
+        if (step === undefined) throw new Error(`the leader of group ${group} makes no backups`);
+        if (step.lacksSavepoint) {
+          throw new SavepointLost(`group ${group} keeps changing its leader`);
+        }
+        if (step.progress === "failed") {
+          if (++failures >= FAILURES_MAX) throw new Error(`group ${group}: ${step.error}`);
+          beganMs = nowMs;
+        } else if (step.progress !== "running") {
+          this.#untilMs = Math.min(this.#untilMs, beganMs + step.keepsMs);
+          return groupOf(group, step, last);
+        }
+      }
+      await pause(clock, backoffMs(BACKOFF, ++pauses), this.#signal);
+    }
+  }
+}
+
+function groupOf(group: number, step: BackupStep, last: BackupGroup | undefined): BackupGroup {
+  const times = { at: new Date(step.atMs).toISOString(), stamp_ms: step.stampMs };
+  if (step.progress === "unchanged" && last !== undefined) return { ...last, ...times };
+  const { index, streams, files, nodeId, savedBy } = step;
+  return {
+    group,
+    ...times,
+    index,
+    streams,
+    files,
+    ...nodeId !== undefined && { node_id: nodeId },
+    ...savedBy !== undefined && { saved_by: savedBy },
+  };
+}

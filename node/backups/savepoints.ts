@@ -1,0 +1,71 @@
+import { BackgroundTask, type Clock } from "../../io/mod.ts";
+import type { BackupManifest } from "../../protocol/mod.ts";
+import { type GroupAccess, SAVEPOINT_LEASE_MS, type SavepointAction } from "../../shard/mod.ts";
+
+const RENEW_MS = SAVEPOINT_LEASE_MS / 4;
+
+/** A replica was asked to save its group, but doesn't know the cursors from the backup's beginning. */
+export class SavepointLost extends Error {}
+
+/**
+ * Has the replicas that will save the groups keep their cursors as they are now, until they are done.
+ * Requests can fail, as for an older release. A replica then says so when it is asked to save.
+ */
+export class RoundSavepoints implements Disposable {
+  readonly #name: string;
+  readonly #access: GroupAccess;
+  readonly #last: BackupManifest | undefined;
+  /** The groups that aren't saved yet. */
+  readonly #open: Set<number>;
+  /** By group: the highest log index that a replica has confirmed before the first group was saved. */
+  #indexes: readonly number[] = [];
+  #renewals: BackgroundTask | undefined;
+
+  constructor(access: GroupAccess, name: string, last: BackupManifest | undefined) {
+    this.#name = name;
+    this.#access = access;
+    this.#last = last;
+    this.#open = new Set(Array.from({ length: access.groupCount }, (_, group) => group));
+  }
+
+  /** No group may be saved before this resolves. */
+  async begin(clock: Clock): Promise<void> {
+    this.#renewals = new BackgroundTask({
+      step: () => void this.#sendAll("renew"),
+      onError() {},
+      repeat: { clock, everyMs: RENEW_MS },
+    }).start();
+    this.#indexes = await this.#sendAll("begin");
+  }
+
+  /** Identifies a group's savepoint for the replica that saves it. */
+  of(group: number): { readonly name: string; readonly indexMax: number } {
+    return { name: this.#name, indexMax: this.#indexes[group] ?? 0 };
+  }
+
+  /** Call this when a group is saved. */
+  end(group: number): void {
+    if (this.#open.delete(group)) void this.#send(group, "end");
+  }
+
+  [Symbol.dispose](): void {
+    void this.#renewals?.stop();
+    for (const group of this.#open) this.end(group);
+  }
+
+  #sendAll(action: SavepointAction): Promise<number[]> {
+    return Promise.all(Array.from(this.#open, (group) => this.#send(group, action)));
+  }
+
+  /** The replica with the last backup's tables is asked to save first, and the leader if it can't. */
+  async #send(group: number, action: SavepointAction): Promise<number> {
+    const fields = { savepoint: this.#name, action }, node = this.#last?.groups[group]?.saved_by;
+    const results = await Promise.all([
+      this.#access.ask(group, "keep_cursors", fields),
+      node === undefined
+        ? undefined
+        : this.#access.askNode?.(node, group, "keep_cursors_replica", fields),
+    ]).catch(() => []);
+    return Math.max(0, ...results.map((result) => result && "index" in result ? result.index : 0));
+  }
+}

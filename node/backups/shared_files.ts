@@ -1,0 +1,97 @@
+/**
+ * Verifies the files that a backup takes over from the previous one: tables of parked streams, and the
+ * states of groups that haven't changed. Without this, one damaged file would spoil all later backups.
+ *
+ * @module
+ */
+
+import type { Clock, LogLine, Random } from "../../io/mod.ts";
+import type { BackupFile, BackupManifest } from "../../protocol/mod.ts";
+import { damageIn } from "../../storage/backups/mod.ts";
+import type { ColdStore } from "../../storage/cold/mod.ts";
+
+/** How many files an automatic backup verifies. Each has 2 MiB at most. */
+export const VERIFIED_FILES_MAX = 16;
+
+/** What {@linkcode SharedFiles} need. */
+export interface SharedFilesParts {
+  readonly clock: Clock;
+  readonly log: LogLine;
+}
+
+/** Chooses the files that automatic backups verify, so that each gets its turn. */
+export class VerificationTurns {
+  readonly #random: Random;
+  /** The key that was chosen last. */
+  #after: string | undefined;
+
+  constructor(random: Random) {
+    this.#random = random;
+  }
+
+  next(files: readonly BackupFile[]): BackupFile[] {
+    const sorted = files.toSorted((one, other) => one.key < other.key ? -1 : 1),
+      after = this.#after;
+    // A node that restarts often must not always begin with the same files.
+    const start = after === undefined
+      ? Math.floor(this.#random.next() * sorted.length)
+      : Math.max(0, sorted.findIndex(({ key }) => key > after));
+    const chosen = [...sorted.slice(start), ...sorted.slice(0, start)].slice(0, VERIFIED_FILES_MAX);
+    this.#after = chosen.at(-1)?.key;
+    return chosen;
+  }
+}
+
+/** The files of the previous backup, while the next one is made. */
+export class SharedFiles {
+  readonly #store: ColdStore;
+  readonly #parts: SharedFilesParts;
+  /** Keys of the files to verify if the new backup has them, too. */
+  readonly #due: Set<string>;
+  /** Keys of files that are missing or damaged. */
+  readonly #lost = new Set<string>();
+
+  /**
+   * @param stored the keys that the store lists
+   * @param turns undefined verifies all files
+   */
+  constructor(
+    store: ColdStore,
+    parts: SharedFilesParts,
+    last: BackupManifest,
+    stored: ReadonlySet<string>,
+    turns: VerificationTurns | undefined,
+  ) {
+    const files = last.groups.flatMap(({ files }) => files);
+    this.#store = store;
+    this.#parts = parts;
+    this.#due = new Set((turns?.next(files) ?? files).map(({ key }) => key));
+    for (const { key } of files) if (!stored.has(key)) this.#lost.add(key);
+  }
+
+  /** Whether a file may be taken over, as far as is known. */
+  isUsable({ key }: BackupFile): boolean {
+    return !this.#lost.has(key);
+  }
+
+  /**
+   * Reads those of a group's new files that are due. Returns what is wrong with one of them, if
+   * anything. The group then has to be saved again. @throws ColdError
+   */
+  async verify(files: readonly BackupFile[], signal: AbortSignal): Promise<string | undefined> {
+    const { clock, log } = this.#parts;
+    let found: string | undefined;
+    for (const file of files.filter(({ key }) => this.#due.has(key))) {
+      const damage = await damageIn(this.#store, file, { clock, signal });
+      if (damage === undefined) {
+        this.#due.delete(file.key);
+        continue;
+      }
+      // mark: a backup finds a damaged file of an earlier one
+      log(`a file of earlier backups is damaged, and is stored again: ${damage}`, "warn");
+      this.#lost.add(file.key);
+      found = damage;
+    }
+    return found;
+  }
+}

@@ -1,0 +1,115 @@
+/**
+ * Lets a backup export the cursors as they were when it began.
+ *
+ * Groups are saved at different times. A job's result is committed before its acknowledgement, so
+ * every group has the results of the jobs that were acknowledged before the first group was saved.
+ * A later acknowledgement could be in the backup without its result, and is therefore left out.
+ *
+ * A savepoint belongs to one replica, and no command depends on it.
+ *
+ * @module
+ */
+
+import { earliestOf, type Stream } from "../stream.ts";
+import { type Cursor, CursorSet } from "./cursor_set.ts";
+import type { CursorTable } from "./cursor_table.ts";
+import { Letters, type OpenLetter } from "./letters.ts";
+import { Queue, type Retry } from "./queue.ts";
+
+/** A subscription's work in one stream, just before its first acknowledgement since the savepoint. */
+interface Work {
+  readonly cursor: Cursor;
+  readonly letters: readonly OpenLetter[];
+  readonly retries: readonly Retry[];
+}
+
+/** See the top of this file. It copies on write, and keeps the streams that it refers to resident. */
+export class CursorSavepoint implements Disposable {
+  readonly #table: CursorTable;
+  readonly #work = new Map<Stream, Map<CursorSet, Work>>();
+
+  constructor(table: CursorTable) {
+    this.#table = table;
+    table.savepoints.add(this);
+  }
+
+  /** Whether an export with it equals one without. */
+  get isEmpty(): boolean {
+    return this.#work.size === 0;
+  }
+
+  refersTo(stream: Stream): boolean {
+    return this.#work.has(stream);
+  }
+
+  /** Call this before an acknowledgement is applied. */
+  preserve(cursorSet: CursorSet, stream: Stream): void {
+    const cursor = cursorSet.cursors.get(stream), { queue } = cursorSet;
+    const known = this.#work.get(stream) ?? new Map<CursorSet, Work>();
+    if (cursor === undefined || known.has(cursorSet)) return;
+    const work = {
+      cursor: { ...cursor },
+      letters: Array.from(queue?.letters.of(stream) ?? [], (letter) => ({ ...letter })),
+      retries: (queue?.retries.get(stream) ?? []).map((retry) => ({ ...retry, claimedBy: 0 })),
+    };
+    this.#work.set(stream, known.set(cursorSet, work));
+  }
+
+  /** Call this when a stream has ended. */
+  forget(stream: Stream): void {
+    this.#work.delete(stream);
+  }
+
+  /** Returns all cursor sets as of the savepoint. They are only good for an export. */
+  cursorSets(): CursorSet[] {
+    const copies = new Map<CursorSet, CursorSet>();
+    for (const [stream, all] of this.#work) {
+      for (const cursorSet of this.#table.of(stream)) {
+        const work = all.get(cursorSet);
+        // A restore has set the cursor since, and holds the stream's jobs.
+        if (work === undefined || cursorSet.held?.has(stream)) continue;
+        const copy = copies.get(cursorSet) ?? copyOf(cursorSet);
+        copies.set(cursorSet, copy);
+        reopen(copy, stream, work);
+      }
+    }
+    return Array.from(this.#table.all(), (cursorSet) => copies.get(cursorSet) ?? cursorSet);
+  }
+
+  [Symbol.dispose](): void {
+    this.#table.savepoints.delete(this);
+  }
+}
+
+/** Copies the parts that `reopen()` changes, and shares the others. */
+function copyOf(original: CursorSet): CursorSet {
+  const { id, version, home, cursors, queue } = original;
+  const letters = queue && Object.assign(new Letters(), queue.letters, {
+    open: new Map(queue.letters.open),
+  });
+  return Object.assign(new CursorSet(id, version, home), original, {
+    cursors: new Map(cursors),
+    isOver: false,
+    isReported: false,
+    queue: queue && Object.assign(new Queue(queue.settings), queue, {
+      letters,
+      retries: new Map(queue.retries),
+      troubles: new Map(queue.troubles),
+    }),
+  });
+}
+
+/** Events that retention has deleted since the savepoint stay finished. */
+function reopen({ cursors, queue }: CursorSet, stream: Stream, work: Work): void {
+  const first = earliestOf(stream), now = cursors.get(stream);
+  const reached = now?.position ?? stream.tail;
+  const position = Math.min(reached, Math.max(first, work.cursor.position));
+  cursors.set(stream, { ...work.cursor, position, claimedBy: now?.claimedBy ?? 0 });
+  if (queue === undefined) return;
+  if (position < reached) queue.troubles.delete(stream);
+  const remaining = <T extends Retry | OpenLetter>(events: readonly T[]): T[] =>
+    events.filter(({ to }) => to > first)
+      .map((event) => ({ ...event, from: Math.max(event.from, first) }));
+  queue.retries.set(stream, remaining(work.retries));
+  queue.letters.open.set(stream, new Map(remaining(work.letters).map((one) => [one.to, one])));
+}
