@@ -51,6 +51,11 @@ export class Cluster {
     throw new Violation("progress", `the ${this.name} doesn't settle`);
   }
 
+  /** Makes each commit take at least so long, so that requests overlap with uncommitted entries. */
+  slowDown(syncMs: number): void {
+    for (const { disk } of this.machines) disk.syncMsMin = syncMs;
+  }
+
   /** @throws Violation if a replica isn't what its log says */
   async compareReplicas(): Promise<void> {
     await this.settle();

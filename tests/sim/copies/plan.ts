@@ -15,7 +15,7 @@ export const NAMES = ["jobs/large", "jobs/a", "jobs/b", "jobs/chat:1", "jobs/kim
 
 /** A plan whose `nodes` and `groups` are those of the primary. */
 export interface CopiesPlan extends OperatorPlan {
-  readonly story: "restore" | "standby" | "forks";
+  readonly story: "restore" | "standby" | "forks" | "creates" | "outputs" | "recoveries";
   readonly standby: { readonly nodes: number; readonly groups: number };
   /** Whether a stream takes several requests, or nodes have so little memory that it gets full. */
   readonly strain: "large" | "full" | "none";
@@ -27,7 +27,7 @@ export interface CopiesPlan extends OperatorPlan {
 export function drawCopiesPlan(random: SimRandom, nodes?: number): CopiesPlan {
   const size = () => ({ nodes: nodes ?? oneOf(random, [1, 1, 1, 3]), groups: 1 + random.below(3) });
   const strain = oneOf(random, ["large", "full", "none"] as const);
-  return {
+  const plan: CopiesPlan = {
     ...drawOperatorPlan(random),
     ...size(),
     // With tiny sizes, megabytes would take most of the time of a run.
@@ -42,4 +42,6 @@ export function drawCopiesPlan(random: SimRandom, nodes?: number): CopiesPlan {
     isMemory: false,
     ...strain === "large" && random.below(3) === 1 && { story: "forks" as const },
   };
+  if (strain === "full" || random.chance(0.6)) return plan;
+  return { ...plan, story: oneOf(random, ["creates", "outputs", "recoveries"] as const) };
 }

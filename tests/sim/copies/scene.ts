@@ -1,6 +1,8 @@
+import { Ursula } from "../../../client/mod.ts";
 import type { ServerRequest } from "../../../client/transport/request.ts";
 import { type SimCommand, type SimCommandOptions, SimCtl } from "../ctl.ts";
-import type { Site } from "../operator/site.ts";
+import { COPY, copyFolder } from "../operator/recoveries.ts";
+import { clientUrl, type Site } from "../operator/site.ts";
 import type { SimRandom } from "../random.ts";
 import { Violation } from "../violation.ts";
 import { Cluster } from "./cluster.ts";
@@ -8,6 +10,9 @@ import type { CopiesPlan } from "./plan.ts";
 
 const LOOK_MS = 250;
 const PATIENCE_MS = 60_000;
+
+/** A server that was recovered from a backup. No checker knows its log. */
+export type Recovered = Pick<Cluster, "urls" | "ursula">;
 
 /** What the parts of a run with restores or copies share. */
 export class Scene {
@@ -36,18 +41,38 @@ export class Scene {
     return cluster;
   }
 
+  /** Turns the clusters off for good, and recovers a single server from a fresh copy of a folder. */
+  async recover(folder: string): Promise<Recovered> {
+    const { site, plan } = this;
+    this.clusters.length = 0;
+    for (const machine of site.machines) if (machine.running) machine.cutPower();
+    site.isRecovered = true;
+    const machine = site.addMachine({
+      clusterId: "primary",
+      raftPeers: undefined,
+      raftGroupCount: plan.groups,
+      recover: COPY,
+      ...plan.coldBackend === "s3" && { coldS3Bucket: this.label("recovered") },
+    });
+    await copyFolder({ disk: this.#ctl.disk, path: `/${folder}` }, machine.disk);
+    site.start(machine);
+    await this.untilNone("the recovery doesn't end", () => machine.runtime ? [] : [folder]);
+    const urls = [clientUrl(machine)];
+    return { urls, ursula: new Ursula(urls, { retryMs: Infinity }) };
+  }
+
   /** Returns a text such as `job-17`, which is unique in the run. */
   label(kind: string): string {
     return `${kind}-${this.#labels++}`;
   }
 
   /** Starts `ursulactl` with the nodes of a cluster. */
-  start({ urls }: Cluster, line: string, options?: SimCommandOptions): SimCommand {
+  start({ urls }: Pick<Cluster, "urls">, line: string, options?: SimCommandOptions): SimCommand {
     return this.#ctl.start([...line.split(" "), ...urls.flatMap((url) => ["--url", url])], options);
   }
 
   /** Runs a command that has to succeed, and returns its output. */
-  async succeed(cluster: Cluster, line: string): Promise<string> {
+  async succeed(cluster: Pick<Cluster, "urls">, line: string): Promise<string> {
     const { code, stdout, stderr } = await this.start(cluster, line).result;
     if (code !== 0) throw new Violation("progress", `${line} fails: ${stdout}${stderr}`);
     return stdout;

@@ -10,22 +10,37 @@ import { Site } from "../operator/site.ts";
 import { SimRandom } from "../random.ts";
 import type { Outcome } from "../simulation.ts";
 import { Violation } from "../violation.ts";
+import { createsStory } from "./creates.ts";
 import { forksStory } from "./forks.ts";
-import { drawCopiesPlan } from "./plan.ts";
+import { outputsStory } from "./outputs.ts";
+import { type CopiesPlan, drawCopiesPlan } from "./plan.ts";
+import { recoveriesStory } from "./recoveries.ts";
 import { restoreStory } from "./restore.ts";
 import { Scene } from "./scene.ts";
 import { standbyStory } from "./standby.ts";
 
-const STORIES = { restore: restoreStory, standby: standbyStory, forks: forksStory };
+const STORIES = {
+  restore: restoreStory,
+  standby: standbyStory,
+  forks: forksStory,
+  creates: createsStory,
+  outputs: outputsStory,
+  recoveries: recoveriesStory,
+};
 const RUN_MS_MAX = 300_000;
 
 /** Runs the simulation of restores and copies for a seed. */
 export async function simulateCopies(
   seed: number,
-  { nodes, print }: Pick<OperatorOptions, "nodes" | "print"> = {},
+  { nodes, print, story }:
+    & Pick<OperatorOptions, "nodes" | "print">
+    & Partial<Pick<CopiesPlan, "story">> = {},
 ): Promise<Outcome> {
   const random = new SimRandom(seed);
-  const plan = drawCopiesPlan(random.fork(), nodes);
+  const plan = {
+    ...drawCopiesPlan(random.fork(), nodes),
+    ...story && { story, strain: "none" as const },
+  };
   const site = new Site(plan, random.fork(), print), { clock, http } = site;
   site.trace.line(JSON.stringify(plan));
   using _globals = simulateGlobals({ clock, random: random.fork(), fetch: http.fetch });

@@ -17,7 +17,7 @@ const START_MS = 8_000;
 /** After this time, every replica has stored that an entry is committed. */
 const STORED_MS = 3_000;
 /** Where the first machine gets a folder. */
-const COPY = `${DATA_DIRECTORY}/old`;
+export const COPY = `${DATA_DIRECTORY}/old`;
 
 /** A folder to recover from. */
 interface Folder {
@@ -70,7 +70,8 @@ async function save(operator: Operator): Promise<Folder | undefined> {
   return { disk: operator.disk, path: "/last" };
 }
 
-async function copyFolder({ disk, path }: Folder, to: SimDisk): Promise<void> {
+/** Copies a folder to {@linkcode COPY} on another disk. */
+export async function copyFolder({ disk, path }: Folder, to: SimDisk): Promise<void> {
   for (const name of disk.paths().filter((name) => name.startsWith(`${path}/`))) {
     const target = COPY + name.slice(path.length);
     await to.makeDirectory(posix.dirname(target));
