@@ -143,6 +143,14 @@ export class FsColdStore implements ColdStore {
     }
   }
 
+  async makeDurable(prefix: string): Promise<void> {
+    try {
+      await this.options.disk.syncDirectory(this.#folder(checkedPrefix(prefix)));
+    } catch (error) {
+      if (!isMissingFile(error)) throw this.#failure(error, prefix, "unavailable");
+    }
+  }
+
   close(): void {}
 
   async #write(path: string, parts: AsyncIterable<Uint8Array>): Promise<void> {
@@ -196,7 +204,7 @@ export class FsColdStore implements ColdStore {
 
   async #namesIn(prefix: string): Promise<string[]> {
     try {
-      return await this.options.disk.list(`${this.options.root}/${prefix}`.slice(0, -1));
+      return await this.options.disk.list(this.#folder(prefix));
     } catch (error) {
       if (isMissingFile(error)) return [];
       throw this.#failure(error, prefix, "unavailable");
@@ -217,6 +225,10 @@ export class FsColdStore implements ColdStore {
 
   #path(key: string): string {
     return `${this.options.root}/${checkedKey(key)}`;
+  }
+
+  #folder(prefix: string): string {
+    return `${this.options.root}/${prefix}`.slice(0, -1);
   }
 
   #incomingName(): string {

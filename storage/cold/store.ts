@@ -78,6 +78,13 @@ export interface ColdStore {
    * @throws ColdError `denied`, `no_bucket`, `unavailable`
    */
   folders(signal?: AbortSignal): AsyncIterable<string>;
+  /**
+   * Makes the objects in a folder durable. Undefined if that is always true of those that exist. On a
+   * disk, it isn't after a process was killed during `put`.
+   *
+   * @throws ColdError `unavailable`, `full`
+   */
+  makeDurable?(prefix: string): Promise<void> | undefined;
   /** Releases all resources. Operations in progress can fail. */
   close(): void;
 }
@@ -286,6 +293,10 @@ export class ColdStoreWrapper implements ColdStore {
 
   folders(signal?: AbortSignal): AsyncIterable<string> {
     return this.inner.folders(signal);
+  }
+
+  makeDurable(prefix: string): Promise<void> | undefined {
+    return this.inner.makeDurable?.(prefix);
   }
 
   close(): void {
