@@ -19,6 +19,8 @@ const YOUNG_FULL_FROM = 4096 * MiB;
 const PRESSURE_BYTES = 256 * MiB;
 /** Time for other work between collections. */
 const COLLECT_MS = 250;
+/** The same during a start: no client waits, and a replay creates garbage as fast as the disk reads. */
+const STARTING_COLLECT_MS = 10;
 /** A collection is worth its time if the heap has grown by this part and these bytes since the last one. */
 const GROWTH_PART = 1 / 16;
 const GROWTH_BYTES = 8 * MiB;
@@ -88,7 +90,11 @@ export class MemoryRoom {
  * Has V8 collect garbage early while memory is short, until the clock is closed. V8 knows neither the
  * node's limit nor its other threads, and lets a heap grow to four times what is in use.
  */
-export function limitGarbage(clock: Clock, isShort: () => boolean): void {
+export function limitGarbage(
+  clock: Clock,
+  isShort: () => boolean,
+  isStarting: () => boolean,
+): void {
   /** The least that was in use since the last collection. */
   let leastBytes = Infinity;
   const check = () => {
@@ -98,7 +104,7 @@ export function limitGarbage(clock: Clock, isShort: () => boolean): void {
       leastBytes = bytes;
       collectSoon();
     }
-    clock.setTimer(COLLECT_MS, check);
+    clock.setTimer(isStarting() ? STARTING_COLLECT_MS : COLLECT_MS, check);
   };
   check();
 }

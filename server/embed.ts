@@ -98,10 +98,12 @@ export async function startNode(
 ): Promise<UrsulaNode> {
   let security: Security | undefined;
   let node: Node | undefined;
+  let isStarting = true;
   const shortages = logShortages(machine, log);
   try {
     security = await Security.open(config, machine.clock, log, machine.files);
     const parts = await prepareParts(config, log, machine, security, options);
+    machine.heap?.limitGarbage(parts.memory.shortBytes, () => isStarting);
     // A node already writes while it opens, so it can fail before there is anything to end.
     let failure: Error | undefined;
     let onFatal = (reason: Error): void => void (failure ??= reason);
@@ -123,6 +125,7 @@ export async function startNode(
     machine.clock.close();
     throw reason;
   } finally {
+    isStarting = false;
     void shortages.stop();
   }
 }
@@ -174,7 +177,6 @@ async function prepareParts(
     .finally(() => ports?.close());
   const tracer = await machine.openTracer(VERSION);
   const memory = memoryBudgetOf(config, machine.memoryBytes(), machine.heap?.limitBytes());
-  machine.heap?.limitGarbage(memory.shortBytes);
   const warning = memoryWarning(config.profile, memory.totalBytes);
   if (warning !== undefined) log("warn", warning);
   const settings = settingsOf(config, memory, machine.totalMemoryBytes());

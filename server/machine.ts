@@ -55,7 +55,7 @@ export interface Machine {
   readonly heap?: {
     readonly limitBytes: () => number;
     /** Collects garbage early while the process takes more than these bytes. */
-    readonly limitGarbage: (shortBytes: number) => void;
+    readonly limitGarbage: (shortBytes: number, isStarting: () => boolean) => void;
   };
   /** Id of this boot of the machine; empty if it is unknown. */
   readonly bootId: () => string;
@@ -88,7 +88,8 @@ export function systemMachine(): Machine {
     totalMemoryBytes: totalmem,
     heap: {
       limitBytes: () => heapLimitBytes(availableMemoryBytes()),
-      limitGarbage: (shortBytes) => limitGarbage(clock, () => residentBytes() > shortBytes),
+      limitGarbage: (shortBytes, isStarting) =>
+        limitGarbage(clock, () => residentBytes() > shortBytes, isStarting),
     },
     bootId,
     commit: findCommit,

@@ -66,7 +66,7 @@ async function obey(order: ToWorker | LookupsOrder): Promise<void> {
       return forwardLookups(order.port);
     case "start": {
       const { settings, identity, security, shortBytes } = order.extra as PlaneSetup;
-      limitGarbage(machine.clock, () => residentBytes() > shortBytes);
+      limitGarbage(machine.clock, () => residentBytes() > shortBytes, () => runtime === undefined);
       machine.network = networkOf(security);
       certificates = expiriesOf(security);
       const { setup, lines } = order;
