@@ -1,85 +1,89 @@
 import { decode } from "cbor-x";
 import { isSoleVoter, type MemberId, type Membership, type SnapshotMark } from "../raft/mod.ts";
 import type { EntrySink, StoredEntry } from "../storage/types.ts";
-import {
-  decode as decodeCommand,
-  type GroupState,
-  newSlab,
-  SlabFiller,
-  type Slice,
-} from "../stream/mod.ts";
+import { type Command, decode as decodeCommand, type GroupState } from "../stream/mod.ts";
 import { RAFT_TIMING, type Replayed } from "./options.ts";
 
-/** Size of the slabs for short messages. They are small, because every group starts its own. */
-const SHORT_SLAB_BYTES = 16 * 1024;
+/** Options of a {@linkcode LogReplay}. */
+export interface LogReplayOptions {
+  /** Where the group's RaftSnapshot ends. */
+  readonly mark: SnapshotMark;
+  /** Loads the state of that RaftSnapshot. */
+  readonly loadState: () => Promise<GroupState>;
+  /** This member, if it has never had others. It commits what it has written. */
+  readonly alone: MemberId | undefined;
+  /** Called after each command, with its encoded size. The replay waits for the promise, if any. */
+  readonly onApplied?:
+    | ((state: GroupState, command: Command, bytes: number) => Promise<void> | undefined)
+    | undefined;
+}
 
 /**
  * Applies a group's log while its journal is read, as far as it is known to be committed. So only
  * the end of a log has to fit into memory at the start.
  *
- * A leader only accepts a command while few enough entries are uncommitted. So a command in the log
- * proves that all entries are committed that are further before it. Journals of all releases were
- * written with these limits: raising them needs a new way to tell which entries are committed.
+ * The journal stores the commit index from time to time. In addition, a leader only accepts a command
+ * while few enough entries are uncommitted. So a command in the log proves that all entries are
+ * committed that are further before it. Journals of all releases were written with these limits:
+ * raising them needs a new way to tell which entries are committed.
+ *
+ * The state is only loaded for the first command after the RaftSnapshot. The RaftSnapshots of the
+ * groups are from different times, so together they can be much larger than the node's memory.
  */
 export class LogReplay implements EntrySink, Replayed {
-  private readonly state: GroupState;
-  private readonly alone: MemberId | undefined;
   index: number;
   bytes = 0;
   readonly terms: { readonly index: number; readonly term: number }[] = [];
   readonly memberships: { readonly index: number; readonly membership: Membership }[] = [];
-  readonly #shortBodies = new SlabFiller(newSlab, SHORT_SLAB_BYTES);
+  readonly #options: LogReplayOptions;
+  #state: GroupState | undefined;
   #term: number;
   #membership: Membership;
 
-  /** @param alone this member, if it has never had others. It commits what it has written */
-  constructor(
-    state: GroupState,
-    { index, term, membership }: SnapshotMark,
-    alone: MemberId | undefined,
-  ) {
-    this.state = state;
-    this.alone = alone;
+  constructor(options: LogReplayOptions) {
+    const { index, term, membership } = options.mark;
+    this.#options = options;
     this.index = index;
     this.#term = term;
     this.#membership = membership;
   }
 
-  isFinal(entry: StoredEntry, entries: number, bytes: number): boolean {
-    const { uncommittedEntriesMax, uncommittedBytesMax } = RAFT_TIMING;
-    // The RaftSnapshot that is missing is reported when the journal is open.
-    if (entry.index > this.index + 1) return false;
-    if (entries >= uncommittedEntriesMax || bytes > uncommittedBytesMax) return true;
-    return this.alone !== undefined && isSoleVoter(this.#membership, this.alone) &&
-      (entry.kind !== "membership" || isSoleVoter(membershipOf(entry), this.alone));
+  /** Returns the state after the entries so far, and loads it if no command has needed it yet. */
+  async state(): Promise<GroupState> {
+    return this.#state ??= await this.#options.loadState();
   }
 
-  accept(entry: StoredEntry): void {
-    const { index, term, kind, payload: { slab, start, end } } = entry;
-    if (index <= this.index) return;
+  isFinal(entry: StoredEntry, entries: number, bytes: number, committed: number): boolean {
+    const { uncommittedEntriesMax, uncommittedBytesMax } = RAFT_TIMING, { alone } = this.#options;
+    // The RaftSnapshot that is missing is reported when the journal is open.
+    if (entry.index > this.index + 1) return false;
+    if (entry.index <= committed) return true;
+    if (entries >= uncommittedEntriesMax || bytes > uncommittedBytesMax) return true;
+    return alone !== undefined && isSoleVoter(this.#membership, alone) &&
+      (entry.kind !== "membership" || isSoleVoter(membershipOf(entry), alone));
+  }
+
+  accept(entry: StoredEntry): Promise<void> | undefined {
+    const { index, term, kind } = entry;
+    if (index <= this.index) return undefined;
     this.index = index;
     if (term !== this.#term) this.terms.push({ index, term });
     this.#term = term;
     if (kind === "membership") {
       this.#membership = membershipOf(entry);
       this.memberships.push({ index, membership: this.#membership });
-    } else if (kind === "command") {
-      const { command, stampMs } = decodeCommand(slab, start, end);
-      this.bytes += end - start;
-      if (command.type === "append" && command.body) this.#compact(command.body, end - start);
-      this.state.apply(command, index, stampMs);
     }
+    if (kind !== "command") return undefined;
+    if (this.#state !== undefined) return this.#apply(this.#state, entry);
+    return this.state().then((state) => this.#apply(state, entry));
   }
 
-  /**
-   * Copies a message that is less than half of its entry. Flushed data stays pinned until the replay
-   * has ended, and would keep all the rest of the journal in memory, too.
-   */
-  #compact(body: { data: Slice }, entryBytes: number): void {
-    const { slab, start, end } = body.data;
-    if (!this.state.cold.pinsFlushed || 2 * (end - start) >= entryBytes) return;
-    body.data = this.#shortBodies.reserve(end - start);
-    body.data.slab.bytes.set(slab.bytes.subarray(start, end), body.data.start);
+  #apply(state: GroupState, { index, payload }: StoredEntry): Promise<void> | undefined {
+    const { slab, start, end } = payload;
+    const { command, stampMs } = decodeCommand(slab, start, end);
+    this.bytes += end - start;
+    state.apply(command, index, stampMs);
+    return this.#options.onApplied?.(state, command, end - start);
   }
 }
 

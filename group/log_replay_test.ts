@@ -1,10 +1,8 @@
 import assert from "node:assert/strict";
-import { Buffer } from "node:buffer";
 import { encode } from "cbor-x";
 import type { Membership } from "../raft/mod.ts";
 import type { StoredEntry } from "../storage/types.ts";
-import { type Command, encodeHeader, GroupState, joinBytes, sliceOf } from "../stream/mod.ts";
-import { appendOf, createOf, textOf } from "../tests/fixtures/commands.ts";
+import { type Command, encodeHeader, GroupState, sliceOf } from "../stream/mod.ts";
 import { LogReplay } from "./log_replay.ts";
 import { RAFT_TIMING } from "./options.ts";
 
@@ -13,8 +11,10 @@ const TWO: Membership = { voters: ["1.a", "2.b"], outgoing: [], learners: [] };
 
 function replayOf(membership: Membership, alone?: string) {
   const state = new GroupState({ group: 0, formation: "f" });
-  const replay = new LogReplay(state, { index: 2, term: 1, membership }, alone);
-  return { state, replay };
+  let loads = 0;
+  const loadState = (): Promise<GroupState> => (loads++, Promise.resolve(state));
+  const replay = new LogReplay({ mark: { index: 2, term: 1, membership }, loadState, alone });
+  return { state, replay, loads: () => loads };
 }
 
 function command(index: number, command: Command): StoredEntry {
@@ -31,31 +31,31 @@ Deno.test("LogReplay.isFinal() tells what a leader must have committed", () => {
   const { replay } = replayOf(TWO);
   const { uncommittedEntriesMax: entries, uncommittedBytesMax: bytes } = RAFT_TIMING;
   const entry = command(3, BUCKET);
-  assert.equal(replay.isFinal(entry, entries - 1, bytes), false);
-  assert.equal(replay.isFinal(entry, entries, 0), true);
-  assert.equal(replay.isFinal(entry, 1, bytes + 1), true);
-  assert.equal(replay.isFinal(command(4, BUCKET), entries, 0), false, "3 is missing");
+  assert.equal(replay.isFinal(entry, entries - 1, bytes, 0), false);
+  assert.equal(replay.isFinal(entry, entries, 0, 0), true);
+  assert.equal(replay.isFinal(entry, 1, bytes + 1, 0), true);
+  assert.equal(replay.isFinal(command(4, BUCKET), entries, 0, 0), false, "3 is missing");
 });
 
-Deno.test("LogReplay.isFinal() is true on a single node, until it gets others", () => {
+Deno.test("LogReplay.isFinal() is true on a single node, until it gets others", async () => {
   const { replay } = replayOf(ALONE, "1.a");
-  assert.equal(replay.isFinal(command(3, BUCKET), 0, 0), true);
-  assert.equal(replay.isFinal(change(3, ALONE), 0, 0), true);
-  assert.equal(replay.isFinal(change(3, TWO), 0, 0), false);
-  replay.accept(change(3, TWO));
-  assert.equal(replay.isFinal(command(4, BUCKET), 0, 0), false);
-  assert.equal(replayOf(ALONE).replay.isFinal(command(3, BUCKET), 0, 0), false, "in a cluster");
+  assert.equal(replay.isFinal(command(3, BUCKET), 0, 0, 0), true);
+  assert.equal(replay.isFinal(change(3, ALONE), 0, 0, 0), true);
+  assert.equal(replay.isFinal(change(3, TWO), 0, 0, 0), false);
+  await replay.accept(change(3, TWO));
+  assert.equal(replay.isFinal(command(4, BUCKET), 0, 0, 0), false);
+  assert.equal(replayOf(ALONE).replay.isFinal(command(3, BUCKET), 0, 0, 0), false, "in a cluster");
 });
 
-Deno.test("LogReplay.accept() applies what the RaftSnapshot doesn't have", () => {
+Deno.test("LogReplay.accept() applies what the RaftSnapshot doesn't have", async () => {
   const { replay, state } = replayOf(ALONE);
-  replay.accept(command(2, { type: "use_version", version: 2 }));
+  await replay.accept(command(2, { type: "use_version", version: 2 }));
   assert.equal(state.commandVersion, 1);
   const entry = command(3, BUCKET);
-  replay.accept(entry);
-  replay.accept(change(4, TWO));
+  await replay.accept(entry);
+  await replay.accept(change(4, TWO));
   assert.equal(state.bucket("demo")?.phase, "open");
-  replay.accept({ ...command(5, BUCKET), term: 7 });
+  await replay.accept({ ...command(5, BUCKET), term: 7 });
   const { index, terms, bytes, memberships } = replay;
   assert.deepEqual({ index, terms, memberships }, {
     index: 5,
@@ -65,23 +65,20 @@ Deno.test("LogReplay.accept() applies what the RaftSnapshot doesn't have", () =>
   assert.equal(bytes, 2 * entry.payload.end);
 });
 
-Deno.test("a short message doesn't keep the journal's memory while it is pinned", () => {
-  const state = new GroupState({ group: 0, formation: "f", pinsFlushed: true });
-  const replay = new LogReplay(state, { index: 2, term: 1, membership: ALONE }, undefined);
-  replay.accept(command(3, BUCKET));
-  replay.accept(command(4, createOf("demo/s")));
-  const texts = ["a", "b", "long".repeat(100)];
-  const slabs = texts.map((text, at) => {
-    const append = appendOf("demo/s", text);
-    const payload = sliceOf(joinBytes([encodeHeader(append, 1_000), Buffer.from(text)]));
-    replay.accept({ index: 5 + at, term: 1, kind: "command", payload });
-    return payload.slab;
-  });
-  const log = state.streams.get("demo/s")?.log ?? assert.fail();
-  assert.deepEqual(slabs.map((slab, at) => log.slabOf(at) === slab), [false, false, true]);
-  const stored = texts.map(({ length }, at) => {
-    const start = log.positionOf(at);
-    return textOf(log.slabOf(at).bytes.subarray(start, start + length));
-  });
-  assert.deepEqual(stored, texts);
+Deno.test("LogReplay.isFinal() is true up to the stored commit index", () => {
+  const { replay } = replayOf(TWO);
+  assert.equal(replay.isFinal(command(3, BUCKET), 0, 0, 2), false);
+  assert.equal(replay.isFinal(command(3, BUCKET), 0, 0, 3), true);
+  assert.equal(replay.isFinal(command(4, BUCKET), 0, 0, 4), false, "3 is missing");
+});
+
+Deno.test("LogReplay loads the state once, for the first command after the RaftSnapshot", async () => {
+  const { replay, state, loads } = replayOf(ALONE);
+  await replay.accept(command(2, BUCKET));
+  await replay.accept(change(3, ALONE));
+  assert.equal(loads(), 0);
+  await replay.accept(command(4, BUCKET));
+  assert.equal(replay.accept(command(5, BUCKET)), undefined);
+  assert.equal(await replay.state(), state);
+  assert.deepEqual([loads(), state.index], [1, 5]);
 });

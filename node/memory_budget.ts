@@ -31,6 +31,7 @@ const OUTGOING_BYTES_MAX = 256 * MiB;
 const FAN_OUT_BYTES_MAX = 256 * MiB;
 const RETAINED_BYTES_MAX = 512 * MiB;
 const KEPT_BYTES_MAX = 64 * MiB;
+const REPLAY_BYTES_MAX = 32 * MiB;
 const TABLE_CACHE_BYTES_MAX = 64 * MiB;
 
 /** The parts of a node's memory, in bytes. Each is for the whole node, and its shards divide it. */
@@ -60,6 +61,8 @@ export interface MemoryBudget {
   readonly retainedBytes: number;
   /** Trimmed data that bootstraps still have to send. */
   readonly keptBytes: number;
+  /** The part of the journals that a start keeps in memory after it has read it. */
+  readonly replayBytes: number;
   /** Names of what has changed lately, for copies that follow. All groups have equal shares. */
   readonly changeBytes: number;
   /** Messages that are not in cold storage yet. */
@@ -121,6 +124,7 @@ export function memoryBudgetOf(
     shortBytes: Math.floor(totalBytes * 0.7),
     retainedBytes: Math.floor(Math.min(RETAINED_BYTES_MAX, totalBytes / 8)),
     keptBytes: Math.floor(Math.min(KEPT_BYTES_MAX, totalBytes / 16)),
+    replayBytes: Math.floor(Math.min(REPLAY_BYTES_MAX, totalBytes / 16)),
     changeBytes: Math.floor(totalBytes / 16),
     hotBytes: Math.floor(totalBytes / 4),
     bodyBytes: chosenOr("maxBodyBytesInFlight", totalBytes / 4),

@@ -32,3 +32,8 @@ Deno.test("memoryBudgetOf() leaves the values of a profile alone on its machine"
   assert.deepEqual([bodyBytes, coldCacheBytes, liveReaders], [16 * MiB, 8 * MiB, 1000]);
   assert.ok(budgetOf({}, 4 * GiB).foldBytes >= 1_280 * MiB, "the largest document can be folded");
 });
+
+Deno.test("memoryBudgetOf() gives a replay little memory, also on a large machine", () => {
+  assert.equal(budgetOf({}, 256 * MiB).replayBytes, 16 * MiB);
+  assert.equal(budgetOf({}, 64 * GiB).replayBytes, 32 * MiB);
+});

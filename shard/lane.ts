@@ -140,6 +140,7 @@ export class Lane {
     }
     const batch = this.#collected;
     this.#collected = { groups: [], readies: [] };
+    if (this.log.needsCommitIndexes) this.storeCommitIndexes();
     const flushed = this.log.flush();
     if (flushed === undefined) return this.#complete(batch);
     this.#inFlight++;

@@ -1,9 +1,12 @@
 import { LogReplay } from "../group/mod.ts";
+import type { SnapshotMark } from "../raft/mod.ts";
 import { Journal, LogReplaced } from "../storage/journal/mod.ts";
 import { RaftSnapshots } from "../storage/raft_snapshots/mod.ts";
 import type { StoredGroup } from "../storage/types.ts";
 import { journalOf } from "./assignment.ts";
-import { checkSnapshot, loadReplica, logContains, newReplica, type Replica } from "./replica.ts";
+import { ObjectsLacking, ReplayedObjects } from "./cold/replayed_objects.ts";
+import type { ColdTier } from "./cold/tier.ts";
+import { checkSnapshot, findReplica, logContains, type Replica } from "./replica.ts";
 import type { ShardHooks, ShardIo, ShardSetup } from "./setup.ts";
 
 type FilesIo = Pick<ShardIo, "clock" | "random" | "disk">;
@@ -23,53 +26,79 @@ export interface LaneFiles {
   readonly replayed: ReadonlyMap<number, LogReplay>;
 }
 
+/** Options of {@linkcode openFiles}. */
+export interface FilesOptions {
+  readonly directory: string;
+  /** Number of the lane's journal. */
+  readonly number: number;
+  readonly setup: ShardSetup;
+  readonly io: FilesIo;
+  readonly hooks: FilesHooks;
+  /** Undefined if there is no cold store. */
+  readonly tier: ColdTier | undefined;
+  readonly isAlone: () => boolean;
+}
+
+/** What earlier replays of a journal have found out. */
+interface Findings {
+  /** Groups whose entries can only be applied once the whole journal is read. */
+  readonly replaced: Set<number>;
+  /** Keys of objects that have to be written again. */
+  readonly lacking: Set<string>;
+}
+
 /** Opens the files of a lane, and applies what its journal has. @throws Error if they are damaged */
-export async function openFiles(
-  directory: string,
-  number: number,
-  setup: ShardSetup,
-  io: FilesIo,
-  hooks: FilesHooks,
-  isAlone: () => boolean,
-): Promise<LaneFiles> {
+export async function openFiles(options: FilesOptions): Promise<LaneFiles> {
+  const { directory, number, setup, io } = options;
   const snapshots = await RaftSnapshots.open(
     io.disk,
     `${directory}/snapshots/${number}`,
     setup.tableCacheBytes,
   );
-  const replaced = new Set<number>();
+  const findings: Findings = { replaced: new Set(), lacking: new Set() };
   for (;;) {
     try {
-      return await replay(directory, number, setup, io, hooks, isAlone, snapshots, replaced);
+      return await replay(options, snapshots, findings);
     } catch (reason) {
-      if (!(reason instanceof LogReplaced)) throw reason;
-      replaced.add(reason.group);
+      if (reason instanceof LogReplaced) findings.replaced.add(reason.group);
+      else if (reason instanceof ObjectsLacking) {
+        options.hooks.log(`${reason.message}; reading journal ${number} again for them`, "warn");
+        for (const key of reason.keys) findings.lacking.add(key);
+      } else throw reason;
     }
   }
 }
 
-/**
- * Reads a journal and applies what is committed.
- *
- * @param replaced groups whose entries have to stay in memory until then
- * @throws LogReplaced
- */
+/** Reads a journal and applies what is committed. @throws LogReplaced, ObjectsLacking */
 async function replay(
-  directory: string,
-  number: number,
-  setup: ShardSetup,
-  io: FilesIo,
-  hooks: FilesHooks,
-  isAlone: () => boolean,
+  { directory, number, setup, io, hooks, tier, isAlone }: FilesOptions,
   snapshots: RaftSnapshots,
-  replaced: ReadonlySet<number>,
+  { replaced, lacking }: Findings,
 ): Promise<LaneFiles> {
-  const replicas = await loadReplicas(number, setup, snapshots);
-  for (const { state } of replicas) hooks.onState?.(state);
+  const { replayBytesMax = Infinity } = setup;
+  const objects = tier === undefined || tier.store.isShared
+    ? undefined
+    : new ReplayedObjects({ tier, clock: io.clock, pinnedBytesMax: replayBytesMax, lacking });
   const alone = isAlone() ? setup.member : undefined;
+  const groups: { id: number; mark: SnapshotMark; replay: LogReplay }[] = [];
+  for (const id of groupsOf(number, setup)) {
+    const { mark, loadState } = await findReplica(id, setup, snapshots);
+    const replay = new LogReplay({
+      mark,
+      alone,
+      async loadState() {
+        const state = await loadState();
+        hooks.onState?.(state);
+        await objects?.loaded(state);
+        return state;
+      },
+      onApplied: objects?.applied.bind(objects),
+    });
+    groups.push({ id, mark, replay });
+  }
   const replays = new Map(
-    replicas.filter(({ id, mark }) => !replaced.has(id) && !mark.dropped)
-      .map(({ id, state, mark }) => [id, new LogReplay(state, mark, alone)]),
+    groups.filter(({ id, mark }) => !replaced.has(id) && !mark.dropped)
+      .map(({ id, replay }) => [id, replay]),
   );
   const { journal, groups: stored } = await Journal.open({
     ...io,
@@ -83,9 +112,15 @@ async function replay(
     onFatal: hooks.onFatal,
     onSync: hooks.onSync,
     sinkOf: (group) => replays.get(group),
+    waitingBytesMax: replayBytesMax,
   });
+  const replicas: Replica[] = [];
   try {
-    for (const { id, mark } of replicas) checkSnapshot(id, snapshots, mark.index, stored.get(id));
+    for (const { id, mark, replay } of groups) {
+      checkSnapshot(id, snapshots, mark.index, stored.get(id));
+      replicas.push({ id, mark, state: await replay.state() });
+    }
+    await objects?.verify();
     for (const { id, state } of replicas) await snapshots.keepTables(id, state.streams.tables);
   } catch (reason) {
     await journal.close();
@@ -100,18 +135,11 @@ async function replay(
   return { journal, stored, snapshots, replicas, replayed: replays };
 }
 
-/** Loads the RaftSnapshots of a journal's groups. Without `snapshots`, the groups are empty. */
-export async function loadReplicas(
+/** Returns the ids of a journal's groups. */
+export function groupsOf(
   journal: number,
-  setup: ShardSetup,
-  snapshots?: RaftSnapshots,
-): Promise<Replica[]> {
-  const replicas: Replica[] = [];
-  for (let id = 0; id < setup.groupCount; id++) {
-    if (journalOf(id, setup.journalCount) !== journal || setup.only?.has(id) === false) continue;
-    replicas.push(
-      snapshots === undefined ? newReplica(id, setup) : await loadReplica(id, setup, snapshots),
-    );
-  }
-  return replicas;
+  { groupCount, journalCount, only }: ShardSetup,
+): number[] {
+  return Array.from({ length: groupCount }, (_, id) => id)
+    .filter((id) => journalOf(id, journalCount) === journal && only?.has(id) !== false);
 }

@@ -29,11 +29,11 @@ import { ColdWork } from "./cold/work.ts";
 import { journalFactsOf } from "./facts.ts";
 import { FitnessMonitor } from "./fitness/mod.ts";
 import { CoreContention, Lane } from "./lane.ts";
-import { loadReplicas, openFiles } from "./lane_files.ts";
+import { groupsOf, openFiles } from "./lane_files.ts";
 import { DiskPace, DiskSpace } from "./load/disk.ts";
 import { Durations } from "./load/durations.ts";
 import { GroupTables, Parking, PARKING_POLICY } from "./parking/mod.ts";
-import { afterSnapshot } from "./replica.ts";
+import { afterSnapshot, newReplica } from "./replica.ts";
 import { Heartbeats } from "./replication/heartbeats.ts";
 import { LeaderBalancer } from "./replication/leader_balancer.ts";
 import { Orders } from "./replication/orders.ts";
@@ -203,7 +203,17 @@ export async function openShard(
     for (let journal = 0; journal < setup.journalCount; journal++) {
       if (shardOf(journal, setup.ownerCount) !== setup.index) continue;
       lanes.push(
-        await openLane(journal, setup, io, hooks, raftSender, bootstraps, contention, isAlone),
+        await openLane(
+          journal,
+          setup,
+          io,
+          hooks,
+          tier,
+          raftSender,
+          bootstraps,
+          contention,
+          isAlone,
+        ),
       );
     }
     await checkStore(tier, lanes.flatMap(({ lane }) => lane.groups), setup, io.clock);
@@ -370,6 +380,7 @@ async function openLane(
   setup: ShardSetup,
   io: ShardIo,
   hooks: LaneHooks,
+  tier: ColdTier | undefined,
   raftSender: RaftSender,
   bootstraps: BootstrapBounds,
   contention: CoreContention | undefined,
@@ -378,11 +389,11 @@ async function openLane(
   const { directory } = setup;
   const files = directory === undefined
     ? undefined
-    : await openFiles(directory, number, setup, io, hooks, isAlone);
+    : await openFiles({ directory, number, setup, io, hooks, tier, isAlone });
   const journal = files?.journal;
   const log = journal ?? new MemoryLog();
   if (files === undefined) hooks.onLog?.(log, undefined);
-  const replicas = files?.replicas ?? await loadReplicas(number, setup);
+  const replicas = files?.replicas ?? groupsOf(number, setup).map((id) => newReplica(id, setup));
   const { onFatal } = hooks;
   const lane = new Lane({
     log,

@@ -16,11 +16,20 @@ export interface Replica {
   readonly mark: SnapshotMark;
 }
 
+/** A replica whose state isn't loaded yet. */
+export interface StoredReplica extends Omit<Replica, "state"> {
+  /** @throws Error if the RaftSnapshot is damaged */
+  readonly loadState: () => Promise<GroupState>;
+}
+
 /** A new, empty group. */
 export function newReplica(id: number, setup: ShardSetup): Replica {
+  return { id, state: emptyState(id, setup), mark: firstMark(id, setup) };
+}
+
+function firstMark(id: number, setup: ShardSetup): SnapshotMark {
   const voters = setup.only?.get(id) ?? setup.voters;
-  const membership = { voters, outgoing: [], learners: [] };
-  return { id, state: emptyState(id, setup), mark: { index: 0, term: 0, membership } };
+  return { index: 0, term: 0, membership: { voters, outgoing: [], learners: [] } };
 }
 
 /** The state of a group without any entries, and of a replica that was removed. */
@@ -46,22 +55,24 @@ export function checkSnapshot(
 }
 
 /**
- * Loads a group from its newest RaftSnapshot. Without one, the group is empty.
+ * Finds the newest RaftSnapshot of a group. Without one, the group is empty.
  *
  * @throws Error if it is damaged
  */
-export async function loadReplica(
+export async function findReplica(
   id: number,
   setup: ShardSetup,
   snapshots: RaftSnapshots,
-): Promise<Replica> {
+): Promise<StoredReplica> {
   const found = await snapshots.load(id);
-  if (found === undefined) return newReplica(id, setup);
+  const loadEmpty = (): Promise<GroupState> => Promise.resolve(emptyState(id, setup));
+  if (found === undefined) return { id, mark: firstMark(id, setup), loadState: loadEmpty };
   const { dropped, terms, ...membership } = decode(found.meta) as StoredMeta;
   const mark = { index: found.index, term: found.term, membership, terms };
-  if (dropped) return { id, state: emptyState(id, setup), mark: { ...mark, dropped } };
-  const state = await importState(id, setup, found.chunks, snapshots.tables).catch(withAdvice);
-  return { id, state, mark };
+  if (dropped) return { id, mark: { ...mark, dropped }, loadState: loadEmpty };
+  const loadState = (): Promise<GroupState> =>
+    importState(id, setup, found.chunks, snapshots.tables).catch(withAdvice);
+  return { id, mark, loadState };
 }
 
 /** Tells the operator what to do if neither copy of a table can be opened. */

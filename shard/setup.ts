@@ -155,6 +155,11 @@ export interface ShardSetup {
   readonly fanOutBytesMax?: number;
   /** Limit for the entries of all groups that stay in memory for other replicas, in bytes. */
   readonly allRetainedBytesMax?: number;
+  /**
+   * How far back in its journal a replay keeps flushed data, and entries that it can't apply yet, in
+   * bytes. Default: no limit.
+   */
+  readonly replayBytesMax?: number;
   /** Size of each lane's cache for the tables of parked streams. */
   readonly tableCacheBytes?: number;
   /** File descriptors of each lane for those tables. Default: each read opens its file. */
@@ -226,7 +231,7 @@ export interface ShardHooks {
   readonly votersOf?: (group: number) => Promise<readonly MemberId[] | undefined>;
   /** Gets every group before the rest of its log is applied, for the simulator's checks. */
   readonly onGroup?: (group: Group) => void;
-  /** Gets every state before its journal is read, for the same reason. */
+  /** Gets every state before a replay applies entries to it, for the same reason. */
   readonly onState?: (state: GroupState) => void;
   /** Gets every log and its content before anything is added, for the same reason. */
   readonly onLog?: (log: RecordLog, stored: ReadonlyMap<number, StoredGroup> | undefined) => void;

@@ -20,11 +20,13 @@ export interface StoredEntry {
 export interface EntrySink {
   /**
    * Whether the entry can't be replaced any more. There are `entries` more after it, whose commands
-   * have `bytes`.
+   * have `bytes`; both are 0 unless the log ends with a command.
+   *
+   * @param committed the commit index that the journal has stored so far, or 0
    */
-  isFinal(entry: StoredEntry, entries: number, bytes: number): boolean;
-  /** Takes an entry that is final. */
-  accept(entry: StoredEntry): void;
+  isFinal(entry: StoredEntry, entries: number, bytes: number, committed: number): boolean;
+  /** Takes an entry that is final. If it returns a promise, the journal waits for it. */
+  accept(entry: StoredEntry): Promise<void> | undefined;
 }
 
 /** The state of a group in the journal. */
@@ -83,6 +85,8 @@ export interface RecordLog {
    * makes them durable, but nobody has to wait for it, or to call `flush`. Undefined without a disk.
    */
   putCommitIndexes?(indexes: Iterable<readonly [group: number, index: number]>): void;
+  /** Whether so much was written since the last commit indexes that new ones shouldn't wait. */
+  readonly needsCommitIndexes?: boolean;
   /**
    * Adds the mark of a durable RaftSnapshot, which covers `group` up to `index`. Later entries stay
    * valid if the log has an entry with `term` at `index`. Otherwise they become invalid (paper §7).

@@ -86,7 +86,7 @@ export class PinnedWriter implements ColdJob {
 /**
  * Whether the object is complete and can still be read. Otherwise, the sweeper may have deleted it.
  */
-function isDue({ cold: { objects } }: GroupState, number: number): boolean {
+export function isDue({ cold: { objects } }: GroupState, number: number): boolean {
   const object = objects.get(number);
   if (object === undefined) return false;
   if (object.references === 0 && objects.isCondemned(number)) return false;

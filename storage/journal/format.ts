@@ -35,6 +35,12 @@ export const SHORT_SEGMENT_BYTES = 1 << 20;
 /** Minimum size of a segment. Smaller ones would mostly contain headers. */
 export const SEGMENT_BYTES_MIN = 16 << 10;
 
+/**
+ * How often a busy journal stores commit indexes within a segment. After a crash, a member of a cluster
+ * has to keep the entries after the last ones in memory.
+ */
+export const COMMITS_PER_SEGMENT = 8;
+
 /** New segments are filled with zeros in steps of this size, with time for appends in between. */
 export const ZERO_STEP_BYTES = 1 << 20;
 

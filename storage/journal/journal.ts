@@ -5,6 +5,7 @@ import { WriteBatch } from "./batch.ts";
 import { POINT_STRIDE_BYTES } from "./entry_index.ts";
 import {
   ALIGNMENT_BYTES,
+  COMMITS_PER_SEGMENT,
   FIRST_SEGMENT_BYTES,
   SEGMENT_BYTES,
   SEGMENT_BYTES_MIN,
@@ -44,6 +45,8 @@ export class Journal implements ReadableLog {
   #batches = 0;
   /** Total size of `#segments`. */
   #diskBytes = 0;
+  /** How many bytes had been written when commit indexes were last added. */
+  #committedAtBytes = 0;
   /** Whether the current batch contains a term or vote. */
   #holdsHardState = false;
   /** Whether the current batch contains a snapshot mark. */
@@ -59,9 +62,10 @@ export class Journal implements ReadableLog {
   static async open(
     options: JournalOptions,
   ): Promise<{ journal: Journal; groups: Map<number, StoredGroup> }> {
-    const { disk, directory, number, log, sinkOf } = options;
+    const { disk, directory, number, log, sinkOf, waitingBytesMax } = options;
     await disk.makeDirectory(directory);
-    const recovered = await recover({ disk, directory, journal: number, log, sinkOf });
+    const place = { disk, directory, journal: number, log, sinkOf, waitingBytesMax };
+    const recovered = await recover(place);
     if (recovered.segments.length === 0 && options.mustExist) {
       throw new Error(
         `${directory}: journal ${number} is missing, but the data directory is not new`,
@@ -162,6 +166,7 @@ export class Journal implements ReadableLog {
   putCommitIndexes(indexes: Iterable<readonly [group: number, index: number]>): void {
     // Whoever has added the other records of the batch will flush it.
     const joins = this.#batch.open;
+    this.#committedAtBytes = this.#writer.bytes;
     for (const [group, index] of indexes) {
       const { term, votedFor, committed } = this.#track(group);
       if (index <= committed || term === 0) continue;
@@ -170,6 +175,10 @@ export class Journal implements ReadableLog {
     }
     const part = joins ? undefined : this.#batch.end();
     if (part) this.#writer.write(part);
+  }
+
+  get needsCommitIndexes(): boolean {
+    return this.#writer.bytes - this.#committedAtBytes > this.#segmentBytes / COMMITS_PER_SEGMENT;
   }
 
   putSnapshotMark(group: number, index: number, term: number, replacesLog = false): void {

@@ -495,3 +495,15 @@ Deno.test("Journal works on a real disk", async () => {
     await Deno.remove(directory, { recursive: true });
   }
 });
+
+Deno.test("a journal asks for commit indexes after an eighth of a segment", async () => {
+  const { journal } = await open(newDisk());
+  for (const index of [1, 2]) {
+    journal.putCommitIndexes([]);
+    assert.equal(journal.needsCommitIndexes, false);
+    put(journal, 0, index, SEGMENT_BYTES / 8);
+    await journal.flush();
+    assert.equal(journal.needsCommitIndexes, true);
+  }
+  await journal.close();
+});

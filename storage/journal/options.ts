@@ -25,6 +25,12 @@ export interface JournalOptions {
   readonly mustExist?: boolean;
   /** Who takes a group's entries while the journal is read. Without a sink, they stay in memory. */
   readonly sinkOf?: (group: number) => EntrySink | undefined;
+  /**
+   * While the journal is read, an entry that isn't taken stays in memory until at most this many more
+   * bytes have been read. After that, it is read again when it is needed.
+   * @default Infinity
+   */
+  readonly waitingBytesMax?: number;
   readonly random: Random;
   /** Receives log messages for the operator. */
   readonly log: LogLine;

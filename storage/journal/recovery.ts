@@ -16,6 +16,7 @@ import { entryKindOf } from "./records/entry.ts";
 import { HARD_STATE_KIND } from "./records/hard_state.ts";
 import { SNAPSHOT_MARK_KIND } from "./records/snapshot_mark.ts";
 import { type EntryVisitor, Replay } from "./replay.ts";
+import { Rereader } from "./reread.ts";
 import { readSegmentHeader, type RecordVisitor, scanRest, walk } from "./scan.ts";
 import { Segment } from "./segment.ts";
 import { SEGMENT_HEADER_BYTES, type SegmentHeader } from "./segment_header.ts";
@@ -29,6 +30,8 @@ export interface JournalPlace {
   readonly log: LogLine;
   /** Receives a group's entries while the journal is read. Without a sink, they stay in memory. */
   readonly sinkOf?: ((group: number) => EntrySink | undefined) | undefined;
+  /** See `JournalOptions`. */
+  readonly waitingBytesMax?: number | undefined;
 }
 
 /** The result of {@linkcode recover}. */
@@ -54,11 +57,17 @@ export async function recover(place: JournalPlace): Promise<Recovered> {
   const opened: OpenSegment[] = [];
   try {
     for (const sequence of sequences) opened.push(await openSegment(place, sequence));
-    const replay = new Replay(pinsOf(opened), place.sinkOf);
+    const replay = new Replay({
+      pin: pinsOf(opened),
+      sinkOf: place.sinkOf,
+      rereader: new Rereader(opened),
+      waitingBytesMax: place.waitingBytesMax ?? Infinity,
+    });
     await foresee(opened, replay);
     for (let at = 0; at < opened.length - 1; at++) await readOlder(opened, at, replay);
     const newest = opened.at(-1);
     if (newest) await readNewest(place, newest, replay);
+    await replay.rereadRest();
     const result = finish(opened, replay);
     for (const { segment, file } of opened) if (segment.file === undefined) file.close();
     return result;
@@ -112,12 +121,7 @@ async function foresee(opened: readonly OpenSegment[], replay: Replay): Promise<
   const { segment, header, file } = newest;
   const reader = new SegmentReader(file, segment.size);
   const end = Math.min(header.restatementEnd, segment.size);
-  const visitor = {
-    visit(record: RecordHeader): boolean {
-      replay.foresee(record);
-      return false;
-    },
-  };
+  const visitor = { visit: (record: RecordHeader): void => replay.foresee(record) };
   await walk(reader, SEGMENT_HEADER_BYTES, end, header.salt, visitor);
 }
 
@@ -152,7 +156,7 @@ async function readNewest(place: JournalPlace, newest: OpenSegment, replay: Repl
   const { path, size } = segment;
   const reader = new SegmentReader(file, size);
   const { tail, whole, synced } = await walk(reader, SEGMENT_HEADER_BYTES, size, header.salt, {
-    visit: () => false,
+    visit() {},
   });
   const rest = await scanRest(file, whole, size, header.salt);
   const durable = Math.max(header.restatementEnd, synced, rest.synced);
@@ -206,6 +210,7 @@ function visitorOf({ path, sequence }: Segment, replay: Replay): RecordVisitor {
         `${path}: has a record of kind ${record.kind}, which this version of Ursula does not know`,
       );
     },
+    pause: () => replay.handOver(),
   };
 }
 

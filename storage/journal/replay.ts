@@ -4,16 +4,22 @@
  * Since old segments are deleted first, the journal contains the last part of all records. Entries
  * can be missing at the start, until a snapshot mark or a copied entry explains why.
  *
+ * So an entry may have to wait for earlier ones, or for proof that it is committed. That can be true
+ * of most of the journal, so a command that waits long is evicted from memory, and read again when its
+ * turn comes.
+ *
  * @module
  */
 
 import type { EntrySink, StoredEntry, StoredGroup } from "../types.ts";
 import { JournalDamaged } from "./damaged.ts";
+import { EntryCopier } from "./entry_copier.ts";
 import { GroupTrack } from "./group_track.ts";
 import { recordBytes, type RecordHeader } from "./record.ts";
 import { ENTRY_COPIED, entryKindOf } from "./records/entry.ts";
 import { decodeVote, HARD_STATE_KIND } from "./records/hard_state.ts";
 import { SNAPSHOT_MARK_DISCARDS, SNAPSHOT_MARK_KIND } from "./records/snapshot_mark.ts";
+import type { RecordPlace, Rereader } from "./reread.ts";
 import type { Slab } from "./slab.ts";
 
 /** Number of taken entries after which a group's arrays are copied without them. */
@@ -29,30 +35,34 @@ export class LogReplaced extends Error {
   }
 }
 
+/** An entry, or the length of an evicted command. undefined if it is missing, comes later or was taken. */
+type Slot = StoredEntry | number | undefined;
+
 /** The state of one group while reading. Uses arrays because there can be millions of entries. */
 class GroupReplay {
   private readonly pin: EntryVisitor;
   private readonly sink: EntrySink | undefined;
+  private readonly rereader: ReplayOptions["rereader"];
   readonly track: GroupTrack;
   /** Index of the last entry that was taken. */
   taken = 0;
   /** Index of the first element of `entries`. */
   base = 0;
-  /** The entries found so far. undefined if an entry is missing, comes later or was taken. */
-  entries: (StoredEntry | undefined)[] = [];
+  /** The entries found so far. */
+  entries: Slot[] = [];
   /** Segment and position of each entry. */
   sequences: number[] = [];
   positions: number[] = [];
   /** Bytes of the commands in `entries`. */
   #bytes = 0;
+  readonly #copier = new EntryCopier();
+  /** Index after the last entry at the previous eviction. */
+  #evictsBelow = 0;
 
-  constructor(
-    group: number,
-    pin: EntryVisitor,
-    sink: EntrySink | undefined,
-  ) {
+  constructor(group: number, { pin, sinkOf, rereader }: ReplayOptions) {
     this.pin = pin;
-    this.sink = sink;
+    this.sink = sinkOf?.(group);
+    this.rereader = rereader;
     this.track = new GroupTrack(group);
   }
 
@@ -67,7 +77,7 @@ class GroupReplay {
     this.sequences = this.sequences.slice(from, to);
     this.positions = this.positions.slice(from, to);
     this.base += from;
-    this.#bytes = this.entries.reduce((sum, entry) => sum + commandBytes(entry), 0);
+    this.#bytes = this.entries.reduce<number>((sum, entry) => sum + commandBytes(entry), 0);
   }
 
   /** @throws LogReplaced */
@@ -82,7 +92,8 @@ class GroupReplay {
     if (gone > 0) this.#keep(gone, Infinity);
   }
 
-  put(entry: StoredEntry, sequence: number, position: number): void {
+  /** Returns whether the entry is a command at the end of the log. */
+  put(entry: StoredEntry, sequence: number, position: number): boolean {
     if (this.entries.length === 0) this.base = entry.index;
     if (entry.index < this.base) this.#extendTo(entry.index);
     const { entries, sequences, positions } = this;
@@ -93,12 +104,10 @@ class GroupReplay {
     }
     const at = entry.index - this.base;
     this.#bytes += commandBytes(entry) - commandBytes(entries[at]);
-    entries[at] = entry;
+    entries[at] = this.#copier.copy(entry);
     sequences[at] = sequence;
     positions[at] = position;
-    // Only commands make earlier entries final.
-    const isNewest = at === entries.length - 1 && entry.kind === "command";
-    if (isNewest && this.sink !== undefined) this.#handOver(this.sink);
+    return at === entries.length - 1 && entry.kind === "command";
   }
 
   /** Makes space at the start. Copied entries come after later entries in the journal. */
@@ -110,23 +119,74 @@ class GroupReplay {
     this.base = index;
   }
 
-  #handOver(sink: EntrySink): void {
-    const { entries, track } = this;
-    if (this.base > track.last + 1) return;
+  /**
+   * Gives the sink the entries that are final. Returns a promise if that takes time.
+   *
+   * @param hasNewCommand whether the last record has added a command at the end of the log. Only then
+   * does the length of the log say anything about earlier entries
+   */
+  handOver(hasNewCommand: boolean): Promise<void> | undefined {
+    const waiting = this.#handOverUntilWait(hasNewCommand);
+    return waiting && this.#handOverAfter(waiting, hasNewCommand);
+  }
+
+  async #handOverAfter(first: Promise<void>, hasNewCommand: boolean): Promise<void> {
+    for (let waiting: Promise<void> | undefined = first; waiting !== undefined;) {
+      await waiting;
+      waiting = this.#handOverUntilWait(hasNewCommand);
+    }
+  }
+
+  #handOverUntilWait(hasNewCommand: boolean): Promise<void> | undefined {
+    const { entries, track, sink } = this;
+    if (sink === undefined || this.base > track.last + 1) return undefined;
     for (let at = track.last + 1 - this.base;; at++) {
       const entry = entries[at];
       if (entry === undefined) break;
+      if (typeof entry === "number") return this.#reread(at);
       const bytes = this.#bytes - commandBytes(entry);
-      if (!sink.isFinal(entry, entries.length - at - 1, bytes)) break;
-      sink.accept(entry);
+      const after = hasNewCommand ? entries.length - at - 1 : 0;
+      if (!sink.isFinal(entry, after, hasNewCommand ? bytes : 0, track.committed)) break;
       this.settle(entry);
       this.taken = entry.index;
       this.#bytes = bytes;
       entries[at] = undefined;
+      const waiting = sink.accept(entry);
+      if (waiting !== undefined) return waiting;
     }
     const free = track.last + 1 - this.base;
     if (free === entries.length) entries.length = this.sequences.length = this.positions.length = 0;
     else if (free > FREE_SLOTS_MAX) this.#keep(free, Infinity);
+    return undefined;
+  }
+
+  /** Frees the memory of the commands that were already in the log at the previous call. */
+  evict(): void {
+    const { entries, base } = this;
+    for (let at = 0; at < entries.length && base + at < this.#evictsBelow; at++) {
+      const entry = entries[at];
+      if (typeof entry === "object" && entry.kind === "command") entries[at] = commandBytes(entry);
+    }
+    this.#evictsBelow = base + entries.length;
+  }
+
+  /** Brings all evicted entries back into memory. */
+  async rereadAll(): Promise<void> {
+    for (let at = 0; at < this.entries.length; at++) {
+      if (typeof this.entries[at] === "number") await this.#reread(at);
+    }
+  }
+
+  /** Brings an evicted entry back into memory, and some after it. */
+  async #reread(at: number): Promise<void> {
+    const entries = await this.rereader.read(this.#evictedFrom(at));
+    for (const entry of entries) this.entries[at++] = this.#copier.copy(entry);
+  }
+
+  *#evictedFrom(at: number): Generator<RecordPlace, void, void> {
+    for (let length = this.entries[at]; typeof length === "number"; length = this.entries[++at]) {
+      yield { sequence: this.sequences[at] ?? 0, position: this.positions[at] ?? 0, length };
+    }
   }
 
   /** Stores the position of the next entry. */
@@ -138,7 +198,8 @@ class GroupReplay {
   }
 }
 
-function commandBytes(entry: StoredEntry | undefined): number {
+function commandBytes(entry: Slot): number {
+  if (typeof entry === "number") return entry;
   return entry?.kind === "command" ? entry.payload.end - entry.payload.start : 0;
 }
 
@@ -154,19 +215,28 @@ export type EntryVisitor = (
   position: number,
 ) => void;
 
+/** Options of {@linkcode Replay}. */
+export interface ReplayOptions {
+  /** Called for every entry. */
+  readonly pin: EntryVisitor;
+  readonly sinkOf: ((group: number) => EntrySink | undefined) | undefined;
+  readonly rereader: Pick<Rereader, "read">;
+  /** An entry is evicted before this many bytes of records have followed it. */
+  readonly waitingBytesMax: number;
+}
+
 /** The state of all groups while reading the journal. */
 export class Replay {
-  private readonly pin: EntryVisitor;
-  private readonly sinkOf: ((group: number) => EntrySink | undefined) | undefined;
+  readonly #options: ReplayOptions;
   #groups = new Map<number, GroupReplay>();
+  /** The group of the last record, and whether that has added a command at the end of its log. */
+  #last: GroupReplay | undefined;
+  #hasNewCommand = false;
+  /** Bytes of records since the last eviction. */
+  #bytes = 0;
 
-  /** @param pin called for every entry */
-  constructor(
-    pin: EntryVisitor,
-    sinkOf: ((group: number) => EntrySink | undefined) | undefined,
-  ) {
-    this.pin = pin;
-    this.sinkOf = sinkOf;
+  constructor(options: ReplayOptions) {
+    this.#options = options;
   }
 
   /**
@@ -178,39 +248,61 @@ export class Replay {
     this.#of(record.group).mark(record.index, record.term, false);
   }
 
-  /** Adds the next record. Returns true if this keeps a reference to the slab. */
+  /**
+   * Adds the next record. Call
+   * {@linkcode Replay.handOver} next.
+   */
   add(
     record: RecordHeader,
     slab: Slab,
     start: number,
     sequence: number,
     position: number,
-  ): boolean {
-    const group = this.#of(record.group);
+  ): void {
+    const group = this.#last = this.#of(record.group);
+    this.#hasNewCommand = false;
+    this.#evictIfDue(recordBytes(record.length));
     if (record.kind === HARD_STATE_KIND) {
       group.track.term = record.term;
       group.track.committed = record.index;
       group.track.votedFor = decodeVote(slab.bytes.subarray(start, start + record.length));
-      return false;
+      return;
     }
     if (record.kind === SNAPSHOT_MARK_KIND) {
       group.mark(record.index, record.term, (record.flags & SNAPSHOT_MARK_DISCARDS) !== 0);
-      return false;
+      return;
     }
     const kind = entryKindOf(record.kind);
     if (kind === undefined) throw new Error(`unknown record kind ${record.kind}`);
     const { index, term } = record;
     const isCopied = (record.flags & ENTRY_COPIED) !== 0;
     if (!isCopied) group.truncate(index);
-    if (index <= group.track.markIndex) return false;
+    if (index <= group.track.markIndex) return;
     if (index <= group.taken) {
       if (!isCopied) throw new LogReplaced(record.group);
-      this.pin(group.track, sequence, index, recordBytes(record.length), position);
-      return false;
+      this.#options.pin(group.track, sequence, index, recordBytes(record.length), position);
+      return;
     }
     const payload = { slab, start, end: start + record.length };
-    group.put({ index, term, kind, payload }, sequence, position);
-    return true;
+    this.#hasNewCommand = group.put({ index, term, kind, payload }, sequence, position);
+  }
+
+  /** Gives a sink what the last record has made final. Wait for the promise, if there is one. */
+  handOver(): Promise<void> | undefined {
+    return this.#last?.handOver(this.#hasNewCommand);
+  }
+
+  /** Reads the evicted entries that no sink has taken. Call it after the last record. */
+  async rereadRest(): Promise<void> {
+    for (const group of this.#groups.values()) await group.rereadAll();
+  }
+
+  #evictIfDue(bytes: number): void {
+    // An entry survives one eviction.
+    if ((this.#bytes += bytes) < this.#options.waitingBytesMax / 2) return;
+    // mark: entries that wait during a replay are evicted
+    this.#bytes = 0;
+    for (const group of this.#groups.values()) group.evict();
   }
 
   /**
@@ -243,7 +335,7 @@ export class Replay {
   #of(group: number): GroupReplay {
     let found = this.#groups.get(group);
     if (found === undefined) {
-      found = new GroupReplay(group, this.pin, this.sinkOf?.(group));
+      found = new GroupReplay(group, this.#options);
       this.#groups.set(group, found);
     }
     return found;
@@ -259,8 +351,8 @@ function wholeLog(
   if (entries.length === 0) return [];
   const next = track.last + 1;
   const rest = entries.slice(Math.max(0, next - base));
-  const isWhole = (log: (StoredEntry | undefined)[]): log is StoredEntry[] => {
-    return base <= next && !log.includes(undefined);
+  const isWhole = (log: Slot[]): log is StoredEntry[] => {
+    return base <= next && log.every((entry) => typeof entry === "object");
   };
   if (isWhole(rest)) return rest;
   const missing = base > next ? next : next + rest.indexOf(undefined);

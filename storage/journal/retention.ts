@@ -135,20 +135,17 @@ export class Retention {
     const { tracks, copy, settle } = this.options;
     let stepBytes = 0;
     return {
-      visit: (record: RecordHeader, slab: Slab, start: number): boolean => {
+      visit: (record: RecordHeader, slab: Slab, start: number): void => {
         const { group, index, term, kind, length } = record;
         const track = tracks.get(group);
         const pin = pins.get(group);
-        if (track === undefined || pin === undefined || this.#task.signal.aborted) return false;
-        if (entryKindOf(kind) === undefined || index <= track.markIndex || index > pin.last) {
-          return false;
-        }
+        if (track === undefined || pin === undefined || this.#task.signal.aborted) return;
+        if (entryKindOf(kind) === undefined || index <= track.markIndex || index > pin.last) return;
         // Entries with the same index and term are the same entry (Log Matching, paper §5.3).
-        if (track.termAt(index) !== term) return false;
+        if (track.termAt(index) !== term) return;
         copy(record, slab.bytes.subarray(start, start + length));
         this.copiedBytes += length;
         stepBytes += length;
-        return false;
       },
       pause(): Promise<void> | undefined {
         if (stepBytes < COPY_FORWARD_STEP_BYTES) return undefined;

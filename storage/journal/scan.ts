@@ -18,9 +18,9 @@ import { openWriteHeader, WRITE_HEADER_BYTES } from "./write_header.ts";
 export interface RecordVisitor {
   /**
    * Called for each record. The payload starts at `start` in the slab, and the record starts at
-   * `position` in the file. Returns true if it keeps a reference to the slab.
+   * `position` in the file. Later records overwrite the slab, see {@linkcode SegmentReader}.
    */
-  visit(record: RecordHeader, slab: Slab, start: number, position: number): boolean;
+  visit(record: RecordHeader, slab: Slab, start: number, position: number): void;
   /** Called after each record. The walk waits for the returned promise. */
   pause?(): Promise<void> | undefined;
 }
@@ -110,7 +110,7 @@ async function walkRecords(
     const { slab } = reader;
     const record = openRecord(slab.bytes, slab.view, at, salt);
     if (record === undefined) break;
-    if (visitor.visit(record, slab, at + RECORD_HEADER_BYTES, position)) reader.keep();
+    visitor.visit(record, slab, at + RECORD_HEADER_BYTES, position);
     position += size;
     const pause = visitor.pause?.();
     if (pause) await pause;

@@ -9,16 +9,16 @@ import { SLAB_BYTES } from "./format.ts";
 import { Slab } from "./slab.ts";
 
 /**
- * Reads a part of a file into a slab. Once somebody keeps a reference to the slab, the next part
- * gets a new one.
+ * Reads a part of a file into a slab, which the next part overwrites. Only a part that is larger than
+ * `SLAB_BYTES` gets a slab of its own.
  */
 export class SegmentReader {
   readonly file: DiskFile;
   readonly size: number;
-  #slab = new Slab(SLAB_BYTES);
+  readonly #window = new Slab(SLAB_BYTES);
+  #slab = this.#window;
   #base = 0;
   #filled = 0;
-  #kept = false;
 
   constructor(file: DiskFile, size: number) {
     this.file = file;
@@ -44,18 +44,11 @@ export class SegmentReader {
    * offset in the slab.
    */
   async load(position: number, length: number): Promise<number> {
-    const isFit = length <= this.#slab.bytes.length && this.#slab.bytes.length === SLAB_BYTES;
-    if (this.#kept || !isFit) this.#slab = new Slab(Math.max(length, SLAB_BYTES));
-    this.#kept = false;
+    this.#slab = length > SLAB_BYTES ? new Slab(length) : this.#window;
     this.#base = position;
     const { bytes } = this.#slab;
     const wanted = bytes.subarray(0, Math.min(bytes.length, this.size - position));
     this.#filled = await this.file.read(wanted, position);
     return 0;
-  }
-
-  /** Marks that somebody keeps a reference to the current slab. */
-  keep(): void {
-    this.#kept = true;
   }
 }

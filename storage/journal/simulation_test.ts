@@ -206,6 +206,7 @@ class World {
       sync: this.sync,
       random: this.random,
       log: (line) => this.lines.push(line),
+      waitingBytesMax: [0, 2_000, Infinity][this.taken % 3],
       sinkOf(group) {
         if (replaced.has(group)) return undefined;
         const entries: StoredEntry[] = [];

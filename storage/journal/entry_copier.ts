@@ -1,0 +1,28 @@
+import { newSlab, SlabFiller } from "../../stream/mod.ts";
+import type { StoredEntry } from "../types.ts";
+import { SLAB_BYTES } from "./format.ts";
+
+/** Size of the slabs that short entries share. They are small, because every group starts its own. */
+const SHARED_SLAB_BYTES = 32 << 10;
+/** Longer entries would leave too much of a shared slab unused. */
+const SHARED_ENTRY_BYTES_MAX = SHARED_SLAB_BYTES / 8;
+
+/**
+ * Copies the entries of one group out of the slab that a journal is read into. A message keeps its
+ * whole slab in memory, so it must not share one with data that is flushed much earlier.
+ */
+export class EntryCopier {
+  readonly #shared = new SlabFiller(newSlab, SHARED_SLAB_BYTES);
+
+  /** Returns the entry in memory that no read overwrites. */
+  copy(entry: StoredEntry): StoredEntry {
+    const { index, term, kind, payload: { slab, start, end } } = entry, length = end - start;
+    // Such a record was read into a slab of its own.
+    if (slab.bytes.length > SLAB_BYTES) return entry;
+    const payload = length > SHARED_ENTRY_BYTES_MAX
+      ? { slab: newSlab(length), start: 0, end: length }
+      : this.#shared.reserve(length);
+    payload.slab.bytes.set(slab.bytes.subarray(start, end), payload.start);
+    return { index, term, kind, payload };
+  }
+}

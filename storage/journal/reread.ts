@@ -1,0 +1,89 @@
+/**
+ * Reads entries a second time while a journal is opened, because they had to wait too long to stay
+ * in memory.
+ *
+ * @module
+ */
+
+import type { DiskFile } from "../../io/mod.ts";
+import type { StoredEntry } from "../types.ts";
+import { JournalDamaged } from "./damaged.ts";
+import { SLAB_BYTES } from "./format.ts";
+import { openRecord, RECORD_HEADER_BYTES, recordBytes } from "./record.ts";
+import { entryKindOf } from "./records/entry.ts";
+import type { Segment } from "./segment.ts";
+import { Slab } from "./slab.ts";
+
+/** Reading this much of other records costs about as much as another read. */
+const SKIPPED_BYTES_MAX = 64 << 10;
+
+/** Where the record of an entry is. */
+export interface RecordPlace {
+  /** Sequence number of its segment. */
+  readonly sequence: number;
+  readonly position: number;
+  /** Length of its payload. */
+  readonly length: number;
+}
+
+/** A segment and its open file. */
+export interface SegmentFile {
+  readonly segment: Segment;
+  readonly file: DiskFile;
+}
+
+/** Reads entries whose places are known. */
+export class Rereader {
+  readonly #segments: ReadonlyMap<number, SegmentFile>;
+  #window: Slab | undefined;
+
+  constructor(segments: readonly SegmentFile[]) {
+    this.#segments = new Map(segments.map((one) => [one.segment.sequence, one]));
+  }
+
+  /**
+   * Returns the entry at the first place, and those after it that the same read covers. Like with a
+   * `SegmentReader`, the next read overwrites them, unless their slab is larger than `SLAB_BYTES`.
+   *
+   * @throws JournalDamaged
+   */
+  async read(places: Iterable<RecordPlace>): Promise<StoredEntry[]> {
+    const near = nearPlaces(places), [first] = near, last = near.at(-1);
+    const source = first && this.#segments.get(first.sequence);
+    if (!first || !last || !source) throw new Error("invariant: an entry is in an open segment");
+    const { segment: { path, salt }, file } = source, size = endOf(last) - first.position;
+    const window = size > SLAB_BYTES ? new Slab(size) : this.#window ??= new Slab(SLAB_BYTES);
+    const count = await file.read(window.bytes.subarray(0, size), first.position);
+    return near.map(({ position, length }): StoredEntry => {
+      const at = position - first.position, start = at + RECORD_HEADER_BYTES, end = start + length;
+      const record = end <= count ? openRecord(window.bytes, window.view, at, salt) : undefined;
+      const kind = record && entryKindOf(record.kind);
+      if (!record || !kind) throw new JournalDamaged(path, position, "a record is damaged");
+      return {
+        index: record.index,
+        term: record.term,
+        kind,
+        payload: { slab: window, start, end },
+      };
+    });
+  }
+}
+
+/** Returns the first places, as long as they are close together and fit into a slab. */
+function nearPlaces(places: Iterable<RecordPlace>): RecordPlace[] {
+  const near: RecordPlace[] = [];
+  for (const place of places) {
+    const [first] = near, last = near.at(-1);
+    if (first !== undefined && last !== undefined) {
+      const skipped = place.position - endOf(last);
+      if (place.sequence !== first.sequence || skipped < 0 || skipped > SKIPPED_BYTES_MAX) break;
+      if (endOf(place) - first.position > SLAB_BYTES) break;
+    }
+    near.push(place);
+  }
+  return near;
+}
+
+function endOf({ position, length }: RecordPlace): number {
+  return position + recordBytes(length);
+}
