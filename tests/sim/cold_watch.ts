@@ -1,4 +1,5 @@
 import type { Group } from "../../group/mod.ts";
+import type { GroupState } from "../../stream/mod.ts";
 import { ColdObjects, EVERYBODY } from "./check/cold_objects.ts";
 import type { ReplicaChecker, ReplicaLook } from "./check/replicas.ts";
 import type { SimClock } from "./clock.ts";
@@ -24,6 +25,8 @@ export class ColdWatch implements ReplicaLook {
   /** The shared store of all nodes, or undefined if they have their own. */
   readonly bucket: SimBucket | undefined;
   readonly #world: ColdWatchWorld;
+  /** The objects that a replay has unpinned. They only need a copy if it ends with a reference. */
+  readonly #replayed = new WeakMap<GroupState, Set<number>>();
 
   constructor(world: ColdWatchWorld) {
     this.#world = world;
@@ -78,13 +81,28 @@ export class ColdWatch implements ReplicaLook {
     this.objects.applied(group, command, state, node?.formationId ?? "");
   };
 
+  /** A replay has loaded a state. */
+  replaying(state: GroupState): void {
+    const { cold } = state, unpin = cold.unpin.bind(cold), numbers = new Set<number>();
+    this.#replayed.set(state, numbers);
+    cold.unpin = (number) => {
+      if (this.#replayed.has(state)) numbers.add(number);
+      unpin(number);
+    };
+  }
+
   /** A replica has started, or has loaded a RaftSnapshot. */
   began: ReplicaLook["began"] = (group, state) => {
     const { cold } = state;
-    const unpin = cold.unpin.bind(cold);
-    cold.unpin = (number) => {
+    const check = (number: number): void => {
       const object = cold.objects.get(number);
       if (object !== undefined && object.references > 0) this.#unpinned(group, object);
+    };
+    this.#replayed.get(state)?.forEach(check);
+    this.#replayed.delete(state);
+    const unpin = cold.unpin.bind(cold);
+    cold.unpin = (number) => {
+      check(number);
       unpin(number);
     };
   };

@@ -67,6 +67,9 @@ export function configOf(machine: number, plan: Plan, options: ConfigInput): Con
   return { ...config, ...Object.fromEntries(unset) };
 }
 
+/** Each process has one of these limits for its replay, from nothing to most of its journal. */
+const REPLAY_BYTES = [0, 500, 5_000, 1 << 20];
+
 /** Adds the sizes of the plan that aren't options. */
 export function withSizes(setup: ShardSetup, plan: Plan): ShardSetup {
   const { segmentBytes, snapshotLogBytesMin, snapshotPieceBytes, cluster } = plan;
@@ -76,6 +79,7 @@ export function withSizes(setup: ShardSetup, plan: Plan): ShardSetup {
     segmentBytes,
     snapshotLogBytesMin,
     snapshotPieceBytes,
+    replayBytesMax: REPLAY_BYTES[crc32(setup.cluster.processId) % REPLAY_BYTES.length],
     largeBodyBytes: plan.largeBodyBytes,
     messageBytesMax: plan.messageBytesMax,
     ...cluster && { retainedBytesMax: cluster.retainedBytesMax },

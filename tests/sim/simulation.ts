@@ -330,7 +330,10 @@ class Simulation implements ClusterWorld {
         this.#options.onGroup?.(group);
         this.#replicas.attach(group, node.formation);
       },
-      onState: (node, state) => this.#replicas.replaying(state, node.formation),
+      onState: (node, state) => {
+        this.#replicas.replaying(state, node.formation);
+        cold?.replaying(state);
+      },
       onLog: (node, log, stored) => this.#watch?.onLog(node, log, stored),
       onStart: (node) => this.#watch?.starting(node),
       onFatal: (node, reason) => {
