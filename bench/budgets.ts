@@ -130,6 +130,7 @@ export const BUDGETS = {
   foldedAppends: atMost("CPU per append, memory, to folded streams : to others", 1.1, 1.02),
   foldedStream: atMost("KiB of memory per idle stream with a stored state", 4, 2),
   emptyStream: atMost("KiB of process memory per empty stream, a million of them", 1, 0.5),
+  startMemory: atMost("peak memory of a start : of the work before it", 1.1, 1),
   laterIdle: atMost("idle CPU, a million scheduled messages : none", 1.2, 1.05),
   laterBytes: atMost("bytes of process memory for each, beyond its own", 500, 300),
   laterBurst: atMost("seconds until 100,000 that are due together have appeared", 10, 3),

@@ -39,6 +39,7 @@ import { parked, parkedHuge } from "./scenarios/parked.ts";
 import { restore } from "./scenarios/restore.ts";
 import type { Scenario, Settings } from "./scenarios/scenario.ts";
 import { snapshots } from "./scenarios/snapshots.ts";
+import { startMemory } from "./scenarios/start_memory.ts";
 import { subscriptions } from "./scenarios/subscriptions.ts";
 import { threeNodes } from "./scenarios/three_nodes.ts";
 import { threeNodesMemory } from "./scenarios/three_nodes_memory.ts";
@@ -75,6 +76,7 @@ const SCENARIOS: Scenario[] = [
   emptyStreams,
   parked,
   parkedHuge,
+  startMemory,
   threeNodes,
   latency,
   failover,

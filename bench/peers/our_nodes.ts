@@ -43,6 +43,9 @@ interface NodesOptions {
   readonly nodes?: number;
   /** Nodes that have each group; left out for all. */
   readonly replicas?: number | undefined;
+  /** More flags for each node, and their secrets. */
+  readonly flags?: readonly string[];
+  readonly env?: Readonly<Record<string, string>> | undefined;
 }
 
 /** A cluster of this server. */
@@ -56,18 +59,22 @@ export class OurNodes implements RunningNodes {
   readonly #memory: boolean;
   readonly #runtime: NodesOptions["runtime"];
   readonly #replicas: number | undefined;
+  readonly #flags: readonly string[];
+  readonly #env: NodesOptions["env"];
   /** By place: how each node was when it was looked at last. */
   readonly #found: string[] = [];
 
   private constructor(
     scratch: string,
-    { groups, memory = false, nodes = NODES, replicas, runtime }: NodesOptions,
+    { groups, memory = false, nodes = NODES, replicas, runtime, flags = [], env }: NodesOptions,
   ) {
     this.#scratch = scratch;
     this.#groups = groups;
     this.#memory = memory;
     this.#runtime = runtime;
     this.#replicas = replicas;
+    this.#flags = flags;
+    this.#env = env;
     this.#ports = Array.from({ length: nodes }, freePort);
     this.#peerPorts = Array.from({ length: nodes }, freePort);
   }
@@ -118,8 +125,10 @@ export class OurNodes implements RunningNodes {
         ...(this.#replicas === undefined ? [] : ["--replicas", String(this.#replicas)]),
         ...(this.#memory ? ["--raft-memory"] : ["--data-dir", `${this.#scratch}/${at}`]),
         ...(this.#groups === undefined ? [] : ["--raft-group-count", String(this.#groups)]),
+        ...this.#flags,
       ],
       cwd: ROOT,
+      env: this.#env,
       port: this.#ports[at] ?? 0,
       prefix: this.prefix,
     });

@@ -63,7 +63,7 @@ export async function startProcess(server: ServerProcess): Promise<Running> {
   });
 
   const stop = async () => {
-    running.delete(started);
+    if (!running.delete(started)) return;
     if (!ended.value) child.kill(server.endSignal ?? "SIGKILL");
     await status;
     await quiet;
