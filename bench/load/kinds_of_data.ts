@@ -85,7 +85,12 @@ function pathOf(n: number): string {
   return `/v1/stream/bench/s${n}`;
 }
 
-function createStreams(origin: string, count: number, body: string, more = {}): Promise<void> {
+function createStreams(
+  origin: string,
+  count: number,
+  body: string,
+  more: object = {},
+): Promise<void> {
   const headers = { ...TEXT, ...more };
   return writeAll(origin, count, body, (n) => ({ method: "PUT", path: pathOf(n), headers }));
 }
