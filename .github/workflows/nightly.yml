@@ -20,6 +20,7 @@ jobs:
           node-version: 24
       # A seed that fails prints the command that repeats it.
       - run: npx --yes deno@2.9.6 task sim --jobs 4 --marks
+      - run: npx --yes deno@2.9.6 task sim --jobs 4 --copies --seeds 1000
 
   long:
     name: Long tests
