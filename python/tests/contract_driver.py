@@ -26,9 +26,17 @@ from ursula import AsyncBucket, AsyncEvents, AsyncStream, AsyncUrsula, Ursula, U
 
 Json: TypeAlias = dict[str, Any]
 
-FEATURES = ["listings", "multi-writes", "timed waits", "workers"]
+FEATURES = [
+    "bulk deletes",
+    "listings",
+    "multi-writes",
+    "scheduled messages",
+    "timed waits",
+    "workers",
+]
 if MODE != "threads":
     FEATURES.append("call control")
+Client: Any = AsyncUrsula if IS_ASYNC else Ursula
 writing = threading.Lock()
 
 
@@ -116,10 +124,9 @@ class Driver:
             case "together":
                 return await self.run_together(command["commands"], call)
             case "work":
-                subscription = self.client.subscription(command["subscription"])
-                await done(subscription.work(callback(echo), output=command["output"]))
+                await self.work(command)
             case "webhook":
-                await run_webhook(self.client, command)
+                return await run_webhook(self.client, command)
             case _ if "bucket" in command:
                 return await run_on_bucket(self.client.bucket(command["bucket"]), command)
             case _ if "subscription" in command:
@@ -143,10 +150,23 @@ class Driver:
             tasks.append(Running(self.outcome_of(command, call)))
         return [await task.result() for task in tasks]
 
+    async def work(self, command: Json) -> None:
+        output = command["output"]
+        if other := command.get("outputClient"):
+            output = Client(other["url"], token=other["token"]).stream(output)
+
+        async def write(events: AsyncEvents[object]) -> None:
+            await done(events.write(output, events.messages))
+
+        subscription = self.client.subscription(command["subscription"])
+        if command.get("writes"):
+            await done(subscription.work(callback(write)))
+        else:
+            await done(subscription.work(callback(echo), output=output))
+
     def connect(self, settings: Json) -> None:
         self.token = Token(settings["token"])
-        kind: Any = AsyncUrsula if IS_ASYNC else Ursula
-        self.client = kind(
+        self.client = Client(
             settings["urls"],
             token=callback(self.token.get) if settings.get("tokenFunction") else self.token.value,
             retry_for=timedelta(milliseconds=settings.get("retryMs", 30_000)),
@@ -163,6 +183,8 @@ async def run_on_bucket(bucket: AsyncBucket, command: Json) -> object:
             await done(bucket.set_quota(command["folder"], command["quota"]))
         case "list":
             return [stream.name for stream in await collect(bucket.streams())]
+        case "deleteStreams":
+            await done(bucket.delete_streams(""))
         case "usage":
             return asdict(await done(bucket.usage(command["folder"])))
         case unknown:
@@ -188,6 +210,18 @@ async def run_on_stream(stream: AsyncStream[Any], command: Json, call: Call) -> 
             return (await done(stream.last(command["count"]))).messages
         case "state":
             return (await done(stream.state())).state
+        case "setFold":
+            await done(stream.set_fold("json-merge-patch"))
+        case "publishSnapshot":
+            state, offset = command["state"], command["offset"]
+            incarnation = command.get("incarnation")
+            return await done(stream.publish_snapshot(state, offset, incarnation=incarnation))
+        case "schedule":
+            await done(stream.schedule(command["message"], timedelta(hours=1), key=command["key"]))
+        case "waiting":
+            return [one.key for one in await collect(stream.waiting())]
+        case "unschedule":
+            return await done(stream.cancel(command["key"]))
         case unknown:
             raise NotImplementedError(unknown)
     return None

@@ -52,14 +52,15 @@ class Service:
         response.raise_for_status()
 
 
-async def run_webhook(client: AsyncUrsula, command: dict[str, Any]) -> None:
-    headers = {"webhook-signature": command["signature"]}
-    wake = await done(client.webhook(command["body"].encode(), headers))
+async def run_webhook(client: AsyncUrsula, command: dict[str, Any]) -> object:
+    body, headers = command["body"].encode(), {"webhook-signature": command["signature"]}
+    wake = await done(client.webhook(body, headers, subscription=command.get("only")))
     service = Service(command["service"])
     if command.get("batches"):
         await done(wake.process(callback(service.send_all), batch_size=command.get("batchSize")))
     else:
         await done(wake.consume(callback(service.send)))
+    return wake.subscription
 
 
 async def run_on_subscription(

@@ -7,16 +7,20 @@
 /** What not every client, or not every runtime, can do. */
 export type Feature =
   | "append batch"
+  | "bulk deletes"
   /** The commands `cancel`, `resume` and `stop`, which act on another call. */
   | "call control"
+  | "fold removal"
   | "follow"
   /** Each command runs in an invocation, whose requests and timers end with it. */
   | "invocations"
   | "json text"
   | "listings"
   | "multi-writes"
+  | "scheduled messages"
   /** Readers share a response of `/__ursula/live`. */
   | "shared reads"
+  | "signals"
   /** A program can cancel one wait for a batch, and keep its reader. */
   | "timed waits"
   | "workers";
@@ -78,6 +82,14 @@ export interface HandlerSettings {
   readonly batchSize?: number;
 }
 
+/** How the results of a handler reach its output. */
+export interface OutputSettings {
+  /** The output is a stream object of a second client with this URL and token. */
+  readonly outputClient?: { readonly url: string; readonly token: string };
+  /** The handler passes its messages to `write()`, instead of returning them. */
+  readonly writes?: boolean;
+}
+
 /** What a handler sends to its service, as JSON. */
 export interface ServiceRequest {
   readonly id: string;
@@ -100,8 +112,11 @@ export type JobCommand =
   | { op: "lost"; subscription: string }
   /** Runs a worker. It emits `report` with the code of each client error that it reports. */
   | { op: "consume"; subscription: string } & HandlerSettings
-  /** Processes a webhook with this body and `Webhook-Signature`. */
-  | { op: "webhook"; body: string; signature: string } & HandlerSettings;
+  /**
+   * Processes a webhook with this body and `Webhook-Signature`, and returns the name of its
+   * subscription. With `only`, the worker requires that subscription.
+   */
+  | { op: "webhook"; body: string; signature: string; only?: string } & HandlerSettings;
 
 /** What a driver is asked to do. Bytes are written as UTF-8 text. Without a note, the value is null. */
 export type Command =
@@ -143,6 +158,17 @@ export type Command =
   | { op: "last"; count: number } & Target
   /** Returns the state of the fold. */
   | { op: "state" } & Target
+  /** Sets the fold `json-merge-patch`, or removes the fold. */
+  | { op: "setFold" | "deleteFold" } & Target
+  /** Returns whether the snapshot was stored. */
+  | { op: "publishSnapshot"; state: unknown; offset: string; incarnation?: string } & Target
+  /** Schedules a message for an hour later. */
+  | { op: "schedule"; message: unknown; key: string } & Target
+  /** Returns the keys of the scheduled messages. */
+  | { op: "waiting" } & Target
+  /** Returns whether a scheduled message had this key. */
+  | { op: "unschedule"; key: string } & Target
+  | { op: "signal"; channel: string; message: unknown } & Target
   /** Creates a bucket, or changes its settings. 0 removes one. */
   | { op: "configure"; bucket: string; defaultTtlSeconds?: number; folderQuota?: number }
   | { op: "setQuota"; bucket: string; folder: string; quota: number }
@@ -150,8 +176,10 @@ export type Command =
   | { op: "usage"; bucket: string; folder: string }
   /** Returns the names of the streams. */
   | { op: "list"; bucket: string }
+  /** Deletes all streams of the bucket. */
+  | { op: "deleteStreams"; bucket: string }
   /** Runs a worker whose handler returns its messages, for the stream `output`. */
-  | { op: "work"; subscription: string; output: string }
+  | { op: "work"; subscription: string; output: string } & OutputSettings
   | JobCommand;
 
 /** A batch of a reader. */

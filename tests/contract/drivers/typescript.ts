@@ -27,14 +27,19 @@ import { runJobCommand } from "./typescript_jobs.ts";
 /** The features outside of Cloudflare Workers. */
 const FEATURES: readonly Feature[] = [
   "append batch",
+  "bulk deletes",
   "call control",
+  "fold removal",
   "follow",
   "json text",
   "listings",
   "multi-writes",
+  "scheduled messages",
   "shared reads",
+  "signals",
   "workers",
 ];
+const HOUR_MS = 3_600_000;
 
 /** A command that is running. */
 interface Running {
@@ -132,9 +137,18 @@ export class TypeScriptDriver {
         for await (const { name } of bucket.streams({ signal })) names.push(name);
         return names;
       }
-      case "work":
-        return this.#client.subscription(command.subscription)
-          .work(({ messages }) => messages, { output: command.output, signal });
+      case "deleteStreams":
+        return void await this.#client.bucket(command.bucket).deleteStreams({ prefix: "", signal });
+      case "work": {
+        const { output: name, outputClient: other, writes } = command;
+        const output = other ? new Ursula(other.url, { token: other.token }).stream(name) : name;
+        const subscription = this.#client.subscription(command.subscription);
+        return writes
+          ? subscription.work(({ messages, write }) => write(output, sourceOf(messages)), {
+            signal,
+          })
+          : subscription.work(({ messages }) => messages, { output, signal });
+      }
       default:
         return runJobCommand(this.#client, command, signal, call.emit);
     }
@@ -191,6 +205,27 @@ async function runOnStream(
       return (await stream.last(command.count, { signal })).messages.map(toPlain);
     case "state":
       return toPlain((await stream.state({ signal })).state);
+    case "setFold":
+      return void await stream.fold.set("json-merge-patch", { signal });
+    case "deleteFold":
+      return void await stream.fold.delete({ signal });
+    case "publishSnapshot": {
+      const { state, offset, incarnation } = command;
+      return stream.publishSnapshot(state, offset, { incarnation, signal });
+    }
+    case "schedule": {
+      const { message, key } = command;
+      return void await stream.append(message, { delayMs: HOUR_MS, key, signal });
+    }
+    case "waiting": {
+      const keys = [];
+      for await (const { key } of stream.waiting({ signal })) keys.push(key);
+      return keys;
+    }
+    case "unschedule":
+      return stream.cancel(command.key, { signal });
+    case "signal":
+      return stream.signals(command.channel).send(command.message, { signal });
   }
 }
 

@@ -28,10 +28,12 @@ export async function runJobCommand(
   if (command.op === "webhook") {
     const { body, signature, service, batches, batchSize } = command;
     const headers = { "webhook-signature": signature };
-    const wake = await client.webhook(new Request(service, { method: "POST", headers, body }));
-    return batches
+    const request = new Request(service, { method: "POST", headers, body });
+    const wake = await client.webhook(request, { subscription: command.only });
+    await (batches
       ? wake.process((events) => sendAll(service, events), { ...options, batchSize })
-      : wake.consume((event) => send(service, event), options);
+      : wake.consume((event) => send(service, event), options));
+    return wake.subscription;
   }
   const subscription = client.subscription(command.subscription);
   switch (command.op) {

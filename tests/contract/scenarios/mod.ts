@@ -5,6 +5,7 @@
  */
 
 import type { Scenario } from "../scenario.ts";
+import { ARGUMENTS } from "./arguments.ts";
 import { BUCKETS } from "./buckets.ts";
 import { CALLERS } from "./callers.ts";
 import { DEAD_LETTERS } from "./dead_letters.ts";
@@ -14,15 +15,19 @@ import { LOST_JOBS } from "./lost_jobs.ts";
 import { MALFORMED } from "./malformed.ts";
 import { MALFORMED_EVENTS } from "./malformed_events.ts";
 import { MULTI_WRITES } from "./multi_writes.ts";
+import { NAMES } from "./names.ts";
 import { OUTAGES } from "./outages.ts";
 import { READS } from "./reads.ts";
+import { RECREATED } from "./recreated.ts";
 import { SIDE_EFFECTS } from "./side_effects.ts";
+import { WEBHOOKS } from "./webhooks.ts";
 import { WORKERS } from "./workers.ts";
 import { WRITES } from "./writes.ts";
 
 /** The slowest groups come first, so that no driver is idle at the end. */
 const GROUPS = {
   outages: OUTAGES,
+  names: NAMES,
   "side effects": SIDE_EFFECTS,
   "lost jobs": LOST_JOBS,
   workers: WORKERS,
@@ -35,6 +40,9 @@ const GROUPS = {
   callers: CALLERS,
   "malformed events": MALFORMED_EVENTS,
   malformed: MALFORMED,
+  webhooks: WEBHOOKS,
+  "recreated streams": RECREATED,
+  arguments: ARGUMENTS,
   buckets: BUCKETS,
 };
 

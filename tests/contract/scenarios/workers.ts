@@ -1,11 +1,20 @@
 /** A worker stores the output for each event exactly once, and outlasts what a reader outlasts. */
 
 import assert from "node:assert/strict";
-import { dropRequest, dropResponse, editBody, halfBody, loginPage, withToken } from "../faults.ts";
+import {
+  dropRequest,
+  dropResponse,
+  editBody,
+  halfBody,
+  loginPage,
+  pass,
+  withToken,
+} from "../faults.ts";
 import { acknowledgements, anyRequest, claims, containing } from "../network.ts";
+import { allDone, createJobs } from "../jobs.ts";
 import { assertKeepsTrying, OUTAGE_KINDS, withFirstToken } from "../outage.ts";
 import { type Context, forEach, type Scenario, SHORT_RETRY_MS } from "../scenario.ts";
-import { TOKENS } from "../server.ts";
+import { openServer, TOKENS } from "../server.ts";
 import { until } from "../until.ts";
 
 /** Starts a worker that copies the scenario's stream, whose only event is `first`. */
@@ -130,6 +139,22 @@ export const WORKERS: Scenario[] = [
       const hasOutput = async () => (await context.server.messages(output)).length > 0;
       await until("the worker ends or continues", async () => call.outcome ?? await hasOutput());
       await (call.outcome ? call.fails() : stores(["first"]));
+    },
+  })),
+  ...forEach({ "its output": false, "the target of write()": true }, (what, writes) => ({
+    name: `a stream object of another client keeps its server and token as ${what}`,
+    needs: ["workers"],
+    async run(context) {
+      const { client, network, bucket, resources } = context;
+      const other = await openServer(resources), output = `${bucket}/output`;
+      const outputClient = { url: other.url, token: TOKENS.fresh };
+      const stray = network.inject(({ path }) => path.endsWith("/output"), pass);
+      stray.isOptional = true;
+      await createJobs(context, ["first"]);
+      const call = client.start({ op: "work", subscription: bucket, output, outputClient, writes });
+      await allDone(context, call);
+      assert.equal(stray.count, 0, "the worker has used its own client");
+      assert.deepEqual(await other.messages(output), ["first"]);
     },
   })),
 ];

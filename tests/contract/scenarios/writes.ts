@@ -13,6 +13,7 @@ import {
   silence,
 } from "../faults.ts";
 import { containing, writes } from "../network.ts";
+import type { Command } from "../protocol.ts";
 import { forEach, numbered, type Scenario, SHORT_RETRY_MS } from "../scenario.ts";
 import { JSON_TYPE, TEXT_TYPE, TOKENS } from "../server.ts";
 
@@ -44,6 +45,17 @@ const FAILURES = {
   "403": { fault: () => refuse(403, "forbidden"), isStored: false },
   "the server's 503": { fault: () => refuse(503, "overloaded"), isStored: false },
 };
+
+/** The calls of one stream object that store a message. */
+const APPENDS = {
+  append: (stream: string, message: string): Command => ({ op: "append", stream, message }),
+  batch: (stream: string, message: string): Command => ({
+    op: "appendBatch",
+    stream,
+    messages: [message],
+  }),
+};
+const MIXED_CALLS = [["append", "batch"], ["batch", "append"], ["batch", "batch"]] as const;
 
 export const WRITES: Scenario[] = [
   ...forEach(TRANSIENT, (what, fault) => ({
@@ -119,6 +131,40 @@ export const WRITES: Scenario[] = [
       await client.run({ op: "append", stream, message: "next" });
       await network.deliverLate(await lost.fired());
       assert.deepEqual(await server.messages(stream), ["first", "next"]);
+    },
+  },
+  ...MIXED_CALLS.map(([first, second]): Scenario => ({
+    name: `a cancelled ${first} that arrives late is never stored after the next ${second}`,
+    needs: ["append batch", "call control"],
+    async run({ client, network, server, stream }) {
+      await server.create(stream);
+      await client.run({ op: "append", stream, message: "first" });
+      const held = network.inject(containing("late"), silence);
+      const cancelled = client.start(APPENDS[first](stream, "late"));
+      const request = await held.fired();
+      await client.cancel(cancelled);
+      await client.run(APPENDS[second](stream, "next"));
+      await network.deliverLate(request);
+      assert.deepEqual(await server.messages(stream), ["first", "next"]);
+    },
+  })),
+  {
+    name: "a batch also fences a cancelled append if the server has no batches with a producer",
+    needs: ["append batch", "call control"],
+    async run({ client, network, server, stream }) {
+      await server.create(stream);
+      network.inject(
+        ({ path, headers }) => path.includes("/append-batch") && "producer-id" in headers,
+        refuse(400, "batch_header_not_allowed"),
+      );
+      const held = network.inject(containing("late"), silence);
+      const cancelled = client.start({ op: "append", stream, message: "late" });
+      const request = await held.fired();
+      await client.cancel(cancelled);
+      const ends = await client.run({ op: "appendBatch", stream, messages: [1, 2, 3] });
+      await network.deliverLate(request);
+      assert.deepEqual(await server.messages(stream), [1, 2, 3]);
+      assert.deepEqual((ends as string[]).map(Number), [2, 4, 6]);
     },
   },
   {

@@ -245,6 +245,12 @@ where
             page.messages.into_iter().map(M::into_plain).collect()
         }
         "state" => stream.state().await?.json()?,
+        "setFold" => stream.set_fold("json-merge-patch").await?.into(),
+        "publishSnapshot" => {
+            let parts = [&command["offset"], &command["incarnation"]].map(Value::as_str);
+            let position = parts.into_iter().flatten().collect::<Vec<_>>().join("~").parse()?;
+            stream.publish_snapshot(&command["state"], &position).await?.into()
+        }
         op => panic!("unknown command {op}"),
     })
 }
