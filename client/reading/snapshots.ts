@@ -7,6 +7,7 @@
 import { fromBytes, type JsonMode } from "../encoding/content.ts";
 import { type Part, partsOf } from "../encoding/multipart.ts";
 import { BEGINNING } from "../encoding/offsets.ts";
+import { findPathBelow, pathBelow } from "../encoding/path.ts";
 import { alteredResponseError, malformedResponseError } from "../errors.ts";
 import type { StreamRef } from "../resources/stream_ref.ts";
 import type { Reply } from "../transport/reply.ts";
@@ -30,7 +31,7 @@ const BOOTSTRAP_BYTES_MAX = 4 * 1024 * 1024;
 
 /** Reads the state of the server's fold. */
 export function readState(cursor: StreamCursor, { paths, mode }: StreamRef): Promise<State> {
-  return cursor.get(`${paths.bucketed}/state`, {}, (reply) => {
+  return cursor.get(pathBelow(paths, "state"), {}, (reply) => {
     // Parsing also shows whether an exact text is complete.
     const value = fromBytes(reply);
     return {
@@ -45,11 +46,13 @@ export function readState(cursor: StreamCursor, { paths, mode }: StreamRef): Pro
 /** Reads the snapshot, if there is one, and the messages after it if they fit into `maxBytes`. */
 export async function readBootstrap(
   cursor: StreamCursor,
-  { paths, mode }: StreamRef,
+  stream: StreamRef,
   maxBytes: number = BOOTSTRAP_BYTES_MAX,
 ): Promise<Batch> {
+  const { paths, mode } = stream;
   const parse = (reply: Reply) => parseBootstrap(reply, Math.min(maxBytes, BOOTSTRAP_BYTES_MAX));
-  const path = `${paths.bucketed}/bootstrap`;
+  const path = findPathBelow(paths, "bootstrap");
+  if (!path) return await readStart(cursor, stream);
   const { reply, first, messages } = await cursor.get(path, { streams: true }, parse);
   const { incarnation } = cursor;
   let offset = reply.header("stream-snapshot-offset");
@@ -64,6 +67,20 @@ export async function readBootstrap(
     offset = reply.header("stream-earliest-offset") ?? offset;
   }
   return { snapshot, messages: [], offset, incarnation, upToDate: false, closed: false };
+}
+
+/** For a stream without a route for bootstraps: reads its snapshot, or where its messages begin. */
+async function readStart(cursor: StreamCursor, { paths, mode }: StreamRef): Promise<Batch> {
+  const head = await cursor.get(paths.flat, { method: "HEAD" }, (reply) => reply);
+  const batch = { messages: [], incarnation: cursor.incarnation, upToDate: false, closed: false };
+  const offset = head.header("stream-snapshot-offset");
+  if (offset) {
+    const path = pathBelow(paths, "snapshot", offset);
+    const state = await cursor.get(path, {}, (reply) => fromBytes(reply, mode));
+    return { ...batch, snapshot: { state }, offset };
+  }
+  const earliest = cursor.offset !== BEGINNING && head.header("stream-earliest-offset");
+  return { ...batch, offset: earliest || BEGINNING };
 }
 
 /** A bootstrap whose first part, the place of the snapshot, is complete. */

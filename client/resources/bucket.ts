@@ -1,3 +1,4 @@
+import { bucketPath } from "../encoding/path.ts";
 import { UrsulaError } from "../errors.ts";
 import type { Connection } from "../transport/connection.ts";
 import type { RequestOptions } from "../transport/request.ts";
@@ -135,8 +136,6 @@ function unsupported(): UrsulaError {
 
 /** Creates a {@linkcode Bucket} without sending a request. */
 export function bucketOf(connection: Connection, name: string): Bucket {
-  const path = `/${encodeURIComponent(name)}`;
-  const listing = `${path}/streams`;
   const put = async (
     options: RequestOptions & BucketSettings,
     folder?: string,
@@ -147,7 +146,7 @@ export function bucketOf(connection: Connection, name: string): Bucket {
       [TTL]: limitText(ttl),
       [QUOTA]: limitText(quota),
     };
-    const reply = await connection.send(path, {
+    const reply = await connection.send(bucketPath(name), {
       method: "PUT",
       headers,
       query: { folder },
@@ -161,21 +160,21 @@ export function bucketOf(connection: Connection, name: string): Bucket {
   };
   return {
     name,
-    fold: foldOf(connection, listing),
+    fold: foldOf(connection, () => bucketPath(name, "streams/fold")),
     create: (options = {}) => put(options),
     async setQuota(folder, folderQuota, options) {
       // Without a folder, this would change the quota of all folders. The server refuses an empty one.
       await put({ ...options, folderQuota }, folder ?? "");
     },
     async usage(folder, { signal } = {}) {
-      const found = await connection.json<FolderJson>(path, {
+      const found = await connection.json<FolderJson>(bucketPath(name), {
         query: { folder: folder ?? "" },
         signal,
       }, "bytes");
       if (!found.folder) throw unsupported();
       return { bytes: found.bytes, quota: found.folder_quota };
     },
-    delete: (options) => connection.remove(path, options),
+    delete: async (options) => await connection.remove(bucketPath(name), options),
     deleteStreams: (options) => deleteStreams(connection, name, options),
     streams: (options = {}) => streamsOf(connection, name, options),
   };

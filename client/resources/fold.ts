@@ -68,13 +68,12 @@ interface FoldJson {
   readonly error?: { readonly message: string } | null;
 }
 
-/** @param target path of a stream, or of all streams of a bucket */
-export function foldOf(connection: Connection, target: string): Fold {
-  const path = `${target}/fold`;
+/** @param path returns the fold's path, or throws if it has none, so that each method rejects */
+export function foldOf(connection: Connection, path: () => string): Fold {
   return {
     async set(fold, { snapshotEvery, trim, compact, signal } = {}) {
       const isModule = typeof fold !== "string";
-      return await connection.put(path, {
+      return await connection.put(path(), {
         query: { snapshot_every: snapshotEvery, trim },
         headers: { [CONTENT_TYPE]: isModule ? "application/wasm" : JSON_TYPE },
         body: isModule ? new Uint8Array(fold) : toJson({ builtin: fold, compact }),
@@ -82,7 +81,7 @@ export function foldOf(connection: Connection, target: string): Fold {
       });
     },
     async info({ signal } = {}) {
-      const found = await ignoreErrors([404], connection.json<FoldJson>(path, { signal }));
+      const found = await ignoreErrors([404], connection.json<FoldJson>(path(), { signal }));
       return found && {
         fold: found.builtin ?? found.module ?? "",
         offset: found.offset,
@@ -91,6 +90,6 @@ export function foldOf(connection: Connection, target: string): Fold {
         ...found.compact && { compact: true },
       };
     },
-    delete: (options) => connection.remove(path, options),
+    delete: async (options) => await connection.remove(path(), options),
   };
 }

@@ -6,7 +6,7 @@
 
 import { toBytes } from "../encoding/content.ts";
 import { toOffset } from "../encoding/offsets.ts";
-import { pathsOf } from "../encoding/path.ts";
+import { bucketPath, pathsOf } from "../encoding/path.ts";
 import { alteredResponseError, hasCode, isRefusal } from "../errors.ts";
 import { inParallel } from "../parallel.ts";
 import type { Connection } from "../transport/connection.ts";
@@ -77,7 +77,7 @@ export async function* streamsOf(
   bucket: string,
   options: ListOptions,
 ): AsyncGenerator<ListedStream, void, void> {
-  const path = `/${encodeURIComponent(bucket)}/streams`;
+  const path = bucketPath(bucket, "streams");
   for await (const { streams = [] } of pagesOf(connection, path, "streams", options)) {
     for (const stream of streams) {
       yield {
@@ -134,7 +134,7 @@ export async function deleteStreams(
   }
   // A token for some of the streams may not read the bucket.
   const about: { erased_within_ms?: number; old_data?: string[] } = await connection
-    .json(`/${encodeURIComponent(bucket)}`, { signal }).catch(() => ({}));
+    .json(bucketPath(bucket), { signal }).catch(() => ({}));
   const { erased_within_ms: ms, old_data: oldData } = about;
   return {
     deleted,

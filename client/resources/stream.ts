@@ -9,6 +9,7 @@ import {
   toJson,
 } from "../encoding/content.ts";
 import type { Misspelled } from "../encoding/offsets.ts";
+import { pathBelow } from "../encoding/path.ts";
 import { type Appended, ignoreErrors } from "../errors.ts";
 import { StreamCursor } from "../reading/cursor.ts";
 import { type LastOptions, type Page, readLast } from "../reading/page.ts";
@@ -103,7 +104,7 @@ export class Stream<T = unknown, S = unknown> {
 
   /** The fold of this stream. */
   get fold(): Fold {
-    return foldOf(this.#ref.connection, this.#ref.paths.bucketed);
+    return foldOf(this.#ref.connection, () => pathBelow(this.#ref.paths, "fold"));
   }
 
   /**
@@ -269,7 +270,7 @@ export class Stream<T = unknown, S = unknown> {
     { signal }: RequestOptions = {},
   ): Promise<boolean> {
     const isBytes = state instanceof Uint8Array;
-    const request = this.#ref.connection.send(`${this.#ref.paths.bucketed}/snapshot/${offset}`, {
+    const request = this.#ref.connection.send(pathBelow(this.#ref.paths, "snapshot", offset), {
       method: "PUT",
       headers: { [CONTENT_TYPE]: isBytes ? BYTES_TYPE : JSON_TYPE },
       body: isBytes ? new Uint8Array(state) : toJson(state, this.json),
@@ -285,9 +286,9 @@ export class Stream<T = unknown, S = unknown> {
    *
    * @throws {UrsulaError} `fold_not_found` if there is no fold
    */
-  state({ signal }: RequestOptions = {}): Promise<State<S>> {
+  async state({ signal }: RequestOptions = {}): Promise<State<S>> {
     const { connection, paths } = this.#ref;
     const cursor = new StreamCursor(new Session(connection, { signal }), paths.flat);
-    return readState(cursor, this.#ref) as Promise<State<S>>;
+    return await readState(cursor, this.#ref) as State<S>;
   }
 }

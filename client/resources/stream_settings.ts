@@ -5,7 +5,7 @@
  */
 
 import { BYTES_TYPE, CONTENT_TYPE, JSON_TYPE } from "../encoding/content.ts";
-import { pathsOf } from "../encoding/path.ts";
+import { documentPath, pathsOf } from "../encoding/path.ts";
 import { ignoreErrors, isRefusal } from "../errors.ts";
 import type { Reply } from "../transport/reply.ts";
 import type { RequestOptions, ServerRequest } from "../transport/request.ts";
@@ -63,7 +63,7 @@ export interface Creation {
 }
 
 /** Returns the request for `Stream.create()`. */
-export function creationOf({ paths: { flat } }: StreamRef, options: CreateOptions): Creation {
+export function creationOf({ paths }: StreamRef, options: CreateOptions): Creation {
   const { ttlSeconds, expiresAt, forkOf, forkOffset, yjs, signal } = options;
   const usualType = yjs ? BYTES_TYPE : JSON_TYPE;
   const contentType = options.contentType ?? (forkOf ? undefined : usualType);
@@ -75,8 +75,7 @@ export function creationOf({ paths: { flat } }: StreamRef, options: CreateOption
     "stream-fork-offset": forkOffset,
     ...retentionHeaders(options),
   };
-  // `/v1/stream/notes/a` becomes `/v1/yjs/notes/docs/a`.
-  const path = yjs ? flat.replace(/stream(.[^/]+)/, "yjs$1/docs") : flat;
+  const path = yjs ? documentPath(paths) : paths.flat;
   return { path, request: { method: "PUT", headers, signal, collect: !yjs }, contentType };
 }
 

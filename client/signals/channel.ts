@@ -14,6 +14,7 @@ import {
   toBytes,
   toJson,
 } from "../encoding/content.ts";
+import { pathBelow } from "../encoding/path.ts";
 import { hasStatus } from "../errors.ts";
 import { type Feed, follow } from "../reading/loop.ts";
 import { Session, type WaitOptions } from "../reading/session.ts";
@@ -71,8 +72,9 @@ async function sendSignal(
 ): Promise<void> {
   const isBytes = message instanceof Uint8Array;
   const body = isBytes ? new Uint8Array(message) : toJson(message);
+  const path = pathBelow(paths, "signals", channel);
   try {
-    await connection.send(`${paths.bucketed}/signals/${encodeURIComponent(channel)}`, {
+    await connection.send(path, {
       method: "POST",
       headers: { [CONTENT_TYPE]: isBytes ? BYTES_TYPE : JSON_TYPE },
       body,

@@ -49,8 +49,8 @@ export interface Experience {
 /** The response to a HEAD has no body with a code. */
 const UNAUTHORIZED = { code: "unauthorized", message: "the token is missing, invalid or expired" };
 
-/** URLs whose responses always have the end of the stream. */
-const STREAM_URL = /\/v1\/stream\/(?!__ds\/)|\/(bootstrap|state)(\?|$)/;
+/** Paths whose responses always have the end of the stream. */
+const STREAM_PATH = /^\/v1\/stream\/(?!__ds\/)|^\/[^/]+\/[^/]+\/(bootstrap|state)(\?|$)/;
 
 /**
  * Reads the response of a settled attempt.
@@ -180,7 +180,7 @@ function isFromServer(attempt: Attempt, response: Response | Reply): boolean {
   if (offsetOf(response)) return true;
   if (attempt.request.needsOffset) return false;
   if (status === 204 && method !== "GET") return true;
-  return !STREAM_URL.test(finalUrlOf(attempt)) && !contentTypeOf(response).includes("html");
+  return !STREAM_PATH.test(attempt.target) && !contentTypeOf(response).includes("html");
 }
 
 /** Returns the URL after all redirects. */

@@ -67,8 +67,8 @@ export class Cancellation implements RunningJob {
 
   /** The handler deletes or replaces whatever has this path. */
   noteDeletion(path: string, response: Promise<unknown>): void {
-    const { flat, bucketed } = this.#stream.paths;
-    if (path !== flat && !bucketed.startsWith(`${path}/`)) return;
+    const { flat, bucket } = this.#stream.paths;
+    if (path !== flat && path !== `/${bucket}`) return;
     // If there was nothing to delete, somebody else was faster.
     const isOwn = response.then(() => true, mayBeApplied);
     this.#isExempt = this.#isExempt.then((isExempt) => isExempt || isOwn);

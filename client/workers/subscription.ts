@@ -1,3 +1,4 @@
+import { subscriptionPath } from "../encoding/path.ts";
 import type { Connection } from "../transport/connection.ts";
 import type { RequestOptions } from "../transport/request.ts";
 import { claimNext } from "./claim.ts";
@@ -92,7 +93,7 @@ export interface Subscription {
 
 /** Creates a {@linkcode Subscription} without sending a request. */
 export function subscriptionOf(connection: Connection, id: string): Subscription {
-  const path = `/v1/stream/__ds/subscriptions/${encodeURIComponent(id)}`;
+  const path = subscriptionPath(id);
   return {
     create: (options) => createAt(connection, path, options),
     createOrUpdate: (options) => createOrUpdateAt(connection, path, options),

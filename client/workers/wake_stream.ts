@@ -48,7 +48,9 @@ export async function createWakeStream(
 }
 
 function nameFor(id: string): string {
-  return `_wakes/${id.replace(/[^\w-]/gu, "_").slice(0, NAME_LENGTH_MAX)}`;
+  const name = id.replace(/[^\w-]/gu, "_").slice(0, NAME_LENGTH_MAX);
+  // The protocol reserves the name `__ds`.
+  return `_wakes/${name === "__ds" ? "_ds" : name}`;
 }
 
 function folderOf({ pattern, streams }: SubscribeOptions): string {

@@ -18,6 +18,7 @@ import {
   toText,
 } from "../encoding/content.ts";
 import { toOffset } from "../encoding/offsets.ts";
+import { batchPath } from "../encoding/path.ts";
 import {
   type Appended,
   hasCode,
@@ -54,11 +55,6 @@ const ITEM_ERRORS = [
 ] as const;
 
 type BatchResult = Appended | UrsulaError;
-
-/** Returns where batches are sent. */
-export function batchPath({ paths }: StreamRef): string {
-  return `${paths.bucketed}/append-batch`;
-}
 
 /** Returns the messages, each with its length first. */
 export function batchBody(messages: readonly Uint8Array[]): Uint8Array<ArrayBuffer> {
@@ -138,7 +134,7 @@ class BatchSender {
   }
 
   async #post(part: Uint8Array[]): Promise<Reply> {
-    const path = batchPath(this.#stream);
+    const path = batchPath(this.#stream.paths);
     const headers = { [CONTENT_TYPE]: this.#contentType };
     const request = {
       method: "POST",

@@ -14,6 +14,7 @@ import {
   isJson,
   isStream,
 } from "../encoding/content.ts";
+import { pathBelow } from "../encoding/path.ts";
 import { type Appended, withMaybeApplied } from "../errors.ts";
 import { captureContext, type InContext, isPage } from "../runtime.ts";
 import { tryToken } from "../sharing/by_token.ts";
@@ -86,8 +87,14 @@ export class WriteQueue {
     given: unknown,
     { signal, ifMatch, seq, deliverAt, delayMs, key }: DeliveryOptions,
   ): Promise<Appended> {
+    // `fetch` would drop the white space, which changes the order of the values.
+    if (seq !== undefined && /^[\t\n\r ]|[\t\n\r ]$/.test(seq)) {
+      throw new TypeError("seq can't begin or end with white space");
+    }
     const message = copyIfMutable(given);
     const options = { ifMatch, seq, deliverAt, delayMs, key };
+    // The request for the content type must not precede this refusal.
+    if (isScheduled(options)) pathBelow(this.#target.paths, "later");
     const inContext = this.#captureCaller();
     try {
       return await abortable(signal, () =>

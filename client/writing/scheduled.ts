@@ -12,6 +12,7 @@ import {
   type JsonMode,
   messagesIn,
 } from "../encoding/content.ts";
+import { pathBelow } from "../encoding/path.ts";
 import {
   alteredResponseError,
   type Appended,
@@ -171,7 +172,7 @@ function parsePage<T>(reply: Reply, mode: JsonMode): ParsedPage<T> {
 
 /** Other servers refuse this path. At that of the stream, they would ignore the time. */
 function pathOf({ paths }: StreamRef): string {
-  return `${paths.bucketed}/later`;
+  return pathBelow(paths, "later");
 }
 
 function headersOf({ deliverAt, delayMs, key }: DeliveryOptions): RequestFields {

@@ -5,11 +5,12 @@
  */
 
 import { arrayOf, type Body, CONTENT_TYPE, endOfCharacters, isJson } from "../encoding/content.ts";
+import { batchPath } from "../encoding/path.ts";
 import { type Appended, hasCode, hasStatus, withMaybeApplied } from "../errors.ts";
 import type { StreamRef } from "../resources/stream_ref.ts";
 import type { Reply } from "../transport/reply.ts";
 import type { RequestFields, RequestOptions } from "../transport/request.ts";
-import { batchBody, batchPath } from "./batch.ts";
+import { batchBody } from "./batch.ts";
 import { endsOf, FORGOTTEN, type Producer } from "./producer.ts";
 
 /** Options of `Stream.append()`. */
@@ -146,7 +147,7 @@ export class Transfer {
     if (bodies.length === 1) return [await this.sendBytes(first)];
     return endsOf(
       bodies,
-      await this.post(batchBody(bodies as Uint8Array[]), batchPath(this.target)),
+      await this.post(batchBody(bodies as Uint8Array[]), batchPath(this.target.paths)),
     );
   }
 }
