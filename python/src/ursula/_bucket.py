@@ -3,12 +3,12 @@
 from collections.abc import AsyncIterator
 from dataclasses import dataclass
 from datetime import timedelta
-from urllib.parse import quote
 
 from ._connection import Connection
 from ._content import to_text, whole_seconds
 from ._errors import UrsulaError
 from ._listing import Deletion, ListedStream, delete_streams, list_streams
+from ._paths import bucket_path
 from ._stream import put_fold
 
 
@@ -26,7 +26,6 @@ class AsyncBucket:
     def __init__(self, connection: Connection, name: str) -> None:
         self._connection = connection
         self._name = to_text(name)
-        self._path = f"/{quote(name, safe='')}"
 
     async def create(
         self,
@@ -61,7 +60,8 @@ class AsyncBucket:
 
     async def usage(self, folder: str) -> FolderUsage:
         """Returns how much a top-level folder stores. The token must be able to read all of it."""
-        found = (await self._connection.send("GET", self._path, query={"folder": folder})).json()
+        path = bucket_path(self._name)
+        found = (await self._connection.send("GET", path, query={"folder": folder})).json()
         if "folder" not in found:
             raise _unsupported()
         return FolderUsage(found["bytes"], found.get("folder_quota"))
@@ -70,7 +70,8 @@ class AsyncBucket:
         self, fold: str | bytes, *, snapshot_every: int | None = None, trim: bool = False
     ) -> bool:
         """Sets the default fold for the bucket's streams. See `AsyncStream.set_fold()`."""
-        return await put_fold(self._connection, f"{self._path}/streams", fold, snapshot_every, trim)
+        path = bucket_path(self._name, "streams/fold")
+        return await put_fold(self._connection, path, fold, snapshot_every, trim)
 
     def streams(self, prefix: str = "", *, after: str | None = None) -> AsyncIterator[ListedStream]:
         """Yields the bucket's streams, sorted by name.
@@ -95,8 +96,8 @@ class AsyncBucket:
 
     async def _put(self, settings: dict[str, int | None], folder: str | None) -> bool:
         headers = {name: "none" if value == 0 else value for name, value in settings.items()}
-        query = {"folder": folder}
-        response = await self._connection.send("PUT", self._path, query=query, headers=headers)
+        path, query = bucket_path(self._name), {"folder": folder}
+        response = await self._connection.send("PUT", path, query=query, headers=headers)
         # An older server ignores these, and doesn't confirm them.
         for name in ("stream-default-ttl", "stream-folder-quota"):
             if settings.get(name) and name not in response.headers:

@@ -5,8 +5,8 @@ from contextlib import contextmanager, suppress
 from contextvars import ContextVar
 
 from ._connection import Connection
-from ._content import Paths
 from ._errors import JobCancelledError, StreamNotFoundError, UrsulaError
+from ._paths import Paths
 from ._tasks import Flag, sleep
 
 INTERVAL = 1.0
@@ -69,7 +69,7 @@ class Cancellation:
 def deleting(paths: Paths) -> Iterator[None]:
     """Marks a request that deletes or replaces a stream. A handler may do that with its own."""
     job = current.get()
-    if not job or job._paths.bucketed != paths.bucketed:
+    if not job or job._paths.key != paths.key:
         yield
         return
     job._deletions += 1

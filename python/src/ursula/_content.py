@@ -8,7 +8,6 @@ from collections.abc import Mapping
 from contextlib import suppress
 from datetime import UTC, datetime, timedelta
 from typing import Any
-from urllib.parse import quote
 
 from ._errors import UrsulaError
 from ._models import dump_model, is_model
@@ -96,33 +95,6 @@ class Message:
 def json_array(bodies: list[bytes]) -> bytes:
     """The server makes each element a message, so that a list stays one."""
     return b"[" + b",".join(bodies) + b"]"
-
-
-@dataclasses.dataclass(frozen=True)
-class Paths:
-    """Where a stream is on the server."""
-
-    flat: str
-    """`/v1/stream/demo/a/b`, for creating, appending and reading."""
-    batch: str
-    bucketed: str
-    """`/demo/a%2Fb`, the start of other paths, such as those of snapshots."""
-
-    @staticmethod
-    def of(name: str) -> "Paths":
-        segments = [to_segment(segment, name) for segment in name.split("/")]
-        path = "/".join(segments)
-        bucket, *rest = segments if len(segments) > 1 else ["_default", *segments]
-        return Paths(
-            f"/v1/stream/{path}", f"/v1/append-batch/{path}", f"/{bucket}/{'%2F'.join(rest)}"
-        )
-
-
-def to_segment(text: str, name: str | None = None) -> str:
-    """Encodes a part of a path. Refuses those that would lead to another path."""
-    if text in ("", ".", ".."):
-        raise ValueError(f"not a valid name: {name or text!r}")
-    return quote(text, safe="")
 
 
 def to_seconds(duration: timedelta) -> float:

@@ -7,7 +7,6 @@ from dataclasses import replace
 
 from ._answers import Answers, Target
 from ._cancellation import Cancellation
-from ._content import Paths
 from ._decisions import GiveUp, RetryLater, report_on
 from ._errors import DELETED, UrsulaError, ignoring
 from ._event_page import EventPage, PageReader
@@ -15,6 +14,7 @@ from ._handler_call import HandlerCall, result_of
 from ._lease import Lease, Pending
 from ._lineage import inherited_offset
 from ._pacing import Pacing
+from ._paths import Paths
 from ._processor import CallContext
 from ._reports import log, report
 from ._routine import Routine

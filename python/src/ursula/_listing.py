@@ -8,8 +8,9 @@ from typing import Any
 
 from ._cancellation import deleting
 from ._connection import Connection
-from ._content import Paths, to_offset, to_segment
+from ._content import to_offset
 from ._errors import StreamNotFoundError, UrsulaError, altered, malformed
+from ._paths import Paths, bucket_path
 from ._responses import json_of
 from ._tasks import together
 
@@ -55,7 +56,7 @@ async def list_streams(
 ) -> AsyncIterator[ListedStream]:
     while True:
         query = {"prefix": prefix or None, "after": after or None}
-        response = await connection.send("GET", f"/{to_segment(bucket)}/streams", query=query)
+        response = await connection.send("GET", bucket_path(bucket, "streams"), query=query)
         page = json_of(response, "streams", "next_cursor")
         for stream in _streams_in(page, bucket):
             name = stream.name.removeprefix(f"{bucket}/")
@@ -125,7 +126,7 @@ async def delete_streams(connection: Connection, bucket: str, prefix: str) -> De
     about = {}
     # A token for some of the streams can't read the bucket.
     with suppress(UrsulaError):
-        about = json_of(await connection.send("GET", f"/{to_segment(bucket)}"))
+        about = json_of(await connection.send("GET", bucket_path(bucket)))
     delay = about.get("erased_within_ms")
     return Deletion(
         deleted=deleted,

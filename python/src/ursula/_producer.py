@@ -9,9 +9,10 @@ from collections.abc import Iterable
 from dataclasses import dataclass, field
 
 from ._connection import Connection, Fields
-from ._content import JSON_TYPE, Message, Paths, is_json, json_array, to_offset
+from ._content import JSON_TYPE, Message, is_json, json_array, to_offset
 from ._errors import GONE, UnreachableError, UrsulaError, ignoring, truncated
 from ._http import Response
+from ._paths import Paths
 from ._responses import offset_of
 from ._scheduler import holders
 from ._tasks import Task, can_block, identity_of, new_future, reject, resolve, runtime, spawn
@@ -283,14 +284,14 @@ class Producers:
         self._known: OrderedDict[str, Producer] = OrderedDict()
 
     def of(self, paths: Paths) -> Producer:
-        if paths.flat not in self._known:
+        if paths.key not in self._known:
             if len(self._known) >= STREAMS_MAX:
                 unused = next((key for key, one in self._known.items() if one.is_idle), None)
                 if unused:
                     del self._known[unused]
-            self._known[paths.flat] = Producer(self._connection, paths)
-        self._known.move_to_end(paths.flat)
-        return self._known[paths.flat]
+            self._known[paths.key] = Producer(self._connection, paths)
+        self._known.move_to_end(paths.key)
+        return self._known[paths.key]
 
 
 def _fail(appends: list[Append], error: Exception) -> None:

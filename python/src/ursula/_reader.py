@@ -8,9 +8,10 @@ from datetime import datetime
 from typing import Any, Generic, TypeVar
 
 from ._connection import Connection, Fields
-from ._content import Paths, from_bytes, is_json, to_segment
+from ._content import from_bytes, is_json
 from ._errors import UrsulaError, altered, ignoring, malformed, replaced, truncated
 from ._http import Response
+from ._paths import Paths
 from ._responses import offset_of
 from ._tasks import notify
 
@@ -132,7 +133,7 @@ class Reader(Generic[T]):
         return None
 
     async def state(self) -> Snapshot:
-        response = await self._get(f"{self._paths.bucketed}/state")
+        response = await self._get(self._paths.below("state"))
         return self._snapshot_in(response)
 
     async def last(self, count: int, before: str | None, max_bytes: int | None) -> Page[T]:
@@ -192,7 +193,7 @@ class Reader(Generic[T]):
                 raise altered()
             # A newer one can replace it meanwhile.
             with ignoring("snapshot_not_found"):
-                path = f"{self._paths.bucketed}/snapshot/{to_segment(offset)}"
+                path = self._paths.below("snapshot", offset)
                 return self._snapshot_in(await self._get(path))
             missing = offset
 

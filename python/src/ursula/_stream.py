@@ -8,21 +8,12 @@ from typing import Any, Generic, TypedDict, TypeVar, Unpack
 
 from ._cancellation import deleting
 from ._connection import Connection, Fields
-from ._content import (
-    BYTES_TYPE,
-    JSON_TYPE,
-    Message,
-    Paths,
-    to_json,
-    to_segment,
-    to_since,
-    to_time,
-    whole_seconds,
-)
+from ._content import BYTES_TYPE, JSON_TYPE, Message, to_json, to_since, to_time, whole_seconds
 from ._errors import GONE, UrsulaError, altered, closed, ignoring
 from ._http import Response
 from ._iterators import AsyncReadIterator, ReadBuffer
 from ._later import Scheduled, Waiting, explained, headers_for, scheduled_in, waiting_in
+from ._paths import Paths
 from ._producer import Append, Producer, Producers, Series
 from ._reader import Batch, Page, Reader, Snapshot, check_complete
 from ._responses import json_of, offset_of
@@ -96,7 +87,6 @@ class AsyncStream(Generic[T]):
         self._connection = connection
         self._producers = producers
         self._paths = Paths.of(name)
-        self._later = f"{self._paths.bucketed}/later"
         self.content_type = content_type
         self.by_alias = by_alias
 
@@ -199,23 +189,25 @@ class AsyncStream(Generic[T]):
         """
         headers = {**headers_for(when, key), "if-match": if_match, "stream-seq": seq}
         # At the path of the stream, an older server would ignore the time.
-        append = Append(Message.of(message, self.by_alias), self.content_type, headers, self._later)
+        path = self._paths.below("later")
+        append = Append(Message.of(message, self.by_alias), self.content_type, headers, path)
         with explained():
             return scheduled_in((await self._producer().store(append)).response)
 
     async def cancel(self, key: str | None = None, *, id: str | None = None) -> bool:
         """Cancels a scheduled message. Returns False if it is unknown or already delivered."""
+        path = self._paths.below("later")
         with ignoring("message_not_found", "stream_not_found", "stream_gone"), explained():
-            await self._connection.send("DELETE", self._later, query={"key": key, "id": id})
+            await self._connection.send("DELETE", path, query={"key": key, "id": id})
             return True
         return False
 
     async def waiting(self, *, key: str | None = None) -> AsyncIterator[Waiting[T]]:
         """Yields the stream's scheduled messages in delivery order."""
-        query = {"key": key}
+        path, query = self._paths.below("later"), {"key": key}
         while True:
             with explained():
-                response = await self._connection.send("GET", self._later, query=query)
+                response = await self._connection.send("GET", path, query=query)
             page = json_of(response, "messages", "next")
             for one in waiting_in(page):
                 yield one
@@ -302,7 +294,7 @@ class AsyncStream(Generic[T]):
         with ignoring("snapshot_conflict", "offset_trimmed"):
             await self._connection.send(
                 "PUT",
-                f"{self._paths.bucketed}/snapshot/{to_segment(offset)}",
+                self._paths.below("snapshot", offset),
                 headers={"content-type": content_type, "stream-incarnation": incarnation},
                 body=Message(state, self.by_alias).encode(content_type),
             )
@@ -319,7 +311,8 @@ class AsyncStream(Generic[T]):
             snapshot_every: Store the state after this many bytes of messages, by default 1 MiB.
             trim: Publish the state as a snapshot, which deletes the messages before it.
         """
-        return await put_fold(self._connection, self._paths.bucketed, fold, snapshot_every, trim)
+        path = self._paths.below("fold")
+        return await put_fold(self._connection, path, fold, snapshot_every, trim)
 
     async def state(self) -> Snapshot:
         """Returns the state of the stream's fold, with all messages that were stored before."""
@@ -391,7 +384,7 @@ async def put_fold(
     """Sets the fold of a stream, or of all streams of a bucket."""
     response = await connection.send(
         "PUT",
-        f"{path}/fold",
+        path,
         query={"snapshot_every": snapshot_every, "trim": "true" if trim else None},
         headers={"content-type": JSON_TYPE if isinstance(fold, str) else "application/wasm"},
         body=to_json({"builtin": fold}) if isinstance(fold, str) else fold,

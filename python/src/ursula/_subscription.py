@@ -9,10 +9,11 @@ from typing import Any, Literal, TypedDict, TypeVar, Unpack
 
 from ._answers import Resolve
 from ._connection import Connection
-from ._content import JSON_HEADERS, milliseconds, to_json, to_seconds, to_segment, to_since
+from ._content import JSON_HEADERS, milliseconds, to_json, to_seconds, to_since
 from ._dead_letters import DeadLetters, FailedEvent, Retried
 from ._errors import UrsulaError, ignoring
 from ._http import Response
+from ._paths import subscription_path
 from ._processor import (
     AsyncEventHandler,
     AsyncHandler,
@@ -96,7 +97,7 @@ class AsyncSubscription:
         self.name = name
         self._connection = connection
         self._resolve = resolve
-        self._path = f"/v1/stream/__ds/subscriptions/{to_segment(name)}"
+        self._path = subscription_path(name)
         self._letters = DeadLetters(connection, resolve, self._path)
 
     async def create(self, **options: Unpack[SubscribeOptions]) -> bool:

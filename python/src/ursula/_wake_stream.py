@@ -35,7 +35,9 @@ def is_picked(subscription: str, wake_stream: str) -> bool:
 
 
 def _name_for(subscription: str) -> str:
-    return "_wakes/" + re.sub(r"[^\w-]", "_", subscription, flags=re.ASCII)[:NAME_LENGTH_MAX]
+    name = re.sub(r"[^\w-]", "_", subscription, flags=re.ASCII)[:NAME_LENGTH_MAX]
+    # The protocol reserves the name `__ds`.
+    return "_wakes/" + ("_ds" if name == "__ds" else name)
 
 
 def _folder_of(pattern: str) -> str:

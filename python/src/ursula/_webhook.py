@@ -14,6 +14,7 @@ from ._errors import InvalidSignatureError
 from ._job import EventFailedError
 from ._lease import Lease
 from ._lease_run import process
+from ._paths import CONTROL_ROOT
 from ._processor import (
     AsyncEventHandler,
     AsyncHandler,
@@ -138,7 +139,7 @@ class Keys:
     async def _find(self, key_id: str) -> str | None:
         # Known keys are loaded again, too, so that one that was replaced stops working.
         if key_id not in self._keys or time.monotonic() - self._loaded > AGE_MAX:
-            found = json_of(await self._connection.send("GET", "/v1/stream/__ds/jwks.json"), "keys")
+            found = json_of(await self._connection.send("GET", f"{CONTROL_ROOT}/jwks.json"), "keys")
             self._keys = {key["kid"]: key["x"] for key in found["keys"]}
             self._loaded = time.monotonic()
         return self._keys.get(key_id)

@@ -9,7 +9,7 @@ from contextlib import asynccontextmanager, suppress
 from typing import Generic, TypeVar
 
 from ._connection import Connection
-from ._content import Message, Paths, is_record
+from ._content import Message, is_record
 from ._errors import (
     StreamClosedError,
     StreamNotFoundError,
@@ -17,6 +17,7 @@ from ._errors import (
     UrsulaError,
     closed,
 )
+from ._paths import Paths
 from ._producer import Append, Producer, Series, Stored
 from ._tasks import cancel_all, sleep, spawn, wait_any
 
