@@ -7,7 +7,7 @@ use serde::{Deserialize, Deserializer};
 
 use crate::{
     Client, Error, Result,
-    transport::{Request, encode_name},
+    transport::{Request, bucket_path},
 };
 
 /// A handle to a bucket, which is the first segment of a stream's name.
@@ -46,11 +46,7 @@ fn from_seconds<'de, D: Deserializer<'de>>(field: D) -> Result<Option<Duration>,
 
 impl Bucket {
     pub(crate) fn new(client: &Client, name: &str) -> Result<Self> {
-        if name.contains('/') {
-            return Err(Error::invalid(format!("{name:?} names a stream, not a bucket")));
-        }
-        let path = format!("/{}", encode_name(name)?);
-        Ok(Self { client: client.clone(), name: name.into(), path })
+        Ok(Self { client: client.clone(), name: name.into(), path: bucket_path(name)? })
     }
 
     /// The bucket's name.

@@ -55,7 +55,7 @@ impl Client {
     ///
     /// # Errors
     ///
-    /// `invalid_input` if a segment of the name is empty, `.` or `..`.
+    /// `invalid_input` if a segment of the name is empty, `.` or `..`, or the bucket is `__ds`.
     pub fn json<T>(&self, name: impl AsRef<str>) -> Result<JsonStream<T>> {
         DurableStream::new(self, name.as_ref())
     }
@@ -69,7 +69,7 @@ impl Client {
     ///
     /// # Errors
     ///
-    /// `invalid_input` if the name isn't a single segment.
+    /// `invalid_input` if the name isn't a single segment, or is that of a route such as `metrics`.
     pub fn bucket(&self, name: impl AsRef<str>) -> Result<Bucket> {
         Bucket::new(self, name.as_ref())
     }

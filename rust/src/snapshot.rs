@@ -10,7 +10,7 @@ use serde::{
 use crate::{
     Decode, DurableStream, Error, Format, Position, Result,
     format::{BYTES_TYPE, JSON_TYPE, check_format, from_json, is_json, to_json},
-    transport::Response,
+    transport::{Resource, Response},
 };
 
 /// The state that results from all messages before a position.
@@ -92,26 +92,22 @@ impl<F: Format> DurableStream<F> {
 
     /// Enables a built-in fold (a server-side reducer), such as `json-merge-patch`.
     pub async fn set_fold(&self, builtin: &str) -> Result<()> {
-        if self.remote.paths.bucketed.ends_with("/streams") {
-            // That path would set the fold of the whole bucket.
-            return Err(Error::invalid("a stream named `streams` can't have a fold of its own"));
-        }
         let body = to_json(&serde_json::json!({ "builtin": builtin }))?;
-        let request = self.remote.request_for(Method::PUT, "fold").body(JSON_TYPE, body);
+        let request = self.remote.request_for(Method::PUT, Resource::Fold)?.body(JSON_TYPE, body);
         self.remote.send(&request).await.map(drop)
     }
 
     /// Returns the state of the stream's fold, including all appends that have finished.
     pub async fn state(&self) -> Result<Snapshot> {
-        Snapshot::parse(self.remote.send(&self.remote.request_for(Method::GET, "state")).await?)
+        let request = self.remote.request_for(Method::GET, Resource::State)?;
+        Snapshot::parse(self.remote.send(&request).await?)
     }
 
     async fn put_snapshot(&self, content_type: &str, data: Bytes, at: &Position) -> Result<bool> {
-        if at.offset.is_none() || at.skip > 0 {
+        let Some(offset) = at.offset.filter(|_| at.skip == 0) else {
             return Err(Error::invalid("this position has no exact offset: use a later one"));
-        }
-        let offset = at.offset();
-        let request = self.remote.request_for(Method::PUT, &format!("snapshot/{offset}"));
+        };
+        let request = self.remote.request_for(Method::PUT, Resource::Snapshot(offset))?;
         let request = request.header("stream-incarnation", at.incarnation());
         match self.remote.send(&request.body(content_type, data)).await {
             Err(error) if matches!(error.code(), "snapshot_conflict" | "offset_trimmed") => {
@@ -126,7 +122,8 @@ impl<F: Decode> DurableStream<F> {
     /// Loads the snapshot and all later messages into memory, with one request. For a long stream,
     /// [`Reader::events`](crate::Reader::events) yields the same piece by piece.
     pub async fn bootstrap(&self) -> Result<Bootstrap<F::Message>> {
-        let response = self.remote.send(&self.remote.request_for(Method::GET, "bootstrap")).await?;
+        let request = self.remote.request_for(Method::GET, Resource::Bootstrap)?;
+        let response = self.remote.send(&request).await?;
         let mut parts = response.parts().await?.into_iter();
         let first = parts.next().ok_or_else(|| Error::unexpected("has no parts"))?;
         let snapshot = match response.header("stream-snapshot-offset") {

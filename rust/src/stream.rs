@@ -13,7 +13,7 @@ use reqwest::Method;
 use crate::{
     Client, Format, Json, Position, Raw, Result,
     format::{JSON_TYPE, check_format},
-    transport::{Paths, Request, Response, Transport, seconds},
+    transport::{Paths, Request, Resource, Response, Transport, seconds},
     write::Producer,
 };
 
@@ -164,8 +164,8 @@ impl Remote {
     }
 
     /// A request for a resource of the stream, such as `state`.
-    pub fn request_for(&self, method: Method, resource: &str) -> Request {
-        Request::new(method, format!("{}/{resource}", self.paths.bucketed))
+    pub fn request_for(&self, method: Method, resource: Resource) -> Result<Request> {
+        Ok(Request::new(method, self.paths.below(resource)?))
     }
 
     pub async fn send(&self, request: &Request) -> Result<Response> {

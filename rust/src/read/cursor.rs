@@ -12,7 +12,7 @@ use tokio::time::{Instant, sleep, sleep_until};
 use super::{Event, POLL, Settings, messages::Messages};
 use crate::{
     Error, Position, Result, Snapshot,
-    transport::{Call, Request, Response},
+    transport::{Call, Request, Resource, Response},
 };
 
 /// A poll without news takes at least this long, so that no proxy can cause a busy loop.
@@ -143,8 +143,7 @@ impl Cursor {
     }
 
     async fn load_snapshot(&mut self, call: &mut Call<'_>, offset: u64) -> Result<()> {
-        let resource = format!("snapshot/{offset:020}");
-        let request = self.settings.remote.request_for(Method::GET, &resource);
+        let request = self.settings.remote.request_for(Method::GET, Resource::Snapshot(offset))?;
         let snapshot = Snapshot::parse(self.send(call, request).await?)?;
         if snapshot.position.offset <= self.position.offset {
             return Err(Error::unexpected("has an outdated snapshot"));

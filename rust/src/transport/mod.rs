@@ -1,6 +1,7 @@
 //! Sends requests, with timeouts, retries and failover.
 
 mod call;
+mod paths;
 mod request;
 mod response;
 mod token;
@@ -11,7 +12,8 @@ use std::{
 };
 
 pub(crate) use call::Call;
-pub(crate) use request::{Paths, Request, encode_name, seconds};
+pub(crate) use paths::{Paths, Resource, bucket_path};
+pub(crate) use request::{Request, seconds};
 pub(crate) use response::Response;
 pub(crate) use token::Token;
 

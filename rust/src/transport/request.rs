@@ -1,14 +1,12 @@
-//! Requests that can be sent to any node, and their paths.
+//! Requests that can be sent to any node.
 
 use std::time::Duration;
 
 use bytes::Bytes;
-use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
+use percent_encoding::utf8_percent_encode;
 use reqwest::Method;
 
-use crate::{Error, Result};
-
-const ESCAPED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'_').remove(b'.').remove(b'~');
+use super::paths::ESCAPED;
 
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Request {
@@ -65,37 +63,4 @@ impl Request {
 /// Rounds up, so that nothing is deleted early.
 pub(crate) fn seconds(duration: Duration) -> u64 {
     duration.as_secs().saturating_add((duration.subsec_nanos() > 0).into())
-}
-
-/// The paths of one stream.
-#[derive(Debug)]
-pub(crate) struct Paths {
-    /// `/v1/stream/demo/a/b`, to create, append and read.
-    pub stream: String,
-    pub batch: String,
-    /// `/demo/a%2Fb`, the prefix for snapshots and folds.
-    pub bucketed: String,
-}
-
-impl Paths {
-    pub fn new(name: &str) -> Result<Self> {
-        let path = encode_name(name)?;
-        let (bucket, rest) = path.split_once('/').unwrap_or(("_default", &path));
-        Ok(Self {
-            stream: format!("/v1/stream/{path}"),
-            batch: format!("/v1/append-batch/{path}"),
-            bucketed: format!("/{bucket}/{}", rest.replace('/', "%2F")),
-        })
-    }
-}
-
-/// Encodes each segment of a name. Refuses those that would lead to another path.
-pub(crate) fn encode_name(name: &str) -> Result<String> {
-    let segments = name.split('/').map(|segment| match segment {
-        "" | "." | ".." => {
-            Err(Error::invalid(format!("{name:?} has a segment that is empty, `.` or `..`")))
-        }
-        _ => Ok(utf8_percent_encode(segment, ESCAPED).to_string()),
-    });
-    Ok(segments.collect::<Result<Vec<_>>>()?.join("/"))
 }

@@ -43,7 +43,7 @@ impl Producers {
             let session = Session::new(remote.clone()).into();
             Arc::new(Producer { queue: Mutex::default(), session })
         };
-        by_path.entry(remote.paths.bucketed.clone()).or_insert_with(create).clone()
+        by_path.entry(remote.paths.key.clone()).or_insert_with(create).clone()
     }
 }
 
