@@ -1,3 +1,4 @@
+import { bucketPath } from "../../client/encoding/path.ts";
 import { CallError } from "../client.ts";
 import type { Place } from "./place.ts";
 import { uncached } from "./protocol_reader.ts";
@@ -24,7 +25,7 @@ export async function bucketsIn(remote: Remote, { bucket }: Place): Promise<stri
 /** The streams of a place on an Ursula, page by page. @throws {CallError} */
 export async function* streamsIn(remote: Remote, place: Place): AsyncGenerator<Listed[]> {
   for (const bucket of await bucketsIn(remote, place)) {
-    const path = `/${encodeURIComponent(bucket)}/streams`;
+    const path = bucketPath(bucket, "streams");
     for await (const { streams = [] } of pagesOf(remote, path, "streams", place.prefix)) {
       yield streams
         .map(({ stream_id, ...facts }) => ({

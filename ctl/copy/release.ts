@@ -7,7 +7,7 @@
 
 import { Buffer } from "node:buffer";
 import { inParallel } from "../../client/parallel.ts";
-import { pathsOf } from "../../client/encoding/path.ts";
+import { bucketPath, pathBelow, pathsOf } from "../../client/encoding/path.ts";
 import {
   CONTENT_TYPE,
   COPY_PATHS,
@@ -65,7 +65,7 @@ export async function releaseBucket(
     }
   };
   // A list of streams doesn't say whether their bucket exists.
-  await remote.atAnyNode(() => remote.send(`/${encodeURIComponent(bucket.bucket ?? "")}`));
+  await remote.atAnyNode(() => remote.send(bucketPath(bucket.bucket ?? "")));
   for await (const page of streamsIn(remote, bucket)) {
     const names = page.filter(({ hasWaiting }) => hasWaiting).map(({ name }) => name);
     await inParallel(names, STREAMS_AT_A_TIME, releaseAll);
@@ -89,6 +89,6 @@ async function release(
     [STREAM_MESSAGE_KEY]: key,
   };
   const call = { method: "POST", headers, body: Buffer.from(message.body, "base64") };
-  await remote.send(`${pathsOf(name).bucketed}/later`, call);
+  await remote.send(pathBelow(pathsOf(name), "later"), call);
   return true;
 }

@@ -1,4 +1,4 @@
-import { pathsOf } from "../../client/encoding/path.ts";
+import { findPathBelow, pathsOf } from "../../client/encoding/path.ts";
 import {
   type CopiedMessage,
   type CopiedSubscriptions,
@@ -27,9 +27,10 @@ import { type Transfers, transfersIn } from "./transfers.ts";
 import {
   capturePath,
   describePath,
+  foldSourceOf,
   listScheduled,
+  pathOfSubscription,
   scheduleChanged,
-  subscriptionPath,
   subscriptionsIn,
   ursulaBucket,
   ursulaStream,
@@ -103,7 +104,7 @@ export class ServerSource implements Source {
 
   async lacksSubscription(id: string): Promise<boolean> {
     try {
-      await this.#options.remote.send(uncached(subscriptionPath(id))).catch(unless(403));
+      await this.#options.remote.send(uncached(pathOfSubscription(id))).catch(unless(403));
       return false;
     } catch (error) {
       // A 404 without an error code can come from a proxy.
@@ -178,12 +179,12 @@ export class ServerSource implements Source {
 
   async #openOlder(name: string): Promise<SourceStream | undefined> {
     const { remote } = this.#options;
-    const { bucketed, flat } = pathsOf(name);
+    const paths = pathsOf(name);
     // Snapshots only have the first form of a path, which a stream called `streams` doesn't have.
-    const path = bucketed.endsWith("/streams") ? flat : bucketed;
+    const path = findPathBelow(paths, "") ?? paths.flat;
     // For `-1`, a compacted stream would return its rows.
     const stream = await openProtocolStream(remote, path, formatOffset(0));
-    const fold = stream && await remote.json<FoldJson>(`${bucketed}/fold`).catch(unless(404));
+    const fold = stream && await remote.json<FoldJson>(foldSourceOf(name)).catch(unless(404));
     if (stream === undefined || fold === undefined) return stream;
     const { description } = stream;
     const isOnlyCopy = description.first_position > 0 && description.base === undefined;

@@ -23,7 +23,7 @@ import type { Report, SubscriptionOutcome } from "./report.ts";
 import type { Source, SourceDescription } from "./source.ts";
 import { hasWork } from "./state.ts";
 import type { Target } from "./target.ts";
-import { subscriptionPath, subscriptionsIn } from "./ursula_reader.ts";
+import { pathOfSubscription, subscriptionsIn } from "./ursula_reader.ts";
 
 /** As in the wake streams that the clients create. */
 const WAKE_BYTES_MAX = 64 * 1024;
@@ -209,7 +209,7 @@ export class SubscriptionCopy {
       wake_stream: pathOf(wake_stream),
       dead_letter_stream: pathOf(dead_letter_stream),
     });
-    await remote.send(subscriptionPath(id), {
+    await remote.send(pathOfSubscription(id), {
       method: "PUT",
       headers: { ...json, [COPY_OF]: copyOf },
       body,
@@ -217,7 +217,7 @@ export class SubscriptionCopy {
   }
 
   async #delete(id: string): Promise<void> {
-    await this.#options.target.remote.send(subscriptionPath(id), { method: "DELETE" });
+    await this.#options.target.remote.send(pathOfSubscription(id), { method: "DELETE" });
   }
 }
 

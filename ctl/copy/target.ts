@@ -1,5 +1,5 @@
 import { createHash } from "node:crypto";
-import { pathsOf } from "../../client/encoding/path.ts";
+import { pathBelow, pathsOf } from "../../client/encoding/path.ts";
 import {
   bucketOf,
   type CapturedPath,
@@ -181,7 +181,7 @@ export class Target {
   }
 
   async discardDraft(name: string, incarnation?: string): Promise<void> {
-    await this.#delete(`${pathsOf(name).bucketed}/copy-draft`, incarnation);
+    await this.#delete(pathBelow(pathsOf(name), "copy-draft"), incarnation);
   }
 
   async #delete(path: string, incarnation: string | undefined): Promise<void> {

@@ -1,5 +1,5 @@
 import { Buffer } from "node:buffer";
-import { pathsOf } from "../../client/encoding/path.ts";
+import { pathBelow, pathsOf } from "../../client/encoding/path.ts";
 import {
   type CapturedStream,
   CONTENT_TYPE,
@@ -57,7 +57,7 @@ export class TargetStream {
     content_type: string,
   ): Promise<TargetStream> {
     const call = { method: "PUT", headers: { [CONTENT_TYPE]: content_type } };
-    const { headers } = await target.remote.send(`${pathsOf(name).bucketed}/copy-draft`, call)
+    const { headers } = await target.remote.send(pathBelow(pathsOf(name), "copy-draft"), call)
       .catch(asChange);
     const incarnation = headers.get(STREAM_INCARNATION) ?? "";
     const empty = {
@@ -94,7 +94,7 @@ export class TargetStream {
     const wanted = await this.#target.foldOf(fold, source);
     const { fold: inherited } = await this.#target.bucketOf(this.#name);
     const isOwn = fold !== undefined && !wanted.is(inherited);
-    if (isOwn) await this.#send(...foldRequest("/fold", fold, wanted.module));
+    if (isOwn) await this.#send(...foldRequest(this.#pathOf("fold"), fold, wanted.module));
     if (first_position === 0 && base === undefined) return start;
     const module = isOwn ? wanted.digest : inherited?.module;
     const folded = base?.fold === fold?.module ? module : base?.fold;
@@ -105,7 +105,11 @@ export class TargetStream {
         (base.fold === undefined ? "snapshot" : `state ${base.position} ${folded}`),
       [CONTENT_TYPE]: base?.content_type,
     };
-    await this.#send("/copy", { method: "PUT", headers, body: base && await source.base() });
+    await this.#send(this.#pathOf("copy"), {
+      method: "PUT",
+      headers,
+      body: base && await source.base(),
+    });
     this.#tail = first_position;
     return start;
   }
@@ -117,12 +121,14 @@ export class TargetStream {
     if (differs("max_age") || differs("max_bytes")) {
       const { max_age = "none", max_bytes = "none" } = limits;
       const headers = { [STREAM_MAX_AGE]: max_age, [STREAM_MAX_BYTES]: max_bytes };
-      await this.#send("", { method: "PATCH", headers });
+      await this.#send(pathsOf(this.#name).flat, { method: "PATCH", headers });
     }
     const { fold } = source.description, wanted = await this.#target.foldOf(fold, source);
     if (wanted.is(own.fold)) return;
-    if (own.has_own_fold) await this.#send("/fold", { method: "DELETE" });
-    if (fold !== undefined) await this.#send(...foldRequest("/fold", fold, wanted.module));
+    if (own.has_own_fold) await this.#send(this.#pathOf("fold"), { method: "DELETE" });
+    if (fold !== undefined) {
+      await this.#send(...foldRequest(this.#pathOf("fold"), fold, wanted.module));
+    }
   }
 
   /** Publishes a snapshot that the source has got since the copy began. A fold that trims makes its own. */
@@ -136,7 +142,7 @@ export class TargetStream {
       [COPY_BASE]: "snapshot",
       [CONTENT_TYPE]: base.content_type,
     };
-    await this.#send("/copy", { method: "PUT", headers, body: await source.base() });
+    await this.#send(this.#pathOf("copy"), { method: "PUT", headers, body: await source.base() });
   }
 
   /** Stores messages and state, with one log entry. */
@@ -150,7 +156,7 @@ export class TargetStream {
       { ...state, ...expected, times: timeRunsOf(piece) } satisfies CopyStep,
     );
     const body = Buffer.concat([Buffer.from(`${line}\n`), bodyOf(piece, isJsonType(content_type))]);
-    await this.#send("/copy-state", {
+    await this.#send(this.#pathOf("copy-state"), {
       method: "POST",
       headers: { [CONTENT_TYPE]: content_type },
       body,
@@ -164,14 +170,17 @@ export class TargetStream {
     return (await this.#target.describe(this.#name)).stream?.copied_ms;
   }
 
-  async #send(below: string, call: Call): Promise<void> {
-    const { flat, bucketed } = pathsOf(this.#name);
+  #pathOf(resource: string): string {
+    return pathBelow(pathsOf(this.#name), resource);
+  }
+
+  async #send(path: string, call: Call): Promise<void> {
     const headers = {
       ...call.headers,
       [STREAM_INCARNATION]: this.#seen.incarnation,
       [COPY_DRAFT]: this.#isDraft ? "true" : undefined,
     };
-    await this.#target.remote.send(below ? bucketed + below : flat, { ...call, headers })
+    await this.#target.remote.send(path, { ...call, headers })
       .catch(asChange);
   }
 }

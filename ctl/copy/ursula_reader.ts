@@ -7,7 +7,7 @@
 import { Buffer } from "node:buffer";
 import type { WaitingPage } from "../../client/writing/scheduled.ts";
 import { readMultipart } from "../../client/encoding/multipart.ts";
-import { pathsOf } from "../../client/encoding/path.ts";
+import { bucketPath, pathBelow, pathsOf, subscriptionPath } from "../../client/encoding/path.ts";
 import {
   bucketOf,
   type CapturedPath,
@@ -45,7 +45,7 @@ export async function jsonFor<T extends { readonly cluster: string }>(
 
 /** For releases without {@linkcode capturePath}. @throws {CallError} with `not_found` if it is older still */
 export function describePath(remote: Remote, name: string): Promise<PathDescription> {
-  return jsonFor(remote, `${pathsOf(name).bucketed}/copy`);
+  return jsonFor(remote, pathBelow(pathsOf(name), "copy"));
 }
 
 /** A stream or its draft, with its state. @throws {CallError} */
@@ -56,7 +56,7 @@ export function capturePath(
   isDraft: boolean = false,
 ): Promise<CapturedPath> {
   const headers = { [COPY_DRAFT]: isDraft ? "true" : undefined };
-  return jsonFor(remote, `${pathsOf(name).bucketed}/copy-state`, query, { headers });
+  return jsonFor(remote, pathBelow(pathsOf(name), "copy-state"), query, { headers });
 }
 
 /** The subscriptions that can have streams with a prefix. @throws {CallError} */
@@ -70,24 +70,32 @@ export function ursulaStream(
   name: string,
   description: SourceDescription,
 ): SourceStream {
-  const { bucketed } = pathsOf(name), { incarnation, content_type } = description;
+  const paths = pathsOf(name), { incarnation, content_type } = description;
   const bytesAt = async (path: string, call?: Call): Promise<Uint8Array> =>
-    (await remote.send(uncached(`${bucketed}/${path}`, { incarnation }), call).catch(asChange))
+    (await remote.send(uncached(path, { incarnation }), call).catch(asChange))
       .bytes;
   // Only parts have the times of messages, and reading them extends no TTL.
   const request = (offset: string): Promise<Reply> =>
     remote.open(
-      uncached(`${bucketed}/copy/${offset}`, { incarnation, max_bytes: `${PIECE_BYTES}` }),
+      uncached(pathBelow(paths, "copy", offset), { incarnation, max_bytes: `${PIECE_BYTES}` }),
     );
   const gather = (reply: Reply, into: Gatherer): Promise<void> =>
     gatherParts(reply, into, isJsonType(content_type));
   return {
     description,
     read: (offset) => readPieces(description, offset, request, gather),
-    base: () => bytesAt(`copy-base/${description.base?.offset}`),
-    module: () => bytesAt("fold", AS_MODULE),
+    base: () => bytesAt(pathBelow(paths, "copy-base", description.base?.offset)),
+    module: () => bytesAt(foldSourceOf(name), AS_MODULE),
     scheduled: () => scheduledOf(remote, name, description, false),
   };
+}
+
+/** Returns where to read the fold of a stream. One called `streams` has that of its bucket. */
+export function foldSourceOf(name: string): string {
+  const paths = pathsOf(name);
+  return paths.id === "streams"
+    ? bucketPath(decodeURIComponent(paths.bucket), "streams/fold")
+    : pathBelow(paths, "fold");
 }
 
 /** Adds the other pages to the scheduled messages of a description. @throws {CallError | Changed} */
@@ -123,7 +131,7 @@ export async function listScheduled(
 ): Promise<CopiedMessage[]> {
   const found: CopiedMessage[] = [];
   for (let after: string | null = ""; after !== null;) {
-    const path = uncached(`${pathsOf(name).bucketed}/later`, { ...query, ...after && { after } });
+    const path = uncached(pathBelow(pathsOf(name), "later"), { ...query, ...after && { after } });
     const { messages, next }: WaitingPage = await remote.json<WaitingPage>(path).catch(asChange);
     for (const { id, key, held, body, body_base64 } of messages) {
       const [at_ms = 0, index = 0] = id.split("-").map((digits) => parseInt(digits, 36));
@@ -158,7 +166,7 @@ export async function ursulaBucket(
   remote: Remote,
   id: string,
 ): Promise<SourceBucket & { readonly streams: number } | undefined> {
-  const path = `/${encodeURIComponent(id)}`;
+  const path = bucketPath(id);
   const found = await remote.json<SourceBucket & { streams: number }>(path).catch(unless(404));
   if (found === undefined) return undefined;
   const { streams, max_age, max_bytes, default_ttl, folder_quota } = found;
@@ -172,7 +180,6 @@ export async function ursulaBucket(
 }
 
 /** @param id `bucket/id`; the bucket is empty for a subscription of all buckets */
-export function subscriptionPath(id: string): string {
-  const root = encodeURIComponent(bucketOf(id)) || "v1/stream";
-  return `/${root}/__ds/subscriptions/${encodeURIComponent(streamIdOf(id))}`;
+export function pathOfSubscription(id: string): string {
+  return subscriptionPath(streamIdOf(id), bucketOf(id) || undefined);
 }

@@ -1,6 +1,7 @@
 /** `ursulactl copy` between two Ursulas. */
 
 import assert from "node:assert/strict";
+import { Ursula } from "../../client/mod.ts";
 import { COPY_PATHS } from "../../protocol/mod.ts";
 import { eventually } from "../http/expect.ts";
 import {
@@ -300,4 +301,20 @@ Deno.test("copy names a stream whose state of an earlier fold it leaves out", as
     (await ctl(["copy", from.url, to.url])).stdout,
     /docs\/a: .*totals-by-key.* left out/,
   );
+});
+
+Deno.test("copy never gives the fold of one stream to the target's bucket", async () => {
+  await using server = await startSmall(2);
+  const ursula = new Ursula(server.url);
+  for (const name of ["site/streams", "site/orders", "other/kept"]) {
+    await ursula.stream(name).create();
+    await ursula.stream(name).append({ name });
+  }
+  await ursula.bucket("site").fold.set("json-merge-patch");
+
+  const { code, stdout, stderr } = await ctl(["copy", `${server.url}/site`, `${server.url}/other`]);
+  assert.equal(await ursula.bucket("other").fold.info(), undefined);
+  assert.notEqual(code, 0);
+  assert.match(stdout + stderr, /other\/streams has no route for "fold"/);
+  assert.deepEqual((await ursula.stream("other/orders").state()).state, { name: "site/orders" });
 });
