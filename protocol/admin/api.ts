@@ -35,20 +35,20 @@ export const ADMIN_PATHS = {
   maintenance: `${ADMIN_PREFIX}/leadership-shed/maintenance`,
   /** `POST`: `ColdFlushed`. Pass both names unencoded. */
   flushCold: (bucket: string, stream: string): string =>
-    `${ADMIN_PREFIX}/flush-cold/${encodeURIComponent(bucket)}/${encodeURIComponent(stream)}`,
+    `${ADMIN_PREFIX}/flush-cold/${segment(bucket)}/${segment(stream)}`,
   /** `DELETE`: `LifeForgotten`. */
-  life: (id: string): string => `${ADMIN_PREFIX}/cold/lives/${encodeURIComponent(id)}`,
+  life: (id: string): string => `${ADMIN_PREFIX}/cold/lives/${segment(id)}`,
   /** `GET`: `BackupList`. `POST` starts a backup: `Operation`. */
   backups: `${ADMIN_PREFIX}/backups`,
   /** `DELETE`: `BackupDeleted`. */
-  backup: (id: string): string => `${ADMIN_PREFIX}/backups/${encodeURIComponent(id)}`,
+  backup: (id: string): string => `${ADMIN_PREFIX}/backups/${segment(id)}`,
   /** `POST` checks all bytes of a backup: `Operation`. */
-  verifyBackup: (id: string): string => `${ADMIN_PREFIX}/backups/${encodeURIComponent(id)}/verify`,
+  verifyBackup: (id: string): string => `${ADMIN_PREFIX}/backups/${segment(id)}/verify`,
   /** `POST` begins or renews a hold: `BackupHeld`. `DELETE` ends it. */
   backupHold: (id: string, reader: string): string =>
-    `${ADMIN_PREFIX}/backups/${encodeURIComponent(id)}/holds/${reader}`,
+    `${ADMIN_PREFIX}/backups/${segment(id)}/holds/${segment(reader)}`,
   /** `GET`: `Operation`. */
-  operation: (id: string): string => `${ADMIN_PREFIX}/operations/${encodeURIComponent(id)}`,
+  operation: (id: string): string => `${ADMIN_PREFIX}/operations/${segment(id)}`,
   /** `GET`: a file in this node's cold store. */
   file: (key: string): string => `${ADMIN_PREFIX}/files/${key}`,
   /** `GET`: up to 1 MiB of such a file, with the size of the file in `Content-Range`. */
@@ -106,6 +106,12 @@ export const ADMIN_PATHS = {
       path === "/readyz" ? "/readiness" : path.slice(ADMIN_PREFIX.length)
     }`,
 } as const;
+
+/** @throws {TypeError} for a name that a URL would drop, so that it would lead to another route */
+function segment(name: string): string {
+  if (/^\.{0,2}$/.test(name)) throw new TypeError(`"${name}" can't be a part of a path`);
+  return encodeURIComponent(name);
+}
 
 /** What the leader of a group knows about another member. */
 export interface FollowerMetrics {

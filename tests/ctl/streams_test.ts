@@ -501,3 +501,12 @@ Deno.test("in a terminal, retain asks before a number without a unit deletes mes
   await printed(retain("/asked --max-age 7", "", false));
   assert.deepEqual(await limits(), ["7", "7"]);
 });
+
+Deno.test("a name such as .. never leads to another route", async () => {
+  const commands = [["flush-cold", "/../upgrade"], ["rm", "/..", "--yes"], ["later", "/v1/stream"]];
+  for (const [verb = "", name = "", ...args] of commands) {
+    const { code, stderr } = await run(verb, name, args);
+    assert.notEqual(code, 0);
+    assert.match(stderr, /can't be a part of a path|has no route/);
+  }
+});
