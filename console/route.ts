@@ -1,3 +1,4 @@
+import { isStreamName } from "../client/encoding/path.ts";
 import type { FeedStart } from "./messages/feed.ts";
 import { createStore } from "./ui/store.ts";
 
@@ -55,10 +56,13 @@ export function parseRoute(hash: string): Route {
   const [page, bucket, stream] = path.split("/").map(decode);
   const operatorPage = OPERATOR_PAGES.find((name) => name === page);
   if (operatorPage !== undefined) return { page: operatorPage };
-  if (page === "find" && bucket) {
+  // A link can have any text, but requests for a name such as `..` would reach other routes.
+  const isValid = bucket && !bucket.includes("/") && isStreamName(`${bucket}/${stream || "a"}`);
+  if (!isValid) return { page: "buckets" };
+  if (page === "find") {
     return { page, bucket, prefix: query.get("prefix") ?? "", find: query.get("find") ?? "" };
   }
-  if (page !== "buckets" || !bucket) return { page: "buckets" };
+  if (page !== "buckets") return { page: "buckets" };
   // Links of earlier releases have the start of a name.
   if (!stream) {
     return { page: "bucket", bucket, find: query.get("find") ?? query.get("prefix") ?? "" };

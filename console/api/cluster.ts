@@ -4,6 +4,7 @@
  * @module
  */
 
+import * as paths from "../../client/encoding/path.ts";
 import { ADMIN_PATHS, type NodeMetrics } from "../../protocol/admin/api.ts";
 import { mergeBusy } from "../../protocol/admin/busy.ts";
 import type { BackupList } from "../../protocol/admin/schemas/backups.ts";
@@ -195,18 +196,18 @@ export interface Linked {
   readonly streams: readonly LinkedStream[];
 }
 
-/** Returns the path of a subscription. */
-export function subscriptionPath({ bucket, id }: SubscriptionStatus): string {
-  const below = bucket === null ? "/v1/stream" : `/${encodeURIComponent(bucket)}`;
-  return `${below}/__ds/subscriptions/${encodeURIComponent(id)}`;
+/** Returns the path of a subscription, or undefined for a name such as `..`, which has none. */
+export function subscriptionPath({ bucket, id }: SubscriptionStatus): string | undefined {
+  return paths.isSegment(id) ? paths.subscriptionPath(id, bucket ?? undefined) : undefined;
 }
 
 /** Returns a subscription with its streams, or with those below a prefix. */
-export function readLinked(
-  status: SubscriptionStatus,
+export async function readLinked(
+  { bucket, id }: SubscriptionStatus,
   signal: AbortSignal,
   prefix?: string,
 ): Promise<Linked> {
   const query = prefix === undefined ? "" : `?${new URLSearchParams({ prefix })}`;
-  return sendForJson<Linked>(subscriptionPath(status) + query, { signal });
+  const path = paths.subscriptionPath(id, bucket ?? undefined);
+  return await sendForJson<Linked>(path + query, { signal });
 }

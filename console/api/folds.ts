@@ -1,5 +1,5 @@
 import { send } from "./server.ts";
-import { type StreamName, streamPath } from "./streams.ts";
+import { resourcePath, type StreamName } from "./streams.ts";
 
 /** The fold of a stream and its progress. */
 export interface FoldFacts {
@@ -20,7 +20,9 @@ export async function readFold(
   name: StreamName,
   signal: AbortSignal,
 ): Promise<FoldFacts | undefined> {
+  const path = resourcePath(name, "fold");
+  if (path === undefined) return undefined;
   const headers = { prefer: "handling=lenient" };
-  const response = await send(`${streamPath(name)}/fold`, { signal, headers });
+  const response = await send(path, { signal, headers });
   return response.status === 204 ? undefined : await response.json();
 }

@@ -6,6 +6,7 @@
 
 import type { Batch, LastOptions, Stream } from "../../client/mod.ts";
 import { isJson } from "../../client/encoding/content.ts";
+import * as paths from "../../client/encoding/path.ts";
 import type { Message } from "../messages/message.ts";
 import { readBody, send, sendForJson, ursula } from "./server.ts";
 
@@ -69,12 +70,31 @@ const encoder = new TextEncoder();
 
 /** Returns the path of a bucket. */
 export function bucketPath(bucket: string): string {
-  return `/${segment(bucket)}`;
+  return forShell(paths.bucketPath(bucket));
 }
 
-/** Returns the path of a stream. */
-export function streamPath({ bucket, stream }: StreamName): string {
-  return `/${segment(bucket)}/${segment(stream)}`;
+/** Returns the path of a stream: the short one, unless that belongs to another route. */
+export function streamPath(name: StreamName): string {
+  return resourcePath(name, "") ?? forShell(pathsOf(name).flat);
+}
+
+/** Returns the path of a stream's resource, such as `fold`, or undefined if its name has none. */
+export function resourcePath(
+  name: StreamName,
+  resource: string,
+  argument?: string,
+): string | undefined {
+  const path = paths.findPathBelow(pathsOf(name), resource, argument);
+  return path && forShell(path);
+}
+
+/** Returns the path for a name that the user is typing, with a placeholder until it is valid. */
+export function typedPath(typed: string, pathOf: (name: string) => string): string {
+  try {
+    return pathOf(typed);
+  } catch {
+    return pathOf("NAME");
+  }
 }
 
 /** Returns the path of a page of streams. */
@@ -83,14 +103,14 @@ export function streamsPath(bucket: string, after: string, limit?: number): stri
   if (after !== "") query.set("after", after);
   if (limit !== undefined) query.set("limit", String(limit));
   const text = query.toString();
-  return `${bucketPath(bucket)}/streams${text === "" ? "" : `?${text}`}`;
+  return forShell(paths.bucketPath(bucket, "streams")) + (text === "" ? "" : `?${text}`);
 }
 
 /** Returns buckets in alphabetical order. */
 export async function listBuckets(after: string, signal: AbortSignal): Promise<ListPage<string>> {
   const { buckets, next_cursor } = await sendForJson<
     { buckets: { bucket_id: string }[]; next_cursor: string | null }
-  >(after === "" ? "/" : `/?after=${segment(after)}`, {
+  >(after === "" ? "/" : `/?${new URLSearchParams({ after })}`, {
     signal,
     headers: { accept: "application/json" },
   });
@@ -229,7 +249,7 @@ export interface FoldedState {
 
 /** Reads the state of a stream with a fold. */
 export async function readState(name: StreamName, signal: AbortSignal): Promise<FoldedState> {
-  const response = await send(`${streamPath(name)}/state`, { signal });
+  const response = await send(paths.pathBelow(pathsOf(name), "state"), { signal });
   return {
     contentType: response.headers.get("content-type") ?? "",
     bytes: new Uint8Array(await readBody(response.arrayBuffer(), signal)),
@@ -273,8 +293,11 @@ export async function appendExactly(
   await send(streamPath(name), { method: "POST", headers: { "content-type": contentType }, body });
 }
 
-/** Encodes a name for a URL, including all special characters of a shell. */
-function segment(name: string): string {
-  return encodeURIComponent(name.toWellFormed())
-    .replace(/[!'()*]/g, (character) => `%${character.charCodeAt(0).toString(16).toUpperCase()}`);
+function pathsOf({ bucket, stream }: StreamName): paths.StreamPaths {
+  return paths.pathsOf(`${bucket}/${stream}`);
+}
+
+/** Also encodes the characters of a path that are special in a shell. */
+function forShell(path: string): string {
+  return path.replace(/[!'()*]/g, (one) => `%${one.charCodeAt(0).toString(16).toUpperCase()}`);
 }

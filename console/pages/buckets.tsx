@@ -1,7 +1,7 @@
 import { useMemo, useState } from "preact/hooks";
 import { inParallel } from "../../client/parallel.ts";
 import { token, ursula } from "../api/server.ts";
-import { bucketPath, listBuckets, readBucket } from "../api/streams.ts";
+import { bucketPath, listBuckets, readBucket, typedPath } from "../api/streams.ts";
 import { goTo, hashOf } from "../route.ts";
 import { formatBytes, formatCount, formatGrowth } from "../text/numbers.ts";
 import { visibleLine } from "../text/visible.ts";
@@ -149,7 +149,7 @@ function CreateBucket({ onDone, onClose }: { onDone: () => void; onClose: () => 
       <Field label="Name" hint="4 to 64 characters: a-z, 0-9, _ and -">
         <NameInput required pattern="[a-z0-9_\-]{4,64}" value={bucket} onChange={setBucket} />
       </Field>
-      <Command isWhole method="PUT" path={bucketPath(bucket || "NAME")} />
+      <Command isWhole method="PUT" path={typedPath(bucket, bucketPath)} />
     </Dialog>
   );
 }

@@ -1,5 +1,5 @@
 import { useState } from "preact/hooks";
-import { clientStream, streamPath } from "../api/streams.ts";
+import { clientStream, streamPath, typedPath } from "../api/streams.ts";
 import { goTo } from "../route.ts";
 import { Command } from "../ui/command.tsx";
 import { Dialog, Field } from "../ui/dialog.tsx";
@@ -47,7 +47,7 @@ export function CreateStream({ bucket, onClose }: { bucket: string; onClose: () 
       <Command
         isWhole
         method="PUT"
-        path={streamPath({ bucket, stream: stream || "NAME" })}
+        path={typedPath(stream, (stream) => streamPath({ bucket, stream }))}
         headers={{ "Content-Type": contentType, ...ttl === "" ? {} : { "Stream-TTL": ttl } }}
       />
     </Dialog>

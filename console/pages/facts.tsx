@@ -1,7 +1,7 @@
 import { useMemo } from "preact/hooks";
 import { readBusy } from "../api/cluster.ts";
 import { isForOperators } from "../api/server.ts";
-import { readListed, type StreamFacts, type StreamName, streamPath } from "../api/streams.ts";
+import { readListed, resourcePath, type StreamFacts, type StreamName } from "../api/streams.ts";
 import { formatBytes, formatCount, formatGrowth, formatTime, plural } from "../text/numbers.ts";
 import { visibleLine } from "../text/visible.ts";
 import { AsideHeader } from "../ui/aside_header.tsx";
@@ -51,7 +51,7 @@ export function FactsView(
       </dl>
       {snapshot === null ? null : (
         <div class="commands">
-          <Command isWhole path={`${streamPath(name)}/snapshot/${Number(snapshot)}`} />
+          <Command isWhole path={resourcePath(name, "snapshot", `${Number(snapshot)}`)} />
         </div>
       )}
       <WaitingMessages name={name} />

@@ -2,7 +2,7 @@ import { useState } from "preact/hooks";
 import { isJson } from "../../client/encoding/content.ts";
 import type { WaitingPage } from "../../client/writing/scheduled.ts";
 import { sendForJson } from "../api/server.ts";
-import { clientStream, type StreamName, streamPath } from "../api/streams.ts";
+import { clientStream, resourcePath, type StreamName } from "../api/streams.ts";
 import { formatCount, formatTime } from "../text/numbers.ts";
 import { visibleLine } from "../text/visible.ts";
 import { Command } from "../ui/command.tsx";
@@ -17,7 +17,11 @@ type Waiting = WaitingPage["messages"][number];
 
 /** The next messages that wait for their time. Shows nothing without any. */
 export function WaitingMessages({ name }: { name: StreamName }) {
-  const path = `${streamPath(name)}/later`;
+  const path = resourcePath(name, "later");
+  return path === undefined ? null : <WaitingList name={name} path={path} />;
+}
+
+function WaitingList({ name, path }: { name: StreamName; path: string }) {
   const { value, reload } = useLoaded(
     (signal) => sendForJson<WaitingPage>(`${path}?limit=${SHOWN_MAX}`, { signal }),
     [name.bucket, name.stream],

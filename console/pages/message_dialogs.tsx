@@ -11,6 +11,7 @@ import {
   readFrom,
   type StreamName,
   streamPath,
+  typedPath,
 } from "../api/streams.ts";
 import type { Message } from "../messages/message.ts";
 import type { ContentKind } from "../messages/preview.ts";
@@ -98,7 +99,7 @@ export function ForkDialog({ name, contentType, message: { offset }, onClose }: 
       <Command
         isWhole
         method="PUT"
-        path={streamPath({ bucket, stream: stream || "NAME" })}
+        path={typedPath(stream, (stream) => streamPath({ bucket, stream }))}
         headers={{ "Stream-Forked-From": streamPath(name), "Stream-Fork-Offset": end ?? "OFFSET" }}
       />
     </Dialog>

@@ -1,6 +1,6 @@
 import { useEffect, useMemo, useRef, useState } from "preact/hooks";
 import { UrsulaError } from "../../client/mod.ts";
-import { readFacts, type StreamName, streamPath } from "../api/streams.ts";
+import { readFacts, resourcePath, type StreamName, streamPath } from "../api/streams.ts";
 import { EMPTY_FEED, Feed, type FeedStart, type FeedState } from "../messages/feed.ts";
 import { kindOfType } from "../messages/preview.ts";
 import { goTo, returnTo, type SidePanel } from "../route.ts";
@@ -230,7 +230,7 @@ export function StreamPage(
       {opened !== undefined
         ? <Command path={`${streamPath(name)}?offset=${beside}&max_bytes=1`} />
         : beside === "state"
-        ? <Command path={`${streamPath(name)}/state`} />
+        ? <Command path={resourcePath(name, "state")} />
         : <ReadCommand name={name} from={from} isLive={!isPaused && !isClosed} />}
       {dialog === undefined ? null : (
         <EndDialog

@@ -9,8 +9,8 @@ const COPIED_MS = 1500;
 
 /** A request to the server. */
 export interface CommandProps extends Omit<CurlRequest, "url" | "token" | "inLines"> {
-  /** Such as `/demo/hello`. */
-  readonly path: string;
+  /** Such as `/demo/hello`. Undefined if no route has the action, so that there is no command. */
+  readonly path: string | undefined;
   /** Whether to show all lines, not only the start. */
   readonly isWhole?: boolean;
 }
@@ -18,6 +18,7 @@ export interface CommandProps extends Omit<CurlRequest, "url" | "token" | "inLin
 /** The `curl` command for an action of the page, with a button to copy it. */
 export function Command({ path, isWhole = false, ...request }: CommandProps) {
   const hasToken = useStore(token) !== "";
+  if (path === undefined) return null;
   const url = clientUrlOf(path);
   const command = curlCommand({ ...request, url, token: hasToken, inLines: isWhole });
   return (

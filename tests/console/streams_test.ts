@@ -1,6 +1,7 @@
 /** Working with streams in the console. */
 
 import assert from "node:assert/strict";
+import { Ursula } from "../../client/mod.ts";
 import { consoleTest, createStream, longConsoleTest, openConsole, send } from "./console.ts";
 
 /** CPU time of the page, since other tests keep the machine busy. */
@@ -125,3 +126,24 @@ longConsoleTest("a message of 10 MB opens at once", async ({ url }) => {
   assert.ok(ms > 0 && ms < OPENING_MS_MAX, `${ms} ms`);
   assert.ok(await page.locator("*").count() < 3000);
 });
+
+consoleTest(
+  "a stream whose name looks like a route shows and gets its own messages",
+  async ({ url }) => {
+    const ursula = new Ursula(url);
+    for (const name of ["site/streams", "v1/stream"]) {
+      const stream = ursula.stream(name);
+      await stream.create();
+      await stream.append({ text: "first" });
+      await using opened = await openConsole(url, `#/buckets/${name}`);
+      await opened.see('{text: "first"}');
+      await opened.press("Append");
+      const message = opened.page.getByLabel("Message", { exact: true });
+      await message.fill('{"text":"second"}');
+      await message.press("Control+Enter");
+      await opened.see('{text: "second"}');
+      assert.equal((await stream.last(5)).messages.length, 2);
+      await stream.delete();
+    }
+  },
+);
