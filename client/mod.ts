@@ -78,7 +78,7 @@ export type { Batch } from "./reading/batch.ts";
 export type { Misspelled } from "./encoding/offsets.ts";
 export type { LastOptions, Page } from "./reading/page.ts";
 export type { State } from "./reading/snapshots.ts";
-export type { Chunk, Message, Stream, StreamOptions } from "./resources/stream.ts";
+export type { Chunk, Message, SnapshotOptions, Stream, StreamOptions } from "./resources/stream.ts";
 export type { CreateOptions, StreamInfo } from "./resources/stream_settings.ts";
 export type { Signals } from "./signals/channel.ts";
 export type { RequestOptions } from "./transport/request.ts";

@@ -6,12 +6,14 @@
 
 import { toBytes } from "../encoding/content.ts";
 import { toOffset } from "../encoding/offsets.ts";
-import { bucketPath, pathsOf } from "../encoding/path.ts";
+import { bucketPath } from "../encoding/path.ts";
 import { alteredResponseError, hasCode, isRefusal } from "../errors.ts";
 import { inParallel } from "../parallel.ts";
 import type { Connection } from "../transport/connection.ts";
 import type { ServerRequest } from "../transport/request.ts";
+import { deleting } from "../writing/known.ts";
 import type { DeleteStreamsOptions, Deletion, ListedStream, ListOptions } from "./bucket.ts";
+import { streamRef } from "./stream_ref.ts";
 
 /** How many streams to delete at the same time. More would delay the requests of others. */
 const DELETIONS_MAX = 16;
@@ -120,7 +122,8 @@ export async function deleteStreams(
     errors.clear();
     await inParallel(left, DELETIONS_MAX, async ({ name }) => {
       try {
-        if (await connection.remove(pathsOf(name).flat, { signal })) deleted++;
+        const stream = streamRef(connection, name);
+        if (await deleting(stream, connection.remove(stream.paths.flat, { signal }))) deleted++;
       } catch (error) {
         // A retry gets this error if the stream has forks.
         if (hasCode(error, "stream_gone")) deleted++;

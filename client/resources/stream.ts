@@ -22,6 +22,7 @@ import type { RequestOptions } from "../transport/request.ts";
 import { sendBatch } from "../writing/batch.ts";
 import { ContentType } from "../writing/content_type.ts";
 import { queueOfCaller } from "../writing/invocations.ts";
+import { deleting } from "../writing/known.ts";
 import { WriteQueue } from "../writing/queue.ts";
 import {
   cancelScheduled,
@@ -71,6 +72,15 @@ export interface StreamOptions {
   readonly contentType?: string | undefined;
   /** Overrides the client's `retryMs`, for data that is worth waiting out a long outage. */
   readonly retryMs?: number | undefined;
+}
+
+/** Options of `Stream.publishSnapshot()`. */
+export interface SnapshotOptions extends RequestOptions {
+  /**
+   * The `incarnation` of the batch with this offset. It keeps a late snapshot from replacing the
+   * messages of a stream that was deleted and recreated.
+   */
+  readonly incarnation?: string | undefined;
 }
 
 /** A stream of JSON messages `T`, or of bytes, with snapshots `S`. See `Ursula.stream()`. */
@@ -254,7 +264,7 @@ export class Stream<T = unknown, S = unknown> {
    * If the token can read the stream, a retry spares a new stream with the same name.
    */
   delete(options?: RequestOptions): Promise<boolean> {
-    return this.#ref.connection.removeStream(this.#ref.paths.flat, options);
+    return deleting(this.#ref, this.#ref.connection.removeStream(this.#ref.paths.flat, options));
   }
 
   /**
@@ -263,15 +273,17 @@ export class Stream<T = unknown, S = unknown> {
    *
    * @param offset the offset of the last {@linkcode Batch} in the state
    * @returns false if somebody else has published a snapshot at this offset or later
+   * @throws {UrsulaError} `incarnation_mismatch` if the stream doesn't have the given `incarnation`
    */
   async publishSnapshot(
     state: S,
     offset: string,
-    { signal }: RequestOptions = {},
+    { incarnation, signal }: SnapshotOptions = {},
   ): Promise<boolean> {
     const isBytes = state instanceof Uint8Array;
     const request = this.#ref.connection.send(pathBelow(this.#ref.paths, "snapshot", offset), {
       method: "PUT",
+      query: { incarnation },
       headers: { [CONTENT_TYPE]: isBytes ? BYTES_TYPE : JSON_TYPE },
       body: isBytes ? new Uint8Array(state) : toJson(state, this.json),
       signal,

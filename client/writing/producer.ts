@@ -34,12 +34,18 @@ export interface ProducerIdentity {
   sequence: number;
 }
 
+/** An identity that a client keeps for a stream. */
+export interface KnownIdentity extends ProducerIdentity {
+  /** The stream's `deletions` when the identity was last used. */
+  deletions: number;
+}
+
 /** The last append that the server has acknowledged. */
 interface Acknowledged {
   readonly offset: string;
   readonly incarnation: string | undefined;
   /** While these stay the same, the server reports a sequence gap if a recovery loses the append. */
-  readonly identity: ProducerIdentity;
+  readonly identity: KnownIdentity;
   readonly epoch: number;
 }
 
@@ -54,7 +60,7 @@ export const DUPLICATE = 204;
 export class Producer {
   readonly #stream: StreamRef;
   /** Set while this producer has an identity to itself. */
-  #identity: ProducerIdentity | undefined;
+  #identity: KnownIdentity | undefined;
   /** Whether a request in doubt has the current epoch and sequence number. */
   #isInDoubt = false;
   #needsFence = false;
@@ -73,6 +79,7 @@ export class Producer {
   async post(path: string, request: ServerRequest): Promise<Reply> {
     this.#identity ??= this.#takeIdentity();
     const identity = this.#identity;
+    this.#restartIfDeleted(identity);
     const last = this.#acknowledged;
     const isUnchecked = last && (last.identity !== identity || last.epoch !== identity.epoch);
     if (isUnchecked) await this.#checkSurvived(last, identity, request.signal);
@@ -108,16 +115,24 @@ export class Producer {
   }
 
   /** Takes the identity of its last append if that is idle, or any idle one, or a new one. */
-  #takeIdentity(): ProducerIdentity {
-    const { idle } = knownOf(this.#stream);
+  #takeIdentity(): KnownIdentity {
+    const { idle, deletions } = knownOf(this.#stream);
     const own = this.#acknowledged?.identity;
     const found = own && idle.has(own) ? own : idle.values().next().value;
-    if (!found) return { id: newId(), epoch: 0, sequence: 0 };
+    if (!found) return { id: newId(), epoch: 0, sequence: 0, deletions };
     idle.delete(found);
     return found;
   }
 
-  #noteStored(identity: ProducerIdentity, { offset, incarnation }: Reply): void {
+  /** The identity keeps its id, so that it still fences a request from before the deletion. */
+  #restartIfDeleted(identity: KnownIdentity): void {
+    const { deletions } = knownOf(this.#stream);
+    if (identity.deletions === deletions || this.#isInDoubt) return;
+    identity.deletions = deletions;
+    startEpoch(identity);
+  }
+
+  #noteStored(identity: KnownIdentity, { offset, incarnation }: Reply): void {
     identity.sequence++;
     this.#isInDoubt = false;
     this.#needsFence = false;
@@ -133,7 +148,7 @@ export class Producer {
   /** A new identity or epoch can't detect a sequence gap, so check for a lost append. */
   async #checkSurvived(
     last: Acknowledged,
-    identity: ProducerIdentity,
+    identity: KnownIdentity,
     signal: AbortSignal | undefined,
   ): Promise<void> {
     const { connection, paths } = this.#stream;

@@ -36,7 +36,8 @@ export class SharedDocument {
     const fields = new Map<string, string>();
     this.fields = fields;
     let edits = 0;
-    for await (const { snapshot, messages, offset } of this.#stream.open().batches()) {
+    for await (const batch of this.#stream.open().batches()) {
+      const { snapshot, messages, offset, incarnation } = batch;
       if (snapshot) {
         // It replaces all edits so far.
         fields.clear();
@@ -47,7 +48,7 @@ export class SharedDocument {
       edits += messages.length;
       if (edits >= EDITS_PER_SNAPSHOT) {
         // If another client was faster, that is just as good.
-        await this.#stream.publishSnapshot([...fields], offset);
+        await this.#stream.publishSnapshot([...fields], offset, { incarnation });
         edits = 0;
       }
       yield;
