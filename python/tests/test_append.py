@@ -266,3 +266,28 @@ async def test_each_caller_writes_with_its_own_token(bucket: str) -> None:
         await stream.extend([1, 2])
         user.set("owner")
         assert await content(stream) == ["appender", "owner", 1, 2]
+
+
+async def test_a_producer_is_kept_while_its_last_append_can_still_arrive(
+    url: str, bucket: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr("ursula._producer.STREAMS_MAX", 2)
+    held: list[httpx.Request] = []
+
+    async def hold(request: httpx.Request, forward: Forward) -> httpx.Response:
+        if b"late" in request.content:
+            held.append(request)
+            raise httpx.ReadError("lost")
+        return await forward(request)
+
+    proxy = Proxy(hold)
+    async with AsyncUrsula(url, transport=proxy, retry_for=timedelta(0)) as ursula:
+        stream = ursula.stream(f"{bucket}/a")
+        await stream.create()
+        with pytest.raises(UrsulaError, match="lost"):
+            await stream.append("late")
+        for name in "bcd":
+            await ursula.stream(f"{bucket}/{name}").create()
+        await stream.append("next")
+        await proxy.forward(held[0])
+        assert await content(stream) == ["next"]

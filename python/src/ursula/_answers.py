@@ -5,7 +5,7 @@ from contextlib import asynccontextmanager, suppress
 from dataclasses import dataclass
 from typing import Any, Protocol, TypeAlias
 
-from ._cancellation import Cancellation, deleting
+from ._cancellation import Cancellation
 from ._connection import Fields
 from ._content import JSON_TYPE, Message, is_json, is_record, json_array, to_offset
 from ._errors import GONE, StreamClosedError, UrsulaError, ignoring
@@ -103,7 +103,7 @@ class Answers:
             }
             try:
                 # The answer can replace the question.
-                with deleting(stream._paths):
+                with stream._deleting():
                     response = await stream._put(settings, headers)
             except StreamClosedError:
                 return Response(409, headers={"stream-closed": "true"})

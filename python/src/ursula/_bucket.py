@@ -7,7 +7,7 @@ from datetime import timedelta
 from ._connection import Connection
 from ._content import to_text, whole_seconds
 from ._errors import UrsulaError
-from ._listing import Deletion, ListedStream, delete_streams, list_streams
+from ._listing import Deletion, ListedStream, StreamOf, delete_streams, list_streams
 from ._paths import bucket_path
 from ._stream import put_fold
 
@@ -23,8 +23,9 @@ class FolderUsage:
 class AsyncBucket:
     """A bucket, which is the first segment of a stream's name."""
 
-    def __init__(self, connection: Connection, name: str) -> None:
+    def __init__(self, connection: Connection, stream_of: StreamOf, name: str) -> None:
         self._connection = connection
+        self._stream_of = stream_of
         self._name = to_text(name)
 
     async def create(
@@ -92,7 +93,7 @@ class AsyncBucket:
         """
         if not isinstance(prefix, str):
             raise TypeError('delete_streams() needs a prefix; "" means all streams')
-        return await delete_streams(self._connection, self._name, prefix)
+        return await delete_streams(self._connection, self._stream_of, self._name, prefix)
 
     async def _put(self, settings: dict[str, int | None], folder: str | None) -> bool:
         headers = {name: "none" if value == 0 else value for name, value in settings.items()}

@@ -76,7 +76,7 @@ class AsyncUrsula:
 
     def bucket(self, name: str) -> AsyncBucket:
         """Returns a bucket without a request. It doesn't have to exist."""
-        return AsyncBucket(self._connection, name)
+        return AsyncBucket(self._connection, self.stream, name)
 
     def subscription(self, name: str) -> AsyncSubscription:
         """Returns a subscription without a request. It doesn't have to exist."""

@@ -1,23 +1,25 @@
 """Lists the streams of a bucket, and deletes many of them."""
 
-from collections.abc import AsyncIterator, Iterator
+from collections.abc import AsyncIterator, Callable, Iterator
 from contextlib import suppress
 from dataclasses import dataclass
 from datetime import UTC, datetime, timedelta
-from typing import Any
+from typing import Any, TypeAlias
 
-from ._cancellation import deleting
 from ._connection import Connection
 from ._content import to_offset
 from ._errors import StreamNotFoundError, UrsulaError, altered, malformed
-from ._paths import Paths, bucket_path
+from ._paths import bucket_path
 from ._responses import json_of
+from ._stream import AsyncStream
 from ._tasks import together
 
 DELETIONS_MAX = 16
 """How many streams to delete at a time. More would delay the requests of others."""
 ROUNDS_MAX = 10
 """How often to look for streams that were created meanwhile."""
+
+StreamOf: TypeAlias = Callable[[str], AsyncStream[Any]]
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -90,7 +92,9 @@ def _streams_in(page: Any, bucket: str) -> list[ListedStream]:
         raise malformed() from cause
 
 
-async def delete_streams(connection: Connection, bucket: str, prefix: str) -> Deletion:
+async def delete_streams(
+    connection: Connection, stream_of: StreamOf, bucket: str, prefix: str
+) -> Deletion:
     deleted = 0
     refusals: list[UrsulaError] = []
 
@@ -100,10 +104,10 @@ async def delete_streams(connection: Connection, bucket: str, prefix: str) -> De
     async def delete_each(streams: Iterator[ListedStream]) -> None:
         nonlocal deleted
         for stream in streams:
-            paths = Paths.of(stream.name)
+            found = stream_of(stream.name)
             try:
-                with suppress(StreamNotFoundError), deleting(paths):
-                    await connection.send("DELETE", paths.flat)
+                with suppress(StreamNotFoundError), found._deleting():
+                    await connection.send("DELETE", found._paths.flat)
                 deleted += 1
             except UrsulaError as error:
                 if error.is_transient:

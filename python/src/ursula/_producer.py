@@ -3,6 +3,7 @@
 import contextvars
 import secrets
 import threading
+import time
 from asyncio import Future
 from collections import OrderedDict, deque
 from collections.abc import Iterable
@@ -21,6 +22,8 @@ MESSAGES_MAX = 512
 """How many messages a batch can have on a server with default settings."""
 BYTES_MAX = 1024 * 1024
 STREAMS_MAX = 10_000
+IN_FLIGHT_MAX = 600.0
+"""For so many seconds, an abandoned request may still reach the server."""
 FORGOTTEN = ("producer_epoch_start", "producer_gap")
 """The server doesn't know the producer any more, for example after a recovery."""
 PROOFS = ("content_type_mismatch", "offset_mismatch", "stream_seq_conflict")
@@ -71,6 +74,10 @@ class Producer:
         self._is_due = False
         self._needs_epoch = False
         """Whether the server may have used up the sequence number."""
+        self._fence_until = 0.0
+        """Until then, an abandoned request could be stored after those of another producer."""
+        self.was_deleted = False
+        """Whether this client may have deleted the stream since the last request."""
         self._last: Fields | None = None
         """Where the last append has ended."""
         self._is_sure = True
@@ -81,6 +88,10 @@ class Producer:
     @property
     def is_idle(self) -> bool:
         return not self._sending and not self._waiting
+
+    @property
+    def can_be_dropped(self) -> bool:
+        return self.is_idle and self._fence_until <= time.monotonic()
 
     async def store(self, append: Append) -> Stored:
         """Waits until an append is stored."""
@@ -222,7 +233,7 @@ class Producer:
         return results[::-1]
 
     async def _post(self, path: str, headers: Fields, body: bytes, is_of_writer: bool) -> Response:
-        if self._needs_epoch:
+        if self._needs_epoch or self.was_deleted:
             self._begin_epoch()
         await self._confirm_last()
         numbers: Fields = {
@@ -232,6 +243,7 @@ class Producer:
         }
         # Set in advance, because a signal can interrupt the blocking client at any line.
         self._needs_epoch = True
+        fence_until, self._fence_until = self._fence_until, time.monotonic() + IN_FLIGHT_MAX
         try:
             response = await self._connection.send(
                 "POST",
@@ -246,11 +258,13 @@ class Producer:
                 error.maybe_applied = False
             is_forgotten = error.code in FORGOTTEN and self._sequence > 0
             self._needs_epoch = is_forgotten or error.maybe_applied
+            if not error.maybe_applied:
+                self._fence_until = fence_until
             if not is_forgotten or error.maybe_applied:
                 raise
         else:
             self._sequence += 1
-            self._needs_epoch = False
+            self._needs_epoch, self._fence_until = False, 0.0
             incarnation = response.headers.get("stream-incarnation")
             self._last = {"offset": offset_of(response), "incarnation": incarnation}
             return response
@@ -260,7 +274,7 @@ class Producer:
         """The next append must not look like a repetition of this one, or be overtaken by it."""
         self._epoch += 1
         self._sequence = 0
-        self._is_sure = self._needs_epoch = False
+        self._is_sure = self._needs_epoch = self.was_deleted = False
 
     async def _confirm_last(self) -> None:
         if self._is_sure or not self._last:
@@ -286,12 +300,17 @@ class Producers:
     def of(self, paths: Paths) -> Producer:
         if paths.key not in self._known:
             if len(self._known) >= STREAMS_MAX:
-                unused = next((key for key, one in self._known.items() if one.is_idle), None)
+                unused = next((key for key, one in self._known.items() if one.can_be_dropped), None)
                 if unused:
                     del self._known[unused]
             self._known[paths.key] = Producer(self._connection, paths)
         self._known.move_to_end(paths.key)
         return self._known[paths.key]
+
+    def note_deletion(self, paths: Paths) -> None:
+        """The producer keeps its id, so that its next epoch fences the requests from before."""
+        if producer := self._known.get(paths.key):
+            producer.was_deleted = True
 
 
 def _fail(appends: list[Append], error: Exception) -> None:

@@ -1,7 +1,7 @@
 """A stream, for asyncio."""
 
-from collections.abc import AsyncIterable, AsyncIterator, Callable, Iterable
-from contextlib import AbstractAsyncContextManager, asynccontextmanager
+from collections.abc import AsyncIterable, AsyncIterator, Callable, Iterable, Iterator
+from contextlib import AbstractAsyncContextManager, asynccontextmanager, contextmanager
 from dataclasses import dataclass
 from datetime import datetime, timedelta
 from typing import Any, Generic, TypedDict, TypeVar, Unpack
@@ -230,7 +230,7 @@ class AsyncStream(Generic[T]):
 
         If the token can read the stream, a retry spares a new stream with the same name.
         """
-        with ignoring(*GONE, "bucket_not_found"), deleting(self._paths):
+        with ignoring(*GONE, "bucket_not_found"), self._deleting():
             # With the incarnation, a retry spares a stream that was recreated meanwhile.
             query = {}
             with ignoring("unauthorized", "forbidden"):
@@ -320,6 +320,17 @@ class AsyncStream(Generic[T]):
 
     def _producer(self) -> Producer:
         return self._producers.get().of(self._paths)
+
+    @contextmanager
+    def _deleting(self) -> Iterator[None]:
+        """Surrounds a request that deletes or replaces the stream."""
+        try:
+            with deleting(self._paths):
+                yield
+        finally:
+            # A new stream doesn't know the sequence numbers of the old one.
+            for producers in self._producers.all():
+                producers.note_deletion(self._paths)
 
     def _message_buffer(
         self, options: ReadOptions, on_snapshot: Callable[[Any], object] | None

@@ -54,6 +54,10 @@ class PerRuntime(Generic[T]):
             self._values[current] = self._create()
         return self._values[current]
 
+    def all(self) -> list[T]:
+        """Returns the values of all runtimes, which may belong to other threads."""
+        return list(self._values.values())
+
 
 def identity_of(context: Context) -> object:
     """Is equal for contexts with the same values, as long as those exist."""
