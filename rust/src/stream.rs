@@ -102,6 +102,14 @@ impl<F: Format> DurableStream<F> {
 
     /// Deletes the stream, if it exists.
     pub async fn delete(&self) -> Result<()> {
+        // Before, because this future can be dropped, and after, because of appends meanwhile.
+        self.producer.note_deletion();
+        let result = self.delete_incarnation().await;
+        self.producer.note_deletion();
+        result
+    }
+
+    async fn delete_incarnation(&self) -> Result<()> {
         // With the incarnation, a retry can't delete a stream that was created meanwhile.
         let incarnation = match self.info().await {
             Ok(Some(info)) => info.end.incarnation,

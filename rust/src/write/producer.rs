@@ -58,6 +58,8 @@ struct Queue {
     waiting: BTreeMap<u64, (Batch, Reply)>,
     last_ticket: u64,
     has_task: bool,
+    /// Whether this client may have deleted the stream since the last request.
+    was_deleted: bool,
 }
 
 impl Producer {
@@ -68,6 +70,11 @@ impl Producer {
         result.await.unwrap_or_else(|_| {
             Err(Error::unreachable("the Tokio runtime has shut down").maybe_applied_if(true))
         })
+    }
+
+    /// Makes the next request begin a new epoch, because a new stream knows no sequence numbers.
+    pub(crate) fn note_deletion(&self) {
+        lock(&self.queue).was_deleted = true;
     }
 
     fn enqueue(self: &Arc<Self>, batch: Batch, reply: Reply) -> Ticket<'_> {
@@ -126,6 +133,9 @@ impl Task {
     async fn run(mut self) {
         let mut session = self.producer.session.lock().await;
         while let Some((batches, mut replies)) = self.producer.dequeue() {
+            if std::mem::take(&mut lock(&self.producer.queue).was_deleted) {
+                session.restart();
+            }
             let all_dropped = async {
                 for reply in &mut replies {
                     reply.closed().await;

@@ -25,6 +25,8 @@ pub(super) struct Session {
     sequence: u64,
     /// Set while the server may have used up `sequence`. The next write then needs a new epoch.
     unsettled_since: Option<Instant>,
+    /// Set if the server may have forgotten `sequence`. The next write then needs a new epoch, too.
+    needs_epoch: bool,
     /// The end of the last append, to notice if a recovery has lost it.
     last: Option<Position>,
     /// The previous batch of [`Sender::Client`].
@@ -43,6 +45,7 @@ impl Session {
             epoch: 0,
             sequence: 0,
             unsettled_since: None,
+            needs_epoch: false,
             last: None,
             previous: None,
             cuts: Vec::new(),
@@ -53,6 +56,11 @@ impl Session {
     /// Whether an abandoned request could be stored after the writes of another session.
     pub fn must_fence(&self) -> bool {
         self.unsettled_since.is_some_and(|since| since.elapsed() < IN_FLIGHT_MAX)
+    }
+
+    /// Keeps the id, so that the new epoch fences an abandoned request.
+    pub fn restart(&mut self) {
+        self.needs_epoch = true;
     }
 
     /// Stores batches with the same options, and returns a result for each. Safe to cancel.
@@ -146,10 +154,10 @@ impl Session {
 
     async fn post(&mut self, request: Request) -> Result<Response> {
         loop {
-            if self.unsettled_since.is_some() {
+            if self.needs_epoch || self.unsettled_since.is_some() {
                 self.confirm_last(None).await?;
                 // The new epoch fences the unsettled request, so that it can't arrive after this one.
-                (self.epoch, self.sequence) = (self.epoch + 1, 0);
+                (self.epoch, self.sequence, self.needs_epoch) = (self.epoch + 1, 0, false);
             }
             let numbered = request
                 .clone()
