@@ -2,7 +2,6 @@ import {
   type Bytes,
   BYTES_TYPE,
   CONTENT_TYPE,
-  copyIfMutable,
   JSON_TYPE,
   type Source,
   type StartSource,
@@ -19,7 +18,6 @@ import { readState, type State } from "../reading/snapshots.ts";
 import { type Signals, signalsOf } from "../signals/channel.ts";
 import type { Access, Connection } from "../transport/connection.ts";
 import type { RequestOptions } from "../transport/request.ts";
-import { sendBatch } from "../writing/batch.ts";
 import { ContentType } from "../writing/content_type.ts";
 import { queueOfCaller } from "../writing/invocations.ts";
 import { deleting } from "../writing/known.ts";
@@ -228,19 +226,17 @@ export class Stream<T = unknown, S = unknown> {
   /**
    * Appends many messages at once, and returns the result of each.
    *
-   * Unlike {@linkcode append}, this doesn't retry a request whose outcome is unknown.
+   * Unlike {@linkcode append}, this doesn't retry a request whose outcome is unknown. Such a request
+   * is never stored after this object's next append or batch.
    *
    * @throws {UrsulaError} if at least one message was not stored. The error has `results` for all
    * messages.
    */
-  async appendBatch(
+  appendBatch(
     messages: readonly Message<T>[],
     { signal }: RequestOptions = {},
   ): Promise<Appended[]> {
-    const copies = messages.map(copyIfMutable);
-    return await this.#queue().run(signal, async () => {
-      return sendBatch(this.#ref, await this.#contentType.find(signal), copies, signal);
-    });
+    return this.#queue().appendBatch(messages, signal);
   }
 
   /**

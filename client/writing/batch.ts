@@ -22,14 +22,14 @@ import { batchPath } from "../encoding/path.ts";
 import {
   type Appended,
   hasCode,
-  ignoreErrors,
   isUrsulaError,
   malformedResponseError,
   UrsulaError,
 } from "../errors.ts";
 import type { StreamRef } from "../resources/stream_ref.ts";
 import type { Reply } from "../transport/reply.ts";
-import { endsOf, Producer } from "./producer.ts";
+import type { ServerRequest } from "../transport/request.ts";
+import { endsOf, type Producer } from "./producer.ts";
 
 /** An item of the response. */
 interface Item {
@@ -37,6 +37,15 @@ interface Item {
   readonly stream_next_offset: number;
   readonly error_code?: string;
   readonly error?: string;
+}
+
+/** Where and how the messages of one call are sent. */
+export interface BatchOptions {
+  readonly stream: StreamRef;
+  /** The producer of the stream's queue. */
+  readonly producer: Producer;
+  readonly contentType: string;
+  readonly signal: AbortSignal | undefined;
 }
 
 /** Default limit of the server. */
@@ -71,17 +80,16 @@ export function batchBody(messages: readonly Uint8Array[]): Uint8Array<ArrayBuff
  * @throws {UrsulaError} with `results` if some messages were not stored; stops after a failed request
  */
 export async function sendBatch(
-  stream: StreamRef,
-  contentType: string,
+  options: BatchOptions,
   copies: readonly unknown[],
-  signal: AbortSignal | undefined,
 ): Promise<Appended[]> {
+  const { stream, contentType } = options;
   const messages = copies.map((message) => {
     const body = encode(message, isJson(contentType), stream.mode);
     // The server removes one level of arrays.
     return typeof body === "string" ? toBytes(`[${body}]`) : body;
   });
-  const results = await new BatchSender(stream, contentType, signal).sendAll(messages);
+  const results = await new BatchSender(options).sendAll(messages);
   const failed = results.find(isUrsulaError);
   if (!failed) return results as Appended[];
   const maybeApplied = results.some((result) => !isUrsulaError(result) || result.maybeApplied);
@@ -90,17 +98,12 @@ export async function sendBatch(
 
 /** The requests of one call of `appendBatch()`. */
 class BatchSender {
-  readonly #stream: StreamRef;
-  readonly #contentType: string;
-  readonly #signal: AbortSignal | undefined;
-  /** Undefined for an older server, which has no batches with a producer. */
-  #producer: Producer | undefined;
+  readonly #options: BatchOptions;
+  /** Whether the server has refused a batch with a producer, as older ones do. */
+  #isOlderServer = false;
 
-  constructor(stream: StreamRef, contentType: string, signal: AbortSignal | undefined) {
-    this.#stream = stream;
-    this.#contentType = contentType;
-    this.#signal = signal;
-    this.#producer = new Producer(stream);
+  constructor(options: BatchOptions) {
+    this.#options = options;
   }
 
   /** Returns the results up to the first request that fails as a whole. */
@@ -109,12 +112,17 @@ class BatchSender {
     let itemsMax = BATCH_ITEMS_MAX;
     let count = itemsMax;
     while (results.length < messages.length) {
-      const part = withinBytesMax(messages.slice(results.length, results.length + count));
+      const end = results.length + (this.#mustFenceSingly ? 1 : count);
+      const part = withinBytesMax(messages.slice(results.length, end));
       try {
-        results.push(...this.#resultsOf(part, await this.#post(part)));
+        results.push(...await this.#send(part));
         count = Math.min(2 * count, itemsMax);
       } catch (cause) {
-        this.#signal?.throwIfAborted();
+        this.#options.signal?.throwIfAborted();
+        if (hasCode(cause, "batch_header_not_allowed") && !this.#isOlderServer) {
+          this.#isOlderServer = true;
+          continue;
+        }
         // Any other error is that of the token function.
         const error = isUrsulaError(cause)
           ? cause
@@ -133,28 +141,33 @@ class BatchSender {
     return results;
   }
 
-  async #post(part: Uint8Array[]): Promise<Reply> {
-    const path = batchPath(this.#stream.paths);
-    const headers = { [CONTENT_TYPE]: this.#contentType };
-    const request = {
-      method: "POST",
-      headers,
-      body: batchBody(part),
-      signal: this.#signal,
-      once: true,
-    };
-    const producer = this.#producer;
-    const posted = producer?.post(path, request).finally(() => producer.finish());
-    const reply = posted && await ignoreErrors(["batch_header_not_allowed"], posted);
-    if (reply) return reply;
-    this.#producer = undefined;
-    return await this.#stream.connection.send(path, request);
+  /** On an older server, only a plain append can fence an earlier request. */
+  get #mustFenceSingly(): boolean {
+    return this.#isOlderServer && this.#options.producer.needsFence;
   }
 
-  #resultsOf(part: Uint8Array<ArrayBuffer>[], reply: Reply): BatchResult[] {
-    const isStoredWhole = this.#producer && reply.offset && reply.body.length === 0;
+  async #send(part: Uint8Array<ArrayBuffer>[]): Promise<BatchResult[]> {
+    const { stream: { connection, paths }, producer, contentType, signal } = this.#options;
+    const request = {
+      method: "POST",
+      headers: { [CONTENT_TYPE]: contentType },
+      signal,
+      once: true,
+    };
+    const post = (path: string, more: ServerRequest): Promise<Reply> =>
+      producer.post(path, { ...request, ...more }).finally(() => producer.finish());
+    if (this.#mustFenceSingly) {
+      const { offset } = await post(paths.flat, { body: part[0], needsOffset: true });
+      return [{ offset }];
+    }
+    const path = batchPath(paths), body = batchBody(part);
+    const reply =
+      await (this.#isOlderServer
+        ? connection.send(path, { ...request, body })
+        : post(path, { body }));
+    const isStoredWhole = !this.#isOlderServer && reply.offset && reply.body.length === 0;
     if (isStoredWhole) {
-      return endsOf(part, reply, isJson(this.#contentType) ? storedJsonLength : storedLength);
+      return endsOf(part, reply, isJson(contentType) ? storedJsonLength : storedLength);
     }
     try {
       return parseResults(reply, part.length);

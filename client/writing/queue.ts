@@ -18,7 +18,7 @@ import { pathBelow } from "../encoding/path.ts";
 import { type Appended, withMaybeApplied } from "../errors.ts";
 import { captureContext, type InContext, isPage } from "../runtime.ts";
 import { tryToken } from "../sharing/by_token.ts";
-import { BATCH_ITEMS_MAX } from "./batch.ts";
+import { BATCH_ITEMS_MAX, sendBatch } from "./batch.ts";
 import { type ContentType, mayBeWrongType } from "./content_type.ts";
 import { knownOf } from "./known.ts";
 import { Producer } from "./producer.ts";
@@ -106,6 +106,21 @@ export class WriteQueue {
       if (isStream(message) && !message.locked) message.cancel(reason).catch(() => {});
       throw reason;
     }
+  }
+
+  /** See `Stream.appendBatch()`. With the producer of `append()`, each fences the other. */
+  async appendBatch(
+    messages: readonly unknown[],
+    signal: AbortSignal | undefined,
+  ): Promise<Appended[]> {
+    const copies = messages.map(copyIfMutable);
+    return await this.run(signal, async () => {
+      const contentType = await this.#type.find(signal);
+      return sendBatch(
+        { stream: this.#target, producer: this.#producer, contentType, signal },
+        copies,
+      );
+    });
   }
 
   /** See `Stream.close()`. */
