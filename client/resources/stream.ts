@@ -81,6 +81,14 @@ export interface SnapshotOptions extends RequestOptions {
   readonly incarnation?: string | undefined;
 }
 
+/** The connection of each stream object that this copy of the package has created. */
+const connections = new WeakMap<Stream, Connection>();
+
+/** Returns the connection of a stream object, or undefined if another copy of the package made it. */
+export function connectionOf(stream: Stream): Connection | undefined {
+  return connections.get(stream);
+}
+
 /** A stream of JSON messages `T`, or of bytes, with snapshots `S`. See `Ursula.stream()`. */
 export class Stream<T = unknown, S = unknown> {
   /** The name, such as `demo/events`. */
@@ -101,6 +109,7 @@ export class Stream<T = unknown, S = unknown> {
     this.name = name;
     this.json = json;
     this.#ref = streamRef(connection.withRetryMs(retryMs), name, json);
+    connections.set(this, this.#ref.connection);
     this.#contentType = new ContentType(this.#ref, contentType);
     this.#queue = queueOfCaller(() => new WriteQueue({ ...this.#ref, isWhole }, this.#contentType));
   }

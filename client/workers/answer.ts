@@ -8,15 +8,18 @@ import { onAbort } from "../abort.ts";
 import type { Source, StartSource } from "../encoding/content.ts";
 import { ignoreErrors, UrsulaError } from "../errors.ts";
 import type { Stream } from "../resources/stream.ts";
-import { type StreamRef, streamRef } from "../resources/stream_ref.ts";
-import { type CreateOptions, type Creation, creationOf } from "../resources/stream_settings.ts";
+import type { StreamRef } from "../resources/stream_ref.ts";
+import { type CreateOptions, creationOf } from "../resources/stream_settings.ts";
+import type { Connection } from "../transport/connection.ts";
 import type { Reply } from "../transport/reply.ts";
 import type { ServerRequest } from "../transport/request.ts";
 import { ContentType } from "../writing/content_type.ts";
+import { deleting } from "../writing/known.ts";
 import { producerHeaders } from "../writing/producer.ts";
 import { WriteQueue } from "../writing/queue.ts";
 import type { Cancellation } from "./cancellation.ts";
 import type { HeldClaim } from "./claim.ts";
+import { destinationOf } from "./destination.ts";
 import { deleteIncarnation } from "./output.ts";
 
 /** How long the server lets a `Producer-Id` be, by default. */
@@ -28,8 +31,8 @@ const TRIES_MAX = 5;
 export class Answers {
   readonly #held: HeldClaim;
   readonly #job: Cancellation;
-  /** The paths and incarnations of the answers that aren't complete. */
-  readonly #unfinished = new Map<string, string>();
+  /** The answers that aren't complete, by {@linkcode keyOf}. */
+  readonly #unfinished = new Map<string, { stream: StreamRef; incarnation: string }>();
 
   constructor(held: HeldClaim, job: Cancellation) {
     this.#held = held;
@@ -42,36 +45,35 @@ export class Answers {
     source: Source<unknown> | StartSource<unknown>,
     options: CreateOptions,
   ): Promise<void> {
-    const { name, json } = typeof to === "string" ? { name: to, json: undefined } : to;
-    const stream = streamRef(this.#held.connection, name, json);
+    const stream = destinationOf(this.#held.connection, to);
     const job = this.#job;
     try {
       // A closed answer is complete, or a reader has stopped it.
       await ignoreErrors(["stream_closed"], this.#replace(stream, source, options));
     } catch (reason) {
       // The source may have failed because of the same deletion.
-      if (this.#unfinished.has(stream.paths.flat)) await job.check(options.signal).catch(() => {});
+      if (this.#unfinished.has(keyOf(stream))) await job.check(options.signal).catch(() => {});
       // The handler can continue for long. The worker tries again after that, and reports an error.
       if (job.signal.aborted) await this.discard().catch(() => {});
       job.signal.throwIfAborted();
       throw reason;
     }
-    this.#unfinished.delete(stream.paths.flat);
+    this.#unfinished.delete(keyOf(stream));
   }
 
   /** Deletes unfinished answers, unless another worker has begun them again. */
   async discard(): Promise<void> {
-    await Promise.all(Array.from(this.#unfinished, async ([path, incarnation]) => {
-      await deleteIncarnation(this.#held.connection, path, incarnation);
-      this.#unfinished.delete(path);
+    await Promise.all(Array.from(this.#unfinished, async ([key, { stream, incarnation }]) => {
+      await deleteIncarnation(stream.connection, stream.paths.flat, incarnation);
+      this.#unfinished.delete(key);
     }));
   }
 
   async #replace(stream: StreamRef, source: unknown, options: CreateOptions): Promise<void> {
     const { signal } = options;
     await this.#job.check(signal);
-    const { incarnation = "", contentType } = await this.#begin(creationOf(stream, options));
-    this.#unfinished.set(stream.paths.flat, incarnation);
+    const { incarnation = "", contentType } = await deleting(stream, this.#begin(stream, options));
+    this.#unfinished.set(keyOf(stream), { stream, incarnation });
     // A deletion just before the answer existed has missed it.
     await this.#job.check(signal);
     // Without the incarnation, this could end up in the answer of another worker.
@@ -81,7 +83,8 @@ export class Answers {
     await queue.close(signal);
   }
 
-  #begin({ path, request }: Creation): Promise<Reply> {
+  #begin(stream: StreamRef, options: CreateOptions): Promise<Reply> {
+    const { path, request } = creationOf(stream, options);
     const { signal } = request;
     signal?.throwIfAborted();
     const stop = new AbortController();
@@ -89,15 +92,16 @@ export class Answers {
       // If the job is cancelled, only the response says which incarnation must be deleted.
       if (!this.#job.signal.aborted) stop.abort(signal?.reason);
     });
-    const created = this.#createAnew(path, { ...request, signal: stop.signal }).finally(forget);
+    const created = this.#createAnew(stream.connection, path, { ...request, signal: stop.signal })
+      .finally(forget);
     // The answer can replace the question.
     this.#job.noteDeletion(path, created);
     return created;
   }
 
   /** The generation of the claim is the epoch, so the server fences earlier workers. */
-  async #createAnew(path: string, request: ServerRequest): Promise<Reply> {
-    const { connection, path: ackPath, claim } = this.#held;
+  async #createAnew(connection: Connection, path: string, request: ServerRequest): Promise<Reply> {
+    const { path: ackPath, claim } = this.#held;
     // The path for acknowledgements tells subscriptions apart.
     const identity = { id: ackPath.slice(-ID_LENGTH_MAX), epoch: claim.generation, sequence: 0 };
     for (let tries = 0; tries < TRIES_MAX; tries++) {
@@ -109,4 +113,9 @@ export class Answers {
     }
     throw new UrsulaError("upgrade_unfinished", "an older server can't replace a stream");
   }
+}
+
+/** Streams on different servers can have the same name. */
+function keyOf({ connection, paths }: StreamRef): string {
+  return connection.nodes.urls.join() + paths.flat;
 }

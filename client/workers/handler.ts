@@ -32,7 +32,8 @@ export interface Events<T = unknown, S = unknown> extends Batch<T, S> {
    * the call does nothing. If the event fails permanently or the job is cancelled, the unfinished
    * stream is deleted, which notifies its readers.
    *
-   * @param to a stream dedicated to this output, or its name. Created if necessary.
+   * @param to a stream dedicated to this output, or its name. Created if necessary. A stream object
+   * keeps its own client, so it can be on another server.
    * @param source the source of the output, or a function that starts it
    * @param options settings for a new stream
    * @throws the error of the source; {@linkcode UrsulaError} `job_cancelled`
@@ -70,7 +71,7 @@ export type Handler<T = unknown, S = unknown, R = unknown> = (events: Events<T, 
 
 /**
  * The stream for a handler's results, its name, or a function that chooses one from the name of the
- * input stream.
+ * input stream. A stream object keeps its own client, so it can be on another server.
  */
 export type Output = Stream | string | ((stream: string) => Stream | string);
 

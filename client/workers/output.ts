@@ -14,12 +14,12 @@ import {
   toJson,
 } from "../encoding/content.ts";
 import { toOffset } from "../encoding/offsets.ts";
-import { pathsOf } from "../encoding/path.ts";
 import { ignoreErrors, UrsulaError } from "../errors.ts";
 import { Stream } from "../resources/stream.ts";
 import type { StreamRef } from "../resources/stream_ref.ts";
 import type { Connection } from "../transport/connection.ts";
 import type { Cancellation } from "./cancellation.ts";
+import { destinationOf } from "./destination.ts";
 import type { Output } from "./handler.ts";
 
 /** The position of an input that has no answers in an output. */
@@ -53,15 +53,18 @@ export async function resultsOf(answer: unknown): Promise<unknown[]> {
  * @throws {UrsulaError} `job_cancelled` instead of creating it
  */
 export async function targetOf(
-  { connection, name: input }: StreamRef,
+  input: StreamRef,
   output: Output,
   key: string,
   job: Cancellation,
   signal: AbortSignal,
 ): Promise<Target> {
-  const found = typeof output === "function" ? output(input) : output;
-  const stream = typeof found === "string" ? new Stream(connection, found) : found;
-  const path = pathsOf(stream.name).flat;
+  const found = typeof output === "function" ? output(input.name) : output;
+  const { connection, name, paths: { flat: path }, mode: json } = destinationOf(
+    input.connection,
+    found,
+  );
+  const stream = typeof found === "string" ? new Stream(connection, name) : found;
   const head = () => connection.send(path, { method: "HEAD", query: { input: key }, signal });
   let response = await ignoreErrors([404], head());
   let created: string | undefined;
@@ -79,7 +82,7 @@ export async function targetOf(
     );
   }
   const { contentType } = response;
-  return { connection, path, key, json: stream.json, contentType, position, created };
+  return { connection, path, key, json, contentType, position, created };
 }
 
 /**
