@@ -6,7 +6,7 @@ from dataclasses import dataclass
 from typing import Any, Protocol, TypeAlias
 
 from ._cancellation import Cancellation
-from ._connection import Fields
+from ._connection import Connection, Fields
 from ._content import JSON_TYPE, Message, is_json, is_record, json_array, to_offset
 from ._errors import GONE, StreamClosedError, UrsulaError, ignoring
 from ._http import Response
@@ -33,6 +33,7 @@ class Named(Protocol):
 Output: TypeAlias = Named | str | Callable[[str], Named | str | Awaitable[Named | str]]
 """A stream for answers or its name, or a function that returns it for the name of each input."""
 Resolve: TypeAlias = Callable[[Named | str], AsyncStream[Any]]
+_Key: TypeAlias = tuple[Connection, str]
 
 
 class Answers:
@@ -42,7 +43,7 @@ class Answers:
         self._lease = lease
         self._resolve = resolve
         self._cancellation = cancellation
-        self._unfinished: dict[str, tuple[AsyncStream[Any], str | None]] = {}
+        self._unfinished: dict[_Key, tuple[AsyncStream[Any], str | None]] = {}
 
     @asynccontextmanager
     async def writer(
@@ -70,13 +71,13 @@ class Answers:
                 raise
         finally:
             beginning.cancel()
-        self._unfinished.pop(stream.name, None)
+        self._unfinished.pop(_key_of(stream), None)
 
     async def discard(self) -> None:
         """Deletes unfinished answers, unless another worker has begun them again."""
         for stream, incarnation in list(self._unfinished.values()):
             await _delete(stream, incarnation)
-            self._unfinished.pop(stream.name, None)
+            self._unfinished.pop(_key_of(stream), None)
 
     async def _after_failure(self, beginning: Task[Any], error: BaseException) -> None:
         # The source or the writer may have failed because everything is being deleted.
@@ -108,7 +109,8 @@ class Answers:
             except StreamClosedError:
                 return Response(409, headers={"stream-closed": "true"})
             if response.status_code == 201:
-                self._unfinished[stream.name] = stream, response.headers.get("stream-incarnation")
+                incarnation = response.headers.get("stream-incarnation")
+                self._unfinished[_key_of(stream)] = stream, incarnation
                 return response
             # The response was lost, or the same handler has begun an answer before.
             sequence = int(response.headers.get("producer-seq", 0)) + 1
@@ -195,6 +197,11 @@ class Target:
         with ignoring(*GONE, "offset_mismatch", "stream_closed"):
             await self.stream._connection.send("POST", self.stream._paths.flat, headers=headers)
             await _delete(self.stream, self.created)
+
+
+def _key_of(stream: AsyncStream[Any]) -> _Key:
+    """Streams on different servers can have the same name."""
+    return stream._connection, stream._paths.key
 
 
 async def _delete(stream: AsyncStream[Any], incarnation: str | None) -> None:

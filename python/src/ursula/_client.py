@@ -6,6 +6,7 @@ from datetime import timedelta
 from typing import Any, Self, TypedDict, Unpack
 
 from ._answers import Named
+from ._bridge import Wrapper
 from ._bucket import AsyncBucket
 from ._connection import Connection
 from ._content import to_seconds
@@ -102,7 +103,11 @@ class AsyncUrsula:
         await self.aclose()
 
     def _resolve(self, stream: Named | str) -> AsyncStream[Any]:
+        """A name is that of a stream on this server, but a stream object keeps its own client."""
         if isinstance(stream, str):
             return self.stream(stream)
+        inner = stream._inner if isinstance(stream, Wrapper) else stream
+        if isinstance(inner, AsyncStream):
+            return inner
         by_alias = getattr(stream, "by_alias", None)
         return self.stream(stream.name, content_type=stream.content_type, by_alias=by_alias)
