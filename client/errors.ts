@@ -22,7 +22,9 @@ export type ClientErrorCode =
   /** The response isn't from the server, or a proxy has changed it. */
   | "unexpected_response"
   /** No node has responded, or the connection broke. The message has the address and the cause. */
-  | "unreachable";
+  | "unreachable"
+  /** The webhook belongs to another subscription than the one that the worker requires. */
+  | "wrong_subscription";
 
 /** See {@linkcode UrsulaError.code}. Newer servers can have other codes. */
 export type ErrorCode =

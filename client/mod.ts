@@ -28,7 +28,7 @@ import {
 } from "./transport/connection.ts";
 import { type Subscription, subscriptionOf } from "./workers/subscription.ts";
 import type { Wake } from "./workers/wake.ts";
-import { type KnownKeys, readWebhook } from "./workers/webhook.ts";
+import { type KnownKeys, readWebhook, type WebhookOptions } from "./workers/webhook.ts";
 
 export type {
   Bucket,
@@ -105,6 +105,7 @@ export type {
   StreamEvent,
 } from "./workers/handler.ts";
 export type { PendingStream, Wake } from "./workers/wake.ts";
+export type { WebhookOptions } from "./workers/webhook.ts";
 
 /** A client for a server or a cluster. */
 export class Ursula {
@@ -174,17 +175,17 @@ export class Ursula {
    *
    * ```ts
    * async function handle(request: Request): Promise<Response> {
-   *   const wake = await ursula.webhook(request);
+   *   const wake = await ursula.webhook(request, { subscription: "orders" });
    *   await wake.process(({ stream, messages }) => console.log(stream, messages));
    *   return new Response();
    * }
    * ```
    *
    * @throws {UrsulaError} `invalid_signature` if this server didn't sign the request, or the
-   * signature is too old
+   * signature is too old; `wrong_subscription` if it isn't for the given `subscription`
    */
-  webhook(request: Request): Promise<Wake> {
-    return readWebhook(this.#connection, this.#keys, this.#reportedLosses, request);
+  webhook(request: Request, options: WebhookOptions = {}): Promise<Wake> {
+    return readWebhook(this.#connection, this.#keys, this.#reportedLosses, request, options);
   }
 
   /** Lists the names of all buckets in alphabetical order. */

@@ -105,7 +105,7 @@ export function subscriptionOf(connection: Connection, id: string): Subscription
     discard: (id, options = {}) => discardEvent(connection, path, id, options),
     async claim(options = {}) {
       const claim = await claimNext(connection, path, options);
-      return claim && wakeOf({ connection, path: `${path}/ack`, claim });
+      return claim && wakeOf(id, { connection, path: `${path}/ack`, claim });
     },
     async consume(handler, options = {}) {
       await new PullWorker(connection, path, eventProcessor(handler, options), options).run();

@@ -30,6 +30,8 @@ export interface PendingStream {
 
 /** A lease on the new events of a subscription. It expires unless it is extended. */
 export interface Wake {
+  /** The id of the subscription. */
+  readonly subscription: string;
   /** The fencing token, which is higher than in any earlier wake. */
   readonly generation: number;
   /** Streams with new events. */
@@ -67,7 +69,7 @@ export interface Wake {
 }
 
 /** Creates a {@linkcode Wake} without sending a request. @param loss for `onError` */
-export function wakeOf(held: HeldClaim, loss?: UrsulaError): Wake {
+export function wakeOf(subscription: string, held: HeldClaim, loss?: UrsulaError): Wake {
   const { claim } = held;
 
   async function run(processor: Processor, options: HandlerOptions): Promise<void> {
@@ -79,6 +81,7 @@ export function wakeOf(held: HeldClaim, loss?: UrsulaError): Wake {
   }
 
   return {
+    subscription,
     generation: claim.generation,
     streams: claim.streams.flatMap(({ path, acked_offset, tail_offset, has_pending }) =>
       has_pending ? { stream: path, from: acked_offset, to: tail_offset } : []

@@ -1,14 +1,25 @@
 import { fromBase64, toBytes } from "../encoding/content.ts";
+import { CONTROL_ROOT } from "../encoding/path.ts";
 import { UrsulaError } from "../errors.ts";
 import type { Connection } from "../transport/connection.ts";
 import type { Claim } from "./claim.ts";
 import { lossSince } from "./losses.ts";
 import { type Wake, wakeOf } from "./wake.ts";
 
-const ROOT = "/v1/stream/__ds/";
+/** The end of a callback's path, with the encoded id. The subscription of a bucket has another root. */
+const CALLBACK = /\/v1\/stream\/__ds\/subscriptions\/([^/]+)\/callback$/;
 const SIGNATURE = /^t=(\d+),kid=([^,]+),ed25519=([\w-]{86})$/;
 /** Maximum age of a request. Older ones may be repeated by somebody who has recorded them. */
 const AGE_SECONDS_MAX = 300;
+
+/** Options of `Ursula.webhook()`. */
+export interface WebhookOptions {
+  /**
+   * The id of the subscription that this worker serves. The server signs the webhooks of all
+   * subscriptions, and anyone who may create one can point it at your URL.
+   */
+  readonly subscription?: string | undefined;
+}
 
 /** The public keys of a server, and when they were loaded. */
 export interface KnownKeys {
@@ -20,13 +31,14 @@ export interface KnownKeys {
  * Checks a webhook and returns its events.
  *
  * @param reportedLosses by subscription, how many lost events the program has heard of
- * @throws {UrsulaError} `invalid_signature`
+ * @throws {UrsulaError} `invalid_signature` or `wrong_subscription`
  */
 export async function readWebhook(
   connection: Connection,
   keys: KnownKeys,
   reportedLosses: Map<string, number>,
   request: Request,
+  { subscription: required }: WebhookOptions,
 ): Promise<Wake> {
   const body = await request.text();
   const header = request.headers.get("webhook-signature") ?? "";
@@ -34,10 +46,15 @@ export async function readWebhook(
     throw new UrsulaError("invalid_signature", "the server didn't sign this");
   }
   const { callback_url, callback_token, ...claim } = JSON.parse(body);
-  if (!callback_url.includes(ROOT)) {
+  // The creator of a subscription chooses the host, so only the path counts.
+  const [path, encodedId] = CALLBACK.exec(new URL(callback_url).pathname) ?? [];
+  const id = encodedId && decodeURIComponent(encodedId);
+  if (required !== undefined && id !== required) {
+    throw new UrsulaError("wrong_subscription", `this webhook doesn't belong to ${required}`);
+  }
+  if (!path || !id) {
     throw new TypeError("this subscription belongs to a bucket: create it with subscription()");
   }
-  const path = callback_url.slice(callback_url.indexOf(ROOT));
   const loss = lossSince(reportedLosses.get(path), claim);
   if (claim.messages_lost) reportedLosses.set(path, claim.messages_lost);
   const held = {
@@ -46,7 +63,7 @@ export async function readWebhook(
     takesTurns: true,
     claim: { ...claim as Claim, token: callback_token },
   };
-  return wakeOf(held, loss);
+  return wakeOf(id, held, loss);
 }
 
 async function isSigned(
@@ -73,7 +90,8 @@ async function findKey(
   // Known keys are loaded again, too, so that one that was replaced stops working.
   if (!find() || Math.abs(Date.now() - (keys.loadedMs ?? 0)) > AGE_SECONDS_MAX * 1000) {
     keys.all =
-      (await connection.json<{ keys: KnownKeys["all"] }>(`${ROOT}jwks.json`, {}, "keys")).keys;
+      (await connection.json<{ keys: KnownKeys["all"] }>(`${CONTROL_ROOT}/jwks.json`, {}, "keys"))
+        .keys;
     keys.loadedMs = Date.now();
   }
   return find();

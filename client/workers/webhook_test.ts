@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { Buffer } from "node:buffer";
 import { generateKeyPairSync, sign } from "node:crypto";
-import { Ursula } from "../mod.ts";
+import { Ursula, type WebhookOptions } from "../mod.ts";
 
 /** A client whose server has one key, until `keys` is emptied. */
 function given() {
@@ -10,14 +10,14 @@ function given() {
   const ursula = new Ursula("http://node", {
     fetch: () => Promise.resolve(Response.json({ keys })),
   });
-  function receive(root = "/v1/stream") {
-    const callback_url = `http://node${root}/__ds/subscriptions/s/callback`;
+  function receive(root = "http://node/v1/stream", options?: WebhookOptions) {
+    const callback_url = `${root}/__ds/subscriptions/s/callback`;
     const body = JSON.stringify({ callback_url, generation: 1, streams: [] });
     const seconds = Math.floor(Date.now() / 1000);
     const signature = sign(null, Buffer.from(`${seconds}.${body}`), privateKey);
     const header = `t=${seconds},kid=a,ed25519=${signature.toString("base64url")}`;
     const headers = { "webhook-signature": header };
-    return ursula.webhook(new Request("http://worker", { method: "POST", headers, body }));
+    return ursula.webhook(new Request("http://worker", { method: "POST", headers, body }), options);
   }
   return { keys, receive };
 }
@@ -37,5 +37,11 @@ Deno.test("webhook() stops accepting a key that the server no longer has", async
 });
 
 Deno.test("webhook() explains that it can't serve the subscription of a bucket", async () => {
-  await assert.rejects(given().receive("/shop"), /create it with subscription\(\)/);
+  await assert.rejects(given().receive("http://node/shop"), /create it with subscription\(\)/);
+});
+
+Deno.test("webhook() doesn't take the host v1 and the bucket stream for the root", async () => {
+  const { receive } = given(), options = { subscription: "s" };
+  await assert.rejects(receive("http://v1/stream", options), { code: "wrong_subscription" });
+  assert.equal((await receive("http://v1/v1/stream", options)).subscription, "s");
 });

@@ -423,6 +423,10 @@ async def test_only_webhooks_of_the_server_are_processed(
     ]:
         with pytest.raises(InvalidSignatureError):
             await ursula.webhook(other_body, {"webhook-signature": other_signature})
+    own, other = (bucket, None) if is_in_bucket else (None, bucket)
+    with pytest.raises(UrsulaError, match="wrong_subscription"):
+        await ursula.webhook(body, headers, subscription=bucket, bucket=other)
+    assert (await ursula.webhook(body, headers, subscription=bucket, bucket=own)).bucket == own
     wake = await ursula.webhook(body, headers)
     assert (wake.subscription, wake.streams) == (bucket, [f"{bucket}/in/a"])
     await wake.process(handle, output=f"{bucket}/out")

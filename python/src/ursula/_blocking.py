@@ -62,13 +62,17 @@ class Ursula(Wrapper[AsyncUrsula]):
         """Returns a subscription without a request. It doesn't have to exist."""
         return Subscription(self._inner.subscription(name))
 
-    def webhook(self, body: bytes, headers: Headers) -> Wake:
-        """Verifies the signature of a webhook, and returns its events.
-
-        Raises:
-            InvalidSignatureError: This server didn't sign the request, or it is too old.
-        """
-        return Wake(wait_for(self._inner.webhook(body, headers)))
+    def webhook(
+        self,
+        body: bytes,
+        headers: Headers,
+        *,
+        subscription: str | None = None,
+        bucket: str | None = None,
+    ) -> Wake:
+        """Verifies the signature of a webhook, and returns its events. See `AsyncUrsula`."""
+        wake = self._inner.webhook(body, headers, subscription=subscription, bucket=bucket)
+        return Wake(wait_for(wake))
 
     close = blocking(AsyncUrsula.aclose)
 

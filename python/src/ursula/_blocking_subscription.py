@@ -110,8 +110,13 @@ class Wake(Wrapper[AsyncWake]):
 
     @property
     def subscription(self) -> str:
-        """The subscription's name. Check it if others can create subscriptions on your server."""
+        """The subscription's name."""
         return self._inner.subscription
+
+    @property
+    def bucket(self) -> str | None:
+        """The subscription's bucket, if it was created below `/{bucket}/__ds/`."""
+        return self._inner.bucket
 
     @property
     def streams(self) -> list[str]:

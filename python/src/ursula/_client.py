@@ -83,14 +83,30 @@ class AsyncUrsula:
         """Returns a subscription without a request. It doesn't have to exist."""
         return AsyncSubscription(self._connection, self._resolve, name)
 
-    async def webhook(self, body: bytes, headers: Headers) -> AsyncWake:
+    async def webhook(
+        self,
+        body: bytes,
+        headers: Headers,
+        *,
+        subscription: str | None = None,
+        bucket: str | None = None,
+    ) -> AsyncWake:
         """Verifies the signature of a webhook, and returns its events.
+
+        Args:
+            subscription: The subscription that this worker serves. The server signs the webhooks of
+                all subscriptions, and anyone who may create one can point it at your URL.
+            bucket: The bucket of that subscription, if it was created below `/{bucket}/__ds/`.
 
         Raises:
             InvalidSignatureError: This server didn't sign the request, or it is too old.
+            UrsulaError: `wrong_subscription` if the webhook belongs to another subscription.
         """
+        if bucket is not None and subscription is None:
+            raise TypeError("webhook() only takes a bucket together with a subscription")
         await self._keys.verify(body, headers)
-        return AsyncWake(self._connection, self._resolve, body, self._reported_losses)
+        required = None if subscription is None else (bucket, subscription)
+        return AsyncWake(self._connection, self._resolve, body, self._reported_losses, required)
 
     async def aclose(self) -> None:
         """Closes all connections."""

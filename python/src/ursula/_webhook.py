@@ -7,10 +7,11 @@ import re
 import time
 from collections.abc import Iterable
 from typing import Protocol, TypeVar, Unpack
+from urllib.parse import unquote, urlsplit
 
 from ._answers import Resolve
 from ._connection import Connection
-from ._errors import InvalidSignatureError
+from ._errors import InvalidSignatureError, UrsulaError
 from ._job import EventFailedError
 from ._lease import Lease
 from ._lease_run import process
@@ -45,23 +46,31 @@ class AsyncWake:
     """The new events that a webhook announces.
 
     Attributes:
-        subscription: The subscription's name. Check it if others can create subscriptions on your
-            server.
+        subscription: The subscription's name.
+        bucket: The subscription's bucket, if it was created below `/{bucket}/__ds/`.
         streams: The names of the streams with new events.
     """
 
     def __init__(
-        self, connection: Connection, resolve: Resolve, body: bytes, reported_losses: dict[str, int]
+        self,
+        connection: Connection,
+        resolve: Resolve,
+        body: bytes,
+        reported_losses: dict[str, int],
+        required: tuple[str | None, str] | None,
     ) -> None:
         fields = json.loads(body)
         # Only the path, because this program may reach the server at other addresses.
-        callback = CALLBACK.search(fields["callback_url"])
+        callback = CALLBACK.search(urlsplit(fields["callback_url"]).path)
         assert callback, "the server has signed this URL"
+        self.bucket = unquote(callback[1]) if callback[1] else None
+        self.subscription: str = fields["subscription_id"]
+        if required and required != (self.bucket, self.subscription):
+            raise UrsulaError("wrong_subscription", f"this webhook doesn't belong to {required[1]}")
         token = fields["callback_token"]
         self._lease = Lease(connection, callback[0], token, fields, None)
         self._resolve = resolve
-        self._prefix = f"{callback[1]}/" if callback[1] else ""
-        self.subscription: str = fields["subscription_id"]
+        self._prefix = f"{self.bucket}/" if self.bucket else ""
         self.streams = [self._prefix + pending.path for pending in self._lease.streams]
         if count := fields.get("messages_lost"):
             report_loss(self.subscription, fields, reported_losses.get(callback[0], 0))
