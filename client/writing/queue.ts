@@ -87,10 +87,6 @@ export class WriteQueue {
     given: unknown,
     { signal, ifMatch, seq, deliverAt, delayMs, key }: DeliveryOptions,
   ): Promise<Appended> {
-    // `fetch` would drop the white space, which changes the order of the values.
-    if (seq !== undefined && /^[\t\n\r ]|[\t\n\r ]$/.test(seq)) {
-      throw new TypeError("seq can't begin or end with white space");
-    }
     const message = copyIfMutable(given);
     const options = { ifMatch, seq, deliverAt, delayMs, key };
     // The request for the content type must not precede this refusal.

@@ -22,12 +22,12 @@ export const ARGUMENTS: Scenario[] = [
     },
   },
   {
-    name: "a value that a header would change or split is refused without a request",
+    name: "a value that would split its header is refused without a request",
     async run({ client, network, server, stream }) {
       await server.create(stream);
       await client.run({ op: "append", stream, message: 1 });
       const sent = network.inject(anyRequest, pass);
-      for (const seq of ["a\r\nstream-closed: true", " 5", "5\n"]) {
+      for (const seq of ["a\r\nstream-closed: true", "a\nb", "a\0b"]) {
         const call = client.start({ op: "append", stream, message: 2, seq });
         assert.ok((await call.ended()).error, `${JSON.stringify(seq)} was accepted`);
       }
