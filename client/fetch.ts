@@ -41,6 +41,9 @@ const DURABLE_METHODS = ["POST", "PUT", "PATCH", "DELETE"];
  * headers of the upstream response. Aborting the signal also cancels the upstream request. If a
  * node fails, reading the response fails, and a retry starts from the beginning.
  *
+ * Outside of a browser, a request only resumes a response that was requested with the same token,
+ * headers and query parameters, apart from headers such as those for tracing.
+ *
  * Requests with the same name in the header `Stream-Attempt` get the same response for a day,
  * whichever process sends them.
  *

@@ -51,6 +51,13 @@ Deno.test("createDurableFetch() leaves the body of an error to its caller", asyn
   }
 });
 
+/** The credentials of a user. */
+interface Caller {
+  readonly token?: () => string;
+  readonly headers?: Record<string, string>;
+  readonly query?: string;
+}
+
 /** A chat whose server answers each question with the question. Each `load()` is a new page. */
 function givenChat(removeItem?: () => unknown) {
   const questions: string[] = [];
@@ -73,15 +80,17 @@ function givenChat(removeItem?: () => unknown) {
       ? new Response(questions[Number(pathname.split("/").at(-1)) - 1], { headers })
       : new Response(null, { headers: { ...headers, "upstream-end": "complete" } });
   };
-  const load = () => {
-    const durable = createDurableFetch("http://one", { fetch, storage });
+  const load = ({ token, headers, query = "" }: Caller = {}) => {
+    const durable = createDurableFetch("http://one", { fetch, storage, token });
     return {
-      ask: (text: string) =>
-        durable("http://app/chat", { method: "POST", body: JSON.stringify({ id: "c", text }) }),
-      resume: () => durable("http://app/chat/c/stream"),
+      ask(text: string) {
+        const body = JSON.stringify({ id: "c", text });
+        return durable(`http://app/chat${query}`, { method: "POST", headers, body });
+      },
+      resume: () => durable(`http://app/chat/c/stream${query}`, { headers }),
     };
   };
-  return { questions, load };
+  return { questions, values, load };
 }
 
 Deno.test("after a reload, only the same question continues the unfinished answer of a chat", async () => {
@@ -120,4 +129,51 @@ Deno.test("createDurableFetch() doesn't ask again because a gateway can't reach 
   const { ask } = askerOf(BEGUN, outage, outage, BEGUN);
   await assert.rejects((await ask()).text(), { status: 502 });
   await assert.rejects(ask(), { status: 502 });
+});
+
+const CREDENTIALS: Record<string, (secret: string) => Caller> = {
+  "Authorization": (secret) => ({ headers: { authorization: `Bearer ${secret}` } }),
+  "a cookie": (secret) => ({ headers: { cookie: `session=${secret}` } }),
+  "a header of the app": (secret) => ({ headers: { "x-tenant": secret } }),
+  "a parameter": (secret) => ({ query: `?key=${secret}` }),
+  "the token function": (secret) => ({ token: () => secret }),
+};
+
+for (const [where, callerOf] of Object.entries(CREDENTIALS)) {
+  Deno.test(`only its own user resumes a response, with credentials in ${where}`, async () => {
+    const { questions, values, load } = givenChat();
+    const [kim, lee] = [callerOf("kim-secret"), callerOf("lee-secret")];
+    await load(kim).ask("tea?");
+    assert.equal((await load(lee).resume()).status, 204);
+    assert.equal((await load().resume()).status, 204);
+    await load(lee).ask("tea?");
+    await load(lee).ask("coffee?");
+    await load(kim).ask("tea?");
+    assert.deepEqual(questions, ["tea?", "tea?", "coffee?"]);
+    assert.doesNotMatch([...values].join(), /secret/);
+    assert.equal(await (await load(kim).resume()).text(), "tea?");
+  });
+}
+
+Deno.test("a retry resumes its response, although its headers for tracing differ", async () => {
+  const { questions, load } = givenChat();
+  for (const count of ["0", "1"]) {
+    const varying = { "x-stainless-retry-count": count, traceparent: count, "x-request-id": count };
+    await load({ headers: { authorization: "Bearer kim", ...varying } }).ask("tea?");
+  }
+  assert.deepEqual(questions, ["tea?"]);
+});
+
+Deno.test("in a page, a chat resumes its response with a renewed token", async () => {
+  using stack = new DisposableStack();
+  for (const [name, value] of Object.entries({ location: new URL("http://app/"), process: {} })) {
+    const before = Object.getOwnPropertyDescriptor(globalThis, name) ?? {};
+    Object.defineProperty(globalThis, name, { value, configurable: true });
+    stack.defer(() => void Object.defineProperty(globalThis, name, before));
+  }
+  const { values, load } = givenChat();
+  await load({ headers: { authorization: "Bearer old" } }).ask("tea?");
+  assert.deepEqual([...values.keys()], ["ursula:c"]);
+  const resumed = await load({ headers: { authorization: "Bearer new" } }).resume();
+  assert.equal(await resumed.text(), "tea?");
 });

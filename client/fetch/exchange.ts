@@ -21,7 +21,7 @@ export interface Exchanges {
 
 /** What an exchange is for. */
 export interface ExchangeOptions {
-  /** The chat, or a hash of the request. */
+  /** The chat, or a hash of the request. Outside of a page, it begins with a hash of the credentials. */
   readonly name: string;
   readonly known: Known;
   /** The signal of the program's request. */

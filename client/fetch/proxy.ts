@@ -42,6 +42,11 @@ export class ProxyClient {
     this.#signed = this.#withToken.withToken(undefined);
   }
 
+  /** Returns the caller's token for the server. */
+  async token(): Promise<string | undefined> {
+    return await this.#withToken.token();
+  }
+
   /**
    * Sends a request to each node at most once, since the program's SDK has its own retries. Returns
    * the response of the proxy.

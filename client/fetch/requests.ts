@@ -4,10 +4,12 @@
  * @module
  */
 
+import { abortable } from "../abort.ts";
 import { toText } from "../encoding/content.ts";
 import { UrsulaError } from "../errors.ts";
-import { newId, wasNotSent } from "../runtime.ts";
+import { isPage, newId, wasNotSent } from "../runtime.ts";
 import { discard } from "../transport/body.ts";
+import { credentialsOf, digestOf, hashOf } from "./callers.ts";
 import { idIn } from "./chats.ts";
 import { Exchange, type Exchanges } from "./exchange.ts";
 import { ATTEMPT, begunIn, errorIn, type Found, PROXY, type ProxyClient } from "./proxy.ts";
@@ -25,7 +27,9 @@ export class DurableRequests {
   }
 
   /** Returns the unfinished response of a chat, if it has one. */
-  async join(name: string, { signal }: Request): Promise<Response | undefined> {
+  async join(chat: string, request: Request): Promise<Response | undefined> {
+    const { signal } = request;
+    const name = await this.#nameFor(chat, request);
     const known = await this.#all.unfinished.get(name);
     signal.throwIfAborted();
     if (!known) return undefined;
@@ -42,7 +46,7 @@ export class DurableRequests {
     const body = await request.arrayBuffer();
     const text = toText(new Uint8Array(body));
     const hash = hashOf(`${method} ${url} ${text}`);
-    const name = idIn(text) ?? hash;
+    const name = await this.#nameFor(idIn(text) ?? hash, request);
     const givenAttempt = headers.get(ATTEMPT);
     const stored = await unfinished.get(name);
     signal.throwIfAborted();
@@ -65,6 +69,13 @@ export class DurableRequests {
       if (wasNotSent(reason)) exchange.end();
       return exchange.fail(reason);
     });
+  }
+
+  /** Returns the name under which a response is remembered. In a page, all callers are one user. */
+  async #nameFor(id: string, request: Request): Promise<string> {
+    if (isPage()) return id;
+    const token = await abortable(request.signal, () => this.#all.proxy.token());
+    return `${await digestOf(credentialsOf(request, token))}:${id}`;
   }
 
   /** @param replaced the interrupted response that the request had before */
@@ -97,15 +108,4 @@ export class DurableRequests {
 
 function release(response: Response | Found): void {
   if (!(response instanceof UrsulaError)) discard(response);
-}
-
-/** Only tells the requests of a page apart. `crypto.subtle` isn't available to all pages. */
-function hashOf(text: string): string {
-  let [one, other] = [0x811c9dc5, 0x9747b28c];
-  for (let at = 0; at < text.length; at++) {
-    const unit = text.charCodeAt(at);
-    one = Math.imul(one ^ unit, 0x01000193);
-    other = Math.imul(other ^ unit, 0x85ebca6b);
-  }
-  return [one, other, text.length].map((part) => (part >>> 0).toString(36)).join("-");
 }
