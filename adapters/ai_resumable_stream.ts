@@ -45,12 +45,16 @@ const ONE_DAY = { ttlSeconds: 86_400 };
 
 /** Creates the adapter. Answers are deleted a day after they were last read. */
 export function createUrsulaAdapter(ursula: Ursula): ResumableStreamAdapter {
-  const generationsOf = (id: string) => ursula.stream<string>(`answers/${id}`);
+  // Ids can contain slashes. Escaping keeps them from naming a stream of another answer.
+  const generationsOf = (id: string) =>
+    ursula.stream<string>(`answers/${id.replace(/\/(~*(?:chunks|stop))$/, "/~$1")}`);
+  const folderOf = (id: string, generation: string) =>
+    `answers/${id}/${generation.replaceAll("/", "%2F")}`;
   const chunksOf = (id: string, generation: string) =>
-    ursula.stream<string>(`answers/${id}/${generation}/chunks`);
+    ursula.stream<string>(`${folderOf(id, generation)}/chunks`);
   // Has a message if the model has to stop, also before it starts.
   const stopOf = (id: string, generation: string) =>
-    ursula.stream(`answers/${id}/${generation}/stop`);
+    ursula.stream(`${folderOf(id, generation)}/stop`);
 
   async function currentOf({ streamId, generationId }: AnswerId): Promise<string | undefined> {
     if (generationId !== undefined) return generationId;

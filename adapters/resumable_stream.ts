@@ -60,15 +60,17 @@ export function createResumableStreamContext(
     ResumableStreamOptions,
 ): ResumableStreamContext {
   const streamOf = (path: string) => ursula.stream<string>(`answers/${keyPrefix}/${path}`);
+  /** Segments that begin with a single `~` are this adapter's own, so no id may lead to one. */
+  const pathOf = (id: string) => id.replaceAll("/~", "/~~");
   /** Has the paths of the answers that have replaced the first one. */
-  const laterOf = (id: string) => streamOf(`${id}/~later`);
+  const laterOf = (id: string) => streamOf(`${pathOf(id)}/~later`);
 
   async function newestOf(id: string): Promise<string> {
-    if (!replace) return id;
+    if (!replace) return pathOf(id);
     const page = await laterOf(id).last(1).catch((error) => {
       if (!isMissing(error)) throw error;
     });
-    return page?.messages[0] ?? id;
+    return page?.messages[0] ?? pathOf(id);
   }
 
   /** Returns false if it exists. */
@@ -101,7 +103,7 @@ export function createResumableStreamContext(
 
   /** Uses another stream, because the writer of the earlier answer may not have ended. */
   async function startAnew(id: string, makeStream: () => ReadableStream<string>) {
-    const path = `${id}/~${crypto.randomUUID()}`;
+    const path = `${pathOf(id)}/~${crypto.randomUUID()}`;
     await Promise.all([create(streamOf(path)), create(laterOf(id))]);
     await laterOf(id).append(path);
     return await write(streamOf(path), makeStream);

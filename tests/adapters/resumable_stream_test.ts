@@ -46,6 +46,27 @@ Deno.test("answers with other prefixes are separate", async () => {
   await assert.rejects(lee.createNewResumableStream("1", model("")), /already an answer/);
 });
 
+Deno.test("an id with slashes never names a stream of another answer", async () => {
+  const ursula = new Ursula(node().url);
+  const context = createResumableStreamContext({ ursula, keyPrefix: "slashes", replace: true });
+  await read(await context.createNewResumableStream("kim", model("for Kim")));
+  await read(await context.createNewResumableStream("kim/~later", model("elsewhere")));
+  assert.equal(await context.hasExistingStream("kim"), "DONE");
+
+  const adapter = createUrsulaAdapter(ursula);
+  await adapter.requestStop({ streamId: "slashes", generationId: "kim/1" });
+  const chunks = model("text")(), written: Promise<unknown>[] = [];
+  const waitUntil = (promise: Promise<unknown>) => void written.push(promise);
+  await adapter.createStream({
+    streamId: "slashes/kim/1/stop",
+    generationId: "2",
+    chunks,
+    waitUntil,
+  });
+  await Promise.all(written);
+  assert.equal(await ursula.stream("answers/slashes/kim/1/stop").info(), undefined);
+});
+
 Deno.test("an answer of ai-resumable-stream continues until somebody stops it", async () => {
   const adapter = createUrsulaAdapter(new Ursula(node().url));
   const id = { streamId: "chat-1", generationId: "answer-1" };
