@@ -11,8 +11,9 @@ from .._tasks import PerRuntime, runtime
 from .async_channel import AsyncChannel
 from .blocking_channel import BlockingChannel
 from .custom import AsyncCustom, BlockingCustom, LoopThread
-from .endpoints import Endpoints, proxy_for
+from .endpoints import Endpoints
 from .pool import Pool
+from .proxies import ProxyTransport, proxy_for
 
 CustomTransport = httpx.AsyncBaseTransport | httpx.BaseTransport
 
@@ -38,5 +39,5 @@ def _blocking_channel(endpoints: Endpoints, node: str) -> Transport:
     url = httpx.URL(node)
     if proxy := proxy_for(url):
         # Without TLS, there is no need to load certificates.
-        return BlockingCustom(httpx.HTTPTransport(endpoints.tls_for(url) or False, proxy=proxy))
+        return BlockingCustom(ProxyTransport(endpoints.tls_for(url) or False, proxy=proxy))
     return BlockingChannel(endpoints, node)

@@ -11,13 +11,14 @@ import httpx
 from .._http import OnData, Request, Response
 from .._offload import in_thread
 from .convert import NOT_SENT, Arriving, async_exchange, core_request
-from .endpoints import KEEP_ALIVE, Endpoints, proxy_for
+from .endpoints import KEEP_ALIVE, Endpoints
+from .proxies import add_brackets, proxy_for
 
 
 class AsyncChannel:
     def __init__(self, endpoints: Endpoints, node: str) -> None:
-        url = httpx.URL(node)
-        proxy = proxy_for(url)
+        url = self._url = httpx.URL(node)
+        proxy = self._proxy = proxy_for(url)
         self._pool = httpcore.AsyncConnectionPool(
             ssl_context=endpoints.tls_for(url),
             proxy=httpcore.Proxy(str(proxy.url), auth=proxy.raw_auth) if proxy else None,
@@ -26,8 +27,11 @@ class AsyncChannel:
         )
 
     async def send(self, request: Request, on_data: OnData | None = None) -> Response:
+        sent = core_request(request)
+        if self._proxy:
+            sent.extensions["trace"] = self._trace
         with async_exchange():
-            head = await self._pool.handle_async_request(core_request(request))
+            head = await self._pool.handle_async_request(sent)
             response = Arriving(head, on_data)
             async for part in head.aiter_stream():
                 response.add(part)
@@ -36,6 +40,9 @@ class AsyncChannel:
 
     async def close(self) -> None:
         await self._pool.aclose()
+
+    async def _trace(self, event: str, details: dict[str, Any]) -> None:
+        add_brackets(self._url, event, details)
 
 
 class _Backend(httpcore.AnyIOBackend):

@@ -1,8 +1,10 @@
 """Converts requests, responses and errors to and from those of httpcore and httpx."""
 
 import asyncio
+import gzip
 import inspect
 import traceback
+import zlib
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from urllib.parse import urlsplit
@@ -50,7 +52,8 @@ class Arriving:
     """A response whose body is still being read."""
 
     def __init__(self, head: httpcore.Response | httpx.Response, on_data: OnData | None) -> None:
-        is_raw = isinstance(head, httpcore.Response)
+        # A transport of the program may have read and decoded the body already.
+        is_raw = isinstance(head, httpcore.Response) or not head.is_stream_consumed
         status = head.status if isinstance(head, httpcore.Response) else head.status_code
         self._response = Response(status, dict(httpx.Headers(head.headers).items()))
         self._encoding = is_raw and self._response.headers.get("content-encoding")
@@ -65,12 +68,21 @@ class Arriving:
     def finish(self) -> Response:
         content = b"".join(self._parts)
         if self._encoding:
-            headers = {"content-encoding": self._encoding}
-            content = httpx.Response(200, headers=headers, content=content).content
+            content = _decode(self._encoding, content)
             if self._on_data:
                 self._on_data(self._response, content)
         self._response.content = content
         return self._response
+
+
+def _decode(encoding: str, content: bytes) -> bytes:
+    if encoding.lower() != "gzip":
+        return httpx.Response(200, headers={"content-encoding": encoding}, content=content).content
+    # httpx would stop after the first member of a gzip body, and accept a truncated one.
+    try:
+        return gzip.decompress(content)
+    except (EOFError, gzip.BadGzipFile, zlib.error) as cause:
+        raise httpx.DecodingError(str(cause)) from cause
 
 
 @contextmanager

@@ -1,8 +1,7 @@
-"""How to connect to a node: proxy, TLS and IP addresses."""
+"""How to connect to a node: TLS and IP addresses."""
 
 import socket
 import ssl
-import urllib.request
 
 import httpcore
 import httpx
@@ -41,11 +40,3 @@ class Endpoints:
             raise httpcore.ConnectError(error) from error
         addresses = dict.fromkeys(str(address[0]) for *_, address in found)
         return sorted(addresses, key=lambda address: address != self.working.get(host))
-
-
-def proxy_for(url: httpx.URL) -> httpx.Proxy | None:
-    proxies = urllib.request.getproxies()
-    address = proxies.get(url.scheme) or proxies.get("all")
-    if not address or urllib.request.proxy_bypass(url.netloc.decode()):
-        return None
-    return httpx.Proxy(address if "://" in address else f"http://{address}")
