@@ -16,8 +16,8 @@ const USER_AGENT: &str = concat!("ursula-rust/", env!("CARGO_PKG_VERSION"));
 
 /// A client for one Ursula cluster. Clones are cheap, and share connections and append queues.
 ///
-/// Its futures must run on a Tokio runtime with I/O and time enabled. As with `reqwest`, don't share
-/// it with a runtime that stays alive without running.
+/// Its futures must run on a Tokio runtime with time enabled. Any number of runtimes can
+/// share it: connections and append queues run on up to four background threads of this crate.
 #[derive(Clone)]
 pub struct Client {
     pub(crate) transport: Arc<Transport>,
@@ -98,7 +98,8 @@ impl ClientBuilder {
     }
 
     /// Calls `provider` before every request, so it should cache its token until shortly before it
-    /// expires. If it fails or takes more than 10 seconds, the request is retried.
+    /// expires. If it fails or takes more than 10 seconds, the request is retried. It runs on the
+    /// crate's background threads, so it must not block for long.
     ///
     /// ```
     /// let client = ursula_client::Client::builder(["http://127.0.0.1:4437"])
@@ -151,13 +152,14 @@ impl ClientBuilder {
 
 fn default_http(nodes: &[String]) -> Result<reqwest::Client> {
     // With HTTP/2, a retry would reuse a dead connection, and long-polls could use up its streams.
-    let mut builder =
-        reqwest::Client::builder().user_agent(USER_AGENT).redirect(Policy::none()).http1_only();
-    if nodes.iter().all(|url| url.starts_with("http:")) {
-        // Loading the system's certificates would fail in a container that has none.
-        builder = builder.tls_certs_only([]);
+    let builder =
+        || reqwest::Client::builder().user_agent(USER_AGENT).redirect(Policy::none()).http1_only();
+    let mut built = builder().build();
+    // A container may have no certificates. Without TLS to a node, only a proxy would need them.
+    if built.is_err() && nodes.iter().all(|url| url.starts_with("http:")) {
+        built = builder().tls_certs_only([]).build();
     }
-    builder.build().map_err(|cause| Error::invalid("TLS can't be initialized").caused_by(cause))
+    built.map_err(|cause| Error::invalid("TLS can't be initialized").caused_by(cause))
 }
 
 /// Errors don't repeat the URL, which may contain secrets.

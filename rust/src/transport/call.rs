@@ -5,7 +5,7 @@ use std::{sync::atomic::Ordering::Relaxed, time::Duration};
 use reqwest::header::{AUTHORIZATION, CACHE_CONTROL, HeaderMap, HeaderValue};
 use tokio::time::{Instant, error::Elapsed, timeout};
 
-use super::{Request, Response, Token, Transport};
+use super::{Request, Response, Token, Transport, background::with_background};
 use crate::{Error, Result, error::BoxError};
 
 const BACKOFF_MIN: Duration = Duration::from_millis(100);
@@ -54,6 +54,10 @@ impl<'a> Call<'a> {
 
     /// Sends a request once, to the current node.
     pub async fn attempt(&mut self, request: &Request) -> Result<Response> {
+        with_background(self.send_once(request)).await
+    }
+
+    async fn send_once(&mut self, request: &Request) -> Result<Response> {
         let Transport { token, has_responded, current, .. } = self.transport;
         self.node = current.load(Relaxed);
         let response = match self.exchange(self.build(request).await?, request).await {

@@ -1,5 +1,6 @@
 //! Sends requests, with timeouts, retries and failover.
 
+mod background;
 mod call;
 mod paths;
 mod request;
@@ -11,6 +12,7 @@ use std::{
     time::Duration,
 };
 
+pub(crate) use background::background;
 pub(crate) use call::Call;
 pub(crate) use paths::{Paths, Resource, bucket_path};
 pub(crate) use request::{Request, seconds};

@@ -1,9 +1,8 @@
 //! Messages that share a request, and their wire format.
 
-use std::sync::Arc;
+use std::{sync::Arc, time::Instant};
 
 use reqwest::Method;
-use tokio::time::Instant;
 
 use crate::{
     Condition, Error, Position, Result,

@@ -1,17 +1,18 @@
-//! The queue of a client's writes to one stream. A task sends them, one request at a time.
+//! The queue of a client's writes to one stream. A task on the background runtime sends
+//! them, one request at a time.
 
 use std::{
     collections::{BTreeMap, HashMap},
     sync::{Arc, Mutex, MutexGuard, PoisonError},
 };
 
-use tokio::sync::oneshot;
+use tokio::{runtime::Handle, sync::oneshot};
 
 use super::{
     batch::{Batch, Capacity},
     session::Session,
 };
-use crate::{Error, Position, Result, stream::Remote};
+use crate::{Error, Position, Result, stream::Remote, transport::background};
 
 /// Unused producers are kept up to about this number, because a stream stores each producer id.
 const IDLE_MAX: usize = 10_000;
@@ -66,9 +67,10 @@ impl Producer {
     /// Queues a batch on the first poll, and returns the position after it.
     pub(super) async fn write(self: &Arc<Self>, batch: Batch) -> Result<Position> {
         let (reply, result) = oneshot::channel();
-        let _ticket = self.enqueue(batch, reply);
+        let _ticket = self.enqueue(batch, reply, background()?);
         result.await.unwrap_or_else(|_| {
-            Err(Error::unreachable("the Tokio runtime has shut down").maybe_applied_if(true))
+            Err(Error::unreachable("the task that sends the appends has panicked")
+                .maybe_applied_if(true))
         })
     }
 
@@ -77,15 +79,17 @@ impl Producer {
         lock(&self.queue).was_deleted = true;
     }
 
-    fn enqueue(self: &Arc<Self>, batch: Batch, reply: Reply) -> Ticket<'_> {
+    fn enqueue(self: &Arc<Self>, batch: Batch, reply: Reply, runtime: Handle) -> Ticket<'_> {
         let mut queue = lock(&self.queue);
         queue.last_ticket += 1;
         let number = queue.last_ticket;
         queue.waiting.insert(number, (batch, reply));
-        let had_task = std::mem::replace(&mut queue.has_task, true);
+        let has_task = queue.has_task;
         drop(queue);
-        if !had_task {
-            tokio::spawn(Task { producer: self.clone(), is_done: false }.run());
+        if !has_task {
+            // The detour through the caller's runtime lets its next appends join the first request.
+            let starter = Starter { producer: self.clone(), runtime };
+            tokio::spawn(async move { drop(starter) });
         }
         Ticket { producer: self, number }
     }
@@ -124,6 +128,24 @@ impl Drop for Ticket<'_> {
     }
 }
 
+/// Starts the task when it is dropped, which also happens if the caller's runtime shuts down.
+struct Starter {
+    producer: Arc<Producer>,
+    runtime: Handle,
+}
+
+impl Drop for Starter {
+    fn drop(&mut self) {
+        let mut queue = lock(&self.producer.queue);
+        let is_needed = !queue.has_task && !queue.waiting.is_empty();
+        queue.has_task |= is_needed;
+        drop(queue);
+        if is_needed {
+            self.runtime.spawn(Task { producer: self.producer.clone(), is_done: false }.run());
+        }
+    }
+}
+
 struct Task {
     producer: Arc<Producer>,
     is_done: bool,
@@ -155,7 +177,7 @@ impl Task {
 }
 
 impl Drop for Task {
-    /// A runtime that shuts down drops the task, but the client can live on in another runtime.
+    /// After a panic, the waiting callers fail, and the next write starts another task.
     fn drop(&mut self) {
         if !self.is_done {
             let mut queue = lock(&self.producer.queue);

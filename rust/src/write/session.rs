@@ -1,9 +1,11 @@
 //! The producer protocol: numbered requests, so that the server recognizes retries.
 
-use std::{sync::Arc, time::Duration};
+use std::{
+    sync::Arc,
+    time::{Duration, Instant},
+};
 
 use reqwest::Method;
-use tokio::time::Instant;
 use uuid::Uuid;
 
 use super::batch::{Batch, Options, Receipt, Sender};

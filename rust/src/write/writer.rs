@@ -1,10 +1,15 @@
 //! Appends a source: one batch is in flight while the next one fills.
 
-use std::{convert::Infallible, future::pending, mem, pin::pin, time::Duration};
+use std::{
+    convert::Infallible,
+    future::pending,
+    mem,
+    pin::pin,
+    time::{Duration, Instant},
+};
 
 use futures::{Stream, StreamExt};
 use reqwest::Method;
-use tokio::time::Instant;
 
 use super::batch::{Batch, Capacity, Options, Sender};
 use crate::{

@@ -5,14 +5,19 @@ mod mock;
 mod reading;
 mod recoveries;
 mod responses;
+mod runtimes;
 mod writing;
 
 use futures::TryStreamExt;
 use serde::de::DeserializeOwned;
 use ursula_client::{Client, JsonStream, Result};
 
+fn url() -> String {
+    std::env::var("URSULA_URL").expect("set URSULA_URL to a test server")
+}
+
 fn client() -> Client {
-    Client::new(std::env::var("URSULA_URL").expect("set URSULA_URL to a test server")).unwrap()
+    Client::new(url()).unwrap()
 }
 
 fn unique() -> String {
