@@ -109,7 +109,7 @@ export const ADMIN_PATHS = {
 
 /** @throws {TypeError} for a name that a URL would drop, so that it would lead to another route */
 function segment(name: string): string {
-  if (/^\.{0,2}$/.test(name)) throw new TypeError(`"${name}" can't be a part of a path`);
+  if (name === "." || name === "..") throw new TypeError(`"${name}" can't be a part of a path`);
   return encodeURIComponent(name);
 }
 

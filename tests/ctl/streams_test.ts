@@ -503,9 +503,11 @@ Deno.test("in a terminal, retain asks before a number without a unit deletes mes
 });
 
 Deno.test("a name such as .. never leads to another route", async () => {
+  const { url: http_url, adminUrl: admin_url } = server();
+  const stdin = JSON.stringify({ nodes: [{ id: 1, http_url, admin_url }] });
   const commands = [["flush-cold", "/../upgrade"], ["rm", "/..", "--yes"], ["later", "/v1/stream"]];
-  for (const [verb = "", name = "", ...args] of commands) {
-    const { code, stderr } = await run(verb, name, args);
+  for (const command of commands) {
+    const { code, stderr } = await ctl([...command, "--config", "-"], { stdin });
     assert.notEqual(code, 0);
     assert.match(stderr, /can't be a part of a path|has no route/);
   }
