@@ -1,11 +1,46 @@
 /** Names that look like routes, in the calls that the contract doesn't have. */
 
 import assert from "node:assert/strict";
+import {
+  batchPath,
+  documentPath,
+  findPathBelow,
+  isStreamName,
+  pathsOf,
+} from "../../client/encoding/path.ts";
 import { Ursula } from "../../client/mod.ts";
+import { routeOf } from "../../http/routes.ts";
+import { streamKeyOf } from "../../protocol/path.ts";
+import { ROUTE_WORDS } from "../contract/route_words.ts";
 import { until } from "../contract/until.ts";
 import { sharedServer } from "./server.ts";
 
 const ursula = new Ursula((await sharedServer()).url);
+const STREAM = "/{bucket}/{stream}";
+const RESOURCES = ["", "bootstrap", "copy", "copy-draft", "copy-state", "fold", "later", "state"];
+const WITH_ARGUMENT = ["copy", "copy-base", "signals", "snapshot"];
+
+Deno.test("each path of a name with one or two route words leads to that stream", () => {
+  const pairs = ROUTE_WORDS.flatMap((first) => ROUTE_WORDS.map((second) => `${first}/${second}`));
+  for (const name of [...ROUTE_WORDS, ...pairs].filter(isStreamName)) {
+    const paths = pathsOf(name), key = streamKeyOf("", name);
+    const expected = [
+      [paths.flat, STREAM],
+      [batchPath(paths), `${STREAM}/append-batch`],
+      [documentPath(paths), "/v1/yjs/{bucket}/docs/{stream}"],
+      ...RESOURCES.map((one) => [findPathBelow(paths, one), one ? `${STREAM}/${one}` : STREAM]),
+      ...WITH_ARGUMENT.map((one) => [findPathBelow(paths, one, "docs"), `${STREAM}/${one}`]),
+    ];
+    for (const [path, pattern] of expected) {
+      if (path === undefined) continue;
+      const route = routeOf(path, true);
+      const found = typeof route === "string"
+        ? undefined
+        : [route.key, route.pattern.replace(/\/\{(offset|channel)\}$/, "")];
+      assert.deepEqual(found, key && [key, pattern], path);
+    }
+  }
+});
 
 Deno.test("create() makes a Yjs document in the default bucket", async () => {
   const stream = ursula.stream("names-document");
