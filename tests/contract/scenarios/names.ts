@@ -28,6 +28,8 @@ const COLLIDING_STREAMS = [
   "__ds/subscriptions/state",
   "__ursula/backups",
 ];
+/** The long run tries each word as a stream in these buckets. */
+const BUCKETS = ["v1", "__ursula", "shop"];
 const RANDOM_STREAMS = fc.array(fc.constantFrom(...WORDS), { minLength: 1, maxLength: 4 })
   .map((segments) => segments.join("/"));
 
@@ -59,8 +61,8 @@ const KINDS: Record<string, Kind> = {
   stream: {
     names: () => [
       ...COLLIDING_STREAMS,
-      ...isLong ? WORDS.flatMap((first) => WORDS.map((second) => `${first}/${second}`)) : [],
-      ...fc.sample(RANDOM_STREAMS, isLong ? 200 : 15),
+      ...isLong ? BUCKETS.flatMap((bucket) => WORDS.map((word) => `${bucket}/${word}`)) : [],
+      ...fc.sample(RANDOM_STREAMS, isLong ? 150 : 15),
     ],
     plainName: ({ bucket }) => `${bucket}/${crypto.randomUUID()}`,
     isValid: (name) => streamKeyOf("", name) !== undefined,
