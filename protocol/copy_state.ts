@@ -186,7 +186,7 @@ export interface CopyChanges {
   readonly cluster: string;
   /** Pass this as `after`. It is a `LogPosition`. */
   readonly cursor: string;
-  /** Set if the token can't read all streams with the prefix. Older releases leave it out. */
+  /** Whether the token can't read all streams with the prefix. Older releases leave it out. */
   readonly partial?: boolean | undefined;
   /** The time of each group. */
   readonly times: readonly number[];

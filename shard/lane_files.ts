@@ -62,7 +62,10 @@ export async function openFiles(options: FilesOptions): Promise<LaneFiles> {
     } catch (reason) {
       if (reason instanceof LogReplaced) findings.replaced.add(reason.group);
       else if (reason instanceof ObjectsLacking) {
-        options.hooks.log(`${reason.message}; reading journal ${number} again for them`, "warn");
+        options.hooks.log(
+          `${reason.message}; reading journal ${number} again to write them`,
+          "warn",
+        );
         for (const key of reason.keys) findings.lacking.add(key);
       } else throw reason;
     }

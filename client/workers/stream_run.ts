@@ -141,7 +141,7 @@ export class StreamRun {
     // The copy of an output can be newer than that of the subscription.
     if (isOwn && attempt === 1 && !retry && !last_error) {
       const message = `skipped events of ${path}, because the output has their results already: ` +
-        "if several subscriptions read this stream, give each its own output";
+        "this is normal after a recovery; otherwise, give each subscription its own output";
       reportTo(this.#claim.options, new Error(message));
     }
     if (this.#pending.replay) this.#answeredTo = answered;

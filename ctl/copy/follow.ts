@@ -56,6 +56,8 @@ export class Follower {
   #recordedMs = 0;
   /** `Report.created` at the beginning of the round that was last recorded. */
   #created = 0;
+  /** What the last record says about a rollback of the source; undefined before the first. */
+  #hadLostWrites: boolean | undefined;
 
   constructor(job: CopyJob, source: ServerSource, screen: Screen) {
     this.#job = job;
@@ -157,12 +159,17 @@ export class Follower {
     await job.cursorDelay.endRound((names) =>
       this.#visit(names.map((name) => ({ name, version: "" })))
     );
+    const isFirst = this.#completeMs === undefined;
     this.#completeMs = beganMs;
     if (this.#source.isNamed) return;
     if (changes) history?.advance(changes);
-    if (report.created !== this.#created || beganMs - this.#recordedMs >= RECORD_MS) {
+    // The first round has visited all streams of both sides.
+    if (isFirst && this.lag.stuck === 0) history?.trustSource();
+    const hasLostWrites = history?.hasSourceLostWrites === true;
+    const hasNews = report.created !== this.#created || hasLostWrites !== this.#hadLostWrites;
+    if (hasNews || beganMs - this.#recordedMs >= RECORD_MS) {
       await job.retrying(async () => await history?.store(true));
-      [this.#created, this.#recordedMs] = [created, beganMs];
+      [this.#created, this.#recordedMs, this.#hadLostWrites] = [created, beganMs, hasLostWrites];
     }
   }
 

@@ -5,6 +5,9 @@
  * logs up to which it has had a copy of every stream. If a stream was created before that position and
  * is missing, the target has deleted it. Any other stream may never have arrived.
  *
+ * A source that starts from an old disk without `--restored` uses log indexes a second time. Such an
+ * entry is stamped later than the position, so a time can refute a proof, though it never gives one.
+ *
  * @module
  */
 
@@ -13,13 +16,13 @@ import {
   isBehind,
   isCreatedBy,
   isInPrefix,
-  type LogPosition,
   parseLogPosition,
   type Transfer,
 } from "../../protocol/mod.ts";
 import type { Mode } from "./mode.ts";
 import { Place, Renaming } from "./place.ts";
 import { type Remote, unless } from "./remote.ts";
+import type { SourceDescription } from "./source.ts";
 import { storeTransfer, type Transfers } from "./transfers.ts";
 
 /** A stream's names on the two sides of this command. */
@@ -28,10 +31,14 @@ export interface Names {
   readonly to: string;
 }
 
+/** When a stream was created. Only an Ursula tells the time. */
+type Creation = Pick<SourceDescription, "incarnation" | "created_ms">;
+
+/** How far a pass has got. */
+type Mark = Pick<Transfer, "position" | "position_ms">;
+
 /** See the top of this file. */
 export class CopyHistory {
-  /** Set once the source's logs have become shorter, as after its disk was rolled back. */
-  hasSourceLostWrites = false;
   readonly #remote: Remote;
   readonly #target: string;
   /** The target's records of copies from the source, and the source's of copies from the target. */
@@ -39,9 +46,9 @@ export class CopyHistory {
   readonly #backward: readonly Transfer[];
   #own: Transfer;
   /** Where the last complete pass of this command began. */
-  #passed: LogPosition | undefined;
+  #passed: Mark | undefined;
   /** Names in the source whose last visit has left no copy, each with `#passed` before that. */
-  readonly #missed = new Map<string, LogPosition | undefined>();
+  readonly #missed = new Map<string, Mark | undefined>();
   /** Whether the source has hidden streams from this command, because its token can't read them. */
   #isPartial = false;
 
@@ -71,24 +78,29 @@ export class CopyHistory {
     return { is: "failback", follows, swapsRoles };
   }
 
+  /** Whether the source was rolled back, so that it may have lost what it seems to have deleted. */
+  get hasSourceLostWrites(): boolean {
+    return this.#own.lost_writes === true;
+  }
+
   /** Whether the target has certainly had a copy of a stream of the source. */
-  targetHad(cluster: string, { from, to }: Names, incarnation: string): boolean {
-    if (cluster !== this.#own.source || this.hasSourceLostWrites) return false;
+  targetHad(cluster: string, { from, to }: Names, stream: Creation): boolean {
     const passed = this.#missed.has(from) ? this.#missed.get(from) : this.#passed;
-    return passed !== undefined && isCreatedBy(passed, incarnation) ||
-      recordsOf(this.#forward, from, to).some((one) =>
-        (this.#isPartial || !one.partial) && proves(one, this.#target, incarnation)
-      );
+    return cluster === this.#own.source && (covers(passed, stream) ||
+      recordsOf(this.#forward, from, to).some((one) => proves(one, this.#target, stream)));
   }
 
   /**
-   * Whether a release up to 0.6.0 has counted a stream as copied. It compared times, which can't tell
-   * a deleted stream from one that it has skipped.
+   * Whether an earlier copy has either copied or skipped a stream. Releases up to 0.6.0 compared times,
+   * and a token for some streams may have been for other ones.
    */
-  targetMayHaveHad(cluster: string, { from, to }: Names, createdMs: number): boolean {
+  targetMayHaveHad(cluster: string, { from, to }: Names, stream: Creation): boolean {
+    const { created_ms = Infinity } = stream;
     return cluster === this.#own.source &&
-      recordsOf(this.#forward, from, to).some(({ position, synced_ms = 0 }) =>
-        position === undefined && createdMs < synced_ms
+      recordsOf(this.#forward, from, to).some((one) =>
+        one.position === undefined
+          ? created_ms < (one.synced_ms ?? 0)
+          : this.#isPartial && one.target === this.#target && covers(one, stream)
       );
   }
 
@@ -98,18 +110,32 @@ export class CopyHistory {
   }
 
   /** Whether the source has certainly had a copy of a stream of the target. */
-  sourceHad(cluster: string, { from, to }: Names, incarnation: string): boolean {
-    return recordsOf(this.#backward, to, from).some((one) =>
-      !one.partial && proves(one, cluster, incarnation)
-    );
+  sourceHad(cluster: string, { from, to }: Names, stream: Creation): boolean {
+    return recordsOf(this.#backward, to, from).some((one) => proves(one, cluster, stream));
   }
 
   /** Call this with each response of the source's feed, before the visits that follow from it. */
   observe({ cursor, partial = false }: CopyChanges): void {
-    const now = parseLogPosition(cursor);
-    const known = this.#passed ?? parseLogPosition(this.#own.position ?? "");
-    this.hasSourceLostWrites ||= isBehind(now, known);
+    const { position = "" } = this.#passed ?? this.#own;
+    if (isBehind(parseLogPosition(cursor), parseLogPosition(position))) this.#noteLostWrites(true);
     this.#isPartial ||= partial;
+  }
+
+  /** Call this with each stream of the source. One with a reused log index shows a rollback. */
+  examine(cluster: string, stream: Creation): void {
+    const mark = this.#passed ?? this.#own;
+    const isReused = isCreatedBy(parseLogPosition(mark.position ?? ""), stream.incarnation) &&
+      !covers(mark, stream);
+    if (isReused && cluster === this.#own.source) this.#noteLostWrites(true);
+  }
+
+  /** Call this once a pass over both sides has found nothing that the source could have lost. */
+  trustSource(): void {
+    this.#noteLostWrites(false);
+  }
+
+  #noteLostWrites(hasLost: boolean): void {
+    this.#own = { ...this.#own, lost_writes: hasLost || undefined };
   }
 
   /** @param isCovered whether the target has had the source's stream with this name, if there is one */
@@ -120,12 +146,12 @@ export class CopyHistory {
 
   /** A pass has visited all streams that the source had when it sent these changes. */
   advance({ cluster, cursor, times }: CopyChanges): void {
-    if (cluster !== this.#own.source || this.hasSourceLostWrites) return;
-    this.#passed = parseLogPosition(cursor);
+    if (cluster !== this.#own.source) return;
+    this.#passed = { position: cursor, position_ms: Math.max(...times) };
     if (this.#missed.size > 0) return;
     this.#own = {
       ...this.#own,
-      position: cursor,
+      ...this.#passed,
       target: this.#target,
       partial: this.#isPartial || undefined,
       synced_ms: Math.min(...times),
@@ -150,8 +176,13 @@ function isLater(one: Transfer, other: Transfer): boolean {
 }
 
 /** A recovered cluster inherits the record, but can lack streams that the record is ahead of. */
-function proves({ position, target }: Transfer, holder: string, incarnation: string): boolean {
-  return target === holder && isCreatedBy(parseLogPosition(position ?? ""), incarnation);
+function proves(record: Transfer, holder: string, stream: Creation): boolean {
+  return record.target === holder && !record.partial && covers(record, stream);
+}
+
+function covers(mark: Mark | undefined, { incarnation, created_ms = Infinity }: Creation): boolean {
+  const { position = "", position_ms = 0 } = mark ?? {};
+  return isCreatedBy(parseLogPosition(position), incarnation) && created_ms <= position_ms;
 }
 
 /** The records of the copies that turn one name into another. */

@@ -7,9 +7,18 @@ import type { Remote } from "./remote.ts";
 const NAMES = { from: "live/a", to: "live/a" };
 const FOLLOWED = { kind: "copy", from: "", to: "", following: true } as const;
 /** The record of the standby `s`, whose primary `p` has two groups. */
-const STANDBY: Transfer = { ...FOLLOWED, source: "p", position: "p~5~a", target: "s" };
+const STANDBY: Transfer = {
+  ...FOLLOWED,
+  source: "p",
+  position: "p~5~a",
+  position_ms: 2_000,
+  target: "s",
+};
 
-const incarnation = (group: number, index: number) => `p.${group}.${index.toString(36)}`;
+const created = (group: number, index: number, created_ms = 999) => ({
+  incarnation: `p.${group}.${index.toString(36)}`,
+  created_ms,
+});
 
 /** A command from one cluster to another, each with its records. */
 function given(from: string, to: string, records: Record<string, Transfer[]>) {
@@ -45,8 +54,8 @@ Deno.test("a record proves exactly the streams up to its position in their group
       false,
     ]] as const
   ) {
-    assert.equal(forward.targetHad("p", NAMES, incarnation(group, index)), had);
-    assert.equal(back.sourceHad("s", NAMES, incarnation(group, index)), had);
+    assert.equal(forward.targetHad("p", NAMES, created(group, index)), had);
+    assert.equal(back.sourceHad("s", NAMES, created(group, index)), had);
   }
 });
 
@@ -54,19 +63,16 @@ Deno.test("a record proves no deletion if it is from an older release, a limited
   const older = { ...FOLLOWED, source: "p", synced_ms: 1_000 };
   for (const record of [older, { ...STANDBY, partial: true }, { ...STANDBY, target: "lost" }]) {
     const { history } = given("p", "s", { s: [record] });
-    assert.equal(history.targetHad("p", NAMES, incarnation(0, 1)), false);
-    assert.equal(history.targetMayHaveHad("p", NAMES, 999), record === older);
+    assert.equal(history.targetHad("p", NAMES, created(0, 1)), false);
+    assert.equal(history.targetMayHaveHad("p", NAMES, created(0, 1)), record === older);
     assert.equal(
-      given("s", "p", { s: [record] }).history.sourceHad("s", NAMES, incarnation(0, 1)),
+      given("s", "p", { s: [record] }).history.sourceHad("s", NAMES, created(0, 1)),
       false,
     );
   }
   const { history } = given("p", "s", { s: [{ ...STANDBY, partial: true }] });
   history.observe(changesAt([5, 10], { partial: true }));
-  assert.ok(
-    history.targetHad("p", NAMES, incarnation(0, 1)),
-    "the same token still revives nothing",
-  );
+  assert.ok(history.targetMayHaveHad("p", NAMES, created(0, 1)), "a limited token revives nothing");
 });
 
 Deno.test("the record doesn't pass a stream that the target never got", async () => {
@@ -75,31 +81,35 @@ Deno.test("the record doesn't pass a stream that the target never got", async ()
   history.noteVisit(NAMES.from, false);
   history.advance(changesAt([9]));
   await history.store();
-  assert.deepEqual([5, 6].map((index) => history.targetHad("p", NAMES, incarnation(0, index))), [
+  assert.deepEqual([5, 6].map((index) => history.targetHad("p", NAMES, created(0, index))), [
     true,
     false,
   ]);
-  assert.ok(history.targetHad("p", { from: "live/b", to: "live/b" }, incarnation(0, 9)));
+  assert.ok(history.targetHad("p", { from: "live/b", to: "live/b" }, created(0, 9)));
   history.noteVisit(NAMES.from, true);
   history.advance(changesAt([9]));
   await history.store();
   assert.deepEqual(stored.map(({ position }) => position), ["p~5", "p~9"]);
 });
 
-Deno.test("a source whose log has become shorter proves nothing", async () => {
-  const { history, stored } = given("p", "s", { s: [STANDBY] });
-  history.observe(changesAt([6, 9]));
-  history.observe(changesAt([20, 20]));
-  history.advance(changesAt([20, 20]));
-  await history.store();
-  assert.deepEqual(
-    [
-      history.hasSourceLostWrites,
-      history.targetHad("p", NAMES, incarnation(1, 10)),
-      stored[0]?.position,
-    ],
-    [true, false, STANDBY.position],
-  );
+Deno.test("a reused log index proves nothing, and the record remembers a rollback of the source", async () => {
+  const reused = created(0, 4, 2_001);
+  assert.equal(given("s", "p", { s: [STANDBY] }).history.sourceHad("s", NAMES, reused), false);
+  const signs = [
+    (history: CopyHistory) => history.observe(changesAt([6, 9])),
+    (history: CopyHistory) => history.examine("p", reused),
+  ];
+  for (const show of signs) {
+    const { history, stored } = given("p", "s", { s: [STANDBY] });
+    history.examine("p", created(0, 4, 2_000));
+    history.examine("p", created(0, 6, 2_001));
+    assert.equal(history.hasSourceLostWrites, false);
+    show(history);
+    assert.equal(history.targetHad("p", NAMES, reused), false);
+    history.advance(changesAt([20, 20]));
+    await history.store();
+    assert.ok(given("p", "s", { s: stored }).history.hasSourceLostWrites);
+  }
 });
 
 Deno.test("clusters swap roles by turns, whatever their clocks say", async () => {

@@ -2,6 +2,7 @@ import { findPathBelow, pathsOf } from "../../client/encoding/path.ts";
 import {
   type CopiedMessage,
   type CopiedSubscriptions,
+  COPY_PATHS,
   type CopyChanges,
   type FoldJson,
   formatOffset,
@@ -28,6 +29,7 @@ import {
   capturePath,
   describePath,
   foldSourceOf,
+  jsonFor,
   listScheduled,
   pathOfSubscription,
   scheduleChanged,
@@ -70,6 +72,7 @@ export class ServerSource implements Source {
   readonly #names: ReadonlySet<string> | undefined;
   readonly #feed: ChangeFeed;
   #hasRoutes = false;
+  #isLimited: boolean | undefined;
   #kind: Promise<Kind> | undefined;
 
   constructor(options: ServerSourceOptions) {
@@ -88,8 +91,17 @@ export class ServerSource implements Source {
   }
 
   /** What has changed since the last call; undefined if the server doesn't say. */
-  changes(): Promise<CopyChanges | undefined> {
-    return this.#ifSupported(() => this.#feed.next());
+  async changes(): Promise<CopyChanges | undefined> {
+    // This comes first, because a failure after the feed has responded would lose its changes.
+    this.#isLimited ??= await this.#ifSupported(() => this.#askIfLimited());
+    const changes = await this.#ifSupported(() => this.#feed.next());
+    return changes && { partial: this.#isLimited ?? true, ...changes };
+  }
+
+  /** The feed of 0.6.0 doesn't say if it hides streams, but quotas need a token for whole buckets. */
+  async #askIfLimited(): Promise<boolean> {
+    const { remote, place } = this.#options;
+    return !await jsonFor(remote, COPY_PATHS.quotas, { prefix: place.text }).catch(unless(403));
   }
 
   /** Undefined if the server keeps no records. */

@@ -81,10 +81,11 @@ export class Visit {
       if (there.has_draft && from.isExact && !isDry) await target.discardDraft(this.#to);
       return await this.#withoutSource(from, there);
     }
-    const { description } = opened, { expires_at, has_wakes, incarnation } = description;
+    const { description } = opened, { expires_at, has_wakes } = description;
+    this.#job.history?.examine(from.cluster, description);
     const isReturning = progressOf(description)?.origin === originOf(there.cluster, this.#to);
     const hadIt = isReturning ||
-      this.#job.history?.targetHad(from.cluster, this.#names, incarnation) === true;
+      this.#job.history?.targetHad(from.cluster, this.#names, description) === true;
     this.#isCovered = hadIt || has_wakes === true ||
       present !== null && sharedLength(description, present) !== undefined;
     if (Date.parse(expires_at ?? "") <= Date.now()) {
@@ -153,14 +154,14 @@ export class Visit {
     const { history, options: { renaming }, rules: { mirrors, isPair } } = this.#job;
     const { created_ms = Infinity, ttl = Infinity, has_wakes } = description;
     if (history === undefined || has_wakes) return;
-    if (!hadIt && !history.targetMayHaveHad(cluster, this.#names, created_ms)) return;
+    if (!hadIt && !history.targetMayHaveHad(cluster, this.#names, description)) return;
     const mayHaveExpired = created_ms + ttl * 1_000 <= Date.now();
     const isUnasked = mirrors || isPair && !renaming.from.isStream;
-    const what = `was deleted in the target${hadIt ? "" : ", or skipped by an older release"}`;
+    const what = `was deleted in the target${hadIt ? "" : ", or skipped by an earlier copy"}`;
     if (isUnasked && !this.#overwrites && !mayHaveExpired) {
       const advice = hadIt
         ? "to bring it back, copy only this stream, without --follow; if it was meant to be erased, delete it in the source, too"
-        : "to copy it, add --overwrite; see docs/upgrade.md";
+        : "to copy it, add --overwrite";
       throw new Conflict(`it ${what}; ${advice}`, "deleted");
     }
     return `it ${mayHaveExpired ? "had expired or " : ""}${what}, and comes back`;
@@ -298,7 +299,7 @@ export class Visit {
     // An empty cluster at the address of a lost one must not erase the standby.
     if (mirrors && progress?.origin === originOf(cluster, name)) {
       if (!repeatsDeletions) {
-        throw new Conflict("the source lacks it, but has lost writes, so it stays");
+        throw new Conflict("the source lacks it, but was rolled back, so it stays");
       }
       if (isUntouched(present, progress) && !hasOwnSchedule(present)) {
         return await this.#delete(present);
@@ -307,7 +308,7 @@ export class Visit {
         "it stays although the source has deleted it, because somebody has written to it",
       );
     }
-    if (history?.sourceHad(cluster, this.#names, present.incarnation)) {
+    if (history?.sourceHad(cluster, this.#names, present)) {
       if (!this.#overwrites) {
         throw new Conflict("the source had a copy of it, and has deleted that", "erased");
       }

@@ -66,7 +66,7 @@ export const COPY_PREFIX_ROUTES: Routes<CopiesContext> = {
           objectFor<CopyChanges>({
             cluster: CLUSTER,
             cursor: text("For the next request."),
-            partial: optional(flag("Set if the token can't read all streams with the prefix.")),
+            partial: optional(flag("Whether the token can't read all streams with the prefix.")),
             times: list(integer(), "The time of each group."),
             complete: flag("False if some changes are forgotten."),
             streams: list(text(), "Streams that have changed."),

@@ -40,7 +40,7 @@ import { coversPrefix, hasRight, mayManage } from "./rights.ts";
 
 /** Enough for the log position of a source with 4,096 groups. */
 const TRANSFER_BYTES_MAX = 40_960;
-const TRANSFER = record({
+const TRANSFER_FIELDS = {
   kind: oneOf("restore", "copy"),
   from: text,
   source: text,
@@ -48,11 +48,14 @@ const TRANSFER = record({
   before: optional(text),
   synced_ms: optional(uint),
   position: optional(text),
+  position_ms: optional(uint),
   target: optional(text),
   partial: optional(flag),
+  lost_writes: optional(flag),
   turn: optional(uint),
   following: optional(flag),
-});
+};
+const TRANSFER = record(TRANSFER_FIELDS);
 
 type Handler<Subject> = (
   context: CopiesContext,
@@ -85,7 +88,7 @@ export const listChanges: Handler<string> = async ({ access }, { credentials }, 
   const isShown = (key: string): boolean => isInPrefix(prefix, key) && mayRead(credentials, key);
   const changes: CopyChanges = {
     ...found,
-    partial: !mayRead(credentials, prefix) || undefined,
+    partial: !mayRead(credentials, prefix),
     streams: found.streams.filter(isShown),
     copies: found.copies.filter(isShown),
     buckets: found.buckets.filter((id) =>
@@ -177,13 +180,15 @@ export const putTransfer: Handler<string> = async ({ copies, bodies, clock }, { 
   if (!TRANSFER.accepts(sent)) {
     return respondError("invalid_json", {}, { message: "the body is not a record of a transfer" });
   }
-  const { kind, from, source, run, before, following, turn, ...rest } = sent as Transfer; // just checked
-  const { synced_ms, position, target, partial } = rest, updated_ms = Math.floor(clock.wallMs());
+  const known = Object.entries(sent as Transfer).filter(([name]) =>
+    Object.hasOwn(TRANSFER_FIELDS, name)
+  );
   const transfer = {
-    ...{ kind, to, from, source, updated_ms, run, before, following, turn },
-    ...{ synced_ms, position, target, partial },
-  };
-  const result = await copies.record(kind, to, transfer);
+    ...Object.fromEntries(known),
+    to,
+    updated_ms: Math.floor(clock.wallMs()),
+  } as Transfer; // just checked
+  const result = await copies.record(transfer.kind, to, transfer);
   return "ok" in result ? respond(204, {}) : respondFailure(result);
 };
 

@@ -41,7 +41,11 @@ export class ObjectsLacking extends Error {
   readonly keys: readonly string[];
 
   constructor(keys: readonly string[]) {
-    super(`cannot read ${keys.length} objects in cold storage, such as ${keys[0]}`);
+    super(
+      `${keys.length} objects weren't written before the node stopped, or are damaged, such as ${
+        keys[0]
+      }`,
+    );
     this.keys = keys;
   }
 }

@@ -132,7 +132,10 @@ Deno.test("a start writes old objects again that are missing or damaged", async 
   const node = await start(first);
   assertBounded(node);
   assert.deepEqual([node.pinnedBytes, node.puts, node.replays], [0, 2, 2]);
-  assert.match(node.warnings.join(), /cannot read 2 objects in cold storage/);
+  assert.match(
+    node.warnings.join(),
+    /2 objects weren't written before the node stopped, or are damaged/,
+  );
   await assertStored(node);
 });
 

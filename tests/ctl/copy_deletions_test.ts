@@ -97,7 +97,7 @@ Deno.test("only --overwrite fills a hole that 0.6.0 has left, and no failback de
   for (let run = 0; run < 2; run++) {
     const { code, stdout } = await follow(primary.url, standby.url).stop();
     assert.deepEqual([code, await textAt(standby, "/live/hole")], [1, 404]);
-    assert.match(stdout, /hole: .*skipped by an older release; to copy it, add --overwrite/);
+    assert.match(stdout, /hole: .*skipped by an earlier copy; to copy it, add --overwrite/);
   }
   const back = await ctl(["copy", standby.url, primary.url, "--overwrite"]);
   assert.doesNotMatch(back.stdout + back.stderr, /\brm\b|delete/);
@@ -132,7 +132,34 @@ Deno.test("a standby keeps the streams and subscriptions that its source only fa
     const changes = await (await pass()).json();
     return Response.json({ ...changes, cursor: `${changes.cluster}~1` });
   };
-  const { code, stdout } = await follow(relay.url, to.url).stop();
-  assert.deepEqual([code, await textAt(to, "/live/a")], [1, "[1]"]);
-  assert.match(stdout, /has lost writes, so it stays/);
+  // The second command finds a log that has grown back, but the target remembers.
+  for (const { url } of [relay, from]) {
+    const { code, stdout } = await follow(url, to.url).stop();
+    assert.deepEqual([code, await textAt(to, "/live/a")], [1, "[1]"]);
+    assert.match(stdout, /was rolled back, so it stays/);
+  }
+  await must(to, "DELETE", "/live/a");
+  await put(from, "b", "1");
+  const copying = follow(from.url, to.url);
+  await copying.caughtUp;
+  await must(from, "DELETE", "/live/b");
+  assert.deepEqual([(await copying.stop()).code, await textAt(to, "/live/b")], [0, 404]);
+});
+
+Deno.test("a failback deletes nothing that a limited token has hidden in a primary with 0.6.0", async () => {
+  await using primary = await startSmall(1);
+  await using standby = await startSmall(1);
+  await using relay = new Relay(primary);
+  await put(primary, "a", "1");
+  relay.intercept = async ({ url }, pass) => {
+    const { pathname } = new URL(url);
+    if (pathname === COPY_PATHS.quotas) return refusal(403, "forbidden");
+    if (pathname === "/") return Response.json({ buckets: [] });
+    if (pathname !== COPY_PATHS.changes) return await pass();
+    return Response.json({ ...await (await pass()).json(), partial: undefined });
+  };
+  assert.equal((await follow(relay.url, standby.url).stop()).code, 0);
+  await ctlJson(["copy", standby.url, primary.url, "--overwrite"]);
+  await ctlJson(["copy", primary.url, standby.url]);
+  assert.equal(await textAt(standby, "/live/a"), "[1]");
 });

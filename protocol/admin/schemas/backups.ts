@@ -139,9 +139,13 @@ export const TRANSFER = named(
     position: optional(
       text("The copy has had every stream that was created up to this cursor of its source."),
     ),
-    synced_ms: optional(integer("The time of that cursor, on the source's clock.")),
+    position_ms: optional(integer("The latest time of a group of the source at that cursor.")),
+    synced_ms: optional(integer("The earliest such time.")),
     target: optional(text("The id of the cluster that has reached `position`.")),
     partial: optional(flag("Set if `position` only covers the streams that one token can read.")),
+    lost_writes: optional(
+      flag("Set if the source was rolled back, so that no deletion is repeated."),
+    ),
     turn: optional(integer("Increases each time the two clusters swap roles.")),
     following: optional(flag("`--follow` hasn't ended with a failover.")),
   }),

@@ -146,7 +146,8 @@ class Job:
         if is_own and self._pending.attempt == 1 and not has_run:
             log.warning(
                 "skipped events of %s, because the output has their results already: "
-                "if several subscriptions read this stream, give each its own output",
+                "this is normal after a recovery; "
+                "otherwise, give each subscription its own output",
                 name,
             )
         self._go_to(answered)
