@@ -124,7 +124,7 @@ export class SubscriptionModel {
   /** Call this before each attempt to acknowledge, and call the result if the server accepts it. */
   acknowledging({ generation, wake_id }: Lease, fromMs: number, acks: Acks): () => void {
     const { isParallel } = this.settings, wasDeleted = this.deletedMs < Infinity;
-    let newest = isParallel ? 0 : this.newest;
+    const newestOfAll = isParallel ? 0 : this.newest, fences: [Cursor, number][] = [];
     const moves = [...acks].flatMap(([stream, offset]) => {
       const known = this.historyOf(stream);
       // The owner may not have learned the incarnation yet.
@@ -132,12 +132,15 @@ export class SubscriptionModel {
       if (history === undefined) return [];
       const cursor = this.#cursorOf(history), count = history.countBefore(offset);
       // With several leases, only an acknowledgement that moves the cursor has to be fenced.
-      if (count > cursor.max && !history.isEnded) newest = Math.max(newest, cursor.newest);
+      if (count > cursor.max && !history.isEnded) fences.push([cursor, cursor.newest]);
       cursor.max = Math.max(cursor.max, count);
       return known === undefined ? [] : [{ cursor, count }];
     });
     return () => {
       if (wasDeleted) throw this.violation("takes an acknowledgement after it was deleted");
+      // A stream that was unlinked meanwhile has no cursor that could move.
+      const linked = fences.filter(([{ linkedMs }]) => linkedMs < fromMs);
+      const newest = Math.max(newestOfAll, ...linked.map(([, generation]) => generation));
       if (newest > generation) {
         throw this.violation(
           `generation ${generation} is acknowledged after ${newest} was claimed`,
