@@ -75,6 +75,9 @@ function givenChat(removeItem?: () => unknown) {
     }
     const { host, pathname, searchParams } = new URL(request.url);
     if (host === "app") return new Response(null, { status: 404 });
+    if (request.headers.get("authorization")?.endsWith(".forged")) {
+      return Response.json({ error: { code: "unauthorized", message: "" } }, { status: 401 });
+    }
     const headers = { "stream-next-offset": "1", "stream-closed": "true" };
     return searchParams.get("offset") === "-1"
       ? new Response(questions[Number(pathname.split("/").at(-1)) - 1], { headers })
@@ -154,6 +157,22 @@ for (const [where, callerOf] of Object.entries(CREDENTIALS)) {
     assert.equal(await (await load(kim).resume()).text(), "tea?");
   });
 }
+
+Deno.test("a user resumes her response with a new JWT, if the server accepts it", async () => {
+  const { questions, load } = givenChat();
+  let exp = 0;
+  const as = (sub: string, signature = "valid") =>
+    load({
+      token: () =>
+        `e30.${btoa(JSON.stringify({ sub, exp: exp++ })).replaceAll("=", "")}.${signature}`,
+    });
+  await as("kim").ask("tea?");
+  await as("kim").ask("tea?");
+  assert.deepEqual(questions, ["tea?"]);
+  assert.equal((await as("lee").resume()).status, 204);
+  await assert.rejects(as("kim", "forged").resume(), { status: 401 });
+  assert.equal(await (await as("kim").resume()).text(), "tea?");
+});
 
 Deno.test("a retry resumes its response, although its headers for tracing differ", async () => {
   const { questions, load } = givenChat();

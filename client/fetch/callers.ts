@@ -5,7 +5,7 @@
  * @module
  */
 
-import { toBytes } from "../encoding/content.ts";
+import { fromBase64, toBytes, toText } from "../encoding/content.ts";
 
 /**
  * Headers that identify no user, and that differ between a request, its retry, and the `GET` that
@@ -23,12 +23,32 @@ const NO_CREDENTIAL = new RegExp(`^(${
 /** TanStack AI adds these parameters to resume a run. Any other one can be an API key. */
 const OF_RESUMING = ["runId", "offset"];
 
+/** Claims that differ between two JWTs for the same user with the same permissions. */
+const OF_ISSUING = ["iat", "nbf", "exp", "jti"];
+
+/**
+ * Returns the lasting claims of a JWT, or undefined for any other token. Nothing is verified, so only
+ * trust them once the server has accepted the token.
+ */
+export function claimsOf(token: string | undefined): unknown[] | undefined {
+  const [, payload = ""] = /^[\w-]+\.([\w-]+)\.[\w-]+$/.exec(token ?? "") ?? [];
+  try {
+    const bytes = fromBase64(payload.replaceAll("-", "+").replaceAll("_", "/"));
+    const claims = Object.entries(JSON.parse(toText(bytes)));
+    return claims.some(([name]) => name === "sub")
+      ? claims.filter(([name]) => !OF_ISSUING.includes(name))
+      : undefined;
+  } catch {
+    return undefined;
+  }
+}
+
 /** Returns a text that is only equal for requests to the same origin with the same credentials. */
 export function credentialsOf({ url, headers }: Request, token: string | undefined): string {
   const { origin, searchParams } = new URL(url);
   return JSON.stringify([
     origin,
-    token,
+    claimsOf(token) ?? token,
     [...searchParams].filter(([name]) => !OF_RESUMING.includes(name)),
     [...headers].filter(([name]) => !NO_CREDENTIAL.test(name)),
   ]);

@@ -9,7 +9,7 @@ import { toText } from "../encoding/content.ts";
 import { UrsulaError } from "../errors.ts";
 import { isPage, newId, wasNotSent } from "../runtime.ts";
 import { discard } from "../transport/body.ts";
-import { credentialsOf, digestOf, hashOf } from "./callers.ts";
+import { claimsOf, credentialsOf, digestOf, hashOf } from "./callers.ts";
 import { idIn } from "./chats.ts";
 import { Exchange, type Exchanges } from "./exchange.ts";
 import { ATTEMPT, begunIn, errorIn, type Found, PROXY, type ProxyClient } from "./proxy.ts";
@@ -17,6 +17,13 @@ import type { Known, Unfinished } from "./storage.ts";
 
 const PROXY_OFF = "the server has no proxy: start it with --proxy-allow";
 const NOT_BEGUN = { path: PROXY, signed: {}, type: "" };
+
+/** Who makes a request. */
+interface Caller {
+  /** The name under which the response is remembered for this caller. */
+  readonly name: string;
+  readonly mayResume: (known: Known) => boolean | Promise<boolean>;
+}
 
 /** The requests of one durable `fetch`. */
 export class DurableRequests {
@@ -29,10 +36,10 @@ export class DurableRequests {
   /** Returns the unfinished response of a chat, if it has one. */
   async join(chat: string, request: Request): Promise<Response | undefined> {
     const { signal } = request;
-    const name = await this.#nameFor(chat, request);
+    const { name, mayResume } = await this.#callerOf(chat, request);
     const known = await this.#all.unfinished.get(name);
     signal.throwIfAborted();
-    if (!known) return undefined;
+    if (!known || !await mayResume(known)) return undefined;
     this.#all.active.get(name)?.handOver();
     const exchange = new Exchange(this.#all, { name, known, signal, isJoining: true });
     if (await exchange.locate() !== "gone") return exchange.read();
@@ -46,13 +53,14 @@ export class DurableRequests {
     const body = await request.arrayBuffer();
     const text = toText(new Uint8Array(body));
     const hash = hashOf(`${method} ${url} ${text}`);
-    const name = await this.#nameFor(idIn(text) ?? hash, request);
     const givenAttempt = headers.get(ATTEMPT);
+    const { name, mayResume } = await this.#callerOf(idIn(text) ?? hash, request);
     const stored = await unfinished.get(name);
     signal.throwIfAborted();
     let replaced: Known | undefined;
     // The same request twice at a time is for two responses.
-    if (stored?.request === hash && !givenAttempt && !active.has(name)) {
+    const isRepeated = stored?.request === hash && !givenAttempt && !active.has(name);
+    if (isRepeated && await mayResume(stored) && !active.has(name)) {
       const earlier = new Exchange(this.#all, { name, known: stored, signal });
       const state = await earlier.locate();
       if (state === "readable") return earlier.read();
@@ -71,11 +79,17 @@ export class DurableRequests {
     });
   }
 
-  /** Returns the name under which a response is remembered. In a page, all callers are one user. */
-  async #nameFor(id: string, request: Request): Promise<string> {
-    if (isPage()) return id;
-    const token = await abortable(request.signal, () => this.#all.proxy.token());
-    return `${await digestOf(credentialsOf(request, token))}:${id}`;
+  async #callerOf(id: string, request: Request): Promise<Caller> {
+    const { proxy } = this.#all, { signal } = request;
+    // In a page, all callers are one user.
+    if (isPage()) return { name: id, mayResume: () => true };
+    const token = await abortable(signal, () => proxy.token());
+    return {
+      name: `${await digestOf(credentialsOf(request, token))}:${id}`,
+      // Anyone can write claims, but the server only finds an attempt for its user.
+      mayResume: async ({ attempt }) =>
+        !claimsOf(token) || !!attempt && await proxy.find(attempt, signal) !== undefined,
+    };
   }
 
   /** @param replaced the interrupted response that the request had before */

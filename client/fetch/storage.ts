@@ -22,7 +22,7 @@ const PREFIX = "ursula:";
 
 /**
  * Returns a store that tracks unfinished responses in streams, so that every device with read
- * permission can resume them.
+ * permission can resume them. Outside of browsers, it also needs the same credentials.
  *
  * @param path the prefix of the stream names, such as `answers`
  */
