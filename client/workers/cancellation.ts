@@ -22,6 +22,11 @@ export class Cancellation implements RunningJob {
   #isExempt: Promise<boolean>;
   #hasTtl = false;
 
+  /** How often the handler has deleted a stream with this name, which can be on another server. */
+  #deletions = 0;
+  /** How many of these deletions the job's stream is known to have survived. */
+  #survived = 0;
+
   constructor(stream: StreamRef, isEnabled: boolean) {
     this.#stream = stream;
     this.#isExempt = Promise.resolve(!isEnabled);
@@ -54,13 +59,16 @@ export class Cancellation implements RunningJob {
   /** @throws {UrsulaError} `job_cancelled`, or why the server can't tell */
   async check(signal: AbortSignal | undefined): Promise<void> {
     const isNeeded = !this.signal.aborted && !await this.#isExempt;
+    const deletions = this.#deletions;
     if (isNeeded && await this.#isGone(signal)) await this.noteEnd();
+    else this.#survived = Math.max(this.#survived, deletions);
     this.signal.throwIfAborted();
   }
 
   /** The stream is gone. */
   async noteEnd(): Promise<void> {
     if (await this.#isExempt) return;
+    if (this.#deletions > this.#survived) return void (this.#isExempt = Promise.resolve(true));
     const message = `the job was cancelled: its stream ${this.#stream.name} was deleted`;
     this.#control.abort(new UrsulaError("job_cancelled", message));
   }
@@ -70,7 +78,11 @@ export class Cancellation implements RunningJob {
     const { flat, bucket } = this.#stream.paths;
     if (path !== flat && path !== `/${bucket}`) return;
     // If there was nothing to delete, somebody else was faster.
-    const isOwn = response.then(() => true, mayBeApplied);
+    const isOwn = response.then(() => {
+      // The next check shows whether it was the job's stream. A bucket's streams may end later.
+      this.#deletions++;
+      return path !== flat;
+    }, mayBeApplied);
     this.#isExempt = this.#isExempt.then((isExempt) => isExempt || isOwn);
   }
 

@@ -39,6 +39,14 @@ export interface Target {
   readonly created?: string | undefined;
 }
 
+/** Identifies the input in an output. */
+export interface InputKey {
+  /** The input's path, or that of a retried event. */
+  readonly path: string;
+  /** The incarnation that the next event was first appended to. */
+  readonly origin: string | undefined;
+}
+
 /** Waits for what a handler returns, and for the promises in it. Returns the messages. */
 export async function resultsOf(answer: unknown): Promise<unknown[]> {
   const found = await answer;
@@ -49,13 +57,12 @@ export async function resultsOf(answer: unknown): Promise<unknown[]> {
 /**
  * Finds the output for the events of a stream, and its position. Creates it if necessary.
  *
- * @param key see {@linkcode Target.key}
  * @throws {UrsulaError} `job_cancelled` instead of creating it
  */
 export async function targetOf(
   input: StreamRef,
   output: Output,
-  key: string,
+  { path: inputPath, origin }: InputKey,
   job: Cancellation,
   signal: AbortSignal,
 ): Promise<Target> {
@@ -65,6 +72,7 @@ export async function targetOf(
     found,
   );
   const stream = typeof found === "string" ? new Stream(connection, name) : found;
+  let key = inputPath;
   const head = () => connection.send(path, { method: "HEAD", query: { input: key }, signal });
   let response = await ignoreErrors([404], head());
   let created: string | undefined;
@@ -73,6 +81,12 @@ export async function targetOf(
     const isNew = await stream.create({ signal });
     response = await head();
     if (isNew && Number(response.offset) === 0) created = response.incarnation;
+  }
+  const cluster = clusterOf(origin);
+  // Inputs on several clusters can have the same path, and would overwrite each other's position.
+  if (connection.nodes !== input.connection.nodes && cluster !== clusterOf(response.incarnation)) {
+    key = `${inputPath}/~${cluster}`;
+    response = await head();
   }
   const position = response.header("stream-input");
   if (!position) {
@@ -83,6 +97,11 @@ export async function targetOf(
   }
   const { contentType } = response;
   return { connection, path, key, json, contentType, position, created };
+}
+
+/** An incarnation begins with the id of the cluster that has created it. */
+function clusterOf(incarnation = ""): string | undefined {
+  return incarnation.split(".")[0];
 }
 
 /**

@@ -124,11 +124,9 @@ export class StreamRun {
 
   /** Finds the output, and skips the events that it has answers for. Returns why there is none. */
   async #openOutput(output: Output): Promise<Thrown | undefined> {
-    const { path, acked_offset, retry, attempt, last_error, lineage } = this.#pending;
-    // A retried dead letter has a position of its own in the output.
-    const key = pathsOf(retry ? `${path}/${acked_offset}` : path).flat;
+    const { path, retry, attempt, last_error, lineage } = this.#pending;
     try {
-      this.#target = await targetOf(this.#input, output, key, this.#job, this.#claim.stopping);
+      this.#target = await this.#findTarget(output, this.#claim.stopping);
     } catch (reason) {
       if (this.#job.signal.aborted || !this.#isEventsFault(reason, "output")) throw reason;
       return { reason };
@@ -146,6 +144,16 @@ export class StreamRun {
     }
     if (this.#pending.replay) this.#answeredTo = answered;
     else this.#moveTo(answered);
+  }
+
+  #findTarget(output: Output, signal: AbortSignal): Promise<Target> {
+    const { path, acked_offset, retry, lineage } = this.#pending;
+    const key = {
+      // A retried dead letter has a position of its own in the output.
+      path: pathsOf(retry ? `${path}/${acked_offset}` : path).flat,
+      origin: lineage?.[0]?.incarnation ?? this.#job.incarnation,
+    };
+    return targetOf(this.#input, output, key, this.#job, signal);
   }
 
   /** Returns undefined if the remaining events don't exist any more. */
@@ -284,7 +292,7 @@ export class StreamRun {
       this.#target = await store(target);
       const { processor, options: { output }, lost } = this.#claim;
       if (!this.#target && output && processor.isPerEvent) {
-        const reopened = await targetOf(this.#input, output, target.key, this.#job, cutoff ?? lost);
+        const reopened = await this.#findTarget(output, cutoff ?? lost);
         // The output was deleted during the call, whose side effects must not be repeated.
         if (reopened.position === NO_POSITION) this.#target = await store(reopened);
       }

@@ -234,6 +234,29 @@ async def test_a_cancelled_job_leaves_nothing(
     assert (info.last_error, [r for r in caplog.records if r.levelname == "ERROR"]) == (None, [])
 
 
+async def test_a_job_is_cancelled_after_it_has_replaced_its_namesake_on_another_server(
+    url: str, guarded_url: str, ursula: AsyncUrsula, bucket: str
+) -> None:
+    stop = asyncio.Event()
+
+    async def model() -> AsyncIterator[str]:
+        yield "a"
+        async with httpx.AsyncClient(verify=False) as outsider:
+            await outsider.delete(f"{url}/v1/stream/{bucket}/in/a")
+        stop.set()
+        await asyncio.sleep(20)
+
+    async with AsyncUrsula(guarded_url, token="owner") as other:
+        answer = other.stream(f"{bucket}/in/a")
+
+        async def handle(events: AsyncEvents[int]) -> None:
+            await events.write(answer, model())
+
+        subscription = await subscribe(ursula, bucket, {"a": [1]})
+        await subscription.work(handle, stop=stop)
+        assert await answer.info() is None
+
+
 async def test_a_handler_can_delete_its_own_stream(ursula: AsyncUrsula, bucket: str) -> None:
     stop = asyncio.Event()
 

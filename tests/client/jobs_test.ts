@@ -11,6 +11,7 @@ import {
   Ursula,
 } from "../../client/mod.ts";
 import { eventually } from "../http/expect.ts";
+import { FEW_GROUPS, NodeWithin } from "../http/node.ts";
 import { sharedServer } from "./server.ts";
 
 const server = await sharedServer();
@@ -91,6 +92,22 @@ Deno.test("a decision says what it needs if the subscription has no concurrency"
   const { subscription, process } = await given(["a"]);
   await subscription.update({ concurrency: null });
   await assert.rejects(process(() => Promise.reject(new GiveUp())), /need .* concurrency/);
+});
+
+Deno.test("a job can still be cancelled after it has replaced a stream of its name on another server", async () => {
+  await using other = await NodeWithin.start({ memory: true, args: FEW_GROUPS });
+  const { input, process } = await given(["a"]), answer = new Ursula(other.url).stream(input.name);
+  const cancel = outsider(() => input.delete());
+  let outcome: unknown;
+  await process(async ({ write, signal }) => {
+    async function* chunks() {
+      yield "private";
+      await cancel();
+      await aborted(AbortSignal.any([signal, AbortSignal.timeout(20_000)]));
+    }
+    outcome = await write(answer, chunks()).catch(({ code }) => code);
+  });
+  assert.deepEqual([outcome, await answer.info()], ["job_cancelled", undefined]);
 });
 
 Deno.test("deleting a stream aborts its handler, removes the unfinished answer, and is no error", async () => {

@@ -139,7 +139,16 @@ class Target:
     """The result of the last `store()`, if that has failed."""
 
     @staticmethod
-    async def find(stream: AsyncStream[Any], input_path: str, job: Cancellation) -> "Target":
+    async def find(
+        stream: AsyncStream[Any], input_path: str, job: Cancellation, origin: str | None = None
+    ) -> "Target":
+        """Finds an output and its position, and creates it if necessary.
+
+        Args:
+            origin: If the output has another client: the incarnation that the next event was first
+                appended to.
+        """
+
         async def ask() -> Response:
             query = {"input": input_path}
             return await stream._connection.send("HEAD", stream._paths.flat, query=query)
@@ -155,6 +164,11 @@ class Target:
             head = await ask()
             if is_new and int(offset_of(head)) == 0:
                 created = head.headers.get("stream-incarnation")
+        # Inputs on several clusters can have the same path, and need a position each.
+        own = _cluster_of(head.headers.get("stream-incarnation", ""))
+        if origin and _cluster_of(origin) != own:
+            input_path = f"{input_path}/~{_cluster_of(origin)}"
+            head = await ask()
         if "stream-input" not in head.headers:
             message = "an older server can't remember what has an answer"
             raise UrsulaError("upgrade_unfinished", message)
@@ -197,6 +211,11 @@ class Target:
         with ignoring(*GONE, "offset_mismatch", "stream_closed"):
             await self.stream._connection.send("POST", self.stream._paths.flat, headers=headers)
             await _delete(self.stream, self.created)
+
+
+def _cluster_of(incarnation: str) -> str:
+    """An incarnation begins with the id of the cluster that has created it."""
+    return incarnation.partition(".")[0]
 
 
 def _key_of(stream: AsyncStream[Any]) -> _Key:

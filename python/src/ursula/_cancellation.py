@@ -31,7 +31,11 @@ class Cancellation:
         self._connection = connection
         self._paths = paths
         self._is_exempt = not is_enabled
+        self._deleting = 0
         self._deletions = 0
+        """How often the handler has deleted a stream with this name, perhaps on another server."""
+        self._survived = 0
+        """How many of these deletions the job's stream is known to have survived."""
         self._has_ttl = False
 
     async def watch(self) -> None:
@@ -42,13 +46,17 @@ class Cancellation:
                 await self.check()
 
     async def check(self) -> None:
+        deletions = self._deletions
         if not self._is_exempt and not self.has_happened.is_set() and await self._is_gone():
             self.note_end()
+        else:
+            self._survived = max(self._survived, deletions)
         if self.has_happened.is_set():
             raise JobCancelledError("job_cancelled", "the stream of this job was deleted")
 
     def note_end(self) -> None:
-        if not self._is_exempt and not self._deletions:
+        self._is_exempt |= self._deletions > self._survived
+        if not self._is_exempt and not self._deleting:
             self.has_happened.set()
 
     async def _is_gone(self) -> bool:
@@ -72,14 +80,17 @@ def deleting(paths: Paths) -> Iterator[None]:
     if not job or job._paths.key != paths.key:
         yield
         return
-    job._deletions += 1
-    is_own = True
+    job._deleting += 1
+    may_land_later = True
     try:
         yield
+        # The next check shows whether it was the job's stream.
+        job._deletions += 1
+        may_land_later = False
     except UrsulaError as error:
         # If there was nothing to delete, somebody else was faster.
-        is_own = error.maybe_applied
+        may_land_later = error.maybe_applied
         raise
     finally:
-        job._is_exempt |= is_own
-        job._deletions -= 1
+        job._is_exempt |= may_land_later
+        job._deleting -= 1

@@ -130,7 +130,11 @@ class Job:
         stream = self._routine.resolve(await found if isinstance(found, Awaitable) else found)
         # Events that are processed once more have a position of their own.
         path = Paths.of(f"{name}/{self._pending.start}" if self._pending.is_retry else name).flat
-        self._target = await Target.find(stream, path, self._cancellation)
+        lineage = self._pending.lineage
+        origin = lineage[0]["incarnation"] if lineage else self._cancellation.incarnation
+        if stream._connection is self._input._connection:
+            origin = None
+        self._target = await Target.find(stream, path, self._cancellation, origin)
         answered, _, incarnation = self._target.position.partition("~")
         is_own = incarnation == self._cancellation.incarnation
         if not is_own:

@@ -14,7 +14,7 @@ import { acknowledgements, anyRequest, claims, containing } from "../network.ts"
 import { allDone, createJobs } from "../jobs.ts";
 import { assertKeepsTrying, OUTAGE_KINDS, withFirstToken } from "../outage.ts";
 import { type Context, forEach, type Scenario, SHORT_RETRY_MS } from "../scenario.ts";
-import { openServer, TOKENS } from "../server.ts";
+import { OFFSET_ZERO, openServer, TOKENS } from "../server.ts";
 import { until } from "../until.ts";
 
 /** Starts a worker that copies the scenario's stream, whose only event is `first`. */
@@ -157,4 +157,25 @@ export const WORKERS: Scenario[] = [
       assert.deepEqual(await other.messages(output), ["first"]);
     },
   })),
+  {
+    name: "an output keeps the positions of inputs on different servers apart",
+    needs: ["workers"],
+    async run(context) {
+      const { client, stream, bucket, resources } = context;
+      const other = await openServer(resources), output = `${bucket}/output`;
+      // The output's own server has an input with the same name.
+      await other.createBucket(bucket);
+      await other.create(output);
+      const position = `${OFFSET_ZERO}~${await other.incarnation(output)}`;
+      await other.setFirstPosition(output, stream, position);
+      await createJobs(context, ["first"]);
+      const outputClient = { url: other.url, token: TOKENS.fresh };
+      await allDone(
+        context,
+        client.start({ op: "work", subscription: bucket, output, outputClient }),
+      );
+      assert.deepEqual(await other.messages(output), ["first"]);
+      assert.equal(await other.position(output, stream), position);
+    },
+  },
 ];
