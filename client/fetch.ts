@@ -36,13 +36,16 @@ export interface DurableFetchOptions extends Pick<ConnectOptions, "token" | "fet
 /** Requests with these methods go through the proxy. */
 const DURABLE_METHODS = ["POST", "PUT", "PATCH", "DELETE"];
 
+/** On Node, the signal of a request no longer aborts once the request is garbage collected. */
+const REQUESTS = new WeakMap<AbortSignal, unknown>();
+
 /**
  * Returns a `fetch` that sends requests through the server. Its responses have the status and
  * headers of the upstream response. Aborting the signal also cancels the upstream request. If a
  * node fails, reading the response fails, and a retry starts from the beginning.
  *
  * Outside of a browser, a request only resumes a response that was requested with the same token,
- * headers and query parameters, apart from headers such as those for tracing.
+ * headers and query parameters, apart from headers such as those for tracing. A JWT may be renewed.
  *
  * Requests with the same name in the header `Stream-Attempt` get the same response for a day,
  * whichever process sends them.
@@ -62,6 +65,7 @@ export function createDurableFetch(
   );
   return async (input, init) => {
     const request = new Request(input, init);
+    REQUESTS.set(request.signal, [request, input]);
     const chat = request.method === "GET" ? chatOf(request) : undefined;
     if (!chat && !DURABLE_METHODS.includes(request.method.toUpperCase())) {
       return await fetch(request);

@@ -69,15 +69,15 @@ function givenChat(removeItem?: () => unknown) {
   };
   const fetch: typeof globalThis.fetch = async (input, init) => {
     const request = new Request(input, init);
+    if (request.headers.get("authorization")?.endsWith(".forged")) {
+      return Response.json({ error: { code: "unauthorized", message: "" } }, { status: 401 });
+    }
     if (request.method === "POST") {
       const location = `/v1/proxy/${questions.push((await request.json()).text)}?signature=s`;
       return new Response(null, { status: 201, headers: { location } });
     }
     const { host, pathname, searchParams } = new URL(request.url);
     if (host === "app") return new Response(null, { status: 404 });
-    if (request.headers.get("authorization")?.endsWith(".forged")) {
-      return Response.json({ error: { code: "unauthorized", message: "" } }, { status: 401 });
-    }
     const headers = { "stream-next-offset": "1", "stream-closed": "true" };
     return searchParams.get("offset") === "-1"
       ? new Response(questions[Number(pathname.split("/").at(-1)) - 1], { headers })
@@ -170,7 +170,8 @@ Deno.test("a user resumes her response with a new JWT, if the server accepts it"
   await as("kim").ask("tea?");
   assert.deepEqual(questions, ["tea?"]);
   assert.equal((await as("lee").resume()).status, 204);
-  await assert.rejects(as("kim", "forged").resume(), { status: 401 });
+  assert.equal((await as("kim", "forged").resume()).status, 204);
+  assert.equal((await as("kim", "forged").ask("tea?")).status, 401);
   assert.equal(await (await as("kim").resume()).text(), "tea?");
 });
 

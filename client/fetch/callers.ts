@@ -43,12 +43,16 @@ export function claimsOf(token: string | undefined): unknown[] | undefined {
   }
 }
 
-/** Returns a text that is only equal for requests to the same origin with the same credentials. */
-export function credentialsOf({ url, headers }: Request, token: string | undefined): string {
+/**
+ * Returns a text that is only equal for requests to the same origin with the same credentials.
+ *
+ * @param user the token for Ursula, or its claims
+ */
+export function credentialsOf({ url, headers }: Request, user: unknown): string {
   const { origin, searchParams } = new URL(url);
   return JSON.stringify([
     origin,
-    claimsOf(token) ?? token,
+    user,
     [...searchParams].filter(([name]) => !OF_RESUMING.includes(name)),
     [...headers].filter(([name]) => !NO_CREDENTIAL.test(name)),
   ]);

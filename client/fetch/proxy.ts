@@ -99,6 +99,18 @@ export class ProxyClient {
     }
   }
 
+  /** Whether the caller has an attempt with this name; undefined if its token is rejected. */
+  async hasAttempt(attempt: string, signal: AbortSignal): Promise<boolean | undefined> {
+    try {
+      await this.#withToken.send(PROXY, { headers: { [ATTEMPT]: attempt }, signal });
+      return true;
+    } catch (error) {
+      if (hasStatus(error, 401, 403)) return undefined;
+      if (hasStatus(error, 404, 405, 410)) return hasStatus(error, 410);
+      throw error;
+    }
+  }
+
   /** Ends a response at its source. */
   stop({ attempt, path, signed }: Known): void {
     const request = { method: "PATCH", query: { ...signed, action: "abort" }, keepalive: true };

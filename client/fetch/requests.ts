@@ -18,13 +18,6 @@ import type { Known, Unfinished } from "./storage.ts";
 const PROXY_OFF = "the server has no proxy: start it with --proxy-allow";
 const NOT_BEGUN = { path: PROXY, signed: {}, type: "" };
 
-/** Who makes a request. */
-interface Caller {
-  /** The name under which the response is remembered for this caller. */
-  readonly name: string;
-  readonly mayResume: (known: Known) => boolean | Promise<boolean>;
-}
-
 /** The requests of one durable `fetch`. */
 export class DurableRequests {
   readonly #all: Exchanges;
@@ -36,10 +29,9 @@ export class DurableRequests {
   /** Returns the unfinished response of a chat, if it has one. */
   async join(chat: string, request: Request): Promise<Response | undefined> {
     const { signal } = request;
-    const { name, mayResume } = await this.#callerOf(chat, request);
-    const known = await this.#all.unfinished.get(name);
+    const { name, known } = await this.#lookUp(chat, request);
     signal.throwIfAborted();
-    if (!known || !await mayResume(known)) return undefined;
+    if (!known) return undefined;
     this.#all.active.get(name)?.handOver();
     const exchange = new Exchange(this.#all, { name, known, signal, isJoining: true });
     if (await exchange.locate() !== "gone") return exchange.read();
@@ -54,13 +46,11 @@ export class DurableRequests {
     const text = toText(new Uint8Array(body));
     const hash = hashOf(`${method} ${url} ${text}`);
     const givenAttempt = headers.get(ATTEMPT);
-    const { name, mayResume } = await this.#callerOf(idIn(text) ?? hash, request);
-    const stored = await unfinished.get(name);
+    const { name, known: stored } = await this.#lookUp(idIn(text) ?? hash, request);
     signal.throwIfAborted();
     let replaced: Known | undefined;
     // The same request twice at a time is for two responses.
-    const isRepeated = stored?.request === hash && !givenAttempt && !active.has(name);
-    if (isRepeated && await mayResume(stored) && !active.has(name)) {
+    if (stored?.request === hash && !givenAttempt && !active.has(name)) {
       const earlier = new Exchange(this.#all, { name, known: stored, signal });
       const state = await earlier.locate();
       if (state === "readable") return earlier.read();
@@ -79,17 +69,22 @@ export class DurableRequests {
     });
   }
 
-  async #callerOf(id: string, request: Request): Promise<Caller> {
-    const { proxy } = this.#all, { signal } = request;
+  /** Returns the name under which a caller's response is remembered, and the unfinished one. */
+  async #lookUp(
+    id: string,
+    request: Request,
+  ): Promise<{ name: string; known?: Known | undefined }> {
+    const { proxy, unfinished } = this.#all, { signal } = request;
     // In a page, all callers are one user.
-    if (isPage()) return { name: id, mayResume: () => true };
-    const token = await abortable(signal, () => proxy.token());
-    return {
-      name: `${await digestOf(credentialsOf(request, token))}:${id}`,
-      // Anyone can write claims, but the server only finds an attempt for its user.
-      mayResume: async ({ attempt }) =>
-        !claimsOf(token) || !!attempt && await proxy.find(attempt, signal) !== undefined,
-    };
+    if (isPage()) return { name: id, known: await unfinished.get(id) };
+    const token = await abortable(signal, () => proxy.token()), claims = claimsOf(token);
+    const nameFor = async (user: unknown) =>
+      `${await digestOf(credentialsOf(request, user))}:${id}`;
+    const name = await nameFor(claims ?? token), known = await unfinished.get(name);
+    if (!claims || !known?.attempt) return { name, known };
+    // Anyone can write claims, but the server only finds an attempt for its user.
+    const isOwn = await proxy.hasAttempt(known.attempt, signal);
+    return isOwn ? { name, known } : { name: isOwn === false ? name : await nameFor(token) };
   }
 
   /** @param replaced the interrupted response that the request had before */

@@ -14,6 +14,7 @@ import {
   toJson,
 } from "../encoding/content.ts";
 import { toOffset } from "../encoding/offsets.ts";
+import { pathsOf } from "../encoding/path.ts";
 import { ignoreErrors, UrsulaError } from "../errors.ts";
 import { Stream } from "../resources/stream.ts";
 import type { StreamRef } from "../resources/stream_ref.ts";
@@ -41,10 +42,10 @@ export interface Target {
 
 /** Identifies the input in an output. */
 export interface InputKey {
-  /** The input's path, or that of a retried event. */
-  readonly path: string;
   /** The incarnation that the next event was first appended to. */
   readonly origin: string | undefined;
+  /** For a retried dead letter, which has a position of its own: `/OFFSET`. Otherwise empty. */
+  readonly suffix: string;
 }
 
 /** Waits for what a handler returns, and for the promises in it. Returns the messages. */
@@ -62,7 +63,7 @@ export async function resultsOf(answer: unknown): Promise<unknown[]> {
 export async function targetOf(
   input: StreamRef,
   output: Output,
-  { path: inputPath, origin }: InputKey,
+  { origin, suffix }: InputKey,
   job: Cancellation,
   signal: AbortSignal,
 ): Promise<Target> {
@@ -72,7 +73,7 @@ export async function targetOf(
     found,
   );
   const stream = typeof found === "string" ? new Stream(connection, name) : found;
-  let key = inputPath;
+  let key = pathsOf(input.name + suffix).flat;
   const head = () => connection.send(path, { method: "HEAD", query: { input: key }, signal });
   let response = await ignoreErrors([404], head());
   let created: string | undefined;
@@ -82,10 +83,12 @@ export async function targetOf(
     response = await head();
     if (isNew && Number(response.offset) === 0) created = response.incarnation;
   }
-  const cluster = clusterOf(origin);
   // Inputs on several clusters can have the same path, and would overwrite each other's position.
-  if (connection.nodes !== input.connection.nodes && cluster !== clusterOf(response.incarnation)) {
-    key = `${inputPath}/~${cluster}`;
+  if (
+    connection.nodes !== input.connection.nodes &&
+    clusterOf(origin) !== clusterOf(response.incarnation)
+  ) {
+    key = pathsOf(`_remote/${origin}${suffix}`).flat;
     response = await head();
   }
   const position = response.header("stream-input");

@@ -5,7 +5,6 @@
  */
 
 import { abortable } from "../abort.ts";
-import { pathsOf } from "../encoding/path.ts";
 import { hasCode, hasStatus, ignoreErrors, STREAM_DELETED, UrsulaError } from "../errors.ts";
 import { type StreamRef, streamRef } from "../resources/stream_ref.ts";
 import { headOf } from "../resources/stream_settings.ts";
@@ -147,10 +146,9 @@ export class StreamRun {
   }
 
   #findTarget(output: Output, signal: AbortSignal): Promise<Target> {
-    const { path, acked_offset, retry, lineage } = this.#pending;
+    const { acked_offset, retry, lineage } = this.#pending;
     const key = {
-      // A retried dead letter has a position of its own in the output.
-      path: pathsOf(retry ? `${path}/${acked_offset}` : path).flat,
+      suffix: retry ? `/${acked_offset}` : "",
       origin: lineage?.[0]?.incarnation ?? this.#job.incarnation,
     };
     return targetOf(this.#input, output, key, this.#job, signal);

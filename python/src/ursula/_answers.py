@@ -11,6 +11,7 @@ from ._content import JSON_TYPE, Message, is_json, is_record, json_array, to_off
 from ._errors import GONE, StreamClosedError, UrsulaError, ignoring
 from ._http import Response
 from ._lease import Lease
+from ._paths import Paths
 from ._responses import offset_of
 from ._stream import AsyncStream, StreamSettings
 from ._tasks import Task, spawn_quietly, wait_any
@@ -140,13 +141,18 @@ class Target:
 
     @staticmethod
     async def find(
-        stream: AsyncStream[Any], input_path: str, job: Cancellation, origin: str | None = None
+        stream: AsyncStream[Any],
+        input_path: str,
+        job: Cancellation,
+        origin: str | None = None,
+        suffix: str = "",
     ) -> "Target":
         """Finds an output and its position, and creates it if necessary.
 
         Args:
             origin: If the output has another client: the incarnation that the next event was first
                 appended to.
+            suffix: What `input_path` has after the input's name, for a retried dead letter.
         """
 
         async def ask() -> Response:
@@ -167,7 +173,7 @@ class Target:
         # Inputs on several clusters can have the same path, and need a position each.
         own = _cluster_of(head.headers.get("stream-incarnation", ""))
         if origin and _cluster_of(origin) != own:
-            input_path = f"{input_path}/~{_cluster_of(origin)}"
+            input_path = Paths.of(f"_remote/{origin}{suffix}").flat
             head = await ask()
         if "stream-input" not in head.headers:
             message = "an older server can't remember what has an answer"

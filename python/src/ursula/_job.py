@@ -129,12 +129,13 @@ class Job:
         found = output(name) if callable(output) else output
         stream = self._routine.resolve(await found if isinstance(found, Awaitable) else found)
         # Events that are processed once more have a position of their own.
-        path = Paths.of(f"{name}/{self._pending.start}" if self._pending.is_retry else name).flat
+        suffix = f"/{self._pending.start}" if self._pending.is_retry else ""
+        path = Paths.of(name + suffix).flat
         lineage = self._pending.lineage
         origin = lineage[0]["incarnation"] if lineage else self._cancellation.incarnation
         if stream._connection is self._input._connection:
             origin = None
-        self._target = await Target.find(stream, path, self._cancellation, origin)
+        self._target = await Target.find(stream, path, self._cancellation, origin, suffix)
         answered, _, incarnation = self._target.position.partition("~")
         is_own = incarnation == self._cancellation.incarnation
         if not is_own:
