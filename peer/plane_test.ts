@@ -417,7 +417,7 @@ Deno.test("report() contains the version of a node with another protocol", async
   assert.deepEqual([peer?.nodeId, peer?.connected, peer?.problem?.kind], [2, false, "version"]);
   assert.match(
     peer?.problem?.problem ?? "",
-    /^speaks version 99 of .*, but this node speaks versions 3 to 15/,
+    /^speaks version 99 of .*, but this node speaks versions 3 to 16/,
   );
 });
 
