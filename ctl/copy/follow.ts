@@ -1,5 +1,10 @@
 import { inParallel } from "../../client/parallel.ts";
-import type { CopyChanges } from "../../protocol/mod.ts";
+import {
+  type CopyChanges,
+  isBehind,
+  type LogPosition,
+  parseLogPosition,
+} from "../../protocol/mod.ts";
 import { CallError } from "../client.ts";
 import { CliError, messageOf } from "../errors.ts";
 import { duration, plural, type Screen } from "../output.ts";
@@ -37,6 +42,12 @@ export class Follower {
   readonly #source: ServerSource;
   readonly #screen: Screen;
   readonly #targetFeed: ChangeFeed;
+  readonly #begin: () => Promise<void>;
+  /** The last responses of the two feeds, as far as they show that the history is outdated. */
+  #lastOfSource: Pick<CopyChanges, "cluster" | "partial"> | undefined;
+  #lastOfTarget: LogPosition | undefined;
+  /** Whether `#begin()` has to run: at the start, and after a recovery, a rollback or a new token. */
+  #needsHistory = true;
   /** What still needs a visit. Names are those in the source. */
   readonly #changed = new Set<string>();
   readonly #buckets = new Set<string>();
@@ -56,10 +67,12 @@ export class Follower {
   #recordedMs = 0;
   /** `Report.created` at the beginning of the round that was last recorded. */
   #created = 0;
-  /** What the last record says about a rollback of the source; undefined before the first. */
+  /** What the last record says about a rollback of the source; undefined if one is due. */
   #hadLostWrites: boolean | undefined;
 
-  constructor(job: CopyJob, source: ServerSource, screen: Screen) {
+  /** @param begin reads the records of both sides */
+  constructor(job: CopyJob, source: ServerSource, screen: Screen, begin: () => Promise<void>) {
+    this.#begin = begin;
     this.#job = job;
     this.#source = source;
     this.#screen = screen;
@@ -88,17 +101,16 @@ export class Follower {
   /**
    * Follows until `isOver()`, and then until a check finds nothing new. Once it has caught up, it
    * outlasts any error.
-   *
-   * @param begin runs until it has succeeded once
    */
-  async run(overwrites: boolean, begin: () => Promise<void>, isOver: () => boolean): Promise<void> {
-    let trouble: string | undefined, hasBegun = false, hasCaughtUp = false;
+  async run(overwrites: boolean, isOver: () => boolean): Promise<void> {
+    let trouble: string | undefined, hasCaughtUp = false;
     this.#overwrites = overwrites;
     for (;; await pause(isOver() ? 0 : PAUSE_MS)) {
       const isLast = isOver(), isFirst = !hasCaughtUp;
       try {
-        if (!hasBegun) await begin();
-        hasBegun = true;
+        await this.#readHistory();
+        // The feed doesn't say when a limited token gets to read other streams.
+        if (isLast && this.#lastOfSource?.partial) this.#needsSweep = true;
         const { cursorDelay, rules: { isPair } } = this.#job;
         // Nobody can fail over to a standby that has never caught up.
         cursorDelay.isEnabled = !isLast && (!isFirst || isPair);
@@ -148,7 +160,7 @@ export class Follower {
   }
 
   async #round(): Promise<void> {
-    const job = this.#job, { history, options: { report } } = job;
+    const job = this.#job, { report } = job.options;
     const beganMs = performance.now(), created = report.created;
     job.cursorDelay.beginRound();
     const changes = await this.#poll();
@@ -162,38 +174,61 @@ export class Follower {
     const isFirst = this.#completeMs === undefined;
     this.#completeMs = beganMs;
     if (this.#source.isNamed) return;
+    const { history } = job;
     if (changes) history?.advance(changes);
     // The first round has visited all streams of both sides.
     if (isFirst && this.lag.stuck === 0) history?.trustSource();
     const hasLostWrites = history?.hasSourceLostWrites === true;
     const hasNews = report.created !== this.#created || hasLostWrites !== this.#hadLostWrites;
     if (hasNews || beganMs - this.#recordedMs >= RECORD_MS) {
-      await job.retrying(async () => await history?.store(true));
+      // If the target was rolled back during this round, this replaces the history.
+      await this.#pollTarget();
+      await job.retrying(async () => await job.history?.store(true));
       [this.#created, this.#recordedMs, this.#hadLostWrites] = [created, beganMs, hasLostWrites];
     }
   }
 
   /** Notes what has changed on both sides. Returns the changes of the source, if it has a feed. */
   async #poll(): Promise<CopyChanges | undefined> {
-    const job = this.#job, { target, renaming } = job.options;
-    const note = ({ complete, subscriptions }: CopyChanges, names: readonly string[]): void => {
-      this.#needsSweep ||= !complete;
-      this.#hasSubscriptions ||= subscriptions;
-      for (const name of names) if (this.#source.includes(name)) this.#changed.add(name);
-    };
-    const from = await job.retrying(() => this.#source.changes());
+    const from = await this.#job.retrying(() => this.#source.changes());
     if (from !== undefined) {
-      job.history?.observe(from);
-      note(from, [...from.streams, ...from.copies]);
+      const { cluster, partial } = from, last = this.#lastOfSource ?? from;
+      this.#needsHistory ||= cluster !== last.cluster || partial !== last.partial;
+      this.#lastOfSource = { cluster, partial };
+      this.#note(from, [...from.streams, ...from.copies]);
+      for (const id of from.buckets) this.#buckets.add(id);
     }
-    for (const id of from?.buckets ?? []) this.#buckets.add(id);
-    const to = await job.retrying(() => target.supported(this.#targetFeed.next()));
-    note(
+    await this.#pollTarget();
+    if (from !== undefined) this.#job.history?.observe(from);
+    return from;
+  }
+
+  async #pollTarget(): Promise<void> {
+    const { target, renaming } = this.#job.options;
+    const to = await this.#job.retrying(() => target.supported(this.#targetFeed.next()));
+    const position = parseLogPosition(to.cursor), last = this.#lastOfTarget ?? position;
+    this.#needsHistory ||= position.cluster !== last.cluster || isBehind(position, last);
+    this.#lastOfTarget = position;
+    this.#note(
       to,
       to.streams.map((name) => renaming.sourceOf(name)).filter((name) => name.includes("/")),
     );
     for (const id of to.buckets) target.forgetBucket(id);
-    return from;
+    await this.#readHistory();
+  }
+
+  #note({ complete, subscriptions }: CopyChanges, names: readonly string[]): void {
+    this.#needsSweep ||= !complete;
+    this.#hasSubscriptions ||= subscriptions;
+    for (const name of names) if (this.#source.includes(name)) this.#changed.add(name);
+  }
+
+  async #readHistory(): Promise<void> {
+    if (!this.#needsHistory) return;
+    this.#needsSweep ||= this.#lastOfTarget !== undefined;
+    await this.#begin();
+    this.#hadLostWrites = undefined;
+    this.#needsHistory = false;
   }
 
   async #visitChanged(): Promise<void> {

@@ -83,10 +83,14 @@ export class CopyHistory {
     return this.#own.lost_writes === true;
   }
 
+  /** The same for the target, as a copy in the other direction has found. */
+  get hasTargetLostWrites(): boolean {
+    return this.#backward.some(({ lost_writes }) => lost_writes);
+  }
+
   /** Whether the target has certainly had a copy of a stream of the source. */
   targetHad(cluster: string, { from, to }: Names, stream: Creation): boolean {
-    const passed = this.#missed.has(from) ? this.#missed.get(from) : this.#passed;
-    return cluster === this.#own.source && (covers(passed, stream) ||
+    return cluster === this.#own.source && (!this.#isPartial && this.#hasPassed(from, stream) ||
       recordsOf(this.#forward, from, to).some((one) => proves(one, this.#target, stream)));
   }
 
@@ -96,12 +100,17 @@ export class CopyHistory {
    */
   targetMayHaveHad(cluster: string, { from, to }: Names, stream: Creation): boolean {
     const { created_ms = Infinity } = stream;
-    return cluster === this.#own.source &&
+    if (cluster !== this.#own.source) return false;
+    return this.#hasPassed(from, stream) ||
       recordsOf(this.#forward, from, to).some((one) =>
         one.position === undefined
           ? created_ms < (one.synced_ms ?? 0)
           : this.#isPartial && one.target === this.#target && covers(one, stream)
       );
+  }
+
+  #hasPassed(name: string, stream: Creation): boolean {
+    return covers(this.#missed.has(name) ? this.#missed.get(name) : this.#passed, stream);
   }
 
   /** Whether the source has been a copy of the target at this name. */

@@ -72,7 +72,7 @@ export class ServerSource implements Source {
   readonly #names: ReadonlySet<string> | undefined;
   readonly #feed: ChangeFeed;
   #hasRoutes = false;
-  #isLimited: boolean | undefined;
+  #tellsIfPartial = false;
   #kind: Promise<Kind> | undefined;
 
   constructor(options: ServerSourceOptions) {
@@ -93,9 +93,10 @@ export class ServerSource implements Source {
   /** What has changed since the last call; undefined if the server doesn't say. */
   async changes(): Promise<CopyChanges | undefined> {
     // This comes first, because a failure after the feed has responded would lose its changes.
-    this.#isLimited ??= await this.#ifSupported(() => this.#askIfLimited());
+    const isLimited = this.#tellsIfPartial || await this.#ifSupported(() => this.#askIfLimited());
     const changes = await this.#ifSupported(() => this.#feed.next());
-    return changes && { partial: this.#isLimited ?? true, ...changes };
+    this.#tellsIfPartial = changes?.partial !== undefined;
+    return changes && { partial: isLimited ?? true, ...changes };
   }
 
   /** The feed of 0.6.0 doesn't say if it hides streams, but quotas need a token for whole buckets. */

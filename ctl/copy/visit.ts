@@ -157,11 +157,16 @@ export class Visit {
     if (!hadIt && !history.targetMayHaveHad(cluster, this.#names, description)) return;
     const mayHaveExpired = created_ms + ttl * 1_000 <= Date.now();
     const isUnasked = mirrors || isPair && !renaming.from.isStream;
-    const what = `was deleted in the target${hadIt ? "" : ", or skipped by an earlier copy"}`;
+    const doubt = !hadIt
+      ? ", or skipped by an earlier copy"
+      : history.hasTargetLostWrites
+      ? ", or lost in its rollback"
+      : "";
+    const what = `was deleted in the target${doubt}`;
     if (isUnasked && !this.#overwrites && !mayHaveExpired) {
-      const advice = hadIt
-        ? "to bring it back, copy only this stream, without --follow; if it was meant to be erased, delete it in the source, too"
-        : "to copy it, add --overwrite";
+      const advice = doubt
+        ? "to copy it, add --overwrite"
+        : "to bring it back, copy only this stream, without --follow; if it was meant to be erased, delete it in the source, too";
       throw new Conflict(`it ${what}; ${advice}`, "deleted");
     }
     return `it ${mayHaveExpired ? "had expired or " : ""}${what}, and comes back`;

@@ -189,7 +189,7 @@ async function follow(
   command: LongCommand,
 ): Promise<void> {
   const { screen } = context;
-  const follower = new Follower(job, source, screen);
+  const follower = new Follower(job, source, screen, () => begin(context, job, source, overwrites));
   const { report } = job.options;
   let ticks = 0;
   const timer = setInterval(() => {
@@ -202,7 +202,6 @@ async function follow(
   try {
     await follower.run(
       overwrites,
-      () => begin(context, job, source, overwrites),
       () => command.isInterrupted,
     );
     if (report.isComplete && !source.isNamed) {

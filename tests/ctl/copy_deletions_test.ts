@@ -1,8 +1,10 @@
 /** When `ursulactl copy` deletes a stream, advises that, or takes a missing one for deleted. */
 
 import assert from "node:assert/strict";
-import { COPY_PATHS } from "../../protocol/mod.ts";
+import { cp, rename, rm } from "node:fs/promises";
+import { COPY_PATHS, isCreatedBy, parseLogPosition } from "../../protocol/mod.ts";
 import { eventually } from "../http/expect.ts";
+import { NodeWithin } from "../http/node.ts";
 import { JobApp, SUBSCRIPTION } from "./copied_jobs.ts";
 import { ask, follow, JSON_TYPE, must, Relay, startSmall, textAt, type WithUrl } from "./copies.ts";
 import { ctl, ctlJson } from "./ctl.ts";
@@ -162,4 +164,60 @@ Deno.test("a failback deletes nothing that a limited token has hidden in a prima
   await ctlJson(["copy", standby.url, primary.url, "--overwrite"]);
   await ctlJson(["copy", primary.url, standby.url]);
   assert.equal(await textAt(standby, "/live/a"), "[1]");
+});
+
+Deno.test("a running follower refills a standby that was replaced or rolled back", async () => {
+  await using primary = await startSmall(1);
+  await using old = await startSmall(1);
+  await using standby = await NodeWithin.start({ args: ["--raft-group-count", "1"] });
+  await using relay = new Relay(old);
+  relay.intercept = (_, pass) => pass().catch(() => new Response(null, { status: 502 }));
+  await put(primary, "a", "1");
+  const copying = follow(primary.url, relay.url), { dataDir } = standby;
+  try {
+    await copying.caughtUp;
+    relay.server = standby;
+    await arrives(standby, "a", "[1]");
+    await standby.stop();
+    await cp(dataDir, `${dataDir}-saved`, { recursive: true });
+    await standby.restart();
+    for (const name of ["b", "c"]) await put(primary, name, "1");
+    for (const name of ["b", "c"]) await arrives(standby, name, "[1]");
+    const { incarnation } = JSON.parse((await must(primary, "GET", "/live/c/copy")).text).stream;
+    await eventually(async () => {
+      const { transfers } = JSON.parse((await must(standby, "GET", COPY_PATHS.transfers)).text);
+      return isCreatedBy(parseLogPosition(transfers[0].position), incarnation);
+    }, "the record covers both");
+    await standby.stop();
+    await rm(dataDir, { recursive: true });
+    await rename(`${dataDir}-saved`, dataDir);
+    await standby.restart();
+    for (const name of ["b", "c"]) await arrives(standby, name, "[1]");
+  } finally {
+    assert.equal((await copying.stop()).code, 0);
+  }
+});
+
+Deno.test("a running follower copies the streams that its token can read after a change", async () => {
+  await using primary = await startSmall(1);
+  await using standby = await startSmall(1);
+  await using relay = new Relay(primary);
+  let isLimited = false;
+  relay.intercept = async ({ url }, pass) => {
+    const { pathname } = new URL(url), hides = isLimited;
+    if (hides && pathname === "/") return Response.json({ buckets: [] });
+    if (!hides || pathname !== COPY_PATHS.changes) return await pass();
+    return Response.json({ ...await (await pass()).json(), streams: [], partial: true });
+  };
+  const copying = follow(relay.url, standby.url);
+  await copying.caughtUp;
+  isLimited = true;
+  await eventually(
+    async () => /"partial":true/.test((await must(standby, "GET", COPY_PATHS.transfers)).text),
+    "the follower has noticed",
+  );
+  await put(primary, "hidden", "1");
+  isLimited = false;
+  await arrives(standby, "hidden", "[1]");
+  assert.equal((await copying.stop()).code, 0);
 });
