@@ -175,6 +175,15 @@ Deno.test("a user resumes her response with a new JWT, if the server accepts it"
   assert.equal(await (await as("kim").resume()).text(), "tea?");
 });
 
+Deno.test("a JWT resumes a response whatever the order of its claims", async () => {
+  const { questions, load } = givenChat();
+  for (const claims of [{ sub: "kim", aud: "app" }, { aud: "app", sub: "kim" }]) {
+    const token = `e30.${btoa(JSON.stringify(claims)).replaceAll("=", "")}.valid`;
+    await load({ token: () => token }).ask("tea?");
+  }
+  assert.deepEqual(questions, ["tea?"]);
+});
+
 Deno.test("a retry resumes its response, although its headers for tracing differ", async () => {
   const { questions, load } = givenChat();
   for (const count of ["0", "1"]) {

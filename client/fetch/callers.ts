@@ -36,7 +36,7 @@ export function claimsOf(token: string | undefined): unknown[] | undefined {
     const bytes = fromBase64(payload.replaceAll("-", "+").replaceAll("_", "/"));
     const claims = Object.entries(JSON.parse(toText(bytes)));
     return claims.some(([name]) => name === "sub")
-      ? claims.filter(([name]) => !OF_ISSUING.includes(name))
+      ? claims.filter(([name]) => !OF_ISSUING.includes(name)).sort(([a], [b]) => a < b ? -1 : 1)
       : undefined;
   } catch {
     return undefined;
