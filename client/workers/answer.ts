@@ -20,7 +20,7 @@ import { WriteQueue } from "../writing/queue.ts";
 import type { Cancellation } from "./cancellation.ts";
 import type { HeldClaim } from "./claim.ts";
 import { destinationOf } from "./destination.ts";
-import { deleteIncarnation } from "./output.ts";
+import { clusterOf, deleteIncarnation } from "./output.ts";
 
 /** How long the server lets a `Producer-Id` be, by default. */
 const ID_LENGTH_MAX = 256;
@@ -101,9 +101,11 @@ export class Answers {
 
   /** The generation of the claim is the epoch, so the server fences earlier workers. */
   async #createAnew(connection: Connection, path: string, request: ServerRequest): Promise<Reply> {
-    const { path: ackPath, claim } = this.#held;
-    // The path for acknowledgements tells subscriptions apart.
-    const identity = { id: ackPath.slice(-ID_LENGTH_MAX), epoch: claim.generation, sequence: 0 };
+    const { path: ackPath, claim, connection: own } = this.#held;
+    // Generations only compare within one subscription of one cluster.
+    const isLocal = connection.nodes.urls.some((url) => own.nodes.urls.includes(url));
+    const id = isLocal ? ackPath : `${ackPath}@${clusterOf(this.#job.incarnation)}`;
+    const identity = { id: id.slice(-ID_LENGTH_MAX), epoch: claim.generation, sequence: 0 };
     for (let tries = 0; tries < TRIES_MAX; tries++) {
       const headers = { ...request.headers, "stream-replace": true, ...producerHeaders(identity) };
       const reply = await connection.send(path, { ...request, headers });

@@ -103,7 +103,7 @@ export async function targetOf(
 }
 
 /** An incarnation begins with the id of the cluster that has created it. */
-function clusterOf(incarnation = ""): string | undefined {
+export function clusterOf(incarnation = ""): string | undefined {
   return incarnation.split(".")[0];
 }
 

@@ -124,6 +124,17 @@ export class Server {
     await this.#send("POST", output, { "stream-input": `/v1/stream/${input} -1 ${position}` });
   }
 
+  /** Creates an empty answer, as a worker of this subscription does in `write()`. */
+  async beginAnswer(stream: string, subscription: string, generation: number): Promise<void> {
+    await this.#send("PUT", stream, {
+      "content-type": JSON_TYPE,
+      "stream-replace": "true",
+      "producer-id": `/v1/stream/__ds/subscriptions/${subscription}/ack`,
+      "producer-epoch": String(generation),
+      "producer-seq": "0",
+    });
+  }
+
   async subscription(id: string): Promise<Progress> {
     return JSON.parse((await this.#send("GET", `v1/stream/__ds/subscriptions/${id}`)).text);
   }

@@ -94,12 +94,15 @@ class Answers:
 
     async def _begin(self, stream: AsyncStream[Any], settings: StreamSettings) -> Response:
         """Empties the stream, and locks out workers with earlier leases."""
+        # Generations only compare within one subscription of one cluster.
+        producer = self._lease.path
+        if not stream._connection.shares_node_with(self._cancellation.connection):
+            producer += "@" + _cluster_of(self._cancellation.incarnation or "")
         sequence = 0
         for _ in range(REPLACEMENTS_MAX):
             headers: Fields = {
                 "stream-replace": "true",
-                # The path tells the generations of different subscriptions apart.
-                "producer-id": self._lease.path[-PRODUCER_ID_MAX:],
+                "producer-id": producer[-PRODUCER_ID_MAX:],
                 "producer-epoch": self._lease.generation,
                 "producer-seq": sequence,
             }

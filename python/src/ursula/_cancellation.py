@@ -20,6 +20,7 @@ class Cancellation:
     """Watches the stream whose events a worker processes.
 
     Attributes:
+        connection: The worker's own.
         incarnation: The one that has the events, once that is known.
     """
 
@@ -28,7 +29,7 @@ class Cancellation:
     ) -> None:
         self.incarnation = incarnation
         self.has_happened = Flag()
-        self._connection = connection
+        self.connection = connection
         self._paths = paths
         self._is_exempt = not is_enabled
         self._deleting = 0
@@ -63,7 +64,7 @@ class Cancellation:
         # Only a read starts a TTL again, and a stream must not expire because its job takes long.
         method, query = ("GET", {"offset": "now"}) if self._has_ttl else ("HEAD", None)
         try:
-            response = await self._connection.send(
+            response = await self.connection.send(
                 method, self._paths.flat, query=query, collect=not self._has_ttl
             )
         except StreamNotFoundError:

@@ -70,6 +70,9 @@ class Connection:
         self._has_responded = False
         self._is_closed = False
 
+    def shares_node_with(self, other: "Connection") -> bool:
+        return not set(self._urls).isdisjoint(other._urls)
+
     async def close(self) -> None:
         self._is_closed = True
         await cancel_all(self.idle_reads.get())

@@ -178,4 +178,21 @@ export const WORKERS: Scenario[] = [
       assert.equal(await other.position(output, stream), position);
     },
   },
+  {
+    name: "write() isn't fenced by the generation of a subscription on another server",
+    needs: ["workers"],
+    async run(context) {
+      const { client, bucket, resources } = context;
+      const other = await openServer(resources), output = `${bucket}/output`;
+      await other.createBucket(bucket);
+      await other.beginAnswer(output, bucket, 2 ** 40);
+      await createJobs(context, ["first"]);
+      const outputClient = { url: other.url, token: TOKENS.fresh };
+      await allDone(
+        context,
+        client.start({ op: "work", subscription: bucket, output, outputClient, writes: true }),
+      );
+      assert.deepEqual(await other.messages(output), ["first"]);
+    },
+  },
 ];
