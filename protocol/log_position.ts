@@ -25,9 +25,15 @@ export function parseLogPosition(text: string): LogPosition {
 
 /** Whether a stream of the cluster was created at or before a position. */
 export function isCreatedBy({ indexes }: LogPosition, incarnation: string): boolean {
+  const entry = creatingEntryOf(incarnation);
+  return entry !== undefined && entry.index <= (indexes[entry.group] ?? -1);
+}
+
+/** The log entry that has created a stream; undefined if the incarnation isn't Ursula's. */
+export function creatingEntryOf(incarnation: string): { group: number; index: number } | undefined {
   // An incarnation is `FORMATION.GROUP.INDEX`. A recovery changes the formation, but keeps indexes.
   const [, group, index] = incarnation.split(".").map(numberIn);
-  return group !== undefined && index !== undefined && index <= (indexes[group] ?? -1);
+  return group === undefined || index === undefined ? undefined : { group, index };
 }
 
 /** Whether a log ends earlier at one position than at another one of the same cluster. */

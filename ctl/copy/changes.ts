@@ -8,6 +8,9 @@ export class ChangeFeed {
   readonly #remote: Remote;
   readonly #place: Place;
   #cursor = "";
+  /** The last request for a position, and the one that waits for it to end. */
+  #asking: Promise<unknown> = Promise.resolve();
+  #queued: Promise<string> | undefined;
 
   constructor(remote: Remote, place: Place) {
     this.#remote = remote;
@@ -20,5 +23,15 @@ export class ChangeFeed {
     const changes = await jsonFor<CopyChanges>(this.#remote, COPY_PATHS.changes, query);
     this.#cursor = changes.cursor;
     return changes;
+  }
+
+  /** Returns where the logs end, as of a moment after the call. Concurrent calls share a request. */
+  position(): Promise<string> {
+    return this.#queued ??= this.#asking.then(async () => {
+      const query = { prefix: this.#place.text };
+      const request = jsonFor<CopyChanges>(this.#remote, COPY_PATHS.changes, query);
+      [this.#asking, this.#queued] = [request.catch(() => {}), undefined];
+      return (await request).cursor;
+    });
   }
 }

@@ -13,6 +13,7 @@
 
 import {
   type CopyChanges,
+  creatingEntryOf,
   isBehind,
   isCreatedBy,
   isInPrefix,
@@ -125,9 +126,22 @@ export class CopyHistory {
 
   /** Call this with each response of the source's feed, before the visits that follow from it. */
   observe({ cursor, partial = false }: CopyChanges): void {
-    const { position = "" } = this.#passed ?? this.#own;
-    if (isBehind(parseLogPosition(cursor), parseLogPosition(position))) this.#noteLostWrites(true);
+    this.checkPosition(cursor);
     this.#isPartial ||= partial;
+  }
+
+  /**
+   * Notes a rollback if the source's log ends before an entry that it once had.
+   *
+   * @param copied an incarnation that the source has had
+   * @param successor the incarnation that has this name in the source now
+   */
+  checkPosition(cursor: string, copied = "", successor = ""): void {
+    const now = parseLogPosition(cursor), { position = "" } = this.#passed ?? this.#own;
+    const [old, next] = [copied, successor].map(creatingEntryOf);
+    const lacksEntry = old !== undefined && now.cluster === this.#own.source &&
+      (!isCreatedBy(now, copied) || next?.group === old.group && next.index < old.index);
+    if (lacksEntry || isBehind(now, parseLogPosition(position))) this.#noteLostWrites(true);
   }
 
   /** Call this with each stream of the source. One with a reused log index shows a rollback. */

@@ -85,7 +85,8 @@ export class CopyJob {
       ...options,
       place: options.renaming.from,
       keepsIds: options.renaming.keepsNames,
-      mirrors: () => this.repeatsDeletions,
+      mirrors: this.#rules.mirrors,
+      confirmsDeletion: () => this.confirmsDeletion(),
       prepareBucket,
     });
   }
@@ -102,6 +103,16 @@ export class CopyJob {
   /** Whether what the source lacks or has replaced is deleted in the target. */
   get repeatsDeletions(): boolean {
     return this.#rules.mirrors && !this.#history?.hasSourceLostWrites;
+  }
+
+  /**
+   * Like `repeatsDeletions`, but asks the source again, which can have been rolled back since the
+   * round began. Call this after the response that shows the deletion. See `checkPosition()`.
+   */
+  async confirmsDeletion(copied?: string, successor?: string): Promise<boolean> {
+    const position = this.repeatsDeletions ? await this.options.source.position?.() : undefined;
+    if (position !== undefined) this.#history?.checkPosition(position, copied, successor);
+    return this.repeatsDeletions;
   }
 
   /** Settles the mode of a copy. Call this before its first stream. */

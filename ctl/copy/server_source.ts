@@ -99,6 +99,10 @@ export class ServerSource implements Source {
     return changes && { partial: isLimited ?? true, ...changes };
   }
 
+  position(): Promise<string | undefined> {
+    return this.#ifSupported(() => this.#feed.position());
+  }
+
   /** The feed of 0.6.0 doesn't say if it hides streams, but quotas need a token for whole buckets. */
   async #askIfLimited(): Promise<boolean> {
     const { remote, place } = this.#options;

@@ -81,6 +81,8 @@ export interface Source {
   subscriptions(): Promise<CopiedSubscriptions | undefined>;
   /** Whether the source confirms that it has no subscription with this id. */
   lacksSubscription(id: string): Promise<boolean>;
+  /** Where the logs of a running server end now; undefined if it doesn't say. */
+  position?(): Promise<string | undefined>;
 }
 
 /** A stream has changed since it was described, so the work has to be planned again. */

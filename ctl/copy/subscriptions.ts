@@ -41,7 +41,9 @@ export interface SubscriptionCopyOptions {
   /** False if the streams get other names. */
   readonly keepsIds: boolean;
   /** Whether held copies are deleted together with their source. */
-  readonly mirrors: () => boolean;
+  readonly mirrors: boolean;
+  /** Whether the source has deleted what it lacks, rather than lost it. */
+  readonly confirmsDeletion: () => Promise<boolean>;
   readonly prepareBucket: (id: string) => Promise<void>;
 }
 
@@ -112,7 +114,8 @@ export class SubscriptionCopy {
   }
 
   async #sync(): Promise<void> {
-    const { source, target, place, report, keepsIds, isDry, mirrors } = this.#options;
+    const { source, target, place, report, keepsIds, isDry, mirrors, confirmsDeletion } =
+      this.#options;
     const from = await source.subscriptions();
     if (from === undefined) return;
     if (!keepsIds || !from.with_cursors) {
@@ -130,12 +133,13 @@ export class SubscriptionCopy {
       const { id } = original;
       outcomes.set(id, await this.#copy(from.cluster, original, present.get(id)).catch(asFailure));
     }
-    for (const { id, copy_of } of mirrors() && !isDry ? present.values() : []) {
+    for (const { id, copy_of } of mirrors && !isDry ? present.values() : []) {
       const isFollowed = place.text === "" || report.subscriptions.get(id)?.is === "held";
       if (outcomes.has(id) || !isFollowed || !copy_of?.startsWith(`${from.cluster}.`)) continue;
       const isWithin = present.get(id)?.streams.every((key) => place.includes(key));
       // A list leaves out what the token doesn't cover, so only a direct request proves a deletion.
-      if (isWithin && await source.lacksSubscription(id)) await this.#delete(id);
+      const isGone = isWithin && await source.lacksSubscription(id);
+      if (isGone && await confirmsDeletion()) await this.#delete(id);
     }
     for (const { id, copy_of } of this.#role === "copy" ? [] : present.values()) {
       if (outcomes.has(id) || copy_of || !id.startsWith(place.text)) continue;

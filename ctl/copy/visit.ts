@@ -83,6 +83,11 @@ export class Visit {
     }
     const { description } = opened, { expires_at, has_wakes } = description;
     this.#job.history?.examine(from.cluster, description);
+    const copied = present ? progressOf(present) : undefined;
+    if (copied?.origin === opened.origin && copied.incarnation !== description.incarnation) {
+      // The plan only replaces the copy if this finds no rollback.
+      await this.#job.confirmsDeletion(copied.incarnation, description.incarnation);
+    }
     const isReturning = progressOf(description)?.origin === originOf(there.cluster, this.#to);
     const hadIt = isReturning ||
       this.#job.history?.targetHad(from.cluster, this.#names, description) === true;
@@ -291,7 +296,7 @@ export class Visit {
   }
 
   async #withoutSource({ cluster, isExact }: SourcePath, there: CapturedPath): Promise<Outcome> {
-    const { history, hasReturningStreams, repeatsDeletions, rules: { mirrors } } = this.#job;
+    const { history, hasReturningStreams, rules: { mirrors } } = this.#job;
     const { name, version } = this.#listed, { stream: present } = there;
     // Only the operator's names have no version. The others were deleted since the list was made.
     if (version === undefined && !(mirrors && isExact)) {
@@ -303,7 +308,7 @@ export class Visit {
     const progress = progressOf(present);
     // An empty cluster at the address of a lost one must not erase the standby.
     if (mirrors && progress?.origin === originOf(cluster, name)) {
-      if (!repeatsDeletions) {
+      if (!await this.#job.confirmsDeletion(progress.incarnation)) {
         throw new Conflict("the source lacks it, but was rolled back, so it stays");
       }
       if (isUntouched(present, progress) && !hasOwnSchedule(present)) {

@@ -11,6 +11,7 @@ import { ctl, ctlJson } from "./ctl.ts";
 
 Deno.test.sanitizer({ ops: false, resources: false });
 
+const ONE_GROUP = ["--raft-group-count", "1"];
 const LATER = { ...JSON_TYPE, "stream-deliver-at": "2098-01-01T00:00:00Z" };
 const put = (server: WithUrl, name: string, body: string) =>
   must(server, "PUT", `/v1/stream/live/${name}`, JSON_TYPE, body);
@@ -148,6 +149,49 @@ Deno.test("a standby keeps the streams and subscriptions that its source only fa
   assert.deepEqual([(await copying.stop()).code, await textAt(to, "/live/b")], [0, 404]);
 });
 
+/** Starts a second server from the disk of a primary, as it is now. Both have the same identity. */
+async function cloneOf(primary: NodeWithin): Promise<NodeWithin> {
+  const clone = await NodeWithin.start({ args: ONE_GROUP });
+  for (const node of [primary, clone]) await node.stop();
+  await rm(clone.dataDir, { recursive: true });
+  await cp(primary.dataDir, clone.dataDir, { recursive: true });
+  for (const node of [primary, clone]) await node.restart();
+  return clone;
+}
+
+Deno.test("a standby keeps a stream that its primary loses in the middle of a round", async () => {
+  await using primary = await NodeWithin.start({ args: ONE_GROUP });
+  await using stale = await cloneOf(primary);
+  await using standby = await startSmall(1);
+  await using relay = new Relay(primary);
+  for (let count = 0; count < 10; count++) await put(primary, `s${count}`, "1");
+  const copying = follow(relay.url, standby.url);
+  await copying.caughtUp;
+  relay.intercept = ({ url }, pass) => {
+    if (url.includes("/live/s9/")) relay.server = stale;
+    return pass();
+  };
+  await must(primary, "POST", "/live/s9", JSON_TYPE, "2");
+  await eventually(() => Promise.resolve(relay.server === stale), "the follower visits the stream");
+  const { stdout } = await copying.stop();
+  assert.equal(await textAt(standby, "/live/s9"), "[1]");
+  assert.match(stdout, /s9: .*was rolled back, so it stays/);
+});
+
+Deno.test("a standby never replaces a stream with an earlier incarnation", async () => {
+  await using primary = await NodeWithin.start({ args: ONE_GROUP });
+  await put(primary, "a", "1");
+  await using stale = await cloneOf(primary);
+  await using standby = await startSmall(1);
+  await must(primary, "DELETE", "/live/a");
+  await put(primary, "a", "2");
+  await follow(primary.url, standby.url).stop();
+  // The log grows back without a new stream.
+  for (let count = 0; count < 30; count++) await must(stale, "POST", "/live/a", JSON_TYPE, "1");
+  const { code } = await follow(stale.url, standby.url).stop();
+  assert.deepEqual([code, await textAt(standby, "/live/a")], [1, "[2]"]);
+});
+
 Deno.test("a failback deletes nothing that a limited token has hidden in a primary with 0.6.0", async () => {
   await using primary = await startSmall(1);
   await using standby = await startSmall(1);
@@ -169,7 +213,7 @@ Deno.test("a failback deletes nothing that a limited token has hidden in a prima
 Deno.test("a running follower refills a standby that was replaced or rolled back", async () => {
   await using primary = await startSmall(1);
   await using old = await startSmall(1);
-  await using standby = await NodeWithin.start({ args: ["--raft-group-count", "1"] });
+  await using standby = await NodeWithin.start({ args: ONE_GROUP });
   await using relay = new Relay(old);
   relay.intercept = (_, pass) => pass().catch(() => new Response(null, { status: 502 }));
   await put(primary, "a", "1");
