@@ -23,6 +23,11 @@ export class Nodes {
     this.current = this.urls[0] as string;
   }
 
+  /** Whether both are certainly nodes of the same cluster. */
+  overlaps(other: Nodes): boolean {
+    return this.urls.some((url) => other.urls.includes(url));
+  }
+
   /** Fails over to the next node, unless another request has already left the failed one. */
   failOver(failed: string): void {
     if (this.current !== failed) return;

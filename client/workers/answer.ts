@@ -103,7 +103,7 @@ export class Answers {
   async #createAnew(connection: Connection, path: string, request: ServerRequest): Promise<Reply> {
     const { path: ackPath, claim, connection: own } = this.#held;
     // Generations only compare within one subscription of one cluster.
-    const isLocal = connection.nodes.urls.some((url) => own.nodes.urls.includes(url));
+    const isLocal = connection.nodes.overlaps(own.nodes);
     const id = isLocal ? ackPath : `${ackPath}@${clusterOf(this.#job.incarnation)}`;
     const identity = { id: id.slice(-ID_LENGTH_MAX), epoch: claim.generation, sequence: 0 };
     for (let tries = 0; tries < TRIES_MAX; tries++) {

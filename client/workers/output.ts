@@ -42,8 +42,8 @@ export interface Target {
 
 /** Identifies the input in an output. */
 export interface InputKey {
-  /** The incarnation that the next event was first appended to. */
-  readonly origin: string | undefined;
+  /** Those of its lineage, beginning with the one that the next event was first appended to. */
+  readonly incarnations: readonly (string | undefined)[];
   /** For a retried dead letter, which has a position of its own: `/OFFSET`. Otherwise empty. */
   readonly suffix: string;
 }
@@ -63,7 +63,7 @@ export async function resultsOf(answer: unknown): Promise<unknown[]> {
 export async function targetOf(
   input: StreamRef,
   output: Output,
-  { origin, suffix }: InputKey,
+  { incarnations, suffix }: InputKey,
   job: Cancellation,
   signal: AbortSignal,
 ): Promise<Target> {
@@ -84,10 +84,12 @@ export async function targetOf(
     if (isNew && Number(response.offset) === 0) created = response.incarnation;
   }
   // Inputs on several clusters can have the same path, and would overwrite each other's position.
-  if (
-    connection.nodes !== input.connection.nodes &&
-    clusterOf(origin) !== clusterOf(response.incarnation)
-  ) {
+  const [origin] = incarnations,
+    [, answered = ""] = response.header("stream-input")?.split("~") ?? [];
+  const isLocal = connection.nodes.overlaps(input.connection.nodes) ||
+    clusterOf(origin) === clusterOf(response.incarnation);
+  // A copied output has inherited its position under the input's path.
+  if (!isLocal && !incarnations.includes(answered)) {
     key = pathsOf(`_remote/${origin}${suffix}`).flat;
     response = await head();
   }

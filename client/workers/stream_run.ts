@@ -149,7 +149,10 @@ export class StreamRun {
     const { acked_offset, retry, lineage } = this.#pending;
     const key = {
       suffix: retry ? `/${acked_offset}` : "",
-      origin: lineage?.[0]?.incarnation ?? this.#job.incarnation,
+      incarnations: [
+        ...lineage?.map(({ incarnation }) => incarnation) ?? [],
+        this.#job.incarnation,
+      ],
     };
     return targetOf(this.#input, output, key, this.#job, signal);
   }

@@ -307,15 +307,17 @@ Deno.test("a worker reports that another subscription has answered its events", 
 
 Deno.test("a worker doesn't report results that a copied output has inherited", async () => {
   await given("inherited", 2);
+  // The worker's client has another URL for the server of the output.
+  const alias = "http://alias.invalid";
   const [min_offset, end_offset] = [0, 2].map(toOffset);
   const lineage = [{ incarnation: "a", min_offset, end_offset, shift: 0 }];
   const output = ursula.stream("inherited-out/all"), errors: unknown[] = [];
   await output.create();
   const headers = { "stream-input": `/v1/stream/inherited/kim -1 ${end_offset}~a` };
   await (await fetch(`${server.url}/${output.name}`, { method: "POST", headers })).text();
-  const worker = new Ursula(server.url, {
+  const worker = new Ursula(alias, {
     async fetch(url, init) {
-      const response = await fetch(url, init);
+      const response = await fetch(String(url).replace(alias, server.url), init);
       if (!response.ok || !String(url).endsWith("/claim")) return response;
       const claim = await response.json();
       return Response.json({ ...claim, streams: [{ ...claim.streams[0], lineage }] });

@@ -1,6 +1,6 @@
 """Stores what handlers write and return."""
 
-from collections.abc import AsyncIterator, Awaitable, Callable
+from collections.abc import AsyncIterator, Awaitable, Callable, Sequence
 from contextlib import asynccontextmanager, suppress
 from dataclasses import dataclass
 from typing import Any, Protocol, TypeAlias
@@ -147,14 +147,14 @@ class Target:
         stream: AsyncStream[Any],
         input_path: str,
         job: Cancellation,
-        origin: str | None = None,
+        incarnations: Sequence[str | None] = (),
         suffix: str = "",
     ) -> "Target":
         """Finds an output and its position, and creates it if necessary.
 
         Args:
-            origin: If the output has another client: the incarnation that the next event was first
-                appended to.
+            incarnations: If the output may be on another cluster: those of the input's lineage,
+                beginning with the one that the next event was first appended to.
             suffix: What `input_path` has after the input's name, for a retried dead letter.
         """
 
@@ -175,7 +175,10 @@ class Target:
                 created = head.headers.get("stream-incarnation")
         # Inputs on several clusters can have the same path, and need a position each.
         own = _cluster_of(head.headers.get("stream-incarnation", ""))
-        if origin and _cluster_of(origin) != own:
+        origin = incarnations[0] if incarnations else None
+        # A copied output has inherited its position under the input's path.
+        answered = head.headers.get("stream-input", "").partition("~")[2]
+        if origin and _cluster_of(origin) != own and answered not in incarnations:
             input_path = Paths.of(f"_remote/{origin}{suffix}").flat
             head = await ask()
         if "stream-input" not in head.headers:

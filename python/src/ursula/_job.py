@@ -131,11 +131,11 @@ class Job:
         # Events that are processed once more have a position of their own.
         suffix = f"/{self._pending.start}" if self._pending.is_retry else ""
         path = Paths.of(name + suffix).flat
-        lineage = self._pending.lineage
-        origin = lineage[0]["incarnation"] if lineage else self._cancellation.incarnation
-        if stream._connection is self._input._connection:
-            origin = None
-        self._target = await Target.find(stream, path, self._cancellation, origin, suffix)
+        incarnations = [segment["incarnation"] for segment in self._pending.lineage or []]
+        incarnations.append(self._cancellation.incarnation)
+        if stream._connection.shares_node_with(self._input._connection):
+            incarnations = []
+        self._target = await Target.find(stream, path, self._cancellation, incarnations, suffix)
         answered, _, incarnation = self._target.position.partition("~")
         is_own = incarnation == self._cancellation.incarnation
         if not is_own:
