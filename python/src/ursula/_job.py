@@ -131,8 +131,8 @@ class Job:
         # Events that are processed once more have a position of their own.
         suffix = f"/{self._pending.start}" if self._pending.is_retry else ""
         path = Paths.of(name + suffix).flat
-        incarnations = [segment["incarnation"] for segment in self._pending.lineage or []]
-        incarnations.append(self._cancellation.incarnation)
+        earlier = [segment["incarnation"] for segment in self._pending.lineage]
+        incarnations = [*earlier, self._cancellation.incarnation]
         if stream._connection.shares_node_with(self._input._connection):
             incarnations = []
         self._target = await Target.find(stream, path, self._cancellation, incarnations, suffix)
