@@ -90,10 +90,6 @@ export class BackupSource implements Source, Disposable {
     return this.#subscriptions = { cluster: formation, with_cursors: true, subscriptions };
   }
 
-  async lacksSubscription(id: string): Promise<boolean> {
-    return (await this.subscriptions()).subscriptions.every((one) => one.id !== id);
-  }
-
   async *batches(): AsyncGenerator<readonly Listed[]> {
     const place = this.#place;
     for (const id of await this.#groups()) {

@@ -79,8 +79,8 @@ export interface Source {
   open(name: string, since?: string): Promise<SourcePath>;
   /** Those of the wanted streams; undefined if the source doesn't say. */
   subscriptions(): Promise<CopiedSubscriptions | undefined>;
-  /** Whether the source confirms that it has no subscription with this id. */
-  lacksSubscription(id: string): Promise<boolean>;
+  /** Whether a running server confirms that it has no subscription with this id. */
+  lacksSubscription?(id: string): Promise<boolean>;
   /** Where the logs of a running server end now; undefined if it doesn't say. */
   position?(): Promise<string | undefined>;
 }

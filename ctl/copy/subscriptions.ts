@@ -138,7 +138,7 @@ export class SubscriptionCopy {
       if (outcomes.has(id) || !isFollowed || !copy_of?.startsWith(`${from.cluster}.`)) continue;
       const isWithin = present.get(id)?.streams.every((key) => place.includes(key));
       // A list leaves out what the token doesn't cover, so only a direct request proves a deletion.
-      const isGone = isWithin && await source.lacksSubscription(id);
+      const isGone = isWithin && await source.lacksSubscription?.(id);
       if (isGone && await confirmsDeletion()) await this.#delete(id);
     }
     for (const { id, copy_of } of this.#role === "copy" ? [] : present.values()) {

@@ -200,10 +200,7 @@ async function follow(
     screen.result({ ...follower.lag, streams, messages, bytes, trouble }).catch(() => {});
   }, TICK_MS);
   try {
-    await follower.run(
-      overwrites,
-      () => command.isInterrupted,
-    );
+    await follower.run(overwrites, () => command.isInterrupted);
     if (report.isComplete && !source.isNamed) {
       await job.retrying(async () => await job.history?.store(false));
     }
