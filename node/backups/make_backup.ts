@@ -4,14 +4,13 @@ import type { BackupSetup, GroupAccess } from "../../shard/mod.ts";
 import {
   backupIdAt,
   backupsPrefix,
-  isLoss,
   listBackups,
   manifestKey,
   readManifest,
   timeOfBackup,
   writeManifest,
 } from "../../storage/backups/mod.ts";
-import { type ColdStore, olderFormations } from "../../storage/cold/mod.ts";
+import { type ColdStore, isLoss, olderFormations } from "../../storage/cold/mod.ts";
 import { Round } from "./round.ts";
 import { SavepointLost } from "./savepoints.ts";
 import { SharedFiles, type VerificationTurns } from "./shared_files.ts";

@@ -3,10 +3,10 @@ import { groupOf, journalOf } from "../../shard/mod.ts";
 import { storedMark } from "../../shard/replica.ts";
 import {
   beginRecovering,
-  ColdError,
   type ColdObject,
   type ColdStore,
   copyObject,
+  isLoss,
   objectKey,
   putObject,
 } from "../../storage/cold/mod.ts";
@@ -184,9 +184,7 @@ async function copyFrom(
       await copyObject(from, { ...object, formation }, to, object);
       return true;
     } catch (reason) {
-      const isLost = reason instanceof ColdError && reason.store === from.name &&
-        (reason.kind === "not_found" || reason.kind === "corrupt");
-      if (!isLost) throw reason;
+      if (!isLoss(reason) || reason.store !== from.name) throw reason;
     }
   }
   return false;

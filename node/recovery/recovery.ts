@@ -9,11 +9,10 @@ import {
 import {
   clustersIn,
   dateOfBackup,
-  isLoss,
   listBackups,
   type StoredCluster,
 } from "../../storage/backups/mod.ts";
-import { type ColdStore, FsColdStore, within } from "../../storage/cold/mod.ts";
+import { type ColdStore, FsColdStore, isLoss, within } from "../../storage/cold/mod.ts";
 import { GroupState, newSlab } from "../../stream/mod.ts";
 import type { Config } from "../config/mod.ts";
 import type { Store } from "../formation/store.ts";

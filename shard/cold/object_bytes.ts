@@ -4,6 +4,7 @@ import {
   ColdError,
   type ColdObject,
   type ColdReader,
+  isLoss,
   unlessAborted,
 } from "../../storage/cold/mod.ts";
 import { type ColdState, copySlices, type ObjectName, type Slice } from "../../stream/mod.ts";
@@ -122,8 +123,7 @@ export function pinnedRange(
 
 /** Whether the object is damaged or missing. Then it doesn't help to read it again. */
 export function isDamage(reason: unknown): reason is ColdError & { readonly key: string } {
-  return reason instanceof ColdError && reason.key !== undefined &&
-    (reason.kind === "corrupt" || reason.kind === "not_found");
+  return isLoss(reason) && reason.key !== undefined;
 }
 
 /**

@@ -1,7 +1,7 @@
 import { createHash } from "node:crypto";
 import { type Clock, pause } from "../../io/mod.ts";
 import type { BackupFile, BackupGroup, BackupManifest } from "../../protocol/mod.ts";
-import { ColdError, type ColdStore } from "../cold/mod.ts";
+import { ColdError, type ColdStore, isLoss } from "../cold/mod.ts";
 import { backupIdOf, backupsPrefix, filesOf, manifestKey } from "./keys.ts";
 import { decodeManifest, encodeManifest } from "./manifest.ts";
 
@@ -149,9 +149,4 @@ export async function damageIn(
     if (isLoss(reason)) return reason.message;
     throw reason;
   }
-}
-
-/** Whether an error says that a file is missing or damaged, and not just out of reach. */
-export function isLoss(reason: unknown): reason is ColdError {
-  return reason instanceof ColdError && (reason.kind === "not_found" || reason.kind === "corrupt");
 }

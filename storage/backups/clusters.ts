@@ -1,5 +1,5 @@
-import { type ColdStore, formationsOf } from "../cold/mod.ts";
-import { isLoss, listBackups, readManifest } from "./backups.ts";
+import { type ColdStore, formationsOf, isLoss } from "../cold/mod.ts";
+import { listBackups, readManifest } from "./backups.ts";
 
 /** Number of formations that are checked at the same time. */
 const FORMATIONS_AT_ONCE = 8;

@@ -1,6 +1,6 @@
 import type { BackupManifest } from "../../protocol/mod.ts";
-import type { ColdStore } from "../cold/mod.ts";
-import { damageIn, isLoss, listBackups, readManifest } from "./backups.ts";
+import { type ColdStore, isLoss } from "../cold/mod.ts";
+import { damageIn, listBackups, readManifest } from "./backups.ts";
 
 /**
  * Yields the ids of the backups that a cluster can be recovered from, the newest first. It reads their

@@ -21,7 +21,6 @@
 export { clustersIn, dateOfBackup, type StoredCluster, timeOfBackup } from "./clusters.ts";
 export {
   damageIn,
-  isLoss,
   listBackups,
   readFile,
   readListedManifest,

@@ -89,6 +89,7 @@ export {
   type ColdErrorOptions,
   type ColdStore,
   ColdStoreWrapper,
+  isLoss,
   type ObjectStat,
   sizesOf,
   unlessAborted,

@@ -225,6 +225,11 @@ export class ColdError extends Error {
   }
 }
 
+/** Whether an error says that an object is missing or damaged, and not just out of reach. */
+export function isLoss(reason: unknown): reason is ColdError {
+  return reason instanceof ColdError && (reason.kind === "not_found" || reason.kind === "corrupt");
+}
+
 /** Returns the first segments of keys, without duplicates. */
 export function foldersOf(keys: Iterable<string>): Set<string> {
   return new Set(Array.from(keys, (key) => key.slice(0, key.indexOf("/"))));

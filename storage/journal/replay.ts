@@ -248,10 +248,7 @@ export class Replay {
     this.#of(record.group).mark(record.index, record.term, false);
   }
 
-  /**
-   * Adds the next record. Call
-   * {@linkcode Replay.handOver} next.
-   */
+  /** Adds the next record. Call {@linkcode Replay.handOver} next. */
   add(
     record: RecordHeader,
     slab: Slab,
