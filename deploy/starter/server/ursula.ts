@@ -44,8 +44,8 @@ export function limitStorage(
 ): void {
   const users = new Ursula(urls, { token: backendToken, retryMs: Infinity }).bucket("users");
   users.create({ folderQuota: USER_QUOTA, signal }).catch((error) => {
-    // The check of URSULA_URL reports a token that the server doesn't accept.
-    if (signal.aborted || error.status === 401) return;
+    // The check of URSULA_URL reports a rejected token, and a server that isn't Ursula.
+    if (signal.aborted || error.status === 401 || error.code === "unexpected_response") return;
     console.error(`The users' quota isn't set: ${error.message}`);
   });
 }
