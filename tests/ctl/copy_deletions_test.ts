@@ -230,7 +230,7 @@ Deno.test("a running follower refills a standby that was replaced or rolled back
     const { incarnation } = JSON.parse((await must(primary, "GET", "/live/c/copy")).text).stream;
     await eventually(async () => {
       const { transfers } = JSON.parse((await must(standby, "GET", COPY_PATHS.transfers)).text);
-      return isCreatedBy(parseLogPosition(transfers[0].position), incarnation);
+      return isCreatedBy(parseLogPosition(transfers[0].position ?? ""), incarnation);
     }, "the record covers both");
     await standby.stop();
     await rm(dataDir, { recursive: true });
