@@ -195,13 +195,14 @@ export class Bootstraps {
     command: TrimmingCommand,
     index: number,
     stampMs: number,
+    term?: number,
   ): Outcome {
     const undo: (() => void)[] = [];
     for (const session of this.sessions.values()) {
       const letGo = session.keep(state, command);
       if (letGo !== undefined) undo.push(letGo);
     }
-    const outcome = state.apply(command, index, stampMs);
+    const outcome = state.apply(command, index, stampMs, term);
     const trims = "ok" in outcome && (outcome.ok !== "published" || !outcome.repeated);
     if (!trims) { for (const letGo of undo) letGo(); }
     this.#bounds.kept.bound();

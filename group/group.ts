@@ -498,8 +498,8 @@ export class Group {
         payload.command = undefined;
         outcome = this.bootstraps.sessions.size > 0 &&
             this.bootstraps.areTrimmedBy(command, this.state)
-          ? this.bootstraps.trim(this.state, command, entry.index, payload.stampMs)
-          : this.state.apply(command, entry.index, payload.stampMs);
+          ? this.bootstraps.trim(this.state, command, entry.index, payload.stampMs, entry.term)
+          : this.state.apply(command, entry.index, payload.stampMs, entry.term);
         if ("ok" in outcome && outcome.ok === "created" && "key" in command) {
           const isPublic = command.type === "copy_step" || !isDraft(command.key);
           if (isPublic) this.watches.created(finalKeyOf(command.key));

@@ -78,11 +78,11 @@ export class LogReplay implements EntrySink, Replayed {
     return this.state().then((state) => this.#apply(state, entry));
   }
 
-  #apply(state: GroupState, { index, payload }: StoredEntry): Promise<void> | undefined {
+  #apply(state: GroupState, { index, term, payload }: StoredEntry): Promise<void> | undefined {
     const { slab, start, end } = payload;
     const { command, stampMs } = decodeCommand(slab, start, end);
     this.bytes += end - start;
-    state.apply(command, index, stampMs);
+    state.apply(command, index, stampMs, term);
     return this.#options.onApplied?.(state, command, end - start);
   }
 }

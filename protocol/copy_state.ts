@@ -181,6 +181,16 @@ export interface CopyPublication {
   readonly max_bytes?: number | undefined;
 }
 
+/** Number of term starts that a group remembers. */
+export const TERM_STARTS_MAX = 256;
+
+/** The first command of a Raft term. The log has none between `previous_ms` and `ms`. */
+export interface CopiedTermStart {
+  readonly index: number;
+  readonly ms: number;
+  readonly previous_ms: number;
+}
+
 /** What has changed since a cursor. */
 export interface CopyChanges {
   readonly cluster: string;
@@ -190,6 +200,8 @@ export interface CopyChanges {
   readonly partial?: boolean | undefined;
   /** The time of each group. */
   readonly times: readonly number[];
+  /** By group, the oldest first. After a cursor, only the last one. Older releases leave it out. */
+  readonly terms?: readonly (readonly CopiedTermStart[])[] | undefined;
   /** False without a cursor, or if some changes since are forgotten. */
   readonly complete: boolean;
   readonly streams: readonly string[];

@@ -10,6 +10,7 @@ import type { FoldSettings, ProducerStamp } from "./commands.ts";
 import { RecentChanges } from "./copies/change_log.ts";
 import { COPY_INPUT } from "./copies/commands.ts";
 import { finalKeyOf, isDraft } from "./copies/drafts.ts";
+import type { TermStart } from "./copies/term_starts.ts";
 import { Recoveries } from "./export/recoveries.ts";
 import { FoldTable } from "./folds/folds.ts";
 import { changeFold } from "./folds/spare_states.ts";
@@ -73,6 +74,8 @@ export class GroupData {
   /** Number of characters in their ids and texts. */
   transferLength = 0;
   readonly changes: RecentChanges = new RecentChanges();
+  /** Where the last terms begin, the oldest first. */
+  termStarts: readonly TermStart[] = [];
   /** Data in objects, or on the way there. */
   readonly cold: ColdState;
   /** Command version whose rules apply to the next entries. */

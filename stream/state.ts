@@ -6,8 +6,10 @@
 
 import { applyCommand } from "./apply.ts";
 import { audit, auditIfSmall } from "./audit.ts";
+import { SINCE } from "./codec/codec.ts";
 import type { Command } from "./commands.ts";
 import { isDraft } from "./copies/drafts.ts";
+import { withTermStart } from "./copies/term_starts.ts";
 import { EXPORT_PIECE_BYTES, exportState, hashState } from "./export/export.ts";
 import { type ImportOptions, importState } from "./export/import.ts";
 import { positionAt } from "./gaps.ts";
@@ -66,17 +68,23 @@ export class GroupState extends GroupData {
    *
    * @param index index of the entry in the group's log; must increase
    * @param stampMs the leader's group time for the entry; must not decrease
+   * @param term the entry's Raft term, if this state is a replica
    * @throws Error if `index` or `stampMs` are wrong; this is a bug, and the state can't be used any
    * more
    */
-  apply(command: Command, index: number, stampMs: number): Outcome {
+  apply(command: Command, index: number, stampMs: number, term?: number): Outcome {
     if (!(index > this.index)) throw new Error("the applied index must increase");
     if (!(stampMs >= this.stampMs)) throw new Error("group time must not decrease");
+    const previousMs = this.stampMs;
     this.index = index;
     this.stampMs = stampMs;
     this.streams.isChanging = true;
     const outcome = applyCommand(this, command);
     this.streams.isChanging = false;
+    const isNewTerm = term !== undefined && term !== this.termStarts.at(-1)?.term;
+    if (isNewTerm && this.commandVersion >= SINCE.termStarts) {
+      this.termStarts = withTermStart(this.termStarts, { term, index, stampMs, previousMs });
+    }
     if (INVARIANTS.isEnabled) auditIfSmall(this);
     return outcome;
   }

@@ -1,16 +1,24 @@
 import { COPY_PATHS, type CopyChanges } from "../../protocol/mod.ts";
 import type { Place } from "./place.ts";
 import type { Remote } from "./remote.ts";
+import { hasLostPosition, type Logs } from "./rollback.ts";
 import { jsonFor } from "./ursula_reader.ts";
+
+/** A response of the feed, with all term starts instead of the last ones. */
+export interface Changes extends CopyChanges {
+  /** Whether the cluster has lost entries that it had at the previous response. */
+  readonly isRolledBack: boolean;
+}
 
 /** Asks a cluster what has changed in a place. */
 export class ChangeFeed {
   readonly #remote: Remote;
   readonly #place: Place;
-  #cursor = "";
-  /** The last request for a position, and the one that waits for it to end. */
+  #last: CopyChanges | undefined;
+  #terms: CopyChanges["terms"];
+  /** The last request of `logs()`, and the one that waits for it to end. */
   #asking: Promise<unknown> = Promise.resolve();
-  #queued: Promise<string> | undefined;
+  #queued: Promise<Logs> | undefined;
 
   constructor(remote: Remote, place: Place) {
     this.#remote = remote;
@@ -18,20 +26,32 @@ export class ChangeFeed {
   }
 
   /** Returns all that was acknowledged since the last successful call. @throws {CallError} */
-  async next(): Promise<CopyChanges> {
-    const query = { prefix: this.#place.text, after: this.#cursor };
-    const changes = await jsonFor<CopyChanges>(this.#remote, COPY_PATHS.changes, query);
-    this.#cursor = changes.cursor;
-    return changes;
+  async next(): Promise<Changes> {
+    const last = this.#last, changes = this.#last = await this.#ask();
+    const isRolledBack = last !== undefined &&
+      hasLostPosition(changes, last.cursor, Math.max(...last.times));
+    return { ...changes, isRolledBack, complete: changes.complete && !isRolledBack };
   }
 
-  /** Returns where the logs end, as of a moment after the call. Concurrent calls share a request. */
-  position(): Promise<string> {
-    return this.#queued ??= this.#asking.then(async () => {
-      const query = { prefix: this.#place.text };
-      const request = jsonFor<CopyChanges>(this.#remote, COPY_PATHS.changes, query);
+  /** Returns the logs as of a moment after the call. Concurrent calls share a request. */
+  logs(): Promise<Logs> {
+    return this.#queued ??= this.#asking.then(() => {
+      const request = this.#ask();
       [this.#asking, this.#queued] = [request.catch(() => {}), undefined];
-      return (await request).cursor;
+      return request;
     });
+  }
+
+  async #ask(): Promise<CopyChanges> {
+    const get = (after: string): Promise<CopyChanges> =>
+      jsonFor(this.#remote, COPY_PATHS.changes, { prefix: this.#place.text, after });
+    const after = this.#last?.cursor ?? "", changes = await get(after), known = this.#terms;
+    // After a cursor, the response only has the last term of each group.
+    const isKnown = (changes.terms ?? []).every((starts, group) =>
+      starts.at(-1)?.ms === known?.[group]?.at(-1)?.ms
+    );
+    const terms = after === "" ? changes.terms : isKnown ? known : (await get("")).terms;
+    this.#terms = terms;
+    return { ...changes, terms };
   }
 }

@@ -1,10 +1,5 @@
 import { inParallel } from "../../client/parallel.ts";
-import {
-  type CopyChanges,
-  isBehind,
-  type LogPosition,
-  parseLogPosition,
-} from "../../protocol/mod.ts";
+import type { CopyChanges } from "../../protocol/mod.ts";
 import { CallError } from "../client.ts";
 import { CliError, messageOf } from "../errors.ts";
 import { duration, plural, type Screen } from "../output.ts";
@@ -45,7 +40,7 @@ export class Follower {
   readonly #begin: () => Promise<void>;
   /** The last responses of the two feeds, as far as they show that the history is outdated. */
   #lastOfSource: Pick<CopyChanges, "cluster" | "partial"> | undefined;
-  #lastOfTarget: LogPosition | undefined;
+  #lastOfTarget: Pick<CopyChanges, "cluster"> | undefined;
   /** Whether `#begin()` has to run: at the start, and after a recovery, a rollback or a new token. */
   #needsHistory = true;
   /** What still needs a visit. Names are those in the source. */
@@ -181,9 +176,11 @@ export class Follower {
     const hasLostWrites = history?.hasSourceLostWrites === true;
     const hasNews = report.created !== this.#created || hasLostWrites !== this.#hadLostWrites;
     if (hasNews || beganMs - this.#recordedMs >= RECORD_MS) {
-      // If the target was rolled back during this round, this replaces the history.
-      await this.#pollTarget();
-      await job.retrying(async () => await job.history?.store(true));
+      await job.retrying(async () => {
+        // If the target was rolled back during this round or an outage, this replaces the history.
+        await this.#pollTarget();
+        await job.history?.store(true);
+      });
       [this.#created, this.#recordedMs, this.#hadLostWrites] = [created, beganMs, hasLostWrites];
     }
   }
@@ -206,9 +203,8 @@ export class Follower {
   async #pollTarget(): Promise<void> {
     const { target, renaming } = this.#job.options;
     const to = await this.#job.retrying(() => target.supported(this.#targetFeed.next()));
-    const position = parseLogPosition(to.cursor), last = this.#lastOfTarget ?? position;
-    this.#needsHistory ||= position.cluster !== last.cluster || isBehind(position, last);
-    this.#lastOfTarget = position;
+    this.#needsHistory ||= to.cluster !== (this.#lastOfTarget ?? to).cluster || to.isRolledBack;
+    this.#lastOfTarget = { cluster: to.cluster };
     this.#note(
       to,
       to.streams.map((name) => renaming.sourceOf(name)).filter((name) => name.includes("/")),

@@ -5,16 +5,15 @@
  * logs up to which it has had a copy of every stream. If a stream was created before that position and
  * is missing, the target has deleted it. Any other stream may never have arrived.
  *
- * A source that starts from an old disk without `--restored` uses log indexes a second time. Such an
- * entry is stamped later than the position, so a time can refute a proof, though it never gives one.
+ * A source that was rolled back uses log indexes a second time. Such an entry is stamped later than
+ * the position, so a time can refute a proof, though it never gives one.
  *
  * @module
  */
 
 import {
+  type CapturedStream,
   type CopyChanges,
-  creatingEntryOf,
-  isBehind,
   isCreatedBy,
   isInPrefix,
   parseLogPosition,
@@ -22,7 +21,9 @@ import {
 } from "../../protocol/mod.ts";
 import type { Mode } from "./mode.ts";
 import { Place, Renaming } from "./place.ts";
+import { noteOf, progressOf } from "./progress.ts";
 import { type Remote, unless } from "./remote.ts";
+import { hasLostCreation, hasLostPosition, hasLostWrite, type Logs } from "./rollback.ts";
 import type { SourceDescription } from "./source.ts";
 import { storeTransfer, type Transfers } from "./transfers.ts";
 
@@ -52,6 +53,8 @@ export class CopyHistory {
   readonly #missed = new Map<string, Mark | undefined>();
   /** Whether the source has hidden streams from this command, because its token can't read them. */
   #isPartial = false;
+  /** The source's logs when they were last checked. */
+  #logs: Logs = { cursor: "" };
 
   /** @param source undefined if it keeps no records */
   constructor(remote: Remote, { from, to }: Renaming, target: Transfers, source?: Transfers) {
@@ -125,31 +128,23 @@ export class CopyHistory {
   }
 
   /** Call this with each response of the source's feed, before the visits that follow from it. */
-  observe({ cursor, partial = false }: CopyChanges): void {
-    this.checkPosition(cursor);
-    this.#isPartial ||= partial;
+  observe(changes: CopyChanges): void {
+    this.checkLogs(changes);
+    this.#isPartial ||= changes.partial === true;
   }
 
-  /**
-   * Notes a rollback if the source's log ends before an entry that it once had.
-   *
-   * @param copied an incarnation that the source has had
-   * @param successor the incarnation that has this name in the source now
-   */
-  checkPosition(cursor: string, copied = "", successor = ""): void {
-    const now = parseLogPosition(cursor), { position = "" } = this.#passed ?? this.#own;
-    const [old, next] = [copied, successor].map(creatingEntryOf);
-    const lacksEntry = old !== undefined && now.cluster === this.#own.source &&
-      (!isCreatedBy(now, copied) || next?.group === old.group && next.index < old.index);
-    if (lacksEntry || isBehind(now, parseLogPosition(position))) this.#noteLostWrites(true);
+  /** Notes a rollback if the source lacks an entry that a pass has seen, or that a copy contains. */
+  checkLogs(logs: Logs, copy?: CapturedStream): void {
+    const { position = "", position_ms = Infinity } = this.#passed ?? this.#own;
+    this.#logs = logs;
+    const lacksCopy = copy !== undefined &&
+      (hasLostCreation(logs, progressOf(copy)?.incarnation) || this.hasLostWriteIn(copy));
+    if (lacksCopy || hasLostPosition(logs, position, position_ms)) this.#noteLostWrites(true);
   }
 
-  /** Call this with each stream of the source. One with a reused log index shows a rollback. */
-  examine(cluster: string, stream: Creation): void {
-    const mark = this.#passed ?? this.#own;
-    const isReused = isCreatedBy(parseLogPosition(mark.position ?? ""), stream.incarnation) &&
-      !covers(mark, stream);
-    if (isReused && cluster === this.#own.source) this.#noteLostWrites(true);
+  /** Whether a copy from the source contains a write that a rollback has removed there. */
+  hasLostWriteIn(copy: CapturedStream): boolean {
+    return hasLostWrite(this.#logs, progressOf(copy)?.incarnation, noteOf(copy).writtenMs);
   }
 
   /** Call this once a pass over both sides has found nothing that the source could have lost. */

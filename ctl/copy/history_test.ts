@@ -95,14 +95,17 @@ Deno.test("the record doesn't pass a stream that the target never got", async ()
 Deno.test("a reused log index proves nothing, and the record remembers a rollback of the source", async () => {
   const reused = created(0, 4, 2_001);
   assert.equal(given("s", "p", { s: [STANDBY] }).history.sourceHad("s", NAMES, reused), false);
+  const termFrom = (index: number, ms: number) => ({
+    terms: [[{ index, ms, previous_ms: 1 }], []],
+  });
   const signs = [
     (history: CopyHistory) => history.observe(changesAt([6, 9])),
-    (history: CopyHistory) => history.examine("p", reused),
+    (history: CopyHistory) => history.observe(changesAt([20, 20], termFrom(5, 2_001))),
   ];
   for (const show of signs) {
     const { history, stored } = given("p", "s", { s: [STANDBY] });
-    history.examine("p", created(0, 4, 2_000));
-    history.examine("p", created(0, 6, 2_001));
+    history.observe(changesAt([20, 20], termFrom(5, 2_000)));
+    history.observe(changesAt([20, 20], termFrom(6, 2_001)));
     assert.equal(history.hasSourceLostWrites, false);
     show(history);
     assert.equal(history.targetHad("p", NAMES, reused), false);

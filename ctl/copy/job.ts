@@ -7,6 +7,7 @@
  * | `mode.ts` | names the four jobs, and derives their rules |
  * | `visit.ts`, `plan.ts` | decide what to do with one stream |
  * | `history.ts` | proves that a side has had a stream that it lacks |
+ * | `rollback.ts` | detects that a side has lost the end of its logs |
  * | `stream_copy.ts` | builds it as a draft and publishes it, or extends it |
  * | `progress.ts`, `transfers.ts` | what lets a command go on after an interruption |
  * | `subscriptions.ts` | copies subscriptions |
@@ -18,7 +19,7 @@
  */
 
 import { inParallel } from "../../client/parallel.ts";
-import { bucketOf } from "../../protocol/mod.ts";
+import { bucketOf, type CapturedStream } from "../../protocol/mod.ts";
 import { CallError } from "../client.ts";
 import { messageOf } from "../errors.ts";
 import { retrying } from "../retry.ts";
@@ -107,11 +108,13 @@ export class CopyJob {
 
   /**
    * Like `repeatsDeletions`, but asks the source again, which can have been rolled back since the
-   * round began. Call this after the response that shows the deletion. See `checkPosition()`.
+   * round began. Call this after the response that shows the deletion.
+   *
+   * @param copy what would be deleted, if it is a stream
    */
-  async confirmsDeletion(copied?: string, successor?: string): Promise<boolean> {
-    const position = this.repeatsDeletions ? await this.options.source.position?.() : undefined;
-    if (position !== undefined) this.#history?.checkPosition(position, copied, successor);
+  async confirmsDeletion(copy?: CapturedStream): Promise<boolean> {
+    const logs = this.repeatsDeletions ? await this.options.source.logs?.() : undefined;
+    if (logs !== undefined) this.#history?.checkLogs(logs, copy);
     return this.repeatsDeletions;
   }
 

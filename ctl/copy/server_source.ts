@@ -23,6 +23,7 @@ import {
   type SourcePath,
   type SourceStream,
 } from "./source.ts";
+import type { Logs } from "./rollback.ts";
 import { without } from "./state.ts";
 import { type Transfers, transfersIn } from "./transfers.ts";
 import {
@@ -99,8 +100,8 @@ export class ServerSource implements Source {
     return changes && { partial: isLimited ?? true, ...changes };
   }
 
-  position(): Promise<string | undefined> {
-    return this.#ifSupported(() => this.#feed.position());
+  logs(): Promise<Logs | undefined> {
+    return this.#ifSupported(() => this.#feed.logs());
   }
 
   /** The feed of 0.6.0 doesn't say if it hides streams, but quotas need a token for whole buckets. */

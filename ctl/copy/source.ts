@@ -14,6 +14,7 @@ import type {
 } from "../../protocol/mod.ts";
 import { CliError } from "../errors.ts";
 import type { Piece } from "./pieces.ts";
+import type { Logs } from "./rollback.ts";
 
 /** Older releases say less. Other servers have an empty incarnation, and no `tail_position`. */
 export type SourceDescription =
@@ -81,8 +82,8 @@ export interface Source {
   subscriptions(): Promise<CopiedSubscriptions | undefined>;
   /** Whether a running server confirms that it has no subscription with this id. */
   lacksSubscription?(id: string): Promise<boolean>;
-  /** Where the logs of a running server end now; undefined if it doesn't say. */
-  position?(): Promise<string | undefined>;
+  /** The current logs of a running server; undefined if it doesn't describe them. */
+  logs?(): Promise<Logs | undefined>;
 }
 
 /** A stream has changed since it was described, so the work has to be planned again. */

@@ -82,11 +82,11 @@ export class Visit {
       return await this.#withoutSource(from, there);
     }
     const { description } = opened, { expires_at, has_wakes } = description;
-    this.#job.history?.examine(from.cluster, description);
     const copied = present ? progressOf(present) : undefined;
-    if (copied?.origin === opened.origin && copied.incarnation !== description.incarnation) {
+    const copy = copied?.origin === opened.origin ? present : null;
+    if (copy && copied?.incarnation !== description.incarnation) {
       // The plan only replaces the copy if this finds no rollback.
-      await this.#job.confirmsDeletion(copied.incarnation, description.incarnation);
+      await this.#job.confirmsDeletion(copy);
     }
     const isReturning = progressOf(description)?.origin === originOf(there.cluster, this.#to);
     const hadIt = isReturning ||
@@ -99,6 +99,10 @@ export class Visit {
     this.#job.hasReturningStreams ||= isReturning && isLive;
     const remark = present ? undefined : this.#checkRevival(from.cluster, description, hadIt);
     try {
+      // A failback has brought the lost writes back to the source.
+      if (copy && !isReturning && this.#job.history?.hasLostWriteIn(copy)) {
+        throw new Conflict("the source was rolled back, and has lost writes that the copy has");
+      }
       const outcome = await this.#carryOut(this.#plan(opened, there), opened, there);
       return { ...outcome, remark: joinRemarks(outcome.remark, remark) };
     } catch (error) {
@@ -308,7 +312,7 @@ export class Visit {
     const progress = progressOf(present);
     // An empty cluster at the address of a lost one must not erase the standby.
     if (mirrors && progress?.origin === originOf(cluster, name)) {
-      if (!await this.#job.confirmsDeletion(progress.incarnation)) {
+      if (!await this.#job.confirmsDeletion(present)) {
         throw new Conflict("the source lacks it, but was rolled back, so it stays");
       }
       if (isUntouched(present, progress) && !hasOwnSchedule(present)) {

@@ -1,6 +1,7 @@
 import { TRANSFER } from "../../protocol/admin/schemas/backups.ts";
 import {
   type CopiedSubscriptions,
+  type CopiedTermStart,
   COPY_PATHS,
   type CopyChanges,
   type CopyHolds,
@@ -68,6 +69,14 @@ export const COPY_PREFIX_ROUTES: Routes<CopiesContext> = {
             cursor: text("For the next request."),
             partial: optional(flag("Whether the token can't read all streams with the prefix.")),
             times: list(integer(), "The time of each group."),
+            terms: optional(list(
+              list(objectFor<CopiedTermStart>({
+                index: integer("The log index of the term's first command."),
+                ms: integer("Its time."),
+                previous_ms: integer("The time of the command before it."),
+              })),
+              "Where the latest Raft terms of each group begin. With `after`, only the last one.",
+            )),
             complete: flag("False if some changes are forgotten."),
             streams: list(text(), "Streams that have changed."),
             copies: list(text(), "Streams that a restore or a copy has written to."),

@@ -1,4 +1,5 @@
 import assert from "node:assert/strict";
+import { randomBytes } from "node:crypto";
 import { type GivenBackups, givenBackups } from "../../tests/fixtures/backups.ts";
 
 const MINUTE = 60_000;
@@ -37,7 +38,8 @@ function objectsOf(node: GivenBackups): string[] {
 /** Writes a stream, and waits until it is in an object. */
 async function write(node: GivenBackups, name: string): Promise<string[]> {
   const before = objectsOf(node);
-  assert.equal((await node.ask("PUT", `/v1/stream/${name}`, "x".repeat(100_000))).status, 201);
+  const incompressible = new Uint8Array(randomBytes(100_000));
+  assert.equal((await node.ask("PUT", `/v1/stream/${name}`, incompressible)).status, 201);
   await node.clock.run(5_000);
   const added = objectsOf(node).filter((key) => !before.includes(key));
   assert.equal(added.length, 1);

@@ -29,6 +29,13 @@ export async function changesSince(
     cluster,
     cursor: formatLogPosition(cluster, groups.map(({ index }) => index)),
     times: groups.map(({ nowMs }) => nowMs),
+    terms: groups.map(({ terms = [] }) =>
+      terms.map(({ index, stampMs, previousMs }) => ({
+        index,
+        ms: stampMs,
+        previous_ms: previousMs,
+      }))
+    ),
     complete: known === cluster && groups.every((one) => one.streams && one.copies && one.settings),
     streams: groups.flatMap(({ streams = [] }) => streams),
     copies: groups.flatMap(({ copies = [] }) => copies),

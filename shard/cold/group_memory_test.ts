@@ -1,4 +1,5 @@
 import assert from "node:assert/strict";
+import { randomBytes } from "node:crypto";
 import type { Command } from "../../stream/mod.ts";
 import { sliceOf } from "../../stream/mod.ts";
 import { runningOf } from "../../tests/fixtures/access.ts";
@@ -114,7 +115,8 @@ Deno.test("objects that a memory store keeps count towards the shard's bound", a
   await clock.until(shard.submit(0, openBucketOf("demo")));
   await clock.until(shard.submit(0, createOf("demo/a")));
   for (let i = 0; i < 4; i++) {
-    const result = await clock.until(shard.submit(0, appendOf("demo/a", "x".repeat(30 * KIB))));
+    const body = { data: sliceOf(randomBytes(30 * KIB)) };
+    const result = await clock.until(shard.submit(0, appendOf("demo/a", "", { body })));
     assert.ok("ok" in result, `append ${i}`);
     await clock.run(1100);
     assert.equal(shard.facts(0).hotBytes, 0);

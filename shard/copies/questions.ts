@@ -103,14 +103,20 @@ export const COPY_QUESTIONS = {
         cluster: text,
         index: uint,
         nowMs: uint,
+        terms: optional(list(record({ index: uint, stampMs: uint, previousMs: uint }))),
         streams: optional(list(text)),
         copies: optional(list(text)),
         settings: optional(list(text)),
       }),
-      ({ state: { formation, index, changes }, nowMs }, { prefix, after = Infinity }) => ({
+      (
+        { state: { formation, index, changes, termStarts }, nowMs },
+        { prefix, after = Infinity },
+      ) => ({
         cluster: formation,
         index,
         nowMs: Math.floor(nowMs),
+        terms: termStarts.slice(after === Infinity ? 0 : -1)
+          .map(({ index, stampMs, previousMs }) => ({ index, stampMs, previousMs })),
         ...after <= index && {
           streams: changes.streams.after(after, prefix),
           copies: changes.copies.after(after, prefix),

@@ -36,6 +36,7 @@
  * | 17 | A draft can extend a published copy, and ends with a delete of its path or with `resume_copies`. A step can expect the time of the last write. A backfill walks the streams by key, so replicas can park them. A repack can take several entries. |
  * | 18 | The spare state of a stream that has lost messages only names the kind of its fold, so replicas can park that stream. The draft that extends a fork is in the group of the fork. |
  * | 19 | A fold that runs out of memory records how much it had. |
+ * | 20 | A group remembers where its last terms begin. |
  *
  * @module
  */
@@ -49,7 +50,7 @@ import { CborWriter } from "./cbor.ts";
 import { HeaderReader, malformed } from "./fields.ts";
 
 /** Newest command version that this release supports. */
-export const COMMAND_VERSION = 19;
+export const COMMAND_VERSION = 20;
 
 /** Oldest supported command version. All commands except `use_version` are encoded with it. */
 export const COMMAND_VERSION_FIRST = 1;
@@ -92,6 +93,7 @@ export const SINCE = {
   parkingFoldStates: 18,
   forkExtensions: 18,
   foldMemory: 19,
+  termStarts: 20,
 } as const;
 
 /** Commands that do something else since command version 6. */
@@ -144,6 +146,8 @@ const CHANGED_IN_10 = new Set<Command["type"]>([
 
 /** Returns the lowest command version whose rules support everything in a command. */
 export function versionFor(command: Command): number {
+  // A group has to remember its terms from before its first stream.
+  if (command.type === "create") return SINCE.termStarts;
   if (isNewIn19(command)) return SINCE.foldMemory;
   if (command.type === "copy_step") return SINCE.extensions;
   if (isNewIn16(command)) return SINCE.drafts;
@@ -169,10 +173,7 @@ export function versionFor(command: Command): number {
     if (command.isQuiet !== undefined) return SINCE.copies;
     return command.input !== undefined ? 6 : command.producer === undefined ? 1 : 2;
   }
-  if (CHANGED_IN_6.has(command.type)) return 6;
-  if (command.type !== "create") return sinceOf(command);
-  if (command.retention !== undefined || command.admission !== undefined) return 6;
-  return command.producer === undefined && command.streamSeq === undefined ? 1 : 2;
+  return CHANGED_IN_6.has(command.type) ? 6 : sinceOf(command);
 }
 
 /** Returns the command version before which a log must not contain a command. */

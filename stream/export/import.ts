@@ -136,6 +136,10 @@ class Builder {
       intendedSize(size) {
         if (options.recoveredFrom === undefined) state.intendedSize = size;
       },
+      termStarts({ rows }) {
+        // A recovered cluster counts its terms anew.
+        if (options.recoveredFrom === undefined) state.termStarts = [...state.termStarts, ...rows];
+      },
       ...this.#subscriptions.readers,
       ...this.#parked.readers,
       ...foldReaders(state),

@@ -60,6 +60,7 @@ export function tableItems(state: GroupData, savepoint?: CursorSavepoint): Item[
   for (const [id, json] of state.transfers) items.push(recordOf("transfer", { id, json }));
   if (placement.version > 0) items.push(recordOf("placement", placement));
   if (intendedSize !== undefined) items.push(recordOf("intendedSize", intendedSize));
+  items.push(...recordsOf("termStarts", {}, state.termStarts));
   return items;
 }
 

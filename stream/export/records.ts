@@ -399,6 +399,11 @@ export const RECORDS = {
   }),
   moduleTotals: record(53, { rows: rows(512, { digest: text, uses: number }) }),
   ownModuleTotals: record(54, { rows: rows(512, { bucket: text, digest: text, uses: number }) }),
+
+  // Since command version 20.
+  termStarts: record(55, {
+    rows: rows(256, { term: number, index: number, stampMs: number, previousMs: number }),
+  }),
 };
 
 type Records = typeof RECORDS;

@@ -11,6 +11,7 @@ import type { Objects, ObjectView } from "../cold/objects.ts";
 import type { ColdRange } from "../cold/ranges.ts";
 import type { ColdState } from "../cold/state.ts";
 import type { BucketFold, FoldTable, Module } from "../folds/folds.ts";
+import type { TermStart } from "../copies/term_starts.ts";
 import type { GroupData } from "../group_data.ts";
 import type { GroupSize } from "../group_size.ts";
 import type { WaitingMessage } from "../later/message.ts";
@@ -52,6 +53,7 @@ export const TABLE_FIELDS: Readonly<Record<string, Readonly<Record<string, Unsto
     waiting: inRecords("waiting"),
     placement: inRecords("placement"),
     intendedSize: inRecords("intendedSize"),
+    termStarts: inRecords("termStarts"),
     cold: inRecords("objects", "condemned"),
     recoveries: inRecords("head"),
     transfers: inRecords("transfer"),
@@ -90,6 +92,7 @@ export const TABLE_FIELDS: Readonly<Record<string, Readonly<Record<string, Unsto
   Recovery: {} satisfies Rest<Recovery, RowOf<"head">>,
   Placement: {} satisfies Rest<Placement, RecordOf<"placement">>,
   GroupSize: {} satisfies Rest<GroupSize, RecordOf<"intendedSize">>,
+  TermStart: {} satisfies Rest<TermStart, RowOf<"termStarts">>,
 
   BucketTable: {} satisfies Rest<BucketTable>,
   Bucket: {

@@ -89,6 +89,7 @@ const ROLES: { readonly [N in RecordName]: Role<RecordOf<N>> } = {
   staged: UNNEEDED,
   placement: UNNEEDED,
   intendedSize: UNNEEDED,
+  termStarts: UNNEEDED,
   keys: UNNEEDED,
   subscription: SUBSCRIPTIONS,
   subscriptionLinks: SUBSCRIPTIONS,

@@ -1,17 +1,14 @@
 /** When `ursulactl copy` deletes a stream, advises that, or takes a missing one for deleted. */
 
 import assert from "node:assert/strict";
-import { cp, rename, rm } from "node:fs/promises";
-import { COPY_PATHS, isCreatedBy, parseLogPosition } from "../../protocol/mod.ts";
+import { COPY_PATHS } from "../../protocol/mod.ts";
 import { eventually } from "../http/expect.ts";
-import { NodeWithin } from "../http/node.ts";
 import { JobApp, SUBSCRIPTION } from "./copied_jobs.ts";
 import { ask, follow, JSON_TYPE, must, Relay, startSmall, textAt, type WithUrl } from "./copies.ts";
 import { ctl, ctlJson } from "./ctl.ts";
 
 Deno.test.sanitizer({ ops: false, resources: false });
 
-const ONE_GROUP = ["--raft-group-count", "1"];
 const LATER = { ...JSON_TYPE, "stream-deliver-at": "2098-01-01T00:00:00Z" };
 const put = (server: WithUrl, name: string, body: string) =>
   must(server, "PUT", `/v1/stream/live/${name}`, JSON_TYPE, body);
@@ -149,49 +146,6 @@ Deno.test("a standby keeps the streams and subscriptions that its source only fa
   assert.deepEqual([(await copying.stop()).code, await textAt(to, "/live/b")], [0, 404]);
 });
 
-/** Starts a second server from the disk of a primary, as it is now. Both have the same identity. */
-async function cloneOf(primary: NodeWithin): Promise<NodeWithin> {
-  const clone = await NodeWithin.start({ args: ONE_GROUP });
-  for (const node of [primary, clone]) await node.stop();
-  await rm(clone.dataDir, { recursive: true });
-  await cp(primary.dataDir, clone.dataDir, { recursive: true });
-  for (const node of [primary, clone]) await node.restart();
-  return clone;
-}
-
-Deno.test("a standby keeps a stream that its primary loses in the middle of a round", async () => {
-  await using primary = await NodeWithin.start({ args: ONE_GROUP });
-  await using stale = await cloneOf(primary);
-  await using standby = await startSmall(1);
-  await using relay = new Relay(primary);
-  for (let count = 0; count < 10; count++) await put(primary, `s${count}`, "1");
-  const copying = follow(relay.url, standby.url);
-  await copying.caughtUp;
-  relay.intercept = ({ url }, pass) => {
-    if (url.includes("/live/s9/")) relay.server = stale;
-    return pass();
-  };
-  await must(primary, "POST", "/live/s9", JSON_TYPE, "2");
-  await eventually(() => Promise.resolve(relay.server === stale), "the follower visits the stream");
-  const { stdout } = await copying.stop();
-  assert.equal(await textAt(standby, "/live/s9"), "[1]");
-  assert.match(stdout, /s9: .*was rolled back, so it stays/);
-});
-
-Deno.test("a standby never replaces a stream with an earlier incarnation", async () => {
-  await using primary = await NodeWithin.start({ args: ONE_GROUP });
-  await put(primary, "a", "1");
-  await using stale = await cloneOf(primary);
-  await using standby = await startSmall(1);
-  await must(primary, "DELETE", "/live/a");
-  await put(primary, "a", "2");
-  await follow(primary.url, standby.url).stop();
-  // The log grows back without a new stream.
-  for (let count = 0; count < 30; count++) await must(stale, "POST", "/live/a", JSON_TYPE, "1");
-  const { code } = await follow(stale.url, standby.url).stop();
-  assert.deepEqual([code, await textAt(standby, "/live/a")], [1, "[2]"]);
-});
-
 Deno.test("a failback deletes nothing that a limited token has hidden in a primary with 0.6.0", async () => {
   await using primary = await startSmall(1);
   await using standby = await startSmall(1);
@@ -208,38 +162,6 @@ Deno.test("a failback deletes nothing that a limited token has hidden in a prima
   await ctlJson(["copy", standby.url, primary.url, "--overwrite"]);
   await ctlJson(["copy", primary.url, standby.url]);
   assert.equal(await textAt(standby, "/live/a"), "[1]");
-});
-
-Deno.test("a running follower refills a standby that was replaced or rolled back", async () => {
-  await using primary = await startSmall(1);
-  await using old = await startSmall(1);
-  await using standby = await NodeWithin.start({ args: ONE_GROUP });
-  await using relay = new Relay(old);
-  relay.intercept = (_, pass) => pass().catch(() => new Response(null, { status: 502 }));
-  await put(primary, "a", "1");
-  const copying = follow(primary.url, relay.url), { dataDir } = standby;
-  try {
-    await copying.caughtUp;
-    relay.server = standby;
-    await arrives(standby, "a", "[1]");
-    await standby.stop();
-    await cp(dataDir, `${dataDir}-saved`, { recursive: true });
-    await standby.restart();
-    for (const name of ["b", "c"]) await put(primary, name, "1");
-    for (const name of ["b", "c"]) await arrives(standby, name, "[1]");
-    const { incarnation } = JSON.parse((await must(primary, "GET", "/live/c/copy")).text).stream;
-    await eventually(async () => {
-      const { transfers } = JSON.parse((await must(standby, "GET", COPY_PATHS.transfers)).text);
-      return isCreatedBy(parseLogPosition(transfers[0].position ?? ""), incarnation);
-    }, "the record covers both");
-    await standby.stop();
-    await rm(dataDir, { recursive: true });
-    await rename(`${dataDir}-saved`, dataDir);
-    await standby.restart();
-    for (const name of ["b", "c"]) await arrives(standby, name, "[1]");
-  } finally {
-    assert.equal((await copying.stop()).code, 0);
-  }
 });
 
 Deno.test("a running follower copies the streams that its token can read after a change", async () => {

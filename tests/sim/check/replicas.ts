@@ -27,6 +27,7 @@ const HASHED_EVERY = 32;
 interface Applied {
   readonly command: Command;
   readonly stampMs: number;
+  readonly term: number | undefined;
   /** Checksum of the command's header and body. */
   readonly sum: number;
   readonly outcome: string;
@@ -174,10 +175,10 @@ export class ReplicaChecker {
       this.failure ??= new Violation("replicas", `group ${group} ${detail}`);
     }
     const apply = state.apply.bind(state);
-    state.apply = (command, index, stampMs) => {
+    state.apply = (command, index, stampMs, term) => {
       const copy = ownCopy(command);
-      const outcome = apply(command, index, stampMs);
-      this.#note(group, state, reference, { command: copy, index, stampMs, outcome });
+      const outcome = apply(command, index, stampMs, term);
+      this.#note(group, state, reference, { command: copy, index, stampMs, term, outcome });
       return outcome;
     };
   }
@@ -186,15 +187,21 @@ export class ReplicaChecker {
     id: number,
     state: GroupState,
     reference: Reference,
-    now: { command: Command; index: number; stampMs: number; outcome: Outcome },
+    now: {
+      command: Command;
+      index: number;
+      stampMs: number;
+      term?: number | undefined;
+      outcome: Outcome;
+    },
   ): void {
-    const { command, index, stampMs } = now;
+    const { command, index, stampMs, term } = now;
     const sum = sumOf(command, stampMs);
     if (index > reference.state.index) {
-      const outcome = JSON.stringify(reference.state.apply(command, index, stampMs));
+      const outcome = JSON.stringify(reference.state.apply(command, index, stampMs, term));
       reference.state.changed.clear();
       const hash = index % HASHED_EVERY === 0 ? reference.state.stateHash() : undefined;
-      reference.log.set(index, { command, stampMs, sum, outcome, hash });
+      reference.log.set(index, { command, stampMs, term, sum, outcome, hash });
       this.#look.applied?.(id, command, reference.state);
     }
     const known = reference.log.get(index);
@@ -258,7 +265,7 @@ function pastOf(reference: Reference, index: number): string {
   for (let at = past.index + 1; at <= index; at++) {
     const applied = log.get(at);
     if (applied === undefined) continue;
-    past.apply(ownCopy(applied.command), at, applied.stampMs);
+    past.apply(ownCopy(applied.command), at, applied.stampMs, applied.term);
     past.changed.clear();
   }
   return past.stateHash();

@@ -1,0 +1,180 @@
+/** `ursulactl copy` after one side was started from an old disk, without `--restored`. */
+
+import assert from "node:assert/strict";
+import { cp, rename, rm } from "node:fs/promises";
+import { COPY_PATHS, isCreatedBy, parseLogPosition, TERM_STARTS_MAX } from "../../protocol/mod.ts";
+import * as termStarts from "../../stream/copies/term_starts.ts";
+import { eventually } from "../http/expect.ts";
+import { NodeWithin } from "../http/node.ts";
+import { JobApp, SUBSCRIPTION } from "./copied_jobs.ts";
+import { ask, follow, JSON_TYPE, must, Relay, startSmall, textAt, type WithUrl } from "./copies.ts";
+import { ctl } from "./ctl.ts";
+
+Deno.test.sanitizer({ ops: false, resources: false });
+
+const ONE_GROUP = ["--raft-group-count", "1"];
+const put = (server: WithUrl, name: string, body: string) =>
+  must(server, "PUT", `/v1/stream/live/${name}`, JSON_TYPE, body);
+const arrives = (server: WithUrl, name: string, text: string | number) =>
+  eventually(async () => await textAt(server, `/live/${name}`) === text, `${name} is ${text}`);
+
+/** Makes a log longer than it was before its rollback, without a new stream. */
+async function regrow(server: WithUrl, path: string): Promise<void> {
+  for (let count = 0; count < 50; count++) await must(server, "POST", path, JSON_TYPE, "7");
+}
+
+/** Starts a second server from the disk of a primary, as it is now. Both have the same identity. */
+async function cloneOf(primary: NodeWithin): Promise<NodeWithin> {
+  const clone = await NodeWithin.start({ args: ONE_GROUP });
+  for (const node of [primary, clone]) await node.stop();
+  await rm(clone.dataDir, { recursive: true });
+  await cp(primary.dataDir, clone.dataDir, { recursive: true });
+  for (const node of [primary, clone]) await node.restart();
+  return clone;
+}
+
+Deno.test("a standby keeps a stream that its primary loses in the middle of a round", async () => {
+  await using primary = await NodeWithin.start({ args: ONE_GROUP });
+  await using stale = await cloneOf(primary);
+  await using standby = await startSmall(1);
+  await using relay = new Relay(primary);
+  for (let count = 0; count < 10; count++) await put(primary, `s${count}`, "1");
+  const copying = follow(relay.url, standby.url);
+  await copying.caughtUp;
+  relay.intercept = ({ url }, pass) => {
+    if (url.includes("/live/s9/")) relay.server = stale;
+    return pass();
+  };
+  await must(primary, "POST", "/live/s9", JSON_TYPE, "2");
+  await eventually(() => Promise.resolve(relay.server === stale), "the follower visits the stream");
+  const { stdout } = await copying.stop();
+  assert.equal(await textAt(standby, "/live/s9"), "[1]");
+  assert.match(stdout, /s9: .*was rolled back, so it stays/);
+});
+
+Deno.test("a standby never replaces a stream with an earlier incarnation", async () => {
+  await using primary = await NodeWithin.start({ args: ONE_GROUP });
+  await put(primary, "a", "1");
+  await using stale = await cloneOf(primary);
+  await using standby = await startSmall(1);
+  await must(primary, "DELETE", "/live/a");
+  await put(primary, "a", "2");
+  await follow(primary.url, standby.url).stop();
+  // The log grows back without a new stream.
+  for (let count = 0; count < 30; count++) await must(stale, "POST", "/live/a", JSON_TYPE, "1");
+  const { code } = await follow(stale.url, standby.url).stop();
+  assert.deepEqual([code, await textAt(standby, "/live/a")], [1, "[2]"]);
+});
+
+Deno.test("a running follower refills a standby that was replaced or rolled back", async () => {
+  await using primary = await startSmall(1);
+  await using old = await startSmall(1);
+  await using standby = await NodeWithin.start({ args: ONE_GROUP });
+  await using relay = new Relay(old);
+  relay.intercept = (_, pass) => pass().catch(() => new Response(null, { status: 502 }));
+  await put(primary, "a", "1");
+  const copying = follow(primary.url, relay.url), { dataDir } = standby;
+  try {
+    await copying.caughtUp;
+    relay.server = standby;
+    await arrives(standby, "a", "[1]");
+    await standby.stop();
+    await cp(dataDir, `${dataDir}-saved`, { recursive: true });
+    await standby.restart();
+    for (const name of ["b", "c"]) await put(primary, name, "1");
+    for (const name of ["b", "c"]) await arrives(standby, name, "[1]");
+    const { incarnation } = JSON.parse((await must(primary, "GET", "/live/c/copy")).text).stream;
+    await eventually(async () => {
+      const { transfers } = JSON.parse((await must(standby, "GET", COPY_PATHS.transfers)).text);
+      return isCreatedBy(parseLogPosition(transfers[0].position ?? ""), incarnation);
+    }, "the record covers both");
+    await standby.stop();
+    await rm(dataDir, { recursive: true });
+    await rename(`${dataDir}-saved`, dataDir);
+    await standby.restart();
+    for (const name of ["b", "c"]) await arrives(standby, name, "[1]");
+  } finally {
+    assert.equal((await copying.stop()).code, 0);
+  }
+});
+
+Deno.test("a standby keeps what its primary has lost while nobody was following", async () => {
+  await using primary = await NodeWithin.start({ args: ONE_GROUP });
+  for (const name of ["busy", "longer"]) await put(primary, name, "1");
+  await using stale = await cloneOf(primary);
+  await using standby = await startSmall(1);
+  await new JobApp(primary).subscribe();
+  await put(primary, "lost", "1");
+  await must(primary, "POST", "/live/longer", JSON_TYPE, "2");
+  await follow(primary.url, standby.url).stop();
+  for (const name of ["busy", "longer"]) await regrow(stale, `/live/${name}`);
+  for (const run of [1, 2]) {
+    const { code, stdout } = await follow(stale.url, standby.url).stop();
+    assert.equal(code, 1, `run ${run}`);
+    assert.equal(await textAt(standby, "/live/lost"), "[1]");
+    assert.equal(await textAt(standby, "/live/longer"), "[1,2]");
+    assert.equal(await textAt(standby, "/live/busy"), await textAt(stale, "/live/busy"));
+    assert.equal((await ask(standby, "GET", SUBSCRIPTION)).status, 200);
+    assert.match(stdout, /longer: .*rolled back/);
+    await stale.stop();
+    await stale.restart();
+  }
+  assert.equal((await ctl(["copy", `${stale.url}/live/longer`, standby.url])).code, 1);
+  await ctl(["copy", `${stale.url}/live/longer`, standby.url, "--overwrite"]);
+  assert.equal(await textAt(standby, "/live/longer"), await textAt(stale, "/live/longer"));
+});
+
+Deno.test("a standby keeps a lost stream that is newer than its record", async () => {
+  await using primary = await NodeWithin.start({ args: ONE_GROUP });
+  await using standby = await startSmall(1);
+  await put(primary, "busy", "1");
+  await follow(primary.url, standby.url).stop();
+  await using stale = await cloneOf(primary);
+  await put(primary, "lost", "1");
+  await ctl(["copy", `${primary.url}/live/lost`, standby.url]);
+  await regrow(stale, "/live/busy");
+  assert.equal((await follow(stale.url, standby.url).stop()).code, 1);
+  assert.equal(await textAt(standby, "/live/lost"), "[1]");
+});
+
+Deno.test("restarts of the primary don't keep a standby from repeating deletions", async () => {
+  await using primary = await NodeWithin.start({ args: ONE_GROUP });
+  await using standby = await startSmall(1);
+  for (const name of ["0", "1", "2"]) await put(primary, name, "1");
+  for (const name of ["0", "1", "2"]) {
+    await follow(primary.url, standby.url).stop();
+    await primary.stop();
+    await primary.restart();
+    await must(primary, "DELETE", `/live/${name}`);
+    assert.equal((await follow(primary.url, standby.url).stop()).code, 0);
+    assert.equal(await textAt(standby, `/live/${name}`), 404);
+  }
+});
+
+Deno.test("a running follower refills a standby whose log has grown back", async () => {
+  await using primary = await startSmall(1);
+  await using standby = await NodeWithin.start({ args: ONE_GROUP });
+  await must(standby, "PUT", "/v1/stream/own/busy", JSON_TYPE, "1");
+  await using stale = await cloneOf(standby);
+  await using relay = new Relay(standby);
+  await put(primary, "a", "1");
+  const copying = follow(primary.url, relay.url);
+  try {
+    await copying.caughtUp;
+    // Both logs are equally long for a follower that can't reach the standby meanwhile.
+    const { promise: isBack, resolve } = Promise.withResolvers<void>();
+    relay.intercept = (_, pass) => isBack.then(pass);
+    await stale.stop();
+    await stale.restart();
+    await regrow(stale, "/own/busy");
+    relay.server = stale;
+    resolve();
+    await arrives(stale, "a", "[1]");
+  } finally {
+    assert.equal((await copying.stop()).code, 0);
+  }
+});
+
+Deno.test("ursulactl knows how many terms a group remembers", () => {
+  assert.equal(TERM_STARTS_MAX, termStarts.TERM_STARTS_MAX);
+});
