@@ -135,8 +135,9 @@ export function readState(
     return { ok: "moved", target: found.moved, token: found.token, linked: found.linked };
   }
   if (input !== undefined) {
-    const position = state.positionIn(key, input);
-    return { plan: { ...withoutBytes(found), facts: { ...found.facts, input: position } } };
+    const { position, owner } = state.positionIn(key, input) ?? {};
+    const facts = { ...found.facts, input: position, ...owner && { inputOwner: owner } };
+    return { plan: { ...withoutBytes(found), facts } };
   }
   return { plan: omitBytes && found.cold === undefined ? withoutBytes(found) : found };
 }

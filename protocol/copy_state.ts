@@ -83,7 +83,11 @@ export interface CopiedCursor {
 export interface WorkState {
   readonly producers: readonly CopiedProducer[];
   readonly closed_by?: CopiedProducer | undefined;
-  readonly inputs: readonly { readonly input: string; readonly position: string }[];
+  readonly inputs: readonly {
+    readonly input: string;
+    readonly position: string;
+    readonly owner?: string | undefined;
+  }[];
   readonly cursors: readonly CopiedCursor[];
 }
 
@@ -91,6 +95,8 @@ export interface WorkState {
 export interface CapturedStream extends StreamDescription {
   /** Pass this as `since` to get only the producers and inputs that change afterwards. */
   readonly as_of: string;
+  /** When the current Raft term of its group began. Older releases leave it out. */
+  readonly term_ms?: number | undefined;
   readonly created_ms: number;
   readonly written_ms: number;
   /** If its last writes were deliveries of scheduled messages: `written_ms` and the tail before them. */

@@ -96,6 +96,8 @@ export const STREAM_TRUNCATED_OFFSET = "stream-truncated-offset";
  * responses: the last position.
  */
 export const STREAM_INPUT = "stream-input";
+/** The subscription that the position in `Stream-Input` belongs to. In responses, `-` for none. */
+export const STREAM_INPUT_OWNER = "stream-input-owner";
 
 /** When an append should appear in its stream, as an RFC 3339 time. The response confirms it. */
 export const STREAM_DELIVER_AT = "stream-deliver-at";
@@ -146,6 +148,7 @@ export const EXPOSED_HEADERS: readonly string[] = [
   STREAM_SNAPSHOT_OFFSET,
   STREAM_TRUNCATED_OFFSET,
   STREAM_INPUT,
+  STREAM_INPUT_OWNER,
   STREAM_DELIVER_AT,
   STREAM_MESSAGE_ID,
   STREAM_FOLD_ERROR,
@@ -191,6 +194,7 @@ export const ALLOWED_REQUEST_HEADERS: readonly string[] = [
   STREAM_REPLACE,
   STREAM_INCARNATION,
   STREAM_INPUT,
+  STREAM_INPUT_OWNER,
   STREAM_DELIVER_AT,
   STREAM_DELAY,
   STREAM_MESSAGE_KEY,

@@ -37,6 +37,8 @@ export interface StreamFacts {
   readonly streamSeq?: string;
   /** The position in the input that the request names, see `write/inputs.ts`. */
   readonly input?: string;
+  /** The subscription that this position belongs to, if that is known. */
+  readonly inputOwner?: string;
   /** The limits of the stream, or those of its bucket. */
   readonly retention?: Retention;
   /** If it is a fork: its source, and where it has left that. */
@@ -188,6 +190,8 @@ export interface OfferedStream {
   readonly incarnation?: string | undefined;
   /** With several leases: 1 for the first time that a worker gets the next event. */
   readonly attempt?: number | undefined;
+  /** With several leases: how many have run out with the next event, if any. */
+  readonly lostLeases?: number | undefined;
   /** How many bytes of events before `acked` were deleted without an acknowledgement. */
   readonly lost?: number | undefined;
   /** Whether it is one event that was given up, and is processed once more. */

@@ -27,7 +27,7 @@ import type { CursorSavepoint } from "./subscriptions/savepoint.ts";
 import type { Refusal, StreamKey } from "./types.ts";
 import type { BucketView } from "./write/buckets.ts";
 import { deadlineOf } from "./write/deadlines.ts";
-import { positionIn } from "./write/inputs.ts";
+import { type InputPosition, positionIn } from "./write/inputs.ts";
 import { touchWanted } from "./write/lifecycle.ts";
 import type { PathEntry, UnlinkErrand } from "./write/paths.ts";
 
@@ -200,7 +200,7 @@ export class GroupState extends GroupData {
   }
 
   /** Returns up to where a stream has the output for the events of another one. */
-  positionIn(key: StreamKey, input: StreamKey): string | undefined {
+  positionIn(key: StreamKey, input: StreamKey): InputPosition | undefined {
     const stream = this.streams.get(key);
     return stream && positionIn(stream, input);
   }

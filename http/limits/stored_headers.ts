@@ -12,6 +12,7 @@ import {
   STREAM_DELAY,
   STREAM_DELIVER_AT,
   STREAM_INPUT,
+  STREAM_INPUT_OWNER,
   STREAM_MESSAGE_KEY,
   STREAM_SEQ,
 } from "../../protocol/mod.ts";
@@ -28,13 +29,15 @@ import { isTrue } from "../streams/write_request.ts";
 export function canOnlyClose(exchange: Exchange): boolean {
   const { method, request: { headers } } = exchange, input = headers.get(STREAM_INPUT);
   return method === "POST" && (input === null || isTrue(headers.get(STREAM_CLOSED) ?? undefined)) &&
-    headerBytesOf(exchange, "") + (input?.length ?? 0) <= FREE_TEXT_BYTES;
+    headerBytesOf(exchange, "") + Math.max(0, inputBytesOf(exchange) - INPUT_OVERHEAD_BYTES) <=
+      FREE_TEXT_BYTES;
 }
 
 /** The position of an input, which counts like data. */
 export function inputBytesOf({ request: { headers } }: Exchange): number {
   const input = headers.get(STREAM_INPUT);
-  return input === null ? 0 : INPUT_OVERHEAD_BYTES + input.length;
+  if (input === null) return 0;
+  return INPUT_OVERHEAD_BYTES + input.length + (headers.get(STREAM_INPUT_OWNER)?.length ?? 0);
 }
 
 /** The other headers, and the name of what it creates. */

@@ -133,7 +133,7 @@ function commandOf(
   route: Route,
   query: Query,
 ): AppendStream | Reply {
-  const { contentType, closed, producer, streamSeq, ifMatch, input, later } = params;
+  const { contentType, closed, producer, streamSeq, ifMatch, input, inputOwner, later } = params;
   if (body === undefined) {
     if (bytes.length > 0) return respondError("empty_json_array");
     if (later !== undefined || (!closed && input === undefined)) return respondError("empty_body");
@@ -150,6 +150,7 @@ function commandOf(
     incarnation: query.incarnation ?? params.incarnation,
     input,
     later,
+    inputOwner,
   };
 }
 

@@ -10,6 +10,7 @@ import {
   STREAM_EXPIRES_AT,
   STREAM_FIRST_OFFSET,
   STREAM_INPUT,
+  STREAM_INPUT_OWNER,
   STREAM_SEQ,
   STREAM_SNAPSHOT_OFFSET,
   STREAM_TRUNCATED_OFFSET,
@@ -157,6 +158,9 @@ function headHeaders({ facts, snapshot }: ReadPlan): HeaderMap {
   if (facts.earliest > 0) headers[STREAM_EARLIEST_OFFSET] = offsetText(facts, facts.earliest);
   if (snapshot !== undefined) headers[STREAM_SNAPSHOT_OFFSET] = offsetText(facts, snapshot.offset);
   if (facts.streamSeq !== undefined) headers[STREAM_SEQ] = headerSafe(facts.streamSeq);
-  if (facts.input !== undefined) headers[STREAM_INPUT] = facts.input;
+  if (facts.input !== undefined) {
+    headers[STREAM_INPUT] = facts.input;
+    headers[STREAM_INPUT_OWNER] = facts.inputOwner ?? "-";
+  }
   return headers;
 }

@@ -205,6 +205,7 @@ const METADATA: readonly Parameter[] = [
   TRUNCATED_OFFSET,
   header("Stream-Seq", text("The last value that was accepted.")),
   header("Stream-Input", text("With `input`: how far that stream has been processed.")),
+  header("Stream-Input-Owner", text("With `input`: the subscription that has done that, or `-`.")),
   ETAG,
 ];
 
@@ -280,6 +281,10 @@ export const APPEND_TO_STREAM: Description = {
       text(
         "The path of an input stream, the previous position in it or `-1`, and the new position.",
       ),
+    ),
+    header(
+      "Stream-Input-Owner",
+      text("With `Stream-Input`: the worker's subscription, as `/ID` or `BUCKET/ID`."),
     ),
     ...WRITE,
   ],

@@ -10,6 +10,13 @@ import type { AppendStream, StreamKey } from "../../stream/mod.ts";
 /** Incarnations of this or another server. */
 const INCARNATION = /^[\w.-]{1,128}$/;
 const NONE = "-1";
+/** A bucket, which can be empty, and the id of a subscription, both percent-encoded. */
+const OWNER = /^[!-.0-~]{0,256}\/[!-.0-~]{1,3072}$/;
+
+/** Whether a text is valid as `Stream-Input-Owner`. */
+export function isInputOwner(text: string): boolean {
+  return OWNER.test(text);
+}
 
 /** A position, normalized so that equal ones are the same text. */
 function parsePosition(text: string): string | undefined {

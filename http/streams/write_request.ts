@@ -19,6 +19,7 @@ import {
   STREAM_HELD,
   STREAM_INCARNATION,
   STREAM_INPUT,
+  STREAM_INPUT_OWNER,
   STREAM_MESSAGE_KEY,
   STREAM_SEQ,
 } from "../../protocol/mod.ts";
@@ -40,7 +41,7 @@ import {
 import { type Reply, type RequestProblem, respondError } from "../reply.ts";
 import type { HttpHeaders } from "../request.ts";
 import { explainJson, markLength } from "./json_cause.ts";
-import { parseInput } from "./stream_input.ts";
+import { isInputOwner, parseInput } from "./stream_input.ts";
 
 /** Maximum length of `Content-Type` in bytes. It is stored and sent with every response. */
 export const CONTENT_TYPE_BYTES_MAX = 512;
@@ -71,6 +72,8 @@ export interface WriteFields {
   ifNoneMatch: string | undefined;
   incarnation: string | undefined;
   input: string | undefined;
+  /** Only read together with `input`. */
+  inputOwner: string | undefined;
   delivery: DeliveryFields | undefined;
   /** Origin of the web page that has sent the request. */
   origin: string | undefined;
@@ -86,6 +89,7 @@ export function readFields(headers: HttpHeaders): WriteFields {
   let unsupported: string | undefined;
   if (headers.get(IF_UNMODIFIED_SINCE) !== null) unsupported = IF_UNMODIFIED_SINCE;
   if (headers.get(RECORD_MATCH) !== null) unsupported = RECORD_MATCH;
+  const input = headers.get(STREAM_INPUT) ?? undefined;
   return {
     contentType: headers.get(CONTENT_TYPE) || undefined,
     closed: headers.get(STREAM_CLOSED) ?? undefined,
@@ -96,7 +100,8 @@ export function readFields(headers: HttpHeaders): WriteFields {
     ifMatch: headers.get(IF_MATCH) ?? undefined,
     ifNoneMatch: headers.get(IF_NONE_MATCH) ?? undefined,
     incarnation: parseIncarnation(headers.get(STREAM_INCARNATION)),
-    input: headers.get(STREAM_INPUT) ?? undefined,
+    input,
+    inputOwner: input && (headers.get(STREAM_INPUT_OWNER) ?? undefined),
     delivery: readDelivery(headers),
     origin: headers.get("origin") ?? undefined,
     unsupported,
@@ -153,6 +158,7 @@ export interface AppendParams {
   readonly ifMatch: number | undefined;
   readonly incarnation: string | undefined;
   readonly input: AppendStream["input"];
+  readonly inputOwner: string | undefined;
   readonly later?: AppendStream["later"];
 }
 
@@ -168,14 +174,34 @@ export function parseAppend(fields: WriteFields, limits: WriteLimits): AppendPar
   const input = fields.input === undefined ? undefined : parseInput(fields.input);
   // The position of the input already makes retries safe.
   if (fields.input !== undefined && (!input || producer)) return "invalid_input";
+  const { inputOwner } = fields;
+  if (inputOwner !== undefined && !isInputOwner(inputOwner)) return "invalid_input";
   if (fields.ifMatch === undefined) {
-    return { contentType, closed, producer, streamSeq, ifMatch: undefined, incarnation, input };
+    return {
+      contentType,
+      closed,
+      producer,
+      streamSeq,
+      ifMatch: undefined,
+      incarnation,
+      input,
+      inputOwner,
+    };
   }
   const end = parseEventId(fields.ifMatch.replace(/^"(.*)"$/, "$1"));
   const ifMatch = parseOffset(end.offset);
   if (typeof ifMatch !== "number") return "invalid_if_match";
   const agreed = agreedIncarnation(incarnation, end.incarnation);
-  return { contentType, closed, producer, streamSeq, ifMatch, incarnation: agreed, input };
+  return {
+    contentType,
+    closed,
+    producer,
+    streamSeq,
+    ifMatch,
+    incarnation: agreed,
+    input,
+    inputOwner,
+  };
 }
 
 /** Explains an error code for the headers. */

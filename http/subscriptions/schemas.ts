@@ -39,6 +39,9 @@ export const STREAMS = {
       has_pending: flag("Whether it has new events."),
       incarnation: optional(text("Send it with your read, in case the stream was replaced.")),
       attempt: optional(integer("Counts the attempts at its next event.")),
+      lost_leases: optional(integer(
+        "How often its next event has lost its worker. Acknowledge with `begun` before you run it, and from 2 on, run it alone.",
+      )),
       retry: optional(
         flag("These events are retried dead letters. Read only up to `tail_offset`."),
       ),

@@ -206,8 +206,10 @@ export class LargeBodies {
 }
 
 /** What identifies an append, without its body. */
-function idOf({ key, closed, producer, incarnation, input }: Extract<Command, { type: "append" }>) {
-  return { key, closed, producer, incarnation, input };
+function idOf(
+  { key, closed, producer, incarnation, input, inputOwner }: Extract<Command, { type: "append" }>,
+) {
+  return { key, closed, producer, incarnation, input, inputOwner };
 }
 
 /** What the appends of a producer to a stream have in common. */

@@ -19,7 +19,7 @@ import {
 } from "../../stream/mod.ts";
 import { WAITING_OVERHEAD_BYTES } from "../../stream/later/message.ts";
 import type { Stream } from "../../stream/stream.ts";
-import { INPUT_OVERHEAD_BYTES } from "../../stream/write/inputs.ts";
+import { INPUT_OVERHEAD_BYTES, positionIn } from "../../stream/write/inputs.ts";
 
 /** More data, and more of everything else. */
 export interface Growth {
@@ -86,12 +86,13 @@ function ofNewStream(
 }
 
 function ofAppend(stream: Stream, command: Append, bytes: number): Growth | undefined {
-  const { closed, input, later, streamSeq = "" } = command,
+  const { closed, input, inputOwner = "", later, streamSeq = "" } = command,
     { inputs, lastStreamSeq = "" } = stream.rare ?? {};
   const isNewInput = input !== undefined && !inputs?.has(input.input);
   let overhead = producerBytes(command, stream) +
     Math.max(0, streamSeq.length - lastStreamSeq.length) +
-    (isNewInput ? input.input.length + input.to.length : 0);
+    (isNewInput ? input.input.length + input.to.length : 0) +
+    Math.max(0, inputOwner.length - (input && positionIn(stream, input.input).owner || "").length);
   if (closed && bytes === 0 && overhead <= FREE_TEXT_BYTES) return undefined;
   if (isNewInput) overhead += INPUT_OVERHEAD_BYTES;
   if (later !== undefined) overhead += WAITING_OVERHEAD_BYTES + (later.messageKey?.length ?? 0);

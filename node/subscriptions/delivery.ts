@@ -179,6 +179,7 @@ export function describeStream(bucket: string, stream: OfferedStream) {
     has_pending: acked < tail,
     lost_bytes: lost,
     ...(incarnation !== undefined && { incarnation, attempt }),
+    ...(stream.lostLeases && { lost_leases: stream.lostLeases }),
     ...(retry && { retry }),
     ...(stream.replay && { replay: true }),
     ...(error && { last_error: error }),

@@ -5,6 +5,7 @@ import type { GroupAccess } from "../../shard/mod.ts";
 import {
   DELIVERIES,
   isWakeDue,
+  type StreamKey,
   type StreamReturn,
   type Subscription,
   type SubscriptionView,
@@ -29,6 +30,8 @@ const LONG_REQUEST_MS = 3_000;
 /** How long to wait for a heartbeat of such a job, which clients send every 3 s at least. */
 const HEARTBEAT_WAIT_MS = 12_000;
 const HEARTBEAT_POLL_MS = 250;
+/** Number of streams with a cut-off webhook that a node remembers for a subscription. */
+const CUT_OFF_MAX = 1_000;
 
 /** Options of {@linkcode Wakes}. */
 export interface WakesOptions {
@@ -50,6 +53,11 @@ interface Sent {
   open: number;
   /** When the receiver last accepted a webhook. */
   acceptedMs: number;
+  /**
+   * Streams whose last webhook was cut off. Their next worker has to say when it begins, because a
+   * crash in the job looks the same as a receiver that is down.
+   */
+  readonly cutOff: Set<StreamKey>;
   /** The replica of the home group. */
   home?: Group;
 }
@@ -198,7 +206,10 @@ export class Wakes {
     const sent = this.#sentTo(id);
     const beganMs = clock.monotonicMs();
     this.counts.wakes++;
-    const result = await delivery.send(work);
+    const result = await delivery.send({
+      ...work,
+      streams: streams.map((one) => sent.cutOff.delete(one.key) ? { lostLeases: 1, ...one } : one),
+    });
     const isSlow = isCutOff(result) && clock.monotonicMs() - beganMs >= LONG_REQUEST_MS &&
       await this.#isAtWork(subscription);
     // The lease runs out.
@@ -233,9 +244,15 @@ export class Wakes {
     const problem = problemOf(result);
     const end = lease && failureOf(result, problem, sent.acceptedMs >= beganMs);
     if (end === undefined) await this.#delay(subscription, problem, result);
-    if (lease !== undefined) {
-      await subscriptions.leases.acknowledge(id, lease, [], end ?? { as: "done" });
+    if (lease === undefined) return undefined;
+    const mayHaveCrashed = end === undefined && isCutOff(result);
+    if (mayHaveCrashed && sent.cutOff.size < CUT_OFF_MAX) {
+      for (const { key } of streams) sent.cutOff.add(key);
     }
+    const error = problem.slice(0, PROBLEM_LENGTH_MAX);
+    const unlessBegun = { as: "expired", error, isUncounted: true } as const;
+    const back = end ?? (mayHaveCrashed ? unlessBegun : { as: "done" } as const);
+    await subscriptions.leases.acknowledge(id, lease, [], back);
     return undefined;
   }
 
@@ -263,7 +280,8 @@ export class Wakes {
   }
 
   #sentTo(id: string): Sent {
-    const sent = this.#sent.get(id) ?? { begun: "", notified: "", open: 0, acceptedMs: -1 };
+    const sent = this.#sent.get(id) ??
+      { begun: "", notified: "", open: 0, acceptedMs: -1, cutOff: new Set() };
     this.#sent.set(id, sent);
     return sent;
   }

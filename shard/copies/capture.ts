@@ -25,6 +25,7 @@ import {
 } from "../../stream/mod.ts";
 import { oldestMsOf } from "../../stream/read/times.ts";
 import type { Stream } from "../../stream/stream.ts";
+import { parseInputPosition } from "../../stream/write/inputs.ts";
 import { describeStream } from "./description.ts";
 
 /** A page of scheduled messages ends at one of these. */
@@ -55,6 +56,7 @@ export function captureStream(
     omitted_fold: based === undefined || based === spare ? undefined : spare,
     as_of: [state.index, state.stampMs, stream.index, state.recoveries.number]
       .map((number) => number.toString(36)).join("-"),
+    term_ms: state.termStarts.at(-1)?.stampMs,
     created_ms: stream.createdAtMs,
     written_ms: stream.lastWriteAtMs,
     before_deliveries: rare?.beforeDeliveries,
@@ -117,7 +119,7 @@ function workOf(state: GroupState, stream: Stream, since: string): WorkState {
     closed_by: closedBy,
     inputs: (changed?.map((name) => name.slice(prefix.length)) ?? [...inputs.keys()])
       .filter((input) => input !== COPY_INPUT)
-      .map((input) => ({ input, position: inputs.get(input) ?? "" })),
+      .map((input) => ({ input, ...parseInputPosition(inputs.get(input)) })),
     cursors: cursorsOf(state, stream),
   };
 }

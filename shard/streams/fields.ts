@@ -28,6 +28,7 @@ export const streamFacts: Field<StreamFacts> = record({
   gaps: optional(list(nonNegative)),
   streamSeq: optional(text),
   input: optional(text),
+  inputOwner: optional(text),
   retention: optional(retention),
   origin: optional(record({ key: text, anchor: uint })),
 });

@@ -82,6 +82,7 @@ export const offeredStream: Field<OfferedStream> = record({
     list(record({ incarnation: text, shift: integer, minOffset: uint, endOffset: uint })),
   ),
   error: optional(text),
+  lostLeases: optional(uint),
 });
 
 /** How the events of a subscription in a group are. Older releases leave out the last three. */

@@ -37,6 +37,7 @@
  * | 18 | The spare state of a stream that has lost messages only names the kind of its fold, so replicas can park that stream. The draft that extends a fork is in the group of the fork. |
  * | 19 | A fold that runs out of memory records how much it had. |
  * | 20 | A group remembers where its last terms begin. |
+ * | 21 | The pause after a lost lease has jitter. A webhook that is cut off counts as a lost lease if its worker has begun, and so does a retry. The position of an input has an owner. |
  *
  * @module
  */
@@ -50,7 +51,7 @@ import { CborWriter } from "./cbor.ts";
 import { HeaderReader, malformed } from "./fields.ts";
 
 /** Newest command version that this release supports. */
-export const COMMAND_VERSION = 20;
+export const COMMAND_VERSION = 21;
 
 /** Oldest supported command version. All commands except `use_version` are encoded with it. */
 export const COMMAND_VERSION_FIRST = 1;
@@ -94,6 +95,8 @@ export const SINCE = {
   forkExtensions: 18,
   foldMemory: 19,
   termStarts: 20,
+  crashHandling: 21,
+  inputOwners: 21,
 } as const;
 
 /** Commands that do something else since command version 6. */
@@ -146,8 +149,9 @@ const CHANGED_IN_10 = new Set<Command["type"]>([
 
 /** Returns the lowest command version whose rules support everything in a command. */
 export function versionFor(command: Command): number {
-  // A group has to remember its terms from before its first stream.
-  if (command.type === "create") return SINCE.termStarts;
+  // A group has to remember its terms from before its first stream, and a draft can get owners.
+  if (command.type === "create") return SINCE.inputOwners;
+  if (command.type === "ack" && command.end?.as === "expired") return SINCE.crashHandling;
   if (isNewIn19(command)) return SINCE.foldMemory;
   if (command.type === "copy_step") return SINCE.extensions;
   if (isNewIn16(command)) return SINCE.drafts;
@@ -169,6 +173,7 @@ export function versionFor(command: Command): number {
   if (changedIn8(command)) return 8;
   if (isNewIn7(command)) return 7;
   if (command.type === "append") {
+    if (command.inputOwner !== undefined) return SINCE.inputOwners;
     if (command.later !== undefined) return SINCE.waitingMessages;
     if (command.isQuiet !== undefined) return SINCE.copies;
     return command.input !== undefined ? 6 : command.producer === undefined ? 1 : 2;
@@ -212,7 +217,7 @@ const SHORT_TEXTS = 16 * 1024;
 
 const CLOSED = 1;
 const INPUT_FIELDS = 3;
-/** Most items in the header of an append that isn't for later or a copy. Those have code of their own, for speed. */
+/** Most items in the header of an append without a delay, an owner or `isQuiet`. Those have code of their own, for speed. */
 const USUAL_APPEND_FIELDS = 14;
 
 const TYPES: ReadonlyMap<number, Command["type"]> = new Map(
@@ -397,5 +402,6 @@ function isUsual(command: AppendStream): boolean {
   const texts = key.length + (contentType?.length ?? 0) + (producer?.id.length ?? 0) +
     (streamSeq?.length ?? 0) + (incarnation?.length ?? 0) +
     (input === undefined ? 0 : input.input.length + input.from.length + input.to.length);
-  return texts < SHORT_TEXTS && command.later === undefined && command.isQuiet === undefined;
+  return texts < SHORT_TEXTS &&
+    (command.later ?? command.isQuiet ?? command.inputOwner) === undefined;
 }

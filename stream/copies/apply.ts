@@ -58,7 +58,7 @@ function applyBeginCopy(state: GroupData, command: CommandOf<"begin_copy">): Out
   const { position, progress, base } = command;
   const stream = state.streamFor(command.key, command.incarnation);
   if (!(stream instanceof Stream)) return stream;
-  if (positionIn(stream, COPY_INPUT) === progress) {
+  if (positionIn(stream, COPY_INPUT).position === progress) {
     return { ok: "published", facts: factsOf(stream), repeated: true };
   }
   if (stream.closed) return refuse("stream_closed", stream);

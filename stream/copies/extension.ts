@@ -10,6 +10,7 @@ import type { GroupData } from "../group_data.ts";
 import { StreamLog } from "../hot/log.ts";
 import type { Outcome } from "../outcomes.ts";
 import { earliestOf, rareOf, refuse, sameMediaType, Stream, updateSize } from "../stream.ts";
+import { parseInputPosition } from "../write/inputs.ts";
 import { finalKeyOf, isDraft } from "./drafts.ts";
 import type { Manifest } from "./manifest.ts";
 
@@ -59,12 +60,14 @@ export function withRowsOf(state: GroupData, draft: Stream, manifest: Manifest):
       { at_ms, index, key, sender, body, lengths_bytes }
     ),
   );
-  const positions = new Map(inputs);
-  for (const { input, position } of manifest.inputs ?? []) positions.set(input, position);
+  const rows = new Map(
+    Array.from(inputs, ([input, stored]) => [input, { input, ...parseInputPosition(stored) }]),
+  );
+  for (const row of manifest.inputs ?? []) rows.set(row.input, row);
   return {
     ...manifest,
     producers: [...producers?.inOrder(state.commandVersion) ?? [], ...manifest.producers ?? []],
-    inputs: Array.from(positions, ([input, position]) => ({ input, position })),
+    inputs: [...rows.values()],
     scheduled: [...scheduled, ...manifest.scheduled ?? []],
   };
 }

@@ -69,7 +69,7 @@ const manifest = {
   closed: optional(flag),
   closed_by: optional(producer),
   producers: optional(list(producer, ROWS_MAX)),
-  inputs: optional(list(record({ input: key, position: text }), ROWS_MAX)),
+  inputs: optional(list(record({ input: key, position: text, owner: optional(text) }), ROWS_MAX)),
   cancelled: optional(list(record(messageId))),
   scheduled: optional(list(
     record({

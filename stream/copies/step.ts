@@ -19,7 +19,7 @@ import {
 } from "../stream.ts";
 import type { Body } from "../types.ts";
 import { close } from "../write/append.ts";
-import { INPUTS_PER_STREAM_MAX } from "../write/inputs.ts";
+import { formatInputPosition, INPUTS_PER_STREAM_MAX } from "../write/inputs.ts";
 import { COPY_INPUT } from "./commands.ts";
 import { installCursors, lacksSubscription } from "./cursors.ts";
 import { finalKeyOf, isDraft } from "./drafts.ts";
@@ -124,7 +124,9 @@ function installWriters(state: GroupData, stream: Stream, manifest: Manifest): v
     const { epoch = -1, seq = 0 } = rare.producers?.get(producer.id) ?? {};
     if ((producer.epoch - epoch || producer.seq - seq) > 0) state.acceptProducer(stream, producer);
   }
-  for (const { input, position } of manifest.inputs ?? []) state.setInput(stream, input, position);
+  for (const { input, ...moved } of manifest.inputs ?? []) {
+    state.setInput(stream, input, formatInputPosition(state, stream, input, moved));
+  }
   rare.lastStreamSeq = manifest.seq ?? rare.lastStreamSeq;
   if (manifest.closed_by === undefined) return;
   const { id, epoch, seq } = manifest.closed_by;

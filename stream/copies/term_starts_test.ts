@@ -20,7 +20,9 @@ Deno.test("a group remembers the first command of each term since its command ve
   assert.deepEqual(state.termStarts, starts);
   assert.deepEqual((await GroupState.import(state.export(), GROUP)).termStarts, starts);
   const recovery = { ...GROUP, formation: "g", recoveredFrom: "f" };
-  assert.deepEqual((await GroupState.import(state.export(), recovery)).termStarts, []);
+  const recovered = await GroupState.import(state.export(), recovery);
+  recovered.apply(ANY, 8, 500, 3);
+  assert.deepEqual(recovered.termStarts.map(({ stampMs }) => stampMs), [20, 90, 500]);
 
   for (let term = 4; term < 4 + TERM_STARTS_MAX; term++) state.apply(ANY, 10 + term, 90, term);
   assert.deepEqual([state.termStarts.length, state.termStarts[0]?.term], [TERM_STARTS_MAX, 4]);

@@ -137,8 +137,9 @@ class Builder {
         if (options.recoveredFrom === undefined) state.intendedSize = size;
       },
       termStarts({ rows }) {
-        // A recovered cluster counts its terms anew.
-        if (options.recoveredFrom === undefined) state.termStarts = [...state.termStarts, ...rows];
+        // A recovered cluster counts its terms anew, from 1.
+        const starts = options.recoveredFrom ? rows.map((start) => ({ ...start, term: 0 })) : rows;
+        state.termStarts = [...state.termStarts, ...starts];
       },
       ...this.#subscriptions.readers,
       ...this.#parked.readers,

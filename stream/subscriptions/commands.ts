@@ -63,6 +63,7 @@ const streamReturn = {
   until: optional(uint),
   /** What the worker has decided about a failed event. These are ignored before command version 12. */
   pauseMs: optional(uint),
+  /** With `expired`, since command version 21: it ends as `done` unless the worker has begun. */
   isUncounted: optional(flag),
   givesUp: optional(flag),
 };

@@ -263,6 +263,23 @@ Deno.test("a late acknowledgement of an earlier generation is rejected, not igno
   assert.deepEqual(ack(pair, 2, "bucket/a", 1), { refused: "subscription_not_found" });
 });
 
+Deno.test("a late close_cursors spares a subscription that was created again", () => {
+  const pair = new Pair(), { streams } = pair;
+  const close = { type: "close_cursors", id: ID, revision: 100 } as const;
+  streams.run(close);
+  const again = { id: ID, version: 101, revision: 101, home: 0, pattern: "bucket/*", links: [] };
+  streams.run({ type: "open_cursors", ...again });
+  streams.run({
+    type: "append",
+    key: "bucket/a",
+    contentType: "text/plain",
+    closed: false,
+    body: bodyOf("x"),
+  });
+  streams.run(close);
+  assert.deepEqual([streams.state.cursorSets.get(ID)?.version, pair.open], [101, 1]);
+});
+
 Deno.test("a generation that asks again doesn't get streams that were created meanwhile", () => {
   const pair = new Pair();
   pair.append("bucket/a");

@@ -54,7 +54,7 @@ export interface Trouble {
   decision: Decision | undefined;
 }
 
-/** The worker has chosen the length of the pause, or has given the event up. */
+/** The pause has a length of its own, from the worker or from jitter; or the event is given up. */
 export type Decision = "pause" | "give_up";
 
 /** An event that is processed once more. */
@@ -222,4 +222,14 @@ function levelOf({ failures, expiries }: Trouble): number {
 export function pauseMsOf(trouble: Trouble): number {
   const level = levelOf(trouble);
   return level === 0 ? 0 : Math.min(PAUSE_MS * 2 ** (level - 1), PAUSE_MS_MAX);
+}
+
+/**
+ * Shortens a pause by up to half, so that events that have lost their leases together don't come back
+ * together. The result only depends on the log entry.
+ */
+export function withJitter(pauseMs: number, group: number, index: number): number {
+  let hash = Math.imul(index, 0x9e3779b1) ^ Math.imul(group + 1, 0x85ebca6b);
+  hash = Math.imul(hash ^ hash >>> 16, 0xc2b2ae35);
+  return pauseMs - Math.floor(pauseMs * (hash >>> 0) / 2 ** 33);
 }

@@ -14,7 +14,7 @@ import type { OfferedStream, Outcome } from "../outcomes.ts";
 import { earliestOf, type Stream } from "../stream.ts";
 import { copyText } from "../text.ts";
 import { type CursorSet, enqueue, moveTo } from "./cursor_set.ts";
-import { pauseMsOf, type Queue } from "./queue.ts";
+import { pauseMsOf, type Queue, withJitter } from "./queue.ts";
 import { ackRetry, retryOf } from "./retries.ts";
 
 /** Gives the next free stream to a generation, see `applyOfferStreams()`. Generation 0 only peeks. */
@@ -78,15 +78,17 @@ function offeredOne(
       tail: end,
       incarnation,
       attempt,
+      ...retry.expiries > 0 && { lostLeases: retry.expiries },
       retry: true,
       ...replay,
       ...lineageFrom(stream, retry.from),
     };
   }
   // After a pause that doesn't count, only this tells the worker to try the events singly.
-  const error = queue.troubles.get(stream)?.error;
+  const { error, expiries = 0 } = queue.troubles.get(stream) ?? {};
   return {
     ...(error && { error }),
+    ...expiries > 0 && { lostLeases: expiries },
     ...lineageFrom(stream, cursorSet.cursors.get(stream)?.position ?? tail),
     key,
     explicit,
@@ -114,9 +116,7 @@ export function ackOne(
   queue: Queue,
   { generation, acks, end: sent, begun, turn, next, folder }: CommandOf<"ack">,
 ): Outcome {
-  const end: StreamReturn | undefined = state.commandVersion >= SINCE.workerDecisions
-    ? sent
-    : sent && { as: sent.as, error: sent.error, until: sent.until };
+  const end = sent && effectiveReturn(state, cursorSet, queue, generation, sent);
   const present = queue.turns.get(generation) ?? 0;
   if (turn !== undefined && turn !== present && queue.claims.has(generation)) {
     const again = queue.claims.get(generation);
@@ -178,6 +178,24 @@ export function ackOne(
   return { ...acked, ...rest, over: cursorSet.since };
 }
 
+/** Returns how a stream comes back under the rules of the group's command version. */
+function effectiveReturn(
+  { commandVersion }: GroupData,
+  { begun }: CursorSet,
+  queue: Queue,
+  generation: number,
+  sent: StreamReturn,
+): StreamReturn {
+  const { as, error, until, isUncounted } = sent;
+  if (commandVersion < SINCE.workerDecisions) return { as, error, until };
+  if (commandVersion < SINCE.crashHandling || as !== "expired") return sent;
+  const stream = queue.claims.get(generation);
+  const isRepeatedRetry = (stream && retryOf(queue, stream, generation)?.expiries || 0) > 0;
+  // A retry that has only waited for its turn says nothing about its event.
+  const counts = begun?.has(generation) ? true : !isUncounted && !(isRepeatedRetry && begun);
+  return counts ? { as, error } : { as: "done" };
+}
+
 /** Whether a limit has moved the cursor past the event that has failed, while its worker had it. */
 function isDeleted(
   { commandVersion }: GroupData,
@@ -200,7 +218,7 @@ function isAcked(state: GroupData, cursorSet: CursorSet, key: string, offset: nu
 
 /** Notes why a stream was given back without being done, and when a worker can have it again. */
 function fail(
-  { commandVersion, stampMs }: GroupData,
+  { commandVersion, group, index, stampMs }: GroupData,
   queue: Queue,
   stream: Stream,
   position: number,
@@ -220,11 +238,13 @@ function fail(
       decision: undefined,
     };
   if (!isUncounted) trouble[as === "expired" ? "expiries" : "failures"]++;
-  trouble.decision = givesUp ? "give_up" : chosenMs === undefined ? undefined : "pause";
+  const hasJitter = as === "expired" && commandVersion >= SINCE.crashHandling;
+  const ownMs = hasJitter ? withJitter(pauseMsOf(trouble), group, index) : chosenMs;
+  trouble.decision = givesUp ? "give_up" : ownMs === undefined ? undefined : "pause";
   trouble.error = error ?? trouble.error;
   const end = until === undefined ? 0 : Math.min(positionAt(stream.gaps, until), stream.tail);
   if (end > position) trouble.end = end;
-  const pauseMs = chosenMs ?? pauseMsOf(trouble);
+  const pauseMs = ownMs ?? pauseMsOf(trouble);
   trouble.untilMs = pauseMs === 0 ? 0 : stampMs + pauseMs;
   queue.troubles.delete(stream);
   queue.troubles.set(stream, trouble);

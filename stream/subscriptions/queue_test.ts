@@ -15,6 +15,7 @@ class Given {
   state = new GroupState({ group: 0, formation: "f0000000" });
   #nowMs = 0;
   #wakes = 0;
+  #generation = 0;
 
   constructor(version = 6) {
     this.run({ type: "use_version", version });
@@ -104,6 +105,21 @@ class Given {
     return "ok" in result ? result.ok : "refused" in result ? result.refused : "";
   }
 
+  /** Gives the next stream to a worker that is never heard of again. Returns that stream. */
+  lose(hasBegun: boolean, more = {}): OfferedStream | undefined {
+    const generation = ++this.#generation, stream = this.offer(generation);
+    const ack = { type: "ack", id: ID, version: this.version, generation, acks: [] } as const;
+    if (hasBegun) this.run({ ...ack, begun: true });
+    this.run({ ...ack, end: { as: "expired", ...more } });
+    return stream;
+  }
+
+  /** When the pause of each failed stream ends, counted from now. */
+  get pausesMs(): number[] {
+    const troubles = this.state.cursorSets.get(ID)?.queue?.troubles.values() ?? [];
+    return Array.from(troubles, ({ untilMs }) => untilMs - this.#nowMs);
+  }
+
   async restart(): Promise<void> {
     const pieces = [...this.state.export()].map((piece) => piece.slice());
     const hash = this.state.stateHash();
@@ -112,6 +128,28 @@ class Given {
     assert.equal(this.state.stateHash(), hash);
   }
 }
+
+Deno.test("events that lose their leases together only get different pauses since command version 21", async () => {
+  for (const [version, lengths] of [[20, 1], [21, KEYS.length]] as const) {
+    const given = new Given(version);
+    for (const key of KEYS) given.append(key);
+    const lost = [...KEYS, ...KEYS].map(() => given.lose(true)?.lostLeases);
+    assert.deepEqual(lost, [undefined, undefined, undefined, 1, 1, 1]);
+    await given.restart();
+    const { pausesMs } = given;
+    assert.equal(new Set(pausesMs).size, lengths);
+    assert.ok(pausesMs.every((ms) => ms > 500 && ms <= 1_000), `${pausesMs}`);
+    given.pass(Math.min(...pausesMs));
+    assert.equal(given.state.cursorSets.get(ID)?.queue?.free.size, KEYS.length / lengths);
+  }
+});
+
+Deno.test("a webhook that is cut off only counts if its worker has begun", () => {
+  const given = new Given(21), cutOff = { isUncounted: true };
+  given.append("chats/a");
+  const attempts = [false, true, false, false].map((begun) => given.lose(begun, cutOff)?.attempt);
+  assert.deepEqual(attempts, [1, 1, 2, 2]);
+});
 
 Deno.test("a delayed offer gives no stream to a lease that has ended", () => {
   const given = new Given();

@@ -75,7 +75,11 @@ const append: Maker = (state, one) => {
   const stream = streamOf(state, one);
   if (stream === undefined) return undefined;
   const { key, type } = stream, input = one("work/in", "work/other");
-  const step = { input, from: state.positionIn(key, input) ?? "-1", to: `${state.index}~x` };
+  const step = {
+    input,
+    from: state.positionIn(key, input)?.position ?? "-1",
+    to: `${state.index}~x`,
+  };
   const inputs = state.commandVersion >= 6 ? one(undefined, step) : undefined;
   return {
     type: "append",

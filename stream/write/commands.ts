@@ -56,6 +56,7 @@ export const appendId = {
   producer: optional(record(producer)),
   incarnation: optional(text),
   input: optional(record(inputStep)),
+  inputOwner: optional(text),
 };
 
 /**
@@ -166,6 +167,8 @@ export const WRITE_COMMANDS = {
     later: optional(record(delivery)),
     /** Only for copies, since command version 12: whether subscriptions take the body as processed. */
     isQuiet: optional(flag),
+    /** The subscription that `input` belongs to. It is ignored before command version 21. */
+    inputOwner: optional(text),
   }),
 
   /** DELETE (protocol §5.4). */

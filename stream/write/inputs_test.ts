@@ -37,7 +37,7 @@ Deno.test("an output only takes the answer that continues at its position", () =
   assert.equal(answer("a", step("-1", "5~x")), "appended 1");
   assert.equal(answer("b", step("-1", "7~x")), "input_mismatch 1 5~x");
   assert.equal(answer("b", step("5~x", "7~x")), "appended 2");
-  assert.equal(state.positionIn(OUTPUT, "demo/in"), "7~x");
+  assert.equal(state.positionIn(OUTPUT, "demo/in")?.position, "7~x");
   // Another input has its own position.
   assert.equal(answer("c", step("7~x", "9~x", "demo/other")), "input_mismatch 2 -1");
   assert.equal(answer("c", step("-1", "9~x", "demo/other")), "appended 3");
@@ -60,14 +60,14 @@ Deno.test("an append without data only changes the position", () => {
   state.changed.clear();
   assert.equal(answer("", step("-1", "5~x")), "appended 0");
   assert.equal(state.changed.size, 0);
-  assert.equal(state.positionIn(OUTPUT, "demo/in"), "5~x");
+  assert.equal(state.positionIn(OUTPUT, "demo/in")?.position, "5~x");
 });
 
 Deno.test("a refused answer doesn't change the position", () => {
   const { answer, step, state } = given();
   assert.equal(answer("a", step("-1", "5~x"), { ifMatch: 9 }), "offset_mismatch 0");
   assert.equal(answer("a", step("-1", "5~x"), { contentType: "a/b" }), "content_type_mismatch 0");
-  assert.equal(state.positionIn(OUTPUT, "demo/in"), "-1");
+  assert.equal(state.positionIn(OUTPUT, "demo/in")?.position, "-1");
 });
 
 Deno.test("a stream with too many inputs takes no new ones, and forgets none", () => {
@@ -91,7 +91,7 @@ Deno.test("an export contains the inputs, also those before a later change", asy
   const first = parts.next().value as Uint8Array;
   answer("b", step("5~x", "6~x"));
   const copy = await GroupState.import([first, ...parts], { ...GROUP, allocate: newSlab });
-  assert.equal(copy.positionIn(OUTPUT, "demo/in"), "5~x");
+  assert.equal(copy.positionIn(OUTPUT, "demo/in")?.position, "5~x");
   assert.equal(copy.stateHash(), hash);
   assert.equal(copy.producerBytes, state.producerBytes);
 });
@@ -103,5 +103,22 @@ Deno.test("a new stream at the same path knows no inputs, and the memory is free
   apply({ type: "delete", key: OUTPUT });
   assert.equal(state.producerBytes, 0);
   create();
-  assert.equal(state.positionIn(OUTPUT, "demo/in"), "-1");
+  assert.equal(state.positionIn(OUTPUT, "demo/in")?.position, "-1");
+});
+
+Deno.test("a position belongs to the subscription that has last moved it, since command version 21", () => {
+  const { answer, step, state, apply } = given();
+  const owner = () => state.positionIn(OUTPUT, "demo/in")?.owner;
+  answer("a", step("-1", "1~x"), { inputOwner: "/mails" });
+  assert.equal(owner(), undefined);
+  apply({ type: "use_version", version: 21 });
+  assert.equal(answer("a", step("-1", "1~x"), { inputOwner: "/mails" }), "repeated 1");
+  answer("b", step("1~x", "2~x"), { inputOwner: "/mails" });
+  assert.equal(answer("b", step("1~x", "2~x"), { inputOwner: "/mails" }), "repeated 2");
+  assert.equal(answer("b", step("1~x", "2~x")), "repeated 2");
+  assert.equal(answer("B", step("1~x", "2~x"), { inputOwner: "/bills" }), "input_mismatch 2 2~x");
+  answer("c", step("2~x", "3~x"));
+  assert.equal(owner(), "/mails");
+  answer("d", step("3~x", "4~x"), { inputOwner: "/bills" });
+  assert.equal(owner(), "/bills");
 });
