@@ -4,7 +4,6 @@ import { CallError } from "../client.ts";
 import { CliError, messageOf } from "../errors.ts";
 import { duration, plural, type Screen } from "../output.ts";
 import { pause } from "../time.ts";
-import { ChangeFeed } from "./changes.ts";
 import { type CopyJob, OutOfReach, STREAMS_AT_A_TIME } from "./job.ts";
 import { isOutage } from "./remote.ts";
 import type { ServerSource } from "./server_source.ts";
@@ -36,7 +35,6 @@ export class Follower {
   readonly #job: CopyJob;
   readonly #source: ServerSource;
   readonly #screen: Screen;
-  readonly #targetFeed: ChangeFeed;
   readonly #begin: () => Promise<void>;
   /** The last responses of the two feeds, as far as they show that the history is outdated. */
   #lastOfSource: Pick<CopyChanges, "cluster" | "partial"> | undefined;
@@ -71,7 +69,6 @@ export class Follower {
     this.#job = job;
     this.#source = source;
     this.#screen = screen;
-    this.#targetFeed = new ChangeFeed(job.options.target.remote, job.options.renaming.to);
   }
 
   get lag(): Lag {
@@ -172,7 +169,7 @@ export class Follower {
     const { history } = job;
     if (changes) history?.advance(changes);
     // The first round has visited all streams of both sides.
-    if (isFirst && this.lag.stuck === 0) history?.trustSource();
+    if (isFirst && report.isComplete) history?.trustSource();
     const hasLostWrites = history?.hasSourceLostWrites === true;
     const hasNews = report.created !== this.#created || hasLostWrites !== this.#hadLostWrites;
     if (hasNews || beganMs - this.#recordedMs >= RECORD_MS) {
@@ -202,7 +199,7 @@ export class Follower {
 
   async #pollTarget(): Promise<void> {
     const { target, renaming } = this.#job.options;
-    const to = await this.#job.retrying(() => target.supported(this.#targetFeed.next()));
+    const to = await this.#job.retrying(() => target.supported(this.#job.targetFeed.next()));
     this.#needsHistory ||= to.cluster !== (this.#lastOfTarget ?? to).cluster || to.isRolledBack;
     this.#lastOfTarget = { cluster: to.cluster };
     this.#note(

@@ -12,7 +12,6 @@
  */
 
 import {
-  type CapturedStream,
   type CopyChanges,
   isCreatedBy,
   isInPrefix,
@@ -21,9 +20,8 @@ import {
 } from "../../protocol/mod.ts";
 import type { Mode } from "./mode.ts";
 import { Place, Renaming } from "./place.ts";
-import { noteOf, progressOf } from "./progress.ts";
 import { type Remote, unless } from "./remote.ts";
-import { hasLostCreation, hasLostPosition, hasLostWrite, type Logs } from "./rollback.ts";
+import { hasLostPosition, type Logs } from "./rollback.ts";
 import type { SourceDescription } from "./source.ts";
 import { storeTransfer, type Transfers } from "./transfers.ts";
 
@@ -53,8 +51,6 @@ export class CopyHistory {
   readonly #missed = new Map<string, Mark | undefined>();
   /** Whether the source has hidden streams from this command, because its token can't read them. */
   #isPartial = false;
-  /** The source's logs when they were last checked. */
-  #logs: Logs = { cursor: "" };
 
   /** @param source undefined if it keeps no records */
   constructor(remote: Remote, { from, to }: Renaming, target: Transfers, source?: Transfers) {
@@ -133,18 +129,10 @@ export class CopyHistory {
     this.#isPartial ||= changes.partial === true;
   }
 
-  /** Notes a rollback if the source lacks an entry that a pass has seen, or that a copy contains. */
-  checkLogs(logs: Logs, copy?: CapturedStream): void {
+  /** Notes a rollback if the source lacks an entry that a pass has seen. */
+  checkLogs(logs: Logs): void {
     const { position = "", position_ms = Infinity } = this.#passed ?? this.#own;
-    this.#logs = logs;
-    const lacksCopy = copy !== undefined &&
-      (hasLostCreation(logs, progressOf(copy)?.incarnation) || this.hasLostWriteIn(copy));
-    if (lacksCopy || hasLostPosition(logs, position, position_ms)) this.#noteLostWrites(true);
-  }
-
-  /** Whether a copy from the source contains a write that a rollback has removed there. */
-  hasLostWriteIn(copy: CapturedStream): boolean {
-    return hasLostWrite(this.#logs, progressOf(copy)?.incarnation, noteOf(copy).writtenMs);
+    if (hasLostPosition(logs, position, position_ms)) this.#noteLostWrites(true);
   }
 
   /** Call this once a pass over both sides has found nothing that the source could have lost. */

@@ -23,6 +23,7 @@ import { bucketOf, type CapturedStream } from "../../protocol/mod.ts";
 import { CallError } from "../client.ts";
 import { messageOf } from "../errors.ts";
 import { retrying } from "../retry.ts";
+import { ChangeFeed } from "./changes.ts";
 import { compareCopy } from "./compare.ts";
 import { CursorDelay } from "./cursor_delay.ts";
 import type { CopyHistory } from "./history.ts";
@@ -32,6 +33,7 @@ import type { Renaming } from "./place.ts";
 import { isOutage, unless } from "./remote.ts";
 import { joinRemarks, type Outcome, type Report } from "./report.ts";
 import { rewind } from "./rewind.ts";
+import { hasLostOriginal } from "./rollback.ts";
 import { Changed, Conflict, Hopeless, type Listed, type Source } from "./source.ts";
 import { SubscriptionCopy } from "./subscriptions.ts";
 import type { Target } from "./target.ts";
@@ -64,6 +66,7 @@ export interface JobOptions {
 export class CopyJob {
   readonly options: JobOptions;
   readonly subscriptions: SubscriptionCopy;
+  readonly targetFeed: ChangeFeed;
   readonly cursorDelay: CursorDelay = new CursorDelay();
   /** The time of each group of the target when the command began. Without it, nothing is overwritten. */
   beganMs: readonly number[] = [];
@@ -81,6 +84,7 @@ export class CopyJob {
   constructor(options: JobOptions) {
     this.options = options;
     this.#rules = rulesOf(options.mode);
+    this.targetFeed = new ChangeFeed(options.target.remote, options.renaming.to);
     const prepareBucket = (id: string): Promise<void> => this.prepareBucket(`${id}/`);
     this.subscriptions = new SubscriptionCopy({
       ...options,
@@ -101,21 +105,17 @@ export class CopyJob {
     return this.#history;
   }
 
-  /** Whether what the source lacks or has replaced is deleted in the target. */
-  get repeatsDeletions(): boolean {
-    return this.#rules.mirrors && !this.#history?.hasSourceLostWrites;
-  }
-
   /**
-   * Like `repeatsDeletions`, but asks the source again, which can have been rolled back since the
-   * round began. Call this after the response that shows the deletion.
+   * Whether what the source lacks or has replaced is deleted in the target. It isn't if the source
+   * may have lost it in a rollback. Call this after the response that shows the deletion.
    *
    * @param copy what would be deleted, if it is a stream
    */
   async confirmsDeletion(copy?: CapturedStream): Promise<boolean> {
-    const logs = this.repeatsDeletions ? await this.options.source.logs?.() : undefined;
-    if (logs !== undefined) this.#history?.checkLogs(logs, copy);
-    return this.repeatsDeletions;
+    if (!this.#rules.mirrors) return false;
+    const logs = await this.options.source.logs?.();
+    if (logs !== undefined) this.#history?.checkLogs(logs);
+    return !((logs && copy && hasLostOriginal(logs, copy)) ?? this.#history?.hasSourceLostWrites);
   }
 
   /** Settles the mode of a copy. Call this before its first stream. */

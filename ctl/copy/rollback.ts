@@ -8,6 +8,7 @@
  */
 
 import {
+  type CopiedTermStart,
   type CopyChanges,
   creatingEntryOf,
   isBehind,
@@ -15,6 +16,12 @@ import {
   parseLogPosition,
   TERM_STARTS_MAX,
 } from "../../protocol/mod.ts";
+import { isCopyOf } from "./plan.ts";
+import { acceptedMsOf, noteOf, progressOf } from "./progress.ts";
+import type { SourceDescription } from "./source.ts";
+
+/** Why something that the source lacks isn't deleted in the target. */
+export const ROLLED_BACK = "the source lacks it, but was rolled back, so it stays";
 
 /** Where the logs of a cluster end now, and all term starts that its groups remember. */
 export type Logs = Pick<CopyChanges, "cursor" | "terms">;
@@ -34,14 +41,45 @@ export function hasLostPosition(
   });
 }
 
-/** Whether the logs end before the entry that created a stream. They must be newer than its copy. */
-export function hasLostCreation({ cursor }: Logs, incarnation = ""): boolean {
-  return creatingEntryOf(incarnation) !== undefined &&
-    !isCreatedBy(parseLogPosition(cursor), incarnation);
+/**
+ * Whether the cluster that a stream was copied from has lost the entry that created the original.
+ * Undefined if its logs don't show that.
+ *
+ * @param logs must be newer than the copy
+ */
+export function hasLostOriginal(logs: Logs, copy: SourceDescription): boolean | undefined {
+  const { incarnation = "" } = progressOf(copy) ?? {}, creation = creatingEntryOf(incarnation);
+  if (creation === undefined) return undefined;
+  if (!isCreatedBy(parseLogPosition(logs.cursor), incarnation)) return true;
+  const { writtenMs = 0 } = noteOf(copy), starts = logs.terms?.[creation.group] ?? [];
+  const afterLoss = starts.find(isAfter(writtenMs));
+  if (afterLoss !== undefined) return afterLoss.index <= creation.index;
+  return starts.some(({ ms }) => ms <= writtenMs) ? false : undefined;
 }
 
-/** Whether a stream's group has no entry with the timestamp of one of its writes. */
-export function hasLostWrite({ terms = [] }: Logs, incarnation = "", ms = 0): boolean {
-  const starts = terms[creatingEntryOf(incarnation)?.group ?? -1] ?? [];
-  return starts.some((start) => start.previous_ms < ms && ms < start.ms);
+/**
+ * Compares a stream with its copy. It is `behind` if it has lost writes that the copy has, and
+ * `diverged` if it has got other ones since.
+ *
+ * @param logsOf asks the original's cluster
+ */
+export async function lossIn(
+  original: SourceDescription,
+  copy: SourceDescription,
+  logsOf: () => Promise<Logs | undefined>,
+): Promise<"behind" | "diverged" | undefined> {
+  const { writtenMs } = noteOf(copy), acceptedMs = acceptedMsOf(original);
+  if (!isCopyOf(copy, original) || writtenMs === undefined || acceptedMs === undefined) return;
+  // A later copy in the other direction has brought the writes back.
+  const backMs = isCopyOf(original, copy) ? noteOf(original).writtenMs : undefined;
+  if (backMs !== undefined && backMs >= (copy.copied_ms ?? 0)) return;
+  if (acceptedMs <= writtenMs) return acceptedMs < writtenMs ? "behind" : undefined;
+  if ((original.term_ms ?? 0) <= writtenMs) return;
+  const starts = (await logsOf())?.terms?.[creatingEntryOf(original.incarnation)?.group ?? -1];
+  return starts?.some(isAfter(writtenMs)) ? "diverged" : undefined;
+}
+
+/** Matches a term that follows a pause in which a write is said to have happened. */
+function isAfter(writtenMs: number): (start: CopiedTermStart) => boolean {
+  return ({ previous_ms, ms }) => previous_ms < writtenMs && writtenMs < ms;
 }

@@ -1,6 +1,8 @@
 import assert from "node:assert/strict";
 import { TERM_STARTS_MAX } from "../../protocol/mod.ts";
-import { hasLostCreation, hasLostPosition, hasLostWrite } from "./rollback.ts";
+import { formatNote, formatProgress } from "./progress.ts";
+import { hasLostOriginal, hasLostPosition, lossIn } from "./rollback.ts";
+import type { SourceDescription } from "./source.ts";
 
 /** Group 1 has entries up to index 4 and time 100, and from index 5 and time 200 on. */
 const LOGS = { cursor: "p~9~9", terms: [[], [{ index: 5, ms: 200, previous_ms: 100 }]] };
@@ -27,13 +29,39 @@ Deno.test("hasLostPosition() doesn't trust a position from before all remembered
   assert.deepEqual([999, 1_000].map((ms) => hasLostPosition(logs, "p~1", ms)), [true, false]);
 });
 
-Deno.test("hasLostWrite() finds a write in the pause before a term of its group", () => {
-  const lost = (incarnation: string) =>
-    [100, 101, 199, 200].filter((ms) => hasLostWrite(LOGS, incarnation, ms));
-  assert.deepEqual([lost("p.1.2"), lost("p.0.2"), lost("")], [[101, 199], [], []]);
+/** A copy of an incarnation, whose last write was at a time of its cluster. */
+function copyOf(incarnation: string, writtenMs?: number, more: object = {}): SourceDescription {
+  const progress = { origin: "0", incarnation, offset: "0", skip: 0, tail: 0, closed: false };
+  const fields = { progress: formatProgress(progress), note: formatNote({ writtenMs }) };
+  return { incarnation: "s.0.1", ...fields, ...more } as SourceDescription; // all that is used
+}
+
+Deno.test("hasLostOriginal() tells a lost stream from a deleted one, if the logs reach back", () => {
+  const cases = [
+    ["p.1.5", 150, true],
+    ["p.1.a", 300, true],
+    ["p.1.4", 150, false],
+    ["p.1.5", 200, false],
+    ["p.1.4", 100, undefined],
+    ["p.1.5", undefined, undefined],
+    ["p.0.5", 150, undefined],
+    ["", 150, undefined],
+  ] as const;
+  for (const [incarnation, ms, isLost] of cases) {
+    assert.equal(hasLostOriginal(LOGS, copyOf(incarnation, ms)), isLost, `${incarnation} at ${ms}`);
+  }
 });
 
-Deno.test("hasLostCreation() finds a stream from beyond the end of its log", () => {
-  const lost = ["p.1.9", "p.1.a", ""].map((incarnation) => hasLostCreation(LOGS, incarnation));
-  assert.deepEqual(lost, [false, true, false]);
+Deno.test("lossIn() finds lost writes, until a copy in the other direction brings them back", async () => {
+  const loss = (written_ms: number, copiedMs: number, more: object = {}) =>
+    lossIn(
+      { ...more, incarnation: "p.1.2", written_ms, term_ms: 200 } as SourceDescription,
+      copyOf("p.1.2", copiedMs, { copied_ms: 7_000 }),
+      () => Promise.resolve(LOGS),
+    );
+  assert.equal(await loss(100, 150), "behind");
+  assert.equal(await loss(300, 150), "diverged");
+  assert.equal(await loss(300, 150, copyOf("s.0.1", 6_999)), "diverged");
+  assert.equal(await loss(300, 150, copyOf("s.0.1", 7_000)), undefined);
+  for (const ms of [100, 200, 300]) assert.equal(await loss(300, ms), undefined);
 });

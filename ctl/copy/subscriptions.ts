@@ -20,6 +20,7 @@ import { CallError } from "../client.ts";
 import type { Place } from "./place.ts";
 import { isOutage, unless } from "./remote.ts";
 import type { Report, SubscriptionOutcome } from "./report.ts";
+import { ROLLED_BACK } from "./rollback.ts";
 import type { Source, SourceDescription } from "./source.ts";
 import { hasWork } from "./state.ts";
 import type { Target } from "./target.ts";
@@ -134,12 +135,15 @@ export class SubscriptionCopy {
       outcomes.set(id, await this.#copy(from.cluster, original, present.get(id)).catch(asFailure));
     }
     for (const { id, copy_of } of mirrors && !isDry ? present.values() : []) {
-      const isFollowed = place.text === "" || report.subscriptions.get(id)?.is === "held";
+      const isFollowed = place.text === "" ||
+        ["held", "failed"].includes(report.subscriptions.get(id)?.is ?? "");
       if (outcomes.has(id) || !isFollowed || !copy_of?.startsWith(`${from.cluster}.`)) continue;
       const isWithin = present.get(id)?.streams.every((key) => place.includes(key));
       // A list leaves out what the token doesn't cover, so only a direct request proves a deletion.
       const isGone = isWithin && await source.lacksSubscription?.(id);
-      if (isGone && await confirmsDeletion()) await this.#delete(id);
+      if (!isGone) continue;
+      if (await confirmsDeletion()) await this.#delete(id);
+      else outcomes.set(id, { is: "failed", why: ROLLED_BACK });
     }
     for (const { id, copy_of } of this.#role === "copy" ? [] : present.values()) {
       if (outcomes.has(id) || copy_of || !id.startsWith(place.text)) continue;

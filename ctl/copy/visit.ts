@@ -21,6 +21,7 @@ import {
 } from "./progress.ts";
 import { joinRemarks, type Outcome } from "./report.ts";
 import { inputsLostWith, remarkOn, rewind } from "./rewind.ts";
+import { hasLostOriginal, lossIn, ROLLED_BACK } from "./rollback.ts";
 import {
   Changed,
   Conflict,
@@ -82,28 +83,27 @@ export class Visit {
       return await this.#withoutSource(from, there);
     }
     const { description } = opened, { expires_at, has_wakes } = description;
-    const copied = present ? progressOf(present) : undefined;
-    const copy = copied?.origin === opened.origin ? present : null;
-    if (copy && copied?.incarnation !== description.incarnation) {
-      // The plan only replaces the copy if this finds no rollback.
-      await this.#job.confirmsDeletion(copy);
-    }
     const isReturning = progressOf(description)?.origin === originOf(there.cluster, this.#to);
-    const hadIt = isReturning ||
-      this.#job.history?.targetHad(from.cluster, this.#names, description) === true;
+    const isLost = isReturning && isLive &&
+      present?.incarnation !== progressOf(description)?.incarnation &&
+      hasLostOriginal(await this.#job.targetFeed.logs(), description) === true;
+    const hadIt = !isLost &&
+      (isReturning ||
+        this.#job.history?.targetHad(from.cluster, this.#names, description) === true);
     this.#isCovered = hadIt || has_wakes === true ||
       present !== null && sharedLength(description, present) !== undefined;
     if (Date.parse(expires_at ?? "") <= Date.now()) {
       return { is: "absent", remark: `it was left out, because it expired at ${expires_at}` };
     }
     this.#job.hasReturningStreams ||= isReturning && isLive;
-    const remark = present ? undefined : this.#checkRevival(from.cluster, description, hadIt);
+    const remark = present
+      ? undefined
+      : isLost
+      ? "the target had lost it in a rollback, and it comes back"
+      : this.#checkRevival(from.cluster, description, hadIt);
     try {
-      // A failback has brought the lost writes back to the source.
-      if (copy && !isReturning && this.#job.history?.hasLostWriteIn(copy)) {
-        throw new Conflict("the source was rolled back, and has lost writes that the copy has");
-      }
-      const outcome = await this.#carryOut(this.#plan(opened, there), opened, there);
+      if (present && isLive) await this.#checkLosses(description, present);
+      const outcome = await this.#carryOut(await this.#plan(opened, there), opened, there);
       return { ...outcome, remark: joinRemarks(outcome.remark, remark) };
     } catch (error) {
       if (!(error instanceof Conflict)) throw error;
@@ -122,9 +122,24 @@ export class Visit {
       { ...stream, isExact, origin: originOf(cluster, isExact ? this.#listed.name : "") };
   }
 
-  #plan(source: Opened, { stream: present }: CapturedPath): Plan {
-    const { options: { run }, rules: { isLive }, repeatsDeletions } = this.#job;
-    const plan = planFor(source, present, repeatsDeletions);
+  /** A stream that was rolled back has other messages than its copy at the same offsets. */
+  async #checkLosses(description: SourceDescription, present: CapturedStream): Promise<void> {
+    const { options: { source }, targetFeed } = this.#job;
+    if (await lossIn(description, present, async () => await source.logs?.())) {
+      throw new Conflict("the source was rolled back, and has lost writes that the copy has");
+    }
+    if (await lossIn(present, description, () => targetFeed.logs()) === "diverged") {
+      throw new Conflict("both sides have got messages that the other one lacks, after a rollback");
+    }
+  }
+
+  async #plan(source: Opened, { stream: present }: CapturedPath): Promise<Plan> {
+    const { options: { run }, rules: { isLive, mirrors } } = this.#job;
+    const copied = present ? progressOf(present) : undefined;
+    const isReplaced = present !== null && copied?.origin === source.origin &&
+      copied.incarnation !== source.description.incarnation;
+    const follows = isReplaced ? await this.#job.confirmsDeletion(present) : mirrors;
+    const plan = planFor(source, present, follows);
     if (plan.is === "keep" && isLive) {
       throw new Conflict("the target has it from a recovery or a disk, so it can't be continued");
     }
@@ -173,8 +188,10 @@ export class Visit {
       : "";
     const what = `was deleted in the target${doubt}`;
     if (isUnasked && !this.#overwrites && !mayHaveExpired) {
-      const advice = doubt
+      const advice = !hadIt
         ? "to copy it, add --overwrite"
+        : doubt
+        ? "to bring it back, copy only this stream, without --follow"
         : "to bring it back, copy only this stream, without --follow; if it was meant to be erased, delete it in the source, too";
       throw new Conflict(`it ${what}; ${advice}`, "deleted");
     }
@@ -313,7 +330,7 @@ export class Visit {
     // An empty cluster at the address of a lost one must not erase the standby.
     if (mirrors && progress?.origin === originOf(cluster, name)) {
       if (!await this.#job.confirmsDeletion(present)) {
-        throw new Conflict("the source lacks it, but was rolled back, so it stays");
+        throw new Conflict(ROLLED_BACK);
       }
       if (isUntouched(present, progress) && !hasOwnSchedule(present)) {
         return await this.#delete(present);

@@ -149,7 +149,9 @@ async function copyOnce(
   const { history, rules, options: { report, renaming, isDry } } = job;
   // A record outlasts its streams, and the name of a folder can be personal data.
   const isRecorded = renaming.keepsNames && !isDry && !source.isNamed && renaming.to.prefix === "";
-  const before = await job.retrying(() => source.changes());
+  const before = isRecorded || rules.isPair
+    ? await job.retrying(() => source.changes())
+    : undefined;
   if (before !== undefined) history?.observe(before);
   await job.run(overwrites);
   if (!source.isNamed && (job.hasReturningStreams || rules.visitsTarget)) {

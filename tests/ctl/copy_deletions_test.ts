@@ -125,16 +125,18 @@ Deno.test("a standby keeps the streams and subscriptions that its source only fa
   await follow(from.url, to.url).stop();
   assert.equal((await ask(to, "GET", SUBSCRIPTION)).status, 404);
 
-  // The source's disk is rolled back to before it had the stream.
+  // A source with 0.6.0, which shows no terms, is rolled back to before it had the stream.
   await must(from, "DELETE", "/live/a");
+  let isShort = true;
   relay.intercept = async ({ url }, pass) => {
     if (!url.includes(COPY_PATHS.changes)) return await pass();
     const changes = await (await pass()).json();
-    return Response.json({ ...changes, cursor: `${changes.cluster}~1` });
+    const cursor = isShort ? `${changes.cluster}~1` : changes.cursor;
+    return Response.json({ ...changes, cursor, terms: undefined });
   };
   // The second command finds a log that has grown back, but the target remembers.
-  for (const { url } of [relay, from]) {
-    const { code, stdout } = await follow(url, to.url).stop();
+  for (isShort of [true, false]) {
+    const { code, stdout } = await follow(relay.url, to.url).stop();
     assert.deepEqual([code, await textAt(to, "/live/a")], [1, "[1]"]);
     assert.match(stdout, /was rolled back, so it stays/);
   }

@@ -175,6 +175,65 @@ Deno.test("a running follower refills a standby whose log has grown back", async
   }
 });
 
+Deno.test("copies in both directions repair a rollback, and splice no stream", async () => {
+  await using primary = await NodeWithin.start({ args: ONE_GROUP });
+  await using standby = await startSmall(1);
+  for (const name of ["both", "behind", "reminded", "deleted"]) await put(primary, name, "1");
+  await using stale = await cloneOf(primary);
+  await put(primary, "lost", "1");
+  for (const body of ["2", "3", "4"]) await must(primary, "POST", "/live/both", JSON_TYPE, body);
+  await must(primary, "POST", "/live/behind", JSON_TYPE, "2");
+  const later = { ...JSON_TYPE, "stream-deliver-at": "2098-01-01T00:00:00Z" };
+  await must(primary, "POST", "/live/reminded/later", later, "2");
+  await follow(primary.url, standby.url).stop();
+  const reminders = async (server: WithUrl) =>
+    (await must(server, "GET", "/live/reminded/later")).text.split("2098").length - 1;
+  assert.equal((await follow(stale.url, standby.url).stop()).code, 1);
+  assert.equal(await reminders(standby), 1);
+
+  await must(stale, "POST", "/live/both", JSON_TYPE, "7");
+  await must(stale, "PUT", "/v1/stream/live/busy", JSON_TYPE);
+  await regrow(stale, "/live/busy");
+  await must(stale, "DELETE", "/live/deleted");
+  await follow(stale.url, standby.url).stop();
+  assert.equal(await textAt(standby, "/live/deleted"), 404, "a proven deletion is still repeated");
+  const back = await ctl(["copy", standby.url, stale.url]);
+  assert.match(back.stdout, /both: both sides have got messages/);
+  assert.match(back.stdout, /reminded: .*their scheduled messages differ/);
+  const texts = (server: WithUrl) =>
+    Promise.all(["both", "behind", "lost"].map((name) => textAt(server, `/live/${name}`)));
+  assert.deepEqual(await texts(stale), ["[1,7]", "[1,2]", "[1]"]);
+  assert.deepEqual(await texts(standby), ["[1,2,3,4]", "[1,2]", "[1]"]);
+
+  assert.equal((await ctl(["copy", stale.url, standby.url, "--overwrite"])).code, 0);
+  assert.equal((await follow(stale.url, standby.url).stop()).code, 0);
+  assert.deepEqual(await texts(standby), ["[1,7]", "[1,2]", "[1]"]);
+});
+
+Deno.test("a standby continues no stream that its primary rolls back in the middle of a round", async () => {
+  await using primary = await NodeWithin.start({ args: ONE_GROUP });
+  await using standby = await startSmall(1);
+  await put(primary, "a", "1");
+  // An earlier failback has made each side a copy of the other.
+  await follow(primary.url, standby.url).stop();
+  await must(standby, "POST", "/live/a", JSON_TYPE, "2");
+  await follow(standby.url, primary.url).stop();
+  await using stale = await cloneOf(primary);
+  await using relay = new Relay(primary);
+  await must(primary, "POST", "/live/a", JSON_TYPE, "3");
+  const copying = follow(relay.url, standby.url);
+  await copying.caughtUp;
+  await regrow(stale, "/live/a");
+  relay.intercept = ({ url }, pass) => {
+    if (url.includes("/live/a/")) relay.server = stale;
+    return pass();
+  };
+  await must(primary, "POST", "/live/a", JSON_TYPE, "4");
+  await eventually(() => Promise.resolve(relay.server === stale), "the follower visits the stream");
+  assert.equal((await copying.stop()).code, 1);
+  assert.equal(await textAt(standby, "/live/a"), "[1,2,3]");
+});
+
 Deno.test("ursulactl knows how many terms a group remembers", () => {
   assert.equal(TERM_STARTS_MAX, termStarts.TERM_STARTS_MAX);
 });
