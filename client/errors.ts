@@ -9,6 +9,8 @@ export type ClientErrorCode =
   | "events_lost"
   /** Somebody has deleted the stream whose events a handler processes. */
   | "job_cancelled"
+  /** A worker's output has the results of another subscription for the same events. */
+  | "output_in_use"
   /** The stream starts with a snapshot, and `open()` has no `onSnapshot`. */
   | "snapshot_ignored"
   /**

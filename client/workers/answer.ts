@@ -5,8 +5,8 @@
  */
 
 import { onAbort } from "../abort.ts";
-import type { Source, StartSource } from "../encoding/content.ts";
-import { ignoreErrors, UrsulaError } from "../errors.ts";
+import { BYTES_TYPE, CONTENT_TYPE, type Source, type StartSource } from "../encoding/content.ts";
+import { hasCode, ignoreErrors, UrsulaError } from "../errors.ts";
 import type { Stream } from "../resources/stream.ts";
 import type { StreamRef } from "../resources/stream_ref.ts";
 import { type CreateOptions, creationOf } from "../resources/stream_settings.ts";
@@ -27,12 +27,31 @@ const ID_LENGTH_MAX = 256;
 /** Responses can get lost. But an older server never replaces a stream. */
 const TRIES_MAX = 5;
 
+/** The errors of a write that lacks room. */
+const NO_ROOM = ["bucket_full", "memory_full"] as const;
+
+/** A request of `write()` that had no room. */
+export interface RefusedWrite {
+  readonly stream: StreamRef;
+  /** The length of the append, or the settings if the stream couldn't be created. */
+  readonly request: number | CreateOptions;
+  /** The answers that its handler has left unfinished. */
+  readonly unfinished: ReadonlyMap<string, Unfinished>;
+}
+
+interface Unfinished {
+  readonly stream: StreamRef;
+  readonly incarnation: string;
+}
+
 /** The answers of a handler that come bit by bit, each in a stream of its own. */
 export class Answers {
+  /** The last write that has failed for lack of room. */
+  refused: RefusedWrite | undefined;
   readonly #held: HeldClaim;
   readonly #job: Cancellation;
   /** The answers that aren't complete, by {@linkcode keyOf}. */
-  readonly #unfinished = new Map<string, { stream: StreamRef; incarnation: string }>();
+  readonly #unfinished = new Map<string, Unfinished>();
 
   constructor(held: HeldClaim, job: Cancellation) {
     this.#held = held;
@@ -61,6 +80,20 @@ export class Answers {
     this.#unfinished.delete(keyOf(stream));
   }
 
+  /** Tries whether a write would have room now. @throws {UrsulaError} if it wouldn't */
+  async checkRoom(
+    { stream, request, unfinished }: RefusedWrite,
+    signal: AbortSignal,
+  ): Promise<void> {
+    for (const [key, answer] of unfinished) this.#unfinished.set(key, answer);
+    const probe = typeof request === "number"
+      ? probeAppend(stream, request, signal)
+      : this.#create(stream, { ...request, signal });
+    await probe.catch((reason) => {
+      if (hasCode(reason, ...NO_ROOM)) throw reason;
+    });
+  }
+
   /** Deletes unfinished answers, unless another worker has begun them again. */
   async discard(): Promise<void> {
     await Promise.all(Array.from(this.#unfinished, async ([key, { stream, incarnation }]) => {
@@ -72,15 +105,30 @@ export class Answers {
   async #replace(stream: StreamRef, source: unknown, options: CreateOptions): Promise<void> {
     const { signal } = options;
     await this.#job.check(signal);
-    const { incarnation = "", contentType } = await deleting(stream, this.#begin(stream, options));
-    this.#unfinished.set(keyOf(stream), { stream, incarnation });
+    const noting = (request: () => RefusedWrite["request"]) => (reason: unknown): never => {
+      if (hasCode(reason, ...NO_ROOM)) {
+        this.refused = { stream, request: request(), unfinished: this.#unfinished };
+      }
+      throw reason;
+    };
+    const { incarnation, contentType } = await this.#create(stream, options)
+      .catch(noting(() => ({ ...options, signal: undefined })));
     // A deletion just before the answer existed has missed it.
     await this.#job.check(signal);
     // Without the incarnation, this could end up in the answer of another worker.
     const queue = new WriteQueue({ ...stream, incarnation }, new ContentType(stream, contentType));
-    await queue.append(source, { signal });
+    await queue.append(source, { signal }).catch(noting(() => queue.failedBytes));
     await this.#job.check(signal);
     await queue.close(signal);
+  }
+
+  async #create(
+    stream: StreamRef,
+    options: CreateOptions,
+  ): Promise<{ incarnation: string; contentType: string }> {
+    const { incarnation = "", contentType } = await deleting(stream, this.#begin(stream, options));
+    this.#unfinished.set(keyOf(stream), { stream, incarnation });
+    return { incarnation, contentType };
   }
 
   #begin(stream: StreamRef, options: CreateOptions): Promise<Reply> {
@@ -115,6 +163,23 @@ export class Answers {
     }
     throw new UrsulaError("upgrade_unfinished", "an older server can't replace a stream");
   }
+}
+
+/** Sends an append that stores nothing. The server checks its room before its incarnation. */
+function probeAppend(
+  { connection, paths }: StreamRef,
+  length: number,
+  signal: AbortSignal,
+): Promise<unknown> {
+  // A new producer needs room, too.
+  const producer = producerHeaders({ id: "0".repeat(ID_LENGTH_MAX), epoch: 0, sequence: 0 });
+  return connection.send(paths.flat, {
+    method: "POST",
+    query: { incarnation: "none" },
+    headers: { [CONTENT_TYPE]: BYTES_TYPE, ...producer },
+    body: new Uint8Array(length + 1),
+    signal,
+  });
 }
 
 /** Streams on different servers can have the same name. */

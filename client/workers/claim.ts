@@ -23,6 +23,8 @@ export interface ClaimedStream {
   readonly lineage?: Lineage;
   /** 2 if the first event has failed once. Only with `concurrency`. */
   readonly attempt?: number;
+  /** How often the first event has lost its worker. Older servers leave it out. */
+  readonly lost_leases?: number;
   /** Whether these are events that were given up before. */
   readonly retry?: boolean;
   /** Whether they must run although they may have succeeded since. */
@@ -78,6 +80,8 @@ export interface AckResult {
 /** A claim that this program holds. */
 export interface HeldClaim {
   readonly connection: Connection;
+  /** The id of its subscription. */
+  readonly subscription: string;
   /** Where to acknowledge its events. */
   readonly path: string;
   readonly claim: Claim;

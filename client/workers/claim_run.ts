@@ -15,11 +15,13 @@ import {
   type ClaimedStream,
   type HeldClaim,
 } from "./claim.ts";
-import type { Thrown } from "./failures.ts";
+import { type EventFailure, postponed, type Thrown } from "./failures.ts";
 import type { HandlerOptions } from "./handler.ts";
+import { SUSPECT_LEASES } from "./isolation.ts";
 import { Lease } from "./lease.ts";
+import { processOf, type WorkerProcess } from "./process.ts";
 import type { Processor } from "./processor.ts";
-import { type EventFailure, StreamRun } from "./stream_run.ts";
+import { StreamRun } from "./stream_run.ts";
 
 /** After this time without a response, events are acknowledged once more, on another connection. */
 const ACK_MS_MAX = 3_000;
@@ -59,6 +61,7 @@ export interface WorkerContext {
 export class ClaimRun {
   readonly held: HeldClaim;
   readonly processor: Processor;
+  readonly process: WorkerProcess;
   readonly lease: Lease;
   readonly options: HandlerOptions;
   readonly worker: WorkerContext | undefined;
@@ -84,6 +87,7 @@ export class ClaimRun {
   ) {
     this.held = held;
     this.processor = processor;
+    this.process = processOf(held.connection);
     this.options = options;
     this.worker = worker;
     this.isPerStream = held.claim.streams.some(({ has_pending, attempt }) =>
@@ -123,13 +127,31 @@ export class ClaimRun {
     const streams = claim.streams.filter(({ has_pending }) => has_pending);
     const length = Math.min(concurrency, streams.length);
     const queue = streams.values();
-    await Promise.all(Array.from({ length }, () => this.#runStreams(queue)));
+    const { isolation } = this.process;
+    const isSuspect = streams.some(({ lost_leases = 0 }) => lost_leases >= SUSPECT_LEASES);
+    if (!isSuspect && !isolation.isReserved) isolation.enter(this.lease);
+    else await this.#waitForTurn(isSuspect).catch((reason) => this.#fail(reason, false));
+    if (!this.#failure) await Promise.all(Array.from({ length }, () => this.#runStreams(queue)));
+    isolation.leave(this.lease);
     this.lease.end();
     unlinkStop();
     unlinkLost();
     // A handler that fails during a shutdown says nothing about its event.
     if (signal?.aborted && !this.#failedEvent?.isDecided) this.#failedEvent = undefined;
     return this.#fenced ? this.#outcome(this.#fenced) : await this.#finish();
+  }
+
+  /** A suspect that can't get the process for itself goes back to the server. */
+  async #waitForTurn(isSuspect: boolean): Promise<void> {
+    const { lease, stopping, process: { isolation } } = this;
+    if (!isSuspect) {
+      while (isolation.isReserved) await isolation.whenFree(stopping);
+      return isolation.enter(lease);
+    }
+    if (await isolation.enterAlone(lease, stopping)) return;
+    const reason = new Error("it has lost its worker repeatedly, and waits for one that is idle");
+    this.#failedEvent = postponed(reason);
+    throw reason;
   }
 
   /** Without a worker, the program's signal also ends running handlers. Returns how to undo this. */
@@ -177,7 +199,8 @@ export class ClaimRun {
     // Without `done`, the events wait until the lease ends or the webhook is sent again.
     const done = isHealthy || isShutdown || this.isPerStream;
     const ack = { done, failed: this.#failedEvent?.report };
-    const wantsNext = this.worker && this.isPerStream && isHealthy && !isShutdown;
+    const wantsNext = this.worker && this.isPerStream && isHealthy && !isShutdown &&
+      !this.process.isolation.isReserved;
     const sentMs = Date.now();
     let result: AckResult;
     try {

@@ -4,6 +4,7 @@
  * @module
  */
 
+import type { Answers } from "./answer.ts";
 import type { Failure } from "./claim.ts";
 import type { RetryLater } from "./decisions.ts";
 import type { HandlerOptions } from "./handler.ts";
@@ -12,10 +13,29 @@ import type { HandlerOptions } from "./handler.ts";
 const REASON_LENGTH_MAX = 1_024;
 /** The pause if a handler doesn't know how long it should be. */
 const PAUSE_MS = 1_000;
+/** The pause for an event that this worker can't begin now. */
+const POSTPONE_MS = 5_000;
 
 /** Holds a thrown value, which can be undefined. */
 export interface Thrown {
   readonly reason: unknown;
+}
+
+/** An event has failed, and the server decides about its next attempt. */
+export interface EventFailure extends Thrown {
+  readonly kind: "failed";
+  /** What the server is told. */
+  readonly report: Failure;
+  /** Whether the worker has chosen what happens next, as after `RetryLater` or `GiveUp`. */
+  readonly isDecided: boolean;
+  /** What the handler has written for it. */
+  readonly answers?: Answers | undefined;
+}
+
+/** Leaves an event waiting, without using up an attempt. */
+export function postponed(reason: Error): EventFailure {
+  const report = { error: describe(reason), retry_after_ms: POSTPONE_MS, counts: false };
+  return { kind: "failed", reason, report, isDecided: true };
 }
 
 /** Returns what a handler wants to happen to its event, if it has said so. */

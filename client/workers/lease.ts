@@ -57,9 +57,18 @@ export class Lease {
     this.#options = options;
     this.#everyMs = heartbeatMsOf(held.claim);
     this.#sentMs = held.claim.sentMs ?? Date.now();
-    const mayBeOver = Date.now() - this.#sentMs >= 3 * this.#everyMs;
+    const mayBeOver = Date.now() - this.#sentMs >= this.durationMs;
     this.confirmed = mayBeOver ? new Promise((resolve) => this.#confirm = resolve) : undefined;
     this.#schedule();
+  }
+
+  get durationMs(): number {
+    return 3 * this.#everyMs;
+  }
+
+  /** Whether it has sent no heartbeat for much longer than it would wait for a response. */
+  get isAbandoned(): boolean {
+    return Date.now() - this.#sentMs > 2 * Math.max(this.durationMs, RETRY_MS_MIN);
   }
 
   /** Whether the next call has to wait for a checkpoint. Busy handlers keep timers from firing. */
@@ -102,7 +111,7 @@ export class Lease {
     this.#control ??= new AbortController();
     const { signal } = this.#control;
     const silenceMs = this.#everyMs;
-    const retryMs = Math.max(3 * silenceMs, RETRY_MS_MIN);
+    const retryMs = Math.max(this.durationMs, RETRY_MS_MIN);
     const cancelSlow = after(silenceMs, onSlow);
     this.#sentMs = Date.now();
     this.#finishedCalls = 0;

@@ -4,15 +4,7 @@
  * @module
  */
 
-import {
-  arrayOf,
-  CONTENT_TYPE,
-  isJson,
-  isSource,
-  joinBytes,
-  toBytes,
-  toJson,
-} from "../encoding/content.ts";
+import { type Body, CONTENT_TYPE } from "../encoding/content.ts";
 import { toOffset } from "../encoding/offsets.ts";
 import { pathsOf } from "../encoding/path.ts";
 import { ignoreErrors, UrsulaError } from "../errors.ts";
@@ -29,6 +21,7 @@ export const NO_POSITION = "-1";
 /** The stream with the answers to the events of another one. */
 export interface Target {
   readonly connection: Connection;
+  readonly name: string;
   readonly path: string;
   /** The path under which it remembers the position in the input. */
   readonly key: string;
@@ -36,6 +29,9 @@ export interface Target {
   readonly contentType: string;
   /** The position after the last event with an answer: `OFFSET~INCARNATION`, or `-1`. */
   readonly position: string;
+  /** The subscription of the position; "" if it has none, undefined if the server stores no owners. */
+  readonly owner: string | undefined;
+  readonly isClosed: boolean;
   /** Its incarnation, if this worker has created it and stored nothing yet. */
   readonly created?: string | undefined;
 }
@@ -46,13 +42,6 @@ export interface InputKey {
   readonly incarnations: readonly (string | undefined)[];
   /** For a retried dead letter, which has a position of its own: `/OFFSET`. Otherwise empty. */
   readonly suffix: string;
-}
-
-/** Waits for what a handler returns, and for the promises in it. Returns the messages. */
-export async function resultsOf(answer: unknown): Promise<unknown[]> {
-  const found = await answer;
-  if (Array.isArray(found)) return await Promise.all([found].flat());
-  return found === undefined ? [] : [found];
 }
 
 /**
@@ -100,8 +89,9 @@ export async function targetOf(
       "an older server can't remember what has an answer",
     );
   }
-  const { contentType } = response;
-  return { connection, path, key, json, contentType, position, created };
+  const { contentType } = response, isClosed = response.has("stream-closed");
+  const owner = response.header("stream-input-owner")?.replace(/^-$/, "");
+  return { connection, name, path, key, json, contentType, position, owner, isClosed, created };
 }
 
 /** An incarnation begins with the id of the cluster that has created it. */
@@ -134,39 +124,14 @@ export async function deleteIncarnation(
   await ignoreErrors([404, "incarnation_mismatch"], deleting);
 }
 
-/** Whether this is a generator, or the result of a method such as `values()`. */
-function isIterator(message: unknown): boolean {
-  return ["next", Symbol.iterator].every((name) => name in Object(message));
-}
-
-/** Results as the body of an append, which the handler can no longer change. */
-export interface Encoded {
-  readonly body: string | Uint8Array<ArrayBuffer> | undefined;
-}
-
-/** @throws {TypeError} if the output can't store these messages */
-export function encodeResults(
-  { contentType, json }: Target,
-  messages: readonly unknown[],
-): Encoded {
-  if (messages.some((message) => isSource(message) || isIterator(message))) {
-    const what = "an output can't store a stream, generator or function";
-    throw new TypeError(`${what}: return an array of its values, or pass it to write()`);
-  }
-  const body = isJson(contentType)
-    ? arrayOf(messages.map((message) => toJson(message, json)))
-    : joinBytes(messages.map(toBytes));
-  return { body: messages.length ? body : undefined };
-}
-
 /**
  * Stores an answer together with the position after its events. This can be repeated. Returns the
  * output with its new position.
  */
 export async function storeResults(
   target: Target,
-  position: string,
-  { body }: Encoded,
+  { position, owner }: { readonly position: string; readonly owner: string },
+  body: Body | undefined,
   signal: AbortSignal | undefined,
 ): Promise<Target> {
   const { connection, path, key, contentType } = target;
@@ -175,6 +140,8 @@ export async function storeResults(
     headers: {
       [CONTENT_TYPE]: contentType,
       "stream-input": `${key} ${target.position} ${position}`,
+      // An older server would refuse the header in a browser.
+      "stream-input-owner": target.owner === undefined ? undefined : owner,
     },
     body,
     signal,

@@ -17,7 +17,6 @@ import type {
 } from "./handler.ts";
 import { type Lineage, originalId } from "./lineage.ts";
 import type { HandlerCall } from "./time_limits.ts";
-import { Unstored } from "./unstored.ts";
 
 /** How much to read ahead for few events at a time. The rest is read again after each turn. */
 export const READ_AHEAD_BYTES: number = 64 * 1024;
@@ -53,7 +52,6 @@ export interface Processor {
   readonly maxBytes: number | undefined;
   /** Whether the program can use a snapshot instead of the events that it has replaced. */
   readonly takesSnapshots: boolean;
-  readonly unstored: Unstored;
   call(slice: PageSlice, context: CallContext): unknown;
 }
 
@@ -103,7 +101,6 @@ export function eventProcessor<T, S>(
     batchSize: 1,
     maxBytes: READ_AHEAD_BYTES,
     takesSnapshots: onSnapshot !== undefined,
-    unstored: new Unstored(),
     call({ page, from }, context) {
       const { snapshot, messages, starts, incarnation = "" } = page;
       // An output only gets the results of events.
@@ -130,7 +127,6 @@ export function batchProcessor<T, S>(
     batchSize,
     maxBytes: batchSize && Math.min(READ_AHEAD_BYTES + batchSize * EVENT_BYTES, BATCH_BYTES_MAX),
     takesSnapshots: true,
-    unstored: new Unstored(),
     call({ page, from, to, offset }, context) {
       const { stream, attempt, write, call: { signal }, skipped, lineage } = context;
       const { snapshot, messages, starts, incarnation } = page as EventPage & Batch<T, S>;

@@ -14,33 +14,21 @@ import { Cancellation } from "./cancellation.ts";
 import { acknowledge, type ClaimedStream, type Failure } from "./claim.ts";
 import type { ClaimRun } from "./claim_run.ts";
 import { type EventPage, readEventPage } from "./event_page.ts";
-import { decisionOf, describe, reportTo, type Thrown } from "./failures.ts";
-import type { HandlerContext, Output } from "./handler.ts";
-import { inheritedOffset } from "./lineage.ts";
 import {
-  type Encoded,
-  encodeResults,
-  NO_POSITION,
-  removeIfUnused,
-  resultsOf,
-  storeResults,
-  type Target,
-  targetOf,
-} from "./output.ts";
+  decisionOf,
+  describe,
+  type EventFailure,
+  postponed,
+  reportTo,
+  type Thrown,
+} from "./failures.ts";
+import type { HandlerContext } from "./handler.ts";
+import { JobOutput } from "./job_output.ts";
 import { Pacing } from "./pacing.ts";
 import type { PageSlice } from "./processor.ts";
+import { messagesOf } from "./results.ts";
 import { type HandlerCall, TimeLimits } from "./time_limits.ts";
-
-/** An event has failed, and the server decides about its next attempt. */
-export interface EventFailure extends Thrown {
-  readonly kind: "failed";
-  /** What the server is told. */
-  readonly report: Failure;
-  /** Whether the handler has thrown `RetryLater` or `GiveUp`. */
-  readonly isDecided: boolean;
-  /** What the handler has written for it. */
-  readonly answers: Answers | undefined;
-}
+import type { Unstored, UnstoredResults } from "./unstored.ts";
 
 /** What became of the events of a stream. */
 export type StreamOutcome =
@@ -64,6 +52,7 @@ export class StreamRun {
   readonly #input: StreamRef;
   readonly #job: Cancellation;
   readonly #pacing: Pacing;
+  readonly #output: JobOutput | undefined;
   /** The end of the processed events. */
   #offset: string;
   /** Whether retention has deleted events since the last call. */
@@ -72,21 +61,24 @@ export class StreamRun {
   #mustAnnounce: boolean;
   /** A replay runs the events up to here, but their results are stored already. */
   #answeredTo = "";
-  #target: Target | undefined;
   /** What the last call of the handler has written. */
   #answers: Answers | undefined;
 
   constructor(claim: ClaimRun, pending: ClaimedStream) {
-    const { path, acked_offset, attempt = 1, retry = false } = pending;
+    const { path, acked_offset, attempt = 1, retry = false, lost_leases = 0 } = pending;
+    const { output } = claim.options;
     this.#claim = claim;
     this.#pending = pending;
     this.#input = streamRef(claim.held.connection, path);
     this.#job = new Cancellation(this.#input, claim.options.cancelOnDelete ?? true);
     this.#job.incarnation = pending.incarnation;
+    this.#output = output
+      ? new JobOutput(output, claim, pending, this.#input, this.#job)
+      : undefined;
     this.#offset = acked_offset;
     this.#pacing = new Pacing(claim.held, claim.processor, pending);
     this.#hasSkipped = !!pending.lost_bytes;
-    this.#mustAnnounce = retry || attempt > 1;
+    this.#mustAnnounce = retry || attempt > 1 || lost_leases > 0;
   }
 
   /** @throws errors that aren't the fault of an event */
@@ -101,11 +93,15 @@ export class StreamRun {
   }
 
   async #processAll(): Promise<StreamOutcome> {
-    const { options: { output }, stopping: signal } = this.#claim;
+    const output = this.#output, { options, stopping: signal } = this.#claim;
     if (this.#hasSkipped && !this.#pending.last_error) this.#reportLoss("retention");
     if (output) this.#job.incarnation ??= (await headOf(this.#input, { signal }))?.incarnation;
     while (this.#offset < this.#pending.tail_offset) {
-      const outputError = output && !this.#target ? await this.#openOutput(output) : undefined;
+      const outputError = output && !output.isOpen ? await this.#openOutput(output) : undefined;
+      if (hasCode(outputError?.reason, "output_in_use")) {
+        reportTo(options, outputError.reason);
+        return postponed(outputError.reason);
+      }
       if (this.#offset >= this.#pending.tail_offset) break;
       const page = await this.#nextPage();
       if (!page) break;
@@ -121,40 +117,18 @@ export class StreamRun {
     return ENDED;
   }
 
-  /** Finds the output, and skips the events that it has answers for. Returns why there is none. */
-  async #openOutput(output: Output): Promise<Thrown | undefined> {
-    const { path, retry, attempt, last_error, lineage } = this.#pending;
+  /** Finds the output, and skips the events that it has results for. Returns why it can't be used. */
+  async #openOutput(output: JobOutput): Promise<Thrown | undefined> {
+    let answered: string | undefined;
     try {
-      this.#target = await this.#findTarget(output, this.#claim.stopping);
+      answered = await output.open(this.#offset);
     } catch (reason) {
       if (this.#job.signal.aborted || !this.#isEventsFault(reason, "output")) throw reason;
       return { reason };
     }
-    const [stored = "", incarnation = ""] = this.#target.position.split("~");
-    const isOwn = incarnation === this.#job.incarnation;
-    const answered = isOwn ? stored : inheritedOffset(lineage, incarnation, stored);
-    // The acknowledged offset can be higher, because an event that was given up has no answer.
-    if (answered <= this.#offset) return;
-    // The copy of an output can be newer than that of the subscription.
-    if (isOwn && attempt === 1 && !retry && !last_error) {
-      const message = `skipped events of ${path}, because the output has their results already: ` +
-        "this is normal after a recovery; otherwise, give each subscription its own output";
-      reportTo(this.#claim.options, new Error(message));
-    }
+    if (answered === undefined) return;
     if (this.#pending.replay) this.#answeredTo = answered;
     else this.#moveTo(answered);
-  }
-
-  #findTarget(output: Output, signal: AbortSignal): Promise<Target> {
-    const { acked_offset, retry, lineage } = this.#pending;
-    const key = {
-      suffix: retry ? `/${acked_offset}` : "",
-      incarnations: [
-        ...lineage?.map(({ incarnation }) => incarnation) ?? [],
-        this.#job.incarnation,
-      ],
-    };
-    return targetOf(this.#input, output, key, this.#job, signal);
   }
 
   /** Returns undefined if the remaining events don't exist any more. */
@@ -245,90 +219,103 @@ export class StreamRun {
     }
     stopping.throwIfAborted();
     if (this.#job.signal.aborted) return ENDED;
-    let results: unknown[] | Encoded;
+    const output = slice.offset > this.#answeredTo ? this.#output : undefined;
+    const kept = output && this.#keptResults();
+    if (kept) return await this.#store(output, slice, kept);
+    let origin: Origin = "output", unstored: UnstoredResults;
     try {
-      results = this.#unstoredOf(slice) ??
-        await limits.call((call) => resultsOf(this.#callHandler(slice, call)));
+      output?.checkWritable();
+      origin = "handler";
+      const messages = await this.#callHandler(slice, limits);
+      // After the end of the lease, the handler may have stopped in the middle.
+      if (this.#claim.isInterrupted || this.#job.signal.aborted) return ENDED;
+      if (!output) return this.#complete(slice, slice.offset);
+      origin = "output";
+      unstored = { results: output.resultsOf(messages), end: slice.offset };
     } catch (reason) {
-      return this.#onError(slice, reason, "handler");
+      return this.#onError(slice, reason, origin);
     }
-    // After the end of the lease, the handler may have stopped in the middle.
-    if (this.#claim.isInterrupted || this.#job.signal.aborted) return ENDED;
-    if (!this.#target || slice.offset <= this.#answeredTo) return this.#complete(slice);
-    return await this.#store(this.#target, slice, results);
+    return await this.#store(output, slice, unstored);
   }
 
-  #callHandler(slice: PageSlice, call: HandlerCall): unknown {
-    const { held, processor } = this.#claim;
+  /** If `write()` had no room in the last call, this fails without another call until it has. */
+  async #callHandler(slice: PageSlice, limits: TimeLimits): Promise<unknown[]> {
+    const { held, processor, stopping, process: { unstored } } = this.#claim;
     const { path: stream, acked_offset, attempt: firstEventsAttempt = 1, lineage } = this.#pending;
     const attempt = this.#offset === acked_offset ? firstEventsAttempt : 1;
+    const answers = () => this.#answers ??= new Answers(held, this.#job);
     this.#answers = undefined;
-    const write: HandlerContext["write"] = (to, source, options) => {
-      this.#answers ??= new Answers(held, this.#job);
-      return this.#answers.write(to, source, { signal: call.signal, ...options });
+    const kept = this.#kept();
+    if (kept && "request" in kept) {
+      await answers().checkRoom(kept, stopping);
+      unstored.forget(this.#key);
+      stopping.throwIfAborted();
+    }
+    const callWith = (call: HandlerCall): unknown => {
+      const write: HandlerContext["write"] = (to, source, options) =>
+        answers().write(to, source, { signal: call.signal, ...options });
+      const skipped = this.#hasSkipped;
+      return processor.call(slice, { stream, attempt, write, call, skipped, lineage });
     };
-    const skipped = this.#hasSkipped;
-    return processor.call(slice, { stream, attempt, write, call, skipped, lineage });
+    try {
+      return await limits.call((call) => messagesOf(callWith(call)));
+    } catch (reason) {
+      const { refused } = answers();
+      if (refused) unstored.keep(this.#key, refused);
+      throw reason;
+    }
   }
 
-  async #store(target: Target, slice: PageSlice, results: unknown[] | Encoded): Promise<Step> {
-    let encoded: Encoded | undefined;
+  /** @param slice the events that fail if this does; kept results can be those of a larger batch */
+  async #store(output: JobOutput, slice: PageSlice, results: UnstoredResults): Promise<Step> {
+    const { unstored } = this.#claim.process;
     try {
-      const encode = (to: Target): Encoded =>
-        Array.isArray(results) ? encodeResults(to, results) : results;
-      const first = encoded = encode(target);
-      const cutoff = this.#claim.worker?.cutoff;
-      await this.#job.check(cutoff);
-      const position = `${slice.offset}~${this.#job.incarnation}`;
-      const store = (to: Target) =>
-        ignoreErrors(
-          ["input_mismatch", "stream_not_found"],
-          storeResults(
-            to,
-            position,
-            to.contentType === target.contentType ? first : encode(to),
-            cutoff,
-          ),
-        );
-      this.#target = await store(target);
-      const { processor, options: { output }, lost } = this.#claim;
-      if (!this.#target && output && processor.isPerEvent) {
-        const reopened = await this.#findTarget(output, cutoff ?? lost);
-        // The output was deleted during the call, whose side effects must not be repeated.
-        if (reopened.position === NO_POSITION) this.#target = await store(reopened);
+      if (await output.store(results.results, results.end)) {
+        return this.#complete(slice, results.end);
       }
-      return this.#target ? this.#complete(slice) : "read";
+      unstored.keep(this.#key, results);
+      return "read";
     } catch (reason) {
-      if (encoded && hasCode(reason, "bucket_full")) {
-        this.#claim.processor.unstored.keep(this.#keyOf(slice), encoded);
-      }
+      const isTooLarge = hasStatus(reason, 413);
+      const isBatch = slice.to - slice.from > 1 || results.end !== slice.offset;
+      // Only further calls can divide the results of a batch.
+      if (isTooLarge && isBatch || this.#job.signal.aborted) unstored.forget(this.#key);
+      else {unstored.keep(this.#key, {
+          ...results,
+          isUnfit: isTooLarge || reason instanceof TypeError,
+        });}
       return this.#onError(slice, reason, "output");
     }
   }
 
-  /** A retried dead letter ignores the kept result, so that its handler runs again. */
-  #unstoredOf(slice: PageSlice): Encoded | undefined {
-    const { unstored } = this.#claim.processor, { retry, attempt = 1 } = this.#pending;
-    return unstored.isEmpty || retry && attempt === 1
-      ? undefined
-      : unstored.get(this.#keyOf(slice));
+  /** What an earlier call in this process has left for the next event. */
+  #kept(): ReturnType<Unstored["get"]> {
+    const { unstored } = this.#claim.process;
+    return unstored.isEmpty ? undefined : unstored.get(this.#key);
   }
 
-  #keyOf(slice: PageSlice): string {
-    return `${this.#input.name} ${this.#job.incarnation} ${this.#offset} ${slice.offset}`;
+  #keptResults(): UnstoredResults | undefined {
+    const kept = this.#kept(), { retry, attempt = 1, tail_offset } = this.#pending;
+    if (!kept || !("results" in kept)) return undefined;
+    // A retried dead letter is a single event, and a chance for a result that fits.
+    return retry && (kept.end > tail_offset || kept.isUnfit && attempt === 1) ? undefined : kept;
   }
 
-  #complete(slice: PageSlice): Step {
-    const { unstored } = this.#claim.processor;
-    if (!unstored.isEmpty) unstored.forget(this.#keyOf(slice));
+  /** Identifies the next event in this process. */
+  get #key(): string {
+    return `${this.#claim.held.subscription} ${this.#input.name} ${this.#job.incarnation} ${this.#offset}`;
+  }
+
+  #complete(slice: PageSlice, end: string): Step {
     this.#hasSkipped = false;
-    this.#moveTo(slice.offset);
+    this.#moveTo(end);
     this.#pacing.noteSuccess(slice);
     this.#claim.lease.noteProgress();
-    return "continue";
+    return end === slice.offset ? "continue" : "read";
   }
 
   #moveTo(offset: string): void {
+    if (this.#kept()) this.#claim.process.unstored.forget(this.#key);
     this.#offset = offset;
     this.#claim.offsets.set(this.#input.name, offset);
   }
@@ -384,7 +371,7 @@ export class StreamRun {
   /** Deletes what was written for a cancelled job. */
   async #cleanUp(): Promise<StreamOutcome> {
     try {
-      await Promise.all([this.#answers?.discard(), this.#target && removeIfUnused(this.#target)]);
+      await Promise.all([this.#answers?.discard(), this.#output?.removeIfUnused()]);
       return { kind: "cancelled" };
     } catch (cause) {
       const what = `the answer to the cancelled job in ${this.#input.name} can't be deleted`;

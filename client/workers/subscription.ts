@@ -105,13 +105,13 @@ export function subscriptionOf(connection: Connection, id: string): Subscription
     discard: (id, options = {}) => discardEvent(connection, path, id, options),
     async claim(options = {}) {
       const claim = await claimNext(connection, path, options);
-      return claim && wakeOf(id, { connection, path: `${path}/ack`, claim });
+      return claim && wakeOf({ connection, subscription: id, path: `${path}/ack`, claim });
     },
     async consume(handler, options = {}) {
-      await new PullWorker(connection, path, eventProcessor(handler, options), options).run();
+      await new PullWorker(connection, id, eventProcessor(handler, options), options).run();
     },
     async work(handler, options = {}) {
-      await new PullWorker(connection, path, batchProcessor(handler, options), options).run();
+      await new PullWorker(connection, id, batchProcessor(handler, options), options).run();
     },
   };
 }

@@ -69,8 +69,8 @@ export interface Wake {
 }
 
 /** Creates a {@linkcode Wake} without sending a request. @param loss for `onError` */
-export function wakeOf(subscription: string, held: HeldClaim, loss?: UrsulaError): Wake {
-  const { claim } = held;
+export function wakeOf(held: HeldClaim, loss?: UrsulaError): Wake {
+  const { subscription, claim } = held;
 
   async function run(processor: Processor, options: HandlerOptions): Promise<void> {
     if (loss) reportTo(options, loss);

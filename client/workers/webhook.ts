@@ -59,11 +59,12 @@ export async function readWebhook(
   if (claim.messages_lost) reportedLosses.set(path, claim.messages_lost);
   const held = {
     connection,
+    subscription: id,
     path,
     takesTurns: true,
     claim: { ...claim as Claim, token: callback_token },
   };
-  return wakeOf(id, held, loss);
+  return wakeOf(held, loss);
 }
 
 async function isSigned(

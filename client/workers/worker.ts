@@ -6,6 +6,7 @@
  */
 
 import { after, linkAbort, onAbort, sleep } from "../abort.ts";
+import { subscriptionPath } from "../encoding/path.ts";
 import { hasCode } from "../errors.ts";
 import { backoffMs, isRetryable } from "../retry.ts";
 import type { Connection } from "../transport/connection.ts";
@@ -15,6 +16,7 @@ import { reportTo } from "./failures.ts";
 import type { SubscriptionJson } from "./info.ts";
 import { heartbeatMsOf } from "./lease.ts";
 import type { WorkOptions } from "./options.ts";
+import { processOf } from "./process.ts";
 import type { Processor } from "./processor.ts";
 import { SubscriptionWatch } from "./watch.ts";
 
@@ -38,6 +40,7 @@ export class PullWorker implements WorkerContext {
   /** For claims and their events. The watch has shown by then that the token function works. */
   readonly #connection: Connection;
   readonly #watch: SubscriptionWatch;
+  readonly #id: string;
   readonly #path: string;
   readonly #processor: Processor;
   readonly #options: WorkOptions;
@@ -58,8 +61,10 @@ export class PullWorker implements WorkerContext {
   /** Streams, with their incarnations, that a claim's offset didn't fit. */
   readonly #misfits = new Set<string>();
 
-  /** @param path the path of the subscription */
-  constructor(connection: Connection, path: string, processor: Processor, options: WorkOptions) {
+  /** @param id the id of the subscription */
+  constructor(connection: Connection, id: string, processor: Processor, options: WorkOptions) {
+    const path = subscriptionPath(id);
+    this.#id = id;
     this.#connection = connection.established();
     this.#path = path;
     this.#processor = processor;
@@ -186,6 +191,7 @@ export class PullWorker implements WorkerContext {
     this.#restsUntilMs = 0;
     const held = {
       connection: this.#connection,
+      subscription: this.#id,
       path: `${this.#path}/ack`,
       claim,
       takesTurns: true,
@@ -200,6 +206,9 @@ export class PullWorker implements WorkerContext {
       const restMs = this.#restsUntilMs - Date.now();
       // The clock can jump.
       if (restMs > 0 && restMs <= REST_MS * 2 ** MISSES_MAX) await sleep(restMs, this.#stop.signal);
+      // Other processes can take the events meanwhile.
+      const { isolation } = processOf(this.#connection);
+      if (isolation.isReserved) await isolation.whenFree(this.#stop.signal);
       this.#hasNewWake = false;
       // During a shutdown, the response can still have a claim, which is then given back.
       const options = { worker: this.#options.worker, signal: this.deadline };

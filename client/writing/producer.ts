@@ -10,7 +10,7 @@
  * @module
  */
 
-import { type Body, storedLength } from "../encoding/content.ts";
+import { type Body, storedLength, toBytes } from "../encoding/content.ts";
 import { toOffset } from "../encoding/offsets.ts";
 import {
   type Appended,
@@ -58,6 +58,8 @@ export const DUPLICATE = 204;
 
 /** Numbers the requests of one queue. They must come one at a time. */
 export class Producer {
+  /** The size of the last body that wasn't stored, in bytes. */
+  failedBytes = 0;
   readonly #stream: StreamRef;
   /** Set while this producer has an identity to itself. */
   #identity: KnownIdentity | undefined;
@@ -89,6 +91,7 @@ export class Producer {
       reply = await this.#stream.connection.send(path, { method: "POST", ...request, headers });
     } catch (error) {
       this.#noteFailure(error);
+      this.failedBytes = toBytes(request.body ?? "").length;
       const canRestart = hasCode(error, ...FORGOTTEN) && !this.#isInDoubt && identity.sequence > 0;
       if (!canRestart) throw withMaybeApplied(error, this.#isInDoubt);
       startEpoch(identity);

@@ -82,6 +82,11 @@ export class WriteQueue {
     return this.#producer.needsFence ? "in-doubt" : "idle";
   }
 
+  /** The size of the last body that wasn't stored, in bytes. */
+  get failedBytes(): number {
+    return this.#producer.failedBytes;
+  }
+
   /** See `Stream.append()`. */
   async append(
     given: unknown,

@@ -5,6 +5,7 @@
  */
 
 import { Ursula } from "../../client/mod.ts";
+import { inOwnProcess } from "../fixtures/worker_process.ts";
 import type { ConnectOptions } from "../../client/transport/connection.ts";
 
 /** The server responds, closes the connection, or never responds. */
@@ -27,7 +28,10 @@ export function clientOf(
       request.signal.addEventListener("abort", () => reject(request.signal.reason));
     });
   };
-  return { requests, ursula: new Ursula(urls, { retryMs: 10_000, ...options, fetch: answer }) };
+  return {
+    requests,
+    ursula: inOwnProcess(new Ursula(urls, { retryMs: 10_000, ...options, fetch: answer })),
+  };
 }
 
 /** Headers of a JSON stream. */

@@ -144,7 +144,7 @@ Deno.test("a deleted output is created again", async () => {
     if (calls++ === 0) await ursula.stream(output).delete();
     return echo({ messages });
   }, { output });
-  assert.equal(calls, 2);
+  assert.equal(calls, 1);
   assert.deepEqual(await all(output), ["a!"]);
 });
 
