@@ -28,38 +28,56 @@ class Reports(logging.Handler):
 
 @dataclass
 class Service:
-    url: str
+    """The handlers for the `HandlerSettings` of a command."""
 
-    async def send(self, event: AsyncEvent[Any]) -> None:
+    command: dict[str, Any]
+
+    @property
+    def options(self) -> Any:
+        output = None if self.command.get("writes") else self.command.get("output")
+        return {"output": output, "concurrency": self.command.get("concurrency", 1)}
+
+    async def send(self, event: AsyncEvent[Any]) -> object:
         await self._post(event.id, event.message, event.attempt)
+        if self.command.get("writes"):
+            return await done(event.write(self.command["output"], [event.message]))
+        return event.message.encode() if self.command.get("returnsBytes") else event.message
 
-    async def send_all(self, events: AsyncEvents[Any]) -> None:
+    async def send_all(self, events: AsyncEvents[Any]) -> object:
         for id, message in zip(events.ids, events.messages, strict=True):
             await self._post(id, message, events.attempt)
+        return events.messages
 
     async def _post(self, id: str, message: object, attempt: int) -> None:
         text = message.decode() if isinstance(message, bytes) else message
         body = {"id": id, "message": text, "attempt": attempt}
+        url = self.command["service"]
         if IS_ASYNC:
             async with httpx.AsyncClient(verify=False, trust_env=False, timeout=None) as http:
-                response = await http.post(self.url, json=body)
+                response = await http.post(url, json=body)
         else:
-            response = httpx.post(self.url, json=body, verify=False, trust_env=False, timeout=None)  # noqa: ASYNC210
+            response = httpx.post(url, json=body, verify=False, trust_env=False, timeout=None)  # noqa: ASYNC210
         if response.status_code == 429:
             raise RetryLater(PAUSE, counts=False)
         if response.status_code == 400:
             raise GiveUp("rejected")
+        if response.status_code == 499:
+            raise asyncio.CancelledError
         response.raise_for_status()
 
 
 async def run_webhook(client: AsyncUrsula, command: dict[str, Any]) -> object:
     body, headers = command["body"].encode(), {"webhook-signature": command["signature"]}
     wake = await done(client.webhook(body, headers, subscription=command.get("only")))
-    service = Service(command["service"])
+    service = Service(command)
     if command.get("batches"):
-        await done(wake.process(callback(service.send_all), batch_size=command.get("batchSize")))
+        await done(
+            wake.process(
+                callback(service.send_all), batch_size=command.get("batchSize"), **service.options
+            )
+        )
     else:
-        await done(wake.consume(callback(service.send)))
+        await done(wake.consume(callback(service.send), **service.options))
     return wake.subscription
 
 
@@ -75,6 +93,7 @@ async def run_on_subscription(
                     lease=timedelta(milliseconds=command["leaseMs"]),
                     webhook=command.get("webhook", ""),
                     dead_letter_stream=command.get("deadLetterStream"),
+                    max_attempts=command.get("maxAttempts"),
                 )
             )
         case "unsubscribe":
@@ -92,10 +111,12 @@ async def run_on_subscription(
             info = await done(subscription.info())
             return info and info.lost
         case "consume" if command.get("batches"):
-            handler = callback(Service(command["service"]).send_all)
-            await done(subscription.work(handler, batch_size=command.get("batchSize"), stop=stop))
+            service, size = Service(command), command.get("batchSize")
+            handler = callback(service.send_all)
+            await done(subscription.work(handler, batch_size=size, stop=stop, **service.options))
         case "consume":
-            await done(subscription.consume(callback(Service(command["service"]).send), stop=stop))
+            service = Service(command)
+            await done(subscription.consume(callback(service.send), stop=stop, **service.options))
         case unknown:
             raise NotImplementedError(unknown)
     return None

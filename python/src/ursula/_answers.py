@@ -1,18 +1,17 @@
-"""Stores what handlers write and return."""
+"""Stores what handlers write bit by bit."""
 
-from collections.abc import AsyncIterator, Awaitable, Callable, Sequence
+from collections.abc import AsyncIterator, Mapping
 from contextlib import asynccontextmanager, suppress
 from dataclasses import dataclass
-from typing import Any, Protocol, TypeAlias
+from typing import Any, TypeAlias
 
 from ._cancellation import Cancellation
 from ._connection import Connection, Fields
-from ._content import JSON_TYPE, Message, is_json, is_record, json_array, to_offset
-from ._errors import GONE, StreamClosedError, UrsulaError, ignoring
+from ._content import BYTES_TYPE
+from ._errors import StreamClosedError, UrsulaError
 from ._http import Response
 from ._lease import Lease
-from ._paths import Paths
-from ._responses import offset_of
+from ._output import Named, Resolve, cluster_of, delete_incarnation
 from ._stream import AsyncStream, StreamSettings
 from ._tasks import Task, spawn_quietly, wait_any
 from ._writer import AsyncWriter
@@ -20,21 +19,22 @@ from ._writer import AsyncWriter
 PRODUCER_ID_MAX = 256
 REPLACEMENTS_MAX = 5
 """Responses can get lost. But an older server never replaces a stream."""
+NO_ROOM = ("bucket_full", "memory_full")
+"""The errors of a write that lacks room."""
 
-
-class Named(Protocol):
-    """A stream of either client."""
-
-    @property
-    def name(self) -> str: ...
-    @property
-    def content_type(self) -> str | None: ...
-
-
-Output: TypeAlias = Named | str | Callable[[str], Named | str | Awaitable[Named | str]]
-"""A stream for answers or its name, or a function that returns it for the name of each input."""
-Resolve: TypeAlias = Callable[[Named | str], AsyncStream[Any]]
 _Key: TypeAlias = tuple[Connection, str]
+_Unfinished: TypeAlias = tuple[AsyncStream[Any], str | None]
+
+
+@dataclass(frozen=True)
+class RefusedWrite:
+    """A request of `write()` that had no room."""
+
+    stream: AsyncStream[Any]
+    request: int | StreamSettings
+    """The length of the append, or the settings if the stream couldn't be created."""
+    unfinished: Mapping[_Key, _Unfinished]
+    """The answers that its handler has left unfinished."""
 
 
 class Answers:
@@ -44,7 +44,9 @@ class Answers:
         self._lease = lease
         self._resolve = resolve
         self._cancellation = cancellation
-        self._unfinished: dict[_Key, tuple[AsyncStream[Any], str | None]] = {}
+        self._unfinished: dict[_Key, _Unfinished] = {}
+        self.refused: RefusedWrite | None = None
+        """The last write that has failed for lack of room."""
 
     @asynccontextmanager
     async def writer(
@@ -67,6 +69,10 @@ class Answers:
         except BaseException as error:
             # It is complete, or a reader has stopped it. The error of another stream is no success.
             is_own = writer is not None and error is writer._series.error
+            if writer and _lacks_room(writer._series.error):
+                self.refused = RefusedWrite(stream, writer._series.last_size, self._unfinished)
+            elif not writer and _lacks_room(error):
+                self.refused = RefusedWrite(stream, settings, self._unfinished)
             if not (is_own and isinstance(error, StreamClosedError)):
                 await self._after_failure(beginning, error)
                 raise
@@ -74,10 +80,27 @@ class Answers:
             beginning.cancel()
         self._unfinished.pop(_key_of(stream), None)
 
+    async def check_room(self, refused: RefusedWrite) -> None:
+        """Tries whether a write would have room now, and raises its error otherwise."""
+        self._unfinished.update(refused.unfinished)
+        stream, own = refused.stream, self._cancellation.connection
+        # The client of an earlier webhook can be closed by now.
+        if stream._connection.is_closed and stream._connection.shares_node_with(own):
+            stream = self._resolve(stream.name)
+            stream.content_type = refused.stream.content_type
+        try:
+            if isinstance(refused.request, int):
+                await _probe_append(stream, refused.request)
+            else:
+                await self._begin(stream, refused.request)
+        except Exception as error:
+            if _lacks_room(error):
+                raise
+
     async def discard(self) -> None:
         """Deletes unfinished answers, unless another worker has begun them again."""
         for stream, incarnation in list(self._unfinished.values()):
-            await _delete(stream, incarnation)
+            await delete_incarnation(stream, incarnation)
             self._unfinished.pop(_key_of(stream), None)
 
     async def _after_failure(self, beginning: Task[Any], error: BaseException) -> None:
@@ -97,7 +120,7 @@ class Answers:
         # Generations only compare within one subscription of one cluster.
         producer = self._lease.path
         if not stream._connection.shares_node_with(self._cancellation.connection):
-            producer += "@" + _cluster_of(self._cancellation.incarnation or "")
+            producer += "@" + cluster_of(self._cancellation.incarnation or "")
         sequence = 0
         for _ in range(REPLACEMENTS_MAX):
             headers: Fields = {
@@ -121,121 +144,25 @@ class Answers:
         raise UrsulaError("upgrade_unfinished", "an older server can't replace a stream")
 
 
-@dataclass(frozen=True)
-class Encoded:
-    """A result as the body of an append, which the handler can no longer change."""
-
-    body: bytes | None
-
-
-@dataclass
-class Target:
-    """An output, which stores answers together with how far their input is answered."""
-
-    stream: AsyncStream[Any]
-    input_path: str
-    content_type: str
-    position: str
-    """`OFFSET~INCARNATION`, or `-1`."""
-    created: str | None
-    """Its incarnation, if this worker has created it and stored nothing yet."""
-    sent: Encoded | None = None
-    """The result of the last `store()`, if that has failed."""
-
-    @staticmethod
-    async def find(
-        stream: AsyncStream[Any],
-        input_path: str,
-        job: Cancellation,
-        incarnations: Sequence[str | None] = (),
-        suffix: str = "",
-    ) -> "Target":
-        """Finds an output and its position, and creates it if necessary.
-
-        Args:
-            incarnations: If the output may be on another cluster: those of the input's lineage,
-                beginning with the one that the next event was first appended to.
-            suffix: What `input_path` has after the input's name, for a retried dead letter.
-        """
-
-        async def ask() -> Response:
-            query = {"input": input_path}
-            return await stream._connection.send("HEAD", stream._paths.flat, query=query)
-
-        head = created = None
-        with ignoring("stream_not_found"):
-            head = await ask()
-        if not head:
-            await job.check()
-            is_new = False
-            with ignoring("stream_exists"):
-                is_new = await stream.create()
-            head = await ask()
-            if is_new and int(offset_of(head)) == 0:
-                created = head.headers.get("stream-incarnation")
-        # Inputs on several clusters can have the same path, and need a position each.
-        own = _cluster_of(head.headers.get("stream-incarnation", ""))
-        origin = incarnations[0] if incarnations else None
-        # A copied output has inherited its position under the input's path.
-        answered = head.headers.get("stream-input", "").partition("~")[2]
-        if origin and _cluster_of(origin) != own and answered not in incarnations:
-            input_path = Paths.of(f"_remote/{origin}{suffix}").flat
-            head = await ask()
-        if "stream-input" not in head.headers:
-            message = "an older server can't remember what has an answer"
-            raise UrsulaError("upgrade_unfinished", message)
-        content_type = head.headers.get("content-type", JSON_TYPE)
-        return Target(stream, input_path, content_type, head.headers["stream-input"], created)
-
-    async def store(self, answer: object, position: str) -> None:
-        """Stores what a handler has returned. The server recognizes a repetition."""
-        self.sent = answer if isinstance(answer, Encoded) else self._encode(answer)
-        headers = {
-            "content-type": self.content_type,
-            "stream-input": f"{self.input_path} {self.position} {position}",
-        }
-        path = self.stream._paths.flat
-        await self.stream._connection.send("POST", path, headers=headers, body=self.sent.body)
-        self.position, self.created, self.sent = position, None, None
-
-    def _encode(self, answer: object) -> Encoded:
-        values = [] if answer is None else [answer]
-        if isinstance(answer, list | tuple) and not is_record(answer):
-            values = list(answer)
-        bodies = [
-            Message(value, self.stream.by_alias).encode(self.content_type) for value in values
-        ]
-        body = json_array(bodies) if is_json(self.content_type) else b"".join(bodies)
-        return Encoded(body if bodies else None)
-
-    async def remove_if_unused(self) -> None:
-        """Deletes an output that was created for a cancelled job, unless another one uses it."""
-        if not self.created:
-            return
-        # This deletes nothing, but fails without the right to. The output must not stay closed.
-        await _delete(self.stream, "none")
-        # Only closing a stream can depend on its end, so that comes first.
-        headers = {
-            "stream-closed": "true",
-            "if-match": to_offset(0),
-            "stream-incarnation": self.created,
-        }
-        with ignoring(*GONE, "offset_mismatch", "stream_closed"):
-            await self.stream._connection.send("POST", self.stream._paths.flat, headers=headers)
-            await _delete(self.stream, self.created)
+async def _probe_append(stream: AsyncStream[Any], length: int) -> None:
+    """Sends an append that stores nothing. The server checks its room before its incarnation."""
+    headers: Fields = {
+        "content-type": BYTES_TYPE,
+        # A new producer needs room, too.
+        "producer-id": "0" * PRODUCER_ID_MAX,
+        "producer-epoch": 0,
+        "producer-seq": 0,
+    }
+    query, body = {"incarnation": "none"}, bytes(length + 1)
+    await stream._connection.send(
+        "POST", stream._paths.flat, query=query, headers=headers, body=body
+    )
 
 
-def _cluster_of(incarnation: str) -> str:
-    """An incarnation begins with the id of the cluster that has created it."""
-    return incarnation.partition(".")[0]
+def _lacks_room(error: BaseException | None) -> bool:
+    return isinstance(error, UrsulaError) and error.code in NO_ROOM
 
 
 def _key_of(stream: AsyncStream[Any]) -> _Key:
     """Streams on different servers can have the same name."""
     return stream._connection, stream._paths.key
-
-
-async def _delete(stream: AsyncStream[Any], incarnation: str | None) -> None:
-    with ignoring(*GONE):
-        query = {"incarnation": incarnation}
-        await stream._connection.send("DELETE", stream._paths.flat, query=query)

@@ -8,13 +8,14 @@ from contextlib import contextmanager
 from dataclasses import dataclass, field
 from typing import Any, TypeAlias, TypeVar, Unpack
 
-from ._answers import Named
 from ._blocking_log import flush_log
 from ._blocking_stream import Writer
 from ._bridge import enter
 from ._caller import Caller
 from ._events import AsyncAnswering, NewEvent, NewEvents
+from ._exits import exits_as_errors
 from ._handler_call import check_result
+from ._output import Named
 from ._processor import OnSnapshot, check_handler
 from ._routine import ProcessOptions
 from ._stream import StreamSettings
@@ -131,4 +132,4 @@ class HandlerRunner:
         if self.is_interrupted:
             # Nobody would wait for its result. The cancellation follows.
             await new_future()
-        return await self._caller.call(function, self._threads)
+        return await self._caller.call(exits_as_errors()(function), self._threads)

@@ -5,11 +5,11 @@ from collections.abc import Mapping, Sequence
 from datetime import timedelta
 from typing import Any, Self, TypedDict, Unpack
 
-from ._answers import Named
 from ._bridge import Wrapper
 from ._bucket import AsyncBucket
 from ._connection import Connection
 from ._content import to_seconds
+from ._output import Named
 from ._producer import Producers
 from ._stream import AsyncStream, check_names
 from ._subscription import AsyncSubscription

@@ -68,13 +68,13 @@ class Connection:
         """The requests of readers for which nobody is waiting at the moment."""
         self._current = 0
         self._has_responded = False
-        self._is_closed = False
+        self.is_closed = False
 
     def shares_node_with(self, other: "Connection") -> bool:
         return not set(self._urls).isdisjoint(other._urls)
 
     async def close(self) -> None:
-        self._is_closed = True
+        self.is_closed = True
         await cancel_all(self.idle_reads.get())
         await self._collectors.get().close()
         await self._transports.get().close()
@@ -110,9 +110,9 @@ class Connection:
         own = {k: to_header(k, v) for k, v in (headers or {}).items() if v is not None}
         maybe_applied = False
         for count in itertools.count(1):
-            if self._is_closed and maybe_applied:
+            if self.is_closed and maybe_applied:
                 raise UnreachableError("unreachable", "the client is closed", maybe_applied=True)
-            if self._is_closed:
+            if self.is_closed:
                 raise RuntimeError("the client is closed")
             # After a failure, an immediate response shows that the connection works again.
             poll = wait if count == 1 else 0

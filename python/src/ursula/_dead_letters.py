@@ -4,11 +4,11 @@ from collections.abc import AsyncIterator
 from dataclasses import dataclass
 from typing import Any, Literal
 
-from ._answers import Resolve
 from ._connection import Connection
 from ._content import JSON_HEADERS, to_json
 from ._errors import DELETED, ignoring
 from ._lineage import event_id
+from ._output import Resolve
 from ._responses import json_of
 
 

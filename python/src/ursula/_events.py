@@ -5,7 +5,8 @@ from contextlib import asynccontextmanager
 from dataclasses import dataclass, field
 from typing import Any, Generic, TypeVar, Unpack
 
-from ._answers import Answers, Named
+from ._answers import Answers
+from ._output import Named
 from ._reader import Snapshot
 from ._stream import StreamSettings
 from ._writer import AsyncWriter, check_source

@@ -1,12 +1,13 @@
 """Calls a handler, and stops waiting for it when its time is up."""
 
 import inspect
-from collections.abc import AsyncGenerator, Coroutine, Generator
+from asyncio import CancelledError
+from collections.abc import AsyncGenerator, Awaitable, Callable, Generator
 from contextvars import copy_context
-from typing import Any
 
 from ._cancellation import Cancellation, current
 from ._connection import in_worker
+from ._exits import HandlerExitError, exits_as_errors
 from ._tasks import spawn_quietly, wait_any
 
 END = 1.0
@@ -16,12 +17,12 @@ END = 1.0
 class HandlerCall:
     """One call, in a task of its own."""
 
-    def __init__(self, call: Coroutine[Any, Any, object], job: Cancellation) -> None:
+    def __init__(self, call: Callable[[], Awaitable[object]], job: Cancellation) -> None:
         context = copy_context()
         context.run(current.set, job)
         # A handler can use other tokens, whose refusal has to count as a failure of its event.
         context.run(in_worker.set, False)
-        self._task = spawn_quietly(call, context)
+        self._task = spawn_quietly(_guarded(call), context)
 
     @property
     def has_finished(self) -> bool:
@@ -44,8 +45,14 @@ class HandlerCall:
         if is_late:
             raise TimeoutError(f"the handler has not finished within {timeout} s")
         if self._task.cancelled():
-            raise RuntimeError("something other than the worker has cancelled the handler")
+            raise HandlerExitError(CancelledError())
         self._task.result()
+
+
+async def _guarded(call: Callable[[], Awaitable[object]]) -> object:
+    """asyncio would end its loop for a `SystemExit`, which looks like a shutdown."""
+    with exits_as_errors(CancelledError, GeneratorExit):
+        return await call()
 
 
 async def result_of(returned: object) -> object:

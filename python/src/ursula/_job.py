@@ -1,27 +1,28 @@
 """Passes the leased events of one stream to the handler, in order, and stores its results."""
 
+import functools
 import time
 from asyncio import CancelledError
-from collections.abc import Awaitable
 from dataclasses import replace
 
-from ._answers import Answers, Target
+from ._answers import Answers, RefusedWrite
 from ._cancellation import Cancellation
 from ._decisions import GiveUp, RetryLater, report_on
 from ._errors import DELETED, UrsulaError, ignoring
 from ._event_page import EventPage, PageReader
-from ._handler_call import HandlerCall, result_of
+from ._exits import HandlerExitError
+from ._handler_call import HandlerCall
+from ._job_output import JobOutput
 from ._lease import Lease, Pending
-from ._lineage import inherited_offset
 from ._pacing import Pacing
-from ._paths import Paths
 from ._processor import CallContext
 from ._reports import log, report
 from ._routine import Routine
 from ._tasks import clean_up, race
+from ._unstored import UnstoredResults, unstored
 
-UNSTORED_MAX = 1_000
-"""How many refused results a worker keeps in memory."""
+POSTPONE_MS = 5_000
+"""The pause for an event that this worker can't begin now."""
 LAST_STORE = 1.5
 """How many seconds a cancelled worker tries to store the result of a call that has finished."""
 
@@ -36,6 +37,13 @@ class EventFailedError(Exception):
         self.error = error
         self.answers = answers
         self.report = report_on(error, end)
+
+
+def postponed(stream: str, error: Exception, after_ms: int = POSTPONE_MS) -> EventFailedError:
+    """Leaves an event waiting, without using up an attempt."""
+    failure = EventFailedError(stream, error, None, None)
+    failure.report |= {"retry_after_ms": after_ms, "counts": False}
+    return failure
 
 
 class Job:
@@ -53,7 +61,11 @@ class Job:
             pending.incarnation,
             routine.cancel_on_delete,
         )
-        self._target: Target | None = None
+        self._output = None
+        if routine.output is not None:
+            self._output = JobOutput(
+                routine.output, routine.resolve, lease, pending, self._input, self._cancellation
+            )
         self._answered_to = ""
         """A replay runs the events up to here, but their results are stored already."""
         self._answers: Answers | None = None
@@ -61,7 +73,7 @@ class Job:
         self._unreadable_to = ""
         """A message before this offset can't be parsed, so each needs its own read."""
         self._has_skipped = pending.has_loss
-        self._must_announce = pending.is_retry or pending.has_failed
+        self._must_announce = pending.is_retry or pending.has_failed or pending.lost_leases > 0
         self._is_turn_over = False
 
     async def run(self) -> None:
@@ -75,8 +87,8 @@ class Job:
         try:
             if self._answers:
                 await self._answers.discard()
-            if self._target:
-                await self._target.remove_if_unused()
+            if self._output:
+                await self._output.remove_if_unused()
         except UrsulaError:
             log.exception(
                 "the answer to the cancelled job in %s can't be deleted", self._input.name
@@ -97,6 +109,9 @@ class Job:
             except Exception as error:
                 if not self._is_fault(error):
                     raise
+                if isinstance(error, UrsulaError) and error.code == "output_in_use":
+                    report(error)
+                    raise postponed(self._input.name, error) from error
                 problem = error
             page = await self._next_page()
             if not page or self._is_over():
@@ -117,46 +132,20 @@ class Job:
             await race(self._answer_page(page), job.has_happened.wait(), job.watch())
 
     def _go_to(self, offset: str) -> None:
+        unstored.forget(self._key)
         self._lease.offsets[self._pending.path] = self._offset = offset
 
     async def _skip_answered(self) -> bool:
         """Finds the output. Returns whether an earlier worker has got further than it has said."""
-        output, name = self._routine.output, self._input.name
-        if output is None or self._target:
+        if not self._output or self._output.is_open:
             return False
-        if not self._cancellation.incarnation and (info := await self._input.info()):
-            self._cancellation.incarnation = info.incarnation
-        found = output(name) if callable(output) else output
-        stream = self._routine.resolve(await found if isinstance(found, Awaitable) else found)
-        # Events that are processed once more have a position of their own.
-        suffix = f"/{self._pending.start}" if self._pending.is_retry else ""
-        path = Paths.of(name + suffix).flat
-        earlier = [segment["incarnation"] for segment in self._pending.lineage]
-        incarnations = [*earlier, self._cancellation.incarnation]
-        if stream._connection.shares_node_with(self._input._connection):
-            incarnations = []
-        self._target = await Target.find(stream, path, self._cancellation, incarnations, suffix)
-        answered, _, incarnation = self._target.position.partition("~")
-        is_own = incarnation == self._cancellation.incarnation
-        if not is_own:
-            answered = inherited_offset(self._pending.lineage, incarnation, answered)
-        # The acknowledged offset can be higher, because an event that was given up has no answer.
-        if answered <= self._offset:
-            return False
-        if self._pending.is_replay:
+        answered = await self._output.open(self._offset)
+        if answered and self._pending.is_replay:
             self._answered_to = answered
-            return False
-        has_run = self._pending.is_retry or self._pending.last_error
-        # The copy of an output can be newer than that of the subscription.
-        if is_own and self._pending.attempt == 1 and not has_run:
-            log.warning(
-                "skipped events of %s, because the output has their results already: "
-                "this is normal after a recovery; "
-                "otherwise, give each subscription its own output",
-                name,
-            )
-        self._go_to(answered)
-        return True
+        elif answered:
+            self._go_to(answered)
+            return True
+        return False
 
     async def _next_page(self) -> EventPage | None:
         """Returns None if the remaining events don't exist any more."""
@@ -226,83 +215,110 @@ class Job:
 
     async def _answer(self, events: EventPage) -> bool:
         """Returns whether the events are processed. Otherwise, they have to be read again."""
-        call = self._call(events)
-        is_of_handler = True
+        output = self._output if events.offset > self._answered_to else None
+        is_of_handler = False
         try:
-            await call.wait(self._routine.timeout)
-            is_of_handler = False
-            return await self._complete(events, call.result)
-        except CancelledError:
-            # The next worker must not repeat its side effects.
-            if call.has_finished:
-                await clean_up(self._complete(events, call.result), LAST_STORE)
-            raise
+            if output and (kept := self._kept_results()):
+                return await self._store(output, events, kept)
+            if output:
+                output.check_writable()
+            is_of_handler = True
+            call = await self._call(events)
+            try:
+                await call.wait(self._routine.timeout)
+                is_of_handler = False
+                return await self._complete(output, events, call.result)
+            except CancelledError:
+                # The next worker must not repeat its side effects.
+                if call.has_finished:
+                    await clean_up(self._complete(output, events, call.result), LAST_STORE)
+                raise
         except Exception as error:
-            is_full = isinstance(error, UrsulaError) and error.code == "bucket_full"
-            if is_full and not is_of_handler and self._target and self._target.sent:
-                self._keep_unstored(events, self._target.sent)
+            if is_of_handler and self._answers and self._answers.refused:
+                unstored.keep(self._key, self._answers.refused)
             self._fail(events, error, is_of_handler)
             return False
 
-    def _keep_unstored(self, events: EventPage, result: object) -> None:
-        unstored = self._routine.processor.unstored
-        unstored[self._key_of(events)] = result
-        if len(unstored) > UNSTORED_MAX:
-            del unstored[next(iter(unstored))]
-
-    def _key_of(self, events: EventPage) -> str:
-        return f"{self._input.name} {events.incarnation} {self._offset} {events.offset}"
-
-    def _call(self, events: EventPage) -> HandlerCall:
+    async def _call(self, events: EventPage) -> HandlerCall:
+        """If `write()` had no room in the last call, this fails without a call until it has."""
         self._answers = Answers(self._lease, self._routine.resolve, self._cancellation)
-        unstored, key = self._routine.processor.unstored, self._key_of(events)
-        # A retried dead letter ignores the kept result, so that its handler runs again.
-        if key in unstored and not (self._pending.is_retry and (self._pending.attempt or 1) == 1):
-            return HandlerCall(result_of(unstored[key]), self._cancellation)
+        if isinstance(kept := unstored.get(self._key), RefusedWrite):
+            await self._answers.check_room(kept)
+            unstored.forget(self._key)
         context = CallContext(
             stream=self._input.name,
             attempt=(self._pending.attempt or 1) if self._offset == self._pending.start else 1,
             skipped=self._has_skipped,
             answers=self._answers,
         )
-        return HandlerCall(self._routine.processor.call(events, context), self._cancellation)
+        call = functools.partial(self._routine.processor.call, events, context)
+        return HandlerCall(call, self._cancellation)
 
-    async def _complete(self, events: EventPage, result: object) -> bool:
+    async def _complete(self, output: JobOutput | None, events: EventPage, result: object) -> bool:
         """Stores the result, and moves past the events. This can be repeated."""
-        if self._cancellation.has_happened.is_set() or not await self._store(events, result):
+        if self._cancellation.has_happened.is_set():
             return False
-        self._routine.processor.unstored.pop(self._key_of(events), None)
-        self._has_skipped = False
-        self._go_to(events.offset)
-        self._pacing.note_success(events.offset)
-        self._lease.note_progress()
+        if output:
+            results = UnstoredResults(output.results_of(result), events.offset)
+            return await self._store(output, events, results)
+        self._finish(events.offset)
         return True
 
-    async def _store(self, events: EventPage, result: object) -> bool:
-        if not self._target or events.offset <= self._answered_to:
-            return True
-        await self._cancellation.check()
-        target, position = self._target, f"{events.offset}~{events.incarnation}"
-        with ignoring("input_mismatch", "stream_not_found"):
-            await target.store(result, position)
-            return True
-        if self._routine.processor.is_per_event:
-            self._target = await Target.find(target.stream, target.input_path, self._cancellation)
-            # The output was deleted during the call, whose side effects must not be repeated.
-            if self._target.position == "-1":
-                with ignoring("input_mismatch", "stream_not_found"):
-                    await self._target.store(result, position)
-                    return True
-        # Somebody else has stored an answer, or deleted the output.
-        self._target = None
-        return False
+    async def _store(self, output: JobOutput, events: EventPage, kept: UnstoredResults) -> bool:
+        """Kept results can be those of a larger batch than `events`."""
+        try:
+            is_stored = await output.store(kept.results, kept.end)
+        except BaseException as error:
+            is_too_large = isinstance(error, UrsulaError) and error.status == 413
+            is_batch = len(events.messages) > 1 or kept.end != events.offset
+            # Only further calls can divide the results of a batch.
+            if (is_too_large and is_batch) or self._cancellation.has_happened.is_set():
+                unstored.forget(self._key)
+            else:
+                is_unfit = is_too_large or isinstance(error, TypeError)
+                unstored.keep(self._key, replace(kept, is_unfit=is_unfit))
+            raise
+        if is_stored:
+            self._finish(kept.end)
+        else:
+            unstored.keep(self._key, kept)
+        return is_stored and kept.end == events.offset
+
+    def _finish(self, end: str) -> None:
+        self._has_skipped = False
+        self._go_to(end)
+        self._pacing.note_success(end)
+        self._lease.note_progress()
+
+    def _kept_results(self) -> UnstoredResults | None:
+        kept, pending = unstored.get(self._key), self._pending
+        if not isinstance(kept, UnstoredResults):
+            return None
+        # A retried dead letter is a single event, and a chance for a result that fits.
+        is_outdated = kept.end > pending.end or (kept.is_unfit and not pending.has_failed)
+        return None if pending.is_retry and is_outdated else kept
+
+    @property
+    def _key(self) -> str:
+        """Identifies the next event in this process."""
+        stream = f"{self._input.name} {self._cancellation.incarnation}"
+        return f"{self._lease.subscription} {stream} {self._offset}"
 
     def _fail(self, events: EventPage, error: Exception, is_of_handler: bool) -> None:
-        """Only returns if these events are to be tried singly."""
+        """Only returns if these events are to be tried singly, or the worker stops."""
         if self._pending.attempt is None and isinstance(error, RetryLater | GiveUp):
             message = "RetryLater and GiveUp need a subscription with concurrency"
             raise RuntimeError(message) from error
         is_single = len(events.messages) < 2
+        if isinstance(error, HandlerExitError):
+            # An exit during a shutdown says nothing about its event.
+            if self._routine.is_stopping():
+                if error.exit:
+                    raise error
+                return
+            # After the exit, the next worker finds the event at fault.
+            if error.exit and not is_single and self._is_fault(error):
+                raise postponed(self._input.name, error, 0) from error
         # What is too much for a rate limit or a size limit can pass singly.
         is_too_much = isinstance(error, UrsulaError) and (
             error.is_transient if is_of_handler else error.status == 413

@@ -33,6 +33,8 @@ class Pending:
     lineage: Lineage
     attempt: int | None
     """None if the subscription has no `concurrency`, so that events can't fail one by one."""
+    lost_leases: int
+    """How often the first event has lost its worker."""
     is_retry: bool
     """Whether these events were given up before."""
     is_replay: bool
@@ -51,6 +53,8 @@ class Lease:
     """What a claim or a webhook has granted.
 
     Attributes:
+        subscription: Its bucket, which can be empty, and its name.
+        duration: In seconds.
         offsets: How far each stream is processed. Every acknowledgement tells the server.
         claimed: When the worker has asked for it. None for a webhook.
         failure: The report on the event that has failed.
@@ -59,8 +63,15 @@ class Lease:
     """
 
     def __init__(
-        self, connection: Connection, path: str, token: str, body: Any, claimed: float | None
+        self,
+        connection: Connection,
+        subscription: tuple[str, str],
+        path: str,
+        token: str,
+        body: Any,
+        claimed: float | None,
     ) -> None:
+        self.subscription = subscription
         self.path = path
         self.generation: int = body["generation"]
         self.offsets: dict[str, str] = {}
@@ -76,6 +87,7 @@ class Lease:
                 incarnation=stream.get("incarnation"),
                 lineage=stream.get("lineage") or (),
                 attempt=stream.get("attempt"),
+                lost_leases=stream.get("lost_leases", 0),
                 is_retry=stream.get("retry", False),
                 is_replay=stream.get("replay", False),
                 last_error=stream.get("last_error"),
@@ -87,10 +99,15 @@ class Lease:
         self._connection = connection
         self._token = token
         self._wake_id = body["wake_id"]
-        self._duration: float = body.get("lease_ttl_ms", 1000) / 1000
+        self.duration: float = body.get("lease_ttl_ms", 1000) / 1000
         self._extended = time.monotonic() if claimed is None else claimed
         self._extending = Semaphore(1)
         self._finished_calls = 0
+
+    @property
+    def is_abandoned(self) -> bool:
+        """Whether it has sent no heartbeat for much longer than it would wait for a response."""
+        return time.monotonic() - self._extended > 2 * max(self.duration, RETRY_MIN)
 
     @property
     def needs_checkpoint(self) -> bool:
@@ -128,12 +145,12 @@ class Lease:
 
     async def confirm(self) -> None:
         """Fails if the claim was answered so late that another worker has the events."""
-        if time.monotonic() - self._extended >= self._duration:
+        if time.monotonic() - self._extended >= self.duration:
             await self._extend()
 
     async def keep(self) -> None:
         """Extends the lease until that fails. Two requests can get lost before it ends."""
-        interval = self._duration / 3
+        interval = self.duration / 3
         if self.claimed is None:
             interval = min(interval, WEBHOOK_HEARTBEAT_MAX)
         while True:
@@ -145,7 +162,7 @@ class Lease:
 
     async def _extend(self) -> None:
         self._extended, self._finished_calls = time.monotonic(), 0
-        silence, retry_for = min(SILENCE, self._duration / 3), max(self._duration, RETRY_MIN)
+        silence, retry_for = min(SILENCE, self.duration / 3), max(self.duration, RETRY_MIN)
         try:
             await self.acknowledge(done=False, silence=silence, retry_for=retry_for)
         except UrsulaError:

@@ -6,7 +6,9 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 
 from ._errors import UrsulaError
-from ._job import EventFailedError, Job
+from ._exits import exit_in
+from ._isolation import isolation
+from ._job import EventFailedError, Job, postponed
 from ._lease import Lease
 from ._routine import Routine
 from ._tasks import clean_up, race, together
@@ -35,7 +37,7 @@ async def process(lease: Lease, routine: Routine) -> None:
 async def _run_and_acknowledge(lease: Lease, routine: Routine) -> None:
     await lease.confirm()
     try:
-        await race(_run_streams(lease, routine), lease.keep())
+        await race(_run_in_turn(lease, routine), lease.keep())
     except EventFailedError as failure:
         lease.failure = failure.report
         with _noted(failure):
@@ -43,7 +45,7 @@ async def _run_and_acknowledge(lease: Lease, routine: Routine) -> None:
             if reply.get("given_up") and failure.answers:
                 await failure.answers.discard()
         # Waiting isn't an error.
-        if failure.report.get("counts", True):
+        if failure.report.get("counts", True) or exit_in(failure.error) is not failure.error:
             raise
         return
     except Exception as error:
@@ -54,6 +56,16 @@ async def _run_and_acknowledge(lease: Lease, routine: Routine) -> None:
                 await lease.acknowledge(done=is_apart)
         raise
     await lease.acknowledge(done=True)
+
+
+async def _run_in_turn(lease: Lease, routine: Routine) -> None:
+    try:
+        if not await isolation.enter(lease, routine.is_stopping):
+            reason = "it has lost its worker repeatedly, and waits for one that is idle"
+            raise postponed(lease.streams[0].path, RuntimeError(reason))
+        await _run_streams(lease, routine)
+    finally:
+        isolation.leave(lease)
 
 
 async def _run_streams(lease: Lease, routine: Routine) -> None:

@@ -56,8 +56,9 @@ def bucket_path(name: str, resource: str | None = None) -> str:
     return f"/{_segment(name)}"
 
 
-def subscription_path(name: str) -> str:
-    return f"{CONTROL_ROOT}/subscriptions/{_segment(name)}"
+def subscription_path(name: str, bucket: str = "") -> str:
+    root = bucket_path(bucket, "__ds") if bucket else CONTROL_ROOT
+    return f"{root}/subscriptions/{_segment(name)}"
 
 
 def _segment(text: str, name: str | None = None) -> str:

@@ -42,8 +42,6 @@ class Processor(Protocol):
     max_bytes: int | None
     """The size of a page. None for the server's default."""
     takes_snapshots: bool
-    unstored: dict[str, object]
-    """Results that a quota has refused, by their events. A retry stores them without a call."""
 
     async def call(self, events: EventPage, context: CallContext) -> object: ...
 
@@ -57,7 +55,6 @@ class EventProcessor(Processor):
         self.batch_size = 1
         self.max_bytes = READ_AHEAD_BYTES
         self.takes_snapshots = on_snapshot is not None
-        self.unstored = {}
         self._handler = handler
         self._on_snapshot = on_snapshot
 
@@ -87,7 +84,6 @@ class BatchProcessor(Processor):
         self.batch_size = size
         self.max_bytes = size and min(READ_AHEAD_BYTES + size * EVENT_BYTES, BATCH_BYTES_MAX)
         self.takes_snapshots = True
-        self.unstored = {}
         self._handler = handler
 
     async def call(self, events: EventPage, context: CallContext) -> object:

@@ -36,6 +36,8 @@ class Series:
 
     incarnation: str | None
     error: Exception | None = None
+    last_size: int = 0
+    """The length of the last request's body."""
 
 
 @dataclass(slots=True)
@@ -218,6 +220,8 @@ class Producer:
         elif len(bodies) > 1:
             path, body = self._paths.batch, b"".join(len(one).to_bytes(4) + one for one in bodies)
         headers = {"content-type": content_type, **first.headers, **_pin(first.series)}
+        if first.series:
+            first.series.last_size = len(body)
         response = await self._post(path, headers, body, first.series is not None)
         self.content_type = content_type
         if first.series:

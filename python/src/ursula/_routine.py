@@ -5,8 +5,8 @@ from dataclasses import dataclass
 from datetime import timedelta
 from typing import TypedDict
 
-from ._answers import Output, Resolve
 from ._content import to_seconds
+from ._output import Output, Resolve
 from ._processor import Processor
 from ._stream import check_names
 

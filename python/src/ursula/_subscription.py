@@ -7,12 +7,12 @@ from dataclasses import dataclass
 from datetime import datetime, timedelta
 from typing import Any, Literal, TypedDict, TypeVar, Unpack
 
-from ._answers import Resolve
 from ._connection import Connection
 from ._content import JSON_HEADERS, milliseconds, to_json, to_seconds, to_since
 from ._dead_letters import DeadLetters, FailedEvent, Retried
 from ._errors import UrsulaError, ignoring
 from ._http import Response
+from ._output import Resolve
 from ._paths import subscription_path
 from ._processor import (
     AsyncEventHandler,
@@ -248,7 +248,7 @@ class AsyncSubscription:
     ) -> None:
         routine = routine_of(processor, options, self._resolve)
         name = name or f"{socket.gethostname()}:{os.getpid()}"
-        worker = Worker(self._connection, self._path, name, routine, stop or Flag())
+        worker = Worker(self._connection, self.name, name, routine, stop or Flag())
         await worker.run(to_seconds(grace))
 
     async def _prepare(self, options: SubscribeOptions) -> dict[str, object]:

@@ -3,8 +3,8 @@
 import itertools
 import re
 
-from ._answers import Resolve
 from ._errors import ignoring
+from ._output import Resolve
 
 NAME_LENGTH_MAX = 64
 """Longer names are cut. It does no harm if two subscriptions share a wake stream."""

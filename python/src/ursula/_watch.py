@@ -9,9 +9,9 @@ from collections.abc import Callable
 from contextlib import suppress
 from typing import Any
 
-from ._answers import Resolve
 from ._connection import Connection
 from ._errors import StreamNotFoundError, UrsulaError
+from ._output import Resolve
 from ._reports import report, report_loss
 from ._responses import json_of
 from ._tasks import race, sleep

@@ -9,12 +9,13 @@ from collections.abc import Iterable
 from typing import Protocol, TypeVar, Unpack
 from urllib.parse import unquote, urlsplit
 
-from ._answers import Resolve
 from ._connection import Connection
 from ._errors import InvalidSignatureError, UrsulaError
+from ._exits import HandlerExitError, exit_in
 from ._job import EventFailedError
 from ._lease import Lease
 from ._lease_run import process
+from ._output import Resolve
 from ._paths import CONTROL_ROOT
 from ._processor import (
     AsyncEventHandler,
@@ -68,7 +69,9 @@ class AsyncWake:
         if required and required != (self.bucket, self.subscription):
             raise UrsulaError("wrong_subscription", f"this webhook doesn't belong to {required[1]}")
         token = fields["callback_token"]
-        self._lease = Lease(connection, callback[0], token, fields, None)
+        self._lease = Lease(
+            connection, (self.bucket or "", self.subscription), callback[0], token, fields, None
+        )
         self._resolve = resolve
         self._prefix = f"{self.bucket}/" if self.bucket else ""
         self.streams = [self._prefix + pending.path for pending in self._lease.streams]
@@ -110,7 +113,9 @@ class AsyncWake:
             return
         except EventFailedError as failure:
             error = failure.error
-        raise error
+        except HandlerExitError as failure:
+            error = failure
+        raise exit_in(error)
 
 
 class Keys:

@@ -12,9 +12,12 @@ from typing import Protocol
 from ._connection import Connection, in_worker
 from ._content import JSON_HEADERS, to_json
 from ._errors import UrsulaError
+from ._exits import HandlerExitError, exit_in
+from ._isolation import ALONE_MAX, POLL, isolation
 from ._job import EventFailedError
 from ._lease import Lease
 from ._lease_run import process
+from ._paths import subscription_path
 from ._reports import log
 from ._responses import json_of
 from ._routine import Routine
@@ -41,10 +44,11 @@ class Worker:
     """One call of `consume()` or `work()`."""
 
     def __init__(
-        self, connection: Connection, path: str, name: str, routine: Routine, stop: Stop
+        self, connection: Connection, subscription: str, name: str, routine: Routine, stop: Stop
     ) -> None:
         self._connection = connection
-        self._path = path
+        self._subscription = subscription
+        self._path = path = subscription_path(subscription)
         self._name = name
         self._routine = dataclasses.replace(routine, is_stopping=self._is_stopping)
         self._stop = stop
@@ -57,7 +61,7 @@ class Worker:
     async def run(self, grace: float) -> None:
         await race(self._work(), self._end_after(grace))
         if self._error is not None:
-            raise self._error
+            raise exit_in(self._error)
 
     def _is_stopping(self) -> bool:
         return self._stop.is_set() or self._has_failed.is_set()
@@ -78,6 +82,9 @@ class Worker:
     async def _end_after(self, grace: float) -> None:
         await race(self._stop.wait(), self._has_failed.wait())
         self._wake.set()
+        if isinstance(self._error, HandlerExitError):
+            # A long job would be cut off by each attempt of the event that exits.
+            await race(self._stop.wait(), sleep(ALONE_MAX))
         await sleep(grace)
 
     async def _work(self) -> None:
@@ -115,6 +122,9 @@ class Worker:
     async def _is_due(self, places: Semaphore) -> bool:
         await places.acquire()
         await self._wake.wait()
+        # Other processes can take the events meanwhile.
+        while isolation.is_reserved and not self._is_stopping():
+            await sleep(POLL)
         self._wake.clear()
         return not self._is_stopping()
 
@@ -138,7 +148,8 @@ class Worker:
         claim = json_of(response, "token", "generation", "wake_id", "streams")
         if claim.get("more_streams"):
             self._wake.set()
-        return Lease(self._connection, f"{self._path}/ack", claim["token"], claim, began)
+        subscription, path = ("", self._subscription), f"{self._path}/ack"
+        return Lease(self._connection, subscription, path, claim["token"], claim, began)
 
     def _on_job_end(self, job: Future[None], places: Semaphore) -> None:
         self._jobs.remove(job)
@@ -151,6 +162,8 @@ class Worker:
         try:
             await process(lease, self._routine)
         except EventFailedError as failure:
+            if exit_in(failure.error) is not failure.error:
+                raise failure.error from None
             log.error("%s", failure, exc_info=failure.error)
         except UrsulaError as error:
             if lease.is_orphaned:

@@ -1,0 +1,76 @@
+"""Tells a handler's own exit, which is a failed attempt, from a shutdown, which isn't."""
+
+import inspect
+import signal
+import traceback
+from asyncio import CancelledError
+from collections.abc import Iterator
+from contextlib import contextmanager
+from itertools import pairwise
+from types import FrameType
+
+SHUTDOWN_SIGNALS = {
+    getattr(signal, name)
+    for name in ("SIGINT", "SIGTERM", "SIGHUP", "SIGQUIT", "SIGBREAK")
+    if hasattr(signal, name)
+}
+
+
+class HandlerExitError(RuntimeError):
+    """A handler has raised something that isn't an `Exception`.
+
+    Attributes:
+        exit: What the worker ends with once the attempt is counted. None for a cancellation.
+    """
+
+    def __init__(self, cause: BaseException) -> None:
+        self.exit = None if isinstance(cause, CancelledError) else cause
+        super().__init__(
+            f"the handler has raised {cause!r}"
+            if self.exit
+            else "something other than the worker has cancelled the handler"
+        )
+
+
+@contextmanager
+def exits_as_errors(*passing: type[BaseException]) -> Iterator[None]:
+    """Turns the exit of the program's code into a `HandlerExitError`, unless it is a shutdown."""
+    try:
+        yield
+    except BaseException as error:
+        if isinstance(error, (Exception, *passing)) or _is_shutdown(error):
+            raise
+        raise HandlerExitError(error) from error
+
+
+def exit_in(error: BaseException) -> BaseException:
+    """Returns what the program gets for an error that ends its worker."""
+    return error.exit if isinstance(error, HandlerExitError) and error.exit else error
+
+
+def _is_shutdown(error: BaseException | None) -> bool:
+    """Libraries turn Ctrl-C into an exit, so this also looks at the errors that have led to it."""
+    seen: set[int] = set()
+    while error is not None and id(error) not in seen:
+        seen.add(id(error))
+        frames = (frame for frame, _ in traceback.walk_tb(error.__traceback__))
+        # gevent kills a greenlet with GreenletExit.
+        if isinstance(error, KeyboardInterrupt) or type(error).__name__ == "GreenletExit":
+            return True
+        if any(map(_handles_shutdown_signal, frames)):
+            return True
+        if isinstance(error, BaseExceptionGroup) and any(map(_is_shutdown, error.exceptions)):
+            return True
+        error = error.__context__
+    return False
+
+
+def _handles_shutdown_signal(frame: FrameType) -> bool:
+    """Python runs a signal handler on top of the interrupted code, with the signal and a frame."""
+    names, rest, _, values = inspect.getargvalues(frame)
+    more = values.get(rest) if rest else ()
+    arguments = [values.get(name) for name in names] + list(more if type(more) is tuple else ())
+    return any(
+        isinstance(second, FrameType) and isinstance(first, int) and first in SHUTDOWN_SIGNALS
+        for first, second in pairwise(arguments)
+    )
