@@ -68,11 +68,13 @@ export interface SubscriptionSettings {
   readonly leaseMs?: number;
   readonly webhook?: string;
   readonly deadLetterStream?: string;
+  readonly maxAttempts?: number;
 }
 
 /**
  * A handler that posts a {@linkcode ServiceRequest} for each event, in order. After 429, it asks for a
- * short pause that doesn't count. After 400, it gives up. After any other error, it fails.
+ * short pause that doesn't count. After 400, it gives up. After 499, it throws its language's
+ * error for a cancellation. After any other error, it fails. It returns the messages of its events.
  */
 export interface HandlerSettings {
   /** The URL of the service. */
@@ -80,6 +82,12 @@ export interface HandlerSettings {
   /** Uses `work()`, or `process()` of a webhook, instead of `consume()`. */
   readonly batches?: boolean;
   readonly batchSize?: number;
+  readonly concurrency?: number;
+  readonly output?: string;
+  /** For `consume()`: the handler passes its message to `write()`, instead of returning it. */
+  readonly writes?: boolean;
+  /** For `consume()`: the handler returns its message as UTF-8 bytes. */
+  readonly returnsBytes?: boolean;
 }
 
 /** How the results of a handler reach its output. */

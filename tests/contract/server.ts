@@ -19,6 +19,7 @@ export const OFFSET_ZERO: string = "0".repeat(20);
 /** How far a subscription is. */
 export interface Progress {
   readonly streams: readonly { readonly acked_offset: string }[];
+  readonly last_error?: string | null;
   readonly streams_pending: number;
   readonly workers: number;
 }
@@ -122,6 +123,26 @@ export class Server {
   /** Stores a position, without results, in an output that has none for this input. */
   async setFirstPosition(output: string, input: string, position: string): Promise<void> {
     await this.#send("POST", output, { "stream-input": `/v1/stream/${input} -1 ${position}` });
+  }
+
+  /** Moves a position without results, and without an owner, as a worker of 0.6.0 does. */
+  async movePosition(output: string, input: string, position: string): Promise<void> {
+    const step = `/v1/stream/${input} ${await this.position(output, input)} ${position}`;
+    await this.#send("POST", output, { "stream-input": step });
+  }
+
+  /** Claims the next stream of a subscription, begins its event, and lets the lease run out. */
+  async loseLease(id: string): Promise<void> {
+    const path = `v1/stream/__ds/subscriptions/${id}`;
+    let text = "";
+    await until("there is a claim", async () => {
+      const claiming = this.#send("POST", `${path}/claim`, {}, '{"worker":"lost"}');
+      return (text = await claiming.then(({ text }) => text, () => "")) !== "";
+    });
+    const { wake_id, generation, token } = JSON.parse(text);
+    const ack = JSON.stringify({ wake_id, generation, acks: [], done: false, begun: true });
+    await this.#send("POST", `${path}/ack`, { authorization: `Bearer ${token}` }, ack);
+    await until("the lease has ended", async () => (await this.subscription(id)).workers === 0);
   }
 
   /** Creates an empty answer, as a worker of this subscription does in `write()`. */

@@ -91,6 +91,8 @@ export class Mailer extends Service {
 export const failure: Behavior = () => 500;
 /** Makes the handler give up its event. */
 export const rejection: Behavior = () => 400;
+/** Makes the handler end like a cancelled task of a library. */
+export const cancellation: Behavior = () => 499;
 /** Fails although the side effect has happened. */
 export const failureAfterApplying: Behavior = (apply) => {
   apply();

@@ -12,7 +12,7 @@ import {
   type Ursula,
   UrsulaError,
 } from "../../../client/mod.ts";
-import type { CallEvent, JobCommand } from "../protocol.ts";
+import type { CallEvent, HandlerSettings, JobCommand } from "../protocol.ts";
 
 const PAUSE_MS = 10;
 
@@ -24,15 +24,17 @@ export async function runJobCommand(
   emit: (event: CallEvent) => void,
 ): Promise<unknown> {
   const onError = (error: unknown) => error instanceof UrsulaError && emit({ report: error.code });
-  const options = { signal, onError };
+  const optionsOf = ({ concurrency, output, writes, batchSize }: HandlerSettings) => (
+    { signal, onError, concurrency, batchSize, output: writes ? undefined : output }
+  );
   if (command.op === "webhook") {
-    const { body, signature, service, batches, batchSize } = command;
+    const { body, signature, service, batches } = command;
     const headers = { "webhook-signature": signature };
     const request = new Request(service, { method: "POST", headers, body });
     const wake = await client.webhook(request, { subscription: command.only });
     await (batches
-      ? wake.process((events) => sendAll(service, events), { ...options, batchSize })
-      : wake.consume((event) => send(service, event), options));
+      ? wake.process((events) => sendAll(service, events), optionsOf(command))
+      : wake.consume((event) => handle(command, event), optionsOf(command)));
     return wake.subscription;
   }
   const subscription = client.subscription(command.subscription);
@@ -54,19 +56,32 @@ export async function runJobCommand(
       return subscription.discard(command.event, { signal });
     case "lost":
       return (await subscription.info({ signal }))?.lost;
-    case "consume": {
-      const { service, batches, batchSize } = command;
-      return batches
-        ? subscription.work((events) => sendAll(service, events), { ...options, batchSize })
-        : subscription.consume((event) => send(service, event), options);
-    }
+    case "consume":
+      return command.batches
+        ? subscription.work((events) => sendAll(command.service, events), optionsOf(command))
+        : subscription.consume((event) => handle(command, event), optionsOf(command));
   }
 }
 
-async function sendAll(service: string, { ids, messages, attempt, signal }: Events): Promise<void> {
+async function handle(
+  { service, output = "", writes, returnsBytes }: HandlerSettings,
+  event: StreamEvent,
+): Promise<unknown> {
+  await send(service, event);
+  if (!writes) return returnsBytes ? new TextEncoder().encode(`${event.message}`) : event.message;
+  await event.write(output, async function* () {
+    yield event.message;
+  });
+}
+
+async function sendAll(
+  service: string,
+  { ids, messages, attempt, signal }: Events,
+): Promise<readonly unknown[]> {
   for (const [at, id] of ids.entries()) {
     await send(service, { id, message: messages[at], attempt, signal });
   }
+  return messages;
 }
 
 async function send(
@@ -79,5 +94,6 @@ async function send(
   await response.text();
   if (response.status === 429) throw new RetryLater(PAUSE_MS, { counts: false });
   if (response.status === 400) throw new GiveUp("rejected");
+  if (response.status === 499) throw AbortSignal.abort().reason;
   if (!response.ok) throw new Error("the service has failed");
 }

@@ -8,6 +8,7 @@ import type { Scenario } from "../scenario.ts";
 import { ARGUMENTS } from "./arguments.ts";
 import { BUCKETS } from "./buckets.ts";
 import { CALLERS } from "./callers.ts";
+import { CRASHES } from "./crashes.ts";
 import { DEAD_LETTERS } from "./dead_letters.ts";
 import { GAPS } from "./gaps.ts";
 import { LINEAGE } from "./lineage.ts";
@@ -17,6 +18,7 @@ import { MALFORMED_EVENTS } from "./malformed_events.ts";
 import { MULTI_WRITES } from "./multi_writes.ts";
 import { NAMES } from "./names.ts";
 import { OUTAGES } from "./outages.ts";
+import { OUTPUTS } from "./outputs.ts";
 import { READS } from "./reads.ts";
 import { RECREATED } from "./recreated.ts";
 import { SIDE_EFFECTS } from "./side_effects.ts";
@@ -26,9 +28,11 @@ import { WRITES } from "./writes.ts";
 
 /** The slowest groups come first, so that no driver is idle at the end. */
 const GROUPS = {
+  crashes: CRASHES,
   outages: OUTAGES,
   names: NAMES,
   "side effects": SIDE_EFFECTS,
+  outputs: OUTPUTS,
   "lost jobs": LOST_JOBS,
   workers: WORKERS,
   "multi-writes": MULTI_WRITES,

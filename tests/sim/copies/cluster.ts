@@ -1,5 +1,6 @@
 import { Ursula } from "../../../client/mod.ts";
 import { connect, type Connection } from "../../../client/transport/connection.ts";
+import { inOwnProcess } from "../../fixtures/worker_process.ts";
 import { ReplicaChecker } from "../check/replicas.ts";
 import { LITTLE_MEMORY_BYTES } from "../features/memory.ts";
 import { peerList } from "../node_setup.ts";
@@ -40,7 +41,7 @@ export class Cluster {
       }, this.replicas)
     );
     this.urls = this.machines.map(clientUrl);
-    this.ursula = new Ursula(this.urls, { retryMs: Infinity });
+    this.ursula = inOwnProcess(new Ursula(this.urls, { retryMs: Infinity }));
     this.connection = connect(this.urls, { retryMs: Infinity });
   }
 

@@ -1,5 +1,6 @@
 import { Ursula } from "../../../client/mod.ts";
 import type { ServerRequest } from "../../../client/transport/request.ts";
+import { inOwnProcess } from "../../fixtures/worker_process.ts";
 import { type SimCommand, type SimCommandOptions, SimCtl } from "../ctl.ts";
 import { COPY, copyFolder } from "../operator/recoveries.ts";
 import { clientUrl, type Site } from "../operator/site.ts";
@@ -58,7 +59,7 @@ export class Scene {
     site.start(machine);
     await this.untilNone("the recovery doesn't end", () => machine.runtime ? [] : [folder]);
     const urls = [clientUrl(machine)];
-    return { urls, ursula: new Ursula(urls, { retryMs: Infinity }) };
+    return { urls, ursula: inOwnProcess(new Ursula(urls, { retryMs: Infinity })) };
   }
 
   /** Returns a text such as `job-17`, which is unique in the run. */

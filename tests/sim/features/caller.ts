@@ -1,5 +1,6 @@
 import { connect, type Connection } from "../../../client/transport/connection.ts";
 import { type ConnectOptions, Ursula, UrsulaError } from "../../../client/mod.ts";
+import { inOwnProcess } from "../../fixtures/worker_process.ts";
 import type { FeatureWorld } from "./feature.ts";
 import type { Token } from "./tokens.ts";
 
@@ -10,6 +11,8 @@ export class Caller {
   incarnation: string | undefined;
   /** Gets the body of each JSON response to a POST. */
   onPosted: ((body: string) => void) | undefined;
+  /** Set when its process has crashed. Its requests then get a fatal error, and reach no node. */
+  isDead = false;
   readonly #world: FeatureWorld;
   readonly #token: Token;
   #undecided = 0;
@@ -17,7 +20,7 @@ export class Caller {
   constructor(world: FeatureWorld, token: Token, { collect }: ConnectOptions = {}) {
     this.#world = world;
     this.#token = token;
-    this.ursula = new Ursula(rotated(world.urls), { ...this.#options(), collect });
+    this.ursula = inOwnProcess(new Ursula(rotated(world.urls), { ...this.#options(), collect }));
   }
 
   /** Whether none of its changes to settings can still take effect, after later ones. */
@@ -43,6 +46,9 @@ export class Caller {
   }
 
   async #send(url: URL, init: RequestInit): Promise<Response> {
+    if (this.isDead) {
+      return Response.json({ error: { code: "forbidden", message: "dead" } }, { status: 403 });
+    }
     const headers = new Headers(init.headers);
     if (this.incarnation !== undefined && !headers.has("stream-incarnation")) {
       headers.set("stream-incarnation", this.incarnation);

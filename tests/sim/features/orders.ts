@@ -7,6 +7,7 @@
 import { type Events, RetryLater, type StreamEvent } from "../../../client/mod.ts";
 import { pause } from "../../../io/mod.ts";
 import { Violation } from "../violation.ts";
+import { BAD_JOBS, noteLostLeases, type Order, textOf } from "./bad_jobs.ts";
 import { Caller } from "./caller.ts";
 import { ARRIVED_MS, LOOK_MS } from "./progress.ts";
 import type { Scene, Trait } from "./scene.ts";
@@ -22,10 +23,6 @@ const FAILURE_CHANCE = 0.1;
 /** How long a worker runs until a deploy replaces it. */
 const LIFE_MS_MAX = 6_000;
 const DEPLOYS_MAX = 20;
-/** Finds the stream in a claim that follows a lost lease. */
-const AFTER_LOST_LEASE = /"path":"([^"]+)"[^{}]*lease has ended/;
-
-type Order = string | Uint8Array;
 
 /**
  * Every order is charged exactly once, whichever kind of worker gets it. Its mail is sent once, unless
@@ -86,27 +83,32 @@ export function orders(scene: Scene): Trait {
     }
   }
 
+  const subscribe = (id: string) =>
+    clerk.ursula.subscription(id).createOrUpdate({ pattern: `${BUCKET}/**`, leaseMs: LEASE_MS });
+  const badJobs = (BAD_JOBS[random.below(BAD_JOBS.length)] ?? BAD_JOBS[0])(scene, {
+    placed,
+    subscribe,
+    redeploy,
+  });
+
   return {
     async begin() {
-      for (const id of ["cashier", "mailer"]) {
-        await clerk.ursula.subscription(id).createOrUpdate({
-          pattern: `${BUCKET}/**`,
-          leaseMs: LEASE_MS,
-        });
-      }
+      for (const id of ["cashier", "mailer"]) await subscribe(id);
+      await badJobs.begin?.();
       const cashier = new Caller(world, "worker").ursula.subscription("cashier");
       const batchSize = random.chance(0.5) ? 3 : undefined;
       scene.spawn(redeploy((options) => cashier.consume(charge, options)));
       scene.spawn(redeploy((options) => cashier.work(chargeAll, { ...options, batchSize })));
       const sender = new Caller(world, "worker");
-      sender.onPosted = (body) => void withLostLease.add(AFTER_LOST_LEASE.exec(body)?.[1] ?? "");
+      noteLostLeases(sender, withLostLease);
       const mails = sender.ursula.subscription("mailer");
       for (const concurrency of [1, 2]) {
         scene.spawn(redeploy((options) => mails.consume(mail, { ...options, concurrency })));
       }
     },
-    actions: { "place orders": placeOrders },
+    actions: { "place orders": placeOrders, ...badJobs.actions },
     async audit() {
+      await badJobs.audit?.();
       const untilMs = world.clock.monotonicMs() + ARRIVED_MS;
       for (const [order, stream] of placed) {
         const isOpen = () => payments.countOf(order) === 0 || mailer.countOf(order) === 0;
@@ -120,8 +122,4 @@ export function orders(scene: Scene): Trait {
       }
     },
   };
-}
-
-function textOf(order: Order): string {
-  return typeof order === "string" ? order : new TextDecoder().decode(order);
 }

@@ -1,0 +1,147 @@
+/** A job that crashes its worker takes no other job along, and a handler's own end counts. */
+
+import assert from "node:assert/strict";
+import type { Driver } from "../driver.ts";
+import { allDone, createJobs, startWorker, subscribe } from "../jobs.ts";
+import { type Context, forEach, type Scenario } from "../scenario.ts";
+import { type Behavior, cancellation, listen, Mailer } from "../services.ts";
+import { until } from "../until.ts";
+
+const LEASE_MS = 1_500;
+/** How long the healthy job runs. It is longer than any pause between the first attempts. */
+const JOB_MS = 2_500;
+
+const sleep = (ms: number) => new Promise((resolve) => setTimeout(resolve, ms));
+
+/** Runs one process after another. The job `poison` kills the current one whenever it runs. */
+class Supervisor {
+  readonly service: Mailer;
+  /** Resolves when the process is ready. */
+  process: Promise<Driver>;
+  crashes = 0;
+  /** How many runs of `healthy` a crash has interrupted. */
+  interrupted = 0;
+  /** Whether a process that was still alive has got the response to `healthy`. */
+  isHealthyDone = false;
+
+  constructor(context: Context, start: (client: Driver, service: Mailer) => void) {
+    const launch = async () => {
+      const client = await context.launchClient();
+      start(client, this.service);
+      return client;
+    };
+    let isOver = false;
+    context.resources.defer(async () => {
+      isOver = true;
+      await (await this.process)[Symbol.asyncDispose]();
+    });
+    const poison: Behavior = async () => {
+      const victim = await this.process;
+      // A neighbor that is allowed to start has the time for it.
+      await sleep(300);
+      if (isOver) return 500;
+      this.crashes++;
+      this.process = Promise.resolve(victim[Symbol.asyncDispose]()).then(launch);
+      await this.process;
+      return 500;
+    };
+    const healthy: Behavior = async (apply) => {
+      const { crashes } = this;
+      await sleep(JOB_MS);
+      if (crashes === this.crashes) this.isHealthyDone = true;
+      else this.interrupted++;
+      return apply();
+    };
+    this.service = new Mailer(context.resources);
+    this.service.inject("poison", ...Array(30).fill(poison));
+    this.service.inject("healthy", ...Array(30).fill(healthy));
+    this.process = launch();
+  }
+}
+
+const SUBSCRIPTIONS = { "its own subscription": "", "another subscription": "-2" };
+
+const NEIGHBORS: Scenario[] = [
+  ...forEach(SUBSCRIPTIONS, (what, suffix) => ({
+    name: `a long job of ${what} finishes beside one that crashes the worker`,
+    async run(context) {
+      const { server, bucket } = context, ids = new Set([bucket, bucket + suffix]);
+      const streams = { poison: `${bucket}/a`, healthy: `${bucket}/b` };
+      for (const id of ids) {
+        const pattern = suffix ? streams[id === bucket ? "poison" : "healthy"] : `${bucket}/*`;
+        await subscribe({ ...context, bucket: id, stream: pattern }, {
+          leaseMs: LEASE_MS,
+        });
+      }
+      for (const [job, name] of Object.entries(streams)) await server.create(name, [job]);
+      const supervisor = new Supervisor(context, (client, service) => {
+        for (const id of ids) {
+          startWorker({ ...context, client, bucket: id }, service, { concurrency: 4 });
+        }
+      });
+      await until("the healthy job has finished", () => supervisor.isHealthyDone);
+      assert.ok(supervisor.interrupted <= 2, `it was interrupted ${supervisor.interrupted} times`);
+    },
+  })),
+  {
+    name: "a job that crashes its webhook uses up attempts, and then runs alone",
+    async run(context) {
+      const { server, bucket } = context, supervisor = new Supervisor(context, () => {});
+      const { url: service, requests } = supervisor.service;
+      let lostLeases = 0;
+      // Like a proxy in front of the process.
+      const webhook = listen(context.resources, async (request) => {
+        const signature = request.headers.get("webhook-signature") ?? "";
+        const body = await request.text(), client = await supervisor.process;
+        lostLeases = Math.max(lostLeases, JSON.parse(body).streams[0].lost_leases ?? 0);
+        const call = client.start({ op: "webhook", body, signature, service });
+        return (await call.ended()).error ? 502 : 200;
+      });
+      await subscribe({ ...context, stream: `${bucket}/*` }, { webhook, leaseMs: LEASE_MS });
+      await server.create(`${bucket}/a`, ["poison"]);
+      await until("the job is a suspect", () => lostLeases >= 2);
+      await server.create(`${bucket}/b`, ["healthy"]);
+      await until("the healthy job has finished", () => supervisor.isHealthyDone);
+      assert.equal(supervisor.interrupted, 0);
+      assert.deepEqual(requests.slice(0, 3).map(({ attempt }) => attempt), [1, 1, 2]);
+    },
+  },
+  {
+    name: "a job that hangs and a suspect don't stop a worker",
+    async run(context) {
+      const { server, bucket } = context, mailer = new Mailer(context.resources);
+      await subscribe({ ...context, stream: `${bucket}/*` }, { leaseMs: LEASE_MS });
+      await server.create(`${bucket}/a`, ["suspect"]);
+      await server.loseLease(bucket);
+      await server.loseLease(bucket);
+      const release = mailer.hold("hanging");
+      await server.create(`${bucket}/b`, ["hanging"]);
+      const worker = startWorker(context, mailer, { concurrency: 4 });
+      await worker.runsUntil("the suspect is given back", async () => {
+        return /waits for one that is idle/.test(
+          (await server.subscription(bucket)).last_error ?? "",
+        );
+      });
+      await server.create(`${bucket}/c`, ["later"]);
+      await worker.runsUntil("it runs another job", () => mailer.effects.includes("later"));
+      release();
+      await allDone(context, worker);
+      assert.deepEqual(mailer.effects, ["hanging", "later", "suspect"]);
+      assert.equal(mailer.requests.at(-1)?.attempt, 3);
+    },
+  },
+];
+
+const CANCELLED: Scenario = {
+  name: "a cancellation from a library counts as an attempt",
+  async run(context) {
+    await createJobs(context, ["first", "second"]);
+    const mailer = new Mailer(context.resources);
+    mailer.inject("first", cancellation);
+    await allDone(context, startWorker(context, mailer));
+    assert.deepEqual(mailer.requests.map(({ attempt }) => attempt), [1, 2, 1]);
+  },
+};
+
+export const CRASHES: Scenario[] = [...NEIGHBORS, CANCELLED]
+  .map((scenario) => ({ ...scenario, needs: ["workers", "call control"] }));

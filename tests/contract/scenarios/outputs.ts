@@ -1,0 +1,212 @@
+/** A job runs once even if its output refuses the result, and never counts as done without a run. */
+
+import assert from "node:assert/strict";
+import type { Call } from "../call.ts";
+import { pass } from "../faults.ts";
+import { allDone, createJobs, createWebhookJobs, startWorker, subscribe } from "../jobs.ts";
+import { containing } from "../network.ts";
+import type { HandlerSettings } from "../protocol.ts";
+import { type Context, forEach, type Scenario } from "../scenario.ts";
+import { OFFSET_ZERO, TEXT_TYPE } from "../server.ts";
+import { Mailer } from "../services.ts";
+import { until } from "../until.ts";
+
+const JOBS = ["first", "second", "third"];
+const METHODS = { "consume()": {}, "work()": { batches: true } };
+/** Each creates the jobs, and has a worker run them. */
+const DELIVERIES = {
+  "a worker": async (context: Context, jobs: string[], mailer: Mailer, settings: Settings) => {
+    await createJobs(context, jobs);
+    startWorker(context, mailer, settings);
+  },
+  "a webhook": createWebhookJobs,
+};
+
+type Settings = Partial<HandlerSettings>;
+
+/** Waits until an event has failed with an error, and once more after that. */
+async function failsTwice({ server, network, bucket }: Context, error: RegExp): Promise<void> {
+  await until(`an attempt fails with ${error}`, async () => {
+    return error.test((await server.subscription(bucket)).last_error ?? "");
+  });
+  const failure = await network.inject(containing('"failed"'), pass, 1).fired();
+  assert.match(`${failure.body}`, error);
+}
+
+/** The path of a stream in a folder. */
+const pathOf = (name: string) => `v1/stream/${name}`;
+
+const REFUSED = forEach(DELIVERIES, (who, deliver) => [
+  ...forEach(METHODS, (method, settings) => [
+    {
+      name: `${method} in ${who} keeps the results that a closed output refuses`,
+      async run(context) {
+        const { server, bucket } = context, output = `${bucket}/out`;
+        const mailer = new Mailer(context.resources);
+        mailer.inject("first", (apply) => server.close(output).then(apply));
+        await deliver(context, JOBS, mailer, { ...settings, output });
+        await failsTwice(context, /closed/);
+        await server.delete(output);
+        await allDone(context);
+        assert.deepEqual([mailer.effects, await server.messages(output)], [JOBS, JOBS]);
+      },
+    },
+    {
+      name: `${method} in ${who} keeps the results that a quota refuses`,
+      async run(context) {
+        const { client, server, bucket } = context, output = `${bucket}/kim/out`;
+        const mailer = new Mailer(context.resources);
+        await server.create(pathOf(output));
+        await client.run({ op: "setQuota", bucket, folder: "kim", quota: 1 });
+        await deliver(context, JOBS, mailer, { ...settings, output });
+        await failsTwice(context, /quota/);
+        await client.run({ op: "setQuota", bucket, folder: "kim", quota: 0 });
+        await allDone(context);
+        assert.deepEqual([mailer.effects, await server.messages(pathOf(output))], [JOBS, JOBS]);
+      },
+    },
+  ]),
+  ...forEach({ "to begin": 0, "to finish": 10_000 }, (what, room) => ({
+    name: `${who} waits until write() has room ${what} its answer`,
+    async run(context) {
+      const { client, server, bucket } = context, output = `${bucket}/kim/out`;
+      const mailer = new Mailer(context.resources), long = "x".repeat(20_000);
+      await server.create(pathOf(`${bucket}/kim/other`), [long]);
+      await client.run({ op: "setQuota", bucket, folder: "kim", quota: long.length + room });
+      await deliver(context, [long], mailer, { output, writes: true });
+      await failsTwice(context, /quota/);
+      assert.equal(mailer.effects.length, 1);
+      await client.run({ op: "setQuota", bucket, folder: "kim", quota: 0 });
+      await allDone(context);
+      assert.deepEqual([mailer.effects.length, await server.messages(pathOf(output))], [2, [long]]);
+    },
+  })),
+  {
+    name: `${who} doesn't turn bytes into JSON`,
+    async run(context) {
+      const { server, bucket } = context, output = `${bucket}/out`;
+      const mailer = new Mailer(context.resources);
+      await deliver(context, ["é"], mailer, { output, returnsBytes: true });
+      await failsTwice(context, /a JSON stream can't hold bytes/);
+      assert.deepEqual(await server.messages(output), []);
+      await server.delete(output);
+      await server.create(output, [], TEXT_TYPE);
+      await allDone(context);
+      assert.deepEqual([mailer.effects, await server.text(output)], [["é"], "é"]);
+    },
+  },
+]);
+
+const REFUSED_FOR_GOOD: Scenario[] = [
+  {
+    name: "no job runs for an output that is closed already",
+    async run(context) {
+      const output = `${context.bucket}/out`, mailer = new Mailer(context.resources);
+      await context.server.create(output);
+      await context.server.close(output);
+      await createJobs(context, JOBS);
+      startWorker(context, mailer, { output });
+      await failsTwice(context, /closed/);
+      assert.deepEqual(mailer.effects, []);
+    },
+  },
+  {
+    name: "a refused result becomes a dead letter, whose retry stores it",
+    async run(context) {
+      const { client, server, bucket } = context, output = `${bucket}/out`;
+      const mailer = new Mailer(context.resources);
+      mailer.inject("first", (apply) => server.close(output).then(apply));
+      await createJobs(context, ["first"], { deadLetterStream: `${bucket}/dead`, maxAttempts: 2 });
+      const worker = startWorker(context, mailer, { output });
+      await worker.runsUntil("it gives up", async () => {
+        return (await server.messages(`${bucket}/dead`)).length > 0;
+      });
+      await allDone(context, worker);
+      await server.delete(output);
+      assert.equal(await client.run({ op: "retry", subscription: bucket }), 1);
+      await worker.runsUntil("the dead letter is resolved", async () => {
+        return /resolved/.test(
+          JSON.stringify(await client.run({ op: "failed", subscription: bucket })),
+        );
+      });
+      assert.deepEqual([mailer.effects, await server.messages(output)], [["first"], ["first"]]);
+    },
+  },
+];
+
+/** Creates a second subscription to the scenario's stream. */
+async function secondOf(context: Context): Promise<Context> {
+  const second = { ...context, bucket: `${context.bucket} é` };
+  // A conflict must not use up its only attempt.
+  await subscribe(second, { deadLetterStream: `${context.bucket}/dead`, maxAttempts: 1 });
+  return second;
+}
+
+function isRefused(worker: Call): boolean {
+  return worker.events.some((event) => "report" in event && event.report === "output_in_use");
+}
+
+const SHARED: Scenario[] = [
+  {
+    name: "a second subscription leaves its jobs waiting, and continues once the first is deleted",
+    async run(context) {
+      const { client, server, bucket, stream } = context, output = `${bucket}/out`;
+      const mailer = new Mailer(context.resources), second = await secondOf(context);
+      const first = { ...context, bucket: `${bucket} (ü)` };
+      await createJobs(first, JOBS);
+      const old = startWorker(first, mailer, { output });
+      await allDone(first, old);
+      await client.run({ op: "stop", call: old.id });
+      await old.succeeds();
+      await server.append(stream, "fourth");
+      const worker = startWorker(second, mailer, { output });
+      await worker.runsUntil("it reports the conflict", () => isRefused(worker));
+      const { streams: [waiting] } = await server.subscription(second.bucket);
+      assert.equal(waiting?.acked_offset, OFFSET_ZERO);
+      await client.run({ op: "unsubscribe", subscription: first.bucket });
+      await allDone(second, worker);
+      const all = [...JOBS, "fourth"];
+      assert.deepEqual([mailer.effects, await server.messages(output)], [all, all]);
+      assert.equal(mailer.requests.at(-1)?.attempt, 1);
+    },
+  },
+  {
+    name: "the result of another subscription isn't taken for a repetition of one's own",
+    async run(context) {
+      const { server, bucket } = context, output = `${bucket}/out`;
+      const [slow, fast] = [new Mailer(context.resources), new Mailer(context.resources)];
+      const second = await secondOf(context), release = slow.hold("first");
+      await createJobs(context, ["first"]);
+      const worker = startWorker(second, slow, { output });
+      await worker.runsUntil("it runs the job", () => slow.effects.length > 0);
+      await allDone(context, startWorker(context, fast, { output }));
+      release();
+      await worker.runsUntil("it reports the conflict", () => isRefused(worker));
+      assert.equal((await server.subscription(second.bucket)).streams_pending, 1);
+    },
+  },
+  {
+    name: "a position without an owner counts, and an older worker can move one that has an owner",
+    async run(context) {
+      const { server, bucket, stream } = context, output = `${bucket}/out`;
+      const mailer = new Mailer(context.resources);
+      await subscribe(context);
+      await server.create(output);
+      const [first] = await server.create(stream, JOBS);
+      const incarnation = await server.incarnation(stream);
+      await server.setFirstPosition(output, stream, `${first}~${incarnation}`);
+      const worker = startWorker(context, mailer, { output });
+      await allDone(context, worker);
+      await context.client.run({ op: "stop", call: worker.id });
+      await worker.succeeds();
+      const fourth = await server.append(stream, "fourth");
+      await server.movePosition(output, stream, `${fourth}~${incarnation}`);
+      await server.append(stream, "fifth");
+      await allDone(context, startWorker(context, mailer, { output }));
+      assert.deepEqual(mailer.effects, ["second", "third", "fifth"]);
+    },
+  },
+];
+
+export const OUTPUTS: Scenario[] = [...REFUSED, ...REFUSED_FOR_GOOD, ...SHARED]
+  .map((scenario) => ({ ...scenario, needs: ["workers", "call control"] }));
