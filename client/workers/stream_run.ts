@@ -277,13 +277,11 @@ export class StreamRun {
       return "read";
     } catch (reason) {
       const isTooLarge = hasStatus(reason, 413);
+      const isUnfit = isTooLarge || reason instanceof TypeError;
       const isBatch = slice.to - slice.from > 1 || results.end !== slice.offset;
       // Only further calls can divide the results of a batch.
       if (isTooLarge && isBatch || this.#job.signal.aborted) unstored.forget(this.#key);
-      else {unstored.keep(this.#key, {
-          ...results,
-          isUnfit: isTooLarge || reason instanceof TypeError,
-        });}
+      else unstored.keep(this.#key, { ...results, isUnfit });
       return this.#onError(slice, reason, "output");
     }
   }
