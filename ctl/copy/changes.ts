@@ -6,7 +6,7 @@ import { jsonFor } from "./ursula_reader.ts";
 
 /** A response of the feed, with all term starts instead of the last ones. */
 export interface Changes extends CopyChanges {
-  /** Whether the cluster has lost entries that it had at the previous response. */
+  /** Whether the cluster has lost entries that it had at the last call of `next()`. */
   readonly isRolledBack: boolean;
 }
 
@@ -18,7 +18,7 @@ export class ChangeFeed {
   #terms: CopyChanges["terms"];
   /** The last request of `logs()`, and the one that waits for it to end. */
   #asking: Promise<unknown> = Promise.resolve();
-  #queued: Promise<Logs> | undefined;
+  #queued: Promise<Changes> | undefined;
 
   constructor(remote: Remote, place: Place) {
     this.#remote = remote;
@@ -27,14 +27,11 @@ export class ChangeFeed {
 
   /** Returns all that was acknowledged since the last successful call. @throws {CallError} */
   async next(): Promise<Changes> {
-    const last = this.#last, changes = this.#last = await this.#ask();
-    const isRolledBack = last !== undefined &&
-      hasLostPosition(changes, last.cursor, Math.max(...last.times));
-    return { ...changes, isRolledBack, complete: changes.complete && !isRolledBack };
+    return this.#last = await this.#ask();
   }
 
   /** Returns the logs as of a moment after the call. Concurrent calls share a request. */
-  logs(): Promise<Logs> {
+  logs(): Promise<Logs & Pick<Changes, "isRolledBack">> {
     return this.#queued ??= this.#asking.then(() => {
       const request = this.#ask();
       [this.#asking, this.#queued] = [request.catch(() => {}), undefined];
@@ -42,16 +39,21 @@ export class ChangeFeed {
     });
   }
 
-  async #ask(): Promise<CopyChanges> {
+  async #ask(): Promise<Changes> {
     const get = (after: string): Promise<CopyChanges> =>
       jsonFor(this.#remote, COPY_PATHS.changes, { prefix: this.#place.text, after });
-    const after = this.#last?.cursor ?? "", changes = await get(after), known = this.#terms;
+    const last = this.#last,
+      after = last?.cursor ?? "",
+      changes = await get(after),
+      known = this.#terms;
     // After a cursor, the response only has the last term of each group.
     const isKnown = (changes.terms ?? []).every((starts, group) =>
       starts.at(-1)?.ms === known?.[group]?.at(-1)?.ms
     );
     const terms = after === "" ? changes.terms : isKnown ? known : (await get("")).terms;
     this.#terms = terms;
-    return { ...changes, terms };
+    const isRolledBack = last !== undefined &&
+      hasLostPosition({ ...changes, terms }, last.cursor, Math.max(...last.times));
+    return { ...changes, terms, isRolledBack, complete: changes.complete && !isRolledBack };
   }
 }

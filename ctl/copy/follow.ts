@@ -52,6 +52,8 @@ export class Follower {
   readonly #versions = new Map<string, string>();
   /** What was last printed about a stream. */
   readonly #problems = new Map<string, { readonly text: string; readonly isStuck: boolean }>();
+  /** What was printed about subscriptions. */
+  readonly #warnings = new Set<string>();
   readonly #failed = new Map<string, Listed>();
   #overwrites = false;
   #pending = 0;
@@ -113,6 +115,7 @@ export class Follower {
         if (isLast) return await this.#check();
         if (isFirst && !cursorDelay.isEmpty) await this.#round();
         if (isFirst && isPair) await this.#warnOfActive();
+        await this.#warnOfFailed();
         hasCaughtUp = true;
         if (isFirst) await this.#screen.line("caught up; following until you press Ctrl-C");
         else if (trouble !== undefined) await this.#screen.note("following again");
@@ -138,6 +141,15 @@ export class Follower {
         } is active in the target; stop this command if you have failed over, ` +
           "and otherwise delete the subscription there, so that it is copied again",
       );
+    }
+  }
+
+  async #warnOfFailed(): Promise<void> {
+    for (const [id, { is, why }] of this.#job.options.report.subscriptions) {
+      const text = `subscription ${id.replace(/^\//, "")}: ${why}`;
+      if (is !== "failed" || this.#warnings.has(text)) continue;
+      this.#warnings.add(text);
+      await this.#screen.note(text);
     }
   }
 

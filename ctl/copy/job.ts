@@ -33,7 +33,7 @@ import type { Renaming } from "./place.ts";
 import { isOutage, unless } from "./remote.ts";
 import { joinRemarks, type Outcome, type Report } from "./report.ts";
 import { rewind } from "./rewind.ts";
-import { hasLostOriginal } from "./rollback.ts";
+import { lossOfOriginal } from "./rollback.ts";
 import { Changed, Conflict, Hopeless, type Listed, type Source } from "./source.ts";
 import { SubscriptionCopy } from "./subscriptions.ts";
 import type { Target } from "./target.ts";
@@ -91,7 +91,7 @@ export class CopyJob {
       place: options.renaming.from,
       keepsIds: options.renaming.keepsNames,
       mirrors: this.#rules.mirrors,
-      confirmsDeletion: () => this.confirmsDeletion(),
+      mayHaveLost: () => this.mayHaveLost(),
       prepareBucket,
     });
   }
@@ -106,16 +106,16 @@ export class CopyJob {
   }
 
   /**
-   * Whether what the source lacks or has replaced is deleted in the target. It isn't if the source
-   * may have lost it in a rollback. Call this after the response that shows the deletion.
+   * Whether the source may have lost something in a rollback, rather than deleted or replaced it.
+   * Call this after the response that shows the difference.
    *
    * @param copy what would be deleted, if it is a stream
    */
-  async confirmsDeletion(copy?: CapturedStream): Promise<boolean> {
-    if (!this.#rules.mirrors) return false;
+  async mayHaveLost(copy?: CapturedStream): Promise<boolean> {
     const logs = await this.options.source.logs?.();
     if (logs !== undefined) this.#history?.checkLogs(logs);
-    return !((logs && copy && hasLostOriginal(logs, copy)) ?? this.#history?.hasSourceLostWrites);
+    const loss = logs && copy && lossOfOriginal(logs, copy);
+    return loss ? loss !== "nothing" : this.#history?.hasSourceLostWrites === true;
   }
 
   /** Settles the mode of a copy. Call this before its first stream. */

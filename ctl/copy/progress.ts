@@ -67,21 +67,20 @@ export interface Note {
   /** The source's `as_of` and {@linkcode acceptedMsOf} when it last had all. */
   readonly asOf?: string | undefined;
   readonly writtenMs?: number | undefined;
+  /** The source's `written_ms` at that time, if its last write was a scheduled message. */
+  readonly deliveredMs?: number | undefined;
 }
 
-export function formatNote({ run, digest, asOf, writtenMs }: Note): string {
-  return [run, digest, asOf, writtenMs?.toString(36)].join(" ");
+export function formatNote({ run, digest, asOf, writtenMs, deliveredMs }: Note): string {
+  const times = deliveredMs === undefined ? [writtenMs] : [writtenMs, deliveredMs];
+  return [run, digest, asOf, ...times.map((ms) => ms?.toString(36))].join(" ");
 }
 
 /** All fields are undefined if the stream has no note. */
 export function noteOf({ note = "" }: { readonly note?: string | undefined }): Note {
-  const [run, digest, asOf, written] = note.split(" ").map((field) => field || undefined);
-  return {
-    run,
-    digest,
-    asOf,
-    writtenMs: written === undefined ? undefined : parseInt(written, 36),
-  };
+  const [run, digest, asOf, ...times] = note.split(" ").map((field) => field || undefined);
+  const [writtenMs, deliveredMs] = times.map((ms) => ms === undefined ? ms : parseInt(ms, 36));
+  return { run, digest, asOf, writtenMs, deliveredMs };
 }
 
 /** When a stream has last accepted a write. Deliveries of scheduled messages don't count. */

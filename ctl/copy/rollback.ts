@@ -17,7 +17,7 @@ import {
   TERM_STARTS_MAX,
 } from "../../protocol/mod.ts";
 import { isCopyOf } from "./plan.ts";
-import { acceptedMsOf, noteOf, progressOf } from "./progress.ts";
+import { noteOf, progressOf } from "./progress.ts";
 import type { SourceDescription } from "./source.ts";
 
 /** Why something that the source lacks isn't deleted in the target. */
@@ -42,19 +42,22 @@ export function hasLostPosition(
 }
 
 /**
- * Whether the cluster that a stream was copied from has lost the entry that created the original.
- * Undefined if its logs don't show that.
+ * What the cluster that a stream was copied from has lost of the original: the entry that created it,
+ * later writes, or nothing. Undefined if its logs don't show that.
  *
  * @param logs must be newer than the copy
  */
-export function hasLostOriginal(logs: Logs, copy: SourceDescription): boolean | undefined {
+export function lossOfOriginal(
+  logs: Logs,
+  copy: SourceDescription,
+): "creation" | "writes" | "nothing" | undefined {
   const { incarnation = "" } = progressOf(copy) ?? {}, creation = creatingEntryOf(incarnation);
   if (creation === undefined) return undefined;
-  if (!isCreatedBy(parseLogPosition(logs.cursor), incarnation)) return true;
-  const { writtenMs = 0 } = noteOf(copy), starts = logs.terms?.[creation.group] ?? [];
-  const afterLoss = starts.find(isAfter(writtenMs));
-  if (afterLoss !== undefined) return afterLoss.index <= creation.index;
-  return starts.some(({ ms }) => ms <= writtenMs) ? false : undefined;
+  if (!isCreatedBy(parseLogPosition(logs.cursor), incarnation)) return "creation";
+  const copiedMs = lastCopiedMs(copy) ?? 0, starts = logs.terms?.[creation.group] ?? [];
+  const afterLoss = starts.find(isAfter(copiedMs));
+  if (afterLoss !== undefined) return afterLoss.index <= creation.index ? "creation" : "writes";
+  return starts.some(({ ms }) => ms <= copiedMs) ? "nothing" : undefined;
 }
 
 /**
@@ -68,15 +71,21 @@ export async function lossIn(
   copy: SourceDescription,
   logsOf: () => Promise<Logs | undefined>,
 ): Promise<"behind" | "diverged" | undefined> {
-  const { writtenMs } = noteOf(copy), acceptedMs = acceptedMsOf(original);
-  if (!isCopyOf(copy, original) || writtenMs === undefined || acceptedMs === undefined) return;
+  const copiedMs = lastCopiedMs(copy), { written_ms } = original;
+  if (!isCopyOf(copy, original) || copiedMs === undefined || written_ms === undefined) return;
   // A later copy in the other direction has brought the writes back.
   const backMs = isCopyOf(original, copy) ? noteOf(original).writtenMs : undefined;
   if (backMs !== undefined && backMs >= (copy.copied_ms ?? 0)) return;
-  if (acceptedMs <= writtenMs) return acceptedMs < writtenMs ? "behind" : undefined;
-  if ((original.term_ms ?? 0) <= writtenMs) return;
+  if (written_ms <= copiedMs) return written_ms < copiedMs ? "behind" : undefined;
+  if ((original.term_ms ?? 0) <= copiedMs) return;
   const starts = (await logsOf())?.terms?.[creatingEntryOf(original.incarnation)?.group ?? -1];
-  return starts?.some(isAfter(writtenMs)) ? "diverged" : undefined;
+  return starts?.some(isAfter(copiedMs)) ? "diverged" : undefined;
+}
+
+/** The time of the original's last write that a copy has, on the clock of the original. */
+function lastCopiedMs(copy: SourceDescription): number | undefined {
+  const { deliveredMs, writtenMs } = noteOf(copy);
+  return deliveredMs ?? writtenMs;
 }
 
 /** Matches a term that follows a pause in which a write is said to have happened. */

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { TERM_STARTS_MAX } from "../../protocol/mod.ts";
 import { formatNote, formatProgress } from "./progress.ts";
-import { hasLostOriginal, hasLostPosition, lossIn } from "./rollback.ts";
+import { hasLostPosition, lossIn, lossOfOriginal } from "./rollback.ts";
 import type { SourceDescription } from "./source.ts";
 
 /** Group 1 has entries up to index 4 and time 100, and from index 5 and time 200 on. */
@@ -36,19 +36,29 @@ function copyOf(incarnation: string, writtenMs?: number, more: object = {}): Sou
   return { incarnation: "s.0.1", ...fields, ...more } as SourceDescription; // all that is used
 }
 
-Deno.test("hasLostOriginal() tells a lost stream from a deleted one, if the logs reach back", () => {
+Deno.test("lossOfOriginal() tells a lost stream from a deleted one, if the logs reach back", () => {
   const cases = [
-    ["p.1.5", 150, true],
-    ["p.1.a", 300, true],
-    ["p.1.4", 150, false],
-    ["p.1.5", 200, false],
+    ["p.1.5", 150, "creation"],
+    ["p.1.a", 300, "creation"],
+    ["p.1.4", 150, "writes"],
+    ["p.1.5", 200, "nothing"],
     ["p.1.4", 100, undefined],
     ["p.1.5", undefined, undefined],
     ["p.0.5", 150, undefined],
     ["", 150, undefined],
   ] as const;
-  for (const [incarnation, ms, isLost] of cases) {
-    assert.equal(hasLostOriginal(LOGS, copyOf(incarnation, ms)), isLost, `${incarnation} at ${ms}`);
+  for (const [incarnation, ms, loss] of cases) {
+    assert.equal(lossOfOriginal(LOGS, copyOf(incarnation, ms)), loss, `${incarnation} at ${ms}`);
+  }
+});
+
+Deno.test("lossIn() counts the delivery of a scheduled message as a write, on both sides", async () => {
+  const before_deliveries = { ms: 100, tail: 0 };
+  const original = { incarnation: "p.1.2", written_ms: 300, term_ms: 200, before_deliveries };
+  for (const times of [{ writtenMs: 150 }, { writtenMs: 100, deliveredMs: 150 }]) {
+    const copy = copyOf("p.1.2", 0, { note: formatNote(times) });
+    const loss = await lossIn(original as SourceDescription, copy, () => Promise.resolve(LOGS));
+    assert.equal(loss, "diverged");
   }
 });
 

@@ -102,6 +102,7 @@ export class StreamCopy {
       digest: digestOf(description, scheduled, open.map((one) => ({ ...one, exact: undefined }))),
       asOf: description.work && description.as_of,
       writtenMs: acceptedMsOf(description),
+      deliveredMs: description.before_deliveries && description.written_ms,
     };
   }
 

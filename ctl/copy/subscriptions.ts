@@ -29,6 +29,12 @@ import { pathOfSubscription, subscriptionsIn } from "./ursula_reader.ts";
 /** As in the wake streams that the clients create. */
 const WAKE_BYTES_MAX = 64 * 1024;
 
+/** The target may have the only cursors of its open jobs. */
+const LOST: SubscriptionOutcome = {
+  is: "failed",
+  why: `${ROLLED_BACK}; copy in the other direction, and then delete it in the target`,
+};
+
 /** A cursor, with the version of its subscription in the target. */
 export type TargetCursor = CopiedCursor & { readonly version: number };
 
@@ -43,8 +49,8 @@ export interface SubscriptionCopyOptions {
   readonly keepsIds: boolean;
   /** Whether held copies are deleted together with their source. */
   readonly mirrors: boolean;
-  /** Whether the source has deleted what it lacks, rather than lost it. */
-  readonly confirmsDeletion: () => Promise<boolean>;
+  /** Whether the source may have lost what it lacks, rather than deleted it. */
+  readonly mayHaveLost: () => Promise<boolean>;
   readonly prepareBucket: (id: string) => Promise<void>;
 }
 
@@ -115,8 +121,7 @@ export class SubscriptionCopy {
   }
 
   async #sync(): Promise<void> {
-    const { source, target, place, report, keepsIds, isDry, mirrors, confirmsDeletion } =
-      this.#options;
+    const { source, target, place, report, keepsIds, isDry, mirrors, mayHaveLost } = this.#options;
     const from = await source.subscriptions();
     if (from === undefined) return;
     if (!keepsIds || !from.with_cursors) {
@@ -142,8 +147,8 @@ export class SubscriptionCopy {
       // A list leaves out what the token doesn't cover, so only a direct request proves a deletion.
       const isGone = isWithin && await source.lacksSubscription?.(id);
       if (!isGone) continue;
-      if (await confirmsDeletion()) await this.#delete(id);
-      else outcomes.set(id, { is: "failed", why: ROLLED_BACK });
+      if (await mayHaveLost()) outcomes.set(id, LOST);
+      else await this.#delete(id);
     }
     for (const { id, copy_of } of this.#role === "copy" ? [] : present.values()) {
       if (outcomes.has(id) || copy_of || !id.startsWith(place.text)) continue;
@@ -183,6 +188,7 @@ export class SubscriptionCopy {
     if (!isDry && !isCurrent) {
       // The source has created it anew, so its cursors begin again.
       if (present?.copy_of?.startsWith(`${cluster}.`) && present.copy_of !== copyOf) {
+        if (await this.#options.mayHaveLost()) return LOST;
         await this.#delete(id);
       }
       // One that is in use keeps its settings.

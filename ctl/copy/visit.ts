@@ -21,7 +21,7 @@ import {
 } from "./progress.ts";
 import { joinRemarks, type Outcome } from "./report.ts";
 import { inputsLostWith, remarkOn, rewind } from "./rewind.ts";
-import { hasLostOriginal, lossIn, ROLLED_BACK } from "./rollback.ts";
+import { lossIn, lossOfOriginal, ROLLED_BACK } from "./rollback.ts";
 import {
   Changed,
   Conflict,
@@ -68,7 +68,7 @@ export class Visit {
 
   async #run(): Promise<Outcome> {
     const { source, target, renaming, isDry } = this.#job.options, { name } = this.#listed;
-    const { isLive } = this.#job.rules;
+    const { isLive, mirrors } = this.#job.rules;
     const there = await target.describe(this.#to), present = there.stream;
     const from = await source.open(name, present ? noteOf(present).asOf : undefined);
     if (isLive && from.cluster === there.cluster && renaming.from.includes(this.#to)) {
@@ -86,10 +86,13 @@ export class Visit {
     const isReturning = progressOf(description)?.origin === originOf(there.cluster, this.#to);
     const isLost = isReturning && isLive &&
       present?.incarnation !== progressOf(description)?.incarnation &&
-      hasLostOriginal(await this.#job.targetFeed.logs(), description) === true;
+      lossOfOriginal(await this.#job.targetFeed.logs(), description) === "creation";
     const hadIt = !isLost &&
       (isReturning ||
         this.#job.history?.targetHad(from.cluster, this.#names, description) === true);
+    if (hadIt && !present && mirrors && (await this.#job.targetFeed.logs()).isRolledBack) {
+      throw new Changed("the target was rolled back");
+    }
     this.#isCovered = hadIt || has_wakes === true ||
       present !== null && sharedLength(description, present) !== undefined;
     if (Date.parse(expires_at ?? "") <= Date.now()) {
@@ -138,7 +141,7 @@ export class Visit {
     const copied = present ? progressOf(present) : undefined;
     const isReplaced = present !== null && copied?.origin === source.origin &&
       copied.incarnation !== source.description.incarnation;
-    const follows = isReplaced ? await this.#job.confirmsDeletion(present) : mirrors;
+    const follows = mirrors && !(isReplaced && await this.#job.mayHaveLost(present));
     const plan = planFor(source, present, follows);
     if (plan.is === "keep" && isLive) {
       throw new Conflict("the target has it from a recovery or a disk, so it can't be continued");
@@ -329,7 +332,7 @@ export class Visit {
     const progress = progressOf(present);
     // An empty cluster at the address of a lost one must not erase the standby.
     if (mirrors && progress?.origin === originOf(cluster, name)) {
-      if (!await this.#job.confirmsDeletion(present)) {
+      if (await this.#job.mayHaveLost(present)) {
         throw new Conflict(ROLLED_BACK);
       }
       if (isUntouched(present, progress) && !hasOwnSchedule(present)) {

@@ -110,10 +110,10 @@ export class DataDirectory implements RecoverySource {
       ? new GroupState(options)
       : await GroupState.import(found.chunks, { ...options, allocate: newSlab });
     const later = afterSnapshot(found ?? { index: 0, term: 0 }, stored);
-    for (const { index, kind, payload } of later?.entries ?? []) {
+    for (const { index, term, kind, payload } of later?.entries ?? []) {
       if (kind !== "command") continue;
       const { command, stampMs } = decode(payload.slab, payload.start, payload.end);
-      state.apply(command, index, stampMs);
+      state.apply(command, index, stampMs, term);
     }
     const table = async function* (id: string): AsyncGenerator<Uint8Array> {
       yield* (await tables.open(group, id)).chunks();

@@ -234,6 +234,36 @@ Deno.test("a standby continues no stream that its primary rolls back in the midd
   assert.equal(await textAt(standby, "/live/a"), "[1,2,3]");
 });
 
+Deno.test("a standby keeps lost writes if --restored only follows the first start", async () => {
+  await using primary = await NodeWithin.start({ args: ONE_GROUP });
+  await using standby = await startSmall(1);
+  await put(primary, "a", "1");
+  await using stale = await cloneOf(primary);
+  await must(primary, "POST", "/live/a", JSON_TYPE, "2");
+  await follow(primary.url, standby.url).stop();
+  await regrow(stale, "/live/a");
+  await stale.stop();
+  await stale.restart([...ONE_GROUP, "--restored", "late"]);
+  assert.equal((await follow(stale.url, standby.url).stop()).code, 1);
+  assert.equal(await textAt(standby, "/live/a"), "[1,2]");
+  assert.equal((await ctl(["copy", stale.url, standby.url, "--overwrite"])).code, 0);
+});
+
+Deno.test("a standby keeps a subscription that its primary has replaced before a rollback", async () => {
+  await using primary = await NodeWithin.start({ args: ONE_GROUP });
+  await using standby = await startSmall(1);
+  await new JobApp(primary).subscribe();
+  await using stale = await cloneOf(primary);
+  await must(primary, "DELETE", SUBSCRIPTION);
+  await new JobApp(primary).subscribe();
+  await follow(primary.url, standby.url).stop();
+  const { code, stdout } = await follow(stale.url, standby.url).stop();
+  assert.equal(code, 1);
+  assert.match(stdout, /subscription .*was rolled back, so it stays/);
+  await must(standby, "DELETE", SUBSCRIPTION);
+  assert.equal((await follow(stale.url, standby.url).stop()).code, 0);
+});
+
 Deno.test("ursulactl knows how many terms a group remembers", () => {
   assert.equal(TERM_STARTS_MAX, termStarts.TERM_STARTS_MAX);
 });
