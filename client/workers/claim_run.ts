@@ -195,7 +195,8 @@ export class ClaimRun {
   /** Sends the last acknowledgement. */
   async #finish(): Promise<ClaimOutcome> {
     const isShutdown = this.options.signal?.aborted ?? false;
-    const isHealthy = !this.#failure || this.#failedEvent !== undefined;
+    const isHealthy = !this.#failure ||
+      this.#failedEvent !== undefined && !this.#failedEvent.isFatal;
     // Without `done`, the events wait until the lease ends or the webhook is sent again.
     const done = isHealthy || isShutdown || this.isPerStream;
     const ack = { done, failed: this.#failedEvent?.report };
@@ -238,7 +239,7 @@ export class ClaimRun {
   /** @param ackError why the server doesn't know what became of the claim */
   #outcome(ackError?: Thrown): ClaimOutcome {
     const failed = this.#failedEvent;
-    if (!failed) {
+    if (!failed || failed.isFatal) {
       const workerError = this.#failure ?? ackError;
       return { failure: workerError ?? this.#leftover, eventError: this.#leftover, workerError };
     }

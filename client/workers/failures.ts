@@ -28,6 +28,8 @@ export interface EventFailure extends Thrown {
   readonly report: Failure;
   /** Whether the worker has chosen what happens next, as after `RetryLater` or `GiveUp`. */
   readonly isDecided: boolean;
+  /** Whether the error also ends the worker. */
+  readonly isFatal?: boolean;
   /** What the handler has written for it. */
   readonly answers?: Answers | undefined;
 }
@@ -36,6 +38,12 @@ export interface EventFailure extends Thrown {
 export function postponed(reason: Error): EventFailure {
   const report = { error: describe(reason), retry_after_ms: POSTPONE_MS, counts: false };
   return { kind: "failed", reason, report, isDecided: true };
+}
+
+/** Records why a worker ends, without using up an attempt. */
+export function forbidden(reason: unknown): EventFailure {
+  const report = { error: describe(reason), retry_after_ms: 0, counts: false };
+  return { kind: "failed", reason, report, isDecided: true, isFatal: true };
 }
 
 /** Returns what a handler wants to happen to its event, if it has said so. */

@@ -4,7 +4,6 @@
  * @module
  */
 
-import { isJson } from "../encoding/content.ts";
 import { ignoreErrors, UrsulaError } from "../errors.ts";
 import type { StreamRef } from "../resources/stream_ref.ts";
 import type { Cancellation } from "./cancellation.ts";
@@ -13,12 +12,21 @@ import type { ClaimRun } from "./claim_run.ts";
 import { reportTo } from "./failures.ts";
 import type { Output } from "./handler.ts";
 import { inheritedOffset } from "./lineage.ts";
-import { NO_POSITION, removeIfUnused, storeResults, type Target, targetOf } from "./output.ts";
-import { isOwner, ownerOf, rivalOf } from "./output_owner.ts";
+import {
+  checkPermission,
+  NO_POSITION,
+  removeIfUnused,
+  storeResults,
+  type Target,
+  targetOf,
+} from "./output.ts";
+import { formatOwner, isDeleted, type Owner, parseOwner } from "./output_owner.ts";
 import { Results } from "./results.ts";
 
 /** Finds an output, and stores results in it. */
 export class JobOutput {
+  /** Whether the last `store()` has failed because its results don't fit the output's type. */
+  isUnfit = false;
   readonly #output: Output;
   readonly #claim: ClaimRun;
   readonly #pending: ClaimedStream;
@@ -26,6 +34,8 @@ export class JobOutput {
   readonly #job: Cancellation;
   /** Undefined before `open()`, and after somebody else has moved the position. */
   #target: Target | undefined;
+  /** Where in the input the output's results begin, once this worker has stored some. */
+  #since = "";
 
   constructor(
     output: Output,
@@ -51,37 +61,52 @@ export class JobOutput {
    * @throws {UrsulaError} `output_in_use` if those belong to another subscription
    */
   async open(offset: string): Promise<string | undefined> {
-    const target = await this.#find(this.#claim.stopping);
+    const { held, stopping } = this.#claim, { lineage, last_error } = this.#pending;
+    const target = await this.#find(stopping);
     const [stored = "", incarnation = ""] = target.position.split("~");
-    const isOwn = incarnation === this.#job.incarnation;
-    const answered = isOwn ? stored : inheritedOffset(this.#pending.lineage, incarnation, stored);
+    const isSame = incarnation === this.#job.incarnation;
+    const translate = (at: string) =>
+      isSame || !at ? at : inheritedOffset(lineage, incarnation, at);
+    const answered = translate(stored), found = target.owner ? parseOwner(target.owner) : undefined;
+    const owner = found && { ...found, since: translate(found.since) };
+    const rival = owner?.bucket === "" && owner.id === held.subscription ? undefined : owner;
     // The acknowledged offset can be higher, because an event that was given up has no result.
-    if (answered > offset) await this.#checkOwner(target, isOwn);
+    if (answered > offset) {
+      if (rival) await this.#checkSuccession(rival, target.name, offset);
+      this.#reportSkip(target.name, !!rival, isSame);
+    }
+    // The last worker may have ended because it couldn't store the result.
+    if (last_error) await checkPermission(target, stopping);
+    const hasGap = !answered || rival && answered < offset;
+    this.#since = hasGap ? offset : owner?.since ?? "";
     this.#target = target;
     return answered > offset ? answered : undefined;
   }
 
-  /** Call this before the handler. @throws {UrsulaError} if no result could be stored */
-  checkWritable(): void {
-    if (!this.#target?.isClosed) return;
+  /** Set if the output is closed, so that no handler needs to run. */
+  get closedError(): UrsulaError | undefined {
+    if (!this.#target?.isClosed) return undefined;
     const message = `the output ${this.#target.name} is closed`;
-    throw new UrsulaError("stream_closed", message, { status: 409 });
+    return new UrsulaError("stream_closed", message, { status: 409 });
   }
 
-  /** @throws {TypeError} if no stream could store these messages */
   resultsOf(messages: readonly unknown[]): Results {
-    return new Results(messages, this.#target?.json, isJson(this.#target?.contentType));
+    return new Results(messages, this.#target?.json);
   }
 
   /** Stores the results of the events up to an offset. Returns false if it has to be opened again. */
   async store(results: Results, end: string): Promise<boolean> {
     const { held, worker, lost } = this.#claim, cutoff = worker?.cutoff;
-    const step = { position: `${end}~${this.#job.incarnation}`, owner: ownerOf(held) };
-    const storeIn = (target: Target) =>
-      ignoreErrors(
-        ["input_mismatch", "stream_not_found"],
-        storeResults(target, step, results.bodyFor(target.contentType, target.json), cutoff),
-      );
+    const owner = formatOwner({ bucket: "", id: held.subscription, since: this.#since });
+    const step = { position: `${end}~${this.#job.incarnation}`, owner };
+    const storeIn = async (target: Target) => {
+      this.isUnfit = true;
+      const body = results.bodyFor(target.contentType, target.json);
+      this.isUnfit = false;
+      const storing = storeResults(target, step, body, cutoff);
+      return await ignoreErrors(["input_mismatch", "stream_not_found"], storing);
+    };
+    this.isUnfit = false;
     await this.#job.check(cutoff);
     this.#target &&= await storeIn(this.#target);
     if (!this.#target) {
@@ -97,28 +122,30 @@ export class JobOutput {
     if (this.#target) await removeIfUnused(this.#target);
   }
 
-  /** Events are only skipped for their own results, or those of a deleted subscription. */
-  async #checkOwner({ owner, name }: Target, isOwn: boolean): Promise<void> {
-    const { held, options, stopping } = this.#claim;
+  /** A subscription only continues the results of one that is deleted, and has run its next event. */
+  async #checkSuccession(rival: Owner, output: string, offset: string): Promise<void> {
+    const { held: { connection, subscription }, stopping } = this.#claim;
+    const covers = rival.since <= offset, name = [rival.bucket, rival.id].filter(Boolean).join("/");
+    if (covers && await isDeleted(connection, rival, stopping)) return;
+    throw new UrsulaError(
+      "output_in_use",
+      `${output} has the results of the subscription ${name} for ${this.#input.name}: ` +
+        `give ${subscription} its own output` +
+        (covers ? `, or delete ${name} if ${subscription} replaces it` : ""),
+    );
+  }
+
+  /** An older worker doesn't say whose results it stores, so even one's own position may be wrong. */
+  #reportSkip(output: string, isInherited: boolean, isSame: boolean): void {
     const { path, retry, attempt, last_error } = this.#pending;
-    if (owner && isOwner(held, owner)) return;
-    const rival = owner && await rivalOf(held, owner, stopping);
-    if (rival) {
-      throw new UrsulaError(
-        "output_in_use",
-        `${name} has the results of the subscription ${rival} for ${path}: give ${held.subscription} ` +
-          `its own output, or delete ${rival} to continue where that has stopped`,
-      );
-    }
-    // Without an owner, the results of an earlier attempt look like those of another subscription.
-    if (owner || isOwn && attempt === 1 && !retry && !last_error) {
-      const why = owner
-        ? "a deleted subscription has stored them"
-        : "this is normal after a recovery; otherwise, give each subscription its own output";
-      const message =
-        `skipped events of ${path}, because ${name} has their results already: ${why}`;
-      reportTo(options, new Error(message));
-    }
+    // The copy of an output can be newer than that of the subscription.
+    if (!isInherited && !(isSame && attempt === 1 && !retry && !last_error)) return;
+    const why = isInherited
+      ? "a deleted subscription has stored them"
+      : "this is normal after a recovery or a replacement; otherwise, give each subscription its own output";
+    const message =
+      `skipped events of ${path}, because ${output} has their results already: ${why}`;
+    reportTo(this.#claim.options, new Error(message));
   }
 
   #find(signal: AbortSignal): Promise<Target> {

@@ -4,10 +4,10 @@
  * @module
  */
 
-import { type Body, CONTENT_TYPE } from "../encoding/content.ts";
+import { type Body, BYTES_TYPE, CONTENT_TYPE } from "../encoding/content.ts";
 import { toOffset } from "../encoding/offsets.ts";
 import { pathsOf } from "../encoding/path.ts";
-import { ignoreErrors, UrsulaError } from "../errors.ts";
+import { hasStatus, ignoreErrors, UrsulaError } from "../errors.ts";
 import { Stream } from "../resources/stream.ts";
 import type { StreamRef } from "../resources/stream_ref.ts";
 import type { Connection } from "../transport/connection.ts";
@@ -92,6 +92,21 @@ export async function targetOf(
   const { contentType } = response, isClosed = response.has("stream-closed");
   const owner = response.header("stream-input-owner")?.replace(/^-$/, "");
   return { connection, name, path, key, json, contentType, position, owner, isClosed, created };
+}
+
+/** Sends an append that stores nothing. @throws {UrsulaError} if the token may not append */
+export async function checkPermission(
+  { connection, path }: Target,
+  signal: AbortSignal,
+): Promise<void> {
+  const request = {
+    query: { incarnation: "none" },
+    headers: { [CONTENT_TYPE]: BYTES_TYPE },
+    body: "0",
+  };
+  await connection.send(path, { method: "POST", ...request, retryMs: 0, signal }).catch((error) => {
+    if (hasStatus(error, 403)) throw error;
+  });
 }
 
 /** An incarnation begins with the id of the cluster that has created it. */

@@ -6,31 +6,38 @@
 
 import { subscriptionPath } from "../encoding/path.ts";
 import { hasCode, hasStatus } from "../errors.ts";
-import type { HeldClaim } from "./claim.ts";
+import type { Connection } from "../transport/connection.ts";
 
-/** Returns the value of `Stream-Input-Owner` for the results of a claim. */
-export function ownerOf({ subscription }: HeldClaim): string {
-  return `/${encodeURIComponent(subscription)}`;
+/** The value of `Stream-Input-Owner`. */
+export interface Owner {
+  /** Empty unless the subscription belongs to one bucket. */
+  readonly bucket: string;
+  readonly id: string;
+  /** The offset in the input where the results begin. Empty for its start, or if that is unknown. */
+  readonly since: string;
 }
 
-/** Whether a value of that header names the subscription of a claim. Clients encode differently. */
-export function isOwner({ subscription }: HeldClaim, owner: string): boolean {
-  return decodeURIComponent(owner) === `/${subscription}`;
+export function formatOwner({ bucket, id, since }: Owner): string {
+  return [bucket, id, ...Number(since) > 0 ? [since] : []].map(encodeURIComponent).join("/");
 }
 
-/** Returns the name of an owner, unless the server confirms that its subscription is deleted. */
-export async function rivalOf(
-  held: HeldClaim,
-  owner: string,
+export function parseOwner(header: string): Owner {
+  const [bucket = "", id = "", since = ""] = header.split("/").map(decodeURIComponent);
+  return { bucket, id, since };
+}
+
+/** Whether the server confirms that an owner's subscription no longer exists. */
+export async function isDeleted(
+  connection: Connection,
+  { bucket, id }: Owner,
   signal: AbortSignal,
-): Promise<string | undefined> {
-  const [bucket = "", id = ""] = owner.split("/").map(decodeURIComponent);
+): Promise<boolean> {
   try {
     const path = subscriptionPath(id, bucket || undefined);
-    await held.connection.send(path, { query: { limit: 0 }, signal });
+    await connection.send(path, { query: { limit: 0 }, signal });
   } catch (error) {
-    if (hasCode(error, "SUBSCRIPTION_NOT_FOUND")) return undefined;
+    if (hasCode(error, "SUBSCRIPTION_NOT_FOUND")) return true;
     if (!hasStatus(error, 403)) throw error;
   }
-  return bucket ? `${bucket}/${id}` : id;
+  return false;
 }

@@ -20,7 +20,14 @@ import {
 const MESSAGE_BYTES = 32;
 
 /** Text fits into any stream, bytes only into a byte stream, and other values only into JSON. */
-type Message = string | Uint8Array | { readonly json: string };
+type Message = string | Uint8Array | { readonly json: string } | Invalid;
+
+/** A value that no stream can store. */
+interface Invalid {
+  readonly error: unknown;
+  /** Whether the error only explains that it isn't JSON. */
+  readonly isAboutJson: boolean;
+}
 
 /** Waits for what a handler returns, and for the promises in it. Returns the messages. */
 export async function messagesOf(answer: unknown): Promise<unknown[]> {
@@ -33,32 +40,26 @@ export async function messagesOf(answer: unknown): Promise<unknown[]> {
 export class Results {
   readonly #messages: readonly Message[];
 
-  /**
-   * @param forJson whether the output has JSON now
-   * @throws {TypeError} if no stream could store one of them
-   */
-  constructor(messages: readonly unknown[], mode: JsonMode, forJson = true) {
-    this.#messages = messages.map((message) => copyOf(message, mode, forJson));
+  constructor(messages: readonly unknown[], mode: JsonMode) {
+    this.#messages = messages.map((message) => copyOf(message, mode));
   }
 
   /** About how many bytes of memory they take. */
   get size(): number {
-    const lengthOf = (one: Message) =>
-      (typeof one === "object" && "json" in one ? one.json : one).length;
     return this.#messages.reduce((sum, one) => sum + MESSAGE_BYTES + lengthOf(one), 0);
   }
 
-  /** Returns undefined if there are no messages. @throws {TypeError} if they don't fit the type */
+  /** Returns undefined if there are no messages. @throws if they don't fit the type */
   bodyFor(contentType: string, mode: JsonMode): Body | undefined {
     const messages = this.#messages;
     if (messages.length === 0) return undefined;
     return isJson(contentType)
       ? arrayOf(messages.map((message) => jsonOf(message, mode)))
-      : joinBytes(messages.map(toBytes));
+      : joinBytes(messages.map(bytesOf));
   }
 }
 
-function copyOf(message: unknown, mode: JsonMode, forJson: boolean): Message {
+function copyOf(message: unknown, mode: JsonMode): Message {
   if (typeof message === "string") return message;
   if (message instanceof ArrayBuffer) return new Uint8Array(message.slice(0));
   if (ArrayBuffer.isView(message)) {
@@ -66,22 +67,34 @@ function copyOf(message: unknown, mode: JsonMode, forJson: boolean): Message {
   }
   if (isSource(message) || isIterator(message)) {
     const what = "an output can't store a stream, generator or function";
-    throw new TypeError(`${what}: return an array of its values, or pass it to write()`);
+    const error = new TypeError(`${what}: return an array of its values, or pass it to write()`);
+    return { error, isAboutJson: false };
   }
   try {
     return { json: toJson(message, mode) };
   } catch (error) {
-    // For a byte stream, advice about JSON would mislead.
-    if (!forJson) toBytes(message);
-    throw error;
+    return { error, isAboutJson: true };
   }
+}
+
+function lengthOf(message: Message): number {
+  if (typeof message === "string" || message instanceof Uint8Array) return message.length;
+  return "json" in message ? message.json.length : 0;
+}
+
+function bytesOf(message: Message): Uint8Array {
+  if (typeof message === "object" && "error" in message && !message.isAboutJson) {
+    throw message.error;
+  }
+  return toBytes(message);
 }
 
 function jsonOf(message: Message, mode: JsonMode): string {
   if (typeof message === "string") return toJson(message, mode);
   if ("json" in message) return message.json;
+  if ("error" in message) throw message.error;
   if (mode) return toJson(toText(message), mode);
-  throw new TypeError("a JSON stream can't hold bytes: create the output with a contentType");
+  throw new TypeError("a JSON stream can't hold bytes: create the output anew, with a contentType");
 }
 
 /** Whether this is a generator, or the result of a method such as `values()`. */

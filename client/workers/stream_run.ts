@@ -18,6 +18,7 @@ import {
   decisionOf,
   describe,
   type EventFailure,
+  forbidden,
   postponed,
   reportTo,
   type Thrown,
@@ -222,20 +223,20 @@ export class StreamRun {
     const output = slice.offset > this.#answeredTo ? this.#output : undefined;
     const kept = output && this.#keptResults();
     if (kept) return await this.#store(output, slice, kept);
-    let origin: Origin = "output", unstored: UnstoredResults;
+    if (output?.closedError) return this.#onError(slice, output.closedError, "output");
+    let messages: unknown[];
     try {
-      output?.checkWritable();
-      origin = "handler";
-      const messages = await this.#callHandler(slice, limits);
-      // After the end of the lease, the handler may have stopped in the middle.
-      if (this.#claim.isInterrupted || this.#job.signal.aborted) return ENDED;
-      if (!output) return this.#complete(slice, slice.offset);
-      origin = "output";
-      unstored = { results: output.resultsOf(messages), end: slice.offset };
+      messages = await this.#callHandler(slice, limits);
     } catch (reason) {
-      return this.#onError(slice, reason, origin);
+      return this.#onError(slice, reason, "handler");
     }
-    return await this.#store(output, slice, unstored);
+    // After the end of the lease, the handler may have stopped in the middle.
+    if (this.#claim.isInterrupted || this.#job.signal.aborted) return ENDED;
+    if (!output) return this.#complete(slice, slice.offset);
+    return await this.#store(output, slice, {
+      results: output.resultsOf(messages),
+      end: slice.offset,
+    });
   }
 
   /** If `write()` had no room in the last call, this fails without another call until it has. */
@@ -276,14 +277,19 @@ export class StreamRun {
       unstored.keep(this.#key, results);
       return "read";
     } catch (reason) {
-      const isTooLarge = hasStatus(reason, 413);
-      const isUnfit = isTooLarge || reason instanceof TypeError;
+      const isUnfit = output.isUnfit || hasStatus(reason, 413);
       const isBatch = slice.to - slice.from > 1 || results.end !== slice.offset;
-      // Only further calls can divide the results of a batch.
-      if (isTooLarge && isBatch || this.#job.signal.aborted) unstored.forget(this.#key);
+      // Only further calls can show which event of a batch has the unfit result.
+      if (isUnfit && isBatch || this.#job.signal.aborted) unstored.forget(this.#key);
       else unstored.keep(this.#key, { ...results, isUnfit });
+      if (this.#endsWorker(reason)) return forbidden(reason);
       return this.#onError(slice, reason, "output");
     }
+  }
+
+  /** The next worker has to learn of this error, or it would run the job again. */
+  #endsWorker(reason: unknown): boolean {
+    return hasStatus(reason, 403) && this.#claim.isPerStream && !this.#job.signal.aborted;
   }
 
   /** What an earlier call in this process has left for the next event. */

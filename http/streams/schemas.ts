@@ -284,7 +284,9 @@ export const APPEND_TO_STREAM: Description = {
     ),
     header(
       "Stream-Input-Owner",
-      text("With `Stream-Input`: the worker's subscription, as `/ID` or `BUCKET/ID`."),
+      text(
+        "With `Stream-Input`: the worker's subscription, as `/ID` or `BUCKET/ID`, and optionally `/OFFSET`.",
+      ),
     ),
     ...WRITE,
   ],

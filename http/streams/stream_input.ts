@@ -10,8 +10,8 @@ import type { AppendStream, StreamKey } from "../../stream/mod.ts";
 /** Incarnations of this or another server. */
 const INCARNATION = /^[\w.-]{1,128}$/;
 const NONE = "-1";
-/** A bucket, which can be empty, and the id of a subscription, both percent-encoded. */
-const OWNER = /^[!-.0-~]{0,256}\/[!-.0-~]{1,3072}$/;
+/** A bucket, which can be empty, and the id of a subscription, both percent-encoded; then an optional offset. */
+const OWNER = /^[!-.0-~]{0,256}\/[!-.0-~]{1,3072}(\/\d{20})?$/;
 
 /** Whether a text is valid as `Stream-Input-Owner`. */
 export function isInputOwner(text: string): boolean {

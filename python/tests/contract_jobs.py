@@ -39,6 +39,8 @@ class Service:
 
     async def send(self, event: AsyncEvent[Any]) -> object:
         await self._post(event.id, event.message, event.attempt)
+        if self.command.get("returnsNaN"):
+            return float("nan")
         if self.command.get("writes"):
             return await done(event.write(self.command["output"], [event.message]))
         return event.message.encode() if self.command.get("returnsBytes") else event.message

@@ -128,7 +128,14 @@ def exit_after_reset(number: int, _: object) -> None:
     sys.exit()
 
 
-@pytest.mark.parametrize("on_signal", [lambda *_: sys.exit(), exit_after_reset])
+def exit_without_arguments(number: int, frame: object) -> None:
+    del number, frame
+    sys.exit()
+
+
+@pytest.mark.parametrize(
+    "on_signal", [lambda *_: sys.exit(), exit_after_reset, exit_without_arguments]
+)
 def test_an_exit_after_sigterm_does_not_count(plain: Ursula, bucket: str, on_signal: Any) -> None:
     subscription = jobs_of(plain, bucket, ["good"])
     with on_sigterm(on_signal), pytest.raises(SystemExit):

@@ -88,6 +88,8 @@ export interface HandlerSettings {
   readonly writes?: boolean;
   /** For `consume()`: the handler returns its message as UTF-8 bytes. */
   readonly returnsBytes?: boolean;
+  /** For `consume()`: the handler returns a number that JSON lacks. */
+  readonly returnsNaN?: boolean;
 }
 
 /** How the results of a handler reach its output. */

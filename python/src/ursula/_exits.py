@@ -1,5 +1,6 @@
 """Tells a handler's own exit, which is a failed attempt, from a shutdown, which isn't."""
 
+import functools
 import inspect
 import signal
 import traceback
@@ -7,7 +8,7 @@ from asyncio import CancelledError
 from collections.abc import Iterator
 from contextlib import contextmanager
 from itertools import pairwise
-from types import FrameType
+from types import CodeType, FrameType
 
 SHUTDOWN_SIGNALS = {
     getattr(signal, name)
@@ -67,6 +68,9 @@ def _is_shutdown(error: BaseException | None) -> bool:
 
 def _handles_shutdown_signal(frame: FrameType) -> bool:
     """Python runs a signal handler on top of the interrupted code, with the signal and a frame."""
+    # A handler that has deleted its arguments is usually still installed.
+    if frame.f_code in (_code_of(signal.getsignal(number)) for number in SHUTDOWN_SIGNALS):
+        return True
     names, rest, _, values = inspect.getargvalues(frame)
     more = values.get(rest) if rest else ()
     arguments = [values.get(name) for name in names] + list(more if type(more) is tuple else ())
@@ -74,3 +78,9 @@ def _handles_shutdown_signal(frame: FrameType) -> bool:
         isinstance(second, FrameType) and isinstance(first, int) and first in SHUTDOWN_SIGNALS
         for first, second in pairwise(arguments)
     )
+
+
+def _code_of(handler: object) -> CodeType | None:
+    while isinstance(handler, functools.partial):
+        handler = handler.func
+    return getattr(handler, "__code__", None)

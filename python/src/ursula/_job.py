@@ -10,7 +10,7 @@ from ._cancellation import Cancellation
 from ._decisions import GiveUp, RetryLater, report_on
 from ._errors import DELETED, UrsulaError, ignoring
 from ._event_page import EventPage, PageReader
-from ._exits import HandlerExitError
+from ._exits import HandlerExitError, exit_in
 from ._handler_call import HandlerCall
 from ._job_output import JobOutput
 from ._lease import Lease, Pending
@@ -36,6 +36,8 @@ class EventFailedError(Exception):
         super().__init__(f"an event of {stream} has failed")
         self.error = error
         self.answers = answers
+        self.is_fatal = exit_in(error) is not error
+        """Whether the error also ends the worker."""
         self.report = report_on(error, end)
 
 
@@ -269,13 +271,12 @@ class Job:
         try:
             is_stored = await output.store(kept.results, kept.end)
         except BaseException as error:
-            is_too_large = isinstance(error, UrsulaError) and error.status == 413
+            is_unfit = output.is_unfit or (isinstance(error, UrsulaError) and error.status == 413)
             is_batch = len(events.messages) > 1 or kept.end != events.offset
-            # Only further calls can divide the results of a batch.
-            if (is_too_large and is_batch) or self._cancellation.has_happened.is_set():
+            # Only further calls can show which event of a batch has the unfit result.
+            if (is_unfit and is_batch) or self._cancellation.has_happened.is_set():
                 unstored.forget(self._key)
             else:
-                is_unfit = is_too_large or isinstance(error, TypeError)
                 unstored.keep(self._key, replace(kept, is_unfit=is_unfit))
             raise
         if is_stored:
@@ -319,6 +320,12 @@ class Job:
             # After the exit, the next worker finds the event at fault.
             if error.exit and not is_single and self._is_fault(error):
                 raise postponed(self._input.name, error, 0) from error
+        is_forbidden = not is_of_handler and isinstance(error, UrsulaError) and error.status == 403
+        if is_forbidden and self._pending.attempt is not None:
+            # The next worker has to learn of this error, or it would run the job again.
+            failure = postponed(self._input.name, error, 0)
+            failure.is_fatal = True
+            raise failure from error
         # What is too much for a rate limit or a size limit can pass singly.
         is_too_much = isinstance(error, UrsulaError) and (
             error.is_transient if is_of_handler else error.status == 413

@@ -2,7 +2,7 @@
 
 from asyncio import CancelledError
 from collections.abc import Awaitable
-from typing import Any
+from typing import Any, NamedTuple
 from urllib.parse import quote, unquote
 
 from ._cancellation import Cancellation
@@ -14,6 +14,23 @@ from ._output import Output, Resolve, Results, Target
 from ._paths import Paths, subscription_path
 from ._reports import log
 from ._stream import AsyncStream
+
+
+class Owner(NamedTuple):
+    """The subscription that has last moved the position of an input."""
+
+    bucket: str
+    name: str
+    since: str = ""
+    """The offset in the input where the results begin. Empty for its start, or if it is unknown."""
+
+    @staticmethod
+    def parse(header: str) -> "Owner":
+        return Owner(*map(unquote, header.split("/")))
+
+    def format(self) -> str:
+        parts = self if int(self.since or 0) > 0 else self[:2]
+        return "/".join(quote(part, safe="") for part in parts)
 
 
 class JobOutput:
@@ -34,6 +51,10 @@ class JobOutput:
         self._pending = pending
         self._input = input
         self._job = job
+        self.is_unfit = False
+        """Whether the last `store()` has failed because its results don't fit the output's type."""
+        self._since = ""
+        """Where in the input the output's results begin, once this worker has stored some."""
         self._target: Target | None = None
         """None before `open()`, and after somebody else has moved the position."""
 
@@ -53,13 +74,27 @@ class JobOutput:
             found = self._output(self._input.name) if callable(self._output) else self._output
             stream = await found if isinstance(found, Awaitable) else found
         target = await self._find(self._resolve(stream))
-        answered, _, incarnation = target.position.partition("~")
-        is_own = incarnation == self._job.incarnation
-        if not is_own:
-            answered = inherited_offset(self._pending.lineage, incarnation, answered)
+        stored, _, incarnation = target.position.partition("~")
+        is_same = incarnation == self._job.incarnation
+
+        def translate(at: str) -> str:
+            is_known = is_same or not at
+            return at if is_known else inherited_offset(self._pending.lineage, incarnation, at)
+
+        answered = translate(stored)
+        owner = Owner.parse(target.owner) if target.owner else Owner(*self._lease.subscription)
+        owner = owner._replace(since=translate(owner.since))
+        is_rival = owner[:2] != self._lease.subscription
         # The acknowledged offset can be higher, because an event that was given up has no result.
         if answered > offset:
-            await self._check_owner(target, is_own)
+            if is_rival:
+                await self._check_succession(owner, target.stream.name, offset)
+            self._report_skip(target.stream.name, is_rival, is_same)
+        # The last worker may have ended because it couldn't store the result.
+        if self._pending.last_error:
+            await target.check_permission()
+        has_gap = not answered or (is_rival and answered < offset)
+        self._since = offset if has_gap else owner.since
         self._target = target
         return answered if answered > offset else None
 
@@ -74,20 +109,16 @@ class JobOutput:
 
     async def store(self, results: Results, end: str) -> bool:
         """Stores the results up to an offset. Returns False if it has to be opened again."""
+        self.is_unfit = False
         if not self._target:
             return False
         await self._job.check()
-        owner = "/".join(quote(part, safe="") for part in self._lease.subscription)
-        position = f"{end}~{self._job.incarnation}"
-        with ignoring("input_mismatch", "stream_not_found"):
-            await self._target.store(results, position, owner)
+        if await self._store_in(self._target, results, end):
             return True
         # If the output was deleted during the call, this saves its results even in a shutdown.
         self._target = await self._find(self._target.stream)
-        if self._target.position == "-1":
-            with ignoring("input_mismatch", "stream_not_found"):
-                await self._target.store(results, position, owner)
-                return True
+        if self._target.position == "-1" and await self._store_in(self._target, results, end):
+            return True
         self._target = None
         return False
 
@@ -105,28 +136,43 @@ class JobOutput:
         incarnations = [] if is_local else [*earlier, self._job.incarnation]
         return await Target.find(stream, path, self._job, incarnations, suffix)
 
-    async def _check_owner(self, target: Target, is_own: bool) -> None:
-        """Events are only skipped for their own results, or those of a deleted subscription."""
-        pending, output = self._pending, target.stream.name
-        cause = "this is normal after a recovery; otherwise, give each subscription its own output"
-        if target.owner:
-            bucket, _, name = map(unquote, target.owner.partition("/"))
-            if (bucket, name) == self._lease.subscription:
-                return
-            if await self._may_exist(bucket, name):
-                rival = f"{bucket}/{name}" if bucket else name
-                raise UrsulaError(
-                    "output_in_use",
-                    f"{output} has the results of the subscription {rival} for {self._input.name}: "
-                    f"give {self._lease.subscription[1]} its own output, or delete {rival} to "
-                    "continue where that has stopped",
-                )
-            cause = "a deleted subscription has stored them"
-        # Without an owner, the results of an earlier attempt look like those of another one.
-        elif not is_own or pending.attempt != 1 or pending.is_retry or pending.last_error:
+    async def _store_in(self, target: Target, results: Results, end: str) -> bool:
+        self.is_unfit = True
+        body = results.body_for(target.content_type)
+        self.is_unfit = False
+        owner = Owner(*self._lease.subscription, self._since)
+        with ignoring("input_mismatch", "stream_not_found"):
+            await target.store(body, f"{end}~{self._job.incarnation}", owner.format())
+            return True
+        return False
+
+    async def _check_succession(self, rival: Owner, output: str, offset: str) -> None:
+        """A subscription only continues one that is deleted, and has run its next event."""
+        covers = rival.since <= offset
+        if covers and not await self._may_exist(rival.bucket, rival.name):
             return
+        name, own = "/".join(filter(None, rival[:2])), self._lease.subscription[1]
+        raise UrsulaError(
+            "output_in_use",
+            f"{output} has the results of the subscription {name} for {self._input.name}: "
+            f"give {own} its own output" + (f", or delete {name} if {own} replaces it" * covers),
+        )
+
+    def _report_skip(self, output: str, is_inherited: bool, is_same: bool) -> None:
+        """An older worker doesn't say whose results it stores, so any position may be wrong."""
+        pending = self._pending
+        is_first = pending.attempt == 1 and not pending.is_retry and not pending.last_error
+        # The copy of an output can be newer than that of the subscription.
+        if not is_inherited and not (is_same and is_first):
+            return
+        why = (
+            "a deleted subscription has stored them"
+            if is_inherited
+            else "this is normal after a recovery or a replacement; "
+            "otherwise, give each subscription its own output"
+        )
         message = "skipped events of %s, because %s has their results already: %s"
-        log.warning(message, self._input.name, output, cause)
+        log.warning(message, self._input.name, output, why)
 
     async def _may_exist(self, bucket: str, name: str) -> bool:
         try:

@@ -6,7 +6,6 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 
 from ._errors import UrsulaError
-from ._exits import exit_in
 from ._isolation import isolation
 from ._job import EventFailedError, Job, postponed
 from ._lease import Lease
@@ -45,7 +44,7 @@ async def _run_and_acknowledge(lease: Lease, routine: Routine) -> None:
             if reply.get("given_up") and failure.answers:
                 await failure.answers.discard()
         # Waiting isn't an error.
-        if failure.report.get("counts", True) or exit_in(failure.error) is not failure.error:
+        if failure.report.get("counts", True) or failure.is_fatal:
             raise
         return
     except Exception as error:

@@ -5,7 +5,7 @@ from dataclasses import dataclass
 from typing import Any, Protocol, TypeAlias
 
 from ._cancellation import Cancellation
-from ._content import JSON_TYPE, Message, is_json, is_record, json_array, to_offset
+from ._content import BYTES_TYPE, JSON_TYPE, Message, is_json, is_record, json_array, to_offset
 from ._errors import GONE, UrsulaError, ignoring
 from ._http import Response
 from ._paths import Paths
@@ -37,7 +37,14 @@ class Results:
         values = [] if returned is None else [returned]
         if isinstance(returned, list | tuple) and not is_record(returned):
             values = list(returned)
-        self._messages = [Message(value, by_alias) for value in values]
+        self._messages: list[Message] = []
+        self._error: Exception | None = None
+        """Why no stream can store one of them."""
+        try:
+            self._messages = [Message(value, by_alias) for value in values]
+        except Exception as error:
+            # The traceback would keep the values in memory.
+            self._error = error.with_traceback(None)
 
     @property
     def size(self) -> int:
@@ -45,7 +52,9 @@ class Results:
         return sum(MESSAGE_BYTES + message.size for message in self._messages)
 
     def body_for(self, content_type: str) -> bytes | None:
-        """Raises `TypeError` if they don't fit the type."""
+        """Raises an error if they don't fit the type."""
+        if self._error:
+            raise self._error.with_traceback(None)
         bodies = [message.encode(content_type) for message in self._messages]
         body = json_array(bodies) if is_json(content_type) else b"".join(bodies)
         return body if bodies else None
@@ -114,18 +123,33 @@ class Target:
         is_closed = "stream-closed" in head.headers
         return Target(stream, input_path, content_type, position, created, owner, is_closed)
 
-    async def store(self, results: Results, position: str, owner: str) -> None:
+    async def store(self, body: bytes | None, position: str, owner: str) -> None:
         """Stores what a handler has returned. The server recognizes a repetition."""
         headers = {
             "content-type": self.content_type,
             "stream-input": f"{self.input_path} {self.position} {position}",
             "stream-input-owner": owner,
         }
-        body = results.body_for(self.content_type)
         await self.stream._connection.send(
             "POST", self.stream._paths.flat, headers=headers, body=body
         )
         self.position, self.created = position, None
+
+    async def check_permission(self) -> None:
+        """Sends an append that stores nothing. Raises an error if the token may not append."""
+        query, headers = {"incarnation": "none"}, {"content-type": BYTES_TYPE}
+        try:
+            await self.stream._connection.send(
+                "POST",
+                self.stream._paths.flat,
+                query=query,
+                headers=headers,
+                body=b"0",
+                retry_for=0,
+            )
+        except UrsulaError as error:
+            if error.status == 403:
+                raise
 
     async def remove_if_unused(self) -> None:
         """Deletes an output that was created for a cancelled job, unless another one uses it."""

@@ -162,7 +162,7 @@ class Worker:
         try:
             await process(lease, self._routine)
         except EventFailedError as failure:
-            if exit_in(failure.error) is not failure.error:
+            if failure.is_fatal:
                 raise failure.error from None
             log.error("%s", failure, exc_info=failure.error)
         except UrsulaError as error:

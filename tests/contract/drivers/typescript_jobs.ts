@@ -64,10 +64,11 @@ export async function runJobCommand(
 }
 
 async function handle(
-  { service, output = "", writes, returnsBytes }: HandlerSettings,
+  { service, output = "", writes, returnsBytes, returnsNaN }: HandlerSettings,
   event: StreamEvent,
 ): Promise<unknown> {
   await send(service, event);
+  if (returnsNaN) return NaN;
   if (!writes) return returnsBytes ? new TextEncoder().encode(`${event.message}`) : event.message;
   await event.write(output, async function* () {
     yield event.message;

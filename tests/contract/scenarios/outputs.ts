@@ -2,9 +2,9 @@
 
 import assert from "node:assert/strict";
 import type { Call } from "../call.ts";
-import { pass } from "../faults.ts";
+import { pass, refuse } from "../faults.ts";
 import { allDone, createJobs, createWebhookJobs, startWorker, subscribe } from "../jobs.ts";
-import { containing } from "../network.ts";
+import { containing, type Match } from "../network.ts";
 import type { HandlerSettings } from "../protocol.ts";
 import { type Context, forEach, type Scenario } from "../scenario.ts";
 import { OFFSET_ZERO, TEXT_TYPE } from "../server.ts";
@@ -111,6 +111,29 @@ const REFUSED_FOR_GOOD: Scenario[] = [
     },
   },
   {
+    name: "a result that no stream can store doesn't repeat its job",
+    async run(context) {
+      const mailer = new Mailer(context.resources);
+      await createJobs(context, ["first"]);
+      startWorker(context, mailer, { output: `${context.bucket}/out`, returnsNaN: true });
+      await failsTwice(context, /JSON/);
+      assert.deepEqual(mailer.effects, ["first"]);
+    },
+  },
+  {
+    name: "a worker that may not append ends, and the next one doesn't repeat its job",
+    async run(context) {
+      const output = `${context.bucket}/out`, mailer = new Mailer(context.resources);
+      await createJobs(context, ["first"]);
+      const appends: Match = ({ method, path }) => method === "POST" && path.endsWith(output);
+      context.network.inject(appends, refuse(403, "forbidden"));
+      for (const client of [context.client, await context.launchClient()]) {
+        await startWorker({ ...context, client }, mailer, { output }).fails({ code: "forbidden" });
+      }
+      assert.deepEqual(mailer.effects, ["first"]);
+    },
+  },
+  {
     name: "a refused result becomes a dead letter, whose retry stores it",
     async run(context) {
       const { client, server, bucket } = context, output = `${bucket}/out`;
@@ -168,6 +191,22 @@ const SHARED: Scenario[] = [
       const all = [...JOBS, "fourth"];
       assert.deepEqual([mailer.effects, await server.messages(output)], [all, all]);
       assert.equal(mailer.requests.at(-1)?.attempt, 1);
+    },
+  },
+  {
+    name: "a subscription doesn't skip the events from before the first result of a deleted one",
+    async run(context) {
+      const { client, server, bucket, stream } = context, output = `${bucket}/out`;
+      const mailer = new Mailer(context.resources);
+      await createJobs(context, JOBS);
+      const later = await secondOf(context);
+      await server.append(stream, "fourth");
+      await allDone(later, startWorker(later, mailer, { output }));
+      await client.run({ op: "unsubscribe", subscription: later.bucket });
+      const worker = startWorker(context, mailer, { output });
+      await worker.runsUntil("it reports the conflict", () => isRefused(worker));
+      const { streams: [waiting] } = await server.subscription(bucket);
+      assert.deepEqual([mailer.effects, waiting?.acked_offset], [["fourth"], OFFSET_ZERO]);
     },
   },
   {
