@@ -75,11 +75,8 @@ Deno.test("a new cluster uses the new rules from the first request on", async ()
   assert.deepEqual(versions(stage), [1, 1, 1]);
   assert.equal(await counts(stage, stage.node(2), KEY), true);
   await settled(stage);
-  // Nothing has needed a newer one yet.
-  assert.deepEqual(versions(stage), [6, 6, 6]);
-  assert.deepEqual(await finish(stage, stage.node(1)), FINISHED);
-  await settled(stage);
   assert.deepEqual(versions(stage), NEWEST);
+  assert.deepEqual(await finish(stage, stage.node(1)), { ...FINISHED, groups: 0 });
 });
 
 Deno.test("nodes can be upgraded and downgraded one by one, until an operator finishes the upgrade", async () => {
