@@ -27,10 +27,10 @@ const ID_LENGTH_MAX = 256;
 /** Responses can get lost. But an older server never replaces a stream. */
 const TRIES_MAX = 5;
 
-/** The errors of a write that lacks room. */
-const NO_ROOM = ["bucket_full", "memory_full"] as const;
+/** The errors of a write that lacks room or a permission. Another call of the handler wouldn't help. */
+const REFUSALS = ["bucket_full", "memory_full", "forbidden"] as const;
 
-/** A request of `write()` that had no room. */
+/** A request of `write()` that had no room, or no permission. */
 export interface RefusedWrite {
   readonly stream: StreamRef;
   /** The length of the append, or the settings if the stream couldn't be created. */
@@ -46,7 +46,7 @@ interface Unfinished {
 
 /** The answers of a handler that come bit by bit, each in a stream of its own. */
 export class Answers {
-  /** The last write that has failed for lack of room. */
+  /** The last write that was refused. */
   refused: RefusedWrite | undefined;
   readonly #held: HeldClaim;
   readonly #job: Cancellation;
@@ -80,8 +80,8 @@ export class Answers {
     this.#unfinished.delete(keyOf(stream));
   }
 
-  /** Tries whether a write would have room now. @throws {UrsulaError} if it wouldn't */
-  async checkRoom(
+  /** Tries whether a write would be accepted now. @throws {UrsulaError} if it wouldn't */
+  async checkAgain(
     { stream, request, unfinished }: RefusedWrite,
     signal: AbortSignal,
   ): Promise<void> {
@@ -90,7 +90,7 @@ export class Answers {
       ? probeAppend(stream, request, signal)
       : this.#create(stream, { ...request, signal });
     await probe.catch((reason) => {
-      if (hasCode(reason, ...NO_ROOM)) throw reason;
+      if (hasCode(reason, ...REFUSALS)) throw reason;
     });
   }
 
@@ -106,7 +106,7 @@ export class Answers {
     const { signal } = options;
     await this.#job.check(signal);
     const noting = (request: () => RefusedWrite["request"]) => (reason: unknown): never => {
-      if (hasCode(reason, ...NO_ROOM)) {
+      if (hasCode(reason, ...REFUSALS)) {
         this.refused = { stream, request: request(), unfinished: this.#unfinished };
       }
       throw reason;
@@ -165,7 +165,7 @@ export class Answers {
   }
 }
 
-/** Sends an append that stores nothing. The server checks its room before its incarnation. */
+/** Sends an append that stores nothing. The server checks permissions and room before its incarnation. */
 function probeAppend(
   { connection, paths }: StreamRef,
   length: number,

@@ -35,7 +35,7 @@ export interface EventFailure extends Thrown {
 }
 
 /** Leaves an event waiting, without using up an attempt. */
-export function postponed(reason: Error): EventFailure {
+export function postponed(reason: unknown): EventFailure {
   const report = { error: describe(reason), retry_after_ms: POSTPONE_MS, counts: false };
   return { kind: "failed", reason, report, isDecided: true };
 }

@@ -58,10 +58,10 @@ export class JobOutput {
   /**
    * Finds the output. Returns up to where it has results, if that is after `offset`.
    *
-   * @throws {UrsulaError} `output_in_use` if those belong to another subscription
+   * @throws {UrsulaError} `output_in_use` if those belong to another subscription, or leave a gap
    */
   async open(offset: string): Promise<string | undefined> {
-    const { held, stopping } = this.#claim, { lineage, last_error } = this.#pending;
+    const { held, stopping } = this.#claim, { acked_offset, lineage, last_error } = this.#pending;
     const target = await this.#find(stopping);
     const [stored = "", incarnation = ""] = target.position.split("~");
     const isSame = incarnation === this.#job.incarnation;
@@ -72,13 +72,14 @@ export class JobOutput {
     const rival = owner?.bucket === "" && owner.id === held.subscription ? undefined : owner;
     // The acknowledged offset can be higher, because an event that was given up has no result.
     if (answered > offset) {
-      if (rival) await this.#checkSuccession(rival, target.name, offset);
+      if (owner && offset < owner.since) throw this.#gapError(target.name, owner.since);
+      if (rival) await this.#checkDeleted(rival, target.name);
       this.#reportSkip(target.name, !!rival, isSame);
     }
     // The last worker may have ended because it couldn't store the result.
     if (last_error) await checkPermission(target, stopping);
     const hasGap = !answered || rival && answered < offset;
-    this.#since = hasGap ? offset : owner?.since ?? "";
+    this.#since = hasGap ? acked_offset : owner?.since ?? "";
     this.#target = target;
     return answered > offset ? answered : undefined;
   }
@@ -122,16 +123,26 @@ export class JobOutput {
     if (this.#target) await removeIfUnused(this.#target);
   }
 
-  /** A subscription only continues the results of one that is deleted, and has run its next event. */
-  async #checkSuccession(rival: Owner, output: string, offset: string): Promise<void> {
+  /** Results can't be stored before others, and skipping these events would lose them. */
+  #gapError(output: string, since: string): UrsulaError {
+    const { subscription } = this.#claim.held;
+    return new UrsulaError(
+      "output_in_use",
+      `${output} only has results for ${this.#input.name} from offset ${since} on, and can't take ` +
+        `earlier ones: to run all events, give ${subscription} its own output; to run only new ` +
+        "ones, create it without since",
+    );
+  }
+
+  /** A subscription only continues the results of another one if that is deleted. */
+  async #checkDeleted(rival: Owner, output: string): Promise<void> {
     const { held: { connection, subscription }, stopping } = this.#claim;
-    const covers = rival.since <= offset, name = [rival.bucket, rival.id].filter(Boolean).join("/");
-    if (covers && await isDeleted(connection, rival, stopping)) return;
+    if (await isDeleted(connection, rival, stopping)) return;
+    const name = [rival.bucket, rival.id].filter(Boolean).join("/");
     throw new UrsulaError(
       "output_in_use",
       `${output} has the results of the subscription ${name} for ${this.#input.name}: ` +
-        `give ${subscription} its own output` +
-        (covers ? `, or delete ${name} if ${subscription} replaces it` : ""),
+        `give ${subscription} its own output, or delete ${name} if ${subscription} replaces it`,
     );
   }
 

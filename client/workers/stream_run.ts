@@ -99,7 +99,7 @@ export class StreamRun {
     if (output) this.#job.incarnation ??= (await headOf(this.#input, { signal }))?.incarnation;
     while (this.#offset < this.#pending.tail_offset) {
       const outputError = output && !output.isOpen ? await this.#openOutput(output) : undefined;
-      if (hasCode(outputError?.reason, "output_in_use")) {
+      if (outputError && this.#mustWait(outputError.reason)) {
         reportTo(options, outputError.reason);
         return postponed(outputError.reason);
       }
@@ -124,12 +124,19 @@ export class StreamRun {
     try {
       answered = await output.open(this.#offset);
     } catch (reason) {
-      if (this.#job.signal.aborted || !this.#isEventsFault(reason, "output")) throw reason;
+      const concernsEvent = this.#mustWait(reason) || this.#isEventsFault(reason, "output");
+      if (this.#job.signal.aborted || !concernsEvent) throw reason;
       return { reason };
     }
     if (answered === undefined) return;
     if (this.#pending.replay) this.#answeredTo = answered;
     else this.#moveTo(answered);
+  }
+
+  /** Whether an output can't be opened until somebody changes a setting. Only one worker ends for a 403. */
+  #mustWait(reason: unknown): boolean {
+    const isKnownRefusal = hasStatus(reason, 403) && !!this.#pending.last_error;
+    return this.#claim.isPerStream && (isKnownRefusal || hasCode(reason, "output_in_use"));
   }
 
   /** Returns undefined if the remaining events don't exist any more. */
@@ -239,7 +246,7 @@ export class StreamRun {
     });
   }
 
-  /** If `write()` had no room in the last call, this fails without another call until it has. */
+  /** If `write()` was refused in the last call, this fails without another call until that ends. */
   async #callHandler(slice: PageSlice, limits: TimeLimits): Promise<unknown[]> {
     const { held, processor, stopping, process: { unstored } } = this.#claim;
     const { path: stream, acked_offset, attempt: firstEventsAttempt = 1, lineage } = this.#pending;
@@ -248,7 +255,7 @@ export class StreamRun {
     this.#answers = undefined;
     const kept = this.#kept();
     if (kept && "request" in kept) {
-      await answers().checkRoom(kept, stopping);
+      await answers().checkAgain(kept, stopping);
       unstored.forget(this.#key);
       stopping.throwIfAborted();
     }

@@ -96,6 +96,7 @@ async def run_on_subscription(
                     webhook=command.get("webhook", ""),
                     dead_letter_stream=command.get("deadLetterStream"),
                     max_attempts=command.get("maxAttempts"),
+                    since=command.get("since"),
                 )
             )
         case "unsubscribe":

@@ -69,6 +69,7 @@ export interface SubscriptionSettings {
   readonly webhook?: string;
   readonly deadLetterStream?: string;
   readonly maxAttempts?: number;
+  readonly since?: "beginning";
 }
 
 /**

@@ -19,8 +19,8 @@ from ._writer import AsyncWriter
 PRODUCER_ID_MAX = 256
 REPLACEMENTS_MAX = 5
 """Responses can get lost. But an older server never replaces a stream."""
-NO_ROOM = ("bucket_full", "memory_full")
-"""The errors of a write that lacks room."""
+REFUSALS = ("bucket_full", "memory_full", "forbidden")
+"""The errors of a write that lacks room or a permission. Another call wouldn't help."""
 
 _Key: TypeAlias = tuple[Connection, str]
 _Unfinished: TypeAlias = tuple[AsyncStream[Any], str | None]
@@ -28,7 +28,7 @@ _Unfinished: TypeAlias = tuple[AsyncStream[Any], str | None]
 
 @dataclass(frozen=True)
 class RefusedWrite:
-    """A request of `write()` that had no room."""
+    """A request of `write()` that had no room, or no permission."""
 
     stream: AsyncStream[Any]
     request: int | StreamSettings
@@ -46,7 +46,7 @@ class Answers:
         self._cancellation = cancellation
         self._unfinished: dict[_Key, _Unfinished] = {}
         self.refused: RefusedWrite | None = None
-        """The last write that has failed for lack of room."""
+        """The last write that was refused."""
 
     @asynccontextmanager
     async def writer(
@@ -69,9 +69,9 @@ class Answers:
         except BaseException as error:
             # It is complete, or a reader has stopped it. The error of another stream is no success.
             is_own = writer is not None and error is writer._series.error
-            if writer and _lacks_room(writer._series.error):
+            if writer and _is_refusal(writer._series.error):
                 self.refused = RefusedWrite(stream, writer._series.last_size, self._unfinished)
-            elif not writer and _lacks_room(error):
+            elif not writer and _is_refusal(error):
                 self.refused = RefusedWrite(stream, settings, self._unfinished)
             if not (is_own and isinstance(error, StreamClosedError)):
                 await self._after_failure(beginning, error)
@@ -80,8 +80,8 @@ class Answers:
             beginning.cancel()
         self._unfinished.pop(_key_of(stream), None)
 
-    async def check_room(self, refused: RefusedWrite) -> None:
-        """Tries whether a write would have room now, and raises its error otherwise."""
+    async def check_again(self, refused: RefusedWrite) -> None:
+        """Tries whether a write would be accepted now, and raises its error otherwise."""
         self._unfinished.update(refused.unfinished)
         stream, own = refused.stream, self._cancellation.connection
         # The client of an earlier webhook can be closed by now.
@@ -94,7 +94,7 @@ class Answers:
             else:
                 await self._begin(stream, refused.request)
         except Exception as error:
-            if _lacks_room(error):
+            if _is_refusal(error):
                 raise
 
     async def discard(self) -> None:
@@ -159,8 +159,8 @@ async def _probe_append(stream: AsyncStream[Any], length: int) -> None:
     )
 
 
-def _lacks_room(error: BaseException | None) -> bool:
-    return isinstance(error, UrsulaError) and error.code in NO_ROOM
+def _is_refusal(error: BaseException | None) -> bool:
+    return isinstance(error, UrsulaError) and error.code in REFUSALS
 
 
 def _key_of(stream: AsyncStream[Any]) -> _Key:

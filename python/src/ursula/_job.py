@@ -109,11 +109,11 @@ class Job:
                 if await self._skip_answered():
                     continue
             except Exception as error:
-                if not self._is_fault(error):
-                    raise
-                if isinstance(error, UrsulaError) and error.code == "output_in_use":
+                if isinstance(error, UrsulaError) and self._must_wait(error):
                     report(error)
                     raise postponed(self._input.name, error) from error
+                if not self._is_fault(error):
+                    raise
                 problem = error
             page = await self._next_page()
             if not page or self._is_over():
@@ -132,6 +132,12 @@ class Job:
                 raise EventFailedError(self._input.name, problem, end, None)
             job = self._cancellation
             await race(self._answer_page(page), job.has_happened.wait(), job.watch())
+
+    def _must_wait(self, error: UrsulaError) -> bool:
+        """Whether an output needs another setting. Only one worker ends for a 403."""
+        is_known_refusal = error.status == 403 and bool(self._pending.last_error)
+        is_per_stream = self._pending.attempt is not None
+        return is_per_stream and (is_known_refusal or error.code == "output_in_use")
 
     def _go_to(self, offset: str) -> None:
         unstored.forget(self._key)
@@ -242,10 +248,10 @@ class Job:
             return False
 
     async def _call(self, events: EventPage) -> HandlerCall:
-        """If `write()` had no room in the last call, this fails without a call until it has."""
+        """If `write()` was refused in the last call, this fails without a call until that ends."""
         self._answers = Answers(self._lease, self._routine.resolve, self._cancellation)
         if isinstance(kept := unstored.get(self._key), RefusedWrite):
-            await self._answers.check_room(kept)
+            await self._answers.check_again(kept)
             unstored.forget(self._key)
         context = CallContext(
             stream=self._input.name,

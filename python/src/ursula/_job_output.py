@@ -66,7 +66,7 @@ class JobOutput:
         """Finds the output. Returns up to where it has results, if that is after `offset`.
 
         Raises:
-            UrsulaError: `output_in_use` if those belong to another subscription.
+            UrsulaError: `output_in_use` if those belong to another subscription, or leave a gap.
         """
         if not self._job.incarnation and (info := await self._input.info()):
             self._job.incarnation = info.incarnation
@@ -87,14 +87,16 @@ class JobOutput:
         is_rival = owner[:2] != self._lease.subscription
         # The acknowledged offset can be higher, because an event that was given up has no result.
         if answered > offset:
+            if offset < owner.since:
+                raise self._gap_error(target.stream.name, owner.since)
             if is_rival:
-                await self._check_succession(owner, target.stream.name, offset)
+                await self._check_deleted(owner, target.stream.name)
             self._report_skip(target.stream.name, is_rival, is_same)
         # The last worker may have ended because it couldn't store the result.
         if self._pending.last_error:
             await target.check_permission()
         has_gap = not answered or (is_rival and answered < offset)
-        self._since = offset if has_gap else owner.since
+        self._since = self._pending.start if has_gap else owner.since
         self._target = target
         return answered if answered > offset else None
 
@@ -146,16 +148,24 @@ class JobOutput:
             return True
         return False
 
-    async def _check_succession(self, rival: Owner, output: str, offset: str) -> None:
-        """A subscription only continues one that is deleted, and has run its next event."""
-        covers = rival.since <= offset
-        if covers and not await self._may_exist(rival.bucket, rival.name):
+    def _gap_error(self, output: str, since: str) -> UrsulaError:
+        """Results can't be stored before others, and skipping these events would lose them."""
+        return UrsulaError(
+            "output_in_use",
+            f"{output} only has results for {self._input.name} from offset {since} on, and can't "
+            f"take earlier ones: to run all events, give {self._lease.subscription[1]} its own "
+            "output; to run only new ones, create it without since",
+        )
+
+    async def _check_deleted(self, rival: Owner, output: str) -> None:
+        """A subscription only continues the results of another one if that is deleted."""
+        if not await self._may_exist(rival.bucket, rival.name):
             return
         name, own = "/".join(filter(None, rival[:2])), self._lease.subscription[1]
         raise UrsulaError(
             "output_in_use",
             f"{output} has the results of the subscription {name} for {self._input.name}: "
-            f"give {own} its own output" + (f", or delete {name} if {own} replaces it" * covers),
+            f"give {own} its own output, or delete {name} if {own} replaces it",
         )
 
     def _report_skip(self, output: str, is_inherited: bool, is_same: bool) -> None:

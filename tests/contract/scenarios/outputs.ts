@@ -33,6 +33,10 @@ async function failsTwice({ server, network, bucket }: Context, error: RegExp): 
   assert.match(`${failure.body}`, error);
 }
 
+function hasReported(worker: Call, code: string): boolean {
+  return worker.events.some((event) => "report" in event && event.report === code);
+}
+
 /** The path of a stream in a folder. */
 const pathOf = (name: string) => `v1/stream/${name}`;
 
@@ -121,15 +125,29 @@ const REFUSED_FOR_GOOD: Scenario[] = [
     },
   },
   {
-    name: "a worker that may not append ends, and the next one doesn't repeat its job",
+    name: "a worker that may not append ends, and the next one leaves that job waiting",
     async run(context) {
       const output = `${context.bucket}/out`, mailer = new Mailer(context.resources);
       await createJobs(context, ["first"]);
       const appends: Match = ({ method, path }) => method === "POST" && path.endsWith(output);
       context.network.inject(appends, refuse(403, "forbidden"));
-      for (const client of [context.client, await context.launchClient()]) {
-        await startWorker({ ...context, client }, mailer, { output }).fails({ code: "forbidden" });
-      }
+      await startWorker(context, mailer, { output }).fails({ code: "forbidden" });
+      const next = startWorker({ ...context, client: await context.launchClient() }, mailer, {
+        output,
+      });
+      await next.runsUntil("it reports the refusal", () => hasReported(next, "forbidden"));
+      assert.deepEqual(mailer.effects, ["first"]);
+    },
+  },
+  {
+    name: "a write() that may not append doesn't repeat its job",
+    async run(context) {
+      const output = `${context.bucket}/out`, mailer = new Mailer(context.resources);
+      await createJobs(context, ["first"]);
+      const appends: Match = ({ method, path }) => method === "POST" && path.endsWith(output);
+      context.network.inject(appends, refuse(403, "forbidden"));
+      startWorker(context, mailer, { output, writes: true });
+      await failsTwice(context, /Error/);
       assert.deepEqual(mailer.effects, ["first"]);
     },
   },
@@ -165,10 +183,6 @@ async function secondOf(context: Context): Promise<Context> {
   return second;
 }
 
-function isRefused(worker: Call): boolean {
-  return worker.events.some((event) => "report" in event && event.report === "output_in_use");
-}
-
 const SHARED: Scenario[] = [
   {
     name: "a second subscription leaves its jobs waiting, and continues once the first is deleted",
@@ -183,7 +197,7 @@ const SHARED: Scenario[] = [
       await old.succeeds();
       await server.append(stream, "fourth");
       const worker = startWorker(second, mailer, { output });
-      await worker.runsUntil("it reports the conflict", () => isRefused(worker));
+      await worker.runsUntil("it reports the conflict", () => hasReported(worker, "output_in_use"));
       const { streams: [waiting] } = await server.subscription(second.bucket);
       assert.equal(waiting?.acked_offset, OFFSET_ZERO);
       await client.run({ op: "unsubscribe", subscription: first.bucket });
@@ -204,9 +218,25 @@ const SHARED: Scenario[] = [
       await allDone(later, startWorker(later, mailer, { output }));
       await client.run({ op: "unsubscribe", subscription: later.bucket });
       const worker = startWorker(context, mailer, { output });
-      await worker.runsUntil("it reports the conflict", () => isRefused(worker));
+      await worker.runsUntil("it reports the conflict", () => hasReported(worker, "output_in_use"));
       const { streams: [waiting] } = await server.subscription(bucket);
       assert.deepEqual([mailer.effects, waiting?.acked_offset], [["fourth"], OFFSET_ZERO]);
+    },
+  },
+  {
+    name: "a subscription that is created again doesn't skip the events that it never had",
+    async run(context) {
+      const { client, server, bucket, stream } = context, output = `${bucket}/out`;
+      const mailer = new Mailer(context.resources);
+      await server.create(stream, JOBS);
+      await subscribe(context);
+      await server.append(stream, "fourth");
+      const worker = startWorker(context, mailer, { output });
+      await allDone(context, worker);
+      await client.run({ op: "unsubscribe", subscription: bucket });
+      await subscribe(context, { since: "beginning" });
+      await worker.runsUntil("it reports the gap", () => hasReported(worker, "output_in_use"));
+      assert.equal((await server.subscription(bucket)).streams[0]?.acked_offset, OFFSET_ZERO);
     },
   },
   {
@@ -220,7 +250,7 @@ const SHARED: Scenario[] = [
       await worker.runsUntil("it runs the job", () => slow.effects.length > 0);
       await allDone(context, startWorker(context, fast, { output }));
       release();
-      await worker.runsUntil("it reports the conflict", () => isRefused(worker));
+      await worker.runsUntil("it reports the conflict", () => hasReported(worker, "output_in_use"));
       assert.equal((await server.subscription(second.bucket)).streams_pending, 1);
     },
   },
