@@ -23,7 +23,7 @@ export interface Lag {
   readonly behind_ms: number | undefined;
   /** Streams whose changes are being copied. */
   readonly pending: number;
-  /** Streams that can't be copied, which `behind_ms` says nothing about. */
+  /** Streams and subscriptions that can't be copied, which `behind_ms` says nothing about. */
   readonly stuck: number;
 }
 
@@ -52,8 +52,8 @@ export class Follower {
   readonly #versions = new Map<string, string>();
   /** What was last printed about a stream. */
   readonly #problems = new Map<string, { readonly text: string; readonly isStuck: boolean }>();
-  /** What was printed about subscriptions. */
-  readonly #warnings = new Set<string>();
+  /** What was printed about the subscriptions that are stuck. */
+  #warnings = new Set<string>();
   readonly #failed = new Map<string, Listed>();
   #overwrites = false;
   #pending = 0;
@@ -78,7 +78,8 @@ export class Follower {
     return {
       behind_ms: since === undefined ? undefined : Math.round(performance.now() - since),
       pending: this.#pending,
-      stuck: [...this.#problems.values()].filter(({ isStuck }) => isStuck).length,
+      stuck: [...this.#problems.values()].filter(({ isStuck }) => isStuck).length +
+        this.#warnings.size,
     };
   }
 
@@ -88,7 +89,7 @@ export class Follower {
     return [
       behind_ms === undefined ? "catching up" : `${duration(behind_ms)} behind`,
       ...pending > 0 ? [`${plural(pending, "stream")} to go`] : [],
-      ...stuck > 0 ? [`${plural(stuck, "stream")} stuck`] : [],
+      ...stuck > 0 ? [`${plural(stuck, this.#warnings.size > 0 ? "item" : "stream")} stuck`] : [],
     ].join(", ");
   }
 
@@ -145,12 +146,12 @@ export class Follower {
   }
 
   async #warnOfFailed(): Promise<void> {
-    for (const [id, { is, why }] of this.#job.options.report.subscriptions) {
-      const text = `subscription ${id.replace(/^\//, "")}: ${why}`;
-      if (is !== "failed" || this.#warnings.has(text)) continue;
-      this.#warnings.add(text);
-      await this.#screen.note(text);
-    }
+    const printed = this.#warnings;
+    this.#warnings = new Set(
+      [...this.#job.options.report.subscriptions].filter(([, { is }]) => is === "failed")
+        .map(([id, { why }]) => `subscription ${id.replace(/^\//, "")}: ${why}`),
+    );
+    for (const text of this.#warnings.difference(printed)) await this.#screen.note(text);
   }
 
   /** No cache answers the requests of a round, so one without news proves that nothing is missing. */
@@ -175,13 +176,12 @@ export class Follower {
     await job.cursorDelay.endRound((names) =>
       this.#visit(names.map((name) => ({ name, version: "" })))
     );
-    const isFirst = this.#completeMs === undefined;
     this.#completeMs = beganMs;
     if (this.#source.isNamed) return;
     const { history } = job;
     if (changes) history?.advance(changes);
-    // The first round has visited all streams of both sides.
-    if (isFirst && report.isComplete) history?.trustSource();
+    // The first round, and one that finds a rollback, visit all streams of both sides.
+    if (report.isComplete) history?.trustSource();
     const hasLostWrites = history?.hasSourceLostWrites === true;
     const hasNews = report.created !== this.#created || hasLostWrites !== this.#hadLostWrites;
     if (hasNews || beganMs - this.#recordedMs >= RECORD_MS) {

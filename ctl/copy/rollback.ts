@@ -20,9 +20,6 @@ import { isCopyOf } from "./plan.ts";
 import { noteOf, progressOf } from "./progress.ts";
 import type { SourceDescription } from "./source.ts";
 
-/** Why something that the source lacks isn't deleted in the target. */
-export const ROLLED_BACK = "the source lacks it, but was rolled back, so it stays";
-
 /** Where the logs of a cluster end now, and all term starts that its groups remember. */
 export type Logs = Pick<CopyChanges, "cursor" | "terms">;
 

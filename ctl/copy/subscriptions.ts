@@ -20,7 +20,6 @@ import { CallError } from "../client.ts";
 import type { Place } from "./place.ts";
 import { isOutage, unless } from "./remote.ts";
 import type { Report, SubscriptionOutcome } from "./report.ts";
-import { ROLLED_BACK } from "./rollback.ts";
 import type { Source, SourceDescription } from "./source.ts";
 import { hasWork } from "./state.ts";
 import type { Target } from "./target.ts";
@@ -32,7 +31,8 @@ const WAKE_BYTES_MAX = 64 * 1024;
 /** The target may have the only cursors of its open jobs. */
 const LOST: SubscriptionOutcome = {
   is: "failed",
-  why: `${ROLLED_BACK}; copy in the other direction, and then delete it in the target`,
+  why: "the source lacks this version of it, but was rolled back, so it stays; " +
+    "see docs/copy.md#after-a-rollback-of-the-primary",
 };
 
 /** A cursor, with the version of its subscription in the target. */

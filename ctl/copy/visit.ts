@@ -21,7 +21,7 @@ import {
 } from "./progress.ts";
 import { joinRemarks, type Outcome } from "./report.ts";
 import { inputsLostWith, remarkOn, rewind } from "./rewind.ts";
-import { lossIn, lossOfOriginal, ROLLED_BACK } from "./rollback.ts";
+import { lossIn, lossOfOriginal } from "./rollback.ts";
 import {
   Changed,
   Conflict,
@@ -333,7 +333,7 @@ export class Visit {
     // An empty cluster at the address of a lost one must not erase the standby.
     if (mirrors && progress?.origin === originOf(cluster, name)) {
       if (await this.#job.mayHaveLost(present)) {
-        throw new Conflict(ROLLED_BACK);
+        throw new Conflict("the source lacks it, but was rolled back, so it stays");
       }
       if (isUntouched(present, progress) && !hasOwnSchedule(present)) {
         return await this.#delete(present);

@@ -260,8 +260,18 @@ Deno.test("a standby keeps a subscription that its primary has replaced before a
   const { code, stdout } = await follow(stale.url, standby.url).stop();
   assert.equal(code, 1);
   assert.match(stdout, /subscription .*was rolled back, so it stays/);
+
+  // Once the conflict is resolved, the same command repeats deletions again.
+  const copying = follow(stale.url, standby.url);
+  await copying.caughtUp;
   await must(standby, "DELETE", SUBSCRIPTION);
-  assert.equal((await follow(stale.url, standby.url).stop()).code, 0);
+  await eventually(
+    async () => !/lost_writes/.test((await must(standby, "GET", COPY_PATHS.transfers)).text),
+    "the follower trusts its source",
+  );
+  await must(stale, "DELETE", SUBSCRIPTION);
+  assert.equal((await copying.stop()).code, 0);
+  assert.equal((await ask(standby, "GET", SUBSCRIPTION)).status, 404);
 });
 
 Deno.test("ursulactl knows how many terms a group remembers", () => {
