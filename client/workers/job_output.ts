@@ -80,8 +80,9 @@ export class JobOutput {
     if (last_error) await checkPermission(target, stopping);
     const hasGap = !answered || rival && answered < offset;
     this.#since = hasGap ? acked_offset : owner?.since ?? "";
+    const end = answered > offset ? await this.#pastRetries(answered) : undefined;
     this.#target = target;
-    return answered > offset ? answered : undefined;
+    return end;
   }
 
   /** Set if the output is closed, so that no handler needs to run. */
@@ -128,9 +129,8 @@ export class JobOutput {
     const { subscription } = this.#claim.held;
     return new UrsulaError(
       "output_in_use",
-      `${output} only has results for ${this.#input.name} from offset ${since} on, and can't take ` +
-        `earlier ones: to run all events, give ${subscription} its own output; to run only new ` +
-        "ones, create it without since",
+      `${output} only has all results for ${this.#input.name} from offset ${since} on, and can't ` +
+        `take earlier ones: give ${subscription} its own output, which runs all its waiting events`,
     );
   }
 
@@ -159,10 +159,22 @@ export class JobOutput {
     reportTo(this.#claim.options, new Error(message));
   }
 
-  #find(signal: AbortSignal): Promise<Target> {
-    const { acked_offset, retry, lineage = [] } = this.#pending;
+  /** The last events of a replaced subscription can be dead letters, whose retries have results. */
+  async #pastRetries(offset: string): Promise<string> {
+    if (this.#pending.retry || offset >= this.#pending.tail_offset) return offset;
+    const { position } = await this.#find(this.#claim.stopping, offset);
+    const [end = "", incarnation] = position.split("~");
+    return incarnation === this.#job.incarnation && end > offset ? this.#pastRetries(end) : offset;
+  }
+
+  /** @param retried the offset of a retried dead letter, which has a position of its own */
+  #find(
+    signal: AbortSignal,
+    retried: string | undefined = this.#pending.retry ? this.#pending.acked_offset : undefined,
+  ): Promise<Target> {
+    const { lineage = [] } = this.#pending;
     const key = {
-      suffix: retry ? `/${acked_offset}` : "",
+      suffix: retried === undefined ? "" : `/${retried}`,
       incarnations: [...lineage.map(({ incarnation }) => incarnation), this.#job.incarnation],
     };
     return targetOf(this.#input, this.#output, key, this.#job, signal);

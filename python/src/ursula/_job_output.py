@@ -97,8 +97,9 @@ class JobOutput:
             await target.check_permission()
         has_gap = not answered or (is_rival and answered < offset)
         self._since = self._pending.start if has_gap else owner.since
+        end = await self._past_retries(target.stream, answered) if answered > offset else None
         self._target = target
-        return answered if answered > offset else None
+        return end
 
     def check_writable(self) -> None:
         """Call this before the handler."""
@@ -129,9 +130,19 @@ class JobOutput:
         if self._target:
             await self._target.remove_if_unused()
 
-    async def _find(self, stream: AsyncStream[Any]) -> Target:
-        # Events that are processed once more have a position of their own.
-        suffix = f"/{self._pending.start}" if self._pending.is_retry else ""
+    async def _past_retries(self, stream: AsyncStream[Any], offset: str) -> str:
+        """A replaced subscription can end with dead letters, whose retries have results."""
+        while not self._pending.is_retry and offset < self._pending.end:
+            end, _, incarnation = (await self._find(stream, offset)).position.partition("~")
+            if incarnation != self._job.incarnation or end <= offset:
+                break
+            offset = end
+        return offset
+
+    async def _find(self, stream: AsyncStream[Any], retried: str | None = None) -> Target:
+        """`retried` is the offset of a retried dead letter, which has a position of its own."""
+        retried = self._pending.start if self._pending.is_retry else retried
+        suffix = f"/{retried}" if retried else ""
         path = Paths.of(self._input.name + suffix).flat
         earlier = [segment["incarnation"] for segment in self._pending.lineage]
         is_local = stream._connection.shares_node_with(self._input._connection)
@@ -152,9 +163,9 @@ class JobOutput:
         """Results can't be stored before others, and skipping these events would lose them."""
         return UrsulaError(
             "output_in_use",
-            f"{output} only has results for {self._input.name} from offset {since} on, and can't "
-            f"take earlier ones: to run all events, give {self._lease.subscription[1]} its own "
-            "output; to run only new ones, create it without since",
+            f"{output} only has all results for {self._input.name} from offset {since} on, and "
+            f"can't take earlier ones: give {self._lease.subscription[1]} its own output, which "
+            "runs all its waiting events",
         )
 
     async def _check_deleted(self, rival: Owner, output: str) -> None:

@@ -8,7 +8,7 @@ import { containing, type Match } from "../network.ts";
 import type { HandlerSettings } from "../protocol.ts";
 import { type Context, forEach, type Scenario } from "../scenario.ts";
 import { OFFSET_ZERO, TEXT_TYPE } from "../server.ts";
-import { Mailer } from "../services.ts";
+import { Mailer, rejection } from "../services.ts";
 import { until } from "../until.ts";
 
 const JOBS = ["first", "second", "third"];
@@ -237,6 +237,29 @@ const SHARED: Scenario[] = [
       await subscribe(context, { since: "beginning" });
       await worker.runsUntil("it reports the gap", () => hasReported(worker, "output_in_use"));
       assert.equal((await server.subscription(bucket)).streams[0]?.acked_offset, OFFSET_ZERO);
+    },
+  },
+  {
+    name: "a replacement doesn't repeat a last event whose dead letter was retried",
+    async run(context) {
+      const { client, server, bucket, stream } = context, output = `${bucket}/out`;
+      const mailer = new Mailer(context.resources);
+      mailer.inject("third", rejection);
+      await createJobs(context, JOBS, { deadLetterStream: `${bucket}/dead` });
+      const worker = startWorker(context, mailer, { output });
+      await allDone(context, worker);
+      await client.run({ op: "retry", subscription: bucket });
+      await worker.runsUntil(
+        "the retry is stored",
+        async () => (await server.messages(output)).length === 3,
+      );
+      await client.run({ op: "unsubscribe", subscription: bucket });
+      await server.append(stream, "fourth");
+      const next = { ...context, bucket: `${bucket}-2` };
+      await subscribe(next, { since: "beginning" });
+      startWorker(next, mailer, { output });
+      await until("it has run the new event", () => mailer.effects.includes("fourth"));
+      assert.deepEqual(mailer.effects, [...JOBS, "fourth"]);
     },
   },
   {
