@@ -242,7 +242,11 @@ export class Follower {
       if (await job.retrying(() => job.updateBucket(id))) this.#needsSweep = true;
       this.#buckets.delete(id);
     }
-    if (this.#hasSubscriptions) await job.retrying(() => subscriptions.sync());
+    if (this.#hasSubscriptions) {
+      await job.retrying(() => subscriptions.sync());
+      // Only the recorded position shows that a rollback has lost a subscription.
+      this.#recordedMs = -Infinity;
+    }
     this.#hasSubscriptions = false;
     await this.#visit(Array.from(this.#changed, (name) => ({ name, version: "" })));
     this.#needsSweep ||= subscriptions.hasMissedStreams;

@@ -28,6 +28,16 @@ import { pathOfSubscription, subscriptionsIn } from "./ursula_reader.ts";
 /** As in the wake streams that the clients create. */
 const WAKE_BYTES_MAX = 64 * 1024;
 
+/** The settings whose difference is reported for a subscription that is in use in the target. */
+const COMPARED = [
+  "pattern",
+  "dead_letter_stream",
+  "url",
+  "concurrency",
+  "max_attempts",
+  "lease_ttl_ms",
+] as const;
+
 /** The target may have the only cursors of its open jobs. */
 const LOST: SubscriptionOutcome = {
   is: "failed",
@@ -198,8 +208,7 @@ export class SubscriptionCopy {
       if (present === undefined && report.subscriptions.has(id)) this.hasMissedStreams = true;
     }
     if (isHeld) return { is: "held" };
-    const differs = (["pattern", "dead_letter_stream"] as const)
-      .find((name) => present[name] !== original[name]);
+    const differs = COMPARED.find((name) => present[name] !== original[name]);
     return { is: "kept", why: differs && `it has another ${differs} in the target, which stays` };
   }
 

@@ -274,6 +274,20 @@ Deno.test("a standby keeps a subscription that its primary has replaced before a
   assert.equal((await ask(standby, "GET", SUBSCRIPTION)).status, 404);
 });
 
+Deno.test("a follower records its position as soon as it has copied a subscription", async () => {
+  await using primary = await startSmall(1);
+  await using standby = await startSmall(1);
+  await put(primary, "wakes", "1");
+  const copying = follow(primary.url, standby.url);
+  await copying.caughtUp;
+  const record = async () => (await must(standby, "GET", COPY_PATHS.transfers)).text;
+  const before = JSON.parse(await record()).transfers[0].position;
+  const settings = { type: "pull-wake", pattern: "live/*", wake_stream: "live/wakes" };
+  await must(primary, "PUT", SUBSCRIPTION, JSON_TYPE, JSON.stringify(settings));
+  await eventually(async () => !(await record()).includes(`"${before}"`), "it is recorded", 15_000);
+  await copying.stop();
+});
+
 Deno.test("ursulactl knows how many terms a group remembers", () => {
   assert.equal(TERM_STARTS_MAX, termStarts.TERM_STARTS_MAX);
 });
