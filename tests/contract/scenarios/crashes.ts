@@ -110,12 +110,15 @@ const NEIGHBORS: Scenario[] = [
     name: "a job that hangs and a suspect don't stop a worker",
     async run(context) {
       const { server, bucket } = context, mailer = new Mailer(context.resources);
+      // With a subscription of its own, this job runs before the suspect can be claimed.
+      const other = { ...context, bucket: `${bucket}-2`, stream: `${bucket}/hanging` };
+      const release = mailer.hold("hanging");
+      await createJobs(other, ["hanging"]);
+      await startWorker(other, mailer).runsUntil("it hangs", () => mailer.effects.length > 0);
       await subscribe({ ...context, stream: `${bucket}/*` }, { leaseMs: LEASE_MS });
       await server.create(`${bucket}/a`, ["suspect"]);
       await server.loseLease(bucket);
       await server.loseLease(bucket);
-      const release = mailer.hold("hanging");
-      await server.create(`${bucket}/b`, ["hanging"]);
       const worker = startWorker(context, mailer, { concurrency: 4 });
       await worker.runsUntil("the suspect is given back", async () => {
         return /waits for one that is idle/.test(

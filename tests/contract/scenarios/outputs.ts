@@ -93,8 +93,11 @@ const REFUSED = forEach(DELIVERIES, (who, deliver) => [
       await deliver(context, ["é"], mailer, { output, returnsBytes: true });
       await failsTwice(context, /a JSON stream can't hold bytes/);
       assert.deepEqual(await server.messages(output), []);
-      await server.delete(output);
-      await server.create(output, [], TEXT_TYPE);
+      // The next attempt can be faster, and create another JSON stream.
+      await until("the output has bytes", async () => {
+        await server.delete(output);
+        return await server.create(output, [], TEXT_TYPE).catch(() => undefined);
+      });
       await allDone(context);
       assert.deepEqual([mailer.effects, await server.text(output)], [["é"], "é"]);
     },
