@@ -163,6 +163,11 @@ export function fromBase64(text: string): Uint8Array<ArrayBuffer> {
   return Uint8Array.from(atob(text), (character) => character.charCodeAt(0));
 }
 
+/** Decodes the URL-safe variant of Base64. */
+export function fromBase64Url(text: string): Uint8Array<ArrayBuffer> {
+  return fromBase64(text.replaceAll("-", "+").replaceAll("_", "/"));
+}
+
 /** Parses a JSON object, without checking its fields. @throws {SyntaxError} for anything else */
 export function parseObject<T extends object>(text: string): T {
   const value = JSON.parse(text);

@@ -5,7 +5,7 @@
  * @module
  */
 
-import { fromBase64, toBytes, toText } from "../encoding/content.ts";
+import { fromBase64Url, toBytes, toText } from "../encoding/content.ts";
 
 /**
  * Headers that identify no user, and that differ between a request, its retry, and the `GET` that
@@ -33,7 +33,7 @@ const OF_ISSUING = ["iat", "nbf", "exp", "jti"];
 export function claimsOf(token: string | undefined): unknown[] | undefined {
   const [, payload = ""] = /^[\w-]+\.([\w-]+)\.[\w-]+$/.exec(token ?? "") ?? [];
   try {
-    const bytes = fromBase64(payload.replaceAll("-", "+").replaceAll("_", "/"));
+    const bytes = fromBase64Url(payload);
     const claims = Object.entries(JSON.parse(toText(bytes)));
     return claims.some(([name]) => name === "sub")
       ? claims.filter(([name]) => !OF_ISSUING.includes(name)).sort(([a], [b]) => a < b ? -1 : 1)

@@ -5,7 +5,7 @@
  */
 
 import { onAbort } from "../abort.ts";
-import { BYTES_TYPE, CONTENT_TYPE, type Source, type StartSource } from "../encoding/content.ts";
+import type { Source, StartSource } from "../encoding/content.ts";
 import { hasCode, ignoreErrors, UrsulaError } from "../errors.ts";
 import type { Stream } from "../resources/stream.ts";
 import type { StreamRef } from "../resources/stream_ref.ts";
@@ -20,7 +20,7 @@ import { WriteQueue } from "../writing/queue.ts";
 import type { Cancellation } from "./cancellation.ts";
 import type { HeldClaim } from "./claim.ts";
 import { destinationOf } from "./destination.ts";
-import { clusterOf, deleteIncarnation } from "./output.ts";
+import { clusterOf, deleteIncarnation, probeAppend } from "./output.ts";
 
 /** How long the server lets a `Producer-Id` be, by default. */
 const ID_LENGTH_MAX = 256;
@@ -87,7 +87,7 @@ export class Answers {
   ): Promise<void> {
     for (const [key, answer] of unfinished) this.#unfinished.set(key, answer);
     const probe = typeof request === "number"
-      ? probeAppend(stream, request, signal)
+      ? probeWrite(stream, request, signal)
       : this.#create(stream, { ...request, signal });
     await probe.catch((reason) => {
       if (hasCode(reason, ...REFUSALS)) throw reason;
@@ -165,21 +165,15 @@ export class Answers {
   }
 }
 
-/** Sends an append that stores nothing. The server checks permissions and room before its incarnation. */
-function probeAppend(
+/** Asks whether a new producer could append `length` bytes. */
+function probeWrite(
   { connection, paths }: StreamRef,
   length: number,
   signal: AbortSignal,
 ): Promise<unknown> {
   // A new producer needs room, too.
-  const producer = producerHeaders({ id: "0".repeat(ID_LENGTH_MAX), epoch: 0, sequence: 0 });
-  return connection.send(paths.flat, {
-    method: "POST",
-    query: { incarnation: "none" },
-    headers: { [CONTENT_TYPE]: BYTES_TYPE, ...producer },
-    body: new Uint8Array(length + 1),
-    signal,
-  });
+  const headers = producerHeaders({ id: "0".repeat(ID_LENGTH_MAX), epoch: 0, sequence: 0 });
+  return probeAppend(connection, paths.flat, { headers, body: new Uint8Array(length + 1), signal });
 }
 
 /** Streams on different servers can have the same name. */

@@ -35,15 +35,14 @@ export interface EventFailure extends Thrown {
 }
 
 /** Leaves an event waiting, without using up an attempt. */
-export function postponed(reason: unknown): EventFailure {
-  const report = { error: describe(reason), retry_after_ms: POSTPONE_MS, counts: false };
+export function postponed(reason: unknown, pauseMs = POSTPONE_MS): EventFailure {
+  const report = { error: describe(reason), retry_after_ms: pauseMs, counts: false };
   return { kind: "failed", reason, report, isDecided: true };
 }
 
 /** Records why a worker ends, without using up an attempt. */
 export function forbidden(reason: unknown): EventFailure {
-  const report = { error: describe(reason), retry_after_ms: 0, counts: false };
-  return { kind: "failed", reason, report, isDecided: true, isFatal: true };
+  return { ...postponed(reason, 0), isFatal: true };
 }
 
 /** Returns what a handler wants to happen to its event, if it has said so. */

@@ -68,7 +68,12 @@ export class Lease {
 
   /** Whether it has sent no heartbeat for much longer than it would wait for a response. */
   get isAbandoned(): boolean {
-    return Date.now() - this.#sentMs > 2 * Math.max(this.durationMs, RETRY_MS_MIN);
+    return Date.now() - this.#sentMs > 2 * this.#retryMs;
+  }
+
+  /** How long a heartbeat is retried. */
+  get #retryMs(): number {
+    return Math.max(this.durationMs, RETRY_MS_MIN);
   }
 
   /** Whether the next call has to wait for a checkpoint. Busy handlers keep timers from firing. */
@@ -111,7 +116,7 @@ export class Lease {
     this.#control ??= new AbortController();
     const { signal } = this.#control;
     const silenceMs = this.#everyMs;
-    const retryMs = Math.max(this.durationMs, RETRY_MS_MIN);
+    const retryMs = this.#retryMs;
     const cancelSlow = after(silenceMs, onSlow);
     this.#sentMs = Date.now();
     this.#finishedCalls = 0;

@@ -11,6 +11,7 @@ import { hasStatus, ignoreErrors, UrsulaError } from "../errors.ts";
 import { Stream } from "../resources/stream.ts";
 import type { StreamRef } from "../resources/stream_ref.ts";
 import type { Connection } from "../transport/connection.ts";
+import type { ServerRequest } from "../transport/request.ts";
 import type { Cancellation } from "./cancellation.ts";
 import { destinationOf } from "./destination.ts";
 import type { Output } from "./handler.ts";
@@ -94,17 +95,26 @@ export async function targetOf(
   return { connection, name, path, key, json, contentType, position, owner, isClosed, created };
 }
 
-/** Sends an append that stores nothing. @throws {UrsulaError} if the token may not append */
+/** Sends an append that stores nothing. The server checks permissions and room before its incarnation. */
+export function probeAppend(
+  connection: Connection,
+  path: string,
+  { headers, ...request }: Pick<ServerRequest, "headers" | "body" | "retryMs" | "signal">,
+): Promise<unknown> {
+  return connection.send(path, {
+    method: "POST",
+    query: { incarnation: "none" },
+    headers: { [CONTENT_TYPE]: BYTES_TYPE, ...headers },
+    ...request,
+  });
+}
+
+/** @throws {UrsulaError} if the token may not append to the output */
 export async function checkPermission(
   { connection, path }: Target,
   signal: AbortSignal,
 ): Promise<void> {
-  const request = {
-    query: { incarnation: "none" },
-    headers: { [CONTENT_TYPE]: BYTES_TYPE },
-    body: "0",
-  };
-  await connection.send(path, { method: "POST", ...request, retryMs: 0, signal }).catch((error) => {
+  await probeAppend(connection, path, { body: "0", retryMs: 0, signal }).catch((error) => {
     if (hasStatus(error, 403)) throw error;
   });
 }

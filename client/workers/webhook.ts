@@ -1,4 +1,4 @@
-import { fromBase64, toBytes } from "../encoding/content.ts";
+import { fromBase64Url, toBytes } from "../encoding/content.ts";
 import { CONTROL_ROOT } from "../encoding/path.ts";
 import { UrsulaError } from "../errors.ts";
 import type { Connection } from "../transport/connection.ts";
@@ -78,7 +78,7 @@ async function isSigned(
   const jwk = isRecent && await findKey(connection, keys, kid);
   if (!jwk) return false;
   const key = await crypto.subtle.importKey("jwk", jwk, "Ed25519", false, ["verify"]);
-  const signature = fromBase64(ed25519.replaceAll("-", "+").replaceAll("_", "/"));
+  const signature = fromBase64Url(ed25519);
   return await crypto.subtle.verify("Ed25519", key, signature, toBytes(`${seconds}.${body}`));
 }
 

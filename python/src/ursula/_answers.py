@@ -7,11 +7,10 @@ from typing import Any, TypeAlias
 
 from ._cancellation import Cancellation
 from ._connection import Connection, Fields
-from ._content import BYTES_TYPE
 from ._errors import StreamClosedError, UrsulaError
 from ._http import Response
 from ._lease import Lease
-from ._output import Named, Resolve, cluster_of, delete_incarnation
+from ._output import Named, Resolve, cluster_of, delete_incarnation, probe_append
 from ._stream import AsyncStream, StreamSettings
 from ._tasks import Task, spawn_quietly, wait_any
 from ._writer import AsyncWriter
@@ -90,7 +89,7 @@ class Answers:
             stream.content_type = refused.stream.content_type
         try:
             if isinstance(refused.request, int):
-                await _probe_append(stream, refused.request)
+                await _probe_write(stream, refused.request)
             else:
                 await self._begin(stream, refused.request)
         except Exception as error:
@@ -144,19 +143,11 @@ class Answers:
         raise UrsulaError("upgrade_unfinished", "an older server can't replace a stream")
 
 
-async def _probe_append(stream: AsyncStream[Any], length: int) -> None:
-    """Sends an append that stores nothing. The server checks its room before its incarnation."""
-    headers: Fields = {
-        "content-type": BYTES_TYPE,
-        # A new producer needs room, too.
-        "producer-id": "0" * PRODUCER_ID_MAX,
-        "producer-epoch": 0,
-        "producer-seq": 0,
-    }
-    query, body = {"incarnation": "none"}, bytes(length + 1)
-    await stream._connection.send(
-        "POST", stream._paths.flat, query=query, headers=headers, body=body
-    )
+async def _probe_write(stream: AsyncStream[Any], length: int) -> None:
+    """Asks whether a new producer could append `length` bytes."""
+    # A new producer needs room, too.
+    headers: Fields = {"producer-id": "0" * PRODUCER_ID_MAX, "producer-epoch": 0, "producer-seq": 0}
+    await probe_append(stream, bytes(length + 1), headers=headers)
 
 
 def _is_refusal(error: BaseException | None) -> bool:

@@ -5,6 +5,7 @@ from dataclasses import dataclass
 from typing import Any, Protocol, TypeAlias
 
 from ._cancellation import Cancellation
+from ._connection import Fields
 from ._content import BYTES_TYPE, JSON_TYPE, Message, is_json, is_record, json_array, to_offset
 from ._errors import GONE, UrsulaError, ignoring
 from ._http import Response
@@ -136,17 +137,9 @@ class Target:
         self.position, self.created = position, None
 
     async def check_permission(self) -> None:
-        """Sends an append that stores nothing. Raises an error if the token may not append."""
-        query, headers = {"incarnation": "none"}, {"content-type": BYTES_TYPE}
+        """Raises an error if the token may not append."""
         try:
-            await self.stream._connection.send(
-                "POST",
-                self.stream._paths.flat,
-                query=query,
-                headers=headers,
-                body=b"0",
-                retry_for=0,
-            )
+            await probe_append(self.stream, b"0", retry_for=0)
         except UrsulaError as error:
             if error.status == 403:
                 raise
@@ -171,6 +164,27 @@ class Target:
 def cluster_of(incarnation: str) -> str:
     """An incarnation begins with the id of the cluster that has created it."""
     return incarnation.partition(".")[0]
+
+
+async def probe_append(
+    stream: AsyncStream[Any],
+    body: bytes,
+    *,
+    headers: Fields | None = None,
+    retry_for: float | None = None,
+) -> None:
+    """Sends an append that stores nothing.
+
+    The server checks permissions and room before its incarnation.
+    """
+    await stream._connection.send(
+        "POST",
+        stream._paths.flat,
+        query={"incarnation": "none"},
+        headers={"content-type": BYTES_TYPE, **(headers or {})},
+        body=body,
+        retry_for=retry_for,
+    )
 
 
 async def delete_incarnation(stream: AsyncStream[Any], incarnation: str | None) -> None:
