@@ -97,7 +97,8 @@ const NEIGHBORS: Scenario[] = [
         const call = client.start({ op: "webhook", body, signature, service });
         return (await call.ended()).error ? 502 : 200;
       });
-      await subscribe({ ...context, stream: `${bucket}/*` }, { webhook, leaseMs: LEASE_MS });
+      // A short lease could expire while the server stalls, which would count the first crash.
+      await subscribe({ ...context, stream: `${bucket}/*` }, { webhook, leaseMs: 10_000 });
       await server.create(`${bucket}/a`, ["poison"]);
       await until("the job is a suspect", () => lostLeases >= 2);
       await server.create(`${bucket}/b`, ["healthy"]);
