@@ -17,6 +17,8 @@ MODE = sys.argv[1]
 """`asyncio`, `threads` or `gevent`."""
 IS_ASYNC = MODE == "asyncio"
 Event: Any = asyncio.Event if IS_ASYNC else threading.Event
+Cancelled: Any = sys.modules["gevent"].GreenletExit if MODE == "gevent" else asyncio.CancelledError
+"""What interrupts a command. In a blocking handler, a `CancelledError` only fails the job."""
 
 
 async def done(result: Any) -> Any:
@@ -74,6 +76,6 @@ class Running:
 
     def cancel(self) -> None:
         if MODE == "gevent":
-            self._handle.kill(asyncio.CancelledError, block=False)
+            self._handle.kill(Cancelled, block=False)
         else:
             self._handle.cancel()

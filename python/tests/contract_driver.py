@@ -12,6 +12,7 @@ from typing import Any, TypeAlias
 from contract_clients import (
     IS_ASYNC,
     MODE,
+    Cancelled,
     Event,
     Running,
     callback,
@@ -89,7 +90,7 @@ class Driver:
         except UrsulaError as error:
             details = {"code": error.code, "maybeApplied": error.maybe_applied}
             return {"error": {"kind": "client", "message": str(error), **details}}
-        except asyncio.CancelledError:
+        except Cancelled:
             return {"error": {"kind": "cancelled", "message": ""}}
         except Exception as error:
             return {"error": {"kind": "other", "message": repr(error)}}

@@ -147,5 +147,20 @@ const CANCELLED: Scenario = {
   },
 };
 
-export const CRASHES: Scenario[] = [...NEIGHBORS, CANCELLED]
+const INTERRUPTED: Scenario = {
+  name: "a worker that is cancelled during a job ends, and counts no attempt",
+  async run(context) {
+    await createJobs(context, ["first"]);
+    const mailer = new Mailer(context.resources), release = mailer.hold("first");
+    const worker = startWorker(context, mailer);
+    await worker.runsUntil("it runs the job", () => mailer.effects.length > 0);
+    await context.client.run({ op: "cancel", call: worker.id });
+    release();
+    await worker.ended();
+    await allDone(context, startWorker(context, mailer));
+    assert.deepEqual(new Set(mailer.requests.map(({ attempt }) => attempt)), new Set([1]));
+  },
+};
+
+export const CRASHES: Scenario[] = [...NEIGHBORS, CANCELLED, INTERRUPTED]
   .map((scenario) => ({ ...scenario, needs: ["workers", "call control"] }));
