@@ -8,7 +8,7 @@
 import { hasCode, type Stream, type Ursula } from "@ursula/client";
 import { withUniqueId } from "./changes.ts";
 import { INTERRUPTED, isData, type Item, NO_SPACE, streamOfAttempt } from "./chunks.ts";
-import { endedOf } from "./endings.ts";
+import { endedOf, endingInChat } from "./endings.ts";
 import { isGone } from "../errors.ts";
 import { OUTAGE_MS_MAX } from "./lifecycle.ts";
 import {
@@ -18,7 +18,6 @@ import {
   type Ended,
   type Ending,
   readChat,
-  withVerdict,
 } from "./log.ts";
 import type { ModelCall } from "./model_call.ts";
 import { pause } from "../pause.ts";
@@ -74,7 +73,7 @@ export class AttemptStream {
   ): Promise<Ending | undefined> {
     let ending: Ending | undefined;
     async function* texts(): AsyncGenerator<string> {
-      for await (const item of call.items()) yield JSON.stringify(item);
+      for await (const chunk of call.chunks()) yield JSON.stringify(chunk);
     }
 
     const written = new AbortController();
@@ -156,8 +155,9 @@ export class AttemptStream {
       const result: Ended = isTooLarge
         ? { message: settle(start), ending: TOO_LARGE }
         : await endedOf(start, items);
-      const ending = result.ending && withVerdict(result.ending, false);
-      const ended = { ...result, ending, message: withUniqueId(chat, result.message) };
+      const message = withUniqueId(chat, result.message);
+      const ending = result.ending && endingInChat(chat, message, result.ending);
+      const ended = { ...result, ending, message };
       const event: ChatEvent = { type: "end", ...ended, attempt };
       try {
         const isStored = await appendAt(this.#ursula.stream(this.#chat), offset, event);

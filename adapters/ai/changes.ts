@@ -7,6 +7,7 @@
 
 import { isToolUIPart, type UIMessage } from "ai";
 import { apply, type ChatEvent, type Conversation, type Queued, type Splice } from "./log.ts";
+import { olderMarksBefore } from "./older_rejections.ts";
 import { needsOutput, settle, throughLastTool, type ToolPart, waitsForPage } from "./tools.ts";
 
 /**
@@ -154,7 +155,9 @@ export function stepsOf(chat: Conversation, change: Change): Step[] {
   const effect = effectOf(chat, change);
   if (!effect) return [];
   const { asks, ...splice } = effect;
-  return [{ event: { type: "change", id, ...splice }, asks }];
+  const marks = olderMarksBefore(chat, chat.messages.findIndex(({ id }) => id === splice.from));
+  const endings = marks.length > 0 ? marks : undefined;
+  return [{ event: { type: "change", id, ...splice, endings }, asks }];
 }
 
 /** Returns the entry for a message of `addMessage()`. No page can send its id. */

@@ -8,11 +8,12 @@
 import type { UIMessage, UIMessageChunk } from "ai";
 import type { Attempt, Ending } from "./log.ts";
 
+type Part = UIMessage["parts"][number];
+
 /** A message of an attempt's stream. */
 export type Item =
   | UIMessageChunk
-  /** Older releases skip a beat, so it can carry `Ended.rejected`. */
-  | { readonly type: "beat"; readonly rejected?: readonly string[] }
+  | { readonly type: "beat" }
   | { readonly type: "end"; readonly ending?: Ending | undefined };
 
 /** The ending after _Stop_. */
@@ -48,5 +49,14 @@ export function isData({ type }: Item): boolean {
 
 /** Whether a message has something to show. */
 export function hasContent({ parts }: UIMessage): boolean {
-  return parts.some((part) => part.type !== "step-start" && !("text" in part && part.text === ""));
+  return parts.some(isContent);
+}
+
+/** Whether the SDK passes this part of an answer to the model. */
+export function isPromptPart(part: Part): boolean {
+  return isContent(part) && !/^(data|source)-/.test(part.type);
+}
+
+function isContent(part: Part): boolean {
+  return part.type !== "step-start" && !("text" in part && part.text === "");
 }

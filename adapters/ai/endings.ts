@@ -7,14 +7,14 @@
 import type { UIMessage, UIMessageChunk } from "ai";
 import { MessageBuilder } from "./builder.ts";
 import { chunksOf, hasContent, INTERRUPTED, isData, type Item } from "./chunks.ts";
-import type { Ended, Ending } from "./log.ts";
-import { leaveToPage, settle } from "./tools.ts";
+import { type Conversation, type Ended, type Ending, withVerdict } from "./log.ts";
+import { isAppTool, leaveToPage, settle } from "./tools.ts";
 
 const FAILED: Ending = { reason: "failed", text: "The model has failed to answer." };
+const ADVICE = "This chat keeps failing. If a message is the cause, editing it helps.";
 
-/** The SDK reports a failure as a chunk, and then ends its stream normally. */
+/** Returns the ending for a chunk after which the SDK ends its stream normally. */
 export function endingOf(chunk: UIMessageChunk): Ending | undefined {
-  if (chunk.type === "error") return { reason: "failed", text: chunk.errorText };
   if (chunk.type === "abort") return INTERRUPTED;
   const reason: string | undefined = chunk.type === "finish" ? chunk.finishReason : undefined;
   return reason === "error" ? FAILED : reason === "interrupted" ? INTERRUPTED : undefined;
@@ -35,14 +35,29 @@ export async function endedOf(start: UIMessage, items: readonly Item[]): Promise
   const end = items.find((item) => item.type === "end");
   let ending = end ? end.ending : INTERRUPTED;
   if (builder.error) console.error(builder.error);
-  if (isEmpty && finishReason === "content-filter") ending ??= { ...FAILED, isRejected: true };
+  // A filter that cuts off an answer has let its prompt pass.
+  if (finishReason === "content-filter" && isLastStepEmpty(chunks)) {
+    ending ??= { ...FAILED, isRejected: true };
+  }
   if (builder.error || isEmpty) ending ??= FAILED;
   if (isCutOff) ending ??= INTERRUPTED;
+  return { message: (ending ? settle : leaveToPage)(message), ending, finishReason, hasData };
+}
+
+/** Completes an ending for the log: with the rejected input, and with advice if failures repeat. */
+export function endingInChat(chat: Conversation, answer: UIMessage, ending: Ending): Ending {
+  if (ending.reason !== "failed" || ending.isTemporary) return ending;
+  const before = chat.messages.at(-2), question = before?.role === "user" ? [before.id] : [];
   return {
-    message: ending ? settle(message) : leaveToPage(message),
-    ending,
-    finishReason,
-    hasData,
-    rejected: items.filter((item) => item.type === "beat").find((beat) => beat.rejected)?.rejected,
+    ...withVerdict(ending, false),
+    ...ending.isRejected && { omitted: answer.parts.some(isAppTool) ? [answer.id] : question },
+    ...chat.isFailing && { text: `${ending.text} ${ADVICE}` },
   };
+}
+
+function isLastStepEmpty(chunks: readonly UIMessageChunk[]): boolean {
+  const step = chunks.slice(chunks.map(({ type }) => type).lastIndexOf("start-step") + 1);
+  return !step.some((chunk) =>
+    "delta" in chunk ? chunk.delta !== "" : /^(tool-input|file)/.test(chunk.type)
+  );
 }

@@ -27,10 +27,15 @@ export interface Ending {
   /** Set if the model has failed for a reason other than the question, such as an outage. */
   readonly isTemporary?: true | undefined;
   /**
-   * True if the provider has rejected a question or a tool's output. Later prompts leave that out.
-   * False if the cause of a failure is unknown.
+   * True if the provider has rejected a question or a tool's output. False if the cause of a failure
+   * is unknown.
    */
   readonly isRejected?: boolean | undefined;
+  /**
+   * What later prompts leave out after a rejection: the id of the question, or that of the answer
+   * itself for its newest tool results.
+   */
+  readonly omitted?: readonly string[] | undefined;
 }
 
 /** One call of the app's `answer()`, which writes or continues the last message. */
@@ -62,7 +67,7 @@ export interface Ended {
   readonly finishReason?: FinishReason | undefined;
   /** The attempt's stream has data parts, and is kept for the `onData` of pages that are behind. */
   readonly hasData?: true | undefined;
-  /** The ids of earlier answers whose failures have turned out to be rejections. */
+  /** Only written by 0.6.0: the ids of earlier answers whose failures count as rejections. */
   readonly rejected?: readonly string[] | undefined;
 }
 
@@ -106,6 +111,8 @@ export interface Conversation<M extends UIMessage = UIMessage> {
   readonly attempt: Attempt | undefined;
   /** Whether the newest attempt is still running. */
   readonly isRunning: boolean;
+  /** Whether the last attempt that has ended has failed, other than by an outage. */
+  readonly isFailing?: boolean | undefined;
   /** The ids of all changes, which are used to deduplicate retried requests. */
   readonly changes: readonly string[];
 }
@@ -139,7 +146,7 @@ export function apply(chat: Conversation, event: ChatEvent): Conversation {
 export function applyAll(chat: Conversation, events: readonly ChatEvent[]): Conversation {
   const messages = [...chat.messages], changes = [...chat.changes], endings = new Map(chat.endings);
   let queue = chat.queue && byMessageId(chat.queue);
-  let { attempt, isRunning } = chat;
+  let { attempt, isRunning, isFailing } = chat;
   for (const event of events) {
     if (event?.type === "end") {
       messages.splice(-1, 1, event.message);
@@ -153,6 +160,7 @@ export function applyAll(chat: Conversation, events: readonly ChatEvent[]): Conv
       if (!attempt && event.attempt) changes.push(event.attempt.id);
       attempt ??= event.attempt;
       isRunning = false;
+      isFailing = event.ending?.reason === "failed" && !event.ending.isTemporary;
     } else if (event?.type === "queue") {
       (queue ??= new Map()).set(event.message.id, event);
       changes.push(event.id);
@@ -167,7 +175,8 @@ export function applyAll(chat: Conversation, events: readonly ChatEvent[]): Conv
       if (isRunning) endings.delete(messages.at(-1)?.id ?? "");
     }
   }
-  return { messages, queue: queue && [...queue.values()], endings, attempt, isRunning, changes };
+  const queued = queue && [...queue.values()];
+  return { messages, queue: queued, endings, attempt, isRunning, isFailing, changes };
 }
 
 function byMessageId(queue: readonly Queued[]): Map<string, Queued> {

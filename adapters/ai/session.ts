@@ -446,10 +446,7 @@ export class ChatSession<M extends UIMessage = UIMessage> {
     const isStreaming = active[0] === stored.attempt?.id && answer && hasContent(answer);
     const idle = error ? "error" : "ready";
     return {
-      ...messagesInView(chat, this.#entries) as Pick<
-        ChatView<M>,
-        "messages" | "pending" | "queued"
-      >,
+      ...messagesInView<M>(chat, this.#entries),
       status: active.length === 0 || this.#lacksSpace()
         ? idle
         : isStreaming

@@ -12,9 +12,24 @@ type Part = UIMessage["parts"][number];
 
 const NO_RESULT = "The answer ended before this tool had a result. The tool may have run.";
 
+/** Whether the app supplies the result of this call, rather than the provider. */
+export function isAppTool(part: Part): part is ToolPart {
+  return isToolUIPart(part) && !part.providerExecuted;
+}
+
+/** Returns the parts of the last step that has a matching part. */
+export function lastStepWith({ parts }: UIMessage, matches: (part: Part) => boolean): Part[] {
+  const steps: Part[][] = [[]];
+  for (const part of parts) {
+    if (part.type === "step-start") steps.unshift([]);
+    else steps[0]?.push(part);
+  }
+  return steps.find((step) => step.some(matches)) ?? [];
+}
+
 /** Whether this call waits for an output from a page, once its answer has ended. */
 export function needsOutput(part: Part): part is ToolPart {
-  if (!isToolUIPart(part) || part.providerExecuted) return false;
+  if (!isAppTool(part)) return false;
   // After an approval by a policy, the backend would have run its own tool at once.
   return part.state === "input-available" ||
     (isApproved(part) && !!Object(part.approval).isAutomatic);
@@ -22,8 +37,7 @@ export function needsOutput(part: Part): part is ToolPart {
 
 /** Whether this call is approved, and the app has yet to run it. */
 export function isApproved(part: Part): boolean {
-  return isToolUIPart(part) && part.state === "approval-responded" && part.approval.approved &&
-    !part.providerExecuted;
+  return isAppTool(part) && part.state === "approval-responded" && part.approval.approved;
 }
 
 /** An approved call that a complete attempt hasn't run belongs to a tool in the page. */

@@ -10,6 +10,7 @@ import { hasMessage, isHeld, stepsOf } from "./changes.ts";
 import { hasContent, STOPPED } from "./chunks.ts";
 import { apply, type Conversation, type Ending } from "./log.ts";
 import type { Entry } from "./outbox.ts";
+import { omittedIn } from "./prompt.ts";
 import { settle } from "./tools.ts";
 
 /** The state of a chat that the frontend renders. */
@@ -22,6 +23,11 @@ export interface ChatView<M extends UIMessage = UIMessage> {
   readonly pending: ReadonlySet<string>;
   /** The ids of the last messages, which wait for an answer or an approval before them. */
   readonly queued: ReadonlySet<string>;
+  /**
+   * The ids of the questions that the provider has rejected, and of the answers whose tool results it
+   * has rejected. The model no longer gets those questions and results.
+   */
+  readonly omitted: ReadonlySet<string>;
   /** The status as in `useChat()`, but shared by all tabs. */
   readonly status: ChatStatus;
   /** Why the last answer has failed, a change was rejected, or the chat can't be read. */
@@ -78,11 +84,11 @@ export function predict(
   return { chat, active };
 }
 
-/** Returns the messages of a prediction with those that wait, and which of them aren't stored. */
-export function messagesInView(
+/** Returns the messages of a prediction, with those that wait, and their marks. */
+export function messagesInView<M extends UIMessage>(
   chat: Conversation,
   entries: readonly Entry[],
-): Pick<ChatView, "messages" | "pending" | "queued"> {
+): Pick<ChatView<M>, "messages" | "pending" | "queued" | "omitted"> {
   const queued = chat.queue?.map(({ message }) => message) ?? [];
   const messages = [...shownMessages(chat), ...queued];
   const pending = new Set<string>();
@@ -92,7 +98,13 @@ export function messagesInView(
     // As in `useChat()`, a question that was refused stays, so that it can be sent again.
     if (error && !hasMessage(chat, change.message.id)) messages.push(change.message);
   }
-  return { messages, pending, queued: new Set(queued.map(({ id }) => id)) };
+  return {
+    // Stored messages aren't checked against the app's type.
+    messages: messages as M[],
+    pending,
+    queued: new Set(queued.map(({ id }) => id)),
+    omitted: omittedIn(chat),
+  };
 }
 
 /** Returns the messages without the answers that haven't begun, or only had transient data. */

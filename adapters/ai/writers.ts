@@ -20,6 +20,7 @@ import {
 } from "./log.ts";
 import { ModelCall } from "./model_call.ts";
 import type { ChatHandlerOptions, Question } from "./options.ts";
+import { promptOf } from "./prompt.ts";
 
 /** The request on whose behalf the model is asked. */
 export type Asker = Omit<Question, "messages">;
@@ -103,7 +104,7 @@ export class Writers {
     const { ursula, errorText = () => "Something has gone wrong." } = this.#options;
     const stop = new AbortController();
     if (this.#life.deadline.aborted) stop.abort();
-    const call = new ModelCall(chat, {
+    const call = new ModelCall(promptOf(chat), {
       answer: (messages) => this.#options.answer({ ...asker, messages, abortSignal: stop.signal }),
       errorText,
       signal: stop.signal,

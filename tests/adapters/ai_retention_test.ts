@@ -14,6 +14,7 @@ import {
   type Step,
   stepsOf,
 } from "../../adapters/ai/changes.ts";
+import { endingInChat } from "../../adapters/ai/endings.ts";
 import { apply, type ChatEvent, type Conversation, EMPTY } from "../../adapters/ai/log.ts";
 import { promptOf } from "../../adapters/ai/prompt.ts";
 
@@ -59,11 +60,20 @@ function eventsFor(
       return change({ type: "retry", seen });
     case "answer":
     case "fail": {
-      const ending = action === "fail"
-        ? { reason: "failed", text: "", isRejected: pick % 2 === 0 || undefined } as const
-        : undefined;
-      const answer = message("assistant", messages.at(-1)?.id ?? "", ending ? "" : id);
-      const rejected = pick % 3 === 0 ? [...chat.endings.keys()] : undefined;
+      const answer = message("assistant", messages.at(-1)?.id ?? "", action === "fail" ? "" : id);
+      const failure = {
+        reason: "failed",
+        text: "",
+        isRejected: pick % 2 === 0 || undefined,
+      } as const;
+      // Some ends are those of 0.6.0.
+      const isOlder = pick % 5 === 0;
+      const ending = action === "answer"
+        ? undefined
+        : isOlder
+        ? failure
+        : endingInChat(chat, answer, failure);
+      const rejected = isOlder && pick % 3 === 0 ? [...chat.endings.keys()] : undefined;
       return isRunning ? [{ type: "end", message: answer, ending, attempt, rejected }] : [];
     }
     case "remind": {
