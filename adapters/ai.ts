@@ -16,7 +16,7 @@ export type { ChatHandlerOptions, ChatRequest, Question, StoredAnswer } from "./
 export type { ChatHandler } from "./ai/handler.ts";
 export { createChatHandler } from "./ai/handler.ts";
 export type { Conversation, Ending, Queued, StoredConversation } from "./ai/log.ts";
-export { readChat } from "./ai/log.ts";
+export { readChat } from "./ai/store.ts";
 export type { ChatSessionOptions } from "./ai/session.ts";
 export { ChatSession } from "./ai/session.ts";
 export type { ChatView } from "./ai/view.ts";

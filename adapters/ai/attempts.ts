@@ -11,16 +11,10 @@ import { INTERRUPTED, isData, type Item, NO_SPACE, streamOfAttempt } from "./chu
 import { endedOf, endingInChat } from "./endings.ts";
 import { isGone } from "../errors.ts";
 import { OUTAGE_MS_MAX } from "./lifecycle.ts";
-import {
-  appendAt,
-  type Attempt,
-  type ChatEvent,
-  type Ended,
-  type Ending,
-  readChat,
-} from "./log.ts";
+import type { Attempt, ChatEvent, Ended, Ending } from "./log.ts";
 import type { ModelCall } from "./model_call.ts";
 import { pause } from "../pause.ts";
+import { appendTo, readChat } from "./store.ts";
 import { settle } from "./tools.ts";
 
 /** An attempt counts as dead if it misses this many beats. */
@@ -149,7 +143,7 @@ export class AttemptStream {
   async #append(items: readonly Item[]): Promise<StoredEnd | undefined> {
     for (let isTooLarge = false;;) {
       const chat = await readChat(this.#ursula, this.#chat);
-      const { messages, attempt, isRunning, offset } = chat;
+      const { messages, attempt, isRunning } = chat;
       const start = messages.at(-1);
       if (!start || !isRunning || attempt?.key !== this.#attempt.key) return;
       const result: Ended = isTooLarge
@@ -160,7 +154,7 @@ export class AttemptStream {
       const ended = { ...result, ending, message };
       const event: ChatEvent = { type: "end", ...ended, attempt };
       try {
-        const isStored = await appendAt(this.#ursula.stream(this.#chat), offset, event);
+        const isStored = await appendTo(this.#ursula.stream(this.#chat), chat, event);
         if (isStored) return { ...ended, hasQueue: !!chat.queue?.length };
       } catch (error) {
         if (!hasCode(error, "payload_too_large") || isTooLarge) throw error;

@@ -96,7 +96,12 @@ export function mustQueue(chat: Conversation): boolean {
 
 /** Returns the queued message whose turn it is. */
 export function dueIn(chat: Conversation): Queued | undefined {
-  return chat.isRunning || isHeld(chat) ? undefined : chat.queue?.[0];
+  return chat.isRunning || isHeld(chat) ? undefined : activeQueue(chat)[0];
+}
+
+/** Returns the queue without the questions that wait for their senders. */
+export function activeQueue({ queue = [] }: Conversation): Queued[] {
+  return queue.filter(({ isOrphaned }) => !isOrphaned);
 }
 
 /** Whether a chat has a message with this id, queued or not. */

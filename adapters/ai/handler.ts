@@ -9,13 +9,13 @@ import type { UIMessage } from "ai";
 import { appendStep, type Change, dueIn, hasToWait, type Receipt, stepsOf } from "./changes.ts";
 import { INTERRUPTED, NO_SPACE, STOPPED } from "./chunks.ts";
 import { Lifecycle } from "./lifecycle.ts";
-import { applyAll, type Conversation, readChat } from "./log.ts";
+import { applyAll, type Conversation } from "./log.ts";
 import type { ChatHandlerOptions } from "./options.ts";
 import { addMessage, setMessages } from "./own_messages.ts";
-import { promptOf } from "./prompt.ts";
 import { Queues } from "./queues.ts";
 import { type ChangeRequest, idOf, readRequest, refusal } from "./requests.ts";
-import { type Asker, Writers } from "./writers.ts";
+import { readChat } from "./store.ts";
+import { type Asker, questionOf, Writers } from "./writers.ts";
 
 /** How many questions can wait in a chat. */
 const QUEUE_LENGTH_MAX = 20;
@@ -141,7 +141,7 @@ class Backend {
   }
 
   async #process(request: Request, content: ChangeRequest, progress: Progress): Promise<Result> {
-    const { change, body } = content;
+    const { change, body, sender } = content;
     const { aborted: isTooLate } = change.type === "stop" ? this.life.deadline : this.life.closing;
     if (isTooLate) return refusal(503, "The server is restarting.");
     const from = { request, id: idOf(content.stream), body };
@@ -151,16 +151,18 @@ class Backend {
     if (stream !== content.stream) {
       return refusal(403, `This page shows ${content.stream}, which is not your chat.`);
     }
+    const asker = { ...from, stream, sender };
     return change.type === "stop" || change.type === "check"
-      ? await this.#end(change, { ...from, stream })
-      : await this.#store(change, { ...from, stream }, progress);
+      ? await this.#end(change, asker)
+      : await this.#store(content, asker, progress);
   }
 
   /** Appends a change to the log. */
-  async #store(change: Change, asker: Asker, progress: Progress): Promise<Result> {
-    const { ursula } = this.#options, { stream, body } = asker;
+  async #store(content: ChangeRequest, asker: Asker, progress: Progress): Promise<Result> {
+    const { ursula } = this.#options, { change } = content, { stream, body, sender } = asker;
     for (let isAdmitted = false, existed = false;;) {
-      const chat = await readChat(ursula, stream);
+      const stored = await readChat(ursula, stream);
+      const chat = { ...stored, lost: stored.lost?.filter((id) => !content.lost?.includes(id)) };
       // The app may not want a chat that was just deleted to begin again.
       if (existed && chat.offset === undefined) isAdmitted = false;
       existed = chat.offset !== undefined;
@@ -178,7 +180,7 @@ class Backend {
         if (progress.isStored) return "stored";
         isAdmitted = true;
       }
-      const event = step.event.type === "queue" ? { ...step.event, body } : step.event;
+      const event = step.event.type === "queue" ? { ...step.event, body, sender } : step.event;
       if (chat.offset === undefined) await ursula.stream(stream).create();
       else if (await this.writers.commit(chat, { ...step, event }, asker) && steps.length === 1) {
         if (event.type === "queue") this.queues.attend(stream, asker, change.id);
@@ -189,7 +191,8 @@ class Backend {
 
   /** Returns the refusal of a change, if any. @param chat as it would be with that change */
   async #admit(chat: Conversation, { id }: Change, asker: Asker): Promise<Response | void> {
-    const { queue = [] } = chat;
+    // The sender's own orphaned questions are about to return to the queue.
+    const queue = chat.queue?.filter((one) => !one.isOrphaned || one.sender === asker.sender) ?? [];
     const ahead = queue.slice(0, queue.findIndex((queued) => queued.id === id) + 1);
     if (ahead.filter(({ asks }) => asks).length > QUEUE_LENGTH_MAX) {
       return refusal(429, "Too many questions are waiting for an answer.");
@@ -198,7 +201,7 @@ class Backend {
     const endings = new Map(then.endings);
     // A retry continues the answer that has failed.
     endings.delete(then.messages.at(-1)?.id ?? "");
-    return await this.#options.admit?.({ ...asker, messages: promptOf({ ...then, endings }) });
+    return await this.#options.admit?.(questionOf(asker, { ...then, endings }));
   }
 
   /** Ends an attempt for _Stop_, or if its writer has died. The queue then needs a process, too. */

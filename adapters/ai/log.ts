@@ -8,14 +8,13 @@
  * A message that arrives during an answer gets a `queue` event, and a `change` with the same id when it
  * is its turn. Older releases skip the first, so their `end` still replaces the right message.
  *
- * Retention can cut the log anywhere. The rest must add up to the end of the same conversation.
+ * Retention can cut the log anywhere. The rest must add up to the end of the same conversation, and
+ * show which queued messages were deleted.
  *
  * @module
  */
 
-import { hasCode, type Stream, type Ursula } from "@ursula/client";
 import type { FinishReason, UIMessage } from "ai";
-import { isGone } from "../errors.ts";
 import { hasContent } from "./chunks.ts";
 
 /** Why an answer is incomplete. */
@@ -46,6 +45,8 @@ export interface Attempt {
   readonly key: string;
   /** The heartbeat interval: the writer appends something at least this often. */
   readonly beatMs: number;
+  /** The sender of the request that started the attempt. */
+  readonly sender?: string | undefined;
 }
 
 /** Replaces the end of a conversation. */
@@ -81,6 +82,13 @@ export interface Queued<M extends UIMessage = UIMessage> {
   readonly asks: boolean;
   /** The `body` of the original request, for the process that calls the LLM. */
   readonly body?: Record<string, unknown> | undefined;
+  /**
+   * Identifies the user or the tab that sent the question. Only that sender's requests can run it.
+   * Older releases store none, and any request runs their questions.
+   */
+  readonly sender?: string | undefined;
+  /** Whether no process has a request of the sender. Later messages then overtake this one. */
+  readonly isOrphaned?: boolean | undefined;
 }
 
 /** Changes the messages, and can begin an attempt. */
@@ -90,11 +98,30 @@ export interface ChangeEvent extends Splice {
   readonly attempt?: Attempt | undefined;
 }
 
+/** Queues a message. */
+interface QueueEvent extends Queued {
+  readonly type: "queue";
+  /** The running attempt and the id of its answer, because its `change` can expire first. */
+  readonly behind?: { readonly attempt: Attempt; readonly messageId: string };
+}
+
+/** The state of the queue after an event. Empty lists are left out, and older releases store none. */
+interface Backlog {
+  /** The `id` of each queued message. */
+  readonly waiting?: readonly string[];
+  /** See `Conversation.lost`. */
+  readonly lost?: readonly string[];
+}
+
 /** A message of a chat's stream. An `end` repeats its attempt, whose `change` can expire first. */
 export type ChatEvent =
-  | ChangeEvent
-  | Queued & { readonly type: "queue" }
-  | Ended & { readonly type: "end"; readonly attempt?: Attempt };
+  & Backlog
+  & (
+    | ChangeEvent
+    | QueueEvent
+    | { readonly type: "orphan"; readonly sender: string; readonly isOrphaned: boolean }
+    | Ended & { readonly type: "end"; readonly attempt?: Attempt }
+  );
 
 /** The state of a chat, computed from its events. */
 export interface Conversation<M extends UIMessage = UIMessage> {
@@ -105,6 +132,11 @@ export interface Conversation<M extends UIMessage = UIMessage> {
   readonly messages: readonly M[];
   /** The queued messages, in order. */
   readonly queue?: readonly Queued<M>[] | undefined;
+  /**
+   * The `id` of each queued message that retention has deleted. It stays here until a page that has
+   * shown the error sends a message.
+   */
+  readonly lost?: readonly string[] | undefined;
   /** The incomplete answers, by the ids of their messages. */
   readonly endings: ReadonlyMap<string, Ending>;
   /** The newest attempt. */
@@ -144,10 +176,17 @@ export function apply(chat: Conversation, event: ChatEvent): Conversation {
 
 /** Like {@linkcode apply}, but copies the conversation once. Skips events of later releases. */
 export function applyAll(chat: Conversation, events: readonly ChatEvent[]): Conversation {
-  const messages = [...chat.messages], changes = [...chat.changes], endings = new Map(chat.endings);
+  const messages = [...chat.messages], endings = new Map(chat.endings);
+  let changes = [...chat.changes];
   let queue = chat.queue && byMessageId(chat.queue);
   let { attempt, isRunning, isFailing } = chat;
   for (const event of events) {
+    if (event?.lost) {
+      // A page that has been open for longer still has these messages.
+      const { lost } = event;
+      queue &&= byMessageId([...queue.values()].filter(({ id }) => !lost.includes(id)));
+      changes = changes.filter((id) => !lost.includes(id));
+    }
     if (event?.type === "end") {
       messages.splice(-1, 1, event.message);
       // Releases that didn't repeat the attempt stored outages and rejections alike.
@@ -162,8 +201,19 @@ export function applyAll(chat: Conversation, events: readonly ChatEvent[]): Conv
       isRunning = false;
       isFailing = event.ending?.reason === "failed" && !event.ending.isTemporary;
     } else if (event?.type === "queue") {
-      (queue ??= new Map()).set(event.message.id, event);
+      const { behind, waiting: _, lost: __, ...queued } = event;
+      if (behind && !attempt) {
+        messages.push({ id: behind.messageId, role: "assistant", parts: [] });
+        changes.push(behind.attempt.id);
+        [attempt, isRunning] = [behind.attempt, true];
+      }
+      (queue ??= new Map()).set(event.message.id, queued);
       changes.push(event.id);
+    } else if (event?.type === "orphan") {
+      const { sender, isOrphaned } = event;
+      for (const [id, queued] of queue ?? []) {
+        if (queued.sender === sender) queue?.set(id, { ...queued, isOrphaned });
+      }
     } else if (event?.type === "change") {
       splice(messages, endings, event);
       for (const { id } of event.messages) queue?.delete(id);
@@ -176,7 +226,13 @@ export function applyAll(chat: Conversation, events: readonly ChatEvent[]): Conv
     }
   }
   const queued = queue && [...queue.values()];
-  return { messages, queue: queued, endings, attempt, isRunning, isFailing, changes };
+  const lost = events.length > 0 ? lostAfter(events.at(-1), queued) : chat.lost;
+  return { messages, queue: queued, lost, endings, attempt, isRunning, isFailing, changes };
+}
+
+function lostAfter(event: Backlog | undefined, queue: readonly Queued[] = []): string[] {
+  const known = new Set(queue.map(({ id }) => id));
+  return [...event?.lost ?? [], ...event?.waiting?.filter((id) => !known.has(id)) ?? []];
 }
 
 function byMessageId(queue: readonly Queued[]): Map<string, Queued> {
@@ -209,45 +265,4 @@ export function withVerdict(ending: Ending, isRejected: boolean): Ending {
   const isOpen = ending.reason === "failed" && !ending.isTemporary &&
     ending.isRejected === undefined;
   return isOpen ? { ...ending, isRejected } : ending;
-}
-
-/**
- * Reads the current state of a chat. A chat that doesn't exist has no messages.
- *
- * @param name the name of the chat's stream
- */
-export async function readChat<M extends UIMessage = UIMessage>(
-  ursula: Ursula,
-  name: string,
-): Promise<StoredConversation<M>> {
-  let chat: StoredConversation = EMPTY;
-  try {
-    for await (const batch of ursula.stream<ChatEvent>(name).open({ live: false }).batches()) {
-      const { messages, offset, incarnation, skipped } = batch;
-      // The events before a gap are deleted, too, and no later reader has them.
-      if (skipped) chat = EMPTY;
-      chat = { ...applyAll(chat, messages), offset, incarnation };
-    }
-  } catch (error) {
-    if (!isGone(error)) throw error;
-    chat = EMPTY;
-  }
-  return chat as StoredConversation<M>;
-}
-
-/** Appends an event at this offset. Returns false if the log has changed since it was read. */
-export async function appendAt(
-  log: Stream<ChatEvent>,
-  offset: string | undefined,
-  event: ChatEvent,
-): Promise<boolean> {
-  try {
-    await log.append(event, { ifMatch: offset });
-    return true;
-  } catch (error) {
-    // A restore during a retry has replaced the stream, which doesn't know the producer.
-    if (hasCode(error, "producer_gap", "producer_epoch_start")) return false;
-    if (hasCode(error, "offset_mismatch") || isGone(error)) return false;
-    throw error;
-  }
 }

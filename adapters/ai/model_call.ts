@@ -4,10 +4,11 @@
  * @module
  */
 
-import { AISDKError, isToolUIPart, RetryError, type UIMessage, type UIMessageChunk } from "ai";
-import { type Answer, chunksIn } from "./answers.ts";
+import { AISDKError, isToolUIPart, RetryError, type UIMessageChunk } from "ai";
+import { chunksIn } from "./answers.ts";
 import { endingOf } from "./endings.ts";
 import type { Ending } from "./log.ts";
+import type { ChatHandlerOptions } from "./options.ts";
 import { isApproved } from "./tools.ts";
 
 /** The statuses with which a provider rejects the content of a request. */
@@ -15,34 +16,30 @@ const REJECTIONS = [400, 413, 415, 422];
 /** The SDK's errors for a file that it can't pass on. */
 const UNUSABLE_CONTENT = /Download|InvalidDataContent|UnsupportedFunctionality/;
 
-/** The app's side of a {@linkcode ModelCall}. */
-export interface ModelCallOptions {
-  readonly answer: (prompt: UIMessage[]) => Answer | PromiseLike<Answer>;
-  readonly errorText: (error: unknown) => string;
-  readonly signal: AbortSignal;
-}
+type Question = Parameters<ChatHandlerOptions["answer"]>[0];
 
 /** The chunks of one attempt. */
 export class ModelCall {
   /** Why the answer is incomplete, once the chunks have ended. */
   ending: Ending | undefined;
-  readonly #prompt: UIMessage[];
-  readonly #options: ModelCallOptions;
+  readonly #app: ChatHandlerOptions;
+  readonly #question: Question;
 
-  constructor(prompt: UIMessage[], options: ModelCallOptions) {
-    this.#prompt = prompt;
-    this.#options = options;
+  constructor(app: ChatHandlerOptions, question: Question) {
+    this.#app = app;
+    this.#question = question;
   }
 
   async *chunks(): AsyncGenerator<UIMessageChunk> {
-    const { answer, errorText, signal } = this.#options;
-    const approved = this.#prompt.at(-1)?.parts.filter(isToolUIPart).filter(isApproved) ?? [];
+    const { errorText = () => "Something has gone wrong." } = this.#app;
+    const { messages, abortSignal } = this.#question;
+    const approved = messages.at(-1)?.parts.filter(isToolUIPart).filter(isApproved) ?? [];
     const notRun = new Set(approved.map(({ toolCallId }) => toolCallId));
     // The SDK also reports the errors of tools here, so this only explains an `error` chunk.
     let cause: unknown;
     const onError = (error: unknown) => errorText(cause = error);
     try {
-      for await (const chunk of chunksIn(await answer(this.#prompt), onError)) {
+      for await (const chunk of chunksIn(await this.#app.answer(this.#question), onError)) {
         if ("toolCallId" in chunk) notRun.delete(chunk.toolCallId);
         if (chunk.type === "error") {
           // The backend runs approved tools before it asks the model, so these are in the page.
@@ -55,7 +52,7 @@ export class ModelCall {
         if (this.ending) return;
       }
     } catch (error) {
-      if (signal.aborted) return;
+      if (abortSignal.aborted) return;
       console.error(error);
       this.ending = failureOf(error, errorText(error));
     }

@@ -59,7 +59,7 @@ const BYTES_PER_MS_MIN = 20;
  * @throws {Error} with the text and the `status` of a refusal
  */
 export async function post(
-  stream: string,
+  envelope: Omit<ChangeRequest, "change" | "body">,
   entry: Entry,
   options: BackendOptions,
   signal: AbortSignal,
@@ -70,7 +70,7 @@ export async function post(
   headers.set("content-type", "application/json");
   const extra = { ...await resolve(options.body), ...entry.body };
   const body = JSON.stringify(
-    { stream, change: entry.change, body: extra } satisfies ChangeRequest,
+    { ...envelope, change: entry.change, body: extra } satisfies ChangeRequest,
   );
 
   const late = new AbortController();
@@ -123,14 +123,16 @@ export function nextEntry(chat: Conversation, entries: readonly Entry[]): Entry 
   }
 }
 
-/** Returns the refused changes from which a user moves on. Only another message replaces a typed one. */
+/**
+ * Returns the refused changes from which a user moves on. A question stays unless it is edited. An
+ * edit doesn't outlast the next message, which its retry would remove.
+ */
 export function replacedBy(intent: Intent, entries: readonly Entry[]): Entry[] {
-  const refused = entries.filter(({ error }) => error);
-  if (!("message" in intent)) {
-    return intent.type === "output" ? [] : refused.filter(({ change }) => !("message" in change));
-  }
-  const corrected = refused.filter(({ change }) =>
-    "message" in change && change.message.id === intent.message.id
-  );
-  return corrected.length > 0 ? corrected : refused;
+  return entries.filter(({ change, error }) => {
+    if (!error) return false;
+    if (change.type === "question") {
+      return "message" in intent && intent.message.id === change.message.id;
+    }
+    return change.type === "edit" ? "message" in intent : intent.type !== "output";
+  });
 }

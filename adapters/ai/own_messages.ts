@@ -16,7 +16,8 @@ import {
   spliceBetween,
 } from "./changes.ts";
 import { STOPPED } from "./chunks.ts";
-import { appendAt, type ChatEvent, readChat } from "./log.ts";
+import type { ChatEvent } from "./log.ts";
+import { appendTo, readChat } from "./store.ts";
 import type { Writers } from "./writers.ts";
 
 /** See `ChatHandler.addMessage()`. Returns whether the chat has a queue. */
@@ -35,7 +36,7 @@ export async function addMessage(
     }
     const { event } = mustQueue(chat) ? queueStep(added) : appendStep(added);
     if (chat.offset === undefined) await log.create();
-    else if (await appendAt(log, chat.offset, event)) return event.type === "queue";
+    else if (await appendTo(log, chat, event)) return event.type === "queue";
   }
 }
 
@@ -56,8 +57,8 @@ export async function setMessages<M extends UIMessage>(
     if (!splice) return false;
     if (chat.offset === undefined) await log.create();
     else if (chat.isRunning && chat.attempt) await writers.end(stream, chat.attempt, STOPPED);
-    else if (
-      await appendAt(log, chat.offset, { type: "change", id: generateId(), ...splice })
-    ) return !!chat.queue?.length;
+    else if (await appendTo(log, chat, { type: "change", id: generateId(), ...splice })) {
+      return !!chat.queue?.length;
+    }
   }
 }

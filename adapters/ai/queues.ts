@@ -1,9 +1,9 @@
 /**
  * Gives queued messages their turn, with or without an open page.
  *
- * The process that has queued a question waits for its turn, because only it has the request's headers. If
- * it is gone, another process takes over with a request that it has for the same chat: the one that has
- * written the previous answer, or one that a page asks to check.
+ * The process that has queued a question waits for its turn, because only it has the request's
+ * headers. If that process is gone, another takes over with a request of the same sender. If none has
+ * such a request, the question is orphaned: it lets others pass until its sender is back.
  *
  * @module
  */
@@ -14,35 +14,37 @@ import { pause } from "../pause.ts";
 import { appendStep, dueIn } from "./changes.ts";
 import { INTERRUPTED } from "./chunks.ts";
 import type { Lifecycle } from "./lifecycle.ts";
-import {
-  appendAt,
-  type Attempt,
-  type ChatEvent,
-  type Queued,
-  readChat,
-  type StoredConversation,
-} from "./log.ts";
+import type { Attempt, Queued, StoredConversation } from "./log.ts";
+import { appendTo, readChat } from "./store.ts";
 import type { Asker, Writers } from "./writers.ts";
 
 /** How long the process with a question's request gets to be first, and `setMessages()` after a stop. */
 const HEAD_START_MS = 500;
 /** How long a closing process lets a page take a question to another one. */
 const HANDOVER_MS = 2_000;
+/** How long a due question blocks the queue before it is orphaned. Longer than a handover. */
+const ORPHAN_MS = 3_000;
 const STALLED_MS = 5_000;
 /** For how many chats a process keeps the requests of questions that wait for an approval or for space. */
 const HELD_MAX = 1_000;
 
-/** The queue of one chat, while this process attends to it. */
-interface Run {
-  readonly stream: string;
-  /** The requests of the questions that this process has queued, by the ids of their changes. */
+/** The requests with which this process can run the questions of one chat. */
+interface Requests {
+  /** Those that have queued a question, by the ids of their changes. */
   readonly own: Map<string, Asker>;
-  /** The newest request for this chat. */
+  /** The newest request of each sender. */
+  readonly bySender: Map<string, Asker>;
+}
+
+/** The queue of one chat, while this process attends to it. */
+interface Run extends Requests {
+  readonly stream: string;
+  /** The newest request for this chat, for questions without a sender. */
   latest?: Asker | undefined;
   /** Whether the log has to be read once more. */
   isStale: boolean;
-  /** The change that others have had their time for. */
-  yieldedFor?: string;
+  /** The end of the log at which a message was last due, and when this process first saw that. */
+  due?: { readonly offset: string | undefined; readonly sinceMs: number };
   /** Ends the current wait. */
   waiting?: AbortController;
   done?: Promise<void>;
@@ -56,8 +58,8 @@ export class Queues {
   readonly #life: Lifecycle;
   readonly #writers: Writers;
   readonly #runs = new Map<string, Run>();
-  /** `Run.own` of the queues that wait for a user, by their streams. */
-  readonly #held = new Map<string, Run["own"]>();
+  /** The requests of the queues that wait for a user, by their streams. */
+  readonly #held = new Map<string, Requests>();
   /** By stream: the end of the log at which a quota has refused the next message. */
   readonly #full = new Map<string, string | undefined>();
 
@@ -79,14 +81,15 @@ export class Queues {
    */
   attend(stream: string, asker?: Asker, ownId?: string): void {
     if (this.#life.lastCall.aborted) return;
-    const own = this.#held.get(stream) ?? new Map();
+    const requests = this.#held.get(stream) ?? { own: new Map(), bySender: new Map() };
     this.#held.delete(stream);
-    const run: Run = this.#runs.get(stream) ?? { stream, own, isStale: true };
+    const run: Run = this.#runs.get(stream) ?? { stream, ...requests, isStale: true };
     this.#runs.set(stream, run);
     run.isStale = true;
     run.latest = asker ?? run.latest;
     // The log has the body.
     if (asker && ownId) run.own.set(ownId, { ...asker, body: {} });
+    if (asker?.sender) remember(run.bySender, asker.sender, { ...asker, body: {} });
     this.#life.keep(run.done ??= this.#drain(run));
   }
 
@@ -121,50 +124,77 @@ export class Queues {
     const { stream } = run;
     const chat = await readChat(this.#ursula, stream);
     if (!chat.queue?.length || signal.aborted) return false;
-    if (chat.isRunning && chat.attempt) {
-      const { attempt } = chat;
-      const changed = this.#nextEvent(stream, chat, signal);
-      const isDead = await Promise.race([
-        changed,
-        this.#waitForDeadWriter(stream, attempt, signal),
-      ]);
-      if (isDead) await this.#writers.end(stream, attempt, INTERRUPTED);
-      return true;
-    }
-    const due = dueIn(chat);
-    if (!due) this.#hold(run);
-    const asker = due && (run.own.get(due.id) ?? run.latest);
-    if (!due || (due.asks && !asker)) return false;
-    const delayMs = run.yieldedFor === due.id ? 0 : this.#delayMs(run, chat, due);
-    run.yieldedFor = due.id;
-    const step = appendStep(due);
     try {
-      if (delayMs > 0) await pause(delayMs, signal);
-      else if (!asker) {
-        await appendAt(this.#ursula.stream<ChatEvent>(stream), chat.offset, step.event);
-      } else if (await this.#writers.commit(chat, step, { ...asker, body: due.body ?? {} })) {
-        run.own.delete(due.id);
-      }
+      const orphan = chat.queue.find((queued) => queued.isOrphaned && askerFor(run, queued));
+      const due = dueIn(chat);
+      if (orphan?.sender) await this.#setOrphaned(stream, chat, orphan.sender, false);
+      else if (chat.isRunning && chat.attempt) {
+        await this.#watch(stream, chat, chat.attempt, signal);
+      } else if (due) return await this.#dequeue(run, chat, due, signal);
+      else return this.#hold(run);
+      return true;
     } catch (error) {
       if (!hasCode(error, "bucket_full")) throw error;
       // The next check of a page tries again.
-      this.#hold(run);
       remember(this.#full, stream, chat.offset);
-      return false;
+      return this.#hold(run);
     }
+  }
+
+  /** Starts the message that is due, orphans it, or gives other processes time for it. */
+  async #dequeue(
+    run: Run,
+    chat: StoredConversation,
+    due: Queued,
+    signal: AbortSignal,
+  ): Promise<boolean> {
+    const { stream } = run, { offset } = chat, asker = askerFor(run, due);
+    if (due.asks && !due.sender && !asker) return false;
+    if (!run.due || run.due.offset !== offset) run.due = { offset, sinceMs: performance.now() };
+    const waitMs = run.due.sinceMs + this.#delayMs(run, chat, due) - performance.now();
+    const step = appendStep(due);
+    if (waitMs > 0) await pause(Math.min(waitMs, HEAD_START_MS), signal);
+    else if (asker) {
+      const isStored = await this.#writers.commit(chat, step, { ...asker, body: due.body ?? {} });
+      if (isStored) run.own.delete(due.id);
+    } else if (due.sender) await this.#setOrphaned(stream, chat, due.sender, true);
+    else await appendTo(this.#ursula.stream(stream), chat, step.event);
     return true;
   }
 
-  #hold({ stream, own }: Run): void {
-    if (own.size > 0) remember(this.#held, stream, own);
+  #setOrphaned(
+    stream: string,
+    chat: StoredConversation,
+    sender: string,
+    isOrphaned: boolean,
+  ): Promise<boolean> {
+    return appendTo(this.#ursula.stream(stream), chat, { type: "orphan", sender, isOrphaned });
   }
 
-  #delayMs({ own }: Run, { messages, endings }: StoredConversation, due: Queued): number {
+  #hold({ stream, own, bySender }: Run): false {
+    if (own.size > 0) remember(this.#held, stream, { own, bySender });
+    return false;
+  }
+
+  #delayMs(run: Run, { messages, endings }: StoredConversation, due: Queued): number {
+    if (due.sender && !askerFor(run, due)) return ORPHAN_MS;
     if (due.asks && this.#life.closing.aborted) {
       return Math.min(HANDOVER_MS, this.#life.msToLastCall / 2);
     }
     const isStopped = endings.get(messages.at(-1)?.id ?? "")?.reason === "stopped";
-    return HEAD_START_MS * (Number(isStopped) + Number(due.asks && !own.has(due.id)));
+    return HEAD_START_MS * (Number(isStopped) + Number(due.asks && !run.own.has(due.id)));
+  }
+
+  /** Waits for the next event, and ends the running attempt if its writer dies before. */
+  async #watch(
+    stream: string,
+    chat: StoredConversation,
+    attempt: Attempt,
+    signal: AbortSignal,
+  ): Promise<void> {
+    const changed = this.#nextEvent(stream, chat, signal);
+    const isDead = await Promise.race([changed, this.#waitForDeadWriter(stream, attempt, signal)]);
+    if (isDead) await this.#writers.end(stream, attempt, INTERRUPTED);
   }
 
   async #nextEvent(
@@ -199,8 +229,13 @@ export class Queues {
   }
 }
 
+/** Returns the request with which this process may run a queued question. */
+function askerFor({ own, bySender, latest }: Run, { id, sender }: Queued): Asker | undefined {
+  return own.get(id) ?? (sender === undefined ? latest : bySender.get(sender));
+}
+
 /** Adds an entry, and drops the oldest if there are too many. */
-function remember<T>(byStream: Map<string, T>, stream: string, value: T): void {
-  const [oldest = ""] = byStream.set(stream, value).keys();
-  if (byStream.size > HELD_MAX) byStream.delete(oldest);
+function remember<T>(map: Map<string, T>, key: string, value: T): void {
+  const [oldest = ""] = map.set(key, value).keys();
+  if (map.size > HELD_MAX) map.delete(oldest);
 }

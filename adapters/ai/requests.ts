@@ -15,6 +15,10 @@ export interface ChangeRequest {
   readonly change: Change;
   /** What the app has added. */
   readonly body: Record<string, unknown>;
+  /** Identifies the page's user or tab; see `sender.ts`. */
+  readonly sender?: string | undefined;
+  /** The part of `Conversation.lost` for which the page has shown an error. */
+  readonly lost?: readonly string[] | undefined;
 }
 
 const ID = /^[\w-]{1,64}$/;
@@ -54,14 +58,15 @@ export async function readRequest(
   }
   const text = await textOf(request, maxBytes);
   if (text === undefined) return refusal(413, `A message can have at most ${maxBytes} bytes.`);
-  const { stream, change, body } = Object(parse(text));
-  if (typeof stream !== "string" || !Object.hasOwn(FIELDS, String(change?.type))) {
-    return refusal(400, "This request is not from useDurableChat().");
-  }
+  const { stream, change, body, sender, lost = [] } = Object(parse(text));
+  const isFromPage = typeof stream === "string" && Object.hasOwn(FIELDS, String(change?.type)) &&
+    (sender === undefined || (typeof sender === "string" && ID.test(sender))) &&
+    Array.isArray(lost);
+  if (!isFromPage) return refusal(400, "This request is not from useDurableChat().");
   const problem = ID.test(idOf(stream))
     ? await problemOf(change)
     : "The id of a chat has up to 64 letters, digits, - and _.";
-  return problem ? refusal(400, problem) : { stream, change, body: Object(body) };
+  return problem ? refusal(400, problem) : { stream, change, body: Object(body), sender, lost };
 }
 
 async function problemOf(change: Change): Promise<string | undefined> {

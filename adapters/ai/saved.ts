@@ -6,11 +6,13 @@
  */
 
 import type { Access } from "@ursula/client";
+import { generateId } from "ai";
 import { ownerOf, SUBJECT } from "../identity.ts";
 import type { Change } from "./changes.ts";
 import type { Entry } from "./outbox.ts";
 
 const PREFIX = "ursula-chat:";
+const TAB_KEY = "ursula-tab";
 /** How much is kept of each text if a message doesn't fit. */
 const TEXT_LENGTHS = [100_000, 1_000];
 const INCOMPLETE =
@@ -29,6 +31,16 @@ const atRisk = new Set<string>();
 export function clearUnsentMessages(): void {
   for (const stream of savedStreams()) write(stream, []);
   for (const id of atRisk) setAtRisk(id, false);
+  withStorage((storage) => storage.removeItem(TAB_KEY));
+}
+
+/** Returns an id that lasts until the tab is closed or its user logs out, unless there is no storage. */
+export function tabId(): string | undefined {
+  return withStorage((storage) => {
+    const id = storage.getItem(TAB_KEY) ?? generateId();
+    storage.setItem(TAB_KEY, id);
+    return id;
+  });
 }
 
 /** The saved changes of one chat and user. */

@@ -13,7 +13,15 @@ import {
   generateId,
   type UIMessage,
 } from "ai";
-import { dueIn, hasMessage, hasToWait, type Intent, lastTurnIndex } from "./changes.ts";
+import {
+  activeQueue,
+  dueIn,
+  hasMessage,
+  hasToWait,
+  type Intent,
+  lastTurnIndex,
+  type Receipt,
+} from "./changes.ts";
 import { hasContent } from "./chunks.ts";
 import { identityOf } from "../identity.ts";
 import { Follower } from "./follower.ts";
@@ -22,6 +30,7 @@ import { type BackendOptions, type Entry, nextEntry, post, replacedBy } from "./
 import { PageTools, type ToolCall } from "./page_tools.ts";
 import { pause } from "../pause.ts";
 import { SavedChanges } from "./saved.ts";
+import { isUser, senderOf } from "./sender.ts";
 import { type ChatView, messagesInView, predict, type Prediction, shownMessages } from "./view.ts";
 
 /** Options of a {@linkcode ChatSession}. The callbacks are those of `useChat()`. */
@@ -51,6 +60,7 @@ const ARRIVAL_MS = 5_000;
 /** How long a queued message can be due before the page asks a backend to look at it. */
 const STALLED_MS = 700;
 const LOST = "Your message was not saved. The chat may have been deleted or restored.";
+const EXPIRED = "Queued messages were deleted before their turn, because the chat is too large.";
 const OUTDATED = "The chat has changed in the meantime, so your edit was not saved.";
 
 /**
@@ -65,8 +75,9 @@ export class ChatSession<M extends UIMessage = UIMessage> {
   readonly #saved: SavedChanges;
   readonly #listeners = new Set<() => void>();
   #entries: Entry[] = [];
-  /** The request options of the changes from this page, by their ids. */
-  readonly #own = new Map<string, RequestOptions>();
+  readonly #id = generateId();
+  /** The changes from this page, by their ids. */
+  readonly #own = new Map<string, Entry>();
   readonly #tools = new PageTools(() => this.#predict().chat, (...call) => this.#runTool(...call));
   /** Exists while somebody listens, or a change has to be sent. */
   #running: AbortController | undefined;
@@ -80,6 +91,10 @@ export class ChatSession<M extends UIMessage = UIMessage> {
   #checked: string | undefined;
   /** The failure of the newest attempt, and whether `clearError()` has hidden it. */
   #failure: { key: string | undefined; error: Error; isCleared?: boolean } | undefined;
+
+  /** The ids of `Conversation.lost` that this page has reported. */
+  readonly #expired = new Set<string>();
+  #expiryError: Error | undefined;
 
   /** Creates a session. It sends no request before the first listener or change. */
   constructor(options: ChatSessionOptions<M>) {
@@ -160,16 +175,18 @@ export class ChatSession<M extends UIMessage = UIMessage> {
     );
   };
 
-  /** Replaces an answer and all that follows. */
+  /** Replaces an answer and all that follows. With the id of an orphaned question, it sends that again. */
   readonly regenerate = async (
     options: ChatRequestOptions & { readonly messageId?: string | undefined } = {},
   ): Promise<void> => {
-    const { messages, queued } = this.#view;
+    const { messages, queued, orphaned } = this.#view;
     const shown = messages.filter(({ id }) => !queued.has(id));
     const last = shown[lastTurnIndex({ ...this.#follower.chat, messages: shown })];
     const { messageId: shownId = last?.id } = options;
     if (shownId === undefined) return;
     if (this.#refusedQuestion(shownId)) return await this.retry(options);
+    const message = messages.find(({ id }) => id === shownId && orphaned.has(id));
+    if (message) return await this.#ask({ type: "edit", message, seen: this.#seen() }, options);
     // The model can give its answer another id than the log has, but its question's is certain.
     const { answer, chat } = this.#follower;
     const [question, start] = chat.messages.slice(-2);
@@ -229,6 +246,7 @@ export class ChatSession<M extends UIMessage = UIMessage> {
   /** Clears the error in this tab, and discards rejected changes. */
   readonly clearError = (): void => {
     if (this.#failure) this.#failure.isCleared = true;
+    this.#expiryError = undefined;
     this.#remove(this.#entries.filter(({ error }) => error));
     this.#update();
   };
@@ -263,12 +281,15 @@ export class ChatSession<M extends UIMessage = UIMessage> {
     const { id } = entry.change;
     const { signal } = this.#start();
     this.#entries.push(entry);
-    this.#own.set(id, { body: entry.body, headers: entry.headers });
+    this.#own.set(id, entry);
     this.#saved.save(entry);
     this.#update();
     while (!signal.aborted && !entry.error) {
-      const { active } = predict(this.#follower.chat, undefined, []);
-      if (!this.#entries.includes(entry) && (!active.includes(id) || this.#lacksSpace())) return;
+      const { chat, active } = predict(this.#follower.chat, undefined, []);
+      // This page is about to take its orphaned question back.
+      const isOpen = active.includes(id) ||
+        chat.queue?.some((one) => one.id === id && one.isOrphaned);
+      if (!this.#entries.includes(entry) && (!isOpen || this.#lacksSpace())) return;
       await this.#nextChange();
     }
   }
@@ -302,7 +323,7 @@ export class ChatSession<M extends UIMessage = UIMessage> {
       const saved = await this.#saved.restore(this.options.ursula.access).catch(() => undefined);
       if (!saved) continue;
       const entries = saved.filter(({ change }) => !this.#own.has(change.id));
-      for (const { change, body } of entries) this.#own.set(change.id, { body });
+      for (const entry of entries) this.#own.set(entry.change.id, entry);
       this.#entries.unshift(...entries);
       if (entries.length > 0) this.#update();
       return;
@@ -311,13 +332,32 @@ export class ChatSession<M extends UIMessage = UIMessage> {
 
   /** The process that has queued a message may be gone when it is due. */
   async #watchQueue(signal: AbortSignal): Promise<void> {
-    const dueId = () => dueIn(this.#follower.chat)?.id;
     for (let retries = 0; !signal.aborted;) {
-      const id = dueId();
-      await (id ? pause(STALLED_MS + backoffMs(retries++), signal) : this.#nextChange());
-      if (id && id === dueId()) await this.#check("");
+      const changed = this.#nextChange(), id = await this.#overdueId();
+      await (id ? pause(STALLED_MS + backoffMs(retries++), signal) : changed);
+      if (id && id === await this.#overdueId()) await this.#check("");
       else retries = 0;
     }
+  }
+
+  /** Returns the id of the queued message that is due, or else of an orphaned one of this sender. */
+  async #overdueId(): Promise<string | undefined> {
+    const { chat } = this.#follower, due = dueIn(chat);
+    const orphans = chat.queue?.filter(({ isOrphaned }) => isOrphaned) ?? [];
+    if (due || chat.isRunning || orphans.length === 0) return due?.id;
+    const sender = await this.#sender();
+    return orphans.find((orphan) => orphan.sender === sender)?.id;
+  }
+
+  #sender(): Promise<string> {
+    return senderOf(this.options.ursula.access, this.#id);
+  }
+
+  async #post(entry: Entry, signal: AbortSignal): Promise<Receipt | undefined> {
+    const lost = "message" in entry.change ? this.#follower.chat.lost : undefined;
+    // A stop asks no model, and must not wait for the token function.
+    const sender = entry.change.type === "stop" ? undefined : await this.#sender();
+    return await post({ stream: this.#stream, sender, lost }, entry, this.options, signal);
   }
 
   #endIfIdle(): void {
@@ -357,7 +397,7 @@ export class ChatSession<M extends UIMessage = UIMessage> {
   async #sendOnce(entry: Entry, signal: AbortSignal): Promise<boolean> {
     const { type } = entry.change;
     try {
-      const receipt = await post(this.#stream, entry, this.options, signal);
+      const receipt = await this.#post(entry, signal);
       this.#isUnreachable = !receipt;
       entry.cannotQueue ||= type === "question" && receipt?.result === "busy";
       if (!receipt || receipt.result === "busy") return false;
@@ -401,7 +441,7 @@ export class ChatSession<M extends UIMessage = UIMessage> {
     if (!this.#running) return;
     const change = { type: "check", seen, id: generateId() } as const;
     const awaited = awaitedIn(this.#follower.chat);
-    const error = await post(this.#stream, { change }, this.options, this.#running.signal)
+    const error = await this.#post({ change }, this.#running.signal)
       .then((receipt) => {
         // Retention may have deleted what this page waits for.
         if (receipt?.result === "outdated") this.#follower.readAgain();
@@ -430,6 +470,7 @@ export class ChatSession<M extends UIMessage = UIMessage> {
       return chat.changes.includes(change.seen) && !hasToWait(chat, change) &&
         !(chat.isRunning && chat.attempt?.id === change.seen);
     }));
+    this.#reportExpired(chat);
     if (!this.#checked || this.#checked !== awaitedIn(chat)) this.#checkError = undefined;
     const prediction = this.#predict();
     this.#view = this.#viewOf(prediction);
@@ -439,9 +480,32 @@ export class ChatSession<M extends UIMessage = UIMessage> {
     this.#endIfIdle();
   }
 
+  /** Shows an error for messages that retention has deleted, and keeps this page's own for a retry. */
+  #reportExpired({ lost = [] }: Conversation): void {
+    if (lost.length === 0) this.#expiryError = undefined;
+    const added = lost.filter((id) => !this.#expired.has(id));
+    if (added.length === 0) return;
+    const error = this.#expiryError = new Error(EXPIRED);
+    for (const id of added) {
+      this.#expired.add(id);
+      const entry = this.#own.get(id);
+      if (!entry || !("message" in entry.change)) continue;
+      const change = {
+        type: "question",
+        id,
+        message: entry.change.message,
+        follows: null,
+      } as const;
+      this.#remove([entry]);
+      this.#entries.push({ change, body: entry.body, headers: entry.headers, error });
+    }
+    this.#call(this.options.onError, error);
+  }
+
   #viewOf({ chat, active }: Prediction): ChatView<M> {
     const { answer, chat: stored, error: readError, isLoaded, waiting } = this.#follower;
     const error = this.#entries.find(({ error }) => error)?.error ?? this.#checkError ??
+      this.#expiryError ??
       (readError && !isRetryable(readError) ? errorOf(readError) : this.#failureOf(chat));
     const isStreaming = active[0] === stored.attempt?.id && answer && hasContent(answer);
     const idle = error ? "error" : "ready";
@@ -463,9 +527,11 @@ export class ChatSession<M extends UIMessage = UIMessage> {
 
   /** Returns the same error for as long as the same answer is the last one. */
   #failureOf(chat: Conversation): Error | undefined {
-    const { messages, endings, attempt, queue } = chat;
+    const { messages, endings, attempt } = chat;
     const ending = endings.get(messages[lastTurnIndex(chat)]?.id ?? "");
-    if (!ending || ending.reason === "stopped" || queue?.some(({ asks }) => asks)) return;
+    if (!ending || ending.reason === "stopped" || activeQueue(chat).some(({ asks }) => asks)) {
+      return;
+    }
     if (!this.#failure || this.#failure.key !== attempt?.key) {
       this.#failure = { key: attempt?.key, error: new Error(ending.text) };
     }
@@ -489,6 +555,9 @@ export class ChatSession<M extends UIMessage = UIMessage> {
   }
 
   async #runTool(toolCall: ToolCall, seen: string): Promise<void> {
+    // The output would continue another user's answer with this user's request.
+    const { sender } = this.#follower.chat.attempt ?? {};
+    if (!this.#own.has(seen) && isUser(sender) && sender !== await this.#sender()) return;
     if (this.#listeners.size === 0) return;
     try {
       await this.options.onToolCall?.({ toolCall } as never);

@@ -6,7 +6,7 @@
 
 import type { UrsulaError } from "@ursula/client";
 import type { ChatStatus, UIMessage } from "ai";
-import { hasMessage, isHeld, stepsOf } from "./changes.ts";
+import { activeQueue, hasMessage, isHeld, stepsOf } from "./changes.ts";
 import { hasContent, STOPPED } from "./chunks.ts";
 import { apply, type Conversation, type Ending } from "./log.ts";
 import type { Entry } from "./outbox.ts";
@@ -23,6 +23,11 @@ export interface ChatView<M extends UIMessage = UIMessage> {
   readonly pending: ReadonlySet<string>;
   /** The ids of the last messages, which wait for an answer or an approval before them. */
   readonly queued: ReadonlySet<string>;
+  /**
+   * The ids of the queued questions whose requests the backend has lost, for example in a deploy. They
+   * wait until their sender opens the chat, or any tab passes their id to `regenerate()`.
+   */
+  readonly orphaned: ReadonlySet<string>;
   /**
    * The ids of the questions that the provider has rejected, and of the answers whose tool results it
    * has rejected. The model no longer gets those questions and results.
@@ -79,7 +84,7 @@ export function predict(
     }
   }
   const running = chat.isRunning && chat.attempt ? [chat.attempt] : [];
-  const waiting = isHeld(chat) ? [] : chat.queue?.filter(({ asks }) => asks) ?? [];
+  const waiting = isHeld(chat) ? [] : activeQueue(chat).filter(({ asks }) => asks);
   const active = [...running, ...waiting].map(({ id }) => id).filter((id) => !stopped.has(id));
   return { chat, active };
 }
@@ -88,7 +93,7 @@ export function predict(
 export function messagesInView<M extends UIMessage>(
   chat: Conversation,
   entries: readonly Entry[],
-): Pick<ChatView<M>, "messages" | "pending" | "queued" | "omitted"> {
+): Pick<ChatView<M>, "messages" | "pending" | "queued" | "orphaned" | "omitted"> {
   const queued = chat.queue?.map(({ message }) => message) ?? [];
   const messages = [...shownMessages(chat), ...queued];
   const pending = new Set<string>();
@@ -103,6 +108,7 @@ export function messagesInView<M extends UIMessage>(
     messages: messages as M[],
     pending,
     queued: new Set(queued.map(({ id }) => id)),
+    orphaned: new Set(chat.queue?.filter((one) => one.isOrphaned).map(({ message }) => message.id)),
     omitted: omittedIn(chat),
   };
 }

@@ -10,20 +10,28 @@ import { AttemptStream, BEATS_MISSED_MAX } from "./attempts.ts";
 import type { Step } from "./changes.ts";
 import type { Lifecycle } from "./lifecycle.ts";
 import {
-  appendAt,
   apply,
   type Attempt,
   type ChatEvent,
+  type Conversation,
   type Ending,
-  readChat,
   type StoredConversation,
 } from "./log.ts";
 import { ModelCall } from "./model_call.ts";
 import type { ChatHandlerOptions, Question } from "./options.ts";
 import { promptOf } from "./prompt.ts";
+import { appendTo, readChat } from "./store.ts";
 
 /** The request on whose behalf the model is asked. */
-export type Asker = Omit<Question, "messages">;
+export interface Asker extends Omit<Question, "messages"> {
+  /** Older pages name none. */
+  readonly sender: string | undefined;
+}
+
+/** Returns what the app gets for a request. The sender isn't verified, so the app doesn't get it. */
+export function questionOf({ sender: _, ...asker }: Asker, chat: Conversation): Question {
+  return { ...asker, messages: promptOf(chat) };
+}
 
 /** Only the process that has appended an attempt to the log asks the model. */
 export class Writers {
@@ -47,11 +55,11 @@ export class Writers {
 
   /** Appends a step, and asks the model if it says so. Returns false if the log has changed. */
   async commit(chat: StoredConversation, { event, asks }: Step, asker: Asker): Promise<boolean> {
-    const { ursula } = this.#options, { stream } = asker;
+    const { ursula } = this.#options, { stream, sender } = asker;
     const log = ursula.stream<ChatEvent>(stream);
-    if (!asks || event.type !== "change") return await appendAt(log, chat.offset, event);
+    if (!asks || event.type !== "change") return await appendTo(log, chat, event);
 
-    const attempt = { id: event.id, key: generateId(), beatMs: this.#beatMs };
+    const attempt = { id: event.id, key: generateId(), beatMs: this.#beatMs, sender };
     const begun = { ...event, attempt };
     const answer = new AttemptStream(ursula, stream, attempt);
     const begin = () => {
@@ -61,7 +69,7 @@ export class Writers {
       this.#life.keep(new AttemptStream(ursula, stream, chat.attempt).delete());
     };
     await answer.create();
-    const isStored = await appendAt(log, chat.offset, begun).catch(async (error) => {
+    const isStored = await appendTo(log, chat, begun).catch(async (error) => {
       if (isRetryable(error)) this.#life.keep(this.#ifStored(stream, attempt, begin));
       // Each try would leave a stream, which counts for the quota, too.
       else if (hasCode(error, "bucket_full")) await answer.delete();
@@ -101,17 +109,13 @@ export class Writers {
   }
 
   async #write(chat: StoredConversation, attempt: Attempt, asker: Asker): Promise<void> {
-    const { ursula, errorText = () => "Something has gone wrong." } = this.#options;
     const stop = new AbortController();
     if (this.#life.deadline.aborted) stop.abort();
-    const call = new ModelCall(promptOf(chat), {
-      answer: (messages) => this.#options.answer({ ...asker, messages, abortSignal: stop.signal }),
-      errorText,
-      signal: stop.signal,
-    });
+    const question = { ...questionOf(asker, chat), abortSignal: stop.signal };
+    const call = new ModelCall(this.#options, question);
     this.#stops.set(attempt.key, stop);
     try {
-      const answer = new AttemptStream(ursula, asker.stream, attempt);
+      const answer = new AttemptStream(this.#options.ursula, asker.stream, attempt);
       const ending = await answer.write(call, chat.incarnation, stop);
       const hasQueue = await this.#life.persist(() => this.end(asker.stream, attempt, ending));
       if (hasQueue) this.#onQueue(asker);

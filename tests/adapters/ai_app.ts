@@ -227,6 +227,12 @@ export const TEA: UIMessageChunk[] = [
   { type: "text-end", id: "t" },
 ];
 
+/** A client whose token names this subject, and is renewed for each request. */
+export function clientOf(sub: string): Ursula {
+  const token = () => `x.${btoa(JSON.stringify({ sub, jti: crypto.randomUUID() }))}.x`;
+  return new Ursula(api.url, { token });
+}
+
 /** A client whose requests, and the parts of their responses, wait for the result of `gate`. */
 export function gatedClient(gate: () => Promise<void>): Ursula {
   return new Ursula(api.url, {

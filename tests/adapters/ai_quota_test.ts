@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import type { ChatSession } from "../../adapters/ai.ts";
-import { App, until } from "./ai_app.ts";
+import { App, textOf, until } from "./ai_app.ts";
 
 const LONG = "tea".repeat(2_000);
 
@@ -39,6 +39,19 @@ Deno.test("a question that doesn't fit is refused, leaves nothing, and can be se
   page.retry();
   (await app.call(1)).say("Yes").end();
   await app.shows(`${LONG} | Yes | ready`, page);
+});
+
+Deno.test("a question that doesn't fit stays when the next one is sent", async () => {
+  await using app = newApp();
+  await leaveRoom(app, 3_000);
+  const page = await app.open();
+  await page.sendMessage({ text: LONG });
+  const sent = page.sendMessage({ text: "Tea?" });
+  (await app.call(1)).say("Yes").end();
+  await sent;
+  assert.equal(textOf(page), `Tea? | Yes | ${LONG} | error`);
+  page.clearError();
+  await app.shows("Tea? | Yes | ready", page);
 });
 
 for (const room of [0, 3_000]) {

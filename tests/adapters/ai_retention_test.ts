@@ -17,6 +17,9 @@ import {
 import { endingInChat } from "../../adapters/ai/endings.ts";
 import { apply, type ChatEvent, type Conversation, EMPTY } from "../../adapters/ai/log.ts";
 import { promptOf } from "../../adapters/ai/prompt.ts";
+import { readChat, withBacklog } from "../../adapters/ai/store.ts";
+import { eventually } from "../http/expect.ts";
+import { App, messageOf, textOf, until } from "./ai_app.ts";
 
 const ACTIONS = [
   "ask",
@@ -104,7 +107,9 @@ Deno.test("after any cut, the rest of a log is the end of the same conversation"
     fc.property(actions, (actions) => {
       const log: ChatEvent[] = [];
       for (const [at, [action, pick]] of actions.entries()) {
-        log.push(...eventsFor(log.reduce(apply, EMPTY), action, pick, `${at}`));
+        for (const event of eventsFor(log.reduce(apply, EMPTY), action, pick, `${at}`)) {
+          log.push(withBacklog(log.reduce(apply, EMPTY), event));
+        }
       }
       const whole = log.reduce(apply, EMPTY);
       for (const cut of log.keys()) {
@@ -114,12 +119,61 @@ Deno.test("after any cut, the rest of a log is the end of the same conversation"
         for (const { id } of rest.messages) {
           assert.deepEqual(rest.endings.get(id), whole.endings.get(id));
         }
-        for (const queued of rest.queue ?? []) {
-          assert.ok(whole.queue?.includes(queued));
-        }
-        if (rest.messages.length > 0) assert.equal(rest.isRunning, whole.isRunning);
+        const kept = whole.queue?.filter(({ id }) => !rest.lost?.includes(id)) ?? [];
+        assert.deepEqual(new Set(rest.queue), new Set(kept));
+        assert.equal(kept.length + (rest.lost?.length ?? 0), whole.queue?.length ?? 0);
+        assert.equal(rest.isRunning, whole.isRunning);
       }
     }),
     { numRuns: 500 },
   );
+});
+
+/** Has retention delete all but the newest event. */
+async function cut({ ursula, stream }: App): Promise<void> {
+  const log = ursula.stream(stream);
+  await log.retain({ maxBytes: 1 });
+  await eventually(async () => (await log.last(2)).messages.length === 1, "events are deleted");
+  await log.retain({ maxBytes: 0 });
+}
+
+Deno.test("a running answer outlasts its question, and a deleted queued one is reported", async () => {
+  await using app = new App();
+  const errors: Error[] = [];
+  const page = await app.open({ onError: (error) => void errors.push(error) });
+  for (const text of "ABC") page.sendMessage(messageOf("user", text));
+  await until(() => page.view.pending.size === 0, "all are stored");
+  await cut(app);
+  (await app.call(1)).say("a").end();
+  (await app.call(2)).say("c").end();
+  await until(() => page.view.status === "error", "the page shows an error");
+  assert.equal(textOf(page), "A | a | C | c | B | error");
+  assert.match(errors.join(), /^Error: Queued messages were deleted[^:]*$/);
+  await app.shows("a | C | c | error");
+
+  page.retry();
+  (await app.call(3)).say("b").end();
+  await app.shows("a | C | c | B | b | ready");
+  await until(() => textOf(page) === "A | a | C | c | B | b | ready", "the error is gone");
+  assert.equal(app.calls.length, 3);
+});
+
+Deno.test("a queued question that the end of an answer pushes out is reported", async () => {
+  await using app = new App();
+  const page = await app.open();
+  for (const text of "AB") page.sendMessage(messageOf("user", text));
+  await until(() => page.view.pending.size === 0, "both are stored");
+  // The queue waits for the approval.
+  (await app.call(1)).use("pay").end("tool-calls");
+  await eventually(async () => !(await readChat(app.ursula, app.stream)).isRunning, "it has ended");
+  await cut(app);
+  await app.shows("tool-pay:approval-requested | error");
+
+  // This page hasn't shown the error, so its question doesn't clear it.
+  page.sendMessage(messageOf("user", "C"));
+  (await app.call(2)).say("c").end();
+  await app.shows("tool-pay:output-denied | C | c | error");
+  await until(() => textOf(page).endsWith("C | c | B | error"), "the page has the lost question");
+  page.clearError();
+  assert.equal(textOf(page), "A | tool-pay:output-denied | C | c | ready");
 });

@@ -4,6 +4,7 @@ import assert from "node:assert/strict";
 import type { UIMessage } from "ai";
 import type { Entry } from "../../adapters/ai/outbox.ts";
 import { clearUnsentMessages, SavedChanges } from "../../adapters/ai/saved.ts";
+import { senderOf } from "../../adapters/ai/sender.ts";
 
 const TEXT = { type: "text", text: "Hello" } as const;
 
@@ -50,4 +51,14 @@ Deno.test("a message that overflows the storage warns before a reload, and keeps
   assert.match(`${restored?.error}`, /not sent.*too large/);
   saved.forget(entry);
   assert.equal(mayLeave(), true);
+});
+
+Deno.test("a tab stays the same sender after a reload, but not with another user", async () => {
+  using _tab = inTab();
+  const sender = (token?: string) => senderOf({ urls: [], token }, crypto.randomUUID());
+  const first = await sender();
+  assert.equal(await sender(), first);
+  assert.notEqual(await sender("another token"), first);
+  clearUnsentMessages();
+  assert.notEqual(await sender(), first);
 });

@@ -5,6 +5,7 @@ import { browserOptions } from "../http/browser.ts";
 import { isLong } from "../long.ts";
 import {
   askBeforeRestore,
+  askWithoutSpace,
   deployWithQueue,
   logOutWithUnsent,
   mistype,
@@ -29,6 +30,7 @@ Deno.test("the starter's chat survives", browserOptions, async (test) => {
   await test.step("questions before a restore", () => askBeforeRestore(stage));
   await test.step("typing right after a click", () => typeAtOnce(stage));
   await test.step("a deploy with queued messages", () => deployWithQueue(stage));
+  await test.step("questions without space", () => askWithoutSpace(stage));
   await test.step("a logout with unsent questions", () => logOutWithUnsent(stage));
   await test.step("wrong settings", () => mistype(stage));
   // This leaves the stage without a server.

@@ -50,7 +50,7 @@ export class Turn {
    * @param early what it is if it ends even before that
    */
   begin(plans: readonly Plan[], kept = "", early: readonly string[] = []): void {
-    this.isRejected = plans[0]?.kind === "refuses";
+    this.isRejected = plans.at(-1)?.kind === "refuses";
     this.#stages = [...early, kept];
     for (const { kind, words } of plans) {
       if (kind === "refund" || kind === "localTime") {
@@ -74,6 +74,12 @@ export class Turn {
       }[kind];
     }
     this.#begun = [...this.#stages];
+  }
+
+  /** Returns the line that the model no longer gets, in whole or in part, if the answer is this. */
+  omittedWith(answer: string): string | undefined {
+    if (!this.isRejected || !answer.endsWith("(failed)")) return;
+    return answer.includes("[") ? answer : this.question;
   }
 
   /** A page has shown this. */

@@ -38,7 +38,7 @@ async function visit(stage: Stage, user: string) {
 
 /** @param list titles, each followed by its unread count */
 async function shows(tab: Tab, lines: string[], list: string[]): Promise<void> {
-  const expected = JSON.stringify({ lines, list, notice: "" });
+  const expected = JSON.stringify({ lines, omitted: [], list, notice: "" });
   let shown = "";
   // The page may be reloading.
   const read = () => tab.read().then(JSON.stringify, String);
@@ -198,6 +198,26 @@ export async function deployWithQueue(stage: Stage): Promise<void> {
   await untilExit();
   await b.goTo(id);
   await shows(b, ["K", "k end", "L", "l", "tea"], ["K"]);
+}
+
+/** Refused questions stay beside later ones, even if they were to create their chat. */
+export async function askWithoutSpace(stage: Stage): Promise<void> {
+  await using user = await visit(stage, "uma");
+  const { a, ask } = user;
+  const refused = (...lines: string[]) =>
+    eventually(async () => {
+      const shown = await a.read();
+      const isSending = await a.page.locator("[role=log][aria-busy=true]").count() > 0;
+      return !isSending && String(shown.lines) === String(lines);
+    }, `the page shows ${lines}`);
+  await stage.operator.setQuota("uma", 1);
+  await ask(a, "M");
+  await refused(`M ${PENDING}`);
+  await stage.operator.setQuota("uma", 1_000_000);
+  await ask(a, "N");
+  await refused("N", "n", `M ${PENDING}`);
+  await a.press("Try again");
+  await shows(a, ["N", "n", "M", "m"], ["N"]);
 }
 
 /** A logout leaves no unsent question in any tab of the browser. */

@@ -38,6 +38,10 @@ export class Operator {
     for (const name of await this.#streamsOf(user)) await this.#ursula.stream(name).delete();
   }
 
+  async setQuota(user: string, bytes: number): Promise<void> {
+    await this.#ursula.bucket("users").setQuota(user, bytes);
+  }
+
   /** As in `ursulactl restore`, each copy is a new stream. */
   async restore(backup: Backup): Promise<void> {
     for (const [name, messages] of backup) {

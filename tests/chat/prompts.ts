@@ -26,17 +26,13 @@ export function promptsOf(turns: readonly Turn[], expired: number): string[][] {
   for (const turn of turns) {
     add((prompt) => [[...prompt, turn.question]]);
     if (turn === turns.at(-1)) break;
-    add((prompt) => [...new Set(turn.answers)].map((answer) => withAnswer(prompt, turn, answer)));
-    for (const reminder of turn.reminders) add((prompt) => [[...prompt, `${reminder}!`]]);
+    add((prompt) =>
+      [...new Set(turn.answers)].map((answer) => {
+        const omitted = turn.omittedWith(answer);
+        return [...prompt.filter((line) => line !== omitted), answer];
+      })
+    );
+    for (const reminder of turn.reminders) add((prompt) => [[...prompt, reminder]]);
   }
   return prompts.map((prompt) => wordsOf(prompt.join(" ")));
-}
-
-function withAnswer(prompt: string[], { isRejected }: Turn, answer: string): string[] {
-  const hasContent = wordsOf(answer).length > 0 || answer.includes("[");
-  if (hasContent) return [...prompt, answer];
-  if (answer !== "(failed)" || !isRejected) return prompt;
-  // A rejection drops all questions that have no answer yet. Reminders, which end with `!`, are none.
-  const answered = prompt.findLastIndex((message) => !/[?!]$/.test(message));
-  return prompt.filter((message, at) => at <= answered || message.endsWith("!"));
 }

@@ -11,7 +11,7 @@
 import assert from "node:assert/strict";
 import { setTimeout } from "node:timers/promises";
 import type { BrowserContext } from "playwright-core";
-import { readChat, type StoredConversation } from "../../adapters/ai/log.ts";
+import { readChat, type StoredConversation } from "../../adapters/ai.ts";
 import type { Ursula } from "../../client/mod.ts";
 import { SimRandom } from "../sim/random.ts";
 import { Conversation } from "./conversation.ts";
@@ -20,7 +20,7 @@ import type { Backup } from "./operator.ts";
 import { promptsOf, wordsOf } from "./prompts.ts";
 import type { Plan } from "./provider.ts";
 import type { Stage } from "./stage.ts";
-import { Tab } from "./tab.ts";
+import { type Shown, Tab } from "./tab.ts";
 
 interface Chat {
   /** Changes with its first question. */
@@ -478,7 +478,7 @@ export class Story {
       for (const tab of tabs) {
         const shown = await tab.read();
         ({ lines } = shown);
-        const problem = shown.notice || await this.#problemWith(chat, lines);
+        const problem = shown.notice || await this.#problemWith(chat, shown);
         if (!problem) continue;
         const allowed = chat.expected.lines.slice(chat.expected.expired).map((line) =>
           line.join(" | ")
@@ -493,11 +493,18 @@ export class Story {
     for (const [at, tab] of tabs.entries()) if (tab !== last) await tab.goTo(before[at] ?? "");
   }
 
-  async #problemWith(chat: Chat, lines: readonly string[]): Promise<string | undefined> {
+  async #problemWith(chat: Chat, { lines, omitted }: Shown): Promise<string | undefined> {
     const { provider, refunds } = this.#stage;
     const { expected } = chat;
     const answers = expected.match(lines);
     if (!answers) return "the messages are wrong";
+    // The provider compares each prompt with the same marks.
+    const marked = expected.turns.flatMap((turn, at) => {
+      const line = turn.omittedWith(answers[at] ?? "");
+      const position = expected.positionOf(turn) + Number(line !== turn.question);
+      return line && position >= expected.lines.length - lines.length ? [line] : [];
+    });
+    if (String(omitted) !== String(marked)) return `${omitted} is marked, instead of ${marked}`;
     for (const [at, { question }] of expected.turns.entries()) {
       if (answers[at]?.endsWith(RUNNING) !== provider.isHeld(question)) {
         return "the model is out of step";

@@ -13,6 +13,8 @@ import { RUNNING } from "./model.ts";
 export interface Shown {
   /** The messages, in the notation of `model.ts`. */
   readonly lines: string[];
+  /** The lines that are marked as not sent to the model. */
+  readonly omitted: string[];
   /** The title of each listed chat, with its unread count. */
   readonly list: string[];
   /** An error outside of the answers, or that something is on its way. */
@@ -112,6 +114,7 @@ export class Tab {
             : textContent
         ).join(" ").replace(/\s+/g, " ").trim()
       );
+      const omitted = lines.filter((_, at) => all("article")[at]?.querySelector("[data-omitted]"));
       const canStop = all("button").some(({ textContent }) => textContent === "Stop");
       if (canStop) {
         const next = all("article[data-queued=false]").length;
@@ -124,6 +127,7 @@ export class Tab {
         .some((key) => key.endsWith(`/${location.hash.slice(1)}`));
       return {
         lines,
+        omitted,
         list: all("nav a").map(({ textContent }) => textContent ?? ""),
         notice: isLoading ? "loading" : isSending ? "sending" : notices.join(),
       };

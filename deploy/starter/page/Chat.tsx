@@ -65,12 +65,15 @@ export function Chat({ id, account: { user, ursula, renew }, question, begin }: 
 
   const scroller = useRef<HTMLDivElement>(null);
   function ask(text: string) {
-    const mayExist = isBusy || chat.isLoading || messages.some(({ role }) => role === "assistant");
-    if (isNewChat(id) || !mayExist) {
+    const isEmpty = !isBusy && !chat.isLoading &&
+      !messages.some(({ role }) => role === "assistant");
+    // If the first question was refused, it stays, and this one creates the chat instead.
+    const isFirst = isEmpty && chat.pending.has(id);
+    if (isNewChat(id) || (isEmpty && !isFirst)) {
       chat.clearError();
       return begin(text);
     }
-    chat.sendMessage({ text });
+    chat.sendMessage({ text }, { body: { isFirst } });
     scroller.current?.scrollTo({ top: 0 }); // its end
   }
 

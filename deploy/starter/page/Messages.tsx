@@ -45,6 +45,15 @@ export function Question({ chat, message }: Props) {
       {chat.pending.has(message.id)
         ? <small data-mark="pending">Not sent yet</small>
         : chat.queued.has(message.id) && <small data-mark="queued">Queued</small>}
+      {chat.omitted.has(message.id) && <small data-omitted>Not sent to the model</small>}
+      {chat.orphaned.has(message.id) && (
+        <button
+          type="button"
+          onClick={() => chat.regenerate({ messageId: message.id })}
+        >
+          Send again
+        </button>
+      )}
       <button type="button" className="quiet" onClick={() => setEditing(true)}>
         Edit
       </button>
@@ -80,6 +89,11 @@ export function Answer(
             </button>
           )}
         </p>
+      )}
+      {chat.omitted.has(message.id) && (
+        <small data-omitted>
+          Tool result not sent to the model
+        </small>
       )}
       {isQueued && <small data-mark="queued">Queued</small>}
       {!isQueued && !(isLast && (isBusy || ending)) && (

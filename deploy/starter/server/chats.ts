@@ -44,7 +44,7 @@ export function createChats(
       // The margin lets a user stop the last answers of a full chat.
       return await isLarger(ursula, stream, 2 * chatBytes) ? chatIsFull() : stream;
     },
-    async admit({ stream, id, messages }) {
+    async admit({ stream, id, messages, body }) {
       const { user } = partsOf(stream);
       const count = (questions.get(user) ?? 0) + 1;
       questions.set(user, count);
@@ -55,7 +55,8 @@ export function createChats(
       }
       if (await isLarger(ursula, stream, chatBytes)) return chatIsFull();
       // Only its first question creates a chat. Any other would take the name of a deleted one.
-      if (messages[0]?.id !== id && !await ursula.stream(stream).info()) {
+      const isFirst = messages[0]?.id === id || body.isFirst === true;
+      if (!isFirst && !await ursula.stream(stream).info()) {
         return new Response("This chat has been deleted. Please ask in a new one.", {
           status: 410,
         });

@@ -1,0 +1,43 @@
+/**
+ * Identifies who sends a page's requests, so that the backend never runs a queued question with
+ * another user's request.
+ *
+ * @module
+ */
+
+import type { Access } from "@ursula/client";
+import { generateId } from "ai";
+import { ownerOf, SUBJECT } from "../identity.ts";
+import { pause } from "../pause.ts";
+import { tabId } from "./saved.ts";
+
+const USER = "user-";
+/** A token function that hangs must not keep a question from being sent. */
+const TOKEN_MS_MAX = 3_000;
+
+/**
+ * Returns an id for the subject of a JWT, or else for the tab and its token. Without a subject, a
+ * token may be shared by many users.
+ *
+ * @param sessionId stands for the tab outside of a browser
+ */
+export async function senderOf({ token }: Access, sessionId: string): Promise<string> {
+  const done = new AbortController();
+  const late = pause(TOKEN_MS_MAX, done.signal).then(() => Promise.reject(new Error("too late")));
+  const current = async () => typeof token === "function" ? await token() : token;
+  try {
+    const owner = ownerOf(await Promise.race([current(), late]));
+    if (owner.startsWith(SUBJECT)) return USER + owner.slice(SUBJECT.length);
+    return `tab-${ownerOf(`${tabId() ?? sessionId} ${owner}`)}`;
+  } catch {
+    // The user is unknown, so this request gets an id that no other has.
+    return `request-${generateId()}`;
+  } finally {
+    done.abort();
+  }
+}
+
+/** Whether a sender is the same in all of a user's tabs. */
+export function isUser(sender: string | undefined): boolean {
+  return sender?.startsWith(USER) ?? false;
+}
