@@ -15,7 +15,7 @@ export type { Answer } from "./ai/answers.ts";
 export type { ChatHandlerOptions, ChatRequest, Question, StoredAnswer } from "./ai/options.ts";
 export type { ChatHandler } from "./ai/handler.ts";
 export { createChatHandler } from "./ai/handler.ts";
-export type { Conversation, Ending, Queued, StoredConversation } from "./ai/log.ts";
+export type { Conversation, Ending, Queued, QueuedId, StoredConversation } from "./ai/log.ts";
 export { readChat } from "./ai/store.ts";
 export type { ChatSessionOptions } from "./ai/session.ts";
 export { ChatSession } from "./ai/session.ts";

@@ -21,7 +21,13 @@ export type Intent =
    * can't read the queue.
    */
   | { readonly type: "question"; readonly message: UIMessage; readonly follows?: string | null }
-  | { readonly type: "edit"; readonly message: UIMessage; readonly seen: string }
+  /** `isResend` does nothing once the question has left the queue. */
+  | {
+    readonly type: "edit";
+    readonly message: UIMessage;
+    readonly seen: string;
+    readonly isResend?: true;
+  }
   | { readonly type: "regenerate"; readonly messageId: string; readonly seen: string }
   | { readonly type: "retry"; readonly seen: string }
   | { readonly type: "stop"; readonly seen: string }
@@ -77,7 +83,7 @@ export function hasToWait(chat: Conversation, change: Change): boolean {
     case "output":
       return chat.isRunning && !isOutdated(chat, change);
     case "stop":
-      return chat.queue?.some(({ id }) => id === change.seen) ?? false;
+      return activeQueue(chat).some(({ id }) => id === change.seen);
     default:
       return false;
   }
@@ -156,6 +162,7 @@ export function stepsOf(chat: Conversation, change: Change): Step[] {
     const { message } = change;
     const isQueued = chat.queue?.some((one) => one.asks && one.message.id === message.id);
     if (isQueued) return [queueStep({ id, message, asks: true })];
+    if (change.isResend) return [];
   }
   const effect = effectOf(chat, change);
   if (!effect) return [];

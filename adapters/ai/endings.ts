@@ -6,7 +6,7 @@
 
 import type { UIMessage, UIMessageChunk } from "ai";
 import { MessageBuilder } from "./builder.ts";
-import { chunksOf, hasContent, INTERRUPTED, isData, type Item } from "./chunks.ts";
+import { chunksOf, hasContent, INTERRUPTED, isData, isPromptPart, type Item } from "./chunks.ts";
 import { type Conversation, type Ended, type Ending, withVerdict } from "./log.ts";
 import { isAppTool, leaveToPage, settle } from "./tools.ts";
 
@@ -44,15 +44,27 @@ export async function endedOf(start: UIMessage, items: readonly Item[]): Promise
   return { message: (ending ? settle : leaveToPage)(message), ending, finishReason, hasData };
 }
 
-/** Completes an ending for the log: with the rejected input, and with advice if failures repeat. */
+/** Completes an ending for the log: with what prompts leave out, and with advice if failures repeat. */
 export function endingInChat(chat: Conversation, answer: UIMessage, ending: Ending): Ending {
-  if (ending.reason !== "failed" || ending.isTemporary) return ending;
-  const before = chat.messages.at(-2), question = before?.role === "user" ? [before.id] : [];
+  const omitted = omittedAfter(chat, answer, ending);
+  const isRepeated = chat.isFailing && ending.reason === "failed";
   return {
     ...withVerdict(ending, false),
-    ...ending.isRejected && { omitted: answer.parts.some(isAppTool) ? [answer.id] : question },
-    ...chat.isFailing && { text: `${ending.text} ${ADVICE}` },
+    ...omitted && { omitted },
+    ...isRepeated && { text: `${ending.text} ${ADVICE}` },
   };
+}
+
+function omittedAfter(
+  { messages, attempt }: Conversation,
+  answer: UIMessage,
+  { isRejected }: Ending,
+): readonly string[] | undefined {
+  const before = messages.at(-2), start = messages.at(-1) ?? answer;
+  if (isRejected && answer.parts.some(isAppTool)) return [answer.id];
+  if (isRejected) return before?.role === "user" ? [before.id] : [];
+  const hasOutput = answer.parts.slice(start.parts.length).some(isPromptPart);
+  return hasOutput ? undefined : attempt?.resent;
 }
 
 function isLastStepEmpty(chunks: readonly UIMessageChunk[]): boolean {

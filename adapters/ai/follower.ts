@@ -114,7 +114,7 @@ export class Follower {
   }
 
   async #follow(signal: AbortSignal): Promise<void> {
-    this.#key = undefined;
+    this.#key = this.answer = undefined;
     signal.addEventListener("abort", () => this.#restart.abort());
     for (let retries = 0; !signal.aborted;) {
       const hurry = (this.#hurry = new AbortController()).signal;

@@ -162,7 +162,10 @@ class Backend {
     const { ursula } = this.#options, { change } = content, { stream, body, sender } = asker;
     for (let isAdmitted = false, existed = false;;) {
       const stored = await readChat(ursula, stream);
-      const chat = { ...stored, lost: stored.lost?.filter((id) => !content.lost?.includes(id)) };
+      const chat = {
+        ...stored,
+        lost: stored.lost?.filter(({ id }) => !content.lost?.includes(id)),
+      };
       // The app may not want a chat that was just deleted to begin again.
       if (existed && chat.offset === undefined) isAdmitted = false;
       existed = chat.offset !== undefined;

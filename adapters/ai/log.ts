@@ -47,6 +47,8 @@ export interface Attempt {
   readonly beatMs: number;
   /** The sender of the request that started the attempt. */
   readonly sender?: string | undefined;
+  /** The rejected messages that it sends again. They stay omitted if it ends without output. */
+  readonly resent?: readonly string[] | undefined;
 }
 
 /** Replaces the end of a conversation. */
@@ -105,12 +107,15 @@ interface QueueEvent extends Queued {
   readonly behind?: { readonly attempt: Attempt; readonly messageId: string };
 }
 
+/** Identifies a queued message and its sender. */
+export type QueuedId = Pick<Queued, "id" | "sender">;
+
 /** The state of the queue after an event. Empty lists are left out, and older releases store none. */
 interface Backlog {
-  /** The `id` of each queued message. */
-  readonly waiting?: readonly string[];
+  /** The queued messages. */
+  readonly waiting?: readonly QueuedId[];
   /** See `Conversation.lost`. */
-  readonly lost?: readonly string[];
+  readonly lost?: readonly QueuedId[];
 }
 
 /** A message of a chat's stream. An `end` repeats its attempt, whose `change` can expire first. */
@@ -133,17 +138,17 @@ export interface Conversation<M extends UIMessage = UIMessage> {
   /** The queued messages, in order. */
   readonly queue?: readonly Queued<M>[] | undefined;
   /**
-   * The `id` of each queued message that retention has deleted. It stays here until a page that has
-   * shown the error sends a message.
+   * The queued messages that retention has deleted. Each stays here until its user, or anybody if it
+   * has none, has seen the error and sends a message.
    */
-  readonly lost?: readonly string[] | undefined;
+  readonly lost?: readonly QueuedId[] | undefined;
   /** The incomplete answers, by the ids of their messages. */
   readonly endings: ReadonlyMap<string, Ending>;
   /** The newest attempt. */
   readonly attempt: Attempt | undefined;
   /** Whether the newest attempt is still running. */
   readonly isRunning: boolean;
-  /** Whether the last attempt that has ended has failed, other than by an outage. */
+  /** Whether the last attempt that has ended has failed. */
   readonly isFailing?: boolean | undefined;
   /** The ids of all changes, which are used to deduplicate retried requests. */
   readonly changes: readonly string[];
@@ -183,7 +188,7 @@ export function applyAll(chat: Conversation, events: readonly ChatEvent[]): Conv
   for (const event of events) {
     if (event?.lost) {
       // A page that has been open for longer still has these messages.
-      const { lost } = event;
+      const lost = event.lost.map(({ id }) => id);
       queue &&= byMessageId([...queue.values()].filter(({ id }) => !lost.includes(id)));
       changes = changes.filter((id) => !lost.includes(id));
     }
@@ -199,7 +204,7 @@ export function applyAll(chat: Conversation, events: readonly ChatEvent[]): Conv
       if (!attempt && event.attempt) changes.push(event.attempt.id);
       attempt ??= event.attempt;
       isRunning = false;
-      isFailing = event.ending?.reason === "failed" && !event.ending.isTemporary;
+      isFailing = event.ending?.reason === "failed";
     } else if (event?.type === "queue") {
       const { behind, waiting: _, lost: __, ...queued } = event;
       if (behind && !attempt) {
@@ -230,9 +235,9 @@ export function applyAll(chat: Conversation, events: readonly ChatEvent[]): Conv
   return { messages, queue: queued, lost, endings, attempt, isRunning, isFailing, changes };
 }
 
-function lostAfter(event: Backlog | undefined, queue: readonly Queued[] = []): string[] {
+function lostAfter(event: Backlog | undefined, queue: readonly Queued[] = []): QueuedId[] {
   const known = new Set(queue.map(({ id }) => id));
-  return [...event?.lost ?? [], ...event?.waiting?.filter((id) => !known.has(id)) ?? []];
+  return [...event?.lost ?? [], ...event?.waiting?.filter(({ id }) => !known.has(id)) ?? []];
 }
 
 function byMessageId(queue: readonly Queued[]): Map<string, Queued> {

@@ -7,7 +7,7 @@
 
 import type { UIMessage } from "ai";
 import { hasContent, isPromptPart } from "./chunks.ts";
-import type { Conversation } from "./log.ts";
+import { apply, type ChangeEvent, type Conversation } from "./log.ts";
 import { omittedByOlderReleases } from "./older_rejections.ts";
 import {
   isApproved,
@@ -47,6 +47,17 @@ export function omittedIn(chat: Conversation): Set<string> {
     }
   }
   return omitted;
+}
+
+/** Returns the ids of the rejected messages that a change sends again as they are, if any. */
+export function resentBy(chat: Conversation, change: ChangeEvent): string[] | undefined {
+  const after = apply(chat, change), stillOmitted = omittedIn(after);
+  const isEdited = (id: string) =>
+    change.messages.some((one) => one.id === id && one.role === "user");
+  const resent = [...omittedIn(chat)].filter((id) =>
+    !stillOmitted.has(id) && !isEdited(id) && after.messages.some((one) => one.id === id)
+  );
+  return resent.length > 0 ? resent : undefined;
 }
 
 /** Replaces the newest tool results with placeholders. */

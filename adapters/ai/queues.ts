@@ -43,8 +43,8 @@ interface Run extends Requests {
   latest?: Asker | undefined;
   /** Whether the log has to be read once more. */
   isStale: boolean;
-  /** The end of the log at which a message was last due, and when this process first saw that. */
-  due?: { readonly offset: string | undefined; readonly sinceMs: number };
+  /** The message that was last due, with the attempt before it, and when this process first saw that. */
+  due?: { readonly turn: string; readonly sinceMs: number } | undefined;
   /** Ends the current wait. */
   waiting?: AbortController;
   done?: Promise<void>;
@@ -148,17 +148,18 @@ export class Queues {
     due: Queued,
     signal: AbortSignal,
   ): Promise<boolean> {
-    const { stream } = run, { offset } = chat, asker = askerFor(run, due);
+    const { stream } = run, turn = `${chat.attempt?.key} ${due.id}`, asker = askerFor(run, due);
     if (due.asks && !due.sender && !asker) return false;
-    if (!run.due || run.due.offset !== offset) run.due = { offset, sinceMs: performance.now() };
+    if (run.due?.turn !== turn) run.due = { turn, sinceMs: performance.now() };
     const waitMs = run.due.sinceMs + this.#delayMs(run, chat, due) - performance.now();
     const step = appendStep(due);
     if (waitMs > 0) await pause(Math.min(waitMs, HEAD_START_MS), signal);
     else if (asker) {
       const isStored = await this.#writers.commit(chat, step, { ...asker, body: due.body ?? {} });
       if (isStored) run.own.delete(due.id);
-    } else if (due.sender) await this.#setOrphaned(stream, chat, due.sender, true);
-    else await appendTo(this.#ursula.stream(stream), chat, step.event);
+    } else if (due.sender) {
+      if (await this.#setOrphaned(stream, chat, due.sender, true)) run.due = undefined;
+    } else await appendTo(this.#ursula.stream(stream), chat, step.event);
     return true;
   }
 

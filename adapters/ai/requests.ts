@@ -17,7 +17,7 @@ export interface ChangeRequest {
   readonly body: Record<string, unknown>;
   /** Identifies the page's user or tab; see `sender.ts`. */
   readonly sender?: string | undefined;
-  /** The part of `Conversation.lost` for which the page has shown an error. */
+  /** The ids in `Conversation.lost` that the page's user has seen and may clear. */
   readonly lost?: readonly string[] | undefined;
 }
 

@@ -7,7 +7,7 @@
 
 import type { Access } from "@ursula/client";
 import { generateId } from "ai";
-import { ownerOf, SUBJECT } from "../identity.ts";
+import { ownerOf, SUBJECT, userOf } from "../identity.ts";
 import { pause } from "../pause.ts";
 import { tabId } from "./saved.ts";
 
@@ -26,9 +26,9 @@ export async function senderOf({ token }: Access, sessionId: string): Promise<st
   const late = pause(TOKEN_MS_MAX, done.signal).then(() => Promise.reject(new Error("too late")));
   const current = async () => typeof token === "function" ? await token() : token;
   try {
-    const owner = ownerOf(await Promise.race([current(), late]));
-    if (owner.startsWith(SUBJECT)) return USER + owner.slice(SUBJECT.length);
-    return `tab-${ownerOf(`${tabId() ?? sessionId} ${owner}`)}`;
+    const value = await Promise.race([current(), late]) ?? "", user = userOf(value);
+    if (ownerOf(value).startsWith(SUBJECT)) return USER + hashOf(user);
+    return `tab-${hashOf(`${tabId() ?? sessionId} ${user}`)}`;
   } catch {
     // The user is unknown, so this request gets an id that no other has.
     return `request-${generateId()}`;
@@ -40,4 +40,18 @@ export async function senderOf({ token }: Access, sessionId: string): Promise<st
 /** Whether a sender is the same in all of a user's tabs. */
 export function isUser(sender: string | undefined): boolean {
   return sender?.startsWith(USER) ?? false;
+}
+
+/** Whether a message belongs to a user other than this sender. */
+export function isOthers(owner: string | undefined, sender: string | undefined): boolean {
+  return isUser(owner) && owner !== sender;
+}
+
+/** FNV-1a with 64 bits. `crypto.subtle` is missing in pages without HTTPS. */
+function hashOf(text: string): string {
+  let hash = 0xcbf29ce484222325n;
+  for (const byte of new TextEncoder().encode(text)) {
+    hash = BigInt.asUintN(64, (hash ^ BigInt(byte)) * 0x100000001b3n);
+  }
+  return hash.toString(36);
 }

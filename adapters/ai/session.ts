@@ -30,7 +30,7 @@ import { type BackendOptions, type Entry, nextEntry, post, replacedBy } from "./
 import { PageTools, type ToolCall } from "./page_tools.ts";
 import { pause } from "../pause.ts";
 import { SavedChanges } from "./saved.ts";
-import { isUser, senderOf } from "./sender.ts";
+import { isOthers, isUser, senderOf } from "./sender.ts";
 import { type ChatView, messagesInView, predict, type Prediction, shownMessages } from "./view.ts";
 
 /** Options of a {@linkcode ChatSession}. The callbacks are those of `useChat()`. */
@@ -60,7 +60,8 @@ const ARRIVAL_MS = 5_000;
 /** How long a queued message can be due before the page asks a backend to look at it. */
 const STALLED_MS = 700;
 const LOST = "Your message was not saved. The chat may have been deleted or restored.";
-const EXPIRED = "Queued messages were deleted before their turn, because the chat is too large.";
+const EXPIRED =
+  "Queued messages were deleted before their turn, because this chat only keeps its newest ones.";
 const OUTDATED = "The chat has changed in the meantime, so your edit was not saved.";
 
 /**
@@ -186,7 +187,12 @@ export class ChatSession<M extends UIMessage = UIMessage> {
     if (shownId === undefined) return;
     if (this.#refusedQuestion(shownId)) return await this.retry(options);
     const message = messages.find(({ id }) => id === shownId && orphaned.has(id));
-    if (message) return await this.#ask({ type: "edit", message, seen: this.#seen() }, options);
+    if (message) {
+      return await this.#ask(
+        { type: "edit", message, seen: this.#seen(), isResend: true },
+        options,
+      );
+    }
     // The model can give its answer another id than the log has, but its question's is certain.
     const { answer, chat } = this.#follower;
     const [question, start] = chat.messages.slice(-2);
@@ -209,7 +215,7 @@ export class ChatSession<M extends UIMessage = UIMessage> {
     this.#remove(refused);
     await Promise.all(refused.map((entry) => {
       // By now, the user has seen what the edit removes.
-      const seen = entry.change.type === "edit" && { seen: this.#seen() };
+      const seen = entry.change.type === "edit" && !entry.change.isResend && { seen: this.#seen() };
       return this.#send({ ...entry, change: { ...entry.change, ...seen }, error: undefined });
     }));
   };
@@ -283,6 +289,7 @@ export class ChatSession<M extends UIMessage = UIMessage> {
     this.#entries.push(entry);
     this.#own.set(id, entry);
     this.#saved.save(entry);
+    if ("message" in entry.change) this.#expiryError = undefined;
     this.#update();
     while (!signal.aborted && !entry.error) {
       const { chat, active } = predict(this.#follower.chat, undefined, []);
@@ -354,9 +361,10 @@ export class ChatSession<M extends UIMessage = UIMessage> {
   }
 
   async #post(entry: Entry, signal: AbortSignal): Promise<Receipt | undefined> {
-    const lost = "message" in entry.change ? this.#follower.chat.lost : undefined;
     // A stop asks no model, and must not wait for the token function.
     const sender = entry.change.type === "stop" ? undefined : await this.#sender();
+    const seen = "message" in entry.change ? this.#follower.chat.lost : undefined;
+    const lost = seen?.filter((one) => !isOthers(one.sender, sender)).map(({ id }) => id);
     return await post({ stream: this.#stream, sender, lost }, entry, this.options, signal);
   }
 
@@ -395,7 +403,7 @@ export class ChatSession<M extends UIMessage = UIMessage> {
 
   /** Returns false if it has to be sent again. */
   async #sendOnce(entry: Entry, signal: AbortSignal): Promise<boolean> {
-    const { type } = entry.change;
+    const { change } = entry, { type } = change;
     try {
       const receipt = await this.#post(entry, signal);
       this.#isUnreachable = !receipt;
@@ -405,7 +413,7 @@ export class ChatSession<M extends UIMessage = UIMessage> {
       // Retention may have deleted what this page still shows.
       if (receipt.result === "outdated" && type !== "stop") this.#follower.readAgain();
       if (receipt.result === "stored") entry.isStored = true;
-      else if (type === "edit") throw new Error(OUTDATED);
+      else if (change.type === "edit" && !change.isResend) throw new Error(OUTDATED);
       else this.#remove([entry]);
     } catch (error) {
       this.#isUnreachable = false;
@@ -483,10 +491,10 @@ export class ChatSession<M extends UIMessage = UIMessage> {
   /** Shows an error for messages that retention has deleted, and keeps this page's own for a retry. */
   #reportExpired({ lost = [] }: Conversation): void {
     if (lost.length === 0) this.#expiryError = undefined;
-    const added = lost.filter((id) => !this.#expired.has(id));
+    const added = lost.filter(({ id }) => !this.#expired.has(id));
     if (added.length === 0) return;
-    const error = this.#expiryError = new Error(EXPIRED);
-    for (const id of added) {
+    const error = new Error(EXPIRED);
+    for (const { id } of added) {
       this.#expired.add(id);
       const entry = this.#own.get(id);
       if (!entry || !("message" in entry.change)) continue;
@@ -499,7 +507,14 @@ export class ChatSession<M extends UIMessage = UIMessage> {
       this.#remove([entry]);
       this.#entries.push({ change, body: entry.body, headers: entry.headers, error });
     }
-    this.#call(this.options.onError, error);
+    const show = () => this.#call(this.options.onError, this.#expiryError = error);
+    if (!this.#view.isLoading || !added.every(({ sender }) => isUser(sender))) return show();
+    // A page that opens later only shows the losses of its own user.
+    this.#sender().then((own) => {
+      if (isUser(own) && added.every(({ sender }) => sender !== own)) return;
+      show();
+      this.#update();
+    });
   }
 
   #viewOf({ chat, active }: Prediction): ChatView<M> {

@@ -9,6 +9,9 @@ import type { UIMessage } from "ai";
 import { isGone } from "../errors.ts";
 import { apply, applyAll, type ChatEvent, EMPTY, type StoredConversation } from "./log.ts";
 
+/** Every event repeats the lost messages, and some users never return to see theirs. */
+const LOST_MAX = 40;
+
 /**
  * Reads the current state of a chat. A chat that doesn't exist has no messages.
  *
@@ -53,8 +56,8 @@ export async function appendTo(
 /** Adds what a reader needs if retention deletes all earlier events. */
 export function withBacklog(chat: StoredConversation, event: ChatEvent): ChatEvent {
   const { messages, attempt, isRunning, queue = [], changes } = apply(chat, event);
-  const waiting = queue.map(({ id }) => id);
-  const lost = chat.lost?.filter((id) => !changes.includes(id)) ?? [];
+  const waiting = queue.map(({ id, sender }) => ({ id, sender }));
+  const lost = chat.lost?.filter(({ id }) => !changes.includes(id)).slice(-LOST_MAX) ?? [];
   const messageId = messages.at(-1)?.id;
   return {
     ...event,

@@ -19,7 +19,7 @@ import {
 } from "./log.ts";
 import { ModelCall } from "./model_call.ts";
 import type { ChatHandlerOptions, Question } from "./options.ts";
-import { promptOf } from "./prompt.ts";
+import { promptOf, resentBy } from "./prompt.ts";
 import { appendTo, readChat } from "./store.ts";
 
 /** The request on whose behalf the model is asked. */
@@ -59,7 +59,9 @@ export class Writers {
     const log = ursula.stream<ChatEvent>(stream);
     if (!asks || event.type !== "change") return await appendTo(log, chat, event);
 
-    const attempt = { id: event.id, key: generateId(), beatMs: this.#beatMs, sender };
+    const { id } = event, key = generateId(), beatMs = this.#beatMs;
+    const resent = resentBy(chat, { ...event, attempt: { id, key, beatMs } });
+    const attempt = { id, key, beatMs, sender, resent };
     const begun = { ...event, attempt };
     const answer = new AttemptStream(ursula, stream, attempt);
     const begin = () => {

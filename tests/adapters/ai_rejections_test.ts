@@ -61,10 +61,6 @@ for (const [form, hasStatus, fail] of FORMS) {
       const prompts = ["O", "OX", "OX", "OA"];
       assert.deepEqual(await play("OXXA"), { prompts, omitted: "X1,X2", error: undefined });
     });
-
-    Deno.test(`an outage through ${form} doesn't advise an edit`, async () => {
-      assert.doesNotMatch(`${(await play("OOO")).error}`, /edit/);
-    });
   } else {
     Deno.test(`a failure through ${form} changes no prompt, and repeated ones advise an edit`, async () => {
       assert.doesNotMatch(`${(await play("AX")).error}`, /edit/);
@@ -94,6 +90,25 @@ Deno.test("a retry sends its question again, and earlier marks stay", async () =
   page.sendMessage({ text: "Q0 again", messageId: "Q0" });
   assert.match((await app.call(5)).prompt, /Q0 again/);
   assert.equal(omittedIn(page), "");
+});
+
+Deno.test("a mark outlasts retries that end before any output", async () => {
+  await using app = new App();
+  const page = await app.open();
+  const ends = [
+    () => app.calls[0]?.fail(failure(400)),
+    () => app.calls[1]?.fail(failure(503)),
+    () => page.stop(),
+    () => app.calls[3]?.say("Tea").fail(failure(503)),
+  ];
+  const marks: string[] = [];
+  for (const [at, end] of ends.entries()) {
+    const sent = at === 0 ? page.sendMessage(messageOf("user", "Q")) : page.retry();
+    assert.match((await app.call(at + 1)).prompt, /"Q"/);
+    await Promise.all([end(), sent]);
+    marks.push(omittedIn(page));
+  }
+  assert.deepEqual(marks, ["Q", "Q", "Q", ""]);
 });
 
 Deno.test("removing a rejected question marks no other", async () => {

@@ -19,7 +19,7 @@ import { apply, type ChatEvent, type Conversation, EMPTY } from "../../adapters/
 import { promptOf } from "../../adapters/ai/prompt.ts";
 import { readChat, withBacklog } from "../../adapters/ai/store.ts";
 import { eventually } from "../http/expect.ts";
-import { App, messageOf, textOf, until } from "./ai_app.ts";
+import { App, clientOf, messageOf, textOf, until } from "./ai_app.ts";
 
 const ACTIONS = [
   "ask",
@@ -119,7 +119,8 @@ Deno.test("after any cut, the rest of a log is the end of the same conversation"
         for (const { id } of rest.messages) {
           assert.deepEqual(rest.endings.get(id), whole.endings.get(id));
         }
-        const kept = whole.queue?.filter(({ id }) => !rest.lost?.includes(id)) ?? [];
+        const kept = whole.queue?.filter(({ id }) => !rest.lost?.some((one) => one.id === id)) ??
+          [];
         assert.deepEqual(new Set(rest.queue), new Set(kept));
         assert.equal(kept.length + (rest.lost?.length ?? 0), whole.queue?.length ?? 0);
         assert.equal(rest.isRunning, whole.isRunning);
@@ -176,4 +177,33 @@ Deno.test("a queued question that the end of an answer pushes out is reported", 
   await until(() => textOf(page).endsWith("C | c | B | error"), "the page has the lost question");
   page.clearError();
   assert.equal(textOf(page), "A | tool-pay:output-denied | C | c | ready");
+});
+
+Deno.test("a user who was away learns of their deleted question, although others have gone on", async () => {
+  await using app = new App();
+  const [kim, lee] = [
+    await app.open({ ursula: clientOf("Kim") }),
+    await app.open({ ursula: clientOf("Lee") }),
+  ];
+  for (const [page, text] of [[kim, "A"], [lee, "B"], [kim, "C"]] as const) {
+    page.sendMessage(messageOf("user", text));
+    await until(() => page.view.pending.size === 0, "it is stored");
+  }
+  app.leave(lee);
+  await cut(app);
+  (await app.call(1)).say("a").end();
+  (await app.call(2)).say("c").end();
+  await until(() => kim.view.status === "error", "an open page shows the error");
+  const sent = kim.sendMessage(messageOf("user", "D"));
+  (await app.call(3)).say("d").end();
+  await sent;
+  for (const page of [kim, await app.open({ ursula: clientOf("Kim") })]) {
+    assert.equal(page.view.status, "ready");
+  }
+
+  const reopened = await app.open({ ursula: clientOf("Lee") });
+  await until(() => reopened.view.status === "error", "another page of the user shows it");
+  using leave = new DisposableStack();
+  leave.defer(lee.subscribe(() => {}));
+  await until(() => textOf(lee) === "a | C | c | D | d | B | error", "the page keeps the question");
 });

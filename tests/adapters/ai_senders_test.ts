@@ -116,6 +116,40 @@ Deno.test("any page can send an orphaned question again, as its own", async () =
   assert.deepEqual(chat.calls, ["A Kim Kim", "B Kim Kim"]);
 });
 
+Deno.test("a question that two pages send again runs once", async () => {
+  await using chat = new Deployed();
+  const [kim, lee] = await chat.begin(clientOf);
+  chat.app.leave(lee);
+  chat.endAnswer();
+  const max = await chat.open("Max", clientOf("Max"));
+  await until(() => [kim, max].every(({ view }) => view.orphaned.has("B")), "it is orphaned");
+  const gate = Promise.withResolvers<void>(), { options } = max;
+  max.options = { ...options, body: () => gate.promise.then(() => ({})) };
+  const late = max.regenerate({ messageId: "B" });
+  await kim.regenerate({ messageId: "B" });
+  gate.resolve();
+  await late;
+  await chat.app.shows("A | Tea | B | Tea | ready", kim, max);
+  assert.deepEqual(chat.calls, ["A Kim Kim", "B Kim Kim"]);
+});
+
+Deno.test("neither a stop nor a flow of reminders sticks to a question without a request", async () => {
+  await using chat = new Deployed();
+  const { app } = chat, [kim, lee] = await chat.begin(clientOf), worker = app.start();
+  app.leave(lee);
+  chat.endAnswer();
+  await app.shows("A | Tea | B | submitted", kim);
+  const stopped = kim.stop();
+  await eventually(async () => {
+    await worker.addMessage(app.stream, messageOf("assistant", crypto.randomUUID()));
+    await pause(300);
+    return kim.view.orphaned.has("B");
+  }, "it is orphaned");
+  await stopped;
+  await chat.open("Lee", clientOf("Lee"));
+  await until(() => /B \| Tea( \| [\w-]{36})* \| ready$/.test(textOf(kim)), "it is answered");
+});
+
 Deno.test("orphaned questions don't fill the queue", async () => {
   await using app = new App();
   const log = app.ursula.stream(app.stream), sender = "gone";

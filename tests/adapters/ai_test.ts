@@ -41,6 +41,20 @@ Deno.test("an answer goes on when its page leaves, and all pages show it", async
   assert.equal(streams.length, 1, "the stream of the answer is deleted");
 });
 
+Deno.test("a page that returns doesn't show the part of the answer that it left", async () => {
+  await using app = new App();
+  const page = await app.open();
+  page.sendMessage({ text: "A" });
+  const call = (await app.call(1)).say("a");
+  await app.shows("A | a | streaming", page);
+  app.leave(page);
+  call.say("b").end();
+  await app.shows("A | ab | ready");
+  using leave = new DisposableStack();
+  leave.defer(page.subscribe(() => {}));
+  await app.shows("A | ab | ready", page);
+});
+
 Deno.test("stop() reaches a model in another process, and keeps its words", async () => {
   await using app = new App();
   const [page, phone] = [await app.open(), await app.open()];

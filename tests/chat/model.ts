@@ -27,6 +27,8 @@ export class Turn {
   reminders: readonly string[] = [];
   /** Whether the provider rejects the newest attempt for its content. */
   isRejected = false;
+  /** If the newest attempt sends a rejected message again: the answer before it has any output. */
+  #resentAt: string | undefined;
   /** How far the answer may have come if it ends early. Empty when it is known to have ended. */
   #stages: string[] = [];
   /** All stages of its newest attempt, also those that a page has already passed. */
@@ -50,6 +52,9 @@ export class Turn {
    * @param early what it is if it ends even before that
    */
   begin(plans: readonly Plan[], kept = "", early: readonly string[] = []): void {
+    const omitted = this.omittedWith(this.answer);
+    // Regenerating removes a rejected tool result.
+    this.#resentAt = omitted === this.question || (omitted && kept) ? kept : undefined;
     this.isRejected = plans.at(-1)?.kind === "refuses";
     this.#stages = [...early, kept];
     for (const { kind, words } of plans) {
@@ -78,7 +83,8 @@ export class Turn {
 
   /** Returns the line that the model no longer gets, in whole or in part, if the answer is this. */
   omittedWith(answer: string): string | undefined {
-    if (!this.isRejected || !answer.endsWith("(failed)")) return;
+    const hasNoOutput = answer.endsWith(")") && answer.replace(/ ?\(\w+\)$/, "") === this.#resentAt;
+    if (!hasNoOutput && !(this.isRejected && answer.endsWith("(failed)"))) return;
     return answer.includes("[") ? answer : this.question;
   }
 
@@ -96,6 +102,7 @@ export class Turn {
     turn.answers = [...this.answers];
     turn.reminders = this.reminders;
     turn.isRejected = this.isRejected;
+    turn.#resentAt = this.#resentAt;
     if (!this.answer.endsWith(RUNNING)) return turn;
     // The chat and the stream of its answer aren't restored at the same moment.
     turn.answers = this.#begun.filter((stage) => stage !== this.#whole).map((stage) =>

@@ -160,18 +160,21 @@ class SharedChat implements AsyncDisposable {
   async #check(): Promise<void> {
     const log = this.#app.ursula.stream<ChatEvent>(this.#app.stream);
     const rejected = new Set<string>(), attempted = new Set<Click>();
-    let chat = EMPTY, click: Click | undefined, asked = "";
+    let chat = EMPTY, click: Click | undefined, asked = "", isResent = false;
     for await (const event of log.open({ live: false })) {
       chat = apply(chat, event);
       const { messages, queued, omitted } = messagesInView(chat, []);
       const shown = messages.filter(({ id, role }) => role === "user" && !queued.has(id))
         .map(({ id }) => id);
-      if (event.type === "end" && event.ending?.reason === "failed" && click?.plan === 400) {
-        rejected.add(asked);
+      if (event.type === "end" && event.ending) {
+        const hasWords = event.message.parts.some((part) => "text" in part && part.text !== "");
+        const isRejected = event.ending.reason === "failed" && click?.plan === 400;
+        if (isRejected || (isResent && !hasWords)) rejected.add(asked);
       }
       if (event.type === "change" && event.attempt) {
         click = this.#sent.get(event.id) ?? assert.fail("no page has asked for this attempt");
-        rejected.delete(asked = shown.at(-1) ?? "");
+        asked = shown.at(-1) ?? "";
+        isResent = rejected.delete(asked) && !event.messages.some(({ id }) => id === asked);
         assert.ok(!attempted.has(click), `a click for ${asked} has two attempts`);
         attempted.add(click);
         const expected = { user: click.user, questions: shown.filter((id) => !omitted.has(id)) };
