@@ -21,12 +21,12 @@ export type Intent =
    * can't read the queue.
    */
   | { readonly type: "question"; readonly message: UIMessage; readonly follows?: string | null }
-  /** `isResend` does nothing once the question has left the queue. */
+  /** With `resends`, the id of an orphaned entry of the queue, it only replaces that entry. */
   | {
     readonly type: "edit";
     readonly message: UIMessage;
     readonly seen: string;
-    readonly isResend?: true;
+    readonly resends?: string | undefined;
   }
   | { readonly type: "regenerate"; readonly messageId: string; readonly seen: string }
   | { readonly type: "retry"; readonly seen: string }
@@ -159,10 +159,10 @@ export function stepsOf(chat: Conversation, change: Change): Step[] {
     ];
   }
   if (change.type === "edit") {
-    const { message } = change;
-    const isQueued = chat.queue?.some((one) => one.asks && one.message.id === message.id);
-    if (isQueued) return [queueStep({ id, message, asks: true })];
-    if (change.isResend) return [];
+    const { message, resends } = change;
+    const queued = chat.queue?.find((one) => one.asks && one.message.id === message.id);
+    if (resends !== undefined && !(queued?.id === resends && queued.isOrphaned)) return [];
+    if (queued) return [queueStep({ id, message, asks: true })];
   }
   const effect = effectOf(chat, change);
   if (!effect) return [];

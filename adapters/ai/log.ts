@@ -100,18 +100,13 @@ export interface ChangeEvent extends Splice {
   readonly attempt?: Attempt | undefined;
 }
 
-/** Queues a message. */
-interface QueueEvent extends Queued {
-  readonly type: "queue";
-  /** The running attempt and the id of its answer, because its `change` can expire first. */
-  readonly behind?: { readonly attempt: Attempt; readonly messageId: string };
-}
-
 /** Identifies a queued message and its sender. */
 export type QueuedId = Pick<Queued, "id" | "sender">;
 
-/** The state of the queue after an event. Empty lists are left out, and older releases store none. */
+/** What is unfinished after an event. Empty lists are left out, and older releases store nothing. */
 interface Backlog {
+  /** The running attempt and the id of its answer, because its `change` can expire first. */
+  readonly running?: { readonly attempt: Attempt; readonly messageId: string };
   /** The queued messages. */
   readonly waiting?: readonly QueuedId[];
   /** See `Conversation.lost`. */
@@ -123,7 +118,7 @@ export type ChatEvent =
   & Backlog
   & (
     | ChangeEvent
-    | QueueEvent
+    | Queued & { readonly type: "queue" }
     | { readonly type: "orphan"; readonly sender: string; readonly isOrphaned: boolean }
     | Ended & { readonly type: "end"; readonly attempt?: Attempt }
   );
@@ -192,6 +187,11 @@ export function applyAll(chat: Conversation, events: readonly ChatEvent[]): Conv
       queue &&= byMessageId([...queue.values()].filter(({ id }) => !lost.includes(id)));
       changes = changes.filter((id) => !lost.includes(id));
     }
+    if (event?.running && !attempt) {
+      [attempt, isRunning] = [event.running.attempt, true];
+      messages.push({ id: event.running.messageId, role: "assistant", parts: [] });
+      changes.push(attempt.id);
+    }
     if (event?.type === "end") {
       messages.splice(-1, 1, event.message);
       // Releases that didn't repeat the attempt stored outages and rejections alike.
@@ -206,13 +206,7 @@ export function applyAll(chat: Conversation, events: readonly ChatEvent[]): Conv
       isRunning = false;
       isFailing = event.ending?.reason === "failed";
     } else if (event?.type === "queue") {
-      const { behind, waiting: _, lost: __, ...queued } = event;
-      if (behind && !attempt) {
-        messages.push({ id: behind.messageId, role: "assistant", parts: [] });
-        changes.push(behind.attempt.id);
-        [attempt, isRunning] = [behind.attempt, true];
-      }
-      (queue ??= new Map()).set(event.message.id, queued);
+      (queue ??= new Map()).set(event.message.id, event);
       changes.push(event.id);
     } else if (event?.type === "orphan") {
       const { sender, isOrphaned } = event;

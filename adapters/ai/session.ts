@@ -94,7 +94,7 @@ export class ChatSession<M extends UIMessage = UIMessage> {
   #failure: { key: string | undefined; error: Error; isCleared?: boolean } | undefined;
 
   /** The ids of `Conversation.lost` that this page has reported. */
-  readonly #expired = new Set<string>();
+  #expired = new Set<string>();
   #expiryError: Error | undefined;
 
   /** Creates a session. It sends no request before the first listener or change. */
@@ -180,18 +180,18 @@ export class ChatSession<M extends UIMessage = UIMessage> {
   readonly regenerate = async (
     options: ChatRequestOptions & { readonly messageId?: string | undefined } = {},
   ): Promise<void> => {
-    const { messages, queued, orphaned } = this.#view;
+    const { messages, queued } = this.#view;
     const shown = messages.filter(({ id }) => !queued.has(id));
     const last = shown[lastTurnIndex({ ...this.#follower.chat, messages: shown })];
     const { messageId: shownId = last?.id } = options;
     if (shownId === undefined) return;
     if (this.#refusedQuestion(shownId)) return await this.retry(options);
-    const message = messages.find(({ id }) => id === shownId && orphaned.has(id));
-    if (message) {
-      return await this.#ask(
-        { type: "edit", message, seen: this.#seen(), isResend: true },
-        options,
-      );
+    const orphan = this.#follower.chat.queue?.find((one) =>
+      one.isOrphaned && one.message.id === shownId
+    );
+    if (orphan) {
+      const { id: resends, message } = orphan;
+      return await this.#ask({ type: "edit", message, seen: this.#seen(), resends }, options);
     }
     // The model can give its answer another id than the log has, but its question's is certain.
     const { answer, chat } = this.#follower;
@@ -215,7 +215,7 @@ export class ChatSession<M extends UIMessage = UIMessage> {
     this.#remove(refused);
     await Promise.all(refused.map((entry) => {
       // By now, the user has seen what the edit removes.
-      const seen = entry.change.type === "edit" && !entry.change.isResend && { seen: this.#seen() };
+      const seen = entry.change.type === "edit" && !entry.change.resends && { seen: this.#seen() };
       return this.#send({ ...entry, change: { ...entry.change, ...seen }, error: undefined });
     }));
   };
@@ -413,7 +413,7 @@ export class ChatSession<M extends UIMessage = UIMessage> {
       // Retention may have deleted what this page still shows.
       if (receipt.result === "outdated" && type !== "stop") this.#follower.readAgain();
       if (receipt.result === "stored") entry.isStored = true;
-      else if (change.type === "edit" && !change.isResend) throw new Error(OUTDATED);
+      else if (change.type === "edit" && !change.resends) throw new Error(OUTDATED);
       else this.#remove([entry]);
     } catch (error) {
       this.#isUnreachable = false;
@@ -492,10 +492,10 @@ export class ChatSession<M extends UIMessage = UIMessage> {
   #reportExpired({ lost = [] }: Conversation): void {
     if (lost.length === 0) this.#expiryError = undefined;
     const added = lost.filter(({ id }) => !this.#expired.has(id));
+    this.#expired = new Set(lost.map(({ id }) => id));
     if (added.length === 0) return;
     const error = new Error(EXPIRED);
     for (const { id } of added) {
-      this.#expired.add(id);
       const entry = this.#own.get(id);
       if (!entry || !("message" in entry.change)) continue;
       const change = {
@@ -511,7 +511,7 @@ export class ChatSession<M extends UIMessage = UIMessage> {
     if (!this.#view.isLoading || !added.every(({ sender }) => isUser(sender))) return show();
     // A page that opens later only shows the losses of its own user.
     this.#sender().then((own) => {
-      if (isUser(own) && added.every(({ sender }) => sender !== own)) return;
+      if (added.every(({ sender }) => isOthers(sender, own))) return;
       show();
       this.#update();
     });

@@ -63,7 +63,7 @@ export function withBacklog(chat: StoredConversation, event: ChatEvent): ChatEve
     ...event,
     ...waiting.length > 0 && { waiting },
     ...lost.length > 0 && { lost },
-    ...event.type === "queue" && isRunning && attempt && messageId &&
-      { behind: { attempt, messageId } },
+    ...event.type !== "change" && isRunning && attempt && messageId &&
+      { running: { attempt, messageId } },
   };
 }

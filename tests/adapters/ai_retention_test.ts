@@ -31,6 +31,7 @@ const ACTIONS = [
   "dequeue",
   "remove",
   "remind",
+  "orphan",
 ] as const;
 
 function message(role: UIMessage["role"], id: string, text: string): UIMessage {
@@ -83,6 +84,8 @@ function eventsFor(
       const added = addedMessage(message("assistant", id, id));
       return [(mustQueue(chat) ? queueStep : appendStep)(added).event];
     }
+    case "orphan":
+      return [{ type: "orphan", sender: "Lee", isOrphaned: pick % 2 === 0 }];
     case "dequeue": {
       const due = dueIn(chat);
       return due ? [begin(appendStep(due))] : [];
@@ -206,4 +209,18 @@ Deno.test("a user who was away learns of their deleted question, although others
   using leave = new DisposableStack();
   leave.defer(lee.subscribe(() => {}));
   await until(() => textOf(lee) === "a | C | c | D | d | B | error", "the page keeps the question");
+});
+
+Deno.test("a question that is deleted again after its retry is reported again", async () => {
+  await using app = new App();
+  const page = await app.open(), worker = app.start();
+  for (const text of "AB") page.sendMessage(messageOf("user", text));
+  for (const round of "12") {
+    await until(() => page.view.queued.has("B") && page.view.pending.size === 0, "it is queued");
+    await worker.addMessage(app.stream, messageOf("assistant", `${round}a`));
+    await cut(app);
+    await worker.addMessage(app.stream, messageOf("assistant", `${round}b`));
+    await until(() => page.view.pending.has("B") && !!page.view.error, "the page reports it");
+    page.retry();
+  }
 });

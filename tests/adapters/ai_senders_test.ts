@@ -133,6 +133,24 @@ Deno.test("a question that two pages send again runs once", async () => {
   assert.deepEqual(chat.calls, ["A Kim Kim", "B Kim Kim"]);
 });
 
+Deno.test("a late resend doesn't undo the sender's edit", async () => {
+  await using app = new App();
+  const log = app.ursula.stream(app.stream), sender = "gone";
+  await app.post(question("A"));
+  await log.appendBatch([
+    { ...question("B"), type: "queue", asks: true, sender },
+    { type: "orphan", sender, isOrphaned: true },
+  ]);
+  const gate = Promise.withResolvers<object>();
+  const [lee, max] = [await app.open(), await app.open({ body: () => gate.promise })];
+  const late = max.regenerate({ messageId: "mB" });
+  lee.sendMessage({ text: "Corrected", messageId: "mB" });
+  await until(() => lee.view.pending.size === 0, "the edit is stored");
+  gate.resolve({});
+  await late;
+  await app.shows("A | Corrected | submitted", lee, max);
+});
+
 Deno.test("neither a stop nor a flow of reminders sticks to a question without a request", async () => {
   await using chat = new Deployed();
   const { app } = chat, [kim, lee] = await chat.begin(clientOf), worker = app.start();
