@@ -7,6 +7,7 @@ import type {
   PeerMemory,
   PeerPlaneOptions,
   PeerSelf,
+  PeerTraffic,
 } from "./types.ts";
 
 /** What all parts of a plane share. */
@@ -28,6 +29,8 @@ export interface PlaneContext {
   readonly processId: string;
   readonly log: LogLine;
   readonly problems: Problems;
+  /** Returns the counters of a node, which outlast its connections. */
+  readonly trafficWith: (nodeId: number) => PeerTraffic;
   readonly onMessage: PeerPlaneOptions["onMessage"];
   readonly onCall: PeerPlaneOptions["onCall"];
   /** The `flow` of calls of a kind, and of their replies. */

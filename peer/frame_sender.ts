@@ -12,7 +12,7 @@ import {
 } from "./bounds.ts";
 import { FRAME_HEADER_BYTES, MESSAGE, WHOLE_FRAME_BYTES_MAX, writeFrameHeader } from "./frames.ts";
 import { type Handed, LongMessage, LongMessages } from "./long_message.ts";
-import type { PeerLane } from "./types.ts";
+import type { PeerLane, PeerTraffic } from "./types.ts";
 
 /** Number of blocks to keep for reuse. Each lane fills one while another one is being written. */
 const SPARE_BLOCKS_MAX = 3;
@@ -45,6 +45,7 @@ interface Lane {
 export class FrameSender {
   readonly #connection: Connection;
   readonly #clock: Clock;
+  readonly #traffic: PeerTraffic;
   readonly #onBroken: (reason: unknown) => void;
   readonly #control = newLane(CONTROL_QUEUED_BYTES_MAX);
   readonly #bulk = newLane(BULK_QUEUED_BYTES_MAX);
@@ -71,11 +72,13 @@ export class FrameSender {
     connection: Connection,
     clock: Clock,
     interleaves: boolean,
+    traffic: PeerTraffic,
     onBroken: (reason: unknown) => void,
   ) {
     this.#connection = connection;
     this.#clock = clock;
     this.#long = new LongMessages(interleaves);
+    this.#traffic = traffic;
     this.#onBroken = onBroken;
     this.#window = new Window(clock);
   }
@@ -209,6 +212,7 @@ export class FrameSender {
     this.#writing = [control, bulk];
     this.hasWritten = true;
     this.#window.hand(length);
+    this.#traffic.sentBytes += length;
     this.#connection.write(block.bytes.subarray(0, length)).then(this.#written, this.#failed);
   }
 

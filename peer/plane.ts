@@ -18,6 +18,7 @@ import type {
   PeerMemory,
   PeerPlaneOptions,
   PeerReport,
+  PeerTraffic,
   Versions,
 } from "./types.ts";
 
@@ -65,6 +66,7 @@ export class PeerPlane {
   readonly #listeners: NetworkListener[] = [];
   readonly #twins = new Twins();
   readonly #versions = new Map<number, Versions>();
+  readonly #traffic = new Map<number, PeerTraffic>();
   #timer: Timer | undefined;
   #closed = false;
 
@@ -86,6 +88,7 @@ export class PeerPlane {
       onCall,
       flowOf: (kind) => unordered.includes(kind) ? undefined : kind,
       problems: new Problems(log, () => io.clock.monotonicMs()),
+      trafficWith: (nodeId) => this.#trafficWith(nodeId),
       reached: () => this.#reached(),
       onSeen: (info) => this.#seen(info),
       onVersionUsed: (version) => this.versionUsed = version,
@@ -243,6 +246,7 @@ export class PeerPlane {
     return Array.from(this.#links, ([nodeId, { info, quality: { isUnstable }, unreachable }]) => ({
       nodeId,
       connected: info !== undefined,
+      traffic: { ...this.#trafficWith(nodeId) },
       storeId: info?.storeId,
       ...isUnstable && { isUnstable },
       ...unreachable && { unreachable },
@@ -356,6 +360,12 @@ export class PeerPlane {
       if (copyAt === undefined) problems.settle(who);
       else problems.about(who, "copy", `node ${nodeId} ${copyProblem(copyAt)}`);
     }
+  }
+
+  #trafficWith(nodeId: number): PeerTraffic {
+    const traffic = this.#traffic.get(nodeId) ?? { sentBytes: 0, receivedBytes: 0 };
+    this.#traffic.set(nodeId, traffic);
+    return traffic;
   }
 
   #reached(): number[] {

@@ -35,6 +35,16 @@ Deno.test("PeerPlane.send() delivers in order when many messages are sent", asyn
   assert.equal(one.messages.length, 0);
 });
 
+Deno.test("PeerPlane.report() counts the bytes of a peer in both directions", async () => {
+  const planes = new TestPlanes();
+  const [one, two] = await planes.pair();
+  one.plane.send(2, "bulk", 1, [patterned(MIB)]);
+  await planes.run(100);
+  const [sent, received] = [one, two].map(({ plane }) => plane.report()[0]?.traffic);
+  assert.deepEqual(received, { sentBytes: sent?.receivedBytes, receivedBytes: sent?.sentBytes });
+  assert.equal(Math.floor((sent?.sentBytes ?? 0) / 1_024 / 16), 64);
+});
+
 Deno.test("PeerPlane.send() copies immediately, and received messages never change", async () => {
   const planes = new TestPlanes();
   const [one, two] = await planes.pair();

@@ -14,7 +14,7 @@ import { FrameSender } from "./frame_sender.ts";
 import { ECHO, FORMED, FrameReader, PING, PROBE, ProtocolViolation, READ } from "./frames.ts";
 import { decodeId, type Hello, processOf } from "./handshake.ts";
 import { decodePing, encodePing } from "./ping.ts";
-import type { PeerInfo, PeerMemory, PeerSelf, Versions } from "./types.ts";
+import type { PeerInfo, PeerMemory, PeerSelf, PeerTraffic, Versions } from "./types.ts";
 
 const encoder = new TextEncoder();
 
@@ -90,7 +90,7 @@ export interface SessionOwner {
 /** The parts of a plane that a session uses. */
 export type SessionContext = Pick<
   PlaneContext,
-  "self" | "clock" | "reached" | "draining" | "fitness" | "memory" | "onVersionUsed"
+  "self" | "clock" | "reached" | "draining" | "fitness" | "memory" | "onVersionUsed" | "trafficWith"
 >;
 
 /** A connection after a successful handshake. */
@@ -107,6 +107,7 @@ export class Session {
   readonly #context: SessionContext;
   readonly #incoming: FrameReader;
   readonly #owner: SessionOwner;
+  readonly #traffic: PeerTraffic;
   #self: PeerSelf;
   #heard = true;
   #silentTicks = 0;
@@ -140,7 +141,9 @@ export class Session {
     const protocol = commonProtocol(self.protocols, hello.protocols);
     this.#info = new KnownPeer(hello, protocol, connection.remote, clock);
     const interleaves = protocol >= INTERLEAVED_PROTOCOL;
-    this.outgoing = new FrameSender(connection, clock, interleaves, (reason) => this.end(reason));
+    const traffic = this.#traffic = context.trafficWith(hello.nodeId);
+    const onBroken = (reason: unknown) => this.end(reason);
+    this.outgoing = new FrameSender(connection, clock, interleaves, traffic, onBroken);
     this.#incoming = new FrameReader(connection, this.#onFrame, (count) => this.#hear(count));
   }
 
@@ -229,6 +232,7 @@ export class Session {
   #hear(count: number): void {
     this.#heard = true;
     this.#readBytes += count;
+    this.#traffic.receivedBytes += count;
     this.#report();
   }
 

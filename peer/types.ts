@@ -96,10 +96,17 @@ export interface CallFailed {
   readonly failed: "not_sent" | "unanswered";
 }
 
+/** Bytes of the frames exchanged with a peer, without handshakes and the headers of TLS and TCP. */
+export interface PeerTraffic {
+  sentBytes: number;
+  receivedBytes: number;
+}
+
 /** State of a peer, for operators. */
 export interface PeerReport {
   readonly nodeId: number;
   readonly connected: boolean;
+  readonly traffic?: Readonly<PeerTraffic> | undefined;
   /** The store with which it is connected. */
   readonly storeId?: string | undefined;
   /** Set if connections break again and again, although it runs and can be reached. */

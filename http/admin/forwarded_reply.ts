@@ -1,29 +1,63 @@
 /**
- * How the reply to a forwarded admin request travels between nodes.
+ * How an admin request for another node, and its reply, travel between nodes.
  *
  * @module
  */
 
+import { Buffer } from "node:buffer";
+import {
+  compressBlock,
+  COMPRESSION_LEVEL,
+  decompressBlock,
+} from "../../storage/cold/compression.ts";
 import { type HeaderMap, type Reply, respond } from "../reply.ts";
 
 /** The first line of another node's response, as JSON. The rest is the body. */
 interface Head {
   readonly status: number;
   readonly headers: HeaderMap;
+  /** The size of the body before compression; undefined if it isn't compressed. */
+  readonly length?: number | undefined;
+}
+
+/** A request from another node. */
+export interface ForwardedRequest {
+  readonly method: string;
+  readonly path: string;
+  readonly acceptsZstd: boolean;
 }
 
 const LINE_END = 0x0a;
 
-/** Encodes a reply for the node that has forwarded the request. Its body must be text. */
-export function encodeReply({ status, headers, body }: Reply): Uint8Array {
-  const head = JSON.stringify({ status, headers } satisfies Head);
-  return new TextEncoder().encode(`${head}\n${body}`);
+/** Encodes a request. Older releases ignore its third word, and reply without compression. */
+export function encodeRequest(method: string, path: string): Uint8Array {
+  return new TextEncoder().encode(`${method} ${path} zstd`);
 }
 
-/** Parses the response of another node. */
+/** Parses the request of another node. */
+export function decodeRequest(bytes: Uint8Array): ForwardedRequest {
+  const [method = "", path = "", encoding] = new TextDecoder().decode(bytes).split(" ");
+  return { method, path, acceptsZstd: encoding === "zstd" };
+}
+
+/**
+ * Encodes a reply for the node that has forwarded the request. Its body must be text. Health checks
+ * fetch the metrics of every node, which would be most of an idle cluster's traffic if uncompressed.
+ */
+export function encodeReply({ status, headers, body }: Reply, acceptsZstd: boolean): Uint8Array {
+  const text = new TextEncoder().encode(`${body}`);
+  const frame = acceptsZstd ? compressBlock(text, COMPRESSION_LEVEL) : undefined;
+  const head: Head = { status, headers, length: frame && text.length };
+  return Buffer.concat([new TextEncoder().encode(`${JSON.stringify(head)}\n`), frame ?? text]);
+}
+
+/** Parses the response of another node. @throws {Error} if its body is damaged */
 export function decodeReply(bytes: Uint8Array): Reply {
   const end = bytes.indexOf(LINE_END);
-  const { status, headers }: Head = JSON.parse(new TextDecoder().decode(bytes.subarray(0, end)));
+  const head: Head = JSON.parse(new TextDecoder().decode(bytes.subarray(0, end)));
   // A copy: the bytes may be a part of a much larger message.
-  return respond(status, headers, bytes.slice(end + 1));
+  const sent = new Uint8Array(bytes.subarray(end + 1));
+  const body = head.length === undefined ? sent : decompressBlock(sent, head.length);
+  if (body === undefined) throw new Error("the reply of another node can't be decompressed");
+  return respond(head.status, head.headers, body);
 }

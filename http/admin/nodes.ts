@@ -10,7 +10,7 @@
  */
 
 import { type Reply, respondError } from "../reply.ts";
-import { decodeReply, encodeReply } from "./forwarded_reply.ts";
+import { decodeReply, decodeRequest, encodeReply, encodeRequest } from "./forwarded_reply.ts";
 import type { AdminRequest, AdminTarget } from "./route.ts";
 import { handleRoute, type RouteMatch, routeOnNode } from "./routes.ts";
 
@@ -26,8 +26,7 @@ export async function askNode(
 ): Promise<Reply> {
   const { via } = match;
   if (via === undefined || via.node === on.nodeId) return await handleRoute(on, match, asked);
-  const request = new TextEncoder().encode(`${asked.method} ${via.path}`);
-  const result = await on.node.operate(via.node, request);
+  const result = await on.node.operate(via.node, encodeRequest(asked.method, via.path));
   if (typeof result !== "string") return decodeReply(result);
   if (result === "node_outdated") return respondError(result, {}, { message: OUTDATED });
   if (result !== "outcome_unknown") return respondError(result);
@@ -43,13 +42,13 @@ export async function handleForwarded(
   request: Uint8Array,
   onError: (reason: unknown) => void,
 ): Promise<Uint8Array> {
+  const { method, path, acceptsZstd } = decodeRequest(request);
   try {
-    const [method = "", path = ""] = new TextDecoder().decode(request).split(" ");
     const match = routeOnNode(path, on.node.access.groupCount);
-    if (typeof match === "string") return encodeReply(respondError(match));
-    return encodeReply(await handleRoute(on, match, { method, search: "" }));
+    if (typeof match === "string") return encodeReply(respondError(match), acceptsZstd);
+    return encodeReply(await handleRoute(on, match, { method, search: "" }), acceptsZstd);
   } catch (reason) {
     onError(reason);
-    return encodeReply(respondError("internal"));
+    return encodeReply(respondError("internal"), acceptsZstd);
   }
 }

@@ -9,7 +9,7 @@ import {
   type NodeMetrics,
   type NodeState,
 } from "../../protocol/mod.ts";
-import { decodeReply } from "../admin/forwarded_reply.ts";
+import { decodeReply, encodeRequest } from "../admin/forwarded_reply.ts";
 import { type Reply, respondJson } from "../reply.ts";
 import type { NodeFacts } from "./context.ts";
 import { reportOf } from "./report.ts";
@@ -23,7 +23,7 @@ const REST_MS_PER_GROUP = 5;
 const REST_MS_MAX = 15_000;
 /** Maximum time for responses of other nodes. */
 const RESPONSE_MS_MAX = 1_000;
-const REQUEST = new TextEncoder().encode("GET /metrics");
+const REQUEST = encodeRequest("GET", "/metrics");
 
 /** Options of {@linkcode HealthMonitor}. */
 export interface HealthMonitorOptions {

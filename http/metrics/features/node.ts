@@ -61,6 +61,18 @@ export const NODE_METRICS: Section = {
       "peers.copied",
       "Other nodes that run twice, because a clone was started from their data.",
     ),
+    counter(
+      "ursula_peer_sent_bytes_total",
+      "peers.nodes.*.sent_bytes",
+      "Bytes sent to another node, without the headers of TLS and TCP/IP.",
+      "peer",
+    ),
+    counter(
+      "ursula_peer_received_bytes_total",
+      "peers.nodes.*.received_bytes",
+      "Bytes received from another node, without those headers.",
+      "peer",
+    ),
     gauge(
       "ursula_clock_ahead_seconds",
       "clock.ahead_ms",
@@ -147,6 +159,7 @@ function peers(facts: NodeFacts): JsonObject {
         store_id: peer.storeId ?? null,
         ...peer.isUnstable && { unstable: true },
         ...peer.twinsAt && { runs_twice: true },
+        ...trafficWith(facts, peer.nodeId),
         clock_ahead_ms: clocks.get(peer.nodeId) ?? null,
         problem: peer.connected ? null : peer.problem?.problem ?? null,
         cause: causeOf(peer) ?? null,
@@ -154,5 +167,14 @@ function peers(facts: NodeFacts): JsonObject {
         ...(peer.fitness ?? 0) & IMPAIRED && { impairments: impairmentsOf(peer.fitness ?? 0) },
       }]),
     ),
+  };
+}
+
+/** Each shard has its own connections. */
+function trafficWith({ shards }: NodeFacts, nodeId: number): JsonObject {
+  const links = shards.flatMap(({ peers }) => peers.filter((peer) => peer.nodeId === nodeId));
+  return {
+    sent_bytes: sum(links, ({ traffic }) => traffic?.sentBytes ?? 0),
+    received_bytes: sum(links, ({ traffic }) => traffic?.receivedBytes ?? 0),
   };
 }
