@@ -17,6 +17,8 @@ export type ToWorker =
     readonly port: number;
     /** Undefined for plain HTTP. */
     readonly tls: CertifiedKey | undefined;
+    /** See `ListenOptions.weight`. */
+    readonly weight: number;
   }
   | { readonly type: "renew"; readonly extra: unknown }
   | { readonly type: "hand_over" | "quiet" | "stop" };
@@ -81,10 +83,17 @@ export class ShardWorkers {
   }
 
   /** Lets every worker listen on a port of the first shard. */
-  async listen(hostname: string, port: number, tls?: CertifiedKey): Promise<void> {
+  async listen(
+    { hostname, port, tls }: { hostname: string; port: number; tls?: CertifiedKey },
+    weightOf: (shard: number) => number,
+  ): Promise<void> {
     await Promise.all(
-      this.#workers.map((worker) =>
-        this.#ask(worker, { type: "listen", hostname, port, tls }, "listening")
+      this.#workers.map((worker, at) =>
+        this.#ask(
+          worker,
+          { type: "listen", hostname, port, tls, weight: weightOf(at + 1) },
+          "listening",
+        )
       ),
     );
   }

@@ -59,7 +59,7 @@ Deno.test("ShardWorkers starts a worker per further shard, each with a line to e
     assert.ok(incoming !== undefined);
     assert.equal(new Uint8Array(incoming)[9], index, "the memory is shared");
   }
-  await workers.listen("127.0.0.1", 1);
+  await workers.listen({ hostname: "127.0.0.1", port: 1 }, () => 1);
   await workers.stop();
   assert.deepEqual(fatal, []);
 });
@@ -67,7 +67,7 @@ Deno.test("ShardWorkers starts a worker per further shard, each with a line to e
 Deno.test("ShardWorkers without a worker has nothing to wait for", async () => {
   const { workers, start } = workersOf(() => assert.fail(), 0);
   assert.deepEqual(await start(), [undefined]);
-  await workers.listen("127.0.0.1", 1);
+  await workers.listen({ hostname: "127.0.0.1", port: 1 }, () => 1);
   await workers.stop();
 });
 
@@ -82,7 +82,7 @@ Deno.test("ShardWorkers asks each worker one thing at a time, in order", async (
   await Promise.all([
     workers.renew(30),
     workers.renew(1),
-    workers.listen("127.0.0.1", 1),
+    workers.listen({ hostname: "127.0.0.1", port: 1 }, () => 1),
     workers.quiet(),
   ]);
   const told = lines.filter((line) => !/start|shard/.test(line));

@@ -343,9 +343,10 @@ class EmbeddedNode implements UrsulaNode {
         "only the first shard accepts connections; run deno with --unstable-net to use all of them",
       );
     }
+    const weight = shared ? this.#node.connectionWeightOf(0) : 1;
     const listener = this.#listener = await this.#listenOn(
       this.#plane?.handle ?? this.#handle,
-      { hostname, port, shared, isForClients: true, flag: "--listen" },
+      { hostname, port, shared, isForClients: true, weight, flag: "--listen" },
     );
     if (this.#plane !== undefined) await this.#listenEverywhere();
     return this.#addressOf(listener);

@@ -108,11 +108,11 @@ async function obey(order: ToWorker | LookupsOrder): Promise<void> {
       return postToMain({ type: "started" });
     }
     case "listen": {
-      const { hostname, port, tls } = order;
+      const { hostname, port, tls, weight } = order;
       if (plane !== undefined) {
         const settle = () => plane?.settle();
         const options = { hostname, port, tls, shared: true, joins: true, log, settle, handles };
-        listener = await listen(plane.handle, { ...options, isForClients: true });
+        listener = await listen(plane.handle, { ...options, isForClients: true, weight });
       }
       return postToMain({ type: "listening" });
     }

@@ -65,3 +65,14 @@ const SHARDS_PER_OWNER = 4;
 export function ownersOf(shardCount: number): number {
   return Math.ceil(shardCount / SHARDS_PER_OWNER);
 }
+
+/**
+ * How many client connections a shard should accept, relative to one without groups, so that appends
+ * keep all shards equally busy.
+ *
+ * @param ownerCount how many of the first shards run groups
+ */
+export function connectionWeightOf(shard: number, shardCount: number, ownerCount: number): number {
+  if (shard >= ownerCount || ownerCount === shardCount) return 1;
+  return Math.max(0, 1 - shardCount / SHARDS_PER_OWNER / ownerCount);
+}

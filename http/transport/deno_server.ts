@@ -3,24 +3,35 @@ import type { Handler } from "../handler.ts";
 import { responseOf } from "./response.ts";
 import type { HttpServer, ServerOptions } from "./server.ts";
 
-/** Starts a server of Deno. */
+/** Starts a server of Deno for each socket. */
 export function serveOnDeno(handle: Handler, options: ServerOptions): HttpServer {
-  const { hostname, port, reusePort, tls } = options;
+  const { hostname, reusePort, sockets, tls } = options;
   let isFirstRequest = true;
-  const server = Deno.serve({
-    hostname,
-    port,
-    ...(reusePort ? { reusePort } : {}),
-    ...(tls === undefined ? {} : { cert: tls.certificate, key: tls.key }),
-    onListen() {},
-  }, (request, arrival) => {
-    // Connections that were made before the listener had its options haven't inherited them.
-    if (isFirstRequest) setSocketOptions(own);
-    isFirstRequest = false;
-    return handle(request, arrival).then(responseOf);
-  });
-  const { addr, finished } = server;
-  const { hostname: host, port: own } = addr;
+  const listen = (port: number) =>
+    Deno.serve({
+      hostname,
+      port,
+      ...(reusePort ? { reusePort } : {}),
+      ...(tls === undefined ? {} : { cert: tls.certificate, key: tls.key }),
+      onListen() {},
+    }, (request, arrival) => {
+      // Connections that were made before the listener had its options haven't inherited them.
+      if (isFirstRequest) setSocketOptions(own);
+      isFirstRequest = false;
+      return handle(request, arrival).then(responseOf);
+    });
+  const first = listen(options.port), servers = [first];
+  const { hostname: host, port: own } = first.addr;
+  try {
+    while (servers.length < sockets) servers.push(listen(own));
+  } catch {
+    // Without spare file handles, fewer sockets will do.
+  }
   setSocketOptions(own);
-  return { hostname: host, port: own, finished, shutdown: () => server.shutdown() };
+  return {
+    hostname: host,
+    port: own,
+    finished: Promise.all(servers.map(({ finished }) => finished)).then(() => {}),
+    shutdown: () => Promise.all(servers.map((server) => server.shutdown())).then(() => {}),
+  };
 }

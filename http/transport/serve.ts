@@ -24,6 +24,8 @@ export interface ListenOptions {
   readonly joins?: boolean;
   /** Whether this is the port for clients, which can open many connections at once. */
   readonly isForClients?: boolean;
+  /** How many of a shared port's connections this shard should get, relative to the others. @default 1 */
+  readonly weight?: number;
   /** Certificate for HTTPS. By default, HTTP is used. */
   readonly tls?: CertifiedKey | undefined;
   readonly log: LogLine;
@@ -61,6 +63,8 @@ const CHECKS_MAX = 32;
 /** Most listening sockets of a shard, and the part of the process's file handles that they may take. */
 const SOCKETS_MAX = 32;
 const SOCKETS_PART = 1 / 1_024;
+/** Sockets of a shard with the full weight, if the port is shared. Fewer couldn't express weights. */
+const SHARED_SOCKETS_MIN = 8;
 
 /** Listens and handles requests. @throws if the address is in use or doesn't exist */
 export async function listen(handle: Handler, options: ListenOptions): Promise<Listener> {
@@ -236,10 +240,15 @@ class ServedPlane implements Listener {
 /**
  * Node accepts one connection per listening socket in each turn of the event loop. Under load, turns
  * take milliseconds and clients open more connections, which would wait for seconds on one socket.
+ *
+ * The kernel spreads connections evenly over the sockets of a port, so their number is also a weight.
  */
-function socketCount({ isForClients, handles }: ListenOptions): number {
-  if (isDeno || !isForClients || !canSharePort()) return 1;
-  return Math.min(SOCKETS_MAX, Math.ceil((handles?.limit ?? 1) * SOCKETS_PART));
+function socketCount({ isForClients, shared, weight = 1, handles }: ListenOptions): number {
+  if (!isForClients || !canSharePort()) return 1;
+  const forBursts = isDeno
+    ? 1
+    : Math.min(SOCKETS_MAX, Math.ceil((handles?.limit ?? 1) * SOCKETS_PART));
+  return Math.max(1, Math.round(weight * Math.max(forBursts, shared ? SHARED_SOCKETS_MIN : 1)));
 }
 
 function passed(ms: number): Promise<void> {

@@ -20,6 +20,23 @@ Deno.test("canSharePort() is true if two listeners can share a port", async () =
   await second.stop();
 });
 
+Deno.test("listen() gives a shard with a lower weight fewer connections", async () => {
+  const no: Handler = () => Promise.resolve(respond(200, {}, "no"));
+  const options = { ...LOCAL, shared: true, isForClients: true };
+  const light = await listen(yes, { ...options, weight: 0 });
+  const other = await listen(no, { ...options, port: light.port, joins: true });
+  let count = 0;
+  for (let n = 0; n < 300; n++) {
+    const response = await fetch(`http://127.0.0.1:${light.port}`, {
+      headers: { connection: "close" },
+    });
+    if (await response.text() === "yes") count++;
+  }
+  await Promise.all([light.stop(), other.stop()]);
+  // 33 are expected, and 150 without weights. Both bounds are over five standard deviations away.
+  assert.ok(count > 0 && count < 90, `${count} connections`);
+});
+
 Deno.test("canSharePort() is false without --unstable-net", async () => {
   const program = `
     const { canSharePort } = await import(${

@@ -18,7 +18,7 @@ export interface ServerOptions {
   readonly port: number;
   /** Whether other threads can listen on the same port. */
   readonly reusePort: boolean;
-  /** Number of listening sockets on Node. More than one need `reusePort`. */
+  /** Number of listening sockets. More than one need `reusePort`. */
   readonly sockets: number;
   /** Certificate for HTTPS; undefined for HTTP. */
   readonly tls: CertifiedKey | undefined;
