@@ -3,6 +3,7 @@ import type { Streams } from "../node/streams/streams.ts";
 import type { Admission, FanOut } from "../shard/mod.ts";
 import type { Gate } from "./auth/mod.ts";
 import type { Limiter } from "./limits/mod.ts";
+import type { WaitingRoom } from "./limits/waiting_room.ts";
 import type { HttpSettings } from "./settings.ts";
 import type { BodyReader } from "./transport/body.ts";
 import type { Outgoing } from "./transport/outgoing.ts";
@@ -25,6 +26,8 @@ export interface SharedContext {
   readonly limiter: Limiter | undefined;
   /** Decides whether to read the body of a write. */
   readonly admission: Admission;
+  /** Asks the admission for appends and creates, and lets them wait for it in a flood. */
+  readonly waitingRoom: WaitingRoom;
   /** Reads request bodies, and limits the memory that they take together. */
   readonly bodies: BodyReader;
   /** Bodies of recent responses, which readers of the same data share. */

@@ -45,7 +45,7 @@ export function createHandler(
   onError: (reason: unknown) => void,
   log?: RequestLog,
 ): Handler {
-  const { admission, clock, traffic, outgoing, stalled, settings, limiter } = context;
+  const { admission, clock, traffic, outgoing, stalled, settings, limiter, waitingRoom } = context;
   const cors = new Cors(settings.corsOrigins);
   const retryMs = () => context.liveReaders.retryMs(context.random.next());
   const services: ExchangeServices = {
@@ -84,7 +84,7 @@ export function createHandler(
     const { method } = request;
     const isWrite = method === "POST" || method === "PUT";
     // If senders compete, those that send most are refused first, so the request has to be read.
-    const isRefused = admission.full && isWrite && !limiter?.isContested &&
+    const isRefused = admission.full && isWrite && !limiter?.isContested && !waitingRoom.isOpen &&
       admission.refusesUnread(request.url);
     if (isRefused && log === undefined) {
       // The type of the request is unknown, because nothing of it was read.
@@ -106,8 +106,8 @@ export function createHandler(
 }
 
 /**
- * Response to writes in an overloaded shard. At twice the maximum load, this is every second
- * response. So it only depends on the method and is copied, which takes a third of the time of an
+ * Response to writes in an overloaded shard. If they can't wait, this can be most
+ * responses. So it only depends on the method and is copied, which takes a third of the time of an
  * append. It only has headers that clients need, because each takes another 4 %.
  */
 function overloadedReply(corsOrigins: HttpSettings["corsOrigins"]): Reply {

@@ -12,6 +12,7 @@ import type { Gate, TokenDays } from "./auth/mod.ts";
 import { Traffic } from "./exchange.ts";
 import { createHandler, type Handler } from "./handler.ts";
 import { Limiter } from "./limits/mod.ts";
+import { WaitingRoom } from "./limits/waiting_room.ts";
 import { LiveReaders } from "./live/mod.ts";
 import type { NodeFacts, NodeIdentity } from "./metrics/context.ts";
 import { Erasures } from "./metrics/erasure.ts";
@@ -124,6 +125,7 @@ export class ClientPlane {
   endLiveReads(): Promise<void> {
     const ended = this.context.proxy.end();
     this.context.liveReaders.close();
+    this.context.waitingRoom.close();
     return ended;
   }
 
@@ -139,6 +141,7 @@ export class ClientPlane {
   close(): void {
     this.context.liveReaders.close();
     this.#limiter.close();
+    this.context.waitingRoom.close();
     this.context.bodies.close();
     this.context.outgoing.close();
     this.context.stalled.close();
@@ -236,6 +239,7 @@ function createContext(
     liveReaders,
     stalled,
     outgoing: new Outgoing(clock, settings.outgoingBytesMax, stalled),
+    waitingRoom: new WaitingRoom(clock, runtime.admission, settings.waitingBytesMax),
     proxy: new UpstreamProxy(settings, runtime.streams, clock, onError),
     peersSpeak: (protocol) => runtime.peersSpeak(protocol),
     limiter: createLimiter(options, bodies),

@@ -33,6 +33,8 @@ export interface HttpSettings {
    * the less each response contains.
    */
   readonly outgoingBytesMax: number;
+  /** Memory for the writes that wait for room in an overloaded shard. */
+  readonly waitingBytesMax: number;
   /** Maximum number of live reads in a shard. Above it, requests get `overloaded`. */
   readonly liveReadersMax: number;
   readonly webhooks: {

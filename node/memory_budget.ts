@@ -71,6 +71,8 @@ export interface MemoryBudget {
   readonly bodyBytes: number;
   /** Large responses that clients haven't taken yet. */
   readonly outgoingBytes: number;
+  /** Writes that wait for room in an overloaded shard. */
+  readonly waitingBytes: number;
   /** Messages and signals that wait for the turns of live readers. */
   readonly fanOutBytes: number;
   /** Blocks of cold objects that were read lately. */
@@ -129,6 +131,7 @@ export function memoryBudgetOf(
     hotBytes: Math.floor(totalBytes / 4),
     bodyBytes: chosenOr("maxBodyBytesInFlight", totalBytes / 4),
     outgoingBytes: Math.floor(Math.min(OUTGOING_BYTES_MAX, totalBytes / 16)),
+    waitingBytes: Math.floor(totalBytes / 32),
     fanOutBytes: Math.floor(Math.min(FAN_OUT_BYTES_MAX, totalBytes / 32)),
     coldCacheBytes: chosenOr("coldCacheBytes", totalBytes / 16),
     tableCacheBytes: Math.floor(Math.min(TABLE_CACHE_BYTES_MAX, totalBytes / 64)),

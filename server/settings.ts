@@ -40,6 +40,7 @@ export function settingsOf(
     ),
     memoryBytesMax: memory.availableBytes < machineBytes ? memory.threadBytes : undefined,
     outgoingBytesMax: memory.outgoingBytes / shards,
+    waitingBytesMax: memory.waitingBytes / shards,
     auditLog: config.auditLog && resolve(config.auditLog),
     logRequests: config.logRequests,
     webhooks: {

@@ -47,8 +47,25 @@ export function append(
   query: Query,
   rules?: AppendRules,
 ): Reply | void {
+  const admitted = context.waitingRoom.admits(exchange, route.key);
+  if (admitted === true) return appendAdmitted(context, exchange, route, query, rules);
+  if (admitted === false) return respondError("overloaded");
+  admitted.then((isAdmitted) => {
+    const reply = isAdmitted
+      ? appendAdmitted(context, exchange, route, query, rules)
+      : respondError("overloaded");
+    if (reply !== undefined) exchange.reply(reply);
+  }).catch((reason) => exchange.fail(reason));
+}
+
+function appendAdmitted(
+  context: SharedContext,
+  exchange: Exchange,
+  route: Route,
+  query: Query,
+  rules: AppendRules | undefined,
+): Reply | void {
   const { settings } = context;
-  if (!context.admission.admitsTo(route.key)) return respondError("overloaded");
   const params = paramsOf(context, exchange, route);
   if ("status" in params) return params;
   const isLimited = params.later !== undefined && LATER_BYTES_MAX < settings.appendBytesMax;

@@ -99,16 +99,18 @@ interface BatchResult {
  */
 export async function appendBatch(
   context: SharedContext,
-  { fields, request }: Exchange,
+  exchange: Exchange,
   route: Route,
   query: Query,
 ): Promise<Reply> {
+  const { fields, request } = exchange;
   const { admission, bodies, settings } = context;
   const params = parseBatchHeaders(request.headers, fields, query, settings);
   if (typeof params === "string") {
     return respondError(params, {}, headerProblem(params, fields, settings));
   }
-  if (!admission.admitsTo(route.key)) return respondError("overloaded");
+  const admitted = context.waitingRoom.admits(exchange, route.key);
+  if (admitted !== true && !await admitted) return respondError("overloaded");
   const bytes = await bodies.read(request, settings.batchBytesMax);
   if (bytes === "payload_too_large") return respondTooLarge(context, { "connection": "close" });
   if (typeof bytes === "string") return respondBodyError(bytes, settings.batchBytesMax);

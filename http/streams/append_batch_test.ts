@@ -8,6 +8,7 @@ import { textOf } from "../../tests/fixtures/commands.ts";
 import { factsOf } from "../../tests/fixtures/facts.ts";
 import { givenPlane, SETTINGS } from "../../tests/fixtures/plane.ts";
 import { SimClock } from "../../tests/sim/clock.ts";
+import { WaitingRoom } from "../limits/waiting_room.ts";
 import type { Reply } from "../reply.ts";
 import { appendBatch } from "./append_batch.ts";
 import { BodyReader } from "../transport/body.ts";
@@ -27,8 +28,10 @@ function given(bytesInFlightMax = 1_000) {
   const asked: { command: AppendStream; resolve: (result: CommandResult) => void }[] = [];
   const append = (command: AppendStream) =>
     new Promise<CommandResult>((resolve) => asked.push({ command, resolve }));
+  const admission = new Admission(new SimClock(), () => {});
   const context = {
-    admission: new Admission(new SimClock(), () => {}),
+    admission,
+    waitingRoom: new WaitingRoom(new SimClock(), admission, 0),
     bodies,
     clock: new SimClock(),
     settings: SETTINGS,

@@ -75,7 +75,8 @@ export async function create(
   const { credentials, fields, request } = exchange;
   const params = parseCreate(request, fields, context.settings);
   if ("error" in params) return respondError(params.error, {}, params);
-  if (!context.admission.admitsTo(route.key)) return respondError("overloaded");
+  const admitted = context.waitingRoom.admits(exchange, route.key);
+  if (admitted !== true && !await admitted) return respondError("overloaded");
   const bytes = await context.bodies.read(request, context.settings.appendBytesMax);
   if (typeof bytes === "string") return respondBodyError(bytes, context.settings.appendBytesMax);
   if (params.replaces && bytes.length > 0) return respondError("invalid_header", {}, NOT_REPLACING);

@@ -6,6 +6,7 @@ import { SimClock } from "../../tests/sim/clock.ts";
 import { BodyReader } from "./body.ts";
 import type { HttpContext } from "../plane_context.ts";
 import { createHandler } from "../handler.ts";
+import { WaitingRoom } from "../limits/waiting_room.ts";
 import { Outgoing } from "./outgoing.ts";
 import { responseOf } from "./response.ts";
 import { StalledClients } from "./stalled_clients.ts";
@@ -19,8 +20,10 @@ function given(bytesMax: number) {
     waiting.push(Promise.withResolvers<CommandResult>());
     return waiting.at(-1)?.promise;
   };
+  const admission = new Admission(new SimClock(), () => {});
   const context = {
-    admission: new Admission(new SimClock(), () => {}),
+    admission,
+    waitingRoom: new WaitingRoom(new SimClock(), admission, 0),
     bodies,
     clock: new SimClock(),
     outgoing: new Outgoing(new SimClock(), 0),

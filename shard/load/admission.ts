@@ -33,6 +33,9 @@ const IN_FLIGHT_MIN = 512;
 const RESERVE_WRITES = 1_024;
 const RESERVE_MS = 1_000;
 
+/** Up to this many writes without room in an interval cost little to reject, and can fail over. */
+export const OVERFLOWS_MAX = 200;
+
 /** If a tick is this late, requests wait for the event loop. */
 const BUSY_LATE_MS = 4;
 
@@ -58,6 +61,8 @@ export class Admission {
   refused = 0;
   /** Whether requests had to wait at the last tick, for the event loop or for many other writes. */
   isBusy = false;
+  /** Called when a write has finished, and at each tick. */
+  onRoom: (() => void) | undefined;
   readonly #clock: Clock;
   readonly #log: LogLine;
   readonly #waitMsMax: number;
@@ -80,8 +85,12 @@ export class Admission {
   #standingSinceMs = 0;
   #standingChecks = 0;
   #isLimiting = false;
-  #refusedAtCheck = 0;
-  #refusedLastMs = 0;
+  /** Writes that have found no room, and were refused or had to wait. */
+  #overflows = 0;
+  #overflowsAtCheck = 0;
+  #overflowLastMs = 0;
+  /** `#overflows` when the interval before this one began, and when this one did. */
+  #overflowsAt = { before: 0, now: 0 };
   #reserve = new Reserve(RESERVE_WRITES);
   #reserveSinceMs = 0;
   /** Requests of this interval that were read although there was no room. */
@@ -104,6 +113,16 @@ export class Admission {
     return this.#room <= 0;
   }
 
+  /** The recent rate of finished writes. */
+  get finishedPerMs(): number {
+    return this.#perMs;
+  }
+
+  /** Whether many writes have found no room lately. */
+  get isFlooded(): boolean {
+    return this.#overflows - this.#overflowsAt.before > OVERFLOWS_MAX;
+  }
+
   /**
    * Refuses a write before anything of it is read, which is much cheaper. It doesn't if the write may
    * be from somebody who hasn't caused the overload.
@@ -122,9 +141,18 @@ export class Admission {
    * @param more how many writes above the limit are accepted in any case
    */
   admitsTo(key: string, more = 0): boolean {
-    const isSpared = this.#room + more <= 0 && this.#inFlight < IN_FLIGHT_MAX + RESERVE_WRITES &&
-      this.#reserve.take(key, 1);
-    return this.admits(isSpared ? Infinity : more);
+    return this.admits(this.#room + more <= 0 && this.#spares(key) ? Infinity : more);
+  }
+
+  /** Accepts a write from the reserve of a full shard. Otherwise, it waits, and isn't refused yet. */
+  admitsWithoutWait(key: string): boolean {
+    if (this.#spares(key)) return this.admits(Infinity);
+    this.#overflows++;
+    return false;
+  }
+
+  #spares(key: string): boolean {
+    return this.#inFlight < IN_FLIGHT_MAX + RESERVE_WRITES && this.#reserve.take(key, 1);
   }
 
   /**
@@ -138,6 +166,7 @@ export class Admission {
       return true;
     }
     this.refused++;
+    this.#overflows++;
     return false;
   }
 
@@ -163,6 +192,7 @@ export class Admission {
   leave(enteredMs: number, decided: boolean): void {
     this.#inFlight--;
     this.#room++;
+    this.onRoom?.();
     if (!decided) return;
     this.#completed++;
     if (enteredMs === UNTIMED) return;
@@ -183,10 +213,12 @@ export class Admission {
     this.#lateMs += Math.max(0, lateMs);
     if (nowMs - this.#checkedMs >= CHECK_MS) this.#check(nowMs);
     this.#room = this.#inFlightMax - this.#inFlight;
+    this.onRoom?.();
     if (nowMs - this.#reserveSinceMs < RESERVE_MS) return;
     this.#reserveSinceMs = nowMs;
     this.#reserve = new Reserve(RESERVE_WRITES);
     this.#seen.clear();
+    this.#overflowsAt = { before: this.#overflowsAt.now, now: this.#overflows };
     this.#forwarded = { now: false, before: this.#forwarded.now };
   }
 
@@ -202,7 +234,7 @@ export class Admission {
       if (isOverloaded && this.#inFlight > inTime) this.#startLimiting(nowMs);
     }
     if (this.#isLimiting) this.#adjust(nowMs, inTime);
-    this.#refusedAtCheck = this.refused;
+    this.#overflowsAtCheck = this.#overflows;
     this.#checkedMs = nowMs;
     this.#leastMs = Infinity;
     this.#completed = this.#ticks = this.#lateMs = 0;
@@ -226,7 +258,7 @@ export class Admission {
 
   #startLimiting(nowMs: number): void {
     this.#isLimiting = true;
-    this.#refusedLastMs = nowMs;
+    this.#overflowLastMs = nowMs;
     const perSecond = Math.round(this.#perMs * 1000);
     this.#log(
       `overloaded: at ${perSecond} writes per second, writes wait longer than ${this.#waitMsMax} ms; ` +
@@ -243,8 +275,8 @@ export class Admission {
   }
 
   #adjust(nowMs: number, inTime: number): void {
-    if (this.refused > this.#refusedAtCheck) this.#refusedLastMs = nowMs;
-    if (nowMs - this.#refusedLastMs >= RELEASE_MS) {
+    if (this.#overflows > this.#overflowsAtCheck) this.#overflowLastMs = nowMs;
+    if (nowMs - this.#overflowLastMs >= RELEASE_MS) {
       this.#isLimiting = false;
       this.#standingChecks = 0;
       this.#inFlightMax = IN_FLIGHT_MAX;
