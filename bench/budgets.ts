@@ -47,7 +47,8 @@ export const BUDGETS = {
   hangPause: atMost("ms without writes when a node hangs", GAP_MS_MAX.pause, 1_500),
   jobs: atLeast("jobs/s, one by one, 10 workers : pg-boss", 1, 2),
   chatChunks: atMost("CPU per chunk, 10,000 chunks : 1,000, the worst kind", 1.5, 1),
-  greedy: atMost("p99 ms of the other clients", 100, 50),
+  greedy: atMost("p99 ms of a bystander's appends", 25, 10),
+  greedyRead: atMost("p99 ms to a bystander's reader", 25, 10),
   restoreRead: atMost("MB read to restore 1 MB", 5, 2),
   hugeMemory: atMost("MB of process memory with a hundred million idle streams", 2_000, 1_000),
   rustRate: atLeast("messages/s of one writer, Rust client : TypeScript client", 1, 2),
@@ -78,6 +79,8 @@ export const BUDGETS = {
     1,
     0.5,
   ),
+  shardBalance: atMost("CPU of the busiest of eight shards : their mean", 1.2, 1.1),
+  idleTraffic: atMost("kB/s between three idle nodes", 50, 25),
   manyStreams: atLeast("appends/s, memory, 100,000 streams : 100 streams", 0.8, 0.95),
   appendBatch: atLeast("appends/s, memory, in batches of 100 : one by one", 5, 15),
   appendBatchFsync: atLeast("appends/s, fsync, in batches of 100 : one by one", 5, 15),
@@ -137,7 +140,7 @@ export const BUDGETS = {
   laterOthers: atMost("p99 ms of other appends meanwhile", 100, 30),
   overloadP99: atMost("twice the load, one node: p99 ms of what is accepted", 2000, 1000),
   overloadRefusals: atMost("twice the load, one node: p99 ms of what is refused", 1000, 500),
-  overloadGoodput: atLeast("twice the load, one node: accepted : capacity", 0.05, 0.25),
+  overloadGoodput: atLeast("twice the load, one node: accepted : capacity", 0.6, 0.8),
   overloadRecovery: atMost("seconds to recover, one node", 2, 1),
   overloadP99Three: atMost("twice the load, three nodes: p99 ms of what is accepted", 2000, 1000),
   overloadRefusalsThree: atMost(
@@ -145,7 +148,7 @@ export const BUDGETS = {
     1000,
     500,
   ),
-  overloadGoodputThree: atLeast("twice the load, three nodes: accepted : capacity", 0.6, 0.8),
+  overloadGoodputThree: atLeast("twice the load, three nodes: accepted : capacity", 0.8, 0.9),
   overloadRecoveryThree: atMost("seconds to recover, three nodes", 2, 1),
 } as const satisfies Record<string, Budget>;
 

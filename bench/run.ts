@@ -27,6 +27,7 @@ import { fsyncAppend } from "./scenarios/fsync_append.ts";
 import { greedy } from "./scenarios/greedy.ts";
 import { growing } from "./scenarios/growing.ts";
 import { coldSize, history } from "./scenarios/history.ts";
+import { idleTraffic } from "./scenarios/idle_traffic.ts";
 import { jobQueue } from "./scenarios/jobs.ts";
 import { liveSpread } from "./scenarios/live_spread.ts";
 import { manyAnswers, manyAnswersPython, multiWrite } from "./scenarios/many_answers.ts";
@@ -38,6 +39,7 @@ import { pages } from "./scenarios/pages.ts";
 import { parked, parkedHuge } from "./scenarios/parked.ts";
 import { restore } from "./scenarios/restore.ts";
 import type { Scenario, Settings } from "./scenarios/scenario.ts";
+import { shardBalance } from "./scenarios/shard_balance.ts";
 import { snapshots } from "./scenarios/snapshots.ts";
 import { startMemory } from "./scenarios/start_memory.ts";
 import { subscriptions } from "./scenarios/subscriptions.ts";
@@ -51,6 +53,7 @@ const SCENARIOS: Scenario[] = [
   fsyncAppend,
   writers,
   cores,
+  shardBalance,
   appendBatch,
   manyStreams,
   multiWrite,
@@ -80,6 +83,7 @@ const SCENARIOS: Scenario[] = [
   threeNodes,
   latency,
   failover,
+  idleTraffic,
   threeNodesMemory,
   growing,
   bootstrap,

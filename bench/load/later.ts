@@ -5,12 +5,11 @@
  */
 
 import { setTimeout as sleep } from "node:timers/promises";
+import { writeAll } from "./multi_writes.ts";
 import { answer, type LaterPlan, type LaterResult, planOf } from "./plan.ts";
 import { Latencies, nowMicros } from "./stamp.ts";
 import { cpuMs, residentBytes } from "./window.ts";
 
-const ITEMS = 1_000;
-const SENDERS = 2;
 const MESSAGE_BYTES = 100;
 const KEY_BYTES = 16;
 const DAY_MS = 86_400_000;
@@ -23,35 +22,8 @@ const TEXT = { "content-type": "text/plain" };
 const { port, pid, streams, waiting, due, idleSeconds } = planOf<LaterPlan>();
 const origin = `http://127.0.0.1:${port}`;
 
-/** Sends multi-writes. @param itemOf returns an item without its length */
-async function sendAll(count: number, body: string, itemOf: (n: number) => object): Promise<void> {
-  let next = 0;
-  await Promise.all(Array.from({ length: SENDERS }, async () => {
-    while (next < count) {
-      let items = Array.from(
-        { length: Math.min(ITEMS, count - next) },
-        () => ({ ...itemOf(next++), length: body.length }),
-      );
-      while (items.length > 0) {
-        const request = `${JSON.stringify(items)}\n${body.repeat(items.length)}`;
-        const response = await fetch(`${origin}/__ursula/writes`, {
-          method: "POST",
-          body: request,
-        });
-        const text = await response.text(), sent = items;
-        if (response.status === 503) continue;
-        const failed = text.trim().split("\n").map((line) => JSON.parse(line))
-          .filter(({ status }) => !(status < 300));
-        const error = failed.find(({ body }) => !/"overloaded"/.test(body));
-        if (error !== undefined) throw new Error(JSON.stringify(error));
-        items = failed.flatMap(({ item }) => sent[item] ?? []);
-      }
-    }
-  }));
-}
-
 function schedule(count: number, name: string, atMsOf: () => number): Promise<void> {
-  return sendAll(count, "x".repeat(MESSAGE_BYTES), (n) => ({
+  return writeAll(origin, count, "x".repeat(MESSAGE_BYTES), (n) => ({
     path: `/bench/s${n % streams}/later`,
     headers: {
       ...TEXT,
@@ -72,13 +44,14 @@ async function delivered(): Promise<number> {
   return (await (await fetch(`${origin}/__ursula/metrics`)).json()).later.delivered;
 }
 
-await sendAll(
+await writeAll(
+  origin,
   streams,
   "",
   (n) => ({ method: "PUT", path: `/v1/stream/bench/s${n}`, headers: TEXT }),
 );
 // So much traffic lets the heap and the journal's buffers grow, also without messages that stay.
-await sendAll(due, "x", (n) => ({ path: `/bench/s${n % streams}`, headers: TEXT }));
+await writeAll(origin, due, "x", (n) => ({ path: `/bench/s${n % streams}`, headers: TEXT }));
 const before = await idle();
 const beganMs = Date.now();
 await schedule(waiting, "w", () => beganMs + DAY_MS * (1 + Math.random()));

@@ -321,20 +321,12 @@ export function answer(result: unknown): void {
   console.log(JSON.stringify(result));
 }
 
-/** For `polite.ts`. */
-export interface PolitePlan extends Place {
-  clients: number;
+/** For `neighbor.ts`. */
+export interface NeighborPlan {
+  port: number;
+  /** List the bucket `many`, run the jobs of the subscription `jobs`, or write finished answers. */
+  work: "list" | "consume" | "finish";
   seconds: number;
-  /** Appends or reads messages of this size as fast as it can, on all its connections. */
-  greedy: { connections: number; bytes: number; reads: boolean };
-}
-
-/** What `polite.ts` has measured. */
-export interface PoliteResult {
-  p50Ms: number;
-  p99Ms: number;
-  refused: number;
-  greedyPerSecond: number;
 }
 
 /** For `waiting.ts` and `backend.ts`: a backend that appends tokens to many JSON streams. */

@@ -105,7 +105,7 @@ export class OurNodes implements RunningNodes {
   }
 
   /** Starts a node, by its place from 0, and resolves once it answers anything. */
-  async startNode(at: number): Promise<void> {
+  async startNode(at: number, cores?: readonly number[]): Promise<void> {
     const peers = this.#ports.flatMap((port, other) => [
       "--raft-peer",
       `${other + 1}=http://127.0.0.1:${port},cluster=127.0.0.1:${this.#peerPorts[other]}`,
@@ -128,6 +128,7 @@ export class OurNodes implements RunningNodes {
         ...this.#flags,
       ],
       cwd: ROOT,
+      cores,
       env: this.#env,
       port: this.#ports[at] ?? 0,
       prefix: this.prefix,

@@ -1,37 +1,134 @@
-/** What one greedy client does to others. @module */
+/** What one heavy activity does to other clients. @module */
 
+import { execFileSync } from "node:child_process";
+import { pause } from "../../ctl/time.ts";
 import { BUDGETS } from "../budgets.ts";
-import type { PolitePlan, PoliteResult } from "../load/plan.ts";
-import { runLoad } from "../load/run.ts";
-import { oursFsync } from "../peers/ours.ts";
-import { interleave, type Subject } from "../samples.ts";
-import { each, type Scenario } from "./scenario.ts";
+import { Bystander } from "../load/bystander.ts";
+import { runWrk } from "../load/run.ts";
+import { CORES, LOAD_CORE } from "../peers/cores.ts";
+import { type Bucket, minioIsAbsent, startMinio } from "../peers/minio.ts";
+import { createStreams } from "../peers/nodes.ts";
+import { OurNodes, ourNodes } from "../peers/our_nodes.ts";
+import { ours, type Runtime, RUNTIMES } from "../peers/ours.ts";
+import type { Running } from "../peers/peer.ts";
+import { freePort, scratchFolder } from "../peers/process.ts";
+import { type Figures, interleave, type Subject } from "../samples.ts";
+import { ACTIVITIES, type Activity } from "./neighbors.ts";
+import { each, type Findings, type Scenario, type Settings } from "./scenario.ts";
 
-const MIB = 1024 * 1024;
-const GREEDY: Readonly<Record<string, PolitePlan["greedy"]>> = {
-  "alone": { connections: 0, bytes: 1, reads: false },
-  "2,000 connections append 256 B": { connections: 2_000, bytes: 256, reads: false },
-  "64 connections append 1 MiB": { connections: 64, bytes: MIB, reads: false },
-  "500 connections read 1 MiB": { connections: 500, bytes: MIB, reads: true },
-};
+const WARM_UP = { streams: 16, connections: 16, bytes: 64, seconds: 2 };
+const BYSTANDER_WARM_MS = 500;
+/** Steady work opens its connections and is compiled during this time. */
+const SETTLE_SECONDS = 2;
 
-/** Without any limits. */
+/** Without any rate limits. */
 export const greedy: Scenario = {
   name: "greedy",
-  about: "synced appends of 100 clients, 2 per second each, beside a greedy one",
-  async run(settings) {
-    const subjects = Object.entries(GREEDY).map(([name, greedy]): Subject => ({
-      name,
-      peer: oursFsync,
-      async measure({ port, pid, prefix }) {
-        const { seconds } = settings;
-        const plan: PolitePlan = { port, pid, prefix, clients: 100, seconds, greedy };
-        const found = await runLoad<PoliteResult>("polite.ts", plan);
-        const { p50Ms, p99Ms, refused, greedyPerSecond } = found;
-        return { "p50 ms": p50Ms, "p99 ms": p99Ms, refused, "greedy/s": greedyPerSecond };
-      },
-    }));
-    const samples = await interleave(subjects, settings);
-    return { samples, verdicts: each(BUDGETS.greedy, "p99 ms", samples) };
-  },
+  about: "50 clients append 4 times a second and read live, beside one heavy activity at a time",
+  run: (settings) => compareActivities(Object.entries(ACTIVITIES), RUNTIMES, settings),
 };
+
+/** Measures each activity on each runtime. */
+export async function compareActivities(
+  activities: readonly (readonly [string, Activity])[],
+  runtimes: readonly Runtime[],
+  settings: Settings,
+): Promise<Findings> {
+  const budget = BUDGETS.greedy, missing = await minioIsAbsent();
+  if (missing) return { samples: [], verdicts: [{ budget, missing }] };
+  await using resources = new AsyncDisposableStack();
+  const bucket = resources.adopt(await startMinio("/dev/shm"), (bucket) => bucket.stop());
+  // The bystander runs in this process.
+  const pin = (cores: readonly number[]) =>
+    execFileSync("taskset", ["-apc", cores.join(), `${Deno.pid}`]);
+  pin([LOAD_CORE]);
+  resources.defer(() => void pin(CORES));
+  const subjects = activities.flatMap(([name, activity]) =>
+    runtimes.map((runtime) => subjectOf(`${runtime}, ${name}`, activity, runtime, bucket, settings))
+  );
+  const samples = await interleave(subjects, settings);
+  const verdicts = [
+    ...each(budget, "append p99 ms", samples),
+    ...each(BUDGETS.greedyRead, "read p99 ms", samples),
+  ];
+  return { samples, verdicts };
+}
+
+function subjectOf(
+  name: string,
+  activity: Activity,
+  runtime: Runtime,
+  bucket: Bucket,
+  { seconds }: Settings,
+): Subject {
+  const adminPort = freePort(), { env } = bucket;
+  const peer = () => {
+    const flags = [
+      ...bucket.flags,
+      "--cold-root",
+      crypto.randomUUID(),
+      "--backup-interval",
+      "0",
+      ...activity.flags ?? [],
+    ];
+    return activity.isCluster
+      ? ourNodes(runtime, { runtime, flags, env })
+      : ours("fsync", { runtime, adminPort, flags, env });
+  };
+  return {
+    name,
+    // Each server needs a root of its own in the bucket.
+    peer: { ...peer(), start: () => peer().start() },
+    measure: (server) => measure(server, activity, adminPort, seconds),
+  };
+}
+
+async function measure(
+  server: Running,
+  activity: Activity,
+  adminPort: number,
+  seconds: number,
+): Promise<Figures> {
+  const { port, pid, prefix } = server, origin = `http://127.0.0.1:${port}`;
+  await using resources = new AsyncDisposableStack();
+  const folder = resources.adopt(
+    await scratchFolder(),
+    (path) => Deno.remove(path, { recursive: true }),
+  );
+  const site = {
+    origin,
+    port,
+    adminPort,
+    seconds,
+    folder,
+    ...server instanceof OurNodes && { cluster: server },
+  };
+  await createStreams({ nodes: [server], port, pid, prefix, stop: server.stop }, WARM_UP.streams);
+  await runWrk({ port, pid, prefix, ...WARM_UP });
+  const bystander = resources.use(new Bystander(origin + prefix));
+  await bystander.connect();
+  await bystander.during(pause(BYSTANDER_WARM_MS));
+  await activity.prepare?.(site);
+  const settleSeconds = activity.isFinite ? 0 : SETTLE_SECONDS;
+  const work = activity.run({ ...site, seconds: seconds + settleSeconds });
+  if (settleSeconds > 0) await bystander.during(Promise.race([work, pause(settleSeconds * 1_000)]));
+  const before = await loopDelays(origin), beganMs = performance.now();
+  const { appends, deliveries, refused } = await bystander.during(work);
+  const longest = (await loopDelays(origin)).find(({ count }, at, all) =>
+    count - (before[at]?.count ?? 0) === (all.at(-1)?.count ?? 0) - (before.at(-1)?.count ?? 0)
+  );
+  return {
+    "append p50 ms": appends.percentileMs(0.5),
+    "append p99 ms": appends.percentileMs(0.99),
+    "read p99 ms": deliveries.percentileMs(0.99),
+    "longest turn ms": 1_000 * Number(longest?.le),
+    refused,
+    seconds: (performance.now() - beganMs) / 1_000,
+  };
+}
+
+/** Returns the cumulative histogram of how late the shard's timer has been. */
+async function loopDelays(origin: string): Promise<{ le: string; count: number }[]> {
+  return (await (await fetch(`${origin}/__ursula/metrics`)).json()).cores[0].event_loop_delay
+    .buckets;
+}
