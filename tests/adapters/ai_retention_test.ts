@@ -216,11 +216,11 @@ Deno.test("a question that is deleted again after its retry is reported again", 
   const page = await app.open(), worker = app.start();
   for (const text of "AB") page.sendMessage(messageOf("user", text));
   for (const round of "12") {
+    if (round === "2") page.retry();
     await until(() => page.view.queued.has("B") && page.view.pending.size === 0, "it is queued");
     await worker.addMessage(app.stream, messageOf("assistant", `${round}a`));
     await cut(app);
     await worker.addMessage(app.stream, messageOf("assistant", `${round}b`));
     await until(() => page.view.pending.has("B") && !!page.view.error, "the page reports it");
-    page.retry();
   }
 });
