@@ -73,6 +73,37 @@ const TABLES: readonly Table[] = [
     },
     columns: { "Server CPU per append, µs": "server µs", "Median, ms": "p50 ms" },
   },
+  {
+    heading: "Overload",
+    scenario: "overload",
+    corner: "Twice the capacity",
+    rows: { "One node": ON_DENO, "Three nodes": "this server, three nodes, fsync" },
+    columns: {
+      "Completed : capacity": "goodput",
+      "p99 of successes, ms": "accepted p99 ms",
+      "p99 of rejections, ms": "refused p99 ms",
+      "Recovery, s": "recovered s",
+    },
+  },
+  {
+    heading: "Many cores",
+    scenario: "shard-balance",
+    corner: "Eight shards",
+    rows: { "On Node": "Node", "On Deno": "Deno" },
+    columns: {
+      "All threads, µs": "all threads µs",
+      "Busiest shard, µs": "busiest µs",
+      "Busiest : mean": "busiest : mean",
+      "Ceiling, appends a second": "ceiling/s",
+    },
+  },
+  {
+    heading: "Traffic between nodes",
+    scenario: "idle-traffic",
+    corner: "Three idle nodes",
+    rows: { "On Node": "Node", "On Deno": "Deno" },
+    columns: { "kB a second": "kB/s", "Packets a second": "packets/s" },
+  },
   audienceOf("long-poll-fan-out", "1,000 long-polls", 1_000, {
     "p99 to the reader, ms": READER_P99,
   }),
