@@ -114,7 +114,10 @@ function chunkOf(bytes: Uint8Array): Buffer {
 
 function finish(to: ServerResponse, bytes?: Uint8Array): void {
   const { req } = to;
-  if (req.complete || req.httpVersionMajor === 2) {
+  // An early response is sent before Node marks the request as complete, even if all of the body
+  // has arrived with the headers.
+  const hasArrived = req.complete || req.readableLength >= Number(req.headers["content-length"]);
+  if (hasArrived || req.httpVersionMajor === 2) {
     to.end(bytes);
     if (!to.writableFinished) to.setTimeout(LAST_BYTES_MS, () => to.destroy());
     // Close the HTTP/2 stream, so that the client stops sending its body.

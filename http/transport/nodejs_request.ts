@@ -44,11 +44,6 @@ export class NodejsRequest implements HttpRequest {
     return this.#leaving.signal;
   }
 
-  /** Whether the response was sent completely. */
-  get isFinished(): boolean {
-    return this.#to.writableFinished;
-  }
-
   /** Fails a body that is still arriving, so that the handler can respond during shutdown. */
   breakOff(): void {
     if (!this.#message.complete) this.#failBody?.(new Error("the server stops"));
@@ -70,15 +65,17 @@ export class NodejsRequest implements HttpRequest {
   }
 
   bytes(): Promise<Uint8Array<ArrayBuffer>> {
-    const message = this.#message;
+    const message = this.#message, pieces: Buffer<ArrayBuffer>[] = [];
     this.#askForBody();
+    // A request that has waited is in V8's old generation. Listeners on it would keep everything
+    // that they refer to alive until the next major collection.
+    if (message.complete && message.httpVersionMajor === 1 && !message.destroyed) {
+      for (let piece = message.read(); piece !== null; piece = message.read()) pieces.push(piece);
+      return Promise.resolve(join(pieces));
+    }
     return new Promise((resolve, reject) => {
-      const pieces: Buffer<ArrayBuffer>[] = [];
       message.on("data", (piece: Buffer<ArrayBuffer>) => pieces.push(piece));
-      this.#onEnd(() => {
-        const all = pieces.length === 1 ? pieces[0] as Buffer<ArrayBuffer> : Buffer.concat(pieces);
-        resolve(new Uint8Array(all.buffer, all.byteOffset, all.length));
-      }, reject);
+      this.#onEnd(() => resolve(join(pieces)), reject);
     });
   }
 
@@ -121,6 +118,8 @@ export class NodejsRequest implements HttpRequest {
   #onEnd(done: () => void, fail: (reason: Error) => void): void {
     const message = this.#message;
     const broken = () => fail(new Error("the client has disconnected"));
+    // The client may have left while the request was queued. No further events would arrive.
+    if (message.destroyed) return broken();
     this.#failBody = fail;
     // With HTTP/2, a truncated body also emits `end`, so check whether the request was aborted.
     message.once("end", () => message.aborted ? broken() : done());
@@ -134,6 +133,11 @@ export class NodejsRequest implements HttpRequest {
     if (!url.startsWith("/")) return url;
     return `${this.#scheme}://${headers.host ?? headers[":authority"] ?? "localhost"}${url}`;
   }
+}
+
+function join(pieces: Buffer<ArrayBuffer>[]): Uint8Array<ArrayBuffer> {
+  const all = pieces.length === 1 ? pieces[0] as Buffer<ArrayBuffer> : Buffer.concat(pieces);
+  return new Uint8Array(all.buffer, all.byteOffset, all.length);
 }
 
 class NodejsHeaders implements HttpHeaders {

@@ -74,8 +74,11 @@ class NodejsServer implements HttpServer {
   readonly #server: Server | Http2SecureServer;
   /** Further sockets on the same port, which pass their connections to the server. */
   readonly #acceptors: TcpServer[] = [];
-  /** For each HTTP/1 connection, its last request, or the time it was opened if it has had none. */
-  readonly #connections = new Map<Socket, NodejsRequest | number>();
+  /**
+   * For each HTTP/1 connection: its current request, `idle` between requests, or the time it was
+   * opened if it has had none.
+   */
+  readonly #connections = new Map<Socket, NodejsRequest | "idle" | number>();
   readonly #sessions = new Set<ServerHttp2Session>();
   readonly #isFull: () => boolean;
   /** The timer that keeps closing idle connections while file handles are scarce. */
@@ -150,8 +153,8 @@ class NodejsServer implements HttpServer {
       new Promise((resolve) => server.close(resolve))
     );
     for (const session of this.#sessions) session.close();
-    for (const last of this.#connections.values()) {
-      if (typeof last !== "number") last.breakOff();
+    for (const state of this.#connections.values()) {
+      if (state instanceof NodejsRequest) state.breakOff();
     }
     await Promise.all(closed);
     clearTimeout(timer);
@@ -192,7 +195,14 @@ class NodejsServer implements HttpServer {
     this.#handle(request, arrival).then((reply) => {
       if (this.#isStopping) to.shouldKeepAlive = false;
       send(reply, to);
+      if (to.writableFinished) this.#release(socket, request);
+      else to.once("close", () => this.#release(socket, request));
     }, () => to.destroy());
+  }
+
+  /** Drops a finished request, so that its idle connection doesn't keep the body in memory. */
+  #release(socket: Socket, request: NodejsRequest): void {
+    if (this.#connections.get(socket) === request) this.#connections.set(socket, "idle");
   }
 
   #sweepIdle(): void {
@@ -208,10 +218,10 @@ class NodejsServer implements HttpServer {
     // Cast, because the HTTP/2 server's type doesn't declare `closeIdleConnections()`.
     (this.#server as Server).closeIdleConnections();
     const dueMs = performance.now() - NEXT_REQUEST_MS;
-    for (const [socket, last] of this.#connections) {
+    for (const [socket, state] of this.#connections) {
       // Allow a grace period, because part of the next request may already have arrived.
-      const isUnused = typeof last === "number" ? last < dueMs : last.isFinished && sinceMs < dueMs;
-      if (isUnused) socket.destroy();
+      const unusedSinceMs = state === "idle" ? sinceMs : state;
+      if (typeof unusedSinceMs === "number" && unusedSinceMs < dueMs) socket.destroy();
     }
   }
 }

@@ -22,7 +22,7 @@ for (const passesRequest of [false, true]) {
   const init = { method: "POST", body: "question", signal: control.signal };
   const response = await (passesRequest ? durable(new Request(url, init)) : durable(url, init));
   const reading = assert.rejects(response.text(), { name: "AbortError" });
-  for (let count = 0; count < 3; count++) await setTimeout(10).then(gc);
+  for (let count = 0; count < 3; count++) await setTimeout(10).then(() => gc());
   control.abort();
   await setTimeout(10);
   assert.equal(stops, 1, "the model is stopped");

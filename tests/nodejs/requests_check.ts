@@ -1,0 +1,93 @@
+/** Run by `requests_test.ts` on Node, because these checks depend on its HTTP parser. */
+
+import assert from "node:assert/strict";
+import { once } from "node:events";
+import { connect, type Socket } from "node:net";
+import { test } from "node:test";
+import { setTimeout } from "node:timers/promises";
+import type { Handler } from "../../http/handler.ts";
+import { respond } from "../../http/reply.ts";
+import type { HttpRequest } from "../../http/request.ts";
+import { serveOnNodejs } from "../../http/transport/nodejs_server.ts";
+
+const { gc } = globalThis as unknown as { gc(): void }; // from --expose-gc
+const LIMIT = { timeout: 20_000 };
+const HEAD = "POST / HTTP/1.1\r\nhost: a\r\n";
+const POST = `${HEAD}content-length: 4\r\n\r\nbody`;
+const CHUNKED = `${HEAD}transfer-encoding: chunked\r\n\r\n2\r\nbo\r\n2\r\ndy\r\n0\r\n\r\n`;
+
+async function withConnection(handle: Handler, use: (socket: Socket) => Promise<void>) {
+  const address = { hostname: "127.0.0.1", port: 0, reusePort: false, sockets: 1 };
+  const server = await serveOnNodejs(handle, { ...address, tls: undefined, isFull: () => false });
+  const socket = connect(server.port, server.hostname).setEncoding("utf8");
+  try {
+    await use(socket);
+  } finally {
+    socket.destroy();
+    await server.shutdown();
+  }
+}
+
+async function ask(socket: Socket, request: string): Promise<string> {
+  socket.write(request);
+  return (await once(socket, "data"))[0];
+}
+
+test("an idle connection doesn't keep its last request", LIMIT, () => {
+  let last: WeakRef<HttpRequest> | undefined;
+  return withConnection(async (request) => {
+    last = new WeakRef(request);
+    return respond(200, {}, await request.bytes());
+  }, async (socket) => {
+    assert.match(await ask(socket, POST), /body$/);
+    for (let n = 0; n < 100 && last?.deref() !== undefined; n++) {
+      await setTimeout(10).then(() => gc());
+    }
+    assert.equal(last?.deref() === undefined, true);
+  });
+});
+
+test(
+  "a request that has waited has its whole body",
+  LIMIT,
+  () =>
+    withConnection(async (request) => {
+      await setTimeout(50);
+      return respond(200, {}, await request.bytes());
+    }, async (socket) => {
+      for (const request of [POST, CHUNKED, POST]) {
+        assert.match(await ask(socket, request), /\nbody$/);
+      }
+    }),
+);
+
+test("reading a body fails at once if the client has left", LIMIT, async () => {
+  for (const isStreamed of [false, true]) {
+    const arrived = Promise.withResolvers<HttpRequest>();
+    await withConnection((request) => {
+      arrived.resolve(request);
+      return new Promise(() => {});
+    }, async (socket) => {
+      socket.write(POST);
+      const request = await arrived.promise, left = once(request.signal, "abort");
+      socket.destroy();
+      await left;
+      await setTimeout(10);
+      const read = isStreamed ? new Response(request.body).bytes() : request.bytes();
+      await assert.rejects(Promise.race([read, setTimeout(2_000)]), /disconnected/);
+    });
+  }
+});
+
+test(
+  "a connection stays usable after rejections of unread bodies",
+  LIMIT,
+  () =>
+    withConnection(() => Promise.resolve(respond(503, {}, "no")), async (socket) => {
+      for (const request of [POST, CHUNKED, POST]) {
+        assert.match(await ask(socket, request), /\nno$/);
+      }
+      assert.match(await ask(socket, POST.slice(0, -2)), /\nno$/);
+      assert.match(await ask(socket, `dy${POST}`), /\nno$/);
+    }),
+);
