@@ -3,11 +3,13 @@ export const BURST_MIN = 1_024;
 const BURST_MAX = 4_096;
 /** The sustained rejections that a shard can afford per millisecond, even if no write succeeds. */
 const PER_MS = 0.2;
-/** The sustained rejections per successful write: normally, and while a queue drains. */
-const PER_SUCCESS = 1 / 4;
-const PER_SUCCESS_DRAINING = 1;
+/**
+ * The sustained rejections per successful write. At this ratio, rejections take half of the core,
+ * which is about what it costs to let thousands of writes wait instead.
+ */
+const PER_SUCCESS = 2;
 /** The longest that a flood lasts. */
-export const FLOOD_MS_MAX = 2_000;
+export const FLOOD_MS_MAX = 3_000;
 /** A flood ends early once its queue is this many writes shorter than at its peak. */
 const RECEDED_WRITES = 2_048;
 
@@ -22,8 +24,6 @@ const RECEDED_WRITES = 2_048;
 export class FloodDetector {
   #tokens = BURST_MIN;
   #tickMs = 0;
-  /** Whether writes were queued at the last tick. */
-  #hasQueue = false;
   /** The current flood. `sinceMs` is the time of its first tick. */
   #flood: { sinceMs?: number; queuedMax: number } | undefined;
 
@@ -38,14 +38,13 @@ export class FloodDetector {
   }
 
   countSuccess(): void {
-    this.#tokens += this.#hasQueue ? PER_SUCCESS_DRAINING : PER_SUCCESS;
+    this.#tokens += PER_SUCCESS;
   }
 
   /** Call this on each tick. @param queued the number of writes that wait */
   tick(nowMs: number, queued: number): void {
-    this.#hasQueue = queued > 0;
     const refilled = this.#tokens + (nowMs - this.#tickMs) * PER_MS;
-    this.#tokens = Math.min(refilled, this.#hasQueue ? BURST_MAX : BURST_MIN);
+    this.#tokens = Math.min(refilled, queued > 0 ? BURST_MAX : BURST_MIN);
     this.#tickMs = nowMs;
     const flood = this.#flood;
     if (flood === undefined) return;

@@ -6,8 +6,8 @@ function floods(successes: number, rejections: number, queued = 0): boolean {
   const detector = new FloodDetector();
   for (let nowMs = 0; nowMs < 10_000 && !detector.isFlooded; nowMs += 20) {
     detector.tick(nowMs, queued);
+    for (let n = 0; n < (nowMs > 0 ? rejections : 0); n++) detector.countRejection();
     for (let n = 0; n < successes; n++) detector.countSuccess();
-    for (let n = 0; n < rejections; n++) detector.countRejection();
   }
   return detector.isFlooded;
 }
@@ -19,13 +19,13 @@ function flooded(): FloodDetector {
   return detector;
 }
 
-Deno.test("a flood begins when rejections exceed a quarter of the successes, unless they are few", () => {
-  assert.deepEqual([floods(300, 70), floods(300, 100)], [false, true]);
+Deno.test("a flood begins when rejections exceed twice the successes, unless they are few", () => {
+  assert.deepEqual([floods(300, 600), floods(300, 650)], [false, true]);
   assert.deepEqual([floods(0, 4), floods(0, 10)], [false, true]);
 });
 
-Deno.test("while a queue drains, there can be as many rejections as successes", () => {
-  assert.deepEqual([floods(300, 300, 1), floods(300, 400, 1)], [false, true]);
+Deno.test("while a queue drains, rejections can come in larger bursts", () => {
+  assert.deepEqual([floods(1_000, 2_000, 1), floods(1_000, 2_000, 0)], [false, true]);
 });
 
 Deno.test("a flood ends when its queue shrinks", () => {
