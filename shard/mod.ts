@@ -27,7 +27,7 @@
  * @module
  */
 
-export { Admission, proposeAdmitted, type WriteQueue } from "./load/admission.ts";
+export { Admission, IN_FLIGHT_MAX, proposeAdmitted, type WriteQueue } from "./load/admission.ts";
 export type { ColdFacts, ColdTrouble } from "./cold/facts.ts";
 export type { BackupStep } from "./backups/group_backups.ts";
 export { sharedFitness } from "./fitness/mod.ts";

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { Admission } from "../../shard/load/admission.ts";
+import { Admission, IN_FLIGHT_MAX } from "../../shard/load/admission.ts";
 import { FLOOD_MS_MAX } from "../../shard/load/flood_detector.ts";
 import { givenPlane } from "../../tests/fixtures/plane.ts";
 import { SimClock } from "../../tests/sim/clock.ts";
@@ -7,7 +7,9 @@ import {
   BATCH_MAX,
   DECISION_MS,
   EXPECTED_MS_MAX,
+  OVERFLOWS_MAX,
   QUEUED_MS_MAX,
+  SUSPENDED_MS,
   WaitingRoom,
   WINDOW_MIN,
 } from "./waiting_room.ts";
@@ -196,6 +198,42 @@ Deno.test("WaitingRoom keeps to its memory, and frees it again", async () => {
   assert.equal((await run(DECISION_MS)).length, 2);
   write("D", { length: `${32 * MIB}` });
   assert.deepEqual(await run(0), []);
+});
+
+Deno.test("waiting writes can take the place of writes in progress, however little memory there is", async () => {
+  const { admission, room, write, run } = givenFlood(Infinity, MIB / 8);
+  while (admission.inFlight > 1_000) admission.leave(-1, false);
+  for (const key of ["hasRoom", "full"]) {
+    Object.defineProperty(admission, key, { value: key === "full" });
+  }
+  for (let n = 0; n < IN_FLIGHT_MAX; n++) write("A");
+  await run(0);
+  const beyond = room.size + admission.inFlight - IN_FLIGHT_MAX;
+  assert.ok(beyond > 0 && beyond < 16, `${beyond}`);
+});
+
+Deno.test("if a flood doesn't fit into memory, no write waits for a while", async () => {
+  const { room, write, run } = givenFlood(10, MIB);
+  const overflow = (count: number) => {
+    for (let n = 0; n < count; n++) write("large", { length: `${32 * MIB}` });
+  };
+  write("A");
+  // A few overflows in each tick don't add up.
+  for (let n = 0; n < 3; n++) {
+    overflow(OVERFLOWS_MAX - 1);
+    await run(TICK_MS);
+  }
+  assert.deepEqual([room.size, room.isOpen], [1, true]);
+  overflow(OVERFLOWS_MAX);
+  write("B");
+  const outcomes = (await run(SUSPENDED_MS - TICK_MS)).filter((one) => !one.startsWith("large"));
+  assert.deepEqual([outcomes, room.isOpen], [
+    ["A is rejected after 60", "B is rejected after 0"],
+    false,
+  ]);
+  await run(TICK_MS);
+  write("C");
+  assert.deepEqual([await run(0), room.size], [[], 1]);
 });
 
 Deno.test("WaitingRoom.close() rejects what waits, and lets nothing else wait", async () => {

@@ -30,7 +30,7 @@ const CAPACITY_CHECK_MS_MAX = 80;
 /**
  * Most writes in progress, whatever they wait for. Each takes about 10 KiB in addition to its body.
  */
-const IN_FLIGHT_MAX = 16_384;
+export const IN_FLIGHT_MAX = 16_384;
 /**
  * This many writes are accepted as long as the event loop is on time. Disks and other nodes take
  * their time even if few writes wait for them. A limit below the number of writes in progress would
