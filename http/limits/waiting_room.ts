@@ -11,13 +11,7 @@
  */
 
 import { parseDecimal } from "../../protocol/mod.ts";
-import {
-  type Admission,
-  Fifo,
-  IN_FLIGHT_MAX,
-  type MaybePromise,
-  type WriteQueue,
-} from "../../shard/mod.ts";
+import { type Admission, Fifo, type MaybePromise, type WriteQueue } from "../../shard/mod.ts";
 import type { Exchange } from "../exchange.ts";
 import { HTTP2_WINDOW_BYTES, type HttpRequest } from "../request.ts";
 
@@ -53,13 +47,6 @@ const SHRINK_FACTOR = 1 / 2;
 const GROWTH_FACTOR = 5 / 4;
 /** Memory of a waiting request without its body. */
 const REQUEST_BYTES = 8 * 1024;
-/**
- * If this many writes find no memory between two ticks, the flood is too large to be slowed down.
- * Its rejections then delay the ticks for seconds, and waiting writes would only time out.
- */
-export const OVERFLOWS_MAX = 2_048;
-/** After such an overflow, no write waits for this long. */
-export const SUSPENDED_MS = 10_000;
 
 type Write = Pick<Exchange, "request" | "startMs" | "isItem">;
 
@@ -90,10 +77,6 @@ export class WaitingRoom implements WriteQueue {
   #slots = BATCH_MAX;
   /** Writes that have started since the last tick. */
   #started = 0;
-  /** Writes that have found no memory to wait since the last tick. */
-  #overflows = 0;
-  /** Set while no write may wait. */
-  #suspendedUntilMs: number | undefined;
 
   /** @param bytesMax the memory for waiting requests. Beyond it, writes don't wait */
   constructor(admission: Admission, bytesMax: number) {
@@ -112,25 +95,20 @@ export class WaitingRoom implements WriteQueue {
 
   /** Whether a write would wait instead of being rejected if the shard is full. */
   get isOpen(): boolean {
-    return this.#admission.isFlooded && this.#suspendedUntilMs === undefined;
+    return this.#admission.isFlooded && this.#freeBytes >= REQUEST_BYTES;
   }
 
   /** Decides whether a write to the stream `key` may start. May queue it until there is room. */
   admits({ request, startMs, isItem }: Write, key: string): MaybePromise<boolean> {
     const admission = this.#admission;
     // Multi-write items never wait, because a later item could overtake the waiting one.
-    if (isItem || this.#suspendedUntilMs !== undefined) return admission.admitsTo(key);
+    if (isItem) return admission.admitsTo(key);
     if (this.#canStart && this.size === 0) return this.#start();
     if (admission.admitsFromReserve(key)) return true;
     const isExcess = admission.full;
     if (isExcess && !admission.isFlooded) return admission.reject();
-    // A waiting write takes less memory than one in progress, so it may use that allowance.
-    const isCovered = this.size + admission.inFlight < IN_FLIGHT_MAX;
-    const bytes = this.reserve(request, isCovered ? 0 : REQUEST_BYTES);
-    if (bytes === undefined) {
-      if (++this.#overflows >= OVERFLOWS_MAX) this.#suspend(startMs + SUSPENDED_MS);
-      return admission.admits();
-    }
+    const bytes = this.reserve(request);
+    if (bytes === undefined) return admission.admits();
     return new Promise((resolve) => this.#undecided.push({ startMs, isExcess, bytes, resolve }));
   }
 
@@ -144,17 +122,13 @@ export class WaitingRoom implements WriteQueue {
     else this.#delayed.push({ startMs, isExcess: true, bytes, resolve: reject });
   }
 
-  /**
-   * Reserves memory for a waiting request. Returns the bytes, or undefined if too few are free.
-   *
-   * @param overheadBytes the memory to reserve in addition to the body
-   */
-  reserve(request: HttpRequest, overheadBytes: number = REQUEST_BYTES): number | undefined {
+  /** Reserves memory for a waiting request. Returns the bytes, or undefined if too few are free. */
+  reserve(request: HttpRequest): number | undefined {
     const announced = parseDecimal(request.headers.get("content-length") ?? "");
     const length = announced ?? (request.body === null ? 0 : Infinity);
     // Count at most one HTTP/2 window of the body: runtimes stop receiving a body that isn't
     // being read, and no protocol buffers more of it than HTTP/2.
-    const bytes = overheadBytes + Math.min(length, HTTP2_WINDOW_BYTES);
+    const bytes = REQUEST_BYTES + Math.min(length, HTTP2_WINDOW_BYTES);
     if (bytes > this.#freeBytes) return undefined;
     this.#freeBytes -= bytes;
     return bytes;
@@ -180,8 +154,7 @@ export class WaitingRoom implements WriteQueue {
   onTick(nowMs: number, isCpuBound: boolean): void {
     while (isDue(this.#delayed, nowMs - DECISION_MS)) this.#resolve(this.#delayed, false);
     const started = this.#started;
-    this.#started = this.#overflows = 0;
-    if (nowMs >= (this.#suspendedUntilMs ?? 0)) this.#suspendedUntilMs = undefined;
+    this.#started = 0;
     if (this.size === 0) {
       this.#slots = BATCH_MAX;
       this.#window = this.#admission.inFlight + BATCH_MAX;
@@ -212,12 +185,6 @@ export class WaitingRoom implements WriteQueue {
 
   #startOldest(): void {
     while (this.size > 0 && this.#canStart) this.#resolve(this.#oldest, this.#start());
-  }
-
-  /** Starts as many waiting writes as the shard accepts, and rejects the others. */
-  #suspend(untilMs: number): void {
-    this.#suspendedUntilMs = untilMs;
-    while (this.size > 0) this.#resolve(this.#oldest, this.#admission.admits());
   }
 
   /** Rejects the writes that can't start in time. */

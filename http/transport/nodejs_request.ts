@@ -60,7 +60,6 @@ export class NodejsRequest implements HttpRequest {
       headers["transfer-encoding"] !== undefined ||
       (httpVersionMajor === 2 && this.method !== "GET" && this.method !== "HEAD");
     if (!isSent) return this.#body = null;
-    this.#askForBody();
     return this.#body = this.#stream();
   }
 
@@ -84,27 +83,35 @@ export class NodejsRequest implements HttpRequest {
     this.#isAwaited = false;
   }
 
+  /**
+   * The stream doesn't touch the message before its first read. Its listener pauses the message,
+   * which would keep the body of a rejected request from being drained.
+   */
   #stream(): ReadableStream<Uint8Array<ArrayBuffer>> {
     const message = this.#message;
-    let isOver = false;
-    return new ReadableStream({
-      start: (controller) => {
-        message.on("data", (piece: Buffer<ArrayBuffer>) => {
-          if (isOver) return;
-          controller.enqueue(new Uint8Array(piece.buffer, piece.byteOffset, piece.length));
-          message.pause();
-        });
-        const end = (finish: () => void) => {
-          if (!isOver) finish();
-          isOver = true;
-        };
-        this.#onEnd(
-          () => end(() => controller.close()),
-          (reason) => end(() => controller.error(reason)),
-        );
+    let isStarted = false, isOver = false;
+    const start = (controller: ReadableStreamDefaultController<Uint8Array<ArrayBuffer>>) => {
+      isStarted = true;
+      this.#askForBody();
+      message.on("data", (piece: Buffer<ArrayBuffer>) => {
+        if (isOver) return;
+        controller.enqueue(new Uint8Array(piece.buffer, piece.byteOffset, piece.length));
         message.pause();
+      });
+      const end = (finish: () => void) => {
+        if (!isOver) finish();
+        isOver = true;
+      };
+      this.#onEnd(
+        () => end(() => controller.close()),
+        (reason) => end(() => controller.error(reason)),
+      );
+    };
+    return new ReadableStream({
+      pull: (controller) => {
+        if (!isStarted) start(controller);
+        message.resume();
       },
-      pull: () => void message.resume(),
       cancel: () => {
         // Discard the rest of the body. Destroying `message` instead would end the connection
         // before the response is sent.

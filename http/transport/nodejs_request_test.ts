@@ -1,4 +1,5 @@
 import assert from "node:assert/strict";
+import { once } from "node:events";
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { PassThrough } from "node:stream";
 import { NodejsRequest } from "./nodejs_request.ts";
@@ -13,13 +14,16 @@ const ENDS: Record<string, (message: PassThrough) => unknown> = {
 
 Deno.test("NodejsRequest never passes the first part of a body off as all of it", async () => {
   for (const [name, end] of Object.entries(ENDS)) {
-    for (const isStreamed of [false, true]) {
+    for (const how of ["whole", "streamed", "streamed, once the body has ended"]) {
       const fields = { method: "POST", headers: {}, httpVersionMajor: 2 };
       const message = Object.assign(new PassThrough(), fields);
+      // An `IncomingMessage` only emits errors if it has a listener for them.
+      message.on("error", () => {});
       // The only parts that are used.
       const incoming = message as unknown as IncomingMessage;
       const request = new NodejsRequest(incoming, "http", {} as ServerResponse, false);
-      const bytes = isStreamed ? new Response(request.body).bytes() : request.bytes();
+      const bytes = how === "whole" ? request.bytes() : new Response(request.body).bytes();
+      if (how === "streamed") await once(message, "resume");
       message.write("part");
       end(message);
       const read = await bytes.then((all) => new TextDecoder().decode(all), () => undefined);

@@ -177,6 +177,9 @@ class NodejsServer implements HttpServer {
 
   #accept(message: IncomingMessage, to: ServerResponse, isAwaited: boolean): void {
     const { socket } = message;
+    // Ignore a request that was pipelined behind a response that has closed the connection. It
+    // can't be answered, so its client would send it again (RFC 9112, 9.6).
+    if (message.httpVersionMajor === 1 && !socket.writable) return;
     if (to.socket === null) {
       // A pipelined request: defer it until the previous response is sent, as it may depend on it.
       socket.pause();

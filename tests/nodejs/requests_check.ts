@@ -83,11 +83,26 @@ test(
   "a connection stays usable after rejections of unread bodies",
   LIMIT,
   () =>
-    withConnection(() => Promise.resolve(respond(503, {}, "no")), async (socket) => {
-      for (const request of [POST, CHUNKED, POST]) {
-        assert.match(await ask(socket, request), /\nno$/);
-      }
-      assert.match(await ask(socket, POST.slice(0, -2)), /\nno$/);
-      assert.match(await ask(socket, `dy${POST}`), /\nno$/);
-    }),
+    withConnection(
+      ({ body }) => Promise.resolve(respond(503, {}, body && "no")),
+      async (socket) => {
+        for (const request of [POST, CHUNKED, POST]) {
+          assert.match(await ask(socket, request), /\nno$/);
+        }
+        assert.match(await ask(socket, POST.slice(0, -2)), /\nno$/);
+        assert.match(await ask(socket, `dy${POST}`), /\nno$/);
+      },
+    ),
 );
+
+test("a request behind a response that closes the connection is ignored", LIMIT, async () => {
+  let handled = 0;
+  await withConnection(() => {
+    handled++;
+    return Promise.resolve(respond(413, { connection: "close" }, "no"));
+  }, async (socket) => {
+    assert.match(await ask(socket, POST + POST), /\nno$/);
+    await once(socket, "close");
+  });
+  assert.equal(handled, 1);
+});
