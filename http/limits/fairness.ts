@@ -139,11 +139,9 @@ export class Fairness {
    */
   #waitInExcess(share: SenderShare, exchange: Exchange, cost: number, goOn: OnTurn): void {
     const { waitingRoom } = this.#options;
-    if ((share.waiting.first?.waitedMs ?? 0) >= EXPECTED_MS_MAX) {
-      return waitingRoom.delayRejection(exchange, () => goOn(false));
-    }
-    const bytes = waitingRoom.reserve(exchange.request);
-    if (bytes === undefined) return goOn(false);
+    const isTooLong = (share.waiting.first?.waitedMs ?? 0) >= EXPECTED_MS_MAX;
+    const bytes = isTooLong ? undefined : waitingRoom.reserve(exchange.request);
+    if (bytes === undefined) return waitingRoom.delayRejection(exchange, () => goOn(false));
     this.#excess++;
     this.#enqueue(share, cost, (isInTime) => {
       this.#excess--;

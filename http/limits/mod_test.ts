@@ -225,8 +225,8 @@ Deno.test("writes beyond a caller's places wait while there is memory for them",
     );
     return (await node.clock.until(Promise.all(writes))).filter(({ ok }) => !ok).length;
   };
-  assert.equal(await rejectedWith(16 << 20), 0);
-  assert.ok(await rejectedWith(1 << 20) > 200);
+  assert.equal(await rejectedWith(1 << 20), 0);
+  assert.ok(await rejectedWith(100) > 200);
 });
 
 Deno.test("a flood of multi-writes from one of several callers is slowed down", async () => {

@@ -11,7 +11,13 @@
  */
 
 import { parseDecimal } from "../../protocol/mod.ts";
-import { type Admission, Fifo, type MaybePromise, type WriteQueue } from "../../shard/mod.ts";
+import {
+  type Admission,
+  Fifo,
+  IN_FLIGHT_MAX,
+  type MaybePromise,
+  type WriteQueue,
+} from "../../shard/mod.ts";
 import type { Exchange } from "../exchange.ts";
 import { HTTP2_WINDOW_BYTES, type HttpRequest } from "../request.ts";
 
@@ -47,6 +53,8 @@ const SHRINK_FACTOR = 1 / 2;
 const GROWTH_FACTOR = 5 / 4;
 /** Memory of a waiting request without its body. */
 const REQUEST_BYTES = 8 * 1024;
+/** Larger bodies, and those of unknown length, leave half of the memory to the others. */
+const SMALL_BODY_BYTES_MAX = 16 * 1024;
 
 type Write = Pick<Exchange, "request" | "startMs" | "isItem">;
 
@@ -70,7 +78,10 @@ export class WaitingRoom implements WriteQueue {
   readonly #undecided = new Fifo<Waiter>();
   /** Rejected writes whose error response is delayed, to slow down their clients' retries. */
   readonly #delayed = new Fifo<Waiter>();
+  readonly #bytesMax: number;
   #freeBytes: number;
+  /** The number of requests that have reserved memory. */
+  #reservations = 0;
   /** The adaptive limit on concurrent writes while there is a queue. `onTick` adjusts it. */
   #window = BATCH_MAX;
   /** How many more writes can start. `onTick` sets it, and each finished write adds one. */
@@ -78,10 +89,10 @@ export class WaitingRoom implements WriteQueue {
   /** Writes that have started since the last tick. */
   #started = 0;
 
-  /** @param bytesMax the memory for waiting requests. Beyond it, writes don't wait */
+  /** @param bytesMax the memory for waiting bodies, and for requests beyond `IN_FLIGHT_MAX` */
   constructor(admission: Admission, bytesMax: number) {
     this.#admission = admission;
-    this.#freeBytes = bytesMax;
+    this.#bytesMax = this.#freeBytes = bytesMax;
     admission.queue = this;
   }
 
@@ -93,9 +104,9 @@ export class WaitingRoom implements WriteQueue {
     return this.#oldest.first?.startMs;
   }
 
-  /** Whether a write would wait instead of being rejected if the shard is full. */
+  /** Whether an excess write would wait, for its turn or for a delayed rejection. */
   get isOpen(): boolean {
-    return this.#admission.isFlooded && this.#freeBytes >= REQUEST_BYTES;
+    return this.#admission.isFlooded && this.#freeBytes >= this.#overheadBytes;
   }
 
   /** Decides whether a write to the stream `key` may start. May queue it until there is room. */
@@ -108,16 +119,26 @@ export class WaitingRoom implements WriteQueue {
     const isExcess = admission.full;
     if (isExcess && !admission.isFlooded) return admission.reject();
     const bytes = this.reserve(request);
-    if (bytes === undefined) return admission.admits();
-    return new Promise((resolve) => this.#undecided.push({ startMs, isExcess, bytes, resolve }));
+    if (bytes !== undefined) {
+      return new Promise((resolve) => this.#undecided.push({ startMs, isExcess, bytes, resolve }));
+    }
+    if (!this.isOpen) return admission.admits();
+    return new Promise((resolve) =>
+      this.delayRejection({ request, startMs }, () => resolve(admission.reject()))
+    );
   }
 
   /**
    * Delays a rejection, to slow down the client's retries: calls `reject` once the request is
-   * `DECISION_MS` old. Calls it at once if there is no memory to keep the request waiting.
+   * `DECISION_MS` old. Discards the body if there is no memory for it, and calls `reject` at once if
+   * there is none for the request either.
    */
   delayRejection({ request, startMs }: Omit<Write, "isItem">, reject: () => void): void {
-    const bytes = this.reserve(request);
+    let bytes = this.reserve(request);
+    if (bytes === undefined) {
+      bytes = this.#reserve(0);
+      if (bytes !== undefined) request.body?.cancel().catch(() => {});
+    }
     if (bytes === undefined) reject();
     else this.#delayed.push({ startMs, isExcess: true, bytes, resolve: reject });
   }
@@ -128,15 +149,13 @@ export class WaitingRoom implements WriteQueue {
     const length = announced ?? (request.body === null ? 0 : Infinity);
     // Count at most one HTTP/2 window of the body: runtimes stop receiving a body that isn't
     // being read, and no protocol buffers more of it than HTTP/2.
-    const bytes = REQUEST_BYTES + Math.min(length, HTTP2_WINDOW_BYTES);
-    if (bytes > this.#freeBytes) return undefined;
-    this.#freeBytes -= bytes;
-    return bytes;
+    return this.#reserve(Math.min(length, HTTP2_WINDOW_BYTES));
   }
 
   /** Frees memory that {@linkcode WaitingRoom.reserve} has reserved. */
   release(bytes: number): void {
     this.#freeBytes += bytes;
+    this.#reservations--;
   }
 
   /** Rejects all waiting writes, and stops new writes from waiting. */
@@ -167,6 +186,20 @@ export class WaitingRoom implements WriteQueue {
     if (started < BATCH_MIN) this.#slots = Math.max(this.#slots, BATCH_MIN);
     this.#startOldest();
     this.#rejectLate(nowMs);
+  }
+
+  /** A waiting write takes less memory than one in progress, so it may use that allowance. */
+  get #overheadBytes(): number {
+    return this.#reservations + this.#admission.inFlight < IN_FLIGHT_MAX ? 0 : REQUEST_BYTES;
+  }
+
+  #reserve(bodyBytes: number): number | undefined {
+    const bytes = this.#overheadBytes + bodyBytes;
+    const keptBytes = bodyBytes > SMALL_BODY_BYTES_MAX ? this.#bytesMax / 2 : 0;
+    if (bytes > this.#freeBytes - keptBytes) return undefined;
+    this.#freeBytes -= bytes;
+    this.#reservations++;
+    return bytes;
   }
 
   get #oldest(): Fifo<Waiter> {
@@ -209,8 +242,9 @@ export class WaitingRoom implements WriteQueue {
   /** Removes the first of `waiters`, and tells it whether it can start. */
   #resolve(waiters: Fifo<Waiter>, isAdmitted: boolean): void {
     const waiter = waiters.shift();
-    this.release(waiter?.bytes ?? 0);
-    waiter?.resolve(isAdmitted);
+    if (waiter === undefined) return;
+    this.release(waiter.bytes);
+    waiter.resolve(isAdmitted);
   }
 }
 

@@ -7,9 +7,7 @@ import {
   BATCH_MAX,
   DECISION_MS,
   EXPECTED_MS_MAX,
-  OVERFLOWS_MAX,
   QUEUED_MS_MAX,
-  SUSPENDED_MS,
   WaitingRoom,
   WINDOW_MIN,
 } from "./waiting_room.ts";
@@ -48,6 +46,7 @@ function givenFlood(places: number, bytesMax = 64 * MIB) {
         `${name} ${isAdmitted ? "begins" : "is rejected"} after ${clock.monotonicMs() - startMs}`,
       )
     );
+    return request;
   };
   const run = async (ms: number): Promise<string[]> => {
     await clock.run(0);
@@ -189,15 +188,16 @@ Deno.test("WaitingRoom lets a quiet stream pass, and no item of a multi-write wa
   assert.deepEqual(await run(0), ["B begins after 0", "C is rejected after 0"]);
 });
 
-Deno.test("WaitingRoom keeps to its memory, and frees it again", async () => {
-  const { write, run } = givenFlood(0, 1.5 * MIB);
-  write("A", { length: "" });
-  write("B", { length: `${32 * MIB}` });
-  write("C");
-  assert.deepEqual(await run(0), ["B is rejected after 0"]);
-  assert.equal((await run(DECISION_MS)).length, 2);
+Deno.test("WaitingRoom keeps to its memory, leaves half to small bodies, and frees it", async () => {
+  const { room, write, run } = givenFlood(0, 3 * MIB);
+  const requests = ["", `${32 * MIB}`, "1"].map((length) => write(length || "chunked", { length }));
+  assert.equal(room.size, 2);
+  // A write that doesn't fit loses its body, and its rejection is delayed too.
+  assert.deepEqual(requests.map(({ bodyUsed }) => bodyUsed), [false, true, false]);
+  assert.deepEqual(await run(DECISION_MS - TICK_MS), []);
+  assert.equal((await run(TICK_MS)).length, 3);
   write("D", { length: `${32 * MIB}` });
-  assert.deepEqual(await run(0), []);
+  assert.equal(room.size, 1);
 });
 
 Deno.test("waiting writes can take the place of writes in progress, however little memory there is", async () => {
@@ -210,30 +210,6 @@ Deno.test("waiting writes can take the place of writes in progress, however litt
   await run(0);
   const beyond = room.size + admission.inFlight - IN_FLIGHT_MAX;
   assert.ok(beyond > 0 && beyond < 16, `${beyond}`);
-});
-
-Deno.test("if a flood doesn't fit into memory, no write waits for a while", async () => {
-  const { room, write, run } = givenFlood(10, MIB);
-  const overflow = (count: number) => {
-    for (let n = 0; n < count; n++) write("large", { length: `${32 * MIB}` });
-  };
-  write("A");
-  // A few overflows in each tick don't add up.
-  for (let n = 0; n < 3; n++) {
-    overflow(OVERFLOWS_MAX - 1);
-    await run(TICK_MS);
-  }
-  assert.deepEqual([room.size, room.isOpen], [1, true]);
-  overflow(OVERFLOWS_MAX);
-  write("B");
-  const outcomes = (await run(SUSPENDED_MS - TICK_MS)).filter((one) => !one.startsWith("large"));
-  assert.deepEqual([outcomes, room.isOpen], [
-    ["A is rejected after 60", "B is rejected after 0"],
-    false,
-  ]);
-  await run(TICK_MS);
-  write("C");
-  assert.deepEqual([await run(0), room.size], [[], 1]);
 });
 
 Deno.test("WaitingRoom.close() rejects what waits, and lets nothing else wait", async () => {
