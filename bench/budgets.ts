@@ -8,6 +8,10 @@ import { GAP_MS_MAX } from "../tests/cluster/gap_limits.ts";
 
 /** One row of the budgets. */
 export interface Budget {
+  /** Its key in {@linkcode BUDGETS}. */
+  name: string;
+  /** The runtime or load that it is applied to, if there are several. */
+  label?: string;
   /** What is compared. */
   work: string;
   /** Whether the ratio has to be at least or at most what stands in `must`. */
@@ -17,25 +21,36 @@ export interface Budget {
   aim: number;
 }
 
-function atLeast(work: string, must: number, aim: number): Budget {
+type Row = Omit<Budget, "name">;
+
+function atLeast(work: string, must: number, aim: number): Row {
   return { work, sense: "at least", must, aim };
 }
 
-function atMost(work: string, must: number, aim: number): Budget {
+function atMost(work: string, must: number, aim: number): Row {
   return { work, sense: "at most", must, aim };
 }
 
+function withNames<Name extends string>(rows: Record<Name, Row>): Record<Name, Budget> {
+  const entries = Object.entries<Row>(rows).map(([name, row]) => [name, { name, ...row }]);
+  return Object.fromEntries(entries);
+}
+
 /** The budgets of one node, and of three. */
-export const BUDGETS = {
+export const BUDGETS = withNames({
   multiWrite: atMost("server CPU per append, 64 streams waiting : official Rust", 1.6, 0.5),
   waiting256: atMost("server CPU per append, 256 streams waiting : official Rust", 1.1, 0.3),
-  waitingNodes: atMost("three nodes together, 160 waiting : their one node", 3.5, 2),
+  waitingNodes: atMost(
+    "CPU per append of three nodes, 160 streams waiting : official Rust",
+    3.5,
+    2,
+  ),
   answersServer: atMost("100 answers with readers, server CPU per token : official Rust", 1.3, 0.7),
-  answersWriter: atMost("the same, the writer's CPU per token : official client", 0.5, 0.3),
+  answersWriter: atMost("100 answers, the writer's CPU per token : official client", 0.5, 0.3),
   answers100: atMost("median ms to the reader, 100 answers of 20 tokens/s", 18, 15),
-  answers400: atMost("the same, 400 answers of 25 tokens/s", 100, 50),
+  answers400: atMost("median ms to the reader, 400 answers of 25 tokens/s", 100, 50),
   pythonAnswers: atMost("median ms to the reader, 100 answers of 20 tokens/s", 40, 25),
-  pythonWriter: atMost("the same, the writer's CPU per token : redis-py", 1.5, 1),
+  pythonWriter: atMost("100 answers, the writer's CPU per token : redis-py", 1.5, 1),
   latencyP50: atMost("median append on three nodes : Ursula in Rust", 0.5, 0.4),
   latencyP99: atMost("p99 of appends on three nodes : Ursula in Rust", 0.7, 0.5),
   latencyMax: atMost("slowest append on three nodes : Ursula in Rust", 1, 0.7),
@@ -50,7 +65,6 @@ export const BUDGETS = {
   greedy: atMost("p99 ms of a bystander's appends", 25, 10),
   greedyRead: atMost("p99 ms to a bystander's reader", 25, 10),
   restoreRead: atMost("MB read to restore 1 MB", 5, 2),
-  hugeMemory: atMost("MB of process memory with a hundred million idle streams", 2_000, 1_000),
   rustRate: atLeast("messages/s of one writer, Rust client : TypeScript client", 1, 2),
   rustWriter: atMost("the writer's CPU per message, Rust client : TypeScript client", 1, 0.5),
   plainPost: atMost("server CPU per plain POST, 64 connections : official Rust", 3, 2.3),
@@ -135,16 +149,16 @@ export const BUDGETS = {
   emptyStream: atMost("KiB of process memory per empty stream, a million of them", 1, 0.5),
   startMemory: atMost("peak memory of a start : of the work before it", 1.1, 1),
   laterIdle: atMost("idle CPU, a million scheduled messages : none", 1.2, 1.05),
-  laterBytes: atMost("bytes of process memory for each, beyond its own", 500, 300),
+  laterBytes: atMost("bytes of process memory per scheduled message, beyond its own", 500, 300),
   laterBurst: atMost("seconds until 100,000 that are due together have appeared", 10, 3),
-  laterOthers: atMost("p99 ms of other appends meanwhile", 100, 30),
+  laterOthers: atMost("p99 ms of other appends while 100,000 messages are due", 100, 30),
   liveSaturated: atMost("p99 ms to the readers of a nearly saturated node", 400, 100),
   overloadP99: atMost("twice the load: p99 ms of what is accepted", 2000, 1000),
   overloadRefusals: atMost("twice the load: p99 ms of what is refused", 1000, 500),
   overloadGoodput: atLeast("twice the load: accepted : capacity", 0.6, 0.8),
   overloadGoodputThree: atLeast("twice the load: accepted : capacity", 0.8, 0.9),
   overloadRecovery: atMost("seconds to recover", 2, 1),
-} as const satisfies Record<string, Budget>;
+});
 
 /** A budget and what was measured. */
 export interface Verdict {

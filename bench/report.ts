@@ -94,7 +94,7 @@ export function markdown(chapters: Chapter[]): string {
     if (notes.length > 0) parts.push(notes.join("\n"));
   }
   const rows = chapters.flatMap(({ findings }) => findings.verdicts).map((verdict) => [
-    verdict.budget.work,
+    [verdict.budget.label ?? [], verdict.budget.work].flat().join(": "),
     verdict.value === undefined ? "–" : round(verdict.value),
     `${verdict.budget.sense} ${verdict.budget.must}`,
     String(verdict.budget.aim),

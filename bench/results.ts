@@ -1,6 +1,6 @@
 /**
- * `results.json` has every round behind the published figures. `deno task docs` makes the tables and
- * the chart from it.
+ * `results.json` has every round behind the published figures, and `verdicts.json` has the latest
+ * result for every budget. `deno task docs` makes the tables and the charts from them.
  *
  * @module
  */
@@ -9,12 +9,13 @@ import { execFileSync } from "node:child_process";
 import { cpus, totalmem } from "node:os";
 import { node24 } from "../tests/nodejs/install.ts";
 import { OTHERS, OTHERS_SHARE_MAX, type Sample } from "./samples.ts";
-import type { Settings } from "./scenarios/scenario.ts";
+import type { Findings, Settings } from "./scenarios/scenario.ts";
 
 /** Rounds that a published figure needs. */
 export const ROUNDS_MIN = 5;
 
 const FILE = new URL("results.json", import.meta.url);
+const VERDICTS_FILE = new URL("verdicts.json", import.meta.url);
 
 /** For each subject and figure, its value in each round. */
 export type Values = Record<string, Record<string, number[]>>;
@@ -29,22 +30,44 @@ export interface Result {
   readonly values: Values;
 }
 
+/** How a run of one scenario compares with its budgets. */
+export interface SavedVerdicts extends Pick<Result, "date" | "commit" | "seconds"> {
+  readonly rounds: number;
+  /** The results by the name of the budget, and by its label. The label may be empty. */
+  readonly values: Record<string, Record<string, number>>;
+}
+
+/** The latest verdicts, by scenario. */
+export function readVerdicts(): Record<string, SavedVerdicts> {
+  return JSON.parse(Deno.readTextFileSync(VERDICTS_FILE));
+}
+
 /** The published results, by scenario. */
 export function readResults(): Record<string, Result> {
   return JSON.parse(Deno.readTextFileSync(FILE));
 }
 
-/** Replaces the published result of a scenario, or returns why this run can't be published. */
+/**
+ * Saves the verdicts of a scenario, and its figures if the run has enough rounds to be published.
+ * Returns why this run can't be saved, if so.
+ */
 export async function saveResult(
   scenario: string,
-  { seconds }: Pick<Settings, "seconds">,
-  samples: readonly Sample[],
+  { rounds, seconds }: Pick<Settings, "rounds" | "seconds">,
+  { samples, verdicts }: Findings,
 ): Promise<string | undefined> {
-  const problem = problemOf(samples);
+  const isPublished = rounds >= ROUNDS_MIN;
+  const problem = problemOf(samples, isPublished ? ROUNDS_MIN : 0);
   if (problem !== undefined) return problem;
+  const date = new Date().toISOString().slice(0, 10);
+  const commit = outputOf("git", "rev-parse", "--short", "HEAD");
+  const saved: SavedVerdicts = { date, commit, rounds, seconds, values: verdictValuesOf(verdicts) };
+  const all = JSON.stringify({ ...readVerdicts(), [scenario]: saved }, null, 2);
+  await Deno.writeTextFile(VERDICTS_FILE, `${all}\n`);
+  if (!isPublished) return undefined;
   const result: Result = {
-    date: new Date().toISOString().slice(0, 10),
-    commit: outputOf("git", "rev-parse", "--short", "HEAD"),
+    date,
+    commit,
     machine: `${cpus().length} cores of ${cpus()[0]?.model}, ` +
       `${Math.round(totalmem() / 2 ** 30)} GiB, ` +
       `Node ${outputOf(await node24(), "--version").slice(1)}, Deno ${Deno.version.deno}`,
@@ -61,12 +84,12 @@ export async function saveResult(
 }
 
 /** Why samples can't be published. Leaving out a failed round would flatter its server. */
-export function problemOf(samples: readonly Sample[]): string | undefined {
+export function problemOf(samples: readonly Sample[], roundsMin = ROUNDS_MIN): string | undefined {
   if (samples.length === 0) return "nothing was measured";
   for (const { subject, missing, failures, rounds, figures } of samples) {
     const failure = missing ?? failures[0];
     if (failure !== undefined) return `${subject}: ${failure}`;
-    if (rounds.length < ROUNDS_MIN) return `${subject} has fewer than ${ROUNDS_MIN} rounds`;
+    if (rounds.length < roundsMin) return `${subject} has fewer than ${roundsMin} rounds`;
     const isDisturbed = (figures[OTHERS] ?? 0) > OTHERS_SHARE_MAX;
     if (isDisturbed) return `${subject} was disturbed by other processes`;
     const numbers = [figures, ...rounds].flatMap(Object.values);
@@ -83,6 +106,18 @@ export function valuesOf(samples: readonly Sample[]): Values {
       const all = rounds.flatMap((round) => round[name] ?? []);
       own[name] = (all.length > 0 ? all : [value]).map((one) => Number(one.toPrecision(4)));
     }
+  }
+  return values;
+}
+
+/** Leaves out the budgets that weren't measured. */
+export function verdictValuesOf(verdicts: Findings["verdicts"]): SavedVerdicts["values"] {
+  const values: SavedVerdicts["values"] = {};
+  for (const { budget: { name, label = "" }, value } of verdicts) {
+    if (value === undefined || !Number.isFinite(value)) continue;
+    const own = values[name] ??= {};
+    if (label in own) throw new Error(`the budget ${name} needs a label for each of its results`);
+    own[label] = Number(value.toPrecision(4));
   }
   return values;
 }

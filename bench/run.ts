@@ -9,7 +9,7 @@ import { wrkIsAbsent } from "./load/run.ts";
 import { machineIsUnfit } from "./peers/cores.ts";
 import { stopAll } from "./peers/process.ts";
 import { allKept, type Chapter, markdown } from "./report.ts";
-import { readResults, ROUNDS_MIN, saveResult } from "./results.ts";
+import { readResults, readVerdicts, ROUNDS_MIN, saveResult } from "./results.ts";
 import { appendBatch } from "./scenarios/append_batch.ts";
 import { background } from "./scenarios/background.ts";
 import { bootstrap } from "./scenarios/bootstrap.ts";
@@ -36,7 +36,7 @@ import { memoryAppend } from "./scenarios/memory_append.ts";
 import { oneWriter } from "./scenarios/one_writer.ts";
 import { overload } from "./scenarios/overload.ts";
 import { pages } from "./scenarios/pages.ts";
-import { parked, parkedHuge } from "./scenarios/parked.ts";
+import { parked } from "./scenarios/parked.ts";
 import { restore } from "./scenarios/restore.ts";
 import type { Scenario, Settings } from "./scenarios/scenario.ts";
 import { shardBalance } from "./scenarios/shard_balance.ts";
@@ -79,7 +79,6 @@ const SCENARIOS: Scenario[] = [
   coldSize,
   emptyStreams,
   parked,
-  parkedHuge,
   startMemory,
   threeNodes,
   latency,
@@ -96,14 +95,14 @@ const SCENARIOS: Scenario[] = [
 
 const USAGE = `usage: deno task bench [options] [scenario…]
 
-scenarios (all but parked-huge when none is named):
+scenarios (all when none is named):
 ${SCENARIOS.map(({ name, about }) => `  ${name.padEnd(18)} ${about}`).join("\n")}
 
 options:
   --rounds N    measurements of each server, of which the median counts (${ROUNDS_MIN})
   --seconds N   length of one measurement (5)
   --patience N  seconds to wait for other processes to leave the cores alone (30)
-  --save        write bench/results.json; without scenarios, repeat those that it has
+  --save        save the results for bench/README.md; without scenarios, repeat all saved runs
   --json        print JSON instead of Markdown
   --check       exit 1 when a budget that could be measured is not kept
   --help        this text`;
@@ -147,7 +146,7 @@ function commandLine() {
 }
 
 function chosen(names: string[]): Scenario[] {
-  if (names.length === 0) return SCENARIOS.filter((scenario) => scenario !== parkedHuge);
+  if (names.length === 0) return SCENARIOS;
   return names.map((name) =>
     SCENARIOS.find((scenario) => scenario.name === name) ??
       fail(`there is no scenario ${name}\n\n${USAGE}`)
@@ -158,7 +157,7 @@ async function main(): Promise<void> {
   const { values, positionals } = commandLine();
   if (values.help) return console.log(USAGE);
   const isRepeat = values.save && positionals.length === 0;
-  const scenarios = chosen(isRepeat ? Object.keys(readResults()) : positionals);
+  const scenarios = chosen(isRepeat ? Object.keys(readVerdicts()) : positionals);
   const unfit = machineIsUnfit() ?? await wrkIsAbsent();
   if (unfit !== undefined) fail(unfit);
 
@@ -168,17 +167,18 @@ async function main(): Promise<void> {
     patienceMs: seconds("patience", values.patience) * 1000,
     progress: (line) => console.error(`  ${line}`),
   };
-  if (values.save && settings.rounds < ROUNDS_MIN) {
-    fail(`--save needs ${ROUNDS_MIN} rounds or more`);
+  const withTables = scenarios.find(({ name }) => name in readResults());
+  if (values.save && !isRepeat && withTables !== undefined && settings.rounds < ROUNDS_MIN) {
+    fail(`--save needs ${ROUNDS_MIN} rounds or more for ${withTables.name}`);
   }
   const chapters: Chapter[] = [], unsaved: string[] = [];
   for (const scenario of scenarios) {
     console.error(`${scenario.name}: ${scenario.about}`);
-    const published = isRepeat ? readResults()[scenario.name] : undefined;
-    const own = { ...settings, seconds: published?.seconds ?? settings.seconds };
+    const { rounds, seconds } = (isRepeat ? readVerdicts()[scenario.name] : undefined) ?? settings;
+    const own = { ...settings, rounds, seconds };
     const findings = await scenario.run(own);
     chapters.push({ scenario, findings });
-    const problem = values.save && await saveResult(scenario.name, own, findings.samples);
+    const problem = values.save && await saveResult(scenario.name, own, findings);
     if (problem) unsaved.push(`${scenario.name} was not saved: ${problem}`);
   }
   if (values.json) {

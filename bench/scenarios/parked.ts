@@ -12,7 +12,7 @@ import { ours } from "../peers/ours.ts";
 import type { Running } from "../peers/peer.ts";
 import { freePort, scratchFolder } from "../peers/process.ts";
 import { brief, type Figures, median, medians, type Sample } from "../samples.ts";
-import { each, ratio, type Scenario, type Settings } from "./scenario.ts";
+import { ratio, type Scenario, type Settings } from "./scenario.ts";
 
 const GROUPS = 64;
 /** Enough for each group to park some. */
@@ -42,16 +42,6 @@ export const parked: Scenario = {
         ratio(BUDGETS.parkedBackup, "backup kB", many, few),
       ],
     };
-  },
-};
-
-/** Takes 30 GB of disk, and more than an hour. */
-export const parkedHuge: Scenario = {
-  name: "parked-huge",
-  about: "the same beside a hundred million finished answers, in 4 GiB",
-  async run(settings) {
-    const samples = await compareHistories([1e8], "4GiB", settings);
-    return { samples, verdicts: each(BUDGETS.hugeMemory, "process MB", samples) };
   },
 };
 

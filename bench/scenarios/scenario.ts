@@ -46,7 +46,7 @@ export function ratio(
 
 /** Says which runtime or load a budget is applied to. */
 export function labelled(label: string, budget: Budget): Budget {
-  return { ...budget, work: `${label}: ${budget.work}` };
+  return { ...budget, label };
 }
 
 /** Compares one figure of a sample with a budget that isn't a ratio. */
