@@ -16,11 +16,23 @@ const url = `http://127.0.0.1:${port}${path}`;
 
 /** Messages that one request appends. */
 const BATCH = 512;
+const RETRY_MS = 100;
+const RETRIES_MAX = 100;
 
-async function ask(method: string, url: string, body?: Uint8Array<ArrayBuffer>): Promise<void> {
+async function ask(
+  method: string,
+  url: string,
+  body?: Uint8Array<ArrayBuffer>,
+  retries = RETRIES_MAX,
+): Promise<void> {
   const headers = { "content-type": "application/octet-stream", "prefer": "return=minimal" };
   const response = await fetch(url, { method, body, headers });
   await response.body?.cancel();
+  // The server applies backpressure while cold storage falls behind.
+  if (response.status === 503 && retries > 0) {
+    await new Promise((resolve) => setTimeout(resolve, RETRY_MS));
+    return await ask(method, url, body, retries - 1);
+  }
   if (!response.ok) throw new Error(`${method} ${url}: ${response.status}`);
 }
 

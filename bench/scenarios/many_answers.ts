@@ -44,14 +44,14 @@ export const multiWrite: Scenario = {
 /** See the budgets in its rows. */
 export const manyAnswers: Scenario = {
   name: "many-answers",
-  about: "tokens of 64 B for many streams, each synced, on Node, Deno and Python",
-  run: compare((add) => [...typeScriptRows(add), ...pythonRows(add)]),
+  about: "tokens of 64 B for many streams, each synced, on Node and Deno",
+  run: compare(typeScriptRows),
 };
 
 /** See the budgets `pythonAnswers` and `pythonWriter`. */
 export const manyAnswersPython: Scenario = {
   name: "many-answers-python",
-  about: "only the rows of many-answers for the Python client",
+  about: "100 answers of 20 tokens a second from one Python process",
   run: compare(pythonRows),
 };
 
