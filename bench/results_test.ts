@@ -1,7 +1,9 @@
 import assert from "node:assert/strict";
+import { BUDGETS } from "./budgets.ts";
 import { gridUpTo } from "./published/chart.ts";
 import { cellOf, roundsOf } from "./published/figures.ts";
-import { problemOf, valuesOf } from "./results.ts";
+import { missedBudgets } from "./published/missed_budgets.ts";
+import { problemOf, valuesOf, verdictValuesOf } from "./results.ts";
 import { medians, type Sample } from "./samples.ts";
 
 function sampleOf(times: number[], changes: Partial<Sample> = {}): Sample {
@@ -26,6 +28,22 @@ Deno.test("problemOf() only accepts runs in which every server has five good rou
 Deno.test("valuesOf() keeps every round in order, and figures from outside the rounds", () => {
   const sample = sampleOf([0, 1.23456, 1], { figures: { ms: 1, kB: 7 } });
   assert.deepEqual(valuesOf([sample]), { a: { ms: [0, 1.235, 1], kB: [7] } });
+});
+
+Deno.test("missedBudgets() lists the worst result of each missed budget, and wants all measured", () => {
+  const runOf = (values: ReturnType<typeof verdictValuesOf>, rounds = 1) => (
+    { date: "", commit: "", seconds: 1, rounds, values }
+  );
+  const atLimits = Object.values(BUDGETS).map((budget) => ({ budget, value: budget.must }));
+  const all = runOf(verdictValuesOf(atLimits));
+  const longer = runOf({ jobs: { a: 0.5, b: 0.25, c: 3 }, idleTraffic: { a: 51, b: 60 } }, 5);
+  assert.deepEqual(missedBudgets({ all, longer }), [
+    ["`longer`", "5", BUDGETS.jobs.work, "≥ 1", "2 of 3", "0.25"],
+    ["`longer`", "5", BUDGETS.idleTraffic.work, "≤ 50", "2 of 2", "60"],
+  ]);
+  const unmeasured = [...atLimits.slice(1), { budget: BUDGETS.multiWrite, value: NaN }];
+  const some = runOf(verdictValuesOf(unmeasured));
+  assert.throws(() => missedBudgets({ some }), /multiWrite hasn't been measured/);
 });
 
 Deno.test("cellOf() shows the median and the range", () => {

@@ -1,10 +1,11 @@
 /** The tables of `bench/README.md` and of the project's README. @module */
 
 import { withTable } from "../../docs/generators/page_table.ts";
-import { readResults } from "../results.ts";
+import { readResults, readVerdicts } from "../results.ts";
 import { median } from "../samples.ts";
 import { BYSTANDER_P99, FAN_OUT_SERVERS, READER_P99, subjectOf } from "../scenarios/fan_out.ts";
 import { cellOf, CLUSTERS, format, roundsOf } from "./figures.ts";
+import { MISSED_HEAD, missedBudgets } from "./missed_budgets.ts";
 
 /** A table with a row for each subject of a scenario, and a column for each figure. */
 interface Table {
@@ -188,6 +189,7 @@ export function benchmarksPage(): string {
     ]);
     page = withTable(page, heading, [corner, ...Object.keys(columns)], cells);
   }
+  page = withTable(page, "Missed budgets", MISSED_HEAD, missedBudgets(readVerdicts()));
   return withTable(page, "Method", ["Machine", "Date", "Seconds a round", "Scenarios"], runs());
 }
 
