@@ -167,9 +167,11 @@ async function main(): Promise<void> {
     patienceMs: seconds("patience", values.patience) * 1000,
     progress: (line) => console.error(`  ${line}`),
   };
-  const withTables = scenarios.find(({ name }) => name in readResults());
-  if (values.save && !isRepeat && withTables !== undefined && settings.rounds < ROUNDS_MIN) {
-    fail(`--save needs ${ROUNDS_MIN} rounds or more for ${withTables.name}`);
+  if (values.save && settings.rounds < ROUNDS_MIN) {
+    const published = readResults(), withTables = positionals.find((name) => name in published);
+    if (withTables !== undefined) {
+      fail(`--save needs ${ROUNDS_MIN} rounds or more for ${withTables}`);
+    }
   }
   const chapters: Chapter[] = [], unsaved: string[] = [];
   for (const scenario of scenarios) {

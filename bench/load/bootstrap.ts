@@ -4,6 +4,7 @@
  * @module
  */
 
+import { pause } from "../../ctl/time.ts";
 import { answer, type BootstrapPlan, type BootstrapResult, planOf } from "./plan.ts";
 import { residentBytes } from "./window.ts";
 
@@ -30,7 +31,7 @@ async function ask(
   await response.body?.cancel();
   // The server applies backpressure while cold storage falls behind.
   if (response.status === 503 && retries > 0) {
-    await new Promise((resolve) => setTimeout(resolve, RETRY_MS));
+    await pause(RETRY_MS);
     return await ask(method, url, body, retries - 1);
   }
   if (!response.ok) throw new Error(`${method} ${url}: ${response.status}`);

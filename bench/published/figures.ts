@@ -21,13 +21,13 @@ export function roundsOf(scenario: string, subject: string, figure: string): num
   );
 }
 
-/** Two significant digits, because rounds don't agree on more. */
-export function format(value: number): string {
-  return value.toLocaleString("en-US", { maximumSignificantDigits: 2 });
+/** Two significant digits by default, because rounds don't agree on more. */
+export function format(value: number, digits = 2): string {
+  return value.toLocaleString("en-US", { maximumSignificantDigits: digits });
 }
 
 /** The median, and the range if the rounds differ. */
 export function cellOf(rounds: number[]): string {
-  const [least, most] = [Math.min(...rounds), Math.max(...rounds)].map(format);
+  const [least, most] = [Math.min(...rounds), Math.max(...rounds)].map((one) => format(one));
   return format(median(rounds)) + (least === most ? "" : ` (${least}–${most})`);
 }

@@ -2,6 +2,10 @@
 
 import { BUDGETS, keeps } from "../budgets.ts";
 import type { SavedVerdicts } from "../results.ts";
+import { format } from "./figures.ts";
+
+/** Enough significant digits for a narrow miss to differ from its limit. */
+const DIGITS = 3;
 
 export const MISSED_HEAD = ["Scenario", "Rounds", "Budget", "Limit", "Missed", "Worst"];
 
@@ -20,14 +24,9 @@ export function missedBudgets(verdicts: Record<string, SavedVerdicts>): string[]
       `\`${scenario}\``,
       `${run.rounds}`,
       work,
-      `${isUpper ? "≤" : "≥"} ${format(must)}`,
+      `${isUpper ? "≤" : "≥"} ${format(must, DIGITS)}`,
       `${missed.length} of ${all.length}`,
-      format(isUpper ? Math.max(...missed) : Math.min(...missed)),
+      format(isUpper ? Math.max(...missed) : Math.min(...missed), DIGITS),
     ]];
   });
-}
-
-/** Three significant digits, so that a narrow miss differs from its limit. */
-function format(value: number): string {
-  return value.toLocaleString("en-US", { maximumSignificantDigits: 3 });
 }

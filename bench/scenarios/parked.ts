@@ -32,7 +32,7 @@ export const parked: Scenario = {
   name: "parked",
   about: "light work beside no, 100,000, a million and ten million finished answers, in 1 GiB",
   async run(settings) {
-    const samples = await compareHistories([0, 1e5, 1e6, 1e7], "1GiB", settings);
+    const samples = await compareHistories([0, 1e5, 1e6, 1e7], settings);
     const [none, few, , many] = samples;
     return {
       samples,
@@ -47,7 +47,6 @@ export const parked: Scenario = {
 
 async function compareHistories(
   counts: readonly number[],
-  memory: string,
   settings: Settings,
 ): Promise<Sample[]> {
   const missing = await minioIsAbsent();
@@ -56,7 +55,7 @@ async function compareHistories(
   const bucket = resources.adopt(await startMinio(), (bucket) => bucket.stop());
   const histories: History[] = [];
   for (const count of counts) {
-    const history = resources.use(new History(count, await scratchFolder(), bucket, memory));
+    const history = resources.use(new History(count, await scratchFolder(), bucket, "1GiB"));
     histories.push(history);
     await history.begin();
   }
