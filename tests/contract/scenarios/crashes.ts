@@ -13,8 +13,13 @@ const JOB_MS = 2_500;
 
 const sleep = (ms: number) => new Promise((resolve) => setTimeout(resolve, ms));
 
-/** Runs one process after another. The job `poison` kills the current one whenever it runs. */
-class Supervisor {
+/**
+ * Runs one process after another. The job `poison` kills the current one whenever it runs.
+ *
+ * Dispose of the supervisor within the scenario. Otherwise, the runner could kill a process that is
+ * still starting, which would fail the scenario.
+ */
+class Supervisor implements AsyncDisposable {
   readonly service: Mailer;
   /** Resolves when the process is ready. */
   process: Promise<Driver>;
@@ -23,6 +28,7 @@ class Supervisor {
   interrupted = 0;
   /** Whether a process that was still alive has got the response to `healthy`. */
   isHealthyDone = false;
+  #isOver = false;
 
   constructor(context: Context, start: (client: Driver, service: Mailer) => void) {
     const launch = async () => {
@@ -30,16 +36,12 @@ class Supervisor {
       start(client, this.service);
       return client;
     };
-    let isOver = false;
-    context.resources.defer(async () => {
-      isOver = true;
-      await (await this.process)[Symbol.asyncDispose]();
-    });
     const poison: Behavior = async () => {
-      const victim = await this.process;
+      const { process } = this, victim = await process;
       // A neighbor that is allowed to start has the time for it.
       await sleep(300);
-      if (isOver) return 500;
+      // After a stall, two runs of the job can overlap. Only one may replace the process.
+      if (this.#isOver || process !== this.process) return 500;
       this.crashes++;
       this.process = Promise.resolve(victim[Symbol.asyncDispose]()).then(launch);
       await this.process;
@@ -56,6 +58,11 @@ class Supervisor {
     this.service.inject("poison", ...Array(30).fill(poison));
     this.service.inject("healthy", ...Array(30).fill(healthy));
     this.process = launch();
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    this.#isOver = true;
+    await (await this.process)[Symbol.asyncDispose]();
   }
 }
 
@@ -74,7 +81,7 @@ const NEIGHBORS: Scenario[] = [
         });
       }
       for (const [job, name] of Object.entries(streams)) await server.create(name, [job]);
-      const supervisor = new Supervisor(context, (client, service) => {
+      await using supervisor = new Supervisor(context, (client, service) => {
         for (const id of ids) {
           startWorker({ ...context, client, bucket: id }, service, { concurrency: 4 });
         }
@@ -86,7 +93,8 @@ const NEIGHBORS: Scenario[] = [
   {
     name: "a job that crashes its webhook uses up attempts, and then runs alone",
     async run(context) {
-      const { server, bucket } = context, supervisor = new Supervisor(context, () => {});
+      const { server, bucket } = context;
+      await using supervisor = new Supervisor(context, () => {});
       const { url: service, requests } = supervisor.service;
       let lostLeases = 0;
       // Like a proxy in front of the process.
