@@ -4,6 +4,7 @@
  * @module
  */
 
+import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
 import { fileURLToPath } from "node:url";
 import { cached } from "../cached.ts";
@@ -40,4 +41,12 @@ export async function onNode(): Promise<readonly string[]> {
   Deno.env.set("NODE_COMPILE_CACHE", `${folder}/compiled`);
   const links = ["--preserve-symlinks", "--preserve-symlinks-main"];
   return [node, ...links, `${folder}/source/mod.ts`];
+}
+
+/** Runs a script of this folder on Node. Fails with its output unless it succeeds. */
+export async function assertPassesOnNode(script: string, flags: readonly string[]): Promise<void> {
+  const [program = "", ...start] = await onNode();
+  const args = [...flags, ...start.map((arg) => arg.replace(/mod\.ts$/, `tests/nodejs/${script}`))];
+  const { success, stdout, stderr } = await new Deno.Command(program, { args }).output();
+  assert.ok(success, [stdout, stderr].map((bytes) => new TextDecoder().decode(bytes)).join(""));
 }
