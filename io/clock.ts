@@ -18,6 +18,11 @@ const TIMER_DELAY_MS_MAX = 2 ** 31 - 1;
  * would leave the core idle for 2 ms.
  */
 const TURNS_PER_POLL = isDeno ? 61 : 1;
+/**
+ * The longest that `afterIo()` waits for those iterations, which can take seconds if they aren't
+ * empty. Tokio counts their tasks toward its interval too, so a loop that busy polls sooner.
+ */
+const POLL_WAIT_MS_MAX = 16;
 
 export class SystemClock implements Clock {
   #timers = new Set<SystemTimer>();
@@ -59,13 +64,16 @@ export class SystemClock implements Clock {
   }
 
   afterIo(callback: () => void): void {
-    let left = TURNS_PER_POLL;
+    let left = TURNS_PER_POLL, untilMs: number | undefined;
     const turn = (): void => {
       if (this.#closed) return;
-      if (left-- > 0) setImmediate(turn);
+      // Count from the first iteration, because the caller's work can continue after the call.
+      const nowMs = this.monotonicMs();
+      untilMs ??= nowMs + POLL_WAIT_MS_MAX;
+      if (--left > 0 && nowMs < untilMs) setImmediate(turn);
       else callback();
     };
-    turn();
+    if (!this.#closed) setImmediate(turn);
   }
 
   /** Cancels all callbacks and accepts no new ones, so that the process can end. */

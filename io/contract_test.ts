@@ -247,6 +247,8 @@ for (const [name, run] of [["SystemClock", onRealClock], ["SimClock", onSimClock
 
 Deno.test("SystemClock.afterIo() lets the event loop see data that has arrived", async () => {
   const clock = new SystemClock();
+  let nowMs = 0;
+  clock.monotonicMs = () => nowMs;
   using listener = Deno.listen({ hostname: "127.0.0.1", port: 0 });
   using sender = await Deno.connect({ hostname: "127.0.0.1", port: listener.addr.port });
   using receiver = await listener.accept();
@@ -254,10 +256,28 @@ Deno.test("SystemClock.afterIo() lets the event loop see data that has arrived",
     let hasArrived = false, pauses = 0;
     const reading = receiver.read(new Uint8Array(1)).then(() => hasArrived = true);
     await sender.write(new Uint8Array(1));
-    for (; !hasArrived; pauses++) await new Promise<void>((resolve) => clock.afterIo(resolve));
+    for (; !hasArrived; pauses++) {
+      const paused = new Promise<void>((resolve) => clock.afterIo(resolve));
+      // The caller's work can continue after the call.
+      nowMs += 50;
+      await paused;
+    }
     await reading;
     assert.ok(pauses <= 3, `${pauses} pauses`);
   }
+});
+
+Deno.test("SystemClock.afterIo() doesn't wait for dozens of busy iterations", async () => {
+  const clock = new SystemClock();
+  let iterations = 0;
+  clock.monotonicMs = () => 5 * iterations;
+  clock.defer(function work(): void {
+    iterations++;
+    clock.defer(work);
+  });
+  const waited = await new Promise<number>((resolve) => clock.afterIo(() => resolve(iterations)));
+  clock.close();
+  assert.equal(waited, 5);
 });
 
 Deno.test("SystemClock.close() cancels all callbacks", async () => {
