@@ -8,6 +8,7 @@ import {
   type FoldedState,
   type FoldQuestion,
   type Shard,
+  TimeSlices,
 } from "../../shard/mod.ts";
 import {
   COMPACTING_FOLD,
@@ -388,13 +389,14 @@ export class FoldedStreams {
     let { position, state } = beginning;
     for (let isLast = false; !isLast && !isTimeUp();) {
       const bytesMin = Math.min(Math.max(FOLD_BYTES.min, state.length), FOLD_BYTES.max);
+      const slices = new TimeSlices(clock);
       while (!isLast && reader.bytes < bytesMin && reader.count < FOLD_MESSAGES) {
         const stretch = await next();
         if ("broken" in stretch) {
           if (isAbandoned()) return;
           throw new Error(stretch.broken);
         }
-        reader.add(stretch);
+        await slices.run(reader.add(stretch));
         isLast = stretch.isLast;
       }
       const { messages, lengths } = reader.take();

@@ -1,6 +1,9 @@
 import type { BootstrapStretch } from "../../group/mod.ts";
 import { joinBytes } from "../../stream/mod.ts";
 
+/** How many messages to split off between two chances to yield to the event loop. */
+const MESSAGES_PER_STEP = 1_024;
+
 /** Messages, and how many bytes of the stream each takes. */
 export interface Messages {
   readonly messages: readonly Uint8Array[];
@@ -9,7 +12,8 @@ export interface Messages {
 
 /** Splits a stream's bytes, which arrive in chunks ("stretches"), into messages. */
 export class MessageReader {
-  readonly #isJson: boolean;
+  /** The length of the comma after each stored message: 1 for JSON, otherwise 0. */
+  readonly #commaBytes: number;
   #messages: Uint8Array[] = [];
   #lengths: number[] = [];
   /** The bytes so far of an incomplete message, which ends in a later chunk. */
@@ -19,7 +23,7 @@ export class MessageReader {
 
   /** @param isJson whether a comma follows each message */
   constructor(isJson: boolean) {
-    this.#isJson = isJson;
+    this.#commaBytes = isJson ? 1 : 0;
   }
 
   /** Number of complete messages that `take()` would return. */
@@ -27,15 +31,17 @@ export class MessageReader {
     return this.#messages.length;
   }
 
-  /** Adds the next chunk of the stream. */
-  add({ bytes, ends }: Pick<BootstrapStretch, "bytes" | "ends">): void {
+  /** Adds the next chunk of the stream in steps, because it can have 250,000 messages. */
+  *add({ bytes, ends }: Pick<BootstrapStretch, "bytes" | "ends">): Generator<void, void, void> {
     let from = 0;
     for (const end of ends) {
-      const stored = this.#complete(bytes.subarray(from, end));
+      const message = this.#complete(bytes.subarray(from, end - this.#commaBytes));
+      const storedBytes = message.length + this.#commaBytes;
       from = end;
-      this.bytes += stored.length;
-      this.#lengths.push(stored.length);
-      this.#messages.push(this.#isJson ? stored.subarray(0, -1) : stored);
+      this.bytes += storedBytes;
+      this.#lengths.push(storedBytes);
+      this.#messages.push(message);
+      if (this.count % MESSAGES_PER_STEP === 0) yield;
     }
     if (from < bytes.length) this.#parts.push(bytes.subarray(from));
   }

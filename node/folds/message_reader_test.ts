@@ -10,7 +10,7 @@ function read(stored: readonly string[], size: number, isJson: boolean) {
   for (let from = 0; from < bytes.length; from += size) {
     const within = ends.filter((end) => end > from && end <= from + size);
     const counted = Uint32Array.from(within, (end) => end - from);
-    reader.add({ bytes: bytes.subarray(from, from + size), ends: counted });
+    Array.from(reader.add({ bytes: bytes.subarray(from, from + size), ends: counted }));
   }
   const total = reader.bytes;
   const { messages, lengths } = reader.take();
@@ -25,4 +25,10 @@ Deno.test("MessageReader finds the same messages, however they are cut into stre
     const text = read(["a,", "bcd"], size, false);
     assert.deepEqual(text, { texts: ["a,", "bcd"], lengths: [2, 3], total: 5 });
   }
+});
+
+Deno.test("MessageReader can pause within a stretch of many short messages", () => {
+  const reader = new MessageReader(false), bytes = new Uint8Array(3_000);
+  const steps = reader.add({ bytes, ends: Uint32Array.from(bytes, (_, n) => n + 1) });
+  assert.deepEqual([...steps.map(() => reader.count), reader.count], [1_024, 2_048, 3_000]);
 });

@@ -85,7 +85,7 @@ export function readMessages(
 function hotMessages({ hot, to: segmentEnd }: StoragePart, from: number, to: number): HotMessages {
   const ends = hot?.ends(from, to) ?? [];
   if (to === segmentEnd && ends.at(-1) !== to) ends.push(to);
-  const counted = Uint32Array.from(ends, (end) => end - from);
+  const counted = new Uint32Array(ends.map((end) => end - from));
   const times: number[] = [];
   for (let i = hot?.chunkAt(from) ?? 0; hot !== undefined && i < hot.chunks; i++) {
     if (hot.startOf(i) >= to) break;
