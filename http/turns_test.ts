@@ -325,3 +325,39 @@ Deno.test("a stream's name doesn't select another reader's rendering", async () 
     assert.match(await node.clock.until(multiplexed ?? assert.fail()), /"data":"x{9000}"/, name);
   }
 });
+
+/** Reads of 4 MB in short messages, and the most bytes that each may send without yielding. */
+const DOWNLOADS: Readonly<Record<string, number>> = {
+  "/demo/news?max_bytes=all": 3.5e6,
+  "/demo/news?offset=-1&live=sse": 3e6,
+  "/__ursula/live?stream=demo/news": 3e6,
+  "/demo/news?since=1h": 1e6,
+  "/demo/news/bootstrap": 1e6,
+  "/v1/state/demo/news": 0.25e6,
+};
+
+/** Reads a response at full speed. Fails if it sends over `bytesMax` between two events. */
+async function assertPaced(clock: SimClock, { body }: Response, bytesMax: number): Promise<void> {
+  const chunks: number[] = [];
+  let isOver = false, total = 0;
+  const sink = new WritableStream<Uint8Array>({ write: ({ length }) => void chunks.push(length) });
+  void body?.pipeTo(sink).then(() => isOver = true);
+  await new Promise((resolve) => setTimeout(resolve, 0));
+  while (!isOver || chunks.length > 0) {
+    const bytes = chunks.splice(0).reduce((sum, length) => sum + length, 0);
+    assert.ok(bytes <= bytesMax, `${bytes} bytes at once`);
+    total += bytes;
+    await clock.step();
+  }
+  assert.ok(total >= 4e6, `only ${total} bytes`);
+}
+
+for (const [path, bytesMax] of Object.entries(DOWNLOADS)) {
+  Deno.test(`a client that reads at full speed can't block the event loop (${path})`, async () => {
+    await using node = await given();
+    const messages = JSON.stringify(Array(40_000).fill("x".repeat(100)));
+    await node.send("POST", "demo/news", messages, { "stream-closed": "true" });
+    const headers = { ...bearer("guest"), accept: "multipart/mixed" };
+    await assertPaced(node.clock, await node.ask("GET", path, undefined, headers), bytesMax);
+  });
+}

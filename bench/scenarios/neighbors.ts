@@ -40,6 +40,7 @@ export interface Activity {
 const MIB = 1024 * 1024;
 const MANY = 100_000;
 const HISTORIES = 48;
+const PATCHES = "patches/1";
 const POLL_MS = 200;
 /** The activity gives way to the bystander, whose core it shares. */
 const NICENESS = 19;
@@ -63,6 +64,11 @@ export const ACTIVITIES: Readonly<Record<string, Activity>> = {
       }
     },
   },
+  "16 bootstraps of 500,000 messages": {
+    prepare: writePatches,
+    run: ({ origin, seconds }) =>
+      runBeside("wrk", "-t1", "-c16", `-d${seconds}s`, `${origin}/${PATCHES}/bootstrap`),
+  },
   "listing 100,000 streams": { prepare: createMany, run: (site) => runClient(site, "list") },
   "deleting 100,000 streams": {
     isFinite: true,
@@ -71,15 +77,9 @@ export const ACTIVITIES: Readonly<Record<string, Activity>> = {
   },
   "a fold of 500,000 messages": {
     isFinite: true,
-    async prepare({ origin }) {
-      const stream = new Ursula(origin).stream("folded/1");
-      await stream.create();
-      for (let at = 0; at < 500; at++) {
-        await stream.appendBatch(Array.from({ length: 1_000 }, (_, n) => ({ [`key${n}`]: at })));
-      }
-    },
+    prepare: writePatches,
     async run({ origin }) {
-      const stream = new Ursula(origin).stream("folded/1");
+      const stream = new Ursula(origin).stream(PATCHES);
       await stream.fold.set("json-merge-patch");
       await stream.state();
     },
@@ -198,6 +198,15 @@ function createMany({ origin }: Site): Promise<void> {
     body,
     (n) => ({ method: "PUT", path: `/v1/stream/many/s${n}`, headers: TEXT }),
   );
+}
+
+/** Writes a stream of 500,000 short JSON merge patches. */
+async function writePatches({ origin }: Site): Promise<void> {
+  const stream = new Ursula(origin).stream(PATCHES);
+  await stream.create();
+  for (let at = 0; at < 500; at++) {
+    await stream.appendBatch(Array.from({ length: 1_000 }, (_, n) => ({ [`key${n}`]: at })));
+  }
 }
 
 /** Writes streams with a megabyte of OpenAI's events each. */

@@ -253,3 +253,19 @@ Deno.test("results are dropped if the client has left", async () => {
   assert.deepEqual([(await waiting).done, outgoing.bytes, replies.length], [true, 0, 1]);
   outgoing.close();
 });
+
+Deno.test("results don't queue behind large responses", async () => {
+  const clock = new SimClock(), outgoing = new Outgoing(clock, 1 << 30);
+  const setTimer = clock.setTimer.bind(clock);
+  clock.setTimer = (ms, callback) => setTimer(Math.max(ms, 1), callback);
+  const download = new Uint8Array(1 << 20);
+  for (let n = 0; n < 1_000; n++) void outgoing.body(download).getReader().read();
+  const { promise, resolve: reply } = Promise.withResolvers<Reply>();
+  const results = new Results({ clock, outgoing }, { reply }, 2);
+  results.add(0, respond(204, {}));
+  const { body } = await clock.until(promise), sinceMs = clock.monotonicMs();
+  assert.ok(body instanceof ReadableStream);
+  results.add(1, respond(204, {}));
+  assert.equal(resultsOf(await clock.until(new Response(body).text())).length, 2);
+  assert.equal(clock.monotonicMs(), sinceMs);
+});

@@ -12,6 +12,8 @@ import type { Piece } from "../transport/outgoing.ts";
 export const PATIENCE_MS = 20;
 /** The approximate memory size of one item's result. */
 const RESULT_BYTES = 256;
+/** Results are free for the pacing of responses, so that they never queue behind downloads. */
+const RESULTS_COST = 0;
 
 const encoder = new TextEncoder();
 
@@ -73,6 +75,7 @@ export class Results {
           this.#give = resolve;
           this.#offer();
         }),
+      RESULTS_COST,
     );
     this.#exchange.reply(respond(200, headers, body));
   }

@@ -25,6 +25,7 @@ import {
   respondFailure,
   tailHeaders,
 } from "../reply.ts";
+import type { Outgoing } from "../transport/outgoing.ts";
 import type { StalledClients } from "../transport/stalled_clients.ts";
 import type { SnapshotsContext } from "./context.ts";
 import { CHUNK_BYTES, MultipartMessages } from "./multipart.ts";
@@ -66,7 +67,7 @@ export async function bootstrap(
     begun.end();
     return respondFailure(beginning);
   }
-  const chunks = chunksOf(begun, boundary, beginning);
+  const chunks = chunksOf(context.outgoing, begun, boundary, beginning);
   return respond(200, headers, new BootstrapBody(begun, chunks, context).stream);
 }
 
@@ -92,7 +93,7 @@ export async function respondParts(
   const { contentType, json } = facts;
   const offsets = { from, textOf: (position: number) => offsetText(facts, position) };
   const parts = new MultipartMessages(boundary, contentType, json, offsets);
-  const chunks = messagesOf(begun, parts, to > from);
+  const chunks = messagesOf(context.outgoing, begun, parts, to > from);
   return respond(200, headers, new BootstrapBody(begun, asBody(chunks), context).stream);
 }
 
@@ -126,6 +127,8 @@ function bootstrapHeaders({ facts, snapshot }: Bootstrap, boundary: string): Hea
 
 /** Size of the pieces in which a snapshot is fetched. */
 const PIECE_BYTES = 1024 * 1024;
+/** Rendering the headers of a part takes about as long as sending this many bytes. */
+const PART_COST = 1024;
 /** A client that reads nothing for this long is disconnected. */
 const STALL_MS = 30_000;
 /** How often to tell the stream's group that the client is still reading the bootstrap response. */
@@ -209,6 +212,7 @@ class BootstrapBody {
 
 /** Yields a bootstrap's body. @param beginning the snapshot's first piece, if there is one */
 async function* chunksOf(
+  outgoing: Outgoing,
   bootstrap: Bootstrap,
   boundary: string,
   beginning: Uint8Array | undefined,
@@ -216,11 +220,12 @@ async function* chunksOf(
   const { snapshot, facts } = bootstrap;
   const parts = new MultipartMessages(boundary, facts.contentType, facts.json);
   yield parts.first(snapshot?.contentType ?? DEFAULT_CONTENT_TYPE);
-  if (snapshot !== undefined) yield* snapshotOf(bootstrap, snapshot, beginning);
-  yield* messagesOf(bootstrap, parts, facts.tail > facts.earliest);
+  if (snapshot !== undefined) yield* snapshotOf(outgoing, bootstrap, snapshot, beginning);
+  yield* messagesOf(outgoing, bootstrap, parts, facts.tail > facts.earliest);
 }
 
 async function* snapshotOf(
+  outgoing: Outgoing,
   bootstrap: Bootstrap,
   snapshot: PublishedSnapshot,
   beginning: Uint8Array | undefined,
@@ -230,7 +235,9 @@ async function* snapshotOf(
   for (let at = 0; at < length;) {
     piece ??= await piecedFrom(bootstrap, snapshot, at);
     for (let sent = 0; sent < piece.length; sent += CHUNK_BYTES) {
-      yield piece.subarray(sent, sent + CHUNK_BYTES);
+      const chunk = piece.subarray(sent, sent + CHUNK_BYTES);
+      await outgoing.turn(chunk.length);
+      yield chunk;
     }
     at += piece.length;
     piece = undefined;
@@ -254,6 +261,7 @@ function pieceBytes({ object }: PublishedSnapshot, at: number): number {
 
 /** Yields a multipart part for each message, and then the closing boundary. */
 async function* messagesOf(
+  outgoing: Outgoing,
   bootstrap: Bootstrap,
   parts: MultipartMessages,
   hasMessages: boolean,
@@ -268,7 +276,10 @@ async function* messagesOf(
     parts.setStretch(next);
     // Prefetch the next messages while the client reads these.
     const ahead = next.isLast ? undefined : bootstrap.next();
-    for (let chunk = parts.render(); chunk !== undefined; chunk = parts.render()) yield chunk;
+    for (let chunk = parts.render(); chunk !== undefined; chunk = parts.render()) {
+      await outgoing.turn(chunk.length + parts.partsInChunk * PART_COST);
+      yield chunk;
+    }
     next = await ahead;
   }
   yield parts.last();

@@ -31,6 +31,8 @@ const NOTHING: BootstrapStretch = {
  * no length. Messages can't contain the boundary, because it is random.
  */
 export class MultipartMessages {
+  /** The number of parts that begin in the last chunk from `render()`. */
+  partsInChunk = 0;
   readonly #boundary: string;
   /** The boundary and headers that precede a message with a timestamp. */
   readonly #timed: Uint8Array;
@@ -94,6 +96,7 @@ export class MultipartMessages {
     if (this.#at === bytes.length) return undefined;
     const chunk = new Uint8Array(Math.min(this.#chunkBytes, this.#bytesLeft));
     let filled = 0;
+    this.partsInChunk = 0;
     while (this.#at < bytes.length) {
       if (!this.#isOpen) {
         const opening = this.#openingAt(this.#at);
@@ -102,9 +105,10 @@ export class MultipartMessages {
         filled += opening.length;
         if (this.#offsets !== undefined) {
           const offset = this.#offsets.textOf(this.#from + this.#at);
-          chunk.set(latin1(offset), filled - opening.length + this.#offsetEnd - OFFSET_DIGITS);
+          writeLatin1(offset, chunk, filled - opening.length + this.#offsetEnd - OFFSET_DIGITS);
         }
         this.#isOpen = true;
+        this.partsInChunk++;
       }
       const end = ends[this.#next];
       const limit = end === undefined ? bytes.length : end - this.#commaBytes;
@@ -135,7 +139,7 @@ export class MultipartMessages {
     // Only format the date when the minute changes: it costs as much as the rest of a part.
     if (timeMs - ms !== this.#minuteMs) {
       this.#minuteMs = timeMs - ms;
-      timed.set(latin1(new Date(timeMs).toISOString()), end - TIME.length);
+      writeLatin1(new Date(timeMs).toISOString(), timed, end - TIME.length);
     }
     // Overwrite the digits of the timestamp's suffix, `SS.mmmZ`.
     for (let at = end - 2, left = ms; at >= end - 7; at--) {
@@ -155,5 +159,11 @@ export class MultipartMessages {
 
 /** Encodes text as Latin-1, the encoding of headers. */
 function latin1(text: string): Uint8Array {
-  return Uint8Array.from(text, (letter) => letter.charCodeAt(0));
+  const bytes = new Uint8Array(text.length);
+  writeLatin1(text, bytes, 0);
+  return bytes;
+}
+
+function writeLatin1(text: string, into: Uint8Array, at: number): void {
+  for (let i = 0; i < text.length; i++) into[at + i] = text.charCodeAt(i);
 }

@@ -135,14 +135,33 @@ export class Outgoing {
    *
    * @param reservedBytes the bytes to reserve until the body ends
    * @param next returns the next part; if it throws, the connection is closed
+   * @param cost the work for each part, see {@linkcode Outgoing.turn}. The default suits a copy
    */
-  stream(reservedBytes: number, next: () => MaybePromise<Piece>): ReadableStream<Uint8Array> {
-    return this.#stream(this.reserve(reservedBytes), next);
+  stream(
+    reservedBytes: number,
+    next: () => MaybePromise<Piece>,
+    cost?: number,
+  ): ReadableStream<Uint8Array> {
+    return this.#stream(this.reserve(reservedBytes), next, cost);
   }
 
-  #stream(release: () => void, next: () => MaybePromise<Piece>): ReadableStream<Uint8Array> {
+  /**
+   * Returns a promise if a response has to wait before it continues. Every long body must call this,
+   * because a client that reads fast enough never makes it yield to the event loop.
+   *
+   * @param cost the work, as the number of bytes that could be copied and sent in the same time
+   */
+  turn(cost: number): Promise<void> | undefined {
+    return this.#turns.turn(cost);
+  }
+
+  #stream(
+    release: () => void,
+    next: () => MaybePromise<Piece>,
+    cost = PIECE_BYTES,
+  ): ReadableStream<Uint8Array> {
     const inTurn = () => {
-      const turn = this.#turns.turn(PIECE_BYTES);
+      const turn = this.turn(cost);
       return turn === undefined ? next() : turn.then(next);
     };
     const body = new OutgoingBody(inTurn, this.#stalled, () => {
@@ -279,9 +298,8 @@ export class LargeReplies {
     }
     if (going === 0) return;
     this.#scheduled = true;
-    // Use a timer instead of `defer()`. With back-to-back `defer()` calls, network and disk I/O
-    // would have to wait for 60 of these batches.
-    this.#clock.setTimer(0, () => this.#next());
+    // A timer would already be due after this batch, and Deno would run it without polling for I/O.
+    this.#clock.afterIo(() => this.#next());
     for (const { go } of this.#waiting.splice(0, going)) go();
   }
 }

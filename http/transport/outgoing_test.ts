@@ -109,6 +109,7 @@ const KIB = 1024;
 
 function givenTurns() {
   const clock = new SimClock();
+  clock.afterIo = clock.defer;
   const replies = new LargeReplies(clock);
   let gone = 0;
   const ask = (bytes: number, times = 1) => {
@@ -152,10 +153,9 @@ Deno.test("turn() never delays short responses", async () => {
 
 Deno.test("turn() lets the event loop check for I/O while responses wait", async () => {
   const clock = new SimClock();
-  const defer = clock.defer.bind(clock);
-  let deferred = 0;
-  clock.defer = (callback) => (deferred++, defer(callback));
+  let polls = 0;
+  clock.afterIo = (callback) => (polls++, clock.defer(callback));
   const turns = new LargeReplies(clock);
   await clock.until(Promise.all(Array.from({ length: 20 }, () => turns.turn(4 * 1024 ** 2))));
-  assert.equal(deferred, 1);
+  assert.equal(polls, 19);
 });
