@@ -22,8 +22,8 @@ import { EventOffsets } from "./event_offsets.ts";
  * Reads never ask for more, so a larger result is a single message.
  */
 export const STATE_PART_BYTES: number = 64 * 1024;
-/** Adding the offsets to a part takes about as long as sending this many bytes. */
-const PART_COST = 16 * STATE_PART_BYTES;
+/** Adding the offsets to a part takes about this many times as long as sending it. */
+const COST_PER_BYTE = 16;
 
 /**
  * Creates the object that adds an offset to each event of a read. The rows of a compacted stream
@@ -62,7 +62,7 @@ export function eventsBody(
     at = part.next;
     const events = offsets.add(joinSlices(part.slices), messageEnd), isLast = at === to;
     return { piece: partOfArray(events, isFirst, isLast), isLast };
-  }, PART_COST);
+  }, COST_PER_BYTE * partBytes);
 }
 
 /** Returns a compacted stream's rows with offsets. @param array the rows, as a JSON array */
@@ -80,5 +80,5 @@ export function rowsBody(
     at += STATE_PART_BYTES;
     const isLast = at >= array.length;
     return { piece: partOfArray(events, isFirst, isLast), isLast };
-  }, PART_COST);
+  }, COST_PER_BYTE * STATE_PART_BYTES);
 }
