@@ -1,7 +1,7 @@
 import type { Admission } from "../../shard/mod.ts";
 import type { Exchange } from "../exchange.ts";
 import { Share, type Task, type TaskQueue } from "./task_queue.ts";
-import { EXPECTED_MS_MAX, type WaitingRoom } from "./waiting_room.ts";
+import { EXPECTED_MS_MAX, SMALL_BODY_BYTES_MAX, type WaitingRoom } from "./waiting_room.ts";
 
 /**
  * Work is measured in cost units. A small request costs 1, and so do `BYTES_PER_COST` request
@@ -45,6 +45,11 @@ export class SenderShare extends Share<WaitingRequest> {
     this.kind = kind;
   }
 
+  /** How long the oldest queued request has waited. */
+  get waitedMs(): number {
+    return this.waiting.first?.waitedMs ?? 0;
+  }
+
   /** Records work. Returns whether the caller has done little enough to bypass the queue. */
   use(cost: number, nowMs: number): boolean {
     if (this.busyUntilMs <= nowMs && this.waiting.size === 0) this.debt = 0;
@@ -65,7 +70,7 @@ type OnTurn = (isInTime: boolean) => void;
 export interface FairnessOptions {
   /** The limit of queued reads per caller. All readers at one address count as one caller. */
   readonly waitingReadsMax: number;
-  readonly admission: Pick<Admission, "countRejection">;
+  readonly admission: Pick<Admission, "countRejection" | "takeFromReserve" | "waitMsMax">;
   readonly waitingRoom: Pick<WaitingRoom, "reserve" | "release" | "delayRejection">;
 }
 
@@ -111,6 +116,18 @@ export class Fairness {
   }
 
   /**
+   * Lets a small write to a quiet stream skip its caller's backlog, because a backend or a proxy
+   * writes for many users. The shard's reserve limits how many writes can do that.
+   *
+   * @param bytes the length of the body, if it is known
+   */
+  admitsFromReserve(share: SenderShare, key = "", bytes = Infinity): boolean {
+    const { admission } = this.#options;
+    if (share.kind === "reads" || key === "" || bytes > SMALL_BODY_BYTES_MAX) return false;
+    return share.waitedMs > admission.waitMsMax && admission.takeFromReserve(key);
+  }
+
+  /**
    * Queues a request. Calls `goOn(true)` when the request may run, or `goOn(false)` if the
    * queue is full or the request has waited too long.
    */
@@ -139,7 +156,7 @@ export class Fairness {
    */
   #waitInExcess(share: SenderShare, exchange: Exchange, cost: number, goOn: OnTurn): void {
     const { waitingRoom } = this.#options;
-    const isTooLong = (share.waiting.first?.waitedMs ?? 0) >= EXPECTED_MS_MAX;
+    const isTooLong = share.waitedMs >= EXPECTED_MS_MAX;
     const bytes = isTooLong ? undefined : waitingRoom.reserve(exchange.request);
     if (bytes === undefined) return waitingRoom.delayRejection(exchange, () => goOn(false));
     this.#excess++;

@@ -56,6 +56,8 @@ const REFUSED_COST = 16;
 
 /** The properties of a request that decide which limits apply. */
 export interface Purpose {
+  /** The stream or subscription in the request's path, if any. */
+  readonly key?: string;
   /** The stream or bucket that stores the request's body. */
   readonly target?: Pick<Route, "bucket" | "key"> | undefined;
   /** Whether the request is long-lived, and counts against the caller's connection limit. */
@@ -72,7 +74,7 @@ export interface LimiterOptions extends FairnessOptions {
   readonly random: Random;
   readonly access: GroupAccess;
   readonly listings: Pick<Listings, "sizeOf">;
-  readonly admission: Pick<Admission, "isBusy" | "countRejection">;
+  readonly admission: FairnessOptions["admission"] & Pick<Admission, "isBusy">;
   readonly bodies: Pick<BodyReader, "bytesInFlight" | "bytesMax" | "count">;
   readonly fanOut: Pick<FanOut, "waiting">;
   /** The default limits, for callers whose token sets none. */
@@ -147,7 +149,9 @@ export class Limiter {
     let cost = purpose.isRefused ? REFUSED_COST : 1;
     if (refusal === undefined) cost += (bytes ?? 0) / BYTES_PER_COST;
     const isLight = !isBusy || share === undefined || share.use(cost, nowMs);
-    if (isLight || !this.#fairness.isContested(nowMs)) {
+    const startsNow = isLight || !this.#fairness.isContested(nowMs) ||
+      (refusal === undefined && this.#fairness.admitsFromReserve(share, purpose.key, bytes));
+    if (startsNow) {
       if (refusal !== undefined) return exchange.reply(refusal);
       return this.#reserve(exchange, usage, purpose, bytes, goOn);
     }

@@ -272,6 +272,47 @@ Deno.test("a burst waits on a slow node, and is only refused after several secon
   assert.deepEqual(await node.clock.until(node.burst(3_000)), [200, 503]);
 });
 
+/** A slow node on which the writes of `heavy` to `S` have queued for half a second. */
+async function backlogged() {
+  const node = await contested();
+  await node.ask("polite", "PUT", "/demo/quiet");
+  const setTimer = node.clock.setTimer.bind(node.clock);
+  node.clock.setTimer = (ms, callback) => setTimer(ms === 0 ? 10 : ms, callback);
+  let answered = 0;
+  const writes = Array.from({ length: 8_000 }, async () => {
+    await node.begin("heavy", "POST", S, "x");
+    answered++;
+  });
+  await node.clock.run(500);
+  return { ...node, pending: () => writes.length - answered };
+}
+
+Deno.test("a caller's quiet stream doesn't wait behind its busy one", async () => {
+  await using node = await backlogged();
+  assert.equal(await node.outcome("heavy", "POST", "/demo/quiet", "x"), 204);
+  assert.equal(await node.outcome("heavy", "HEAD", "/demo/quiet"), 200);
+  assert.ok(node.pending() > 2_000, `${node.pending()} writes are left`);
+});
+
+Deno.test("a large write waits for its turn, but doesn't hold up its stream", async () => {
+  await using node = await backlogged();
+  const large = node.begin("heavy", "POST", "/demo/quiet", "x".repeat(20_000));
+  await node.ask("heavy", "POST", "/demo/quiet", "y");
+  assert.ok(node.pending() > 2_000, `${node.pending()} writes are left`);
+  assert.equal((await node.clock.until(large)).status, 204);
+  assert.ok(node.pending() < 200, `${node.pending()} writes are left`);
+});
+
+Deno.test("a caller can't escape its queue by using many streams", async () => {
+  await using node = await backlogged();
+  let answered = 0;
+  for (let n = 0; n < 2_000; n++) {
+    void node.begin("heavy", "HEAD", `/demo/s${n}`).then(() => answered++);
+  }
+  await node.clock.run(100);
+  assert.ok(answered > 0 && answered <= 512, `${answered} requests have skipped the queue`);
+});
+
 Deno.test("an upload without a length doesn't stop the queue while it arrives", async () => {
   await using node = await contested();
   let isOver = false;

@@ -54,7 +54,7 @@ const GROWTH_FACTOR = 5 / 4;
 /** Memory of a waiting request without its body. */
 const REQUEST_BYTES = 8 * 1024;
 /** Larger bodies, and those of unknown length, leave half of the memory to the others. */
-const SMALL_BODY_BYTES_MAX = 16 * 1024;
+export const SMALL_BODY_BYTES_MAX: number = 16 * 1024;
 
 type Write = Pick<Exchange, "request" | "startMs" | "isItem">;
 

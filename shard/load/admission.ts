@@ -176,7 +176,7 @@ export class Admission {
    * @param more how many writes above the limit are accepted in any case
    */
   admitsTo(key: string, more = 0): boolean {
-    return this.admits(this.#room + more <= 0 && this.#takeFromReserve(key) ? Infinity : more);
+    return this.admits(this.#room + more <= 0 && this.takeFromReserve(key) ? Infinity : more);
   }
 
   /**
@@ -184,10 +184,11 @@ export class Admission {
    * write isn't counted as rejected.
    */
   admitsFromReserve(key: string): boolean {
-    return this.#takeFromReserve(key) && this.admits(Infinity);
+    return this.takeFromReserve(key) && this.admits(Infinity);
   }
 
-  #takeFromReserve(key: string): boolean {
+  /** Counts a write against the reserve. Returns false if its stream has used up its share. */
+  takeFromReserve(key: string): boolean {
     return this.#inFlight < IN_FLIGHT_MAX + RESERVE_WRITES && this.#reserve.take(key, 1);
   }
 
@@ -347,7 +348,8 @@ export class Admission {
       this.#standingChecks = 0;
       this.#inFlightMax = IN_FLIGHT_MAX;
       this.#log(
-        `no longer overloaded: this core has refused ${this.refused} writes since the node started`,
+        `no longer overloaded: this core has refused ${this.refused} writes since the node started, ` +
+          "not counting those over a caller's fair share",
       );
       return;
     }
