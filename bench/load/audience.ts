@@ -19,8 +19,8 @@ const BYSTANDER_HZ = 47;
 const READERS_PER_CHECK = 16;
 /** Readers that connect in 50 ms, except in a storm. */
 const RAMP = 100;
-/** How long the last messages may take. */
-const DRAIN_MICROS_MAX = 10e6;
+/** Outstanding messages count as lost once nothing has arrived for this long. */
+const STALL_MICROS_MAX = 10e6;
 
 const plan = planOf<AudiencePlan>();
 const POPULAR = `${plan.prefix}popular`, OTHER = `${plan.prefix}other`;
@@ -137,8 +137,11 @@ const span = window.end();
 writer.stop();
 bystander.stop();
 const missing = (): number => plan.readers * writer.sent - delivered - deliveries.count;
-const drainedMicros = nowMicros() + DRAIN_MICROS_MAX;
-runWhile(() => missing() > 0 && nowMicros() < drainedMicros);
+for (let before = Infinity; missing() > 0 && missing() < before;) {
+  before = missing();
+  const deadlineMicros = nowMicros() + STALL_MICROS_MAX;
+  runWhile(() => missing() === before && nowMicros() < deadlineMicros);
+}
 if (missing() !== 0) throw new Error(`${missing()} messages have not arrived`);
 const result: AudienceResult = {
   p50Ms: deliveries.percentileMs(0.5),
