@@ -120,7 +120,9 @@ const TABLES: readonly Table[] = [
   audienceOf("long-poll-fan-out", "1,000 long-polls", 1_000, {
     "p99 to the reader, ms": READER_P99,
   }),
-  audienceOf("reconnect-storm", "10,000 readers return", 10_000),
+  audienceOf("reconnect-storm", "10,000 readers return", 10_000, {
+    "p99 age of a message on arrival, ms": READER_P99,
+  }),
   {
     heading: "History",
     scenario: "history",
