@@ -117,12 +117,13 @@ const TABLES: readonly Table[] = [
     rows: { "On Node": "Node", "On Deno": "Deno" },
     columns: { "kB a second": "kB/s", "Packets a second": "packets/s" },
   },
-  audienceOf("long-poll-fan-out", "1,000 long-polls", 1_000, {
-    "p99 to the reader, ms": READER_P99,
-  }),
-  audienceOf("reconnect-storm", "10,000 readers return", 10_000, {
-    "p99 age of a message on arrival, ms": READER_P99,
-  }),
+  audienceOf("long-poll-fan-out", "1,000 long-polls", 1_000, "p99 to the reader, ms"),
+  audienceOf(
+    "reconnect-storm",
+    "10,000 readers return",
+    10_000,
+    "p99 age of a message on arrival, ms",
+  ),
   {
     heading: "History",
     scenario: "history",
@@ -243,12 +244,12 @@ function audienceOf(
   scenario: string,
   corner: string,
   readers: number,
-  more: Table["columns"] = {},
+  readerTitle: string,
 ): Table {
   const rows = Object.fromEntries(
     Object.keys(FAN_OUT_SERVERS).map((label) => [label, subjectOf(label, readers)]),
   );
-  const columns = { ...more, "p99 of the other append, ms": BYSTANDER_P99 };
+  const columns = { [readerTitle]: READER_P99, "p99 of the other append, ms": BYSTANDER_P99 };
   return { heading: "Live reads", scenario, corner, rows, columns };
 }
 
