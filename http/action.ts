@@ -48,6 +48,8 @@ export interface Handling<Context> {
    * counted when it began. `items` is for a request whose items are each counted instead.
    */
   readonly limits?: "none" | "items";
+  /** Whether `handle` uses the queue for writes. The request then waits in no other queue. */
+  readonly usesWriteQueue?: true;
   /**
    * The precondition header, such as `If-Match`, that `handle` checks. A write with any other
    * precondition header is refused.

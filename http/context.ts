@@ -1,9 +1,9 @@
 import type { Clock, Random } from "../io/mod.ts";
 import type { Streams } from "../node/streams/streams.ts";
-import type { Admission, FanOut } from "../shard/mod.ts";
+import type { FanOut } from "../shard/mod.ts";
 import type { Gate } from "./auth/mod.ts";
 import type { Limiter } from "./limits/mod.ts";
-import type { WaitingRoom } from "./limits/waiting_room.ts";
+import type { WriteQueue } from "./limits/write_queue.ts";
 import type { HttpSettings } from "./settings.ts";
 import type { BodyReader } from "./transport/body.ts";
 import type { Outgoing } from "./transport/outgoing.ts";
@@ -26,10 +26,8 @@ export interface SharedContext {
    * Enforces per-caller limits. Undefined at the admin address, so operators always get through.
    */
   readonly limiter: Limiter | undefined;
-  /** Detects overload, and decides whether to accept a write before its body is read. */
-  readonly admission: Admission;
-  /** Queues appends and creates while the shard is overloaded, until `admission` accepts them. */
-  readonly waitingRoom: WaitingRoom;
+  /** Decides when appends, creates and the steps of copies start. */
+  readonly writes: WriteQueue;
   /** Reads request bodies, and limits the memory that they take together. */
   readonly bodies: BodyReader;
   /** Bodies of recent responses, which readers of the same data share. */

@@ -128,9 +128,9 @@ function limit<Context extends SharedContext>(
     return limiter.admit(exchange, { isRefused: true }, () => exchange.reply(refusal));
   }
   const purpose = {
-    key: route.key,
     target: stores === "body" ? route : undefined,
     staysOpen,
+    usesWriteQueue: action.usesWriteQueue,
     isFree: action.limits === "none",
   };
   limiter.admit(exchange, purpose, () => serve(context, exchange, route, query, action));

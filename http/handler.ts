@@ -1,14 +1,5 @@
 import type { Tracer } from "../io/mod.ts";
-import {
-  CONTENT_TYPE,
-  EMPTY_QUERY,
-  ERRORS,
-  parseQuery,
-  type Query,
-  renderError,
-  RETRY_AFTER,
-  type Route,
-} from "../protocol/mod.ts";
+import { EMPTY_QUERY, parseQuery, type Query, type Route } from "../protocol/mod.ts";
 import type { Credentials } from "./auth/mod.ts";
 import { consolePath } from "./console/mod.ts";
 import { Cors } from "./cors.ts";
@@ -16,12 +7,10 @@ import { Exchange, type ExchangeServices, OPERATION } from "./exchange.ts";
 import { guard, operationOf } from "./guards.ts";
 import { refuseItem } from "./multi_write/mod.ts";
 import type { HttpContext } from "./plane_context.ts";
-import { type Reply, respond, respondError, RETRY_AFTER_SECONDS } from "./reply.ts";
+import { type Reply, respond, respondError } from "./reply.ts";
 import type { HttpRequest } from "./request.ts";
 import { LoggedExchange, type RequestLog } from "./request_log.ts";
 import { actionOf, RouteCache, unsupported } from "./routes.ts";
-import type { HttpSettings } from "./settings.ts";
-import { SharedBody } from "./transport/shared_body.ts";
 import type { Arrival } from "./transport/stalled_clients.ts";
 
 const ADMIN_PREFIX = "/__ursula/";
@@ -45,7 +34,7 @@ export function createHandler(
   onError: (reason: unknown) => void,
   log?: RequestLog,
 ): Handler {
-  const { admission, clock, traffic, outgoing, stalled, settings, limiter, waitingRoom } = context;
+  const { clock, traffic, outgoing, stalled, settings, limiter } = context;
   const cors = new Cors(settings.corsOrigins);
   const retryMs = () => context.liveReaders.retryMs(context.random.next());
   const services: ExchangeServices = {
@@ -79,23 +68,11 @@ export function createHandler(
   const routes = new RouteCache(
     settings.proxyAllow !== undefined && settings.proxyAllow.length > 0,
   );
-  const overloaded = overloadedReply(settings.corsOrigins);
   return (request, arrival) => {
     const { method } = request;
-    const isWrite = method === "POST" || method === "PUT";
-    // A full shard rejects writes here, without parsing them. It doesn't while callers compete:
-    // then the busiest caller is rejected first, so the request's caller must be identified.
-    const isRefused = admission.full && isWrite && !limiter?.isContested && !waitingRoom.isOpen &&
-      admission.refusesUnread(request.url);
-    if (isRefused && log === undefined) {
-      // The operation is unknown, because the request wasn't parsed.
-      traffic.record(OPERATION.other, overloaded.status, 0);
-      return Promise.resolve(overloaded);
-    }
     return new Promise((resolve) => {
       const exchange = begin(request, method, resolve, arrival);
       try {
-        if (isRefused) return exchange.reply(respondError("overloaded"));
         if (method === "OPTIONS") return preflight(cors, exchange);
         const { url } = request;
         dispatch(context, routes, exchange, url, url.indexOf("/", SCHEME_LENGTH + 1));
@@ -104,21 +81,6 @@ export function createHandler(
       }
     });
   };
-}
-
-/**
- * Builds the response that an overloaded shard sends to writes. If writes can't wait, it can make
- * up most responses. So it is built once and copied, which takes a third of the time of an append.
- * It only has the headers that clients need, because each one costs another 4 %.
- */
-function overloadedReply(corsOrigins: HttpSettings["corsOrigins"]): Reply {
-  const headers = {
-    [CONTENT_TYPE]: "application/json",
-    [RETRY_AFTER]: RETRY_AFTER_SECONDS,
-    ...(corsOrigins === "*" ? { "access-control-allow-origin": "*" } : {}),
-  };
-  const body = new SharedBody(new TextEncoder().encode(renderError("overloaded")), true);
-  return respond(ERRORS.overloaded.status, headers, body);
 }
 
 function preflight(cors: Cors, exchange: Exchange): void {

@@ -12,7 +12,7 @@ import type { Gate, TokenDays } from "./auth/mod.ts";
 import { Traffic } from "./exchange.ts";
 import { createHandler, type Handler } from "./handler.ts";
 import { Limiter } from "./limits/mod.ts";
-import { WaitingRoom } from "./limits/waiting_room.ts";
+import { WriteQueue } from "./limits/write_queue.ts";
 import { LiveReaders } from "./live/mod.ts";
 import type { NodeFacts, NodeIdentity } from "./metrics/context.ts";
 import { Erasures } from "./metrics/erasure.ts";
@@ -139,7 +139,6 @@ export class ClientPlane {
   endLiveReads(): Promise<void> {
     const ended = this.context.proxy.end();
     this.context.liveReaders.close();
-    this.context.waitingRoom.close();
     return ended;
   }
 
@@ -155,7 +154,7 @@ export class ClientPlane {
   close(): void {
     this.context.liveReaders.close();
     this.#limiter.close();
-    this.context.waitingRoom.close();
+    this.context.writes.close();
     this.context.bodies.close();
     this.context.outgoing.close();
     this.context.stalled.close();
@@ -231,7 +230,15 @@ function createContext(
   const { fanOut } = runtime;
   const { liveReadersMax } = settings;
   const liveReaders = new LiveReaders(clock, fanOut, liveReadersMax, options.handles, readerPart);
-  const waitingRoom = new WaitingRoom(runtime.admission, settings.waitingBytesMax);
+  const writes: WriteQueue = new WriteQueue({
+    clock,
+    log: runtime.log,
+    admission: runtime.admission,
+    bytesMax: settings.waitingBytesMax,
+    groupOf: (key) => runtime.streams.homeOf(key),
+    callerOf: (exchange) => limiter.callerOf(exchange),
+  });
+  const limiter = createLimiter(options, bodies, writes);
   const stalled = new StalledClients(clock, options.connections);
   return {
     streams: runtime.streams,
@@ -246,7 +253,6 @@ function createContext(
     keys: runtime.keys,
     webhooks: runtime.webhooks,
     log: runtime.log,
-    admission: runtime.admission,
     clock,
     random: io.random,
     tracer: io.tracer,
@@ -256,10 +262,10 @@ function createContext(
     liveReaders,
     stalled,
     outgoing: new Outgoing(clock, settings.outgoingBytesMax, stalled),
-    waitingRoom,
+    writes,
     proxy: new UpstreamProxy(settings, runtime.streams, clock, onError),
     peersSpeak: (protocol) => runtime.peersSpeak(protocol),
-    limiter: createLimiter(options, bodies, waitingRoom),
+    limiter,
     recentReads: new RecentReads(),
     traffic: new Traffic(),
     samples: options.samples,
@@ -275,7 +281,7 @@ function createContext(
 function createLimiter(
   { runtime, io, settings, onError }: PlaneOptions,
   bodies: BodyReader,
-  waitingRoom: WaitingRoom,
+  writes: WriteQueue,
 ): Limiter {
   return new Limiter({
     ...io,
@@ -284,7 +290,7 @@ function createLimiter(
     admission: runtime.admission,
     bodies,
     fanOut: runtime.fanOut,
-    waitingRoom,
+    writes,
     waitingReadsMax: waitingReadsMax(settings),
     limits: settings.limits,
     trustedProxies: settings.trustedProxies,

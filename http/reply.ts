@@ -32,7 +32,7 @@ import type { SharedBody } from "./transport/shared_body.ts";
 export type HeaderMap = Record<string, string>;
 
 /** Seconds after which clients should repeat a request that was refused temporarily. */
-export const RETRY_AFTER_SECONDS = "1";
+const RETRY_AFTER_SECONDS = "1";
 
 /**
  * `Content-Security-Policy` for all data from clients. If a browser displays HTML or SVG from a

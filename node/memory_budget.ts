@@ -33,6 +33,8 @@ export const READER_BYTES: number = 68 * 1024;
  * read at once, these responses are copied again, which takes additional memory.
  */
 const OUTGOING_BYTES_MAX = 256 * MiB;
+/** About 17,000 small writes. With more, garbage collection takes most of a core. */
+const SHARD_WAITING_BYTES_MAX = 80 * MiB;
 const FAN_OUT_BYTES_MAX = 256 * MiB;
 const RETAINED_BYTES_MAX = 512 * MiB;
 const KEPT_BYTES_MAX = 64 * MiB;
@@ -151,7 +153,7 @@ export function memoryBudgetOf(
     hotBytes: Math.floor(totalBytes / 4),
     bodyBytes: chosenOr("maxBodyBytesInFlight", totalBytes / 4),
     outgoingBytes: Math.floor(Math.min(OUTGOING_BYTES_MAX, totalBytes / 16)),
-    waitingBytes: Math.floor(totalBytes / 32),
+    waitingBytes: Math.floor(Math.min(options.cores * SHARD_WAITING_BYTES_MAX, totalBytes / 8)),
     fanOutBytes: Math.floor(Math.min(FAN_OUT_BYTES_MAX, totalBytes / 32)),
     coldCacheBytes: chosenOr("coldCacheBytes", totalBytes / 16),
     tableCacheBytes: Math.floor(Math.min(TABLE_CACHE_BYTES_MAX, totalBytes / 64)),

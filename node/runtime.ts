@@ -96,7 +96,7 @@ export class ShardRuntime implements PeerReceiver, RunningShard {
   plane: ShardPlane | undefined;
   readonly zone: string;
   readonly access: GroupAccess;
-  /** Admission control for external writes. Check it before proposing one. */
+  /** Limits how many writes of this shard's clients are in progress. */
   readonly admission: Admission;
   readonly usage: UsageLedger;
   /** Schedules the work of delivering messages to live readers. */

@@ -27,7 +27,7 @@
  * @module
  */
 
-export { Admission, IN_FLIGHT_MAX, proposeAdmitted, type WriteQueue } from "./load/admission.ts";
+export { Admission, SMALL_BYTES_MAX, type Write } from "./load/admission.ts";
 export type { ColdFacts, ColdTrouble } from "./cold/facts.ts";
 export type { BackupStep } from "./backups/group_backups.ts";
 export { sharedFitness } from "./fitness/mod.ts";

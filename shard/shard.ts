@@ -122,7 +122,7 @@ export class Shard {
   readonly #elections = new Elections();
   readonly #stalls = new Stalls();
   readonly #loopDelay = new Durations();
-  /** Admission control. Callers check it before an external write, and report the write's end. */
+  /** Limits how many writes of this shard's clients are in progress. */
   readonly admission: Admission;
   #diskRefusals = 0;
   /** Groups that this shard leads, and in which no majority of the voters has free disk space. */
@@ -195,7 +195,7 @@ export class Shard {
     this.#hot = new HotBytes(options.bounds.hotBytesMax, options.log);
     this.memory = new StateMemory(options.bounds.memory, options.index, options.log);
     this.#memoryGuard = new MemoryGuard(this.memory, options.cluster.peers, options.groupCount);
-    this.admission = new Admission(options.clock, options.log, options.bounds.appendWaitMsMax);
+    this.admission = new Admission(options.bounds.appendWaitMsMax);
     this.#lanes = options.lanes;
     this.#schedulers = options.schedulers;
     this.#contention = options.contention;
@@ -523,7 +523,7 @@ export class Shard {
     const lateMs = nowMs - this.#dueMs;
     this.#loopDelay.record(lateMs);
     this.#stalls.tick(nowMs, lateMs);
-    this.admission.tick(nowMs, lateMs);
+    this.admission.tick(lateMs);
     this.#contention?.tick(nowMs);
     const receivesFirst = nowMs - this.#tickedMs > LATE_MS && !this.#receivedFirst;
     this.#receivedFirst = receivesFirst;

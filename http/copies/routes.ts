@@ -141,6 +141,7 @@ export const COPY_ROUTES: Routes<CopiesContext> = {
       ...WRITING,
       operation: OPERATION.append_batch,
       precondition: IF_MATCH,
+      usesWriteQueue: true,
       handle: withinQuota(appendCopied),
       details:
         "The body is a JSON array, or for other types, a batch. The request is safe to retry.",
@@ -269,6 +270,7 @@ export const COPY_ROUTES: Routes<CopiesContext> = {
       purpose: "[Store copied messages and state](copy.md)",
       ...WRITING,
       operation: OPERATION.append_batch,
+      usesWriteQueue: true,
       handle: withinQuota(writeStep),
       details:
         "The first line of the body is JSON with the expected tail and the state to store. " +

@@ -37,7 +37,7 @@ import { refusalFor } from "../subscriptions/rights.ts";
 import type { CopiesContext } from "./context.ts";
 import { keyOrDraft } from "./drafts.ts";
 import { mayManage } from "./rights.ts";
-import { copiedBytesMax, messagesIn, respondTail, whileAdmitted } from "./writing.ts";
+import { copiedBytesMax, messagesIn, respondTail } from "./writing.ts";
 
 const MANIFEST_BYTES_MAX = 16 << 20;
 /** The maximum length of ids, keys and positions in a request. They are kept in memory. */
@@ -83,11 +83,10 @@ export async function writeStep(
     return respondError("invalid_content_type", {}, contentTypeProblem(contentType));
   }
   if (context.copies.hasOlderNodes()) return respondError("upgrade_unfinished");
-  if (!context.admission.admitsTo(key)) return respondError("overloaded");
   const bytesMax = copiedBytesMax(context);
   const bytes = await context.bodies.read(request, bytesMax + MANIFEST_BYTES_MAX);
   if (typeof bytes === "string") return respondBodyError(bytes, bytesMax);
-  return await whileAdmitted(context, bytes.length, async () => {
+  return await context.bodies.hold(bytes.length, async () => {
     const end = bytes.indexOf(LINE_FEED) + 1 || bytes.length;
     if (end > MANIFEST_BYTES_MAX || bytes.length - end > bytesMax) {
       return respondBodyError("payload_too_large", bytesMax);
@@ -123,7 +122,8 @@ export async function writeStep(
       body,
       ...manifest.extends && { isExtension: true },
     };
-    return respondTail(await context.streams.change({ type: "copy_step", ...step }));
+    const propose = () => context.streams.change({ type: "copy_step", ...step }).then(respondTail);
+    return await context.writes.run(exchange, key, bytes.length, propose);
   });
 }
 

@@ -74,11 +74,12 @@ const START_MAX = 10 ** 15;
  */
 export async function appendCopied(
   context: CopiesContext,
-  { fields, request, credentials }: Exchange,
+  exchange: Exchange,
   { key }: Route,
   query: Query,
 ): Promise<Reply> {
-  const { admission, bodies, settings } = context;
+  const { fields, request, credentials } = exchange;
+  const { bodies, settings, writes } = context;
   const params = parseAppend(fields, settings);
   if (typeof params === "string") {
     return respondError(params, {}, headerProblem(params, fields, settings));
@@ -94,14 +95,13 @@ export async function appendCopied(
   }
   const missing = missingWritePermission(credentials, key, true, closed);
   if (missing !== undefined) return respondForbidden(missing);
-  if (!admission.admitsTo(key)) return respondError("overloaded");
   const bytesMax = copiedBytesMax(context);
   const bytes = await bodies.read(request, bytesMax);
   if (typeof bytes === "string") return respondBodyError(bytes, bytesMax);
-  return await whileAdmitted(context, bytes.length, async () => {
+  return await bodies.hold(bytes.length, async () => {
     const body = await messagesIn(context, contentType, bytes);
     if (body !== undefined && "error" in body) return respondError(body.error, {}, body);
-    const result = await context.streams.append({
+    const command = {
       type: "append",
       key,
       contentType: body && contentType,
@@ -112,31 +112,15 @@ export async function appendCopied(
       incarnation: query.incarnation ?? params.incarnation,
       input: { input: COPY_INPUT, from: from ?? NO_POSITION, to },
       isQuiet: !isTrue(request.headers.get(COPY_WAKE) ?? undefined),
-    });
-    return respondTail(result);
+    } as const;
+    const propose = () => context.streams.append(command).then(respondTail);
+    return await writes.run(exchange, key, bytes.length, propose);
   });
 }
 
 /** The maximum size of the messages in a request. */
 export function copiedBytesMax({ settings }: CopiesContext): number {
   return Math.max(settings.batchBytesMax, settings.appendBytesMax + BATCH_LENGTH_BYTES);
-}
-
-/** Runs `write`. While it runs, the write and its body's bytes are counted as in flight. */
-export async function whileAdmitted(
-  { admission, bodies }: CopiesContext,
-  bytes: number,
-  write: () => Promise<Reply>,
-): Promise<Reply> {
-  bodies.bytesInFlight += bytes;
-  const entered = admission.enter();
-  let reply: Reply | undefined;
-  try {
-    return reply = await write();
-  } finally {
-    bodies.bytesInFlight -= bytes;
-    admission.leave(entered, reply?.status === 204);
-  }
 }
 
 /** Parses the messages in a body: a JSON array, or for other content types, an append batch. */
@@ -201,8 +185,7 @@ export async function beginCopy(
   if (kind === null && length > 0) return invalid("a body needs Stream-Copy-Base");
   const incarnation = incarnationOf(query, headers);
   const base = { pieces, length, contentType, digest: hash.digest("base64"), state };
-  bodies.bytesInFlight += length;
-  try {
+  return await bodies.hold(length, async () => {
     if (progress === null) return await publishAt(context, key, incarnation, position, base);
     const command = {
       type: "begin_copy",
@@ -212,9 +195,7 @@ export async function beginCopy(
       progress,
     } as const;
     return respondTail(await context.copies.begin(command, kind === null ? undefined : base));
-  } finally {
-    bodies.bytesInFlight -= length;
-  }
+  });
 }
 
 /**

@@ -41,6 +41,7 @@ export const LATER_ROUTES: Routes<SharedContext> = {
       purpose: "[Schedule a message](later.md#over-http)",
       access: APPEND,
       stores: "body",
+      usesWriteQueue: true,
       open: "briefly",
       operation: OPERATION.append,
       precondition: IF_MATCH,

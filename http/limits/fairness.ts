@@ -1,7 +1,4 @@
-import type { Admission } from "../../shard/mod.ts";
-import type { Exchange } from "../exchange.ts";
 import { Share, type Task, type TaskQueue } from "./task_queue.ts";
-import { EXPECTED_MS_MAX, SMALL_BODY_BYTES_MAX, type WaitingRoom } from "./waiting_room.ts";
 
 /**
  * Work is measured in cost units. A small request costs 1, and so do `BYTES_PER_COST` request
@@ -21,18 +18,13 @@ const HEAVY_MS_MAX = 1_000;
 const PRESENT_MS = 10_000;
 /** Requests that queue longer than this are rejected. Long enough for an ordinary burst. */
 const WAIT_MS_MAX = 5_000;
-/**
- * The maximum number of queued writes per caller. Further writes are only queued if the
- * `WaitingRoom` has memory for them.
- */
-export const WAITING_MAX = 4_096;
-/** The capacity of the queue for all callers together is this number plus `waitingReadsMax`. */
-const ALL_WAITING_MAX = 16_384;
+/** The limit of a caller's queued requests other than reads. */
+const WAITING_OTHERS_MAX = 16_384;
 /** An idle caller's record is evicted after at least this many other callers have been seen. */
 const SHARES_MAX = 16_384;
 
-/** Tracks the reads or the writes of one caller: a user, or else a token at one address. */
-export class SenderShare extends Share<WaitingRequest> {
+/** Tracks the reads or the other requests of one caller: a user, or else a token at one address. */
+export class SenderShare extends Share {
   /**
    * Until this time, the caller's recent work is remembered, and can force its requests to
    * queue. Afterwards, its `debt` is cleared once it has no queued requests.
@@ -45,11 +37,6 @@ export class SenderShare extends Share<WaitingRequest> {
     this.kind = kind;
   }
 
-  /** How long the oldest queued request has waited. */
-  get waitedMs(): number {
-    return this.waiting.first?.waitedMs ?? 0;
-  }
-
   /** Records work. Returns whether the caller has done little enough to bypass the queue. */
   use(cost: number, nowMs: number): boolean {
     if (this.busyUntilMs <= nowMs && this.waiting.size === 0) this.debt = 0;
@@ -60,38 +47,29 @@ export class SenderShare extends Share<WaitingRequest> {
   }
 }
 
-/** A caller has separate queues for reads and writes, so writes never wait behind its reads. */
-type Shares = Readonly<Record<"reads" | "writes", SenderShare>>;
+/** A caller has a separate queue for reads, so that its other requests never wait behind them. */
+type Shares = Readonly<Record<"reads" | "others", SenderShare>>;
 
 /** Called when a queued request may run, or with `isInTime` false if it must be rejected. */
 type OnTurn = (isInTime: boolean) => void;
 
-/** Options of {@linkcode Fairness}. */
-export interface FairnessOptions {
-  /** The limit of queued reads per caller. All readers at one address count as one caller. */
-  readonly waitingReadsMax: number;
-  readonly admission: Pick<Admission, "countRejection" | "takeFromReserve" | "waitMsMax">;
-  readonly waitingRoom: Pick<WaitingRoom, "reserve" | "release" | "delayRejection">;
-}
-
 /**
  * Keeps one caller from starving the others on an overloaded shard. Requests of light callers start
  * immediately. Heavy callers wait in a {@linkcode TaskQueue}, and share the remaining capacity. A
- * caller without competition never waits.
+ * caller without competition never waits. Writes to streams have their own `WriteQueue`.
  */
 export class Fairness {
   readonly #queue: TaskQueue;
-  readonly #options: FairnessOptions;
-  /** The number of writes queued beyond the size limits, with memory from the `WaitingRoom`. */
-  #excess = 0;
+  readonly #waitingReadsMax: number;
   #shares = new Map<string, Shares>();
   #older = new Map<string, Shares>();
   #last: Shares | undefined;
   #contestedUntilMs = -Infinity;
 
-  constructor(queue: TaskQueue, options: FairnessOptions) {
+  /** @param waitingReadsMax the limit of a caller's queued reads */
+  constructor(queue: TaskQueue, waitingReadsMax: number) {
     this.#queue = queue;
-    this.#options = options;
+    this.#waitingReadsMax = waitingReadsMax;
   }
 
   /** Whether more than one caller has sent requests recently. */
@@ -99,12 +77,12 @@ export class Fairness {
     return nowMs < this.#contestedUntilMs;
   }
 
-  /** Returns the caller's queue and accounting for reads or writes, creating it if necessary. */
+  /** Returns the caller's queue and accounting of this kind, creating it if necessary. */
   shareOf(name: string, kind: keyof Shares, nowMs: number): SenderShare {
     let shares = this.#shares.get(name);
     if (shares === undefined) {
       shares = this.#older.get(name) ??
-        { reads: new SenderShare("reads"), writes: new SenderShare("writes") };
+        { reads: new SenderShare("reads"), others: new SenderShare("others") };
       if (this.#shares.size >= SHARES_MAX) [this.#older, this.#shares] = [this.#shares, new Map()];
       this.#shares.set(name, shares);
     }
@@ -116,55 +94,14 @@ export class Fairness {
   }
 
   /**
-   * Lets a small write to a quiet stream skip its caller's backlog, because a backend or a proxy
-   * writes for many users. The shard's reserve limits how many writes can do that.
-   *
-   * @param bytes the length of the body, if it is known
-   */
-  admitsFromReserve(share: SenderShare, key = "", bytes = Infinity): boolean {
-    const { admission } = this.#options;
-    if (share.kind === "reads" || key === "" || bytes > SMALL_BODY_BYTES_MAX) return false;
-    return share.waitedMs > admission.waitMsMax && admission.takeFromReserve(key);
-  }
-
-  /**
    * Queues a request. Calls `goOn(true)` when the request may run, or `goOn(false)` if the
    * queue is full or the request has waited too long.
    */
-  wait(share: SenderShare, exchange: Exchange, cost: number, goOn: OnTurn): void {
-    const { waitingReadsMax } = this.#options;
-    const shareMax = share.kind === "reads" ? waitingReadsMax : WAITING_MAX;
-    const isFull = this.#queue.size - this.#excess >= ALL_WAITING_MAX + waitingReadsMax;
-    if (!isFull && share.waiting.size < shareMax) this.#enqueue(share, cost, goOn);
-    else if (share.kind === "reads") goOn(false);
-    else if (!exchange.isItem) this.#waitInExcess(share, exchange, cost, goOn);
-    else {
-      // A multi-write delays the rejections of its items together, which takes less memory.
-      this.#options.admission.countRejection();
-      goOn(false);
-    }
-  }
-
-  #enqueue(share: SenderShare, cost: number, goOn: OnTurn): void {
-    this.#queue.add(share, new WaitingRequest(this.#queue, cost, goOn));
-  }
-
-  /**
-   * Handles a write that finds the queue full. If there is memory for it, the write is queued
-   * anyway, or its rejection is delayed. Both keep clients from retrying in a tight loop
-   * (see `waiting_room.ts`).
-   */
-  #waitInExcess(share: SenderShare, exchange: Exchange, cost: number, goOn: OnTurn): void {
-    const { waitingRoom } = this.#options;
-    const isTooLong = share.waitedMs >= EXPECTED_MS_MAX;
-    const bytes = isTooLong ? undefined : waitingRoom.reserve(exchange.request);
-    if (bytes === undefined) return waitingRoom.delayRejection(exchange, () => goOn(false));
-    this.#excess++;
-    this.#enqueue(share, cost, (isInTime) => {
-      this.#excess--;
-      waitingRoom.release(bytes);
-      goOn(isInTime);
-    });
+  wait(share: SenderShare, cost: number, goOn: OnTurn): void {
+    const shareMax = share.kind === "reads" ? this.#waitingReadsMax : WAITING_OTHERS_MAX;
+    const isFull = this.#queue.size >= this.#waitingReadsMax + WAITING_OTHERS_MAX;
+    if (isFull || share.waiting.size >= shareMax) goOn(false);
+    else this.#queue.add(share, new WaitingRequest(this.#queue, cost, goOn));
   }
 }
 
@@ -185,10 +122,6 @@ class WaitingRequest implements Task {
     this.#sinceMs = queue.elapsedMs;
   }
 
-  get waitedMs(): number {
-    return this.#queue.elapsedMs - this.#sinceMs;
-  }
-
   get cost(): number {
     return this.#isLate ? 1 : this.#cost;
   }
@@ -198,6 +131,6 @@ class WaitingRequest implements Task {
   }
 
   get #isLate(): boolean {
-    return this.waitedMs > WAIT_MS_MAX;
+    return this.#queue.elapsedMs - this.#sinceMs > WAIT_MS_MAX;
   }
 }

@@ -7,7 +7,8 @@
  *                 429            503              429             507
  * ```
  *
- * `bucket_sizes.ts` is in `node/streams/`; the other files are in this folder.
+ * `bucket_sizes.ts` is in `node/streams/`; the other files are in this folder. A write to a stream
+ * skips `fairness.ts`, and takes its turn in `write_queue.ts` once its route has read the body.
  *
  * If no limits are set, only long-lived requests and those that store data elsewhere take this
  * path, unless the shard is overloaded or an operator is monitoring it. Begin with
@@ -34,7 +35,7 @@ import type { Exchange } from "../exchange.ts";
 import { type Reply, respondError } from "../reply.ts";
 import type { BodyReader } from "../transport/body.ts";
 import { Addresses } from "./address.ts";
-import { BYTES_PER_COST, Fairness, type FairnessOptions, type SenderShare } from "./fairness.ts";
+import { BYTES_PER_COST, Fairness, type SenderShare } from "./fairness.ts";
 import { Reports } from "./reports.ts";
 import type { Sender } from "./sender.ts";
 import { type Identity, Senders } from "./senders.ts";
@@ -43,6 +44,7 @@ import { type Addition, SubscriptionSizes } from "./subscription_sizes.ts";
 import { SubscriptionSlots } from "./subscriptions.ts";
 import { TaskQueue } from "./task_queue.ts";
 import { type Counters, Usage } from "./usage.ts";
+import type { WriteQueue } from "./write_queue.ts";
 
 /** The shard counts as overloaded while its in-flight request bodies exceed this size. */
 const BODIES_BYTES_BUSY = 4 << 20;
@@ -56,12 +58,12 @@ const REFUSED_COST = 16;
 
 /** The properties of a request that decide which limits apply. */
 export interface Purpose {
-  /** The stream or subscription in the request's path, if any. */
-  readonly key?: string;
   /** The stream or bucket that stores the request's body. */
   readonly target?: Pick<Route, "bucket" | "key"> | undefined;
   /** Whether the request is long-lived, and counts against the caller's connection limit. */
   readonly staysOpen?: boolean | undefined;
+  /** Whether the request takes its turn later, in the queue for writes. */
+  readonly usesWriteQueue?: boolean | undefined;
   /** Whether the request is exempt from limits. It can still be queued, in a separate queue. */
   readonly isFree?: boolean | undefined;
   /** Whether the request's token was rejected. */
@@ -69,12 +71,15 @@ export interface Purpose {
 }
 
 /** Options of {@linkcode Limiter}. */
-export interface LimiterOptions extends FairnessOptions {
+export interface LimiterOptions {
   readonly clock: Clock;
   readonly random: Random;
   readonly access: GroupAccess;
   readonly listings: Pick<Listings, "sizeOf">;
-  readonly admission: FairnessOptions["admission"] & Pick<Admission, "isBusy">;
+  readonly admission: Pick<Admission, "isBusy">;
+  readonly writes: Pick<WriteQueue, "size">;
+  /** The limit of queued reads per caller. All readers at one address count as one caller. */
+  readonly waitingReadsMax: number;
   readonly bodies: Pick<BodyReader, "bytesInFlight" | "bytesMax" | "count">;
   readonly fanOut: Pick<FanOut, "waiting">;
   /** The default limits, for callers whose token sets none. */
@@ -110,14 +115,20 @@ export class Limiter {
     const sizes = new BucketSizes(clock, options.listings);
     this.#counters = { clock, senders, reports, sizes, queue };
     this.addresses = new Addresses(options.trustedProxies);
-    this.#fairness = new Fairness(queue, options);
+    this.#fairness = new Fairness(queue, options.waitingReadsMax);
     this.#subscriptionSizes = new SubscriptionSizes(access, clock);
     this.#places = new SubscriptionSlots((...asked) => countSubscriptions(access, clock, ...asked));
   }
 
-  /** Whether several callers are competing, so that it matters whose writes are rejected. */
-  get isContested(): boolean {
-    return this.#fairness.isContested(this.#options.clock.monotonicMs());
+  /**
+   * Names the caller that takes turns with others. Many clients can use one token, so each address
+   * is a caller, unless the token belongs to one user.
+   */
+  callerOf({ credentials, request, arrival }: Exchange): string {
+    const { name, isUser, isPerAddress } = this.#counters.senders.identityOf(credentials);
+    if (isUser && !isPerAddress) return name;
+    const address = this.addresses.networkOf(request.headers, arrival);
+    return credentials === undefined ? address : `${name} at ${address}`;
   }
 
   /** Whether a short-lived request must pass {@linkcode Limiter.admit}. This check is cheap. */
@@ -133,14 +144,9 @@ export class Limiter {
     const { senders } = this.#counters;
     const identity = senders.identityOf(exchange.credentials);
     const isBusy = this.#isBusy(nowMs);
-    const hasShare = isBusy || purpose.staysOpen;
-    const address = identity.isPerAddress || (hasShare && !identity.isUser)
-      ? this.addresses.networkOf(request.headers, arrival)
-      : "";
+    const address = identity.isPerAddress ? this.addresses.networkOf(request.headers, arrival) : "";
     const sender = senders.of(identity, address, nowMs);
-    const share = hasShare
-      ? this.#shareOf(identity, sender, address, purpose, exchange)
-      : undefined;
+    const share = isBusy || purpose.staysOpen ? this.#shareOf(exchange, purpose) : undefined;
     const usage = exchange.usage = new Usage(this.#counters, identity, sender, share);
     const needsLength = isBusy || sender.bytes !== undefined || senders.bytes.isCounting ||
       (purpose.target !== undefined && identity.limits.bucketBytes !== undefined);
@@ -148,16 +154,15 @@ export class Limiter {
     const refusal = purpose.isFree ? undefined : this.#checkRates(usage, bytes ?? 0, nowMs);
     let cost = purpose.isRefused ? REFUSED_COST : 1;
     if (refusal === undefined) cost += (bytes ?? 0) / BYTES_PER_COST;
-    const isLight = !isBusy || share === undefined || share.use(cost, nowMs);
-    const startsNow = isLight || !this.#fairness.isContested(nowMs) ||
-      (refusal === undefined && this.#fairness.admitsFromReserve(share, purpose.key, bytes));
-    if (startsNow) {
+    const waitsLater = purpose.usesWriteQueue && refusal === undefined;
+    const isLight = !isBusy || share === undefined || waitsLater || share.use(cost, nowMs);
+    if (isLight || !this.#fairness.isContested(nowMs)) {
       if (refusal !== undefined) return exchange.reply(refusal);
       return this.#reserve(exchange, usage, purpose, bytes, goOn);
     }
     // Even a request that will be rejected waits in the queue first. Otherwise, a client that
     // retries immediately would keep the shard busy.
-    this.#fairness.wait(share, exchange, cost, (isInTime) => {
+    this.#fairness.wait(share, cost, (isInTime) => {
       if (refusal !== undefined) return exchange.reply(refusal);
       if (!isInTime) return exchange.reply(this.#refuse(usage, "fair_share"));
       usage.begin(purpose.staysOpen ? 0 : cost);
@@ -245,28 +250,19 @@ export class Limiter {
   }
 
   #isBusy(nowMs: number): boolean {
-    const { admission, bodies, fanOut } = this.#options;
-    const hasQueue = this.#counters.queue.size > 0 || fanOut.waiting > 0;
+    const { admission, bodies, fanOut, writes } = this.#options;
+    const hasQueue = this.#counters.queue.size > 0 || fanOut.waiting > 0 || writes.size > 0;
     if (admission.isBusy || bodies.bytesInFlight > BODIES_BYTES_BUSY || hasQueue) {
       this.#busyUntilMs = nowMs + BUSY_MS;
     }
     return nowMs < this.#busyUntilMs;
   }
 
-  /**
-   * Returns the share (a caller's queue and accounting) that a request belongs to. Many clients
-   * can use one token, so there is a share per address, unless the token belongs to one user.
-   */
-  #shareOf(
-    { isUser, isPerAddress }: Identity,
-    { name }: Sender,
-    address: string,
-    { isFree, staysOpen }: Purpose,
-    { method, startMs }: Exchange,
-  ): SenderShare {
-    const own = isUser || isPerAddress ? name : `${name} at ${address}`;
-    const kind = staysOpen || method === "GET" ? "reads" : "writes";
-    return this.#fairness.shareOf(isFree ? `free ${own}` : own, kind, startMs);
+  /** Returns the share (a caller's queue and accounting) that a request belongs to. */
+  #shareOf(exchange: Exchange, { isFree, staysOpen }: Purpose): SenderShare {
+    const caller = this.callerOf(exchange);
+    const kind = staysOpen || exchange.method === "GET" ? "reads" : "others";
+    return this.#fairness.shareOf(isFree ? `free ${caller}` : caller, kind, exchange.startMs);
   }
 
   /**

@@ -3,8 +3,6 @@ import { pause } from "../../io/mod.ts";
 import { type GivenPlane, givenPlane } from "../../tests/fixtures/plane.ts";
 import { authFileOf, bearer } from "../../tests/fixtures/tokens.ts";
 import type { HttpSettings } from "../settings.ts";
-import { WAITING_MAX } from "./fairness.ts";
-import { DECISION_MS } from "./waiting_room.ts";
 
 const S = "/v1/stream/demo/a";
 const ALL = { scopes: ["read", "write"], buckets: ["*"] };
@@ -174,14 +172,14 @@ Deno.test("under overload, the sender with the most requests waits, unless it is
     const all = Array.from(
       { length: 2_000 },
       () =>
-        node.begin("greedy", "POST", S, "x").then(({ status }) => {
+        node.begin("greedy", "HEAD", S).then(({ status }) => {
           answered++;
           return status;
         }),
     );
-    await node.ask(hasCompany ? "polite" : "greedy", "POST", S, "y");
+    await node.ask(hasCompany ? "polite" : "greedy", "HEAD", S);
     const before = answered;
-    assert.ok((await node.clock.until(Promise.all(all))).every((status) => status === 204));
+    assert.ok((await node.clock.until(Promise.all(all))).every((status) => status === 200));
     return before;
   };
   assert.equal(await burst(false), 2_000);
@@ -216,36 +214,6 @@ Deno.test("an audience at one address is not refused, and its writer doesn't que
   assert.deepEqual(new Set(await node.clock.until(Promise.all(reads))), new Set([200]));
 });
 
-Deno.test("writes beyond a caller's places wait while there is memory for them", async () => {
-  const rejectedWith = async (waitingBytesMax: number) => {
-    await using node = await contested({ waitingBytesMax });
-    const writes = Array.from(
-      { length: WAITING_MAX + 500 },
-      () => node.begin("heavy", "POST", S, "x"),
-    );
-    return (await node.clock.until(Promise.all(writes))).filter(({ ok }) => !ok).length;
-  };
-  assert.equal(await rejectedWith(1 << 20), 0);
-  assert.ok(await rejectedWith(100) > 200);
-});
-
-Deno.test("a flood of multi-writes from one of several callers is slowed down", async () => {
-  await using node = await contested();
-  const item = { path: S, headers: { "content-type": "text/plain" }, length: 1 };
-  const body = `${JSON.stringify(Array(500).fill(item))}\n${"x".repeat(500)}`;
-  const startMs = node.clock.monotonicMs();
-  const all = Array.from({ length: 16 }, async () => {
-    const text = await (await node.begin("heavy", "POST", "/__ursula/writes", body)).text();
-    return { isRejected: text.includes('"status":503'), ms: node.clock.monotonicMs() - startMs };
-  });
-  const rejected = (await node.clock.until(Promise.all(all))).filter(({ isRejected }) =>
-    isRejected
-  );
-  // The first thousand rejections are immediate.
-  const delayed = rejected.filter(({ ms }) => ms >= DECISION_MS && ms < 1_000);
-  assert.ok(delayed.length >= Math.max(4, rejected.length - 3), JSON.stringify(rejected));
-});
-
 Deno.test("a slow upload doesn't hold up the other requests of its sender for long", async () => {
   await using node = await contested();
   const { readable, writable } = new TransformStream();
@@ -276,8 +244,7 @@ Deno.test("a burst waits on a slow node, and is only refused after several secon
 async function backlogged() {
   const node = await contested();
   await node.ask("polite", "PUT", "/demo/quiet");
-  const setTimer = node.clock.setTimer.bind(node.clock);
-  node.clock.setTimer = (ms, callback) => setTimer(ms === 0 ? 10 : ms, callback);
+  node.clock.afterIo = (callback) => node.clock.setTimer(100, callback);
   let answered = 0;
   const writes = Array.from({ length: 8_000 }, async () => {
     await node.begin("heavy", "POST", S, "x");
@@ -294,23 +261,15 @@ Deno.test("a caller's quiet stream doesn't wait behind its busy one", async () =
   assert.ok(node.pending() > 2_000, `${node.pending()} writes are left`);
 });
 
-Deno.test("a large write waits for its turn, but doesn't hold up its stream", async () => {
+Deno.test("a caller gets no more turns by using many streams", async () => {
   await using node = await backlogged();
-  const large = node.begin("heavy", "POST", "/demo/quiet", "x".repeat(20_000));
-  await node.ask("heavy", "POST", "/demo/quiet", "y");
-  assert.ok(node.pending() > 2_000, `${node.pending()} writes are left`);
-  assert.equal((await node.clock.until(large)).status, 204);
-  assert.ok(node.pending() < 200, `${node.pending()} writes are left`);
-});
-
-Deno.test("a caller can't escape its queue by using many streams", async () => {
-  await using node = await backlogged();
+  const pending = node.pending();
   let answered = 0;
   for (let n = 0; n < 2_000; n++) {
-    void node.begin("heavy", "HEAD", `/demo/s${n}`).then(() => answered++);
+    void node.begin("other", "POST", `/demo/s${n}`, "x").then(() => answered++);
   }
-  await node.clock.run(100);
-  assert.ok(answered > 0 && answered <= 512, `${answered} requests have skipped the queue`);
+  await node.clock.run(500);
+  assert.ok(answered > 0 && answered <= pending - node.pending() + 1, `${answered} came first`);
 });
 
 Deno.test("an upload without a length doesn't stop the queue while it arrives", async () => {

@@ -40,8 +40,8 @@ export interface Task {
 }
 
 /** The queued tasks and the accounting of one caller. */
-export class Share<Queued extends Task = Task> {
-  readonly waiting: Fifo<Queued> = new Fifo();
+export class Share {
+  readonly waiting: Fifo<Task> = new Fifo();
   /**
    * The cost of the work that the caller has done beyond its fair share. The queue skips the
    * caller once for each unit.

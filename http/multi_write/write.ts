@@ -1,4 +1,3 @@
-import { ERRORS } from "../../protocol/mod.ts";
 import { TimeSlices } from "../../shard/mod.ts";
 import type { SharedContext } from "../context.ts";
 import type { Exchange } from "../exchange.ts";
@@ -53,29 +52,17 @@ async function serveItems(
   items: readonly Item[],
   bodyBytes: number,
 ): Promise<void> {
-  const { bodies, clock, waitingRoom } = context;
+  const { bodies, clock } = context;
   const envelope = new Envelope(exchange.request);
   const results = new Results(context, exchange, items.length);
   const slices = new TimeSlices(clock);
   // Count the whole body until the last item ends, since any pending item keeps it in memory.
   bodies.bytesInFlight += bodyBytes;
-  const finish = (at: number, reply: Reply): void => {
-    results.add(at, reply);
-    if (results.isComplete) bodies.bytesInFlight -= bodyBytes;
-  };
-  // Items can't queue when the shard is overloaded, so they are rejected. Delay these
-  // rejections during a flood of writes, which slows down the client's retries.
-  let delayed: [at: number, reply: Reply][] | undefined = [];
   for (let at = 0; at < items.length; at++) {
     if (at > 0 && at % ITEMS_PER_LOOK === 0 && slices.isOver) await slices.yieldToEventLoop();
     exchange.serveItem(new ItemRequest(items[at] as Item, envelope), (reply) => {
-      if (delayed && reply.status === ERRORS.overloaded.status && waitingRoom.isOpen) {
-        delayed.push([at, reply]);
-      } else finish(at, reply);
+      results.add(at, reply);
+      if (results.isComplete) bodies.bytesInFlight -= bodyBytes;
     });
   }
-  const rejections = delayed;
-  delayed = undefined;
-  if (rejections.length === 0) return;
-  waitingRoom.delayRejection(exchange, () => rejections.forEach((result) => finish(...result)));
 }

@@ -47,24 +47,6 @@ export function append(
   query: Query,
   rules?: AppendRules,
 ): Reply | void {
-  const admitted = context.waitingRoom.admits(exchange, route.key);
-  if (admitted === true) return appendAdmitted(context, exchange, route, query, rules);
-  if (admitted === false) return respondError("overloaded");
-  admitted.then((isAdmitted) => {
-    const reply = isAdmitted
-      ? appendAdmitted(context, exchange, route, query, rules)
-      : respondError("overloaded");
-    if (reply !== undefined) exchange.reply(reply);
-  }).catch((reason) => exchange.fail(reason));
-}
-
-function appendAdmitted(
-  context: SharedContext,
-  exchange: Exchange,
-  route: Route,
-  query: Query,
-  rules: AppendRules | undefined,
-): Reply | void {
   const { settings } = context;
   const params = paramsOf(context, exchange, route);
   if ("status" in params) return params;
@@ -191,21 +173,21 @@ async function submitChecked(
 }
 
 function submit(
-  { admission, bodies, streams }: SharedContext,
+  { bodies, streams, writes }: SharedContext,
   exchange: Exchange,
   command: AppendStream,
   bodyBytes: number,
   ignoresProducer = false,
 ): void {
-  bodies.bytesInFlight += bodyBytes;
-  const entered = admission.enter();
   const routed = ignoresProducer
     ? { ...command, producer: undefined, allowsDuplicates: true }
     : command;
-  streams.append(routed).then(
+  const written = writes.run(exchange, command.key, bodyBytes, () => streams.append(routed));
+  bodies.bytesInFlight += bodyBytes;
+  written.then(
     (result) => {
       bodies.bytesInFlight -= bodyBytes;
-      admission.leave(entered, !("unavailable" in result));
+      if ("status" in result) return exchange.reply(result);
       if (!("ok" in result)) return exchange.reply(respondFailure(result, command));
       if (result.ok === "repeated" && isClosedElsewhere(result.facts, command)) {
         const failure = { refused: "offset_mismatch", facts: result.facts } as const;
@@ -218,7 +200,6 @@ function submit(
     },
     (reason) => {
       bodies.bytesInFlight -= bodyBytes;
-      admission.leave(entered, false);
       exchange.fail(reason);
     },
   );

@@ -104,37 +104,29 @@ export async function appendBatch(
   query: Query,
 ): Promise<Reply> {
   const { fields, request } = exchange;
-  const { admission, bodies, settings } = context;
+  const { bodies, settings, writes } = context;
   const params = parseBatchHeaders(request.headers, fields, query, settings);
   if (typeof params === "string") {
     return respondError(params, {}, headerProblem(params, fields, settings));
   }
-  const admitted = context.waitingRoom.admits(exchange, route.key);
-  if (admitted !== true && !await admitted) return respondError("overloaded");
   const bytes = await bodies.read(request, settings.batchBytesMax);
   if (bytes === "payload_too_large") return respondTooLarge(context, { "connection": "close" });
   if (typeof bytes === "string") return respondBodyError(bytes, settings.batchBytesMax);
   const lengths = parseBatch(bytes, settings.batchItemsMax);
   if (lengths === "batch_too_large") return respondTooLarge(context);
   if (typeof lengths === "string") return respondError(lengths);
-  bodies.bytesInFlight += bytes.length;
-  const entered = admission.enter();
-  let decides = false;
-  try {
+  return await bodies.hold(bytes.length, async () => {
     const batch = isJson(params.contentType)
       ? await new TimeSlices(context.clock).run(storedJson(bytes, lengths, settings.appendBytesMax))
       : storedBytes(bytes, lengths, settings.appendBytesMax);
     const problem = params.producer && batch.items.find((item) => typeof item !== "number");
     if (problem !== undefined) return respondError(problem.error, {}, problem);
-    const decided = await decide(context, route, params, batch.body);
-    decides = !("failure" in decided);
+    const propose = () => decide(context, route, params, batch.body);
+    const decided = await writes.run(exchange, route.key, bytes.length, propose);
     if ("failure" in decided) return respondFailure(decided.failure, params);
     if ("status" in decided) return decided;
     return await render(request, batch, decided);
-  } finally {
-    bodies.bytesInFlight -= bytes.length;
-    admission.leave(entered, decides);
-  }
+  });
 }
 
 function parseBatchHeaders(

@@ -1,14 +1,13 @@
 import assert from "node:assert/strict";
 import type { CommandResult } from "../../group/mod.ts";
 import { EMPTY_QUERY, type Route } from "../../protocol/mod.ts";
-import { Admission } from "../../shard/mod.ts";
 import type { AppendStream } from "../../stream/mod.ts";
 import { batchOf } from "../../tests/fixtures/batch.ts";
 import { textOf } from "../../tests/fixtures/commands.ts";
 import { factsOf } from "../../tests/fixtures/facts.ts";
 import { givenPlane, SETTINGS } from "../../tests/fixtures/plane.ts";
+import { givenWriteQueue } from "../../tests/fixtures/write_queue.ts";
 import { SimClock } from "../../tests/sim/clock.ts";
-import { WaitingRoom } from "../limits/waiting_room.ts";
 import type { Reply } from "../reply.ts";
 import { appendBatch } from "./append_batch.ts";
 import { BodyReader } from "../transport/body.ts";
@@ -28,10 +27,8 @@ function given(bytesInFlightMax = 1_000) {
   const asked: { command: AppendStream; resolve: (result: CommandResult) => void }[] = [];
   const append = (command: AppendStream) =>
     new Promise<CommandResult>((resolve) => asked.push({ command, resolve }));
-  const admission = new Admission(new SimClock(), () => {});
   const context = {
-    admission,
-    waitingRoom: new WaitingRoom(admission, 0),
+    writes: givenWriteQueue(),
     bodies,
     clock: new SimClock(),
     settings: SETTINGS,

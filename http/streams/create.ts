@@ -78,8 +78,6 @@ export async function create(
   const { credentials, fields, request } = exchange;
   const params = parseCreate(request, fields, context.settings);
   if ("error" in params) return respondError(params.error, {}, params);
-  const admitted = context.waitingRoom.admits(exchange, route.key);
-  if (admitted !== true && !await admitted) return respondError("overloaded");
   const bytes = await context.bodies.read(request, context.settings.appendBytesMax);
   if (typeof bytes === "string") return respondBodyError(bytes, context.settings.appendBytesMax);
   if (params.replaces && bytes.length > 0) return respondError("invalid_header", {}, NOT_REPLACING);
@@ -88,20 +86,10 @@ export async function create(
   const appends = bytes.length > 0 || replaces;
   const missing = missingWritePermission(credentials, route.key, appends, closed, replaces);
   if (missing !== undefined) return respondForbidden(missing);
-  const { admission, bodies } = context;
-  bodies.bytesInFlight += bytes.length;
-  const entered = admission.enter();
-  let decided = false;
-  try {
+  return await context.bodies.hold(bytes.length, async () => {
     const refusal = check && await check(bytes);
-    if (refusal !== undefined) return refusal;
-    const reply = await createWith(context, exchange, route, query, params, bytes);
-    decided = reply.status < 500;
-    return reply;
-  } finally {
-    bodies.bytesInFlight -= bytes.length;
-    admission.leave(entered, decided);
-  }
+    return refusal ?? await createWith(context, exchange, route, query, params, bytes);
+  });
 }
 
 async function createWith(
@@ -131,7 +119,9 @@ async function createWith(
   if (body !== undefined && "error" in body) return respondError(body.error, {}, body);
   const command: CreateStream = { type: "create", key: route.key, ...params, contentType, body };
   const makesBucket = route.flat || route.bucket === IMPLIED_BUCKET;
-  const result = await context.streams.create(command, makesBucket ? "make" : "refuse");
+  const propose = () => context.streams.create(command, makesBucket ? "make" : "refuse");
+  const result = await context.writes.run(exchange, route.key, bytes.length, propose);
+  if ("status" in result) return result;
   // `If-None-Match` can be checked afterwards: without a producer, a create never changes an
   // existing stream.
   const existing = fields.ifNoneMatch === undefined ? undefined : existingOf(result);

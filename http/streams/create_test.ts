@@ -30,7 +30,7 @@ Deno.test("with If-None-Match, only one of two writers creates a stream", async 
 });
 
 Deno.test("creating streams uses up nothing, whatever comes of it", async () => {
-  const { ask, plane, close } = await givenPlane();
+  const { ask, plane, runtime, close } = await givenPlane();
   const rows: [path: string, headers: Record<string, string>, status: number][] = [
     ["a", TEXT, 201],
     ["a", TEXT, 200],
@@ -41,7 +41,7 @@ Deno.test("creating streams uses up nothing, whatever comes of it", async () => 
   for (const [path, headers, status] of rows) {
     assert.equal((await ask("PUT", `/v1/stream/${path}`, "1", headers)).status, status, path);
   }
-  const { admission, bodies } = plane.context;
+  const { admission } = runtime, { bodies } = plane.context;
   assert.deepEqual([admission.facts().now, bodies.bytesInFlight], [0, 0]);
   await close();
 });

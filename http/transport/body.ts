@@ -192,6 +192,16 @@ export class BodyReader {
     );
   }
 
+  /** Counts a body of `bytes` as in flight while `work` runs. */
+  async hold<T>(bytes: number, work: () => Promise<T>): Promise<T> {
+    this.bytesInFlight += bytes;
+    try {
+      return await work();
+    } finally {
+      this.bytesInFlight -= bytes;
+    }
+  }
+
   /** Maximum total size of bodies. */
   get bytesMax(): number {
     return this.#bytesMax;

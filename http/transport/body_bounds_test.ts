@@ -1,12 +1,11 @@
 import assert from "node:assert/strict";
 import type { CommandResult } from "../../group/mod.ts";
-import { Admission } from "../../shard/mod.ts";
 import { givenPlane, SETTINGS } from "../../tests/fixtures/plane.ts";
+import { givenWriteQueue } from "../../tests/fixtures/write_queue.ts";
 import { SimClock } from "../../tests/sim/clock.ts";
 import { BodyReader } from "./body.ts";
 import type { HttpContext } from "../plane_context.ts";
 import { createHandler } from "../handler.ts";
-import { WaitingRoom } from "../limits/waiting_room.ts";
 import { Outgoing } from "./outgoing.ts";
 import { responseOf } from "./response.ts";
 import { StalledClients } from "./stalled_clients.ts";
@@ -20,10 +19,8 @@ function given(bytesMax: number) {
     waiting.push(Promise.withResolvers<CommandResult>());
     return waiting.at(-1)?.promise;
   };
-  const admission = new Admission(new SimClock(), () => {});
   const context = {
-    admission,
-    waitingRoom: new WaitingRoom(admission, 0),
+    writes: givenWriteQueue(),
     bodies,
     clock: new SimClock(),
     outgoing: new Outgoing(new SimClock(), 0),

@@ -12,7 +12,6 @@ import {
   type GroupAccess,
   NO_NODE,
   PEER_KINDS,
-  proposeAdmitted,
   type QuestionName,
   questionOf,
   redirectNode,
@@ -130,10 +129,7 @@ export class Cluster implements GroupAccess {
     try {
       if (kind === PEER_KINDS.SUBMIT) {
         const { group, command } = decodeSubmit(bytes, this.groupCount);
-        const { local, admission } = this.#options;
-        const done = (result: CommandResult) => respond(encodeResult(result));
-        if (admission === undefined) local.propose(group, command, done);
-        else proposeAdmitted(local, admission, group, command, done);
+        this.local.propose(group, command, (result) => respond(encodeResult(result)));
       } else {
         const { group, question, fields } = decodeQuestion(bytes, this.groupCount);
         const refuse = () => respond(encodeValue(NOT_LEADER));

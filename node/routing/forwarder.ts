@@ -2,7 +2,6 @@ import type { CommandResult } from "../../group/mod.ts";
 import type { Clock, LogLine, Span, Timer, Tracer } from "../../io/mod.ts";
 import type { CallFailed, CallOptions, PeerInfo } from "../../peer/mod.ts";
 import {
-  type Admission,
   DenseList,
   type EarlyCommand,
   type GroupAccess,
@@ -46,8 +45,6 @@ export interface ForwarderOptions {
   /** Knows which node leads a group. */
   readonly replicas: Replicas;
   readonly clock: Clock;
-  /** Admission control for commands that other nodes forward here; undefined accepts all. */
-  readonly admission?: Admission;
   readonly tracer?: Tracer | undefined;
   /** Logs a line for the operator. */
   readonly log: LogLine;

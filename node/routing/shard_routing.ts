@@ -65,7 +65,6 @@ export function connectShard(options: ShardRoutingOptions): ShardRouting {
     ...otherNodes,
     nodeId: setup.cluster.self.nodeId,
     local,
-    admission: shard.admission,
     largeBytes: setup.largeBodyBytes,
   });
   const served = new ServedWatches(local, groupCount, clock, fanOut, log);

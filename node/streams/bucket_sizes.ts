@@ -84,7 +84,9 @@ export class BucketSizes {
     const isLittle = added + overhead <= ((known.quota ?? most) - measured) * ROOM_PART;
     const isSure = isLittle && known.written + bytes <= (room - known.openBefore) * ROOM_PART ||
       (bytes > room && !known.written && known.isConfirmed);
-    if (isSure && nowMs - known.askedMs < knownMs) return reserve(known, bytes, overhead, most);
+    // During a measurement, every write waits, so that none overtakes an earlier one.
+    const isCurrent = known.asking === undefined && nowMs - known.askedMs < knownMs;
+    if (isSure && isCurrent) return reserve(known, bytes, overhead, most);
     known.asking ??= this.#ask(area, known, ASK_MS_MAX);
     return known.asking.then(() => {
       const release = reserve(known, bytes, overhead, most);

@@ -22,7 +22,6 @@ import {
   type StreamKey,
 } from "../../stream/mod.ts";
 import type { GroupAccess } from "../group_access.ts";
-import { proposeAdmitted } from "../load/admission.ts";
 import type { OwnReplicas } from "../remote/watches.ts";
 import type { Shard } from "../shard.ts";
 import { decodeResult, encodeResult } from "./call_codec.ts";
@@ -274,7 +273,7 @@ export class Mailbox {
       case SUBMIT: {
         const { command } = decode({ bytes: parcel }, headAt, end);
         const done = (result: CommandResult) => this.#reply(SUBMITTED, id, encodeResult(result));
-        return proposeAdmitted(groups, shard.admission, group, command, done);
+        return groups.propose(group, command, done);
       }
       case SUBMITTED:
         return this.#settle(id)?.resolve(decodeResult(parcel.subarray(headAt, bodyAt)));

@@ -3,7 +3,6 @@ import { everyMember } from "../../raft/mod.ts";
 import { byteString, list, optional, record, text, uint } from "../../stream/codec/fields.ts";
 import { appendId, decode, storedAppend } from "../../stream/mod.ts";
 import { REPLY_NO } from "../cold/requests.ts";
-import { proposeAdmitted, type Proposer } from "../load/admission.ts";
 import type { EarlyCommand } from "../rpc/early_bodies.ts";
 import { type FromPeer, toLeader, toReplica, type WithShard } from "../rpc/question.ts";
 import type { Shard } from "../shard.ts";
@@ -63,9 +62,5 @@ function proposeEarly(
   if (body === undefined) return done({ unavailable: "not_leader" });
   const { slab, start, end } = joinBody(head, body).space;
   const { command } = decode(slab, start, end);
-  const sharedBody = { ...body, receivedBy: new Set(heldBy) };
-  const groups: Proposer = {
-    propose: (group, command, done) => shard.propose(group, command, done, sharedBody),
-  };
-  proposeAdmitted(groups, shard.admission, group, command, done);
+  shard.propose(group, command, done, { ...body, receivedBy: new Set(heldBy) });
 }

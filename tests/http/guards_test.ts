@@ -7,7 +7,7 @@
 import assert from "node:assert/strict";
 import type { Limits } from "../../http/auth/mod.ts";
 import { streamKeyOf } from "../../protocol/mod.ts";
-import { IN_FLIGHT_MAX } from "../../shard/mod.ts";
+import { occupy } from "../fixtures/write_queue.ts";
 import { bearer, type GivenToken } from "../fixtures/tokens.ts";
 import { isLong } from "../long.ts";
 import { ASKING, GuardedNode, type Sent, UPSTREAMS } from "./guarded_node.ts";
@@ -299,23 +299,20 @@ Deno.test("a body that has outlasted its token is refused, and another slow one 
 
 Deno.test("a write that has waited in a flood is served, unless its token has ended", async () => {
   await using node = await GuardedNode.start();
-  const { clock, plane: { context: { admission, waitingRoom } } } = node.given;
+  const { clock, runtime: { admission }, plane: { context: { writes } } } = node.given;
   const requests = routeRequests().filter(({ body }) => body !== undefined);
   for (const isRemoved of [false, true]) {
     let waited = 0;
     await tryAll(node, async (trial) => {
-      // Occupy the shard and its reserve for quiet streams.
-      const writes = Array.from({ length: 2 * IN_FLIGHT_MAX }, () => admission.enter());
-      await clock.run(50);
-      while (!admission.isFlooded) admission.countRejection();
-      // At this capacity, the write may stay in the queue. Tokens are rechecked after a second.
-      admission.capacityPerMs = 100;
+      const release = occupy(admission);
       const sending = node.begin(trial.sent);
+      // Tokens are rechecked after a second.
       await clock.run(1_100);
-      const waits = waitingRoom.size > 0;
+      const waits = writes.size > 0;
       if (isRemoved) node.allow({});
-      for (const entered of writes) admission.leave(entered, false);
+      release();
       const response = await clock.until(sending);
+      assert.equal(waits, trial.request.row.usesWriteQueue ?? trial.request.row.limits === "items");
       if (!waits) return await response.body?.cancel();
       waited++;
       const text = await clock.until(response.text());

@@ -397,7 +397,7 @@ export interface RouteRequest extends Example {
   readonly method: string;
   readonly pattern: string;
   /** Its row in the table of routes. */
-  readonly row: Pick<Action<never>, "limits" | "stores">;
+  readonly row: Pick<Action<never>, "limits" | "stores" | "usesWriteQueue">;
 }
 
 /** All examples, in the order of the routes. @throws Error if a row or a variant has none */

@@ -1,0 +1,99 @@
+import { Fifo } from "../../shard/mod.ts";
+
+/** The part of their own memory that a caller and a stream must leave free for others. */
+const HEADROOM = 1 / 8;
+
+/** What {@linkcode RoundRobin} needs to know about an item. */
+export interface Queued {
+  /** The stream. */
+  readonly key: string;
+  /** How many turns the item costs its caller, at least 1. */
+  readonly cost: number;
+  /** The memory that the item takes while it waits. */
+  readonly memoryBytes: number;
+}
+
+/** The items of one caller. */
+interface Caller<Item> {
+  /** In the order of their turns. */
+  readonly streams: Map<string, Fifo<Item>>;
+  memoryBytes: number;
+  /** How many turns the caller has to miss for its last item. */
+  debt: number;
+}
+
+/**
+ * A bounded queue in which callers take turns by cost (deficit round robin), and so do the streams
+ * of a caller, item by item. A caller's items for one stream stay in order.
+ */
+export class RoundRobin<Item extends Queued> {
+  /** The number of items. */
+  size = 0;
+  /** In the order of their turns. */
+  readonly #callers = new Map<string, Caller<Item>>();
+  #freeBytes: number;
+
+  /** @param bytesMax the memory for all items */
+  constructor(bytesMax: number) {
+    this.#freeBytes = bytesMax;
+  }
+
+  /** Adds an item. Returns false if the queue is full, which it is first for the longest backlog. */
+  add(name: string, item: Item): boolean {
+    const { key, memoryBytes } = item;
+    const caller: Caller<Item> = this.#callers.get(name) ??
+      { streams: new Map(), memoryBytes: 0, debt: 0 };
+    const stream = caller.streams.get(key) ?? new Fifo<Item>();
+    const ownBytes = caller.memoryBytes + stream.size * memoryBytes;
+    if (memoryBytes + ownBytes * HEADROOM > this.#freeBytes) return false;
+    if (caller.streams.size === 0) this.#callers.set(name, caller);
+    if (stream.size === 0) caller.streams.set(key, stream);
+    stream.push(item);
+    caller.memoryBytes += memoryBytes;
+    this.#freeBytes -= memoryBytes;
+    this.size++;
+    return true;
+  }
+
+  /**
+   * Removes items in turn, for as long as the iteration goes on. A stream whose first item isn't
+   * ready is left out from then on, and keeps its place for the next iteration.
+   */
+  *take(isReady: (item: Item) => boolean): Generator<Item, void> {
+    const cursors = new Map<Caller<Item>, MapIterator<Fifo<Item>>>();
+    // An entry of a `Map` that is deleted and set moves to the end, where iterators visit it again.
+    for (const [name, caller] of this.#callers) {
+      let item: Item | undefined;
+      if (caller.debt >= 1) caller.debt--;
+      else {
+        const cursor = cursors.get(caller) ?? caller.streams.values();
+        cursors.set(caller, cursor);
+        item = this.#shift(caller, cursor, isReady);
+        if (item === undefined) continue;
+      }
+      this.#callers.delete(name);
+      if (caller.streams.size > 0) this.#callers.set(name, caller);
+      if (item !== undefined) yield item;
+    }
+  }
+
+  /** Removes the first item of the caller's next stream that is ready. */
+  #shift(
+    caller: Caller<Item>,
+    cursor: MapIterator<Fifo<Item>>,
+    isReady: (item: Item) => boolean,
+  ): Item | undefined {
+    for (const stream of cursor) {
+      const item = stream.first;
+      if (item === undefined || !isReady(item)) continue;
+      stream.shift();
+      caller.streams.delete(item.key);
+      if (stream.size > 0) caller.streams.set(item.key, stream);
+      caller.debt += item.cost - 1;
+      caller.memoryBytes -= item.memoryBytes;
+      this.#freeBytes += item.memoryBytes;
+      this.size--;
+      return item;
+    }
+  }
+}
