@@ -10,6 +10,7 @@ import {
   type RefusalReason,
   type SnapshotMark,
 } from "../raft/mod.ts";
+import { EntryCopier } from "../storage/journal/entry_copier.ts";
 import type { ReadableLog } from "../storage/types.ts";
 import {
   type Command,
@@ -39,6 +40,7 @@ import {
   placeCommand,
   placeEntry,
   type SharedBody,
+  takeCommand,
   toEntries,
 } from "./log_entries.ts";
 import { MemberGuard } from "./member_guard.ts";
@@ -122,6 +124,7 @@ export class Group {
 
   readonly #raft: Raft<CommandPayload>;
   readonly #log: ReadableLog;
+  readonly #copier = new EntryCopier();
   readonly #clock: Clock;
   readonly watches: Watches = new Watches();
   readonly #reads: ReadIndex;
@@ -534,9 +537,7 @@ export class Group {
       let outcome: Outcome | undefined;
       if (entry.kind === "command") {
         const { payload } = entry;
-        const command = payload.command ?? commandOf(payload);
-        // Release the decoded command: the log may retain the entry for a long time.
-        payload.command = undefined;
+        const command = takeCommand(payload, this.#copier);
         outcome = this.bootstraps.sessions.size > 0 &&
             this.bootstraps.areTrimmedBy(command, this.state)
           ? this.bootstraps.trim(this.state, command, entry.index, payload.stampMs, entry.term)

@@ -1,5 +1,6 @@
 import { decode as decodeCbor, encode as encodeCbor } from "cbor-x";
 import type { Entry, MemberId, Membership } from "../raft/mod.ts";
+import type { EntryCopier } from "../storage/journal/entry_copier.ts";
 import { type RecordLog, ROOM_BEFORE, type StoredEntry } from "../storage/types.ts";
 import {
   bodyOf,
@@ -134,6 +135,20 @@ export function adoptBody(command: Command, { slab, end }: Slice): void {
   if (body === undefined) return;
   const start = end - (body.data.end - body.data.start);
   (body as { data: Slice }).data = { slab, start, end };
+}
+
+/**
+ * Returns the command of an entry that is about to be applied, and moves the entry out of the
+ * journal's slab. There, one message of a quiet group would keep a MiB of flushed data in memory.
+ */
+export function takeCommand(payload: CommandPayload, copier: EntryCopier): Command {
+  // The log may retain the entry for a long time, but doesn't need it decoded.
+  const command = peekCommand(payload);
+  if (2 * payload.length < payload.space.slab.bytes.length) {
+    payload.space = copier.copyPayload(payload.space);
+    adoptBody(command, payload.space);
+  }
+  return command;
 }
 
 /** Copies an entry that was not proposed here into the log's current batch. */

@@ -1,4 +1,4 @@
-import { newSlab, SlabFiller } from "../../stream/mod.ts";
+import { newSlab, SlabFiller, type Slice } from "../../stream/mod.ts";
 import type { StoredEntry } from "../types.ts";
 import { SLAB_BYTES } from "./format.ts";
 
@@ -8,21 +8,28 @@ const SHARED_SLAB_BYTES = 32 << 10;
 const SHARED_ENTRY_BYTES_MAX = SHARED_SLAB_BYTES / 8;
 
 /**
- * Copies the entries of one group out of the slab that a journal is read into. A message keeps its
- * whole slab in memory, so it must not share one with data that is flushed much earlier.
+ * Copies the entries of one group out of the slabs that a journal is written from or read into. A
+ * message keeps its whole slab in memory, so it must not share one with data that is flushed much
+ * earlier.
  */
 export class EntryCopier {
   readonly #shared = new SlabFiller(newSlab, SHARED_SLAB_BYTES);
 
   /** Returns the entry with its payload in memory that later reads don't overwrite. */
   copy(entry: StoredEntry): StoredEntry {
-    const { index, term, kind, payload: { slab, start, end } } = entry, length = end - start;
+    const { index, term, kind, payload } = entry;
     // An oversized record was already read into a slab of its own, so it needs no copy.
-    if (slab.bytes.length > SLAB_BYTES) return entry;
-    const payload = length > SHARED_ENTRY_BYTES_MAX
+    if (payload.slab.bytes.length > SLAB_BYTES) return entry;
+    return { index, term, kind, payload: this.copyPayload(payload) };
+  }
+
+  /** Copies a payload into memory that only this group uses. */
+  copyPayload({ slab, start, end }: Slice): Slice {
+    const length = end - start;
+    const copy = length > SHARED_ENTRY_BYTES_MAX
       ? { slab: newSlab(length), start: 0, end: length }
       : this.#shared.reserve(length);
-    payload.slab.bytes.set(slab.bytes.subarray(start, end), payload.start);
-    return { index, term, kind, payload };
+    copy.slab.bytes.set(slab.bytes.subarray(start, end), copy.start);
+    return copy;
   }
 }
