@@ -406,6 +406,12 @@ export class Raft<P extends Payload> {
     return this.#core.log.committed;
   }
 
+  /** Size of the entries that aren't applied yet. */
+  get unappliedBytes(): number {
+    const { log } = this.#core;
+    return log.bytesBetween(log.applied, log.last);
+  }
+
   /** Index of the last entry. */
   get lastIndex(): number {
     return this.#core.log.last;

@@ -12,8 +12,10 @@ export class GroupTicks {
   hotBytes = 0;
   /** Bytes of all groups' state, excluding hot data. */
   stateBytes = 0;
+  /** Bytes of log entries that wait for a disk or a quorum. */
+  unappliedBytes = 0;
   /** Each group's share of `hotBytes` and `stateBytes`, as last counted. */
-  readonly #counted = new Map<Group, { hot: number; state: number }>();
+  readonly #counted = new Map<Group, { hot: number; state: number; unapplied: number }>();
   readonly #lanes: readonly Lane[];
   readonly #wall: Wall;
   readonly #isSingle: () => boolean;
@@ -81,12 +83,15 @@ export class GroupTicks {
   #count(group: Group): void {
     let counted = this.#counted.get(group);
     if (counted === undefined) {
-      counted = { hot: 0, state: 0 };
+      counted = { hot: 0, state: 0, unapplied: 0 };
       this.#counted.set(group, counted);
     }
     const hot = group.state.hotFootprint, state = stateBytesOf(group.state);
+    const unapplied = group.core.unappliedBytes;
     this.hotBytes += hot - counted.hot;
     this.stateBytes += state - counted.state;
+    this.unappliedBytes += unapplied - counted.unapplied;
+    counted.unapplied = unapplied;
     counted.hot = hot;
     counted.state = state;
   }

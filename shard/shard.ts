@@ -540,7 +540,7 @@ export class Shard {
     if (all) { for (const one of this.#schedulers) one.maybeSnapshot(this.#disk?.freeBytes); }
     const hotBytes = this.#ticks.hotBytes + (this.cold?.memoryBytes ?? 0);
     this.memory.observe(nowMs, this.#ticks.stateBytes, hotBytes);
-    this.#hot.observe(hotBytes, this.memory.hotPart);
+    this.#hot.observe(hotBytes, this.memory.hotPart, this.#ticks.unappliedBytes);
     this.#memoryGuard.tick();
     this.#disk?.tick?.();
     this.#mayLackRoom = this.#hot.overloaded || this.#diskLow || this.#groupsOutOfDisk.size > 0;

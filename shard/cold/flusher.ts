@@ -7,15 +7,18 @@ import {
   type StreamKey,
   streamsWorth,
 } from "../../stream/mod.ts";
-import type { HotBytes } from "../load/hot_bytes.ts";
+import { FLUSH_FROM, type HotBytes } from "../load/hot_bytes.ts";
 import type { ColdJob } from "./jobs.ts";
 import { createObject, LedGroup } from "./new_object.ts";
 import type { ColdParts } from "./tier.ts";
 
 /** Hot data that has waited this long is flushed, even if there is little of it. */
 const FLUSH_AGE_MS = 5 * 60_000;
-/** Above this fraction of the shard's hot data limit, everything that can be flushed is flushed. */
-const MEMORY_SHORT = 3 / 4;
+/**
+ * A flush that ends inside a larger append goes on with further objects. The rest of the append
+ * would keep all of it in memory, without counting for that much.
+ */
+const LARGE_APPEND_BYTES = 2 << 20;
 /** How often a requested flush checks whether the one in progress has ended. */
 const FLUSH_POLL_MS = 10;
 
@@ -193,11 +196,11 @@ export class Flusher implements ColdJob {
    * until their object is stored here ("pinned"), don't count.
    */
   #isMemoryShort(): boolean {
-    let bytes = 0;
+    let bytes = this.#hot?.unappliedBytes ?? 0;
     for (const { state } of this.#parts.groups) {
       bytes += state.hotFootprint - state.cold.pinnedBytes;
     }
-    return this.#hot !== undefined && bytes > this.#hot.bytesMax * MEMORY_SHORT;
+    return this.#hot !== undefined && bytes > this.#hot.bytesMax * FLUSH_FROM;
   }
 
   #start(group: Group, options?: FlushOptions): Flush {
@@ -235,8 +238,10 @@ export class Flusher implements ColdJob {
     const failure = await unlessAborted(Promise.resolve(group.lead()), signal);
     if (failure !== undefined) return 0;
     const led = flush.led = new LedGroup(group, this.#parts, signal);
-    const plan = group.state.cold.planFlush(options ?? { maxBytes: tier.setup.flushMaxBytes });
+    const maxBytes = tier.setup.flushMaxBytes;
+    const plan = group.state.cold.planFlush(options ?? { maxBytes });
     if (plan.ranges.length === 0) return 0;
+    const rest = plan.restOfAppend(LARGE_APPEND_BYTES);
     const result = await createObject(this.#parts, led, {
       length: plan.length,
       bytesSource: "replicas",
@@ -247,6 +252,6 @@ export class Flusher implements ColdJob {
     if (!("ok" in result) || result.ok !== "stored") return 0;
     counters.flushes++;
     counters.flushedBytes += result.bytes;
-    return result.bytes;
+    return result.bytes + (rest ? await this.#run(flush, { ...rest, maxBytes }) : 0);
   }
 }

@@ -61,7 +61,7 @@ for (const isShared of [true, false]) {
     const given = await givenCold({
       store: new GivenStore(isShared),
       groupCount: 3,
-      hotBytesMax: 20 * KIB,
+      hotBytesMax: 30 * KIB,
       ...FLUSHES,
       flushesMax: 1,
     });
@@ -326,4 +326,18 @@ Deno.test("old data of very many streams is flushed in one part for each poll", 
   await clock.run(2_000);
   assert.deepEqual(hotOf(given), [0]);
   await clock.until(given.open.stop());
+});
+
+Deno.test("a flush leaves no rest of a large append, which would keep all of it in memory", async () => {
+  const sizes = { flushMinHotBytes: 2_048 * KIB, flushMaxBytes: 1_024 * KIB };
+  const given = await givenCold({ store: new GivenStore(true), ...sizes });
+  const text = "x".repeat(3_000 * KIB),
+    body = { ...bodyOf(text), lengths: Array(30).fill(100 * KIB) };
+  await given.clock.until(given.shard.submit(0, appendOf("demo/s0", "", { body })));
+  await append(given, "s0", "later");
+  await given.clock.run(1_100);
+  const { state } = only(given);
+  assert.deepEqual([state.hotBytes, state.cold.objects.count], ["later".length, 3]);
+  assert.ok(`${text}later` === await contentOf(only(given), "s0", given.store));
+  await given.clock.until(given.open.stop());
 });

@@ -6,6 +6,8 @@ import type { Command } from "../../stream/mod.ts";
  * accept the entries that free memory.
  */
 const RESERVE = 1 / 4;
+/** Above this fraction of the limit, everything that can be flushed is flushed. */
+export const FLUSH_FROM: number = 1 / 2;
 /** Below this fraction of the limit, a full shard is logged as having room again. */
 const ROOM_AGAIN = 7 / 8;
 
@@ -15,6 +17,11 @@ export class HotBytes {
   bytesMax: number;
   /** Bytes at the last check. */
   bytes = 0;
+  /**
+   * Bytes of log entries that aren't applied yet. They stay in memory even if their requests time
+   * out. Followers don't count them, because it can take a further entry to commit them.
+   */
+  unappliedBytes = 0;
   /** How many requests were refused because of the limit. */
   refused = 0;
   readonly #bytesMax: number;
@@ -28,7 +35,7 @@ export class HotBytes {
 
   /** Whether this node refuses commands that add data to the groups that it leads. */
   get overloaded(): boolean {
-    return this.bytes > this.bytesMax;
+    return this.bytes + this.unappliedBytes > this.bytesMax;
   }
 
   /**
@@ -40,9 +47,11 @@ export class HotBytes {
   }
 
   /** Sets the current number of bytes. @param part how much of the limit applies, from 0 to 1 */
-  observe(bytes: number, part = 1): void {
+  observe(appliedBytes: number, part = 1, unappliedBytes = 0): void {
     this.bytesMax = Math.floor(this.#bytesMax * part);
-    this.bytes = bytes;
+    this.bytes = appliedBytes;
+    this.unappliedBytes = unappliedBytes;
+    const bytes = appliedBytes + unappliedBytes;
     if (this.#warned ? bytes > this.bytesMax * ROOM_AGAIN : bytes <= this.bytesMax) return;
     this.#warned = !this.#warned;
     this.#log(

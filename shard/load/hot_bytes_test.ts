@@ -57,3 +57,43 @@ Deno.test("a shard whose memory is full refuses what adds bytes, and takes the r
   assert.equal(lines.filter((line) => line.startsWith("memory")).length, 2);
   await clock.until(open.stop());
 });
+
+/** A shard with a journal, and the stream `demo/a` in each of its two groups. */
+async function withStreams(hotBytesMax: number) {
+  const given = await givenShard({ groupCount: 2, hotBytesMax, directory: "data" });
+  for (const group of [0, 1]) {
+    await given.clock.until(given.shard.submit(group, openBucketOf("demo")));
+    await given.clock.until(given.shard.submit(group, createOf("demo/a")));
+  }
+  const append = async (group: number, bytes: number): Promise<string> => {
+    const command = appendOf("demo/a", "x".repeat(bytes));
+    const result = await given.clock.until(given.shard.submit(group, command));
+    return "unavailable" in result ? result.unavailable : "ok";
+  };
+  return { ...given, append };
+}
+
+Deno.test("writes that have timed out count until the journal has them", async () => {
+  const { clock, open, disk, append } = await withStreams(100 * KIB);
+  disk.syncMsMin = 30_000;
+  const results: string[] = [];
+  for (const group of [0, 1, 0]) results.push(await append(group, 60 * KIB));
+  assert.deepEqual(results, ["outcome_unknown", "outcome_unknown", "overloaded"]);
+  disk.syncMsMin = 0;
+  await clock.run(70_000);
+  const { hotBytes } = open.shard.report();
+  assert.equal(Math.round(hotBytes.now / KIB), 120, "the rejected write isn't stored");
+  await clock.until(open.stop());
+});
+
+Deno.test("a quiet group's messages don't keep those of a busy group in memory", async () => {
+  const { clock, open, shard, append } = await withStreams(Infinity);
+  for (let n = 0; n < 10; n++) {
+    await append(0, 1);
+    await append(1, 400 * KIB);
+  }
+  const slices = shard.group(0).state.streams.get("demo/a")?.log?.slices(0, 10) ?? [];
+  const buffers = new Set(slices.map(({ slab }) => slab.bytes.buffer));
+  assert.deepEqual(Array.from(buffers, ({ byteLength }) => byteLength), [32 * KIB]);
+  await clock.until(open.stop());
+});

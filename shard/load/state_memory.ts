@@ -14,6 +14,7 @@ import type { PeerMemory } from "../../peer/mod.ts";
 import { MEMORY_WARNING_PART } from "../../protocol/mod.ts";
 import { type Footprint, footprintOf, type GroupState } from "../../stream/mod.ts";
 import { GrowthRate } from "./growth_rate.ts";
+import { FLUSH_FROM } from "./hot_bytes.ts";
 
 /** Fractions of the limit at which leaders begin to reject commands. Multiples of `STEP`. */
 export const FULLNESS = {
@@ -136,6 +137,11 @@ export class StateMemory {
     // limit, and still needs room for hot data.
     const left = storedBytesMax - Math.min(this.stateBytes, stateBytesMax * FULLNESS.fullest);
     return Math.min(1, left / hotBytesMax);
+  }
+
+  /** Whether the node has so much hot data that it flushes all that it can. */
+  get hasBacklog(): boolean {
+    return this.hotBytes > this.#setup.hotBytesMax * this.hotPart * FLUSH_FROM;
   }
 
   /** The fraction of the live reader limit that remains available, given state and hot data. */

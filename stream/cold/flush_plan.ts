@@ -57,6 +57,18 @@ export class FlushPlan {
     return new PackedRanges(this.length, ranges);
   }
 
+  /**
+   * If the plan ends inside an append whose buffer exceeds `bytesMin`, returns the options that
+   * select the rest of this append.
+   */
+  restOfAppend(bytesMin: number): Omit<FlushOptions, "maxBytes"> | undefined {
+    const range = this.ranges.at(-1), log = this.#logs.at(-1);
+    if (range === undefined || log === undefined) return undefined;
+    const chunk = log.chunkAt(range.to - 1), to = log.endOf(chunk);
+    if (to === range.to || log.slabOf(chunk).bytes.length <= bytesMin) return undefined;
+    return { to, skips: (key) => key !== range.key };
+  }
+
   /** Adds a range to the plan. `bytes` is the space that the range takes in the object. */
   add(range: Omit<FlushedRange, "at">, log: StreamLog, bytes: number): void {
     this.ranges.push({ ...range, at: this.length });
@@ -78,6 +90,8 @@ export interface FlushOptions {
    * @default RANGE_BYTES_MAX, or `maxBytes` if it is smaller
    */
   readonly rangeBytes?: number;
+  /** The position up to which streams are flushed. By default, their tail. */
+  readonly to?: number;
   /** Returns true for streams to skip, such as a stream that is already being flushed. */
   readonly skips?: (key: StreamKey) => boolean;
 }
@@ -89,8 +103,9 @@ export function planFlush(streams: Iterable<Stream>, options: FlushOptions): Flu
   let messages = 0;
   for (const { key, incarnation, log } of streams) {
     if (log === undefined || skips?.(key)) continue;
-    for (let from = log.start; from < log.end;) {
-      const to = rangeEnd(log, from, rangeBytes);
+    const end = Math.min(log.end, options.to ?? Infinity);
+    for (let from = log.start; from < end;) {
+      const to = rangeEnd(log, from, Math.min(rangeBytes, end - from));
       const row = rowOf(log, from, to);
       const bytes = bytesOfRow(row) + to - from;
       messages += row.lengths.length;
