@@ -22,8 +22,9 @@ import { metricRows } from "./metrics/mod.ts";
 import type { HttpContext } from "./plane_context.ts";
 import { UpstreamProxy } from "./proxy/mod.ts";
 import type { LogRequest } from "./request_log.ts";
-import type { HttpSettings } from "./settings.ts";
+import { bodyBytesMaxOf, type HttpSettings } from "./settings.ts";
 import { BodyReader } from "./transport/body.ts";
+import { BodyBudget } from "./transport/body_budget.ts";
 import type { CertificateFacts } from "./transport/certificates.ts";
 import type { FileHandleMonitor } from "./transport/handle_monitor.ts";
 import { Outgoing } from "./transport/outgoing.ts";
@@ -190,8 +191,8 @@ export class ClientPlane {
       failures: traffic.failures.list(clock.monotonicMs()),
       liveReaders: { now: readers.count, max: readers.max, refused: readers.refused },
       bodies: {
-        now: bodies.bytesInFlight,
-        max: bodies.bytesMax,
+        now: bodies.budget.bytes,
+        max: bodies.budget.bytesMax,
         refused: bodies.refused - refused,
       },
       room: {
@@ -220,12 +221,15 @@ function createContext(
   const startedMs = clock.monotonicMs();
   const facts = () => nodeFacts(options, startedMs);
   const room = new MemoryRoom(clock, settings.memoryBytesMax);
-  const bodies = new BodyReader(
-    clock,
-    settings.bodyBytesInFlightMax,
-    settings.appendBytesMax,
-    (bytes) => room.admits(bytes),
-  );
+  const { processMemory } = settings;
+  const budget = new BodyBudget({
+    bytesMax: settings.bodyBytesInFlightMax,
+    shared: settings.sharedBodyCount,
+    hasBacklog: () => runtime.shard.memory.hasBacklog,
+    freeBytes: processMemory &&
+      (() => (processMemory.bytesMax - room.residentBytes) / processMemory.shards),
+  });
+  const bodies = new BodyReader(clock, budget, (bytes) => room.admits(bytes));
   const readerPart = () => runtime.shard.memory.readerPart;
   const { fanOut } = runtime;
   const { liveReadersMax } = settings;
@@ -291,6 +295,7 @@ function createLimiter(
     bodies,
     fanOut: runtime.fanOut,
     writes,
+    bodyBytesMax: bodyBytesMaxOf(settings),
     waitingReadsMax: waitingReadsMax(settings),
     limits: settings.limits,
     trustedProxies: settings.trustedProxies,

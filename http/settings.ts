@@ -1,6 +1,9 @@
 import type { WebhookAllowList } from "../io/egress/mod.ts";
 import type { Limits } from "./auth/mod.ts";
 
+/** More than any part of a body whose limit isn't an option, such as the manifest of a copy. */
+const OTHER_BYTES_MAX = 32 << 20;
+
 /** Configuration for HTTP. */
 export interface HttpSettings {
   readonly longPollTimeoutMs: number;
@@ -26,6 +29,10 @@ export interface HttpSettings {
   readonly streamSeqBytesMax: number;
   /** Maximum size of all request bodies in a shard. Above it, requests get `overloaded`. */
   readonly bodyBytesInFlightMax: number;
+  /** Counts the large bodies of all shards; see `BodyBudget`. */
+  readonly sharedBodyCount?: Int32Array;
+  /** The limit for the whole process, and how many shards share it. Near it, fewer bodies fit. */
+  readonly processMemory?: { readonly bytesMax: number; readonly shards: number } | undefined;
   /** The memory limit of the container or service. Above it, large bodies get `overloaded`. */
   readonly memoryBytesMax?: number | undefined;
   /**
@@ -56,4 +63,10 @@ export interface HttpSettings {
   /** The path of the audit log, which records changes by operators. */
   readonly auditLog?: string | undefined;
   readonly logRequests: boolean;
+}
+
+/** No route accepts a longer request body. */
+export function bodyBytesMaxOf(settings: HttpSettings): number {
+  const { appendBytesMax, batchBytesMax, snapshotBytesMax } = settings;
+  return Math.max(appendBytesMax, batchBytesMax, snapshotBytesMax) + OTHER_BYTES_MAX;
 }

@@ -6,6 +6,7 @@
 
 import process from "node:process";
 import v8 from "node:v8";
+import { residentBytes } from "./machine.ts";
 import type { Clock } from "./mod.ts";
 import { isDeno, isGranted } from "./runtime.ts";
 
@@ -23,10 +24,10 @@ const PRESSURE_BYTES = 256 * MiB;
 /** The minimum interval between forced collections, which leaves time for other work. */
 const COLLECT_MS = 250;
 /**
- * The minimum interval between forced collections during startup. It is short because no
- * client is waiting, and replaying the journal creates garbage as fast as the disk can read.
+ * How often memory is checked while its use changes quickly. Uploads and the replay of a journal
+ * create hundreds of MiB of garbage a second.
  */
-const STARTING_COLLECT_MS = 10;
+const BUSY_CHECK_MS = 10;
 /** A collection is only forced once the heap has grown by this fraction plus `GROWTH_BYTES`. */
 const GROWTH_PART = 1 / 16;
 const GROWTH_BYTES = 8 * MiB;
@@ -92,11 +93,21 @@ export class MemoryRoom {
   readonly #clock: Clock;
   readonly #bytesMax: number;
   #collectedMs = -Infinity;
+  #resident = { bytes: 0, atMs: -Infinity };
 
   /** @param bytesMax the limit for heap and buffers together; unlimited by default */
   constructor(clock: Clock, bytesMax = Infinity) {
     this.#clock = clock;
     this.#bytesMax = bytesMax;
+  }
+
+  /** The physical memory of the process, as of a few milliseconds ago. */
+  get residentBytes(): number {
+    const atMs = this.#clock.monotonicMs();
+    if (atMs - this.#resident.atMs >= BUSY_CHECK_MS) {
+      this.#resident = { bytes: residentBytes(), atMs };
+    }
+    return this.#resident.bytes;
   }
 
   admits(bytes: number): boolean {
@@ -123,14 +134,18 @@ export function limitGarbage(
 ): void {
   /** The lowest usage since the last forced collection. */
   let leastBytes = Infinity;
+  /** The usage when it last changed by `GROWTH_BYTES`. */
+  let changed = { bytes: 0, atMs: 0 };
   const check = () => {
-    const bytes = lastingBytes();
+    const bytes = lastingBytes(), atMs = clock.monotonicMs();
+    if (Math.abs(bytes - changed.bytes) >= GROWTH_BYTES) changed = { bytes, atMs };
     leastBytes = Math.min(leastBytes, bytes);
     if (bytes > leastBytes * (1 + GROWTH_PART) + GROWTH_BYTES && isShort()) {
       leastBytes = bytes;
       collectSoon();
     }
-    clock.setTimer(isStarting() ? STARTING_COLLECT_MS : COLLECT_MS, check);
+    const isBusy = isStarting() || atMs - changed.atMs < COLLECT_MS;
+    clock.setTimer(isBusy ? BUSY_CHECK_MS : COLLECT_MS, check);
   };
   check();
 }

@@ -19,6 +19,8 @@ const THREAD_BYTES = 32 * MiB;
 const STORE_THREAD_FROM_BYTES = 16 * THREAD_BYTES;
 /** Memory that V8 doesn't count: the executable, connections, and allocator overhead. */
 const UNCOUNTED_BYTES = 120 * MiB;
+/** Memory that a burst of uploads can take before their garbage is collected. */
+const BURST_BYTES = 256 * MiB;
 /** Heap memory that the program itself uses. */
 const PROGRAM_HEAP_BYTES = 24 * MiB;
 /**
@@ -78,9 +80,9 @@ export interface MemoryBudget {
    * equally among the groups.
    */
   readonly changeBytes: number;
-  /** Messages that are not in cold storage yet. */
+  /** Messages that are not in cold storage yet, including those that wait for their commit. */
   readonly hotBytes: number;
-  /** Bodies of requests. */
+  /** Bodies of requests. One body may exceed this. */
   readonly bodyBytes: number;
   /** Large responses that clients haven't read yet. */
   readonly outgoingBytes: number;
@@ -111,6 +113,8 @@ export type MemoryOptions = Pick<
   | "cores"
   | "coldBackend"
   | "maxBodyBytesInFlight"
+  | "maxAppendBytes"
+  | "maxSnapshotBytes"
   | "coldCacheBytes"
   | "maxLiveReaders"
 >;
@@ -134,6 +138,12 @@ export function memoryBudgetOf(
   /** Caps a profile's value to fit the memory, but keeps a value that the operator has chosen. */
   const chosenOr = (key: "maxBodyBytesInFlight" | "coldCacheBytes", bytes: number) =>
     options[key] === usual[key] ? Math.min(options[key], Math.floor(bytes)) : options[key];
+  const burstBytes = Math.min(BURST_BYTES, totalBytes / 2);
+  // If memory allows, each shard has room for a largest snapshot beside a largest append.
+  const ampleBodyBytes = Math.min(
+    options.cores * (options.maxSnapshotBytes + options.maxAppendBytes),
+    Math.floor(totalBytes / 8),
+  );
   return {
     availableBytes,
     totalBytes,
@@ -145,13 +155,13 @@ export function memoryBudgetOf(
     storedBytes: Math.floor(dataBytes * 0.7),
     heapBytes: Math.max(heapBytes, Math.floor(totalBytes * 0.8)),
     threadBytes: Math.max(availableBytes - UNCOUNTED_BYTES, availableBytes / 2),
-    shortBytes: Math.floor(totalBytes * 0.7),
+    shortBytes: Math.floor(totalBytes - Math.max(totalBytes * 0.3, burstBytes)),
     retainedBytes: Math.floor(Math.min(RETAINED_BYTES_MAX, totalBytes / 8)),
     keptBytes: Math.floor(Math.min(KEPT_BYTES_MAX, totalBytes / 16)),
     replayBytes: Math.floor(Math.min(REPLAY_BYTES_MAX, totalBytes / 16)),
     changeBytes: Math.floor(totalBytes / 16),
     hotBytes: Math.floor(totalBytes / 4),
-    bodyBytes: chosenOr("maxBodyBytesInFlight", totalBytes / 4),
+    bodyBytes: Math.max(chosenOr("maxBodyBytesInFlight", totalBytes / 8), ampleBodyBytes),
     outgoingBytes: Math.floor(Math.min(OUTGOING_BYTES_MAX, totalBytes / 16)),
     waitingBytes: Math.floor(Math.min(options.cores * SHARD_WAITING_BYTES_MAX, totalBytes / 8)),
     fanOutBytes: Math.floor(Math.min(FAN_OUT_BYTES_MAX, totalBytes / 32)),

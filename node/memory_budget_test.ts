@@ -22,18 +22,29 @@ Deno.test("memoryBudgetOf() gives live readers half of the memory at most", () =
 
 Deno.test("memoryBudgetOf() lowers defaults to fit a small machine, but not chosen values", () => {
   const usual = budgetOf({}, 256 * MiB);
-  assert.deepEqual([usual.bodyBytes, usual.coldCacheBytes], [64 * MiB, 16 * MiB]);
+  assert.deepEqual([usual.bodyBytes, usual.coldCacheBytes], [32 * MiB, 16 * MiB]);
   const chosen = budgetOf({ maxBodyBytesInFlight: 200 * MiB, coldCacheBytes: 50 * MiB }, 256 * MiB);
   assert.deepEqual([chosen.bodyBytes, chosen.coldCacheBytes], [200 * MiB, 50 * MiB]);
 });
 
 Deno.test("memoryBudgetOf() leaves the values of a profile alone on its machine", () => {
   const { bodyBytes, coldCacheBytes, liveReaders } = budgetOf({ profile: "tiny" }, 256 * MiB);
-  assert.deepEqual([bodyBytes, coldCacheBytes, liveReaders], [16 * MiB, 8 * MiB, 1000]);
+  // A largest snapshot fits beside a largest append.
+  assert.deepEqual([bodyBytes, coldCacheBytes, liveReaders], [20 * MiB, 8 * MiB, 1000]);
   assert.ok(budgetOf({}, 4 * GiB).foldBytes >= 1_280 * MiB, "the largest document can be folded");
 });
 
 Deno.test("memoryBudgetOf() gives a replay little memory, also on a large machine", () => {
   assert.equal(budgetOf({}, 256 * MiB).replayBytes, 16 * MiB);
   assert.equal(budgetOf({}, 64 * GiB).replayBytes, 32 * MiB);
+});
+
+Deno.test("memoryBudgetOf() gives the writes of all shards half of the memory at most", () => {
+  for (const cores of [1, 4, 64]) {
+    for (const bytes of [512 * MiB, 2 * GiB, 64 * GiB]) {
+      const { bodyBytes, waitingBytes, hotBytes } = budgetOf({ cores }, bytes);
+      assert.ok(bodyBytes + waitingBytes + hotBytes <= bytes / 2, `${cores} shards in ${bytes}`);
+    }
+  }
+  assert.equal(budgetOf({ cores: 8 }, 64 * GiB).bodyBytes, 8 * 160 * MiB);
 });

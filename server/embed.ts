@@ -82,7 +82,7 @@ export async function createNode(input: ConfigInput = {}): Promise<UrsulaNode> {
   }
   const machine = systemMachine();
   // The embedding program owns this thread's heap, so don't force garbage collection here.
-  const heap = machine.heap && { ...machine.heap, limitGarbage: () => {} };
+  const heap = machine.heap && { ...machine.heap, limitGarbage: undefined };
   return await startNode(config, log, { ...machine, heap }, { ownsPorts: false });
 }
 
@@ -106,7 +106,7 @@ export async function startNode(
   try {
     security = await Security.open(config, machine.clock, log, machine.files);
     const parts = await prepareParts(config, log, machine, security, options);
-    machine.heap?.limitGarbage(parts.memory.shortBytes, () => isStarting);
+    machine.heap?.limitGarbage?.(parts.memory.shortBytes, () => isStarting);
     // The node writes to disk while it opens, so it can fail before `embedded` exists.
     let failure: Error | undefined;
     let onFatal = (reason: Error): void => void (failure ??= reason);
@@ -189,7 +189,8 @@ async function prepareParts(
   const memory = memoryBudgetOf(config, machine.memoryBytes(), machine.heap?.limitBytes());
   const warning = memoryWarning(config.profile, memory.totalBytes);
   if (warning !== undefined) log("warn", warning);
-  const settings = settingsOf(config, memory, machine.totalMemoryBytes());
+  const ownsProcess = machine.heap?.limitGarbage !== undefined;
+  const settings = settingsOf(config, memory, machine.totalMemoryBytes(), ownsProcess);
   const audit = auditLogOf(settings, config.nodeId, clock, lineLogOf(log));
   await audit?.check();
   const webhooks = machine.webhooksOf(settings, clock);

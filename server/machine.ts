@@ -58,8 +58,11 @@ export interface Machine {
   /** V8's heap in this thread. A simulated machine has none. */
   readonly heap?: {
     readonly limitBytes: () => number;
-    /** Collects garbage early while the process uses more than `shortBytes` of memory. */
-    readonly limitGarbage: (shortBytes: number, isStarting: () => boolean) => void;
+    /**
+     * Collects garbage early while the process uses more than `shortBytes` of memory. Undefined if
+     * the process belongs to another program.
+     */
+    readonly limitGarbage?: (shortBytes: number, isStarting: () => boolean) => void;
   };
   /** Id of this boot of the machine; empty if it is unknown. */
   readonly bootId: () => string;

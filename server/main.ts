@@ -44,7 +44,6 @@ const SAME_SIGNAL_MS = 250;
 /** Runs the program. Ends the process itself. */
 export async function main(): Promise<void> {
   endWithNpm();
-  tuneGarbageCollector(availableCores(), availableMemoryBytes());
   const env = { ...process.env } as Record<string, string>;
   const noProxy = noProxyOf(env);
   if (noProxy !== undefined) process.env.NO_PROXY = noProxy;
@@ -123,6 +122,7 @@ export async function main(): Promise<void> {
 async function start(config: Config, log: Log): Promise<ProgramNode> {
   const available = availableMemoryBytes();
   const memory = memoryBudgetOf(config, available, heapLimitBytes(available));
+  tuneGarbageCollector(availableCores(), memory.totalBytes);
   if (needsLargerHeap(memory)) return await startNodeInThread(config, log, memory.heapBytes);
   const { startNode } = await import("./embed.ts");
   return await startNode(config, log);

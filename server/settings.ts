@@ -2,6 +2,7 @@ import { totalmem } from "node:os";
 import { resolve } from "node:path";
 import type { NodeIdentity } from "../http/metrics/context.ts";
 import type { HttpSettings } from "../http/settings.ts";
+import { sharedBodyCount } from "../http/transport/body_budget.ts";
 import { erasedWithinMs } from "../node/cold/cold.ts";
 import { asksForTokens, type Config, isLoopback } from "../node/config/mod.ts";
 import type { MemoryBudget } from "../node/mod.ts";
@@ -11,11 +12,16 @@ import type { SecuritySetup } from "./security.ts";
 /** Maximum number of webhooks that a node sends at the same time. One host gets a quarter of them. */
 export const WEBHOOKS_MAX = 512;
 
-/** The settings of each shard, on a machine with `machineBytes` of memory. */
+/**
+ * The settings of each shard, on a machine with `machineBytes` of memory.
+ *
+ * @param ownsProcess whether the node's memory limit applies to its whole process
+ */
 export function settingsOf(
   config: Config,
   memory: MemoryBudget,
   machineBytes: number = totalmem(),
+  ownsProcess: boolean = false,
 ): HttpSettings {
   const shards = config.cores;
   return {
@@ -32,12 +38,9 @@ export function settingsOf(
     snapshotBytesMax: config.maxSnapshotBytes,
     producerIdBytesMax: config.maxProducerIdBytes,
     streamSeqBytesMax: config.maxStreamSeqBytes,
-    bodyBytesInFlightMax: Math.max(
-      config.maxAppendBytes,
-      config.maxBatchBytes,
-      config.maxSnapshotBytes + config.maxAppendBytes,
-      memory.bodyBytes / shards,
-    ),
+    bodyBytesInFlightMax: Math.floor(memory.bodyBytes / shards),
+    sharedBodyCount: sharedBodyCount(),
+    processMemory: ownsProcess ? { bytesMax: memory.totalBytes, shards } : undefined,
     memoryBytesMax: memory.availableBytes < machineBytes ? memory.threadBytes : undefined,
     outgoingBytesMax: memory.outgoingBytes / shards,
     waitingBytesMax: memory.waitingBytes / shards,

@@ -3,6 +3,7 @@ import { TimeSlices } from "../../shard/mod.ts";
 import { folderOf } from "../../stream/mod.ts";
 import type { Exchange } from "../exchange.ts";
 import { type Reply, respondFailure } from "../reply.ts";
+import { bodyBytesMaxOf } from "../settings.ts";
 import type { CopiesContext } from "./context.ts";
 import { mayManage } from "./rights.ts";
 
@@ -48,7 +49,9 @@ export function withinQuota(handle: Handler): Handler {
     try {
       const length = parseDecimal(request.headers.get("content-length") ?? "");
       if (length === undefined) bodies.count(request, { onBytes: () => {}, onEnd: reserve });
-      const code = await reserve(Math.min(length || route.key.length, bodies.bytesMax));
+      const code = await reserve(
+        Math.min(length || route.key.length, bodyBytesMaxOf(context.settings)),
+      );
       if (code === undefined) return await handle(context, exchange, route, query);
       return respondFailure(code === "no_leader" ? { unavailable: code } : { refused: code });
     } finally {

@@ -86,7 +86,7 @@ export async function writeStep(
   const bytesMax = copiedBytesMax(context);
   const bytes = await context.bodies.read(request, bytesMax + MANIFEST_BYTES_MAX);
   if (typeof bytes === "string") return respondBodyError(bytes, bytesMax);
-  return await context.bodies.hold(bytes.length, async () => {
+  return await context.bodies.budget.hold(bytes.length, async () => {
     const end = bytes.indexOf(LINE_FEED) + 1 || bytes.length;
     if (end > MANIFEST_BYTES_MAX || bytes.length - end > bytesMax) {
       return respondBodyError("payload_too_large", bytesMax);

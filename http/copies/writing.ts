@@ -98,7 +98,7 @@ export async function appendCopied(
   const bytesMax = copiedBytesMax(context);
   const bytes = await bodies.read(request, bytesMax);
   if (typeof bytes === "string") return respondBodyError(bytes, bytesMax);
-  return await bodies.hold(bytes.length, async () => {
+  return await bodies.budget.hold(bytes.length, async () => {
     const body = await messagesIn(context, contentType, bytes);
     if (body !== undefined && "error" in body) return respondError(body.error, {}, body);
     const command = {
@@ -185,7 +185,7 @@ export async function beginCopy(
   if (kind === null && length > 0) return invalid("a body needs Stream-Copy-Base");
   const incarnation = incarnationOf(query, headers);
   const base = { pieces, length, contentType, digest: hash.digest("base64"), state };
-  return await bodies.hold(length, async () => {
+  return await bodies.budget.hold(length, async () => {
     if (progress === null) return await publishAt(context, key, incarnation, position, base);
     const command = {
       type: "begin_copy",

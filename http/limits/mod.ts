@@ -80,7 +80,9 @@ export interface LimiterOptions {
   readonly writes: Pick<WriteQueue, "size">;
   /** The limit of queued reads per caller. All readers at one address count as one caller. */
   readonly waitingReadsMax: number;
-  readonly bodies: Pick<BodyReader, "bytesInFlight" | "bytesMax" | "count">;
+  readonly bodies: Pick<BodyReader, "budget" | "count">;
+  /** No route accepts a longer body. */
+  readonly bodyBytesMax: number;
   readonly fanOut: Pick<FanOut, "waiting">;
   /** The default limits, for callers whose token sets none. */
   readonly limits?: Limits | undefined;
@@ -252,7 +254,7 @@ export class Limiter {
   #isBusy(nowMs: number): boolean {
     const { admission, bodies, fanOut, writes } = this.#options;
     const hasQueue = this.#counters.queue.size > 0 || fanOut.waiting > 0 || writes.size > 0;
-    if (admission.isBusy || bodies.bytesInFlight > BODIES_BYTES_BUSY || hasQueue) {
+    if (admission.isBusy || bodies.budget.bytes > BODIES_BYTES_BUSY || hasQueue) {
       this.#busyUntilMs = nowMs + BUSY_MS;
     }
     return nowMs < this.#busyUntilMs;
@@ -271,10 +273,10 @@ export class Limiter {
    */
   #lengthOf({ method, request }: Exchange, usage: Usage, { target }: Purpose): number | undefined {
     if (method === "GET" || method === "HEAD") return 0;
-    const { bodies } = this.#options;
+    const { bodies, bodyBytesMax } = this.#options;
     const length = parseDecimal(request.headers.get("content-length") ?? "");
     // An oversized body costs nothing, because the route rejects it without reading it.
-    if (length !== undefined) return length > bodies.bytesMax ? 0 : length;
+    if (length !== undefined) return length > bodyBytesMax ? 0 : length;
     if (request.body === null) return 0;
     bodies.count(request, {
       onBytes: (bytes) => usage.addUnannounced(bytes, true),

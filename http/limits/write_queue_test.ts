@@ -105,7 +105,7 @@ Deno.test("all kinds of writes wait, and keep the order of their stream", async 
   const statuses = (await node.clock.until(Promise.all(responses))).map(({ status }) => status);
   assert.deepEqual(statuses, [201, 204, 200, 200, 204, 204]);
   assert.equal((await node.read()).replace(large, "L"), "aLbcdef");
-  assert.deepEqual([node.runtime.admission.inFlight, node.plane.context.bodies.bytesInFlight], [
+  assert.deepEqual([node.runtime.admission.inFlight, node.plane.context.bodies.budget.bytes], [
     0,
     0,
   ]);
@@ -151,7 +151,7 @@ Deno.test("a full queue rejects the flood after a delay, and serves a quiet call
     void node.send("POST", A, "x").then(({ status }) => statuses.push(status));
   }
   await node.clock.run(REJECTION_DELAY_MS - 1);
-  assert.deepEqual([statuses.length, node.plane.context.bodies.bytesInFlight], [0, 80]);
+  assert.deepEqual([statuses.length, node.plane.context.bodies.budget.bytes], [0, 80]);
   const quiet = node.sendFrom("quiet", "POST", A, "q");
   await node.clock.run(2);
   assert.deepEqual(statuses, Array(120).fill(503));

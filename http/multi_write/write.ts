@@ -57,12 +57,12 @@ async function serveItems(
   const results = new Results(context, exchange, items.length);
   const slices = new TimeSlices(clock);
   // Count the whole body until the last item ends, since any pending item keeps it in memory.
-  bodies.bytesInFlight += bodyBytes;
+  bodies.budget.add(bodyBytes);
   for (let at = 0; at < items.length; at++) {
     if (at > 0 && at % ITEMS_PER_LOOK === 0 && slices.isOver) await slices.yieldToEventLoop();
     exchange.serveItem(new ItemRequest(items[at] as Item, envelope), (reply) => {
       results.add(at, reply);
-      if (results.isComplete) bodies.bytesInFlight -= bodyBytes;
+      if (results.isComplete) bodies.budget.remove(bodyBytes);
     });
   }
 }

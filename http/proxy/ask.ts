@@ -86,12 +86,7 @@ export async function ask(context: ProxyContext, exchange: Exchange): Promise<Re
   async function withBody<T>(use: (asked: UpstreamRequest) => Promise<T>): Promise<T | Reply> {
     const body = await bodies.read(request, appendBytesMax);
     if (typeof body === "string") return respondBodyError(body, appendBytesMax);
-    bodies.bytesInFlight += body.length;
-    try {
-      return await use({ ...parts, body });
-    } finally {
-      bodies.bytesInFlight -= body.length;
-    }
+    return await bodies.budget.hold(body.length, () => use({ ...parts, body }));
   }
 
   if (!headers.has(STREAM_ATTEMPT)) {

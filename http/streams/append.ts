@@ -76,9 +76,7 @@ export function append(
           rules,
         );
       }
-      context.bodies.bytesInFlight += bytes.length;
-      storedInSlices(context.clock, bytes)
-        .finally(() => context.bodies.bytesInFlight -= bytes.length)
+      context.bodies.budget.hold(bytes.length, () => storedInSlices(context.clock, bytes))
         .then((body) => commandOf(bytes, body, params, route, query))
         .then((command) => accept(context, exchange, command, bytes, rules))
         .catch((reason) => exchange.fail(reason));
@@ -161,15 +159,9 @@ async function submitChecked(
   bytes: Uint8Array,
   { check, ignoresProducer }: AppendRules,
 ): Promise<void> {
-  const { bodies } = context;
-  bodies.bytesInFlight += bytes.length;
-  try {
-    const refusal = await check(bytes);
-    if (refusal !== undefined) exchange.reply(refusal);
-    else submit(context, exchange, command, bytes.length, ignoresProducer);
-  } finally {
-    bodies.bytesInFlight -= bytes.length;
-  }
+  const refusal = await context.bodies.budget.hold(bytes.length, async () => await check(bytes));
+  if (refusal !== undefined) exchange.reply(refusal);
+  else submit(context, exchange, command, bytes.length, ignoresProducer);
 }
 
 function submit(
@@ -183,10 +175,10 @@ function submit(
     ? { ...command, producer: undefined, allowsDuplicates: true }
     : command;
   const written = writes.run(exchange, command.key, bodyBytes, () => streams.append(routed));
-  bodies.bytesInFlight += bodyBytes;
+  bodies.budget.add(bodyBytes);
   written.then(
     (result) => {
-      bodies.bytesInFlight -= bodyBytes;
+      bodies.budget.remove(bodyBytes);
       if ("status" in result) return exchange.reply(result);
       if (!("ok" in result)) return exchange.reply(respondFailure(result, command));
       if (result.ok === "repeated" && isClosedElsewhere(result.facts, command)) {
@@ -199,7 +191,7 @@ function submit(
       exchange.reply(respondAppended(confirmed, command));
     },
     (reason) => {
-      bodies.bytesInFlight -= bodyBytes;
+      bodies.budget.remove(bodyBytes);
       exchange.fail(reason);
     },
   );

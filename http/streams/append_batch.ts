@@ -115,7 +115,7 @@ export async function appendBatch(
   const lengths = parseBatch(bytes, settings.batchItemsMax);
   if (lengths === "batch_too_large") return respondTooLarge(context);
   if (typeof lengths === "string") return respondError(lengths);
-  return await bodies.hold(bytes.length, async () => {
+  return await bodies.budget.hold(bytes.length, async () => {
     const batch = isJson(params.contentType)
       ? await new TimeSlices(context.clock).run(storedJson(bytes, lengths, settings.appendBytesMax))
       : storedBytes(bytes, lengths, settings.appendBytesMax);

@@ -11,6 +11,7 @@ import { SimClock } from "../../tests/sim/clock.ts";
 import type { Reply } from "../reply.ts";
 import { appendBatch } from "./append_batch.ts";
 import { BodyReader } from "../transport/body.ts";
+import { BodyBudget } from "../transport/body_budget.ts";
 import type { SharedContext } from "../context.ts";
 import type { Exchange } from "../exchange.ts";
 import { routeOf } from "../routes.ts";
@@ -23,7 +24,7 @@ const settled = () => new Promise((resolve) => setTimeout(resolve, 10));
 
 /** A plane whose group returns results when the test decides. */
 function given(bytesInFlightMax = 1_000) {
-  const bodies = new BodyReader(new SimClock(), bytesInFlightMax);
+  const bodies = new BodyReader(new SimClock(), new BodyBudget({ bytesMax: bytesInFlightMax }));
   const asked: { command: AppendStream; resolve: (result: CommandResult) => void }[] = [];
   const append = (command: AppendStream) =>
     new Promise<CommandResult>((resolve) => asked.push({ command, resolve }));
@@ -66,13 +67,13 @@ Deno.test("appendBatch() counts its body until the response", async () => {
   const { bodies, asked, ask } = given();
   const held = ask(["x".repeat(896)]);
   await settled();
-  assert.equal(bodies.bytesInFlight, 900);
+  assert.equal(bodies.budget.bytes, 900);
   const refused = await ask(["x".repeat(200)]);
   assert.equal(refused.status, 503);
   assert.equal(asked.length, 1);
   asked[0]?.resolve({ unavailable: "no_leader" });
   await held;
-  assert.equal(bodies.bytesInFlight, 0);
+  assert.equal(bodies.budget.bytes, 0);
 });
 
 Deno.test("a batch has limits for items and bytes, and each item has that of an append", async () => {

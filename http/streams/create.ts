@@ -86,7 +86,7 @@ export async function create(
   const appends = bytes.length > 0 || replaces;
   const missing = missingWritePermission(credentials, route.key, appends, closed, replaces);
   if (missing !== undefined) return respondForbidden(missing);
-  return await context.bodies.hold(bytes.length, async () => {
+  return await context.bodies.budget.hold(bytes.length, async () => {
     const refusal = check && await check(bytes);
     return refusal ?? await createWith(context, exchange, route, query, params, bytes);
   });

@@ -42,7 +42,7 @@ Deno.test("creating streams uses up nothing, whatever comes of it", async () => 
     assert.equal((await ask("PUT", `/v1/stream/${path}`, "1", headers)).status, status, path);
   }
   const { admission } = runtime, { bodies } = plane.context;
-  assert.deepEqual([admission.facts().now, bodies.bytesInFlight], [0, 0]);
+  assert.deepEqual([admission.facts().now, bodies.budget.bytes], [0, 0]);
   await close();
 });
 

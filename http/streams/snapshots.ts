@@ -224,8 +224,7 @@ export async function publishSnapshot(
   if (typeof blocks === "string") {
     return respondBodyError(blocks, settings.snapshotBytesMax, "snapshot");
   }
-  bodies.bytesInFlight += length;
-  try {
+  return await bodies.budget.hold(length, async () => {
     const result = await context.snapshots.publish({
       key: route.key,
       incarnation: agreedIncarnation(
@@ -246,9 +245,7 @@ export async function publishSnapshot(
       return respond(204, headers);
     }
     return respondFailure(result);
-  } finally {
-    bodies.bytesInFlight -= length;
-  }
+  });
 }
 
 /** Parses the offset in a path. Returns undefined if it isn't a position. */

@@ -1,16 +1,11 @@
 import { type Clock, pause, type Timer } from "../../io/mod.ts";
 import { type ErrorCode, parseDecimal } from "../../protocol/mod.ts";
 import type { HttpRequest } from "../request.ts";
+import type { BodyBudget } from "./body_budget.ts";
 import { Blocks, copiedPieces, type Gathered, Joined, type PieceReader } from "./body_pieces.ts";
 
 /** Bodies with a `Content-Length` up to this are read in one call instead of in chunks. */
 const WHOLE_BODY_BYTES_MAX = 64 * 1024;
-/**
- * Bodies up to this size are still accepted when the limit on all bodies in flight is reached. They
- * may exceed that limit by the fraction `SMALL_RESERVE`.
- */
-const SMALL_BODY_BYTES_MAX = 16 * 1024;
-const SMALL_RESERVE = 1 / 64;
 /** A request times out if no data of its body arrives for this long. */
 export const STALL_MS = 30_000;
 /**
@@ -23,13 +18,15 @@ const CHECKS_PER_STALL = 10;
  * because its next data has always arrived already.
  */
 const BLOCK_PAUSE_MS = 12;
+/** The longest that an upload waits for memory. It then goes on, as it may well fit. */
+export const PAUSED_MS_MAX = 4_000;
 
 /**
  * How long bodies in flight get to arrive before the server closes connections. A body that breaks
  * off within `BREAK_OFF_MS` after that is reported as `shutting_down`, not as a client error.
  */
 const SETTLE_MS_MAX = 3_000;
-const SETTLE_POLL_MS = 10;
+const POLL_MS = 10;
 const BREAK_OFF_MS = 5_000;
 
 /** The callback for a body, or for the error code if it couldn't be read. */
@@ -61,21 +58,11 @@ interface Arriving {
 
 /** Reads request bodies, with limits for their length, time and total size. */
 export class BodyReader {
-  /**
-   * Bytes of bodies that have arrived and whose requests have no response yet. Callers add the
-   * length of each body that they get, and subtract it after the response. Announced data doesn't
-   * count, so that slow clients can't use up the limit. Short bodies count once they are complete.
-   */
-  bytesInFlight = 0;
+  /** Counts a body while it arrives in pieces. Callers count it from then until their response. */
+  readonly budget: BodyBudget;
   /** Number of bodies that were refused because of the total size. */
   refused = 0;
   readonly #clock: Clock;
-  readonly #bytesMax: number;
-  /**
-   * The limit on the total size of bodies in flight that applies to `readBlocks()`. It is lower
-   * than the general limit by a reserve for other bodies.
-   */
-  readonly #blocksMax: number;
   readonly #hasRoom: (bytes: number) => boolean;
   readonly #arriving = new Set<Arriving>();
   readonly #counters = new WeakMap<HttpRequest, BodyCounter>();
@@ -84,14 +71,10 @@ export class BodyReader {
   #breaksOffUntilMs = -Infinity;
   #sweep: Timer | undefined;
 
-  /**
-   * @param reserved part of `bytesMax` that bodies in blocks can't use
-   * @param hasRoom whether there is memory for more bytes
-   */
-  constructor(clock: Clock, bytesMax: number, reserved = 0, hasRoom = (_bytes: number) => true) {
+  /** @param hasRoom whether the thread can allocate more bytes without getting killed */
+  constructor(clock: Clock, budget: BodyBudget, hasRoom = (_bytes: number) => true) {
     this.#clock = clock;
-    this.#bytesMax = bytesMax;
-    this.#blocksMax = bytesMax - reserved;
+    this.budget = budget;
     this.#hasRoom = hasRoom;
   }
 
@@ -110,7 +93,7 @@ export class BodyReader {
     const bodies = [...this.#arriving];
     const untilMs = this.#clock.monotonicMs() + SETTLE_MS_MAX;
     while (bodies.some((body) => this.#arriving.has(body)) && this.#clock.monotonicMs() < untilMs) {
-      await pause(this.#clock, SETTLE_POLL_MS);
+      await pause(this.#clock, POLL_MS);
     }
     this.#breaksOffUntilMs = this.#clock.monotonicMs() + BREAK_OFF_MS;
   }
@@ -158,7 +141,7 @@ export class BodyReader {
     if (length === 0) return done(EMPTY);
     if (isEncoded(request)) return done("body_encoded");
     if (length > limit) return done("payload_too_large");
-    if (!this.#fits(length)) return done(this.#refuse());
+    if (!this.budget.fits(length)) return done(this.#refuse());
     if (length > WHOLE_BODY_BYTES_MAX && request.body !== null) {
       return this.#readPieces(request, request.body, limit, length, done);
     }
@@ -181,35 +164,13 @@ export class BodyReader {
     if (request.body === null) return Promise.resolve([]);
     if (isEncoded(request)) return Promise.resolve("body_encoded");
     if (length !== undefined && length > limit) return Promise.resolve("payload_too_large");
-    const inFlight = this.bytesInFlight + (length ?? 0);
-    if (inFlight > this.#blocksMax) return Promise.resolve(this.#refuse());
+    if (!this.budget.fits(length ?? 0)) return Promise.resolve(this.#refuse());
     return this.#gather(
       request,
       copiedPieces(request.body),
       limit,
       new Blocks(length, onBlock, () => pause(this.#clock, BLOCK_PAUSE_MS)),
-      this.#blocksMax,
     );
-  }
-
-  /** Counts a body of `bytes` as in flight while `work` runs. */
-  async hold<T>(bytes: number, work: () => Promise<T>): Promise<T> {
-    this.bytesInFlight += bytes;
-    try {
-      return await work();
-    } finally {
-      this.bytesInFlight -= bytes;
-    }
-  }
-
-  /** Maximum total size of bodies. */
-  get bytesMax(): number {
-    return this.#bytesMax;
-  }
-
-  #fits(length: number): boolean {
-    const reserve = length <= SMALL_BODY_BYTES_MAX ? this.#bytesMax * SMALL_RESERVE : 0;
-    return this.bytesInFlight + length <= this.#bytesMax + reserve;
   }
 
   #brokenOff(): ErrorCode {
@@ -232,7 +193,7 @@ export class BodyReader {
         // The announced length may be wrong if the request didn't arrive over HTTP.
         if (bytes.length > limit) end("payload_too_large");
         else if (this.#guarded.get(request)?.hasOutlastedToken) end("unauthorized");
-        else if (!this.#fits(bytes.length)) end(this.#refuse());
+        else if (!this.budget.fits(bytes.length)) end(this.#refuse());
         else end(bytes);
       },
       () => end(this.#brokenOff()),
@@ -255,7 +216,6 @@ export class BodyReader {
     reader: PieceReader,
     limit: number,
     into: Gathered<T>,
-    inFlightMax = this.#bytesMax,
   ): Promise<T | ErrorCode> {
     let isStalled = false;
     const body = this.#trackProgress(() => {
@@ -263,7 +223,7 @@ export class BodyReader {
       reader.cancel().catch(() => {});
     });
     const counter = this.#counters.get(request);
-    let length = 0;
+    let length = 0, pausedMs = 0;
     try {
       for (;;) {
         const { done, value } = await reader.read();
@@ -271,20 +231,25 @@ export class BodyReader {
         if (this.#guarded.get(request)?.hasOutlastedToken) return "unauthorized";
         if (done) return (counter && await counter.onEnd(length)) ?? into.end();
         body.progressAtCheck = this.#checks;
+        this.budget.remove(length);
         length += value.length;
+        const fits = this.budget.fits(length);
+        this.budget.add(length);
         counter?.onBytes(value.length);
-        this.bytesInFlight += value.length;
         if (length > limit) return "payload_too_large";
         // Refuse the body if all bodies together are too large, or if there is no memory for the
         // copy of it that the Raft log will make.
-        if (this.bytesInFlight > inFlightMax || !this.#hasRoom(length)) return this.#refuse();
-        const pause = into.add(value);
-        if (pause !== undefined) await pause;
+        if (!fits || !this.#hasRoom(length)) return this.#refuse();
+        const added = into.add(value);
+        if (added !== undefined) await added;
+        for (; pausedMs < PAUSED_MS_MAX && this.budget.shouldPause(length); pausedMs += POLL_MS) {
+          await pause(this.#clock, POLL_MS);
+        }
       }
     } catch {
       return isStalled ? "request_timeout" : this.#brokenOff();
     } finally {
-      this.bytesInFlight -= length;
+      this.budget.remove(length);
       this.#arriving.delete(body);
       reader.cancel().catch(() => {});
     }

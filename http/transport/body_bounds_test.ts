@@ -3,7 +3,8 @@ import type { CommandResult } from "../../group/mod.ts";
 import { givenPlane, SETTINGS } from "../../tests/fixtures/plane.ts";
 import { givenWriteQueue } from "../../tests/fixtures/write_queue.ts";
 import { SimClock } from "../../tests/sim/clock.ts";
-import { BodyReader } from "./body.ts";
+import { BodyReader, PAUSED_MS_MAX } from "./body.ts";
+import { BodyBudget } from "./body_budget.ts";
 import type { HttpContext } from "../plane_context.ts";
 import { createHandler } from "../handler.ts";
 import { Outgoing } from "./outgoing.ts";
@@ -13,7 +14,7 @@ import { Traffic } from "../exchange.ts";
 
 /** A plane whose groups return results when the test decides. */
 function given(bytesMax: number) {
-  const bodies = new BodyReader(new SimClock(), bytesMax);
+  const bodies = new BodyReader(new SimClock(), new BodyBudget({ bytesMax }));
   const waiting: PromiseWithResolvers<CommandResult>[] = [];
   const later = () => {
     waiting.push(Promise.withResolvers<CommandResult>());
@@ -49,15 +50,15 @@ for (const method of ["POST", "PUT"]) {
     const refused = await ask(method, 200);
     assert.deepEqual([refused.status, refused.headers.get("retry-after")], [503, "1"]);
     assert.match(await refused.text(), /overloaded/);
-    assert.deepEqual([bodies.bytesInFlight, bodies.refused], [900, 1]);
+    assert.deepEqual([bodies.budget.bytes, bodies.refused], [900, 1]);
     waiting[0]?.resolve({ unavailable: "no_leader" });
     await (await held).body?.cancel();
-    assert.equal(bodies.bytesInFlight, 0);
+    assert.equal(bodies.budget.bytes, 0);
     const failed = ask(method, 200);
     await new Promise((resolve) => setTimeout(resolve, 10));
     waiting[1]?.resolve({ unavailable: "outcome_unknown" });
     await (await failed).body?.cancel();
-    assert.equal(bodies.bytesInFlight, 0);
+    assert.equal(bodies.budget.bytes, 0);
     assert.deepEqual(errors, []);
   });
 }
@@ -88,25 +89,28 @@ Deno.test("requests without a body still work when too many bodies are in flight
 });
 
 Deno.test("bodies in blocks leave room for other requests", async () => {
-  const bodies = new BodyReader(new SimClock(), 1_000, 300);
+  const clock = new SimClock(), bodies = new BodyReader(clock, new BodyBudget({ bytesMax: 1e5 }));
   const put = (body: BodyInit, headers = {}) =>
     new Request("http://node/", { method: "PUT", body, headers });
   const announced = (length: number) => put("x".repeat(length), { "content-length": `${length}` });
-  const blocks = (request: Request) => bodies.readBlocks(request, 900, () => {});
-  assert.equal(await blocks(announced(701)), "overloaded");
-  assert.equal(await blocks(put(ReadableStream.from([new Uint8Array(701)]))), "overloaded");
-  assert.equal(await blocks(announced(901)), "payload_too_large");
-  assert.equal((await blocks(announced(700))).length, 1);
-  bodies.bytesInFlight += 700;
-  assert.equal(await blocks(announced(1)), "overloaded");
-  assert.equal((await bodies.read(announced(300), 900)).length, 300);
-  bodies.bytesInFlight -= 700;
-  assert.deepEqual([bodies.bytesInFlight, bodies.refused], [0, 3]);
+  const blocks = (request: Request) => bodies.readBlocks(request, 1.2e5, () => {});
+  assert.equal(await blocks(announced(1.2e5 + 1)), "payload_too_large");
+  assert.equal((await blocks(announced(1.2e5))).length, 1);
+  await bodies.budget.hold(1.2e5, async () => {
+    assert.equal(await blocks(announced(2e4)), "overloaded");
+    assert.equal(await blocks(put(ReadableStream.from([new Uint8Array(2e4)]))), "overloaded");
+    assert.equal((await bodies.read(announced(1e4), 1e4)).length, 1e4);
+  });
+  assert.deepEqual([bodies.budget.bytes, bodies.refused], [0, 2]);
 });
 
 Deno.test("large bodies are refused if the process has no memory for two copies", async () => {
   const room = { bytes: 200_000 };
-  const bodies = new BodyReader(new SimClock(), 1e9, 0, (bytes) => bytes <= room.bytes);
+  const bodies = new BodyReader(
+    new SimClock(),
+    new BodyBudget({ bytesMax: 1e9 }),
+    (bytes) => bytes <= room.bytes,
+  );
   const read = async (length: number, headers = {}) => {
     const body = ReadableStream.from([new Uint8Array(length / 2), new Uint8Array(length / 2)]);
     const found = await bodies.read(
@@ -120,7 +124,7 @@ Deno.test("large bodies are refused if the process has no memory for two copies"
   assert.deepEqual([await read(200_000), await read(200_002)], [200_000, "overloaded"]);
   room.bytes = 0;
   assert.equal(await announced(1_000), 1_000, "it is small");
-  assert.deepEqual([bodies.bytesInFlight, bodies.refused], [0, 2]);
+  assert.deepEqual([bodies.budget.bytes, bodies.refused], [0, 2]);
 });
 
 Deno.test("an append that fails halfway only has a retryable status with a producer", async () => {
@@ -137,4 +141,33 @@ Deno.test("an append that fails halfway only has a retryable status with a produ
   }
   assert.deepEqual(statuses, ["424 outcome_unknown", "500 internal"]);
   assert.equal(errors.length, 2);
+});
+
+Deno.test("a large upload waits for flushes while memory is short, but not for ever", async () => {
+  const waitOf = async (length: number, freeBytes: number, backlogMs: number) => {
+    const clock = new SimClock(), sinceMs = clock.monotonicMs();
+    const hasBacklog = () => clock.monotonicMs() - sinceMs < backlogMs;
+    const budget = new BodyBudget({ bytesMax: 1e6, freeBytes: () => freeBytes, hasBacklog });
+    const body = ReadableStream.from([new Uint8Array(length)]);
+    const request = new Request("http://node/", { method: "PUT", body });
+    const read = await clock.until(new BodyReader(clock, budget).read(request, length));
+    assert.equal(read.length, length);
+    return clock.monotonicMs() - sinceMs;
+  };
+  assert.equal(await waitOf(2e6, 0, 500), 500);
+  assert.equal(await waitOf(2e6, 0, Infinity), PAUSED_MS_MAX);
+  assert.equal(await waitOf(2e6, 1e9, Infinity), 0);
+  assert.equal(await waitOf(1e5, 0, Infinity), 0);
+});
+
+Deno.test("a body that exceeds the limit for bodies counts toward its caller's quota", async () => {
+  const { ask, close } = await givenPlane({
+    bodyBytesInFlightMax: 1e5,
+    limits: { bucketBytes: 3e5 },
+  });
+  const put = async (name: string) =>
+    (await ask("PUT", `/v1/stream/${name}`, new Uint8Array(2e5), { "content-length": `${2e5}` }))
+      .status;
+  assert.deepEqual([await put("a"), await put("b")], [201, 507]);
+  await close();
 });

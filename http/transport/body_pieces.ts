@@ -53,40 +53,42 @@ export function copiedPieces(body: ReadableStream<Uint8Array>): PieceReader {
 const TRUSTED_BYTES = 256 * 1024;
 
 /**
- * Joins the chunks of a body into one array. Only allocates the full `Content-Length` once the
- * client has really sent `TRUSTED_BYTES`.
+ * Joins the chunks of a body into one array. A large one is only allocated once a quarter of it has
+ * arrived, because reused memory is resident even before it is filled.
  */
 export class Joined implements Gathered<Uint8Array> {
   readonly #announced: number;
-  #bytes: Uint8Array;
+  /** The array for the whole body, once it is allocated. */
+  #bytes: Uint8Array = EMPTY;
+  /** The chunks that have no place in `#bytes`. */
+  readonly #pieces: Uint8Array[] = [];
+  #filled = 0;
   #length = 0;
-  /** The chunks that exceed the body's `Content-Length`, or all chunks if it has none. */
-  readonly #more: Uint8Array[] = [];
-  #moreLength = 0;
 
   /** @param announced length of the body, or 0 if it is unknown */
   constructor(announced: number) {
     this.#announced = announced;
-    this.#bytes = new Uint8Array(Math.min(announced, TRUSTED_BYTES));
   }
 
   add(piece: Uint8Array): undefined {
-    if (this.#length + piece.length > this.#bytes.length && this.#bytes.length < this.#announced) {
-      const bytes = new Uint8Array(this.#announced);
-      bytes.set(this.#bytes.subarray(0, this.#length));
-      this.#bytes = bytes;
+    this.#length += piece.length;
+    const isTrusted = this.#announced <= Math.max(TRUSTED_BYTES, 4 * this.#length);
+    if (this.#bytes === EMPTY && isTrusted && this.#length <= this.#announced) {
+      this.#bytes = new Uint8Array(this.#announced);
+      for (const earlier of this.#pieces.splice(0)) this.#fill(earlier);
     }
-    const fitting = piece.subarray(0, this.#bytes.length - this.#length);
-    this.#bytes.set(fitting, this.#length);
-    this.#length += fitting.length;
-    if (fitting.length === piece.length) return;
-    this.#more.push(piece.slice(fitting.length));
-    this.#moreLength += piece.length - fitting.length;
+    if (this.#length <= this.#bytes.length) this.#fill(piece);
+    else this.#pieces.push(piece.slice());
   }
 
   end(): Uint8Array {
-    const begun = this.#bytes.subarray(0, this.#length);
-    return this.#more.length === 0 ? begun : joinBytes([begun, ...this.#more]);
+    const begun = this.#bytes.subarray(0, this.#filled);
+    return this.#pieces.length === 0 ? begun : joinBytes([begun, ...this.#pieces.splice(0)]);
+  }
+
+  #fill(piece: Uint8Array): void {
+    this.#bytes.set(piece, this.#filled);
+    this.#filled += piece.length;
   }
 }
 

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { SimClock } from "../../tests/sim/clock.ts";
 import { BodyReader } from "./body.ts";
+import { BodyBudget } from "./body_budget.ts";
 
 const LIMIT = 100_000;
 const IN_FLIGHT_MAX = 150_000;
@@ -39,7 +40,7 @@ class Upload {
 
 function given() {
   const clock = new SimClock();
-  const reader = new BodyReader(clock, IN_FLIGHT_MAX);
+  const reader = new BodyReader(clock, new BodyBudget({ bytesMax: IN_FLIGHT_MAX }));
   const read = async (upload: Upload, limit = LIMIT) => {
     const result = await reader.read(upload.request, limit);
     return typeof result === "string" ? result : result.length;
@@ -60,10 +61,10 @@ for (const [name, announced, length] of KINDS) {
     const upload = new Upload(announced(length)).send(length / 2);
     const reading = read(upload);
     await new Promise((resolve) => setTimeout(resolve, 0));
-    assert.equal(reader.bytesInFlight, name === "short" ? 0 : length / 2, "what has come");
+    assert.equal(reader.budget.bytes, name === "short" ? 0 : length / 2, "what has come");
     upload.send(length / 2).end();
     assert.equal(await reading, length);
-    assert.equal(reader.bytesInFlight, 0);
+    assert.equal(reader.budget.bytes, 0);
   });
 
   Deno.test(`read() gives up a ${name} body without progress`, async () => {
@@ -78,7 +79,7 @@ for (const [name, announced, length] of KINDS) {
     await clock.run(8_000);
     assert.equal(over, true);
     assert.equal(await reading, "request_timeout");
-    assert.equal(reader.bytesInFlight, 0);
+    assert.equal(reader.budget.bytes, 0);
     await clock.run(60_000);
     assert.equal(await clock.step(), false, "nobody looks after bodies that are over");
   });
@@ -90,7 +91,7 @@ for (const [name, announced, length] of KINDS) {
     await new Promise((resolve) => setTimeout(resolve, 0));
     upload.controller.error(new Error("connection reset"));
     assert.equal(await reading, "body_broken_off");
-    assert.equal(reader.bytesInFlight, 0);
+    assert.equal(reader.budget.bytes, 0);
   });
 
   Deno.test(`settle() only waits for a ${name} body that has already begun`, async () => {
@@ -135,7 +136,7 @@ for (const [name, announced, length] of KINDS) {
     await clock.run(0);
     reader.close();
     assert.equal(await reading, "request_timeout");
-    assert.equal(reader.bytesInFlight, 0);
+    assert.equal(reader.budget.bytes, 0);
     assert.equal(await clock.step(), false);
   });
 }
@@ -157,7 +158,7 @@ Deno.test("read() refuses a body that is too large, if possible before reading i
   assert.equal(chunked.cancelled, true);
   assert.equal(await read(new Upload(LIMIT).send(LIMIT).end()), LIMIT);
   assert.equal(await read(new Upload().send(LIMIT).end()), LIMIT);
-  assert.equal(reader.bytesInFlight, 0);
+  assert.equal(reader.budget.bytes, 0);
 });
 
 Deno.test("read() doesn't trust the announced length", async () => {
@@ -166,7 +167,7 @@ Deno.test("read() doesn't trust the announced length", async () => {
   for (const text of ["five", "-5", "5, 5", "1e9", "0x10", " "]) {
     assert.equal(await read(new Upload(text).send(8).end()), 8, text);
     assert.equal(await read(new Upload(text).send(LIMIT).send(1).end()), "payload_too_large", text);
-    assert.equal(reader.bytesInFlight, 0, text);
+    assert.equal(reader.budget.bytes, 0, text);
   }
 });
 
@@ -179,11 +180,11 @@ Deno.test("read() refuses bodies while the others take too much memory", async (
   const chunked = new Upload().send(30_000);
   const piecewise = read(chunked);
   await new Promise((resolve) => setTimeout(resolve, 0));
-  assert.equal(reader.bytesInFlight, 119_999);
+  assert.equal(reader.budget.bytes, 119_999);
   chunked.send(30_002);
   assert.equal(await piecewise, "overloaded");
   assert.equal(chunked.cancelled, true);
-  assert.equal(reader.bytesInFlight, 89_999);
+  assert.equal(reader.budget.bytes, 89_999);
   first.send(1).end();
   assert.equal(await reading, 90_000);
   assert.equal(await read(new Upload(60_001).send(60_001).end()), 60_001);
@@ -197,11 +198,11 @@ for (const announced of [50_000, 90_000]) {
     await clock.run(0);
     assert.equal(await read(new Upload(90_000).send(90_000).end()), 90_000);
     assert.equal(await read(new Upload(9_000).send(9_000).end()), 9_000);
-    reader.bytesInFlight += IN_FLIGHT_MAX - 10_000;
+    reader.budget.add(IN_FLIGHT_MAX - 10_000);
     // Once the data has arrived, it is refused if there is no room.
     for (const upload of slow) upload.send(announced - 1).end();
     assert.deepEqual(new Set(await Promise.all(reading)), new Set(["overloaded"]));
-    assert.equal(reader.bytesInFlight, IN_FLIGHT_MAX - 10_000);
+    assert.equal(reader.budget.bytes, IN_FLIGHT_MAX - 10_000);
   });
 }
 

@@ -122,8 +122,9 @@ export const OPTIONS: { readonly [K in OptionKey]: Option<OptionValues[K]> } = {
     kind: kinds.size(MiB, 4096 * GiB),
     fallback: undefined,
     fallbackText: "all available",
-    help: "Memory to use",
-    details: "Set it if the node shares its machine or container with other programs.",
+    help: "Memory limit",
+    details: "Set it if the node shares its machine or container with other programs. Below " +
+      "512MiB, also use the profile tiny.",
   },
   raftGroupCount: {
     flag: "raft-group-count",
@@ -378,17 +379,17 @@ export const OPTIONS: { readonly [K in OptionKey]: Option<OptionValues[K]> } = {
     kind: kinds.size(KiB, 64 * GiB),
     fallback: 256 * MiB,
     help: "Memory for request bodies",
-    details: "If it is full, requests get 503.",
+    details: "If it is full, requests get 503. The default is at most an eighth of the memory. " +
+      "Within that eighth, each core has room for a largest snapshot and a largest append.",
   },
   maxAppendWaitMs: {
     flag: "max-append-wait",
     group: "Limits",
     kind: kinds.duration(10, MINUTE_MS),
     fallback: 300,
-    help: "Reject writes that wait longer",
-    details:
-      "Rejected writes get 503 (load shedding). With slow disks or distant nodes, allow several " +
-      "times the append latency. If rejections are frequent, writes wait for up to 4 seconds more.",
+    help: "Queue writes if appends take longer",
+    details: "A write gets 503 once it has been queued for this time plus 4 seconds. With slow " +
+      "disks or distant nodes, allow several times the append latency.",
   },
   maxLiveReaders: {
     flag: "max-live-readers",

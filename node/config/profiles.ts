@@ -94,13 +94,17 @@ export const PROFILES: Readonly<Record<ProfileName, Profile>> = {
   },
 };
 
+/** The default options adapt to any memory limit from this size on. */
+const DEFAULTS_BYTES_MIN = 512 * MiB;
+
 /** The warning if a process can use less memory than its profile is for. */
 export function memoryWarning(
   profile: ProfileName | "none",
   memoryBytes: number,
 ): string | undefined {
   const name = profile === "none" ? "standard" : profile;
-  if (memoryBytes >= PROFILES[name].memoryBytes * ENOUGH_PART) return undefined;
+  const neededBytes = profile === "none" ? DEFAULTS_BYTES_MIN : PROFILES[name].memoryBytes;
+  if (memoryBytes >= neededBytes * ENOUGH_PART) return undefined;
   return `this process can use ${Math.round(memoryBytes / MiB)} MiB of memory, but profile ` +
     `${name} is meant for ${PROFILES[name].meantFor}; under load, the system may end the process`;
 }

@@ -34,7 +34,7 @@ export const BOUND_METRICS: Section = {
     "",
     "- `hot_bytes`: memory for data that is not in cold storage yet",
     "- `state_bytes`: memory for streams, subscriptions and all else that stays until it is deleted",
-    "- `writes_in_flight`: writes being processed (`--max-append-wait`)",
+    "- `writes_in_flight`: writes in progress, and those that their queue has rejected (`--max-append-wait`)",
     "- `body_bytes_in_flight`: memory for request bodies (`--max-body-bytes-in-flight`)",
     "- `live_readers`: SSE and long-poll readers (`--max-live-readers`)",
     "- `bootstrap_kept_bytes`: deleted data that running bootstraps still need",

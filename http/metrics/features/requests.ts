@@ -11,7 +11,7 @@ export const REQUEST_METRICS: Section = {
     counter(
       "ursula_http_responses_total",
       "http.responses.*.*",
-      "Responses. Route other: no known route, or rejected unread by an overloaded node. A " +
+      "Responses. Route other: no known route. A " +
         "multi-write counts as multi_write, and each of its items for its own route. Status 0: " +
         "any unusual status. Statuses below 500 are missing until their first response.",
       "route",
