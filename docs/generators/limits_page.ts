@@ -86,7 +86,7 @@ const LIMITS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
     "`Producer-Id` header": option("maxProducerIdBytes"),
     "`Stream-Seq` header": option("maxStreamSeqBytes"),
     "Request bodies in flight, per node": option("maxBodyBytesInFlight"),
-    "Queueing time before load shedding": option("maxAppendWaitMs"),
+    "Queueing time of a write, beyond 4 seconds": option("maxAppendWaitMs"),
     "Idle timeout of a request body": time(STALL_MS),
   },
   "Reads": {
