@@ -5,6 +5,7 @@
  */
 
 import process from "node:process";
+import { isWindows } from "./runtime.ts";
 
 const POLL_MS = 100;
 
@@ -13,7 +14,8 @@ const POLL_MS = 100;
  * and this process, and the shell ends without passing the signal on.
  */
 export function endWithNpm(): void {
-  if (process.env.npm_command === undefined) return;
+  // On Windows, the parent's id never changes, and Ctrl-C reaches every process of the console.
+  if (isWindows || process.env.npm_command === undefined) return;
   const parent = process.ppid;
   const poll = setInterval(() => {
     if (process.ppid === parent) return;

@@ -33,6 +33,9 @@ export function isGranted(permission: Deno.PermissionDescriptor): boolean {
 /** Whether this is Deno, and not Node. */
 export const isDeno: boolean = "Deno" in globalThis;
 
+/** Whether the operating system is Windows. */
+export const isWindows: boolean = process.platform === "win32";
+
 /** Whether this is an executable from `deno compile`. */
 export const isCompiled: boolean = isDeno && Deno.build.standalone;
 

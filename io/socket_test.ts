@@ -9,6 +9,8 @@ Deno.test("listenOnHost() takes IPv4 for :: only on a system without IPv6", asyn
   const onDeno = failing("Address family not supported by protocol (os error 97)");
   assert.equal(await listenOnHost("::", onNode), "0.0.0.0");
   assert.equal(await listenOnHost("::", onDeno), "0.0.0.0");
+  const onWindows = failing("An address incompatible with the protocol was used. (os error 10047)");
+  assert.equal(await listenOnHost("::", onWindows), "0.0.0.0");
   await assert.rejects(listenOnHost("::1", onNode), /EAFNOSUPPORT/);
   await assert.rejects(listenOnHost("::", failing("listen EADDRINUSE")), /EADDRINUSE/);
 });

@@ -1,4 +1,3 @@
-import { resolve } from "node:path";
 import process from "node:process";
 import config from "../deno.json" with { type: "json" };
 import { type AdminOptions, createAdminHandler } from "../http/admin/mod.ts";
@@ -19,6 +18,7 @@ import {
   type ListenOptions,
   responseOf,
 } from "../http/transport/mod.ts";
+import { absolutePath } from "../io/absolute_path.ts";
 import { trustAuthorities } from "../io/authorities.ts";
 import { proxyWarning } from "../io/fetch.ts";
 import { availableCores } from "../io/machine.ts";
@@ -29,7 +29,7 @@ import {
   messageOf,
   type Network,
 } from "../io/mod.ts";
-import { isDeno } from "../io/runtime.ts";
+import { needsUnstableNet } from "../io/socket.ts";
 import {
   adminProblem,
   asksForTokens,
@@ -267,7 +267,7 @@ async function openFirstPlane(
   const onError = (reason: unknown) => log("error", describe(reason));
   const planes = () => runtime.planes();
   const samples = new Samples({ clock, planes, usage, onError });
-  const directory = config.raftMemory ? undefined : resolve(config.dataDir);
+  const directory = config.raftMemory ? undefined : absolutePath(config.dataDir);
   const tokenDays = gate && await TokenDays.open({ gate, clock, disk, directory, planes, onError });
   return new ClientPlane({
     runtime,
@@ -348,8 +348,7 @@ class EmbeddedNode implements UrsulaNode {
     if (this.#listener !== undefined) throw new Error("the node is already listening");
     const { hostname, port } = { ...this.#config.listen, ...address };
     const shared = this.#config.cores > 1 && this.#machine.canSharePort();
-    // Several cores can't share the port. Only warn on Deno, where a flag can fix that.
-    if (this.#config.cores > 1 && !shared && isDeno) {
+    if (this.#config.cores > 1 && needsUnstableNet()) {
       this.#log(
         "warn",
         "only the first shard accepts connections; run deno with --unstable-net to use all of them",
@@ -510,9 +509,9 @@ function withAbsolutePaths(config: Config): Config {
   const isFolder = coldBackend === "fs" && coldRoot !== undefined;
   return {
     ...config,
-    dataDir: resolve(config.dataDir),
-    coldRoot: isFolder ? resolve(coldRoot) : coldRoot,
-    recover: recover === undefined || isInStore(recover) ? recover : resolve(recover),
+    dataDir: absolutePath(config.dataDir),
+    coldRoot: isFolder ? absolutePath(coldRoot) : coldRoot,
+    recover: recover === undefined || isInStore(recover) ? recover : absolutePath(recover),
   };
 }
 

@@ -41,7 +41,11 @@ export function exitWithin(ms: number, code: number): void {
 function exitLater(ms: number, code: number): void {
   setTimeout(() => {
     try {
-      const library = Deno.build.os === "darwin" ? "libSystem.dylib" : "libc.so.6";
+      const libraries: Record<string, string> = {
+        darwin: "libSystem.dylib",
+        windows: "ucrtbase.dll",
+      };
+      const library = libraries[Deno.build.os] ?? "libc.so.6";
       const system = Deno.dlopen(library, { _exit: { parameters: ["i32"], result: "void" } });
       system.symbols._exit(code);
     } catch {

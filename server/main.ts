@@ -14,7 +14,7 @@ import { heapLimitBytes, tuneGarbageCollector } from "../io/heap.ts";
 import { availableCores, availableMemoryBytes } from "../io/machine.ts";
 import { messageOf, noProxyOf } from "../io/mod.ts";
 import { endWithNpm } from "../io/npm.ts";
-import { isDeno } from "../io/runtime.ts";
+import { isDeno, isWindows } from "../io/runtime.ts";
 import { telemetryWarning } from "../io/telemetry.ts";
 import { EXIT_USAGE, readCommandLine } from "../node/config/cli.ts";
 import { asksForTokens, type Config } from "../node/config/mod.ts";
@@ -151,7 +151,6 @@ function startUpLines(config: Config, { url }: ListenAddress, admin: ListenAddre
     : `in ${config.dataDir}, ${
       config.fsync === "always" ? "synced to disk before each response" : "not synced to disk"
     }`;
-  const token = asksForTokens(config) ? ' -H "Authorization: Bearer $TOKEN"' : "";
   // A node that joins gets its group count from the cluster.
   const groups = config.cluster.join ? "" : `, for ${config.raftGroupCount} Raft groups`;
   return [
@@ -160,12 +159,26 @@ function startUpLines(config: Config, { url }: ListenAddress, admin: ListenAddre
     `  data    ${data}`,
     `  shards  ${config.cores}${groups}`,
     "Try:",
-    `  curl -X PUT ${url}/demo${token}`,
-    `  curl -X PUT ${url}/demo/hello${token} -H 'Content-Type: application/json'`,
-    `  curl -X POST ${url}/demo/hello${token} -H 'Content-Type: application/json' -d '{"text": "Hello, world"}'`,
-    `  curl ${url}/demo/hello${token}`,
+    ...firstRequests(url, asksForTokens(config)),
     "",
   ].join("\n");
+}
+
+/**
+ * Commands to paste into a shell. On Windows, they append plain text, because cmd.exe and PowerShell
+ * quote JSON differently, and name `curl.exe`, because `curl` can be an alias in PowerShell.
+ */
+function firstRequests(url: string, needsToken: boolean): string[] {
+  const [curl, type, body] = isWindows
+    ? ["curl.exe", '"Content-Type: text/plain"', '"Hello, world"']
+    : ["curl", "'Content-Type: application/json'", `'{"text": "Hello, world"}'`];
+  const token = needsToken ? ' -H "Authorization: Bearer $TOKEN"' : "";
+  return [
+    `  ${curl} -X PUT ${url}/demo${token}`,
+    `  ${curl} -X PUT ${url}/demo/hello${token} -H ${type}`,
+    `  ${curl} -X POST ${url}/demo/hello${token} -H ${type} -d ${body}`,
+    `  ${curl} ${url}/demo/hello${token}`,
+  ];
 }
 
 /**
@@ -197,8 +210,8 @@ function stopOnSignals(node: ProgramNode): void {
  * by default the signal ends the process, and systemd wouldn't restart it.
  */
 function reloadOnSignal(starting: Promise<ProgramNode>): void {
-  // Windows doesn't have SIGHUP.
-  if (process.platform === "win32") return;
+  // On Windows, SIGHUP means that the console was closed.
+  if (isWindows) return;
   // Ignore a failed start here, because it ends the process anyway.
   process.on("SIGHUP", () => starting.then((node) => node.reload(), () => {}));
 }

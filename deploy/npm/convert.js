@@ -46,7 +46,7 @@ export async function convert(from, to, entries, type, programs = []) {
     const { code, errors: [error] } = transform(path, text);
     if (error !== undefined) throw new Error(`${path}: ${error.message}`);
     const converted = code.replace(REFERENCE, (_, name, suffix) => {
-      paths.add(join(dirname(path), name + suffix));
+      paths.add(posix.join(posix.dirname(path), name + suffix));
       return `"${name}${suffix === "json" ? "json.js" : "js"}"`;
     });
     const isProgram = programs.includes(path);

@@ -5,7 +5,7 @@
  * @module
  */
 
-import { resolve } from "node:path";
+import { absolutePath } from "../../io/absolute_path.ts";
 import { BackgroundTask, logFailure, type LogLine } from "../../io/mod.ts";
 import {
   type ColdBackend,
@@ -99,7 +99,7 @@ export class OldDataMonitor {
     // Check that the folder exists: `--recover` is often set on all nodes, and stays set after
     // the folder is deleted.
     if (source && await disk.list(source).then(() => true, () => false)) {
-      places.push({ path: resolve(source), wasCold: false });
+      places.push({ path: absolutePath(source), wasCold: false });
     }
     try {
       if (directory !== undefined) {
