@@ -54,8 +54,8 @@ export interface Machine {
   /** Loads the code that reads backups without a cluster. */
   backupStores(): Promise<BackupStores>;
   /**
-   * Runs a command with `sh -c` and returns its exit code. Its output goes to standard error.
-   * Processes that it leaves running don't delay the result.
+   * Runs a command with `sh`, or `cmd.exe` on Windows, and returns its exit code. Its output goes to
+   * standard error. Processes that it leaves running don't delay the result.
    */
   shell(command: string): Promise<number>;
   /** Calls `listener` on SIGINT and SIGTERM, which then no longer end the process. */

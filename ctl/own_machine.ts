@@ -1,15 +1,5 @@
-import { spawn } from "node:child_process";
-import {
-  appendFile,
-  mkdir,
-  open,
-  readdir,
-  readFile,
-  rename,
-  stat,
-  truncate,
-  unlink,
-} from "node:fs/promises";
+import { type ChildProcess, spawn } from "node:child_process";
+import { mkdir, open, readdir, readFile, rename, stat, unlink } from "node:fs/promises";
 import { constants } from "node:os";
 import { dirname } from "node:path";
 import process from "node:process";
@@ -18,7 +8,9 @@ import type { WriteStream } from "node:tty";
 import { trustAuthorities } from "../io/authorities.ts";
 import { noProxyOf } from "../io/egress/proxies.ts";
 import { fetchWithProxy, proxyWarning } from "../io/fetch.ts";
-import { lockedFile } from "../io/lock.ts";
+import { retryWhileInUse } from "../io/file_in_use.ts";
+import { type FileLock, lockedFile } from "../io/lock.ts";
+import { isWindows } from "../io/runtime.ts";
 import { decodeText } from "../protocol/mod.ts";
 import { BrokenPipe } from "./errors.ts";
 import type { Files, Machine, Output } from "./machine.ts";
@@ -69,13 +61,13 @@ const ownFiles: Files = {
   },
   async rename(from, to) {
     await makeFolderOf(to);
-    await rename(from, to);
+    await retryWhileInUse(() => rename(from, to));
   },
-  remove: (path) => unlessMissing(unlink(path), undefined),
+  remove: (path) => unlessMissing(retryWhileInUse(() => unlink(path)), undefined),
   list: (path) => unlessMissing(readdir(path), []),
   async syncFolder(path) {
     // Windows can't open a folder to fsync it.
-    if (process.platform === "win32") return;
+    if (isWindows) return;
     await using folder = await open(path);
     await folder.sync();
   },
@@ -83,13 +75,27 @@ const ownFiles: Files = {
     await makeFolderOf(path);
     const lock = await lockedFile(path, false);
     return lock && {
-      text: await readFile(path, "utf8"),
-      append: (text) => appendFile(path, text),
-      clear: () => truncate(path),
+      text: textOf(lock),
+      append: (text) => Promise.try(() => appendTo(lock, text)),
+      clear: () => Promise.try(() => lock.clear()),
       close: () => lock.release(),
     };
   },
 };
+
+function textOf(file: FileLock): string {
+  const bytes = new Uint8Array(file.size());
+  let done = 0;
+  for (let count = 1; count > 0 && done < bytes.length; done += count) {
+    count = file.read(bytes.subarray(done), done);
+  }
+  return new TextDecoder().decode(bytes.subarray(0, done));
+}
+
+function appendTo(file: FileLock, text: string): void {
+  const bytes = new TextEncoder().encode(text);
+  for (let done = 0; done < bytes.length;) done += file.write(bytes.subarray(done), file.size());
+}
 
 async function makeFolderOf(path: string): Promise<void> {
   await mkdir(dirname(path), { recursive: true });
@@ -121,12 +127,7 @@ export const ownMachine: Machine = {
   backupStores: async () => new (await import("./backup_store.ts")).BackupStores(),
   shell(command) {
     return new Promise((resolve, reject) => {
-      const child = spawn("sh", ["-c", 'exec sh -c "$1" >&2', "sh", command], {
-        stdio: ["ignore", "inherit", "inherit"],
-        // Detach the child process, so that Ctrl-C doesn't reach it. Only ursulactl must get the
-        // signal, and it then stops at a safe point.
-        detached: true,
-      });
+      const child = spawnShell(command);
       child.once("error", reject);
       child.once("exit", (code, signal) => {
         resolve(code ?? 128 + constants.signals[signal as NodeJS.Signals]);
@@ -149,6 +150,18 @@ export const ownMachine: Machine = {
   },
   exit: (code) => process.exit(code),
 };
+
+/** Starts a command in the system's shell, with all its output on standard error. */
+function spawnShell(command: string): ChildProcess {
+  // Not detached, because Windows would open a console window for each program of the command.
+  if (isWindows) return spawn(command, { shell: true, stdio: ["ignore", 2, 2] });
+  return spawn("sh", ["-c", 'exec sh -c "$1" >&2', "sh", command], {
+    stdio: ["ignore", "inherit", "inherit"],
+    // Detach the child process, so that Ctrl-C doesn't reach it. Only ursulactl must get the
+    // signal, and it then stops at a safe point.
+    detached: true,
+  });
+}
 
 function outputTo(file: WriteStream): Output {
   return {

@@ -1,18 +1,28 @@
 import assert from "node:assert/strict";
+import { needing } from "../tests/platform.ts";
 import { ownMachine } from "./own_machine.ts";
 
 Deno.test("shell() returns the exit code of the command", async () => {
   assert.equal(await ownMachine.shell("exit 0"), 0);
   assert.equal(await ownMachine.shell("exit 7"), 7);
-  assert.equal(await ownMachine.shell("kill -9 $$"), 137);
 });
 
-Deno.test("shell() doesn't wait for background processes of the command", async () => {
-  const before = performance.now();
-  // It holds the output for as long as it runs.
-  assert.equal(await ownMachine.shell("sleep 30 & exit 3"), 3);
-  assert.ok(performance.now() - before < 20_000);
-});
+Deno.test(
+  needing("a POSIX shell", "shell() adds 128 to the number of a fatal signal"),
+  async () => {
+    assert.equal(await ownMachine.shell("kill -9 $$"), 137);
+  },
+);
+
+Deno.test(
+  needing("a POSIX shell", "shell() doesn't wait for background processes of the command"),
+  async () => {
+    const before = performance.now();
+    // It holds the output for as long as it runs.
+    assert.equal(await ownMachine.shell("sleep 30 & exit 3"), 3);
+    assert.ok(performance.now() - before < 20_000);
+  },
+);
 
 Deno.test("writing files creates their directories, and missing files aren't errors", async () => {
   const { files } = ownMachine;
@@ -47,5 +57,17 @@ Deno.test("lock() fails for others until it is closed", async () => {
   await second?.append("3");
   second?.close();
   assert.equal(await Deno.readTextFile(path), "3");
+  await Deno.remove(folder, { recursive: true });
+});
+
+Deno.test("a locked file is used through its handle, as Windows requires", async () => {
+  const folder = await Deno.makeTempDir();
+  const lock = await ownMachine.files.lock(`${folder}/before`);
+  await Deno.rename(`${folder}/before`, `${folder}/after`);
+  await lock?.append("old");
+  await lock?.clear();
+  await lock?.append("new");
+  lock?.close();
+  assert.equal(await Deno.readTextFile(`${folder}/after`), "new");
   await Deno.remove(folder, { recursive: true });
 });

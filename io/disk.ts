@@ -7,8 +7,8 @@
 import * as fs from "node:fs";
 import { access, mkdir, readdir, rename, stat, statfs, unlink } from "node:fs/promises";
 import { dirname } from "node:path";
-import process from "node:process";
 import { messageOf } from "./errors.ts";
+import { retryWhileInUse } from "./file_in_use.ts";
 import { lockedFile } from "./lock.ts";
 import {
   type Disk,
@@ -18,7 +18,7 @@ import {
   type DiskLock,
   type SyncFile,
 } from "./mod.ts";
-import { isGranted } from "./runtime.ts";
+import { isGranted, isWindows } from "./runtime.ts";
 import { currentShortage, isShortage, retryOnShortage } from "./shortage.ts";
 
 const { O_CREAT, O_RDONLY, O_RDWR, R_OK } = fs.constants;
@@ -42,7 +42,8 @@ export const systemDisk: Disk = {
   },
   async makeDirectory(path: string): Promise<void> {
     const made: string[] = [];
-    for (let at = path; await isMissing(at); at = dirname(at)) made.push(at);
+    // Even the root can be missing, if it is a Windows drive.
+    for (let at = path; at !== dirname(at) && await isMissing(at); at = dirname(at)) made.push(at);
     await mapped(path, mkdir(path, { recursive: true }));
     for (const folder of made) {
       if (await mayRead(dirname(folder))) await systemDisk.syncDirectory(dirname(folder));
@@ -51,11 +52,11 @@ export const systemDisk: Disk = {
   async list(path: string): Promise<string[]> {
     return (await mapped(path, retryOnShortage(() => readdir(path)))).sort();
   },
-  rename: (from, to) => mapped(from, rename(from, to)),
-  remove: (path) => mapped(path, unlink(path)),
+  rename: (from, to) => mapped(from, retryWhileInUse(() => rename(from, to))),
+  remove: (path) => mapped(path, retryWhileInUse(() => unlink(path))),
   async syncDirectory(path: string): Promise<void> {
-    // Windows can't open directories, and its file systems make names durable without an fsync.
-    if (process.platform === "win32") return;
+    // Windows documents no fsync for directories, so a power failure can undo a recent rename.
+    if (isWindows) return;
     const folder = await opened(path, O_RDONLY);
     try {
       await mapped(path, called<void>((done) => fs.fsync(folder, done)));

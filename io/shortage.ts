@@ -8,9 +8,11 @@
 import { closeSync, openSync } from "node:fs";
 import { devNull } from "node:os";
 import { messageOf } from "./errors.ts";
-import { isGranted } from "./runtime.ts";
+import { isGranted, isWindows } from "./runtime.ts";
 
 const CODES: readonly unknown[] = ["EMFILE", "ENFILE", "ENOMEM"];
+/** The same errors by number. Windows has its own numbers: there, 23 is a damaged disk. */
+const OS_ERRORS = isWindows ? /\(os error (?:4|8|14)\)/ : /\(os error (?:12|23|24)\)/;
 const RETRY_MS = 20;
 /** A shortage is only reported once an operation has waited this long. */
 const REPORT_MS = 1_000;
@@ -23,7 +25,7 @@ export function isShortage(error: unknown): boolean {
   if (!(error instanceof Error)) return false;
   // Errors from Deno's own API have no code for these, only the errno in their message.
   return "code" in error && CODES.includes(error.code) ||
-    /\(os error (?:12|23|24)\)/.test(error.message);
+    OS_ERRORS.test(error.message);
 }
 
 /** Repeats `open` for as long as it fails because of a shortage. */

@@ -1,3 +1,4 @@
+import { isWindows } from "../../io/runtime.ts";
 import type { Cluster } from "../cluster.ts";
 import type { Context } from "../context.ts";
 import { Aborted, UsageError } from "../errors.ts";
@@ -24,6 +25,8 @@ const POLL_MS = 200;
 const DRAIN_EVERY_MS = 50;
 /** Text that needs no quotes in a shell command. */
 const PLAIN = /^[A-Za-z0-9_@%+=:,./-]+$/;
+/** Text that double quotes don't protect on Windows. */
+const UNQUOTABLE = /["%\r\n]|\\$/;
 /**
  * Matches a placeholder in the restart command. `{name}` and `{instance_id}` don't match after a
  * `$`, where they are shell variables. The others do.
@@ -133,8 +136,21 @@ export function fillIn(command: string, id: number, address: NodeAddress): strin
           "set it, as a string, in the file that you pass to --config",
       );
     }
-    return PLAIN.test(value) ? value : `'${value.replaceAll("'", `'\\''`)}'`;
+    return quoted(value);
   });
+}
+
+/**
+ * Quotes a value for `sh`, or for `cmd.exe`.
+ *
+ * @throws {UsageError} if `cmd.exe` would interpret the value even in quotes
+ */
+export function quoted(value: string, isForCmd: boolean = isWindows): string {
+  if (isForCmd && UNQUOTABLE.test(value)) {
+    throw new UsageError(`--restart-cmd: ${JSON.stringify(value)} can't be quoted for cmd.exe`);
+  }
+  if (PLAIN.test(value)) return value;
+  return isForCmd ? `"${value}"` : `'${value.replaceAll("'", `'\\''`)}'`;
 }
 
 /** Prints what a restart would do, and whether it could start now. */
