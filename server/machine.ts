@@ -2,6 +2,7 @@ import { totalmem } from "node:os";
 import type { Worker } from "node:worker_threads";
 import type { HttpSettings } from "../http/settings.ts";
 import { listen } from "../http/transport/mod.ts";
+import { queryBootId } from "../io/boot_query.ts";
 import { SystemClock } from "../io/clock.ts";
 import { findCommit } from "../io/commit.ts";
 import { type Connections, ownConnections } from "../io/connections.ts";
@@ -96,7 +97,7 @@ export function systemMachine(): Machine {
       limitGarbage: (shortBytes, isStarting) =>
         limitGarbage(clock, () => residentBytes() > shortBytes, isStarting),
     },
-    bootId,
+    bootId: () => bootId() || queryBootId(),
     commit: findCommit,
     usage: processUsage,
     handleUse,

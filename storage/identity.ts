@@ -275,7 +275,12 @@ export function checkIdentity(
  * since.
  */
 export function mayHaveLostWrites(found: Identity, bootId: string): boolean {
-  return found.fsync === "never" && !found.clean && found.bootId !== bootId;
+  return hasUnsyncedWrites(found) && found.bootId !== bootId;
+}
+
+/** Whether the last run didn't fsync and didn't stop cleanly. */
+export function hasUnsyncedWrites(found: Identity): boolean {
+  return found.fsync === "never" && !found.clean;
 }
 
 async function readText(disk: Disk, path: string): Promise<string> {

@@ -5,6 +5,7 @@ import { FORMATION_LETTERS, newFormationId } from "../../storage/formation_id.ts
 import {
   checkIdentity,
   type FormationRecord,
+  hasUnsyncedWrites,
   type Identity,
   IDENTITY_FILE,
   IdentityMismatch,
@@ -152,13 +153,20 @@ export async function openStore(
       storeId = replacementOf(found.storeId, newId(io));
       found = undefined;
     }
+    const isUnsynced = found !== undefined && hasUnsyncedWrites(found);
+    // Don't assume a reboot: a cluster whose processes were all killed would give up all its data.
+    if (isUnsynced && bootId === "") {
+      log(
+        `${directory}: the node crashed with --fsync never, and can't read the machine's boot id; ` +
+          "if the machine went down, too, acknowledged writes may be missing",
+        "warn",
+      );
+    }
     const identity = {
       ...withOwnFormation(found ?? newIdentity(config, io, storeId), config, io),
       // After a crash with `--fsync never`, keep recording `never`: only a clean shutdown
       // would have synced that run's data.
-      fsync: found !== undefined && found.fsync === "never" && !found.clean
-        ? "never"
-        : config.fsync,
+      fsync: isUnsynced ? "never" : config.fsync,
       clean: false,
       bootId,
       ...config.restored !== undefined && { restored: config.restored },

@@ -140,6 +140,15 @@ Deno.test("openStore() refuses when unsynced writes may be lost with the machine
   await assert.rejects(mixed.open({}, "boot 2"), /acknowledged writes may be missing/);
 });
 
+Deno.test("openStore() warns about unsynced writes if it can't detect a reboot", async () => {
+  const at = machine();
+  await (await at.open({ fsync: "never" }, "")).started();
+  assert.equal(at.lines.length, 0);
+  at.die();
+  assert.equal((await at.open({ fsync: "never" }, "")).hasStarted, true);
+  assert.match(at.lines.join(), /boot id.*writes may be missing/);
+});
+
 Deno.test("openStore() trusts unsynced writes when the run ended in good order", async () => {
   const at = machine();
   const store = await at.open({ fsync: "never" });
