@@ -11,6 +11,7 @@ import {
   RETURN_MESSAGE,
 } from "../tests/folds/modules.ts";
 import { framed } from "../tests/http/documents.ts";
+import { needing } from "../tests/platform.ts";
 import { runStarved } from "../tests/starved.ts";
 import { ExecutorClosed, FoldExecutor, type FoldExecutorOptions } from "./executor.ts";
 import { foldMemoryOf } from "./memory.ts";
@@ -389,10 +390,10 @@ Deno.test("FoldExecutor blames no fold if the worker can't start", async () => {
   }, { spawn });
 });
 
-Deno.test("FoldExecutor fails without file descriptors, and works again afterwards", {
-  ignore: Deno.build.os === "windows",
-}, async () => {
-  const output = await runStarved(`
+Deno.test(
+  needing("ulimit", "FoldExecutor fails without file descriptors, and works again afterwards"),
+  async () => {
+    const output = await runStarved(`
     import { SystemClock } from ${JSON.stringify(import.meta.resolve("../io/clock.ts"))};
     import { FoldExecutor } from ${JSON.stringify(import.meta.resolve("./executor.ts"))};
     const executor = new FoldExecutor({ clock: new SystemClock() });
@@ -401,8 +402,9 @@ Deno.test("FoldExecutor fails without file descriptors, and works again afterwar
     release();
     console.log((await fold()).failure);
     executor.close();`);
-  assert.match(output, /^the worker for folds doesn't start: .*open files.*\nundefined\n$/);
-});
+    assert.match(output, /^the worker for folds doesn't start: .*open files.*\nundefined\n$/);
+  },
+);
 
 Deno.test("FoldExecutor.close() ends all calls", async () => {
   const executor = new FoldExecutor({ clock: new HandClock() });

@@ -59,7 +59,7 @@ function openLibrary() {
 type System = ReturnType<typeof openLibrary>["symbols"];
 
 /** Whether sockets can be closed, which needs Deno on Linux and the FFI permission. */
-export function canCloseConnections(): boolean {
+function canCloseConnections(): boolean {
   return isDeno && Deno.build.os === "linux" && isGranted({ name: "ffi" });
 }
 

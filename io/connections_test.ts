@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
-import { canCloseConnections, closeConnections, unacknowledgedBytes } from "./connections.ts";
+import { needing } from "../tests/platform.ts";
+import { closeConnections, unacknowledgedBytes } from "./connections.ts";
 
 Deno.test({
-  name: "closeConnections() closes those from an address, and no others",
-  ignore: !canCloseConnections(),
+  ...needing("/proc", "closeConnections() closes those from an address, and no others"),
   async fn() {
     for (const hostname of ["127.0.0.1", "::1"]) {
       const listener = Deno.listen({ hostname, port: 0 });

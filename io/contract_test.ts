@@ -3,6 +3,7 @@
 import assert from "node:assert/strict";
 import { certify, makeAuthority } from "../tests/fixtures/certificates.ts";
 import { VirtualTime } from "../tests/client/virtual_time.ts";
+import { needing } from "../tests/platform.ts";
 import { SimClock } from "../tests/sim/clock.ts";
 import { SimDisk } from "../tests/sim/disk.ts";
 import { SimNetwork } from "../tests/sim/network.ts";
@@ -479,8 +480,7 @@ networkTest("listen() shares a port when all ask for it", async ({ there, hostna
 });
 
 Deno.test({
-  name: "systemDisk waits for a file handle where the process has none left",
-  ignore: Deno.build.os === "windows",
+  ...needing("ulimit", "systemDisk waits for a file handle where the process has none left"),
   async fn() {
     const program = `
       const { systemDisk } = await import(${JSON.stringify(import.meta.resolve("./disk.ts"))});

@@ -1,4 +1,5 @@
 import assert from "node:assert/strict";
+import { needing } from "../tests/platform.ts";
 import { systemDisk } from "./disk.ts";
 
 Deno.test("makeDirectory() syncs the folder above each one that it makes", async () => {
@@ -20,11 +21,11 @@ Deno.test("makeDirectory() syncs the folder above each one that it makes", async
   }
 });
 
-Deno.test("a file can be written to while it is synced, though no handles are left", {
-  ignore: Deno.build.os === "windows",
-}, async () => {
-  const directory = await Deno.makeTempDir();
-  const program = `
+Deno.test(
+  needing("ulimit", "a file can be written to while it is synced, though no handles are left"),
+  async () => {
+    const directory = await Deno.makeTempDir();
+    const program = `
     import { systemDisk } from ${JSON.stringify(new URL("./disk.ts", import.meta.url).href)};
     const file = await systemDisk.open("${directory}/journal", { create: true });
     await file.sync();
@@ -35,32 +36,34 @@ Deno.test("a file can be written to while it is synced, though no handles are le
     await synced;
     console.log("done");
     Deno.exit(0);`;
-  const { stdout, stderr } = await new Deno.Command("sh", {
-    args: ["-c", 'ulimit -n 100; exec "$0" eval "$1"', Deno.execPath(), program],
-  }).output();
-  await Deno.remove(directory, { recursive: true });
-  const text = (bytes: Uint8Array) => new TextDecoder().decode(bytes);
-  assert.equal(text(stdout), "done\n", text(stderr));
-});
+    const { stdout, stderr } = await new Deno.Command("sh", {
+      args: ["-c", 'ulimit -n 100; exec "$0" eval "$1"', Deno.execPath(), program],
+    }).output();
+    await Deno.remove(directory, { recursive: true });
+    const text = (bytes: Uint8Array) => new TextDecoder().decode(bytes);
+    assert.equal(text(stdout), "done\n", text(stderr));
+  },
+);
 
-Deno.test("a file that was renamed is synced itself, and not what took its place", {
-  ignore: Deno.build.os !== "linux",
-}, async () => {
-  const directory = await Deno.makeTempDir();
-  const [old, path] = [`${directory}/old`, `${directory}/new`];
-  const file = await systemDisk.open(path, { create: true });
-  await systemDisk.rename(path, old);
-  const other = await systemDisk.open(path, { create: true });
-  other.close();
-  await file.sync();
-  const open = Array.from(Deno.readDirSync("/proc/self/fd"), ({ name }) => {
-    try {
-      return Deno.readLinkSync(`/proc/self/fd/${name}`);
-    } catch {
-      return ""; // the handle that listed the folder
-    }
-  });
-  assert.deepEqual(open.filter((name) => name.startsWith(directory)), [old]);
-  file.close();
-  await Deno.remove(directory, { recursive: true });
-});
+Deno.test(
+  needing("/proc", "a file that was renamed is synced itself, and not what took its place"),
+  async () => {
+    const directory = await Deno.makeTempDir();
+    const [old, path] = [`${directory}/old`, `${directory}/new`];
+    const file = await systemDisk.open(path, { create: true });
+    await systemDisk.rename(path, old);
+    const other = await systemDisk.open(path, { create: true });
+    other.close();
+    await file.sync();
+    const open = Array.from(Deno.readDirSync("/proc/self/fd"), ({ name }) => {
+      try {
+        return Deno.readLinkSync(`/proc/self/fd/${name}`);
+      } catch {
+        return ""; // the handle that listed the folder
+      }
+    });
+    assert.deepEqual(open.filter((name) => name.startsWith(directory)), [old]);
+    file.close();
+    await Deno.remove(directory, { recursive: true });
+  },
+);

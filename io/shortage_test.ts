@@ -1,4 +1,5 @@
 import assert from "node:assert/strict";
+import { needing } from "../tests/platform.ts";
 import { runStarved } from "../tests/starved.ts";
 import { retryOnShortage } from "./shortage.ts";
 
@@ -10,10 +11,13 @@ Deno.test("retryOnShortage() repeats after EMFILE, ENFILE and ENOMEM, and after 
   assert.equal(errors.length, 1);
 });
 
-Deno.test("without file descriptors, a disk waits and says so, and only a blocking open fails", {
-  ignore: Deno.build.os === "windows",
-}, async () => {
-  const output = await runStarved(`
+Deno.test(
+  needing(
+    "ulimit",
+    "without file descriptors, a disk waits and says so, and only a blocking open fails",
+  ),
+  async () => {
+    const output = await runStarved(`
     import { systemDisk as disk } from ${JSON.stringify(import.meta.resolve("./disk.ts"))};
     const path = ${JSON.stringify(import.meta.filename)};
     try { disk.openSync(path); } catch (error) { console.log(error.code); }
@@ -21,5 +25,6 @@ Deno.test("without file descriptors, a disk waits and says so, and only a blocki
     while (disk.shortage === undefined) await new Promise((done) => setTimeout(done, 50));
     release();
     console.log(await (await opened).size() > 0, disk.shortage);`);
-  assert.equal(output, "shortage\ntrue undefined\n");
-});
+    assert.equal(output, "shortage\ntrue undefined\n");
+  },
+);

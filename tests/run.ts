@@ -16,8 +16,12 @@
  * @module
  */
 
+import { createInterface } from "node:readline";
+import { Readable } from "node:stream";
+import { isWindows } from "../io/runtime.ts";
+import { killTree } from "./platform.ts";
 import { type Counts, countsOf } from "./runner/counts.ts";
-import { folderStage, type Stage, stages, suiteOf } from "./runner/stages.ts";
+import { folderStage, type Stage, stages, suiteOf, unsupported } from "./runner/stages.ts";
 import { paths } from "./conventions/source.ts";
 import { missing } from "./docs/programs.ts";
 import { isLong } from "./long.ts";
@@ -105,7 +109,7 @@ function choose(names: readonly string[]): readonly Stage[] {
 }
 
 async function run(stage: Stage): Promise<Result> {
-  const skipped = stage.needs && missing(stage.needs);
+  const skipped = unsupported(stage, Deno.build.os) ?? (stage.needs && missing(stage.needs));
   if (skipped) {
     console.log(stage.name.padEnd(12) + skipped);
     return { stage, passed: 0, failed: 0 };
@@ -131,21 +135,22 @@ async function run(stage: Stage): Promise<Result> {
 async function outputOf(stage: Stage): Promise<{ output: string; success: boolean }> {
   const { args, folders = [], jobs = 1, modules, minutesMax } = stage;
   const files = modules === undefined ? folders : await importing(stage, modules);
-  // With one pipe for both outputs, the lines stay in order.
-  const process = new Deno.Command("sh", {
-    args: ["-c", 'exec "$@" 2>&1', "sh", Deno.execPath(), ...args, ...files],
+  const process = new Deno.Command(Deno.execPath(), {
+    args: [...args, ...files],
     cwd: ROOT,
-    detached: true,
+    // For a process group. On Windows, each server would open a console window instead.
+    detached: !isWindows,
     env: {
       NO_COLOR: "1",
       DENO_NO_UPDATE_CHECK: "1",
       // Without a region or a key, the SDK for S3 would ask an address outside this machine.
       AWS_EC2_METADATA_DISABLED: "true",
       DENO_JOBS: String(jobs),
-      TMPDIR: folder,
+      ...isWindows ? { TEMP: folder, TMP: folder } : { TMPDIR: folder },
     },
     stdin: "null",
     stdout: "piped",
+    stderr: "piped",
   }).spawn();
   running.add(process);
   let late = "";
@@ -154,11 +159,14 @@ async function outputOf(stage: Stage): Promise<{ output: string; success: boolea
     end(process);
   }, minutesMax * MINUTE_MS);
   let output = "";
-  for await (const text of process.stdout.pipeThrough(new TextDecoderStream())) {
-    output += text;
-    progress.set(stage, (progress.get(stage) ?? 0) + text.split(PASSED).length - 1);
-    if (isAlone) await Deno.stdout.write(new TextEncoder().encode(text));
-  }
+  // Read whole lines, so that one output can't break up a line of the other.
+  await Promise.all([process.stdout, process.stderr].map(async (pipe) => {
+    for await (const line of createInterface({ input: Readable.from(pipe), crlfDelay: Infinity })) {
+      output += `${line}\n`;
+      if (PASSED.test(line)) progress.set(stage, (progress.get(stage) ?? 0) + 1);
+      if (isAlone) console.log(line);
+    }
+  }));
   const { success } = await process.status;
   // The program is about to exit.
   if (isInterrupted) await new Promise(() => {});
@@ -194,6 +202,11 @@ async function importing({ folders = [], apart }: Stage, count: number): Promise
 
 /** Ends a stage and all servers that it has started, since they are in one process group. */
 async function end(process: Deno.ChildProcess): Promise<void> {
+  if (isWindows) {
+    killTree(process.pid);
+    await process.status;
+    return;
+  }
   signal(process, "SIGTERM");
   const timer = setTimeout(() => signal(process, "SIGKILL"), GRACE_MS);
   await process.status;
@@ -205,7 +218,8 @@ function signal({ pid }: Deno.ChildProcess, name: Deno.Signal): void {
   try {
     Deno.kill(-pid, name);
   } catch (error) {
-    // All processes have already ended.
-    if (!(error instanceof Deno.errors.NotFound)) throw error;
+    // All processes have already ended. macOS denies the signal if only zombies are left.
+    const { NotFound, PermissionDenied } = Deno.errors;
+    if (!(error instanceof NotFound || error instanceof PermissionDenied)) throw error;
   }
 }

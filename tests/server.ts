@@ -12,8 +12,14 @@
  * @module
  */
 
+import { spawn, type SpawnOptions } from "node:child_process";
+import { once } from "node:events";
+import { closeSync, openSync } from "node:fs";
+import { constants } from "node:os";
 import { fileURLToPath } from "node:url";
+import { isWindows } from "../io/runtime.ts";
 import { isLong } from "./long.ts";
+import { killTree } from "./platform.ts";
 
 /** Options of {@linkcode startServer}. */
 export interface ServerOptions {
@@ -49,13 +55,19 @@ export interface Exit {
   readonly signal: Deno.Signal | null;
 }
 
+/** A process that has started. */
+interface Child {
+  readonly pid: number;
+  readonly status: Promise<Exit>;
+}
+
 const MAIN = fileURLToPath(new URL("../mod.ts", import.meta.url));
 const START_MS_MAX = 120_000;
 const STOP_MS_MAX = 15_000;
 const POLL_MS = 15;
 
 /** These processes are killed when the test process exits. */
-const running = new Set<Deno.ChildProcess>();
+const running = new Set<Child>();
 globalThis.addEventListener("unload", () => {
   for (const child of running) signal(child, "SIGKILL");
 });
@@ -116,7 +128,7 @@ export class ServerProcess implements AsyncDisposable {
   readonly #folder: string;
   /** Data directory. Not used in memory mode. */
   readonly dataDir: string;
-  #child: Deno.ChildProcess | undefined;
+  #child: Child | undefined;
   #url = "";
   #adminUrl = "";
   #starts = 0;
@@ -167,40 +179,32 @@ export class ServerProcess implements AsyncDisposable {
   async restart(args: readonly string[] = this.#options.args ?? []): Promise<void> {
     if (this.#child !== undefined) await this.stop();
     const start = ++this.#starts;
-    const [program = "", ...first] = this.#options.command ?? serverCommand();
     const storage = this.#options.memory === true ? ["--raft-memory"] : [
       "--data-dir",
       this.dataDir,
     ];
     const own = ["--listen", "127.0.0.1:0", "--admin-listen", "127.0.0.1:0"];
     const flags = [...own, ...storage, ...args];
+    const { command = serverCommand(), cwd, env = {}, handlesMax } = this.#options;
     // `exec` keeps the process id, so that signals reach the server and not the shell.
-    const child = new Deno.Command("sh", {
-      args: [
-        "-c",
-        '[ -z "$1" ] || ulimit -n "$1"; out=$2; err=$3; shift 3; exec "$@" >"$out" 2>"$err"',
-        "sh",
-        String(this.#options.handlesMax ?? ""),
-        `${this.#folder}/stdout.${start}`,
-        `${this.#folder}/stderr.${start}`,
-        program,
-        ...first,
-        ...flags,
-      ],
-      cwd: this.#options.cwd,
-      env: environment(this.#options.env ?? {}),
-      clearEnv: true,
-      stdin: "null",
-      stdout: "null",
-      stderr: "null",
-    }).spawn();
+    const limit = handlesMax === undefined
+      ? []
+      : ["sh", "-c", `ulimit -n ${handlesMax}; exec "$@"`, "sh"];
+    const outputs = ["stdout", "stderr"].map((name) => `${this.#folder}/${name}.${start}`);
+    const child = await spawnToFiles([...limit, ...command, ...flags], outputs, {
+      cwd,
+      env: environment(env),
+    });
     this.#child = child;
     running.add(child);
     child.status.then(() => running.delete(child));
     this.#url = await this.#listening(child, start);
   }
 
-  /** Sends SIGTERM and waits for the exit. After 15 s, kills the process and throws an error. */
+  /**
+   * Sends SIGTERM and waits for the exit. After 15 s, kills the process and throws an error. Windows
+   * can't send signals, so there this is the same as `kill()`.
+   */
   async stop(): Promise<Exit> {
     return await this.#end("SIGTERM");
   }
@@ -217,8 +221,12 @@ export class ServerProcess implements AsyncDisposable {
     return { code, signal };
   }
 
-  /** Returns the resident memory in bytes, or the most that it ever was. Only on Linux. */
+  /** Returns the resident memory in bytes, or, only on Linux, the most that it ever was. */
   async residentBytes(name: "VmRSS" | "VmHWM" = "VmRSS"): Promise<number> {
+    if (Deno.build.os !== "linux" && name === "VmRSS") {
+      const metrics = await (await fetch(`${this.url}/__ursula/metrics`)).json();
+      return metrics.process.resident_bytes;
+    }
     const status = await Deno.readTextFile(`/proc/${this.pid}/status`);
     const kibibytes = new RegExp(`^${name}:\\s+(\\d+) kB$`, "m").exec(status)?.[1];
     if (kibibytes === undefined) throw new Error(`no ${name} in /proc/PID/status`);
@@ -231,7 +239,7 @@ export class ServerProcess implements AsyncDisposable {
     await Deno.remove(this.#folder, { recursive: true });
   }
 
-  #running(): Deno.ChildProcess {
+  #running(): Child {
     if (this.#child === undefined) throw new Error("the server does not run");
     return this.#child;
   }
@@ -253,7 +261,7 @@ export class ServerProcess implements AsyncDisposable {
     return { code: status.code, signal: status.signal };
   }
 
-  async #listening(child: Deno.ChildProcess, start: number): Promise<string> {
+  async #listening(child: Child, start: number): Promise<string> {
     const deadline = performance.now() + START_MS_MAX;
     while (performance.now() < deadline) {
       const printed = await textOf(`${this.#folder}/stdout.${start}`);
@@ -280,6 +288,23 @@ export class ServerProcess implements AsyncDisposable {
   }
 }
 
+/** Starts a command that writes its standard output and error to the two files. */
+async function spawnToFiles(
+  [program = "", ...args]: readonly string[],
+  paths: readonly string[],
+  options: SpawnOptions,
+): Promise<Child> {
+  const files = paths.map((path) => openSync(path, "w"));
+  const child = spawn(program, args, { ...options, stdio: ["ignore", ...files] });
+  for (const file of files) closeSync(file);
+  if (child.pid === undefined) throw (await once(child, "error"))[0];
+  const status = once(child, "exit").then(([code, signal]) => ({
+    code: code ?? 128 + constants.signals[signal as NodeJS.Signals],
+    signal,
+  }));
+  return { pid: child.pid, status };
+}
+
 function environment(more: Readonly<Record<string, string>>): Record<string, string> {
   const env: Record<string, string> = {};
   for (const [name, value] of Object.entries(Deno.env.toObject())) {
@@ -288,9 +313,11 @@ function environment(more: Readonly<Record<string, string>>): Record<string, str
   return { ...env, NO_COLOR: "1", ...more };
 }
 
-function signal(child: Deno.ChildProcess, how: Deno.Signal): void {
+function signal(child: Child, how: Deno.Signal): void {
+  if (!running.has(child)) return;
+  if (isWindows) return killTree(child.pid);
   try {
-    child.kill(how);
+    Deno.kill(child.pid, how);
   } catch {
     // The process has already ended.
   }

@@ -26,3 +26,19 @@ jobs:
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - uses: ./.github/actions/rust
       - run: .ci/run
+
+  first-steps:
+    strategy:
+      fail-fast: false
+      matrix:
+        os: [macos-latest, windows-latest]
+    runs-on: ${{ matrix.os }}
+    timeout-minutes: 45
+    steps:
+      - uses: actions/checkout@v5
+      - uses: actions/setup-node@v5
+        with:
+          # The oldest version that the README allows.
+          node-version: 20
+      - run: npx --yes deno@2.9.6 task first-steps
+      - run: npm test

@@ -1,4 +1,5 @@
 import assert from "node:assert/strict";
+import { needing } from "../../tests/platform.ts";
 import { curlCommand } from "./curl.ts";
 
 const url = "http://127.0.0.1:4437/demo/hello";
@@ -19,7 +20,7 @@ Deno.test("curlCommand() reads the token from a variable", () => {
   );
 });
 
-Deno.test("curlCommand() quotes words for a shell", async () => {
+Deno.test(needing("a POSIX shell", "curlCommand() quotes words for a shell"), async () => {
   const data = `it's "$HOME" \`id\` $(id) \\ @file\n;&|<>*?!`;
   for (const inLines of [false, true]) {
     const command = curlCommand({ url, headers: { "Content-Type": "a'b" }, data, inLines });

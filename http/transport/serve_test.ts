@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { canSharePort } from "../../io/socket.ts";
 import { certify, makeAuthority } from "../../tests/fixtures/certificates.ts";
+import { needing } from "../../tests/platform.ts";
 import { type Reply, respond } from "../reply.ts";
 import type { Handler } from "../handler.ts";
 import { listen } from "./serve.ts";
@@ -9,33 +10,39 @@ const yes: Handler = () => Promise.resolve(respond(200, {}, "yes"));
 
 const LOCAL = { hostname: "127.0.0.1", port: 0, shared: false, log: () => {} };
 
-Deno.test("canSharePort() is true if two listeners can share a port", async () => {
-  assert.equal(canSharePort(), true, "the project's configuration asks for it");
-  const first = await listen(yes, { ...LOCAL, shared: true });
-  const second = await listen(yes, { ...LOCAL, port: first.port, shared: true, joins: true });
-  assert.equal(second.port, first.port);
-  assert.equal(await (await fetch(`http://127.0.0.1:${first.port}`)).text(), "yes");
-  await first.stop();
-  assert.equal(await (await fetch(`http://127.0.0.1:${first.port}`)).text(), "yes");
-  await second.stop();
-});
+Deno.test(
+  needing("shared ports", "canSharePort() is true if two listeners can share a port"),
+  async () => {
+    assert.equal(canSharePort(), true, "the project's configuration asks for it");
+    const first = await listen(yes, { ...LOCAL, shared: true });
+    const second = await listen(yes, { ...LOCAL, port: first.port, shared: true, joins: true });
+    assert.equal(second.port, first.port);
+    assert.equal(await (await fetch(`http://127.0.0.1:${first.port}`)).text(), "yes");
+    await first.stop();
+    assert.equal(await (await fetch(`http://127.0.0.1:${first.port}`)).text(), "yes");
+    await second.stop();
+  },
+);
 
-Deno.test("listen() gives a shard with a lower weight fewer connections", async () => {
-  const no: Handler = () => Promise.resolve(respond(200, {}, "no"));
-  const options = { ...LOCAL, shared: true, isForClients: true };
-  const light = await listen(yes, { ...options, weight: 0 });
-  const other = await listen(no, { ...options, port: light.port, joins: true });
-  let count = 0;
-  for (let n = 0; n < 300; n++) {
-    const response = await fetch(`http://127.0.0.1:${light.port}`, {
-      headers: { connection: "close" },
-    });
-    if (await response.text() === "yes") count++;
-  }
-  await Promise.all([light.stop(), other.stop()]);
-  // 33 are expected, and 150 without weights. Both bounds are over five standard deviations away.
-  assert.ok(count > 0 && count < 90, `${count} connections`);
-});
+Deno.test(
+  needing("shared ports", "listen() gives a shard with a lower weight fewer connections"),
+  async () => {
+    const no: Handler = () => Promise.resolve(respond(200, {}, "no"));
+    const options = { ...LOCAL, shared: true, isForClients: true };
+    const light = await listen(yes, { ...options, weight: 0 });
+    const other = await listen(no, { ...options, port: light.port, joins: true });
+    let count = 0;
+    for (let n = 0; n < 300; n++) {
+      const response = await fetch(`http://127.0.0.1:${light.port}`, {
+        headers: { connection: "close" },
+      });
+      if (await response.text() === "yes") count++;
+    }
+    await Promise.all([light.stop(), other.stop()]);
+    // 33 are expected, and 150 without weights. Both bounds are over five standard deviations away.
+    assert.ok(count > 0 && count < 90, `${count} connections`);
+  },
+);
 
 Deno.test("canSharePort() is false without --unstable-net", async () => {
   const program = `
@@ -55,15 +62,18 @@ Deno.test("listen() throws when the port is taken", async () => {
   await first.stop();
 });
 
-Deno.test("listen() throws if another server shares the port between its shards", async () => {
-  const other = await listen(yes, { ...LOCAL, shared: true });
-  const taken = { ...LOCAL, port: other.port };
-  await assert.rejects(listen(yes, { ...taken, shared: true }), { code: "in_use" });
-  await assert.rejects(listen(yes, { ...taken, hostname: "0.0.0.0", shared: true }));
-  const tls = await certify(await makeAuthority("any"));
-  await assert.rejects(listen(yes, { ...taken, tls }), { code: "in_use" });
-  await other.stop();
-});
+Deno.test(
+  needing("shared ports", "listen() throws if another server shares the port between its shards"),
+  async () => {
+    const other = await listen(yes, { ...LOCAL, shared: true });
+    const taken = { ...LOCAL, port: other.port };
+    await assert.rejects(listen(yes, { ...taken, shared: true }), { code: "in_use" });
+    await assert.rejects(listen(yes, { ...taken, hostname: "0.0.0.0", shared: true }));
+    const tls = await certify(await makeAuthority("any"));
+    await assert.rejects(listen(yes, { ...taken, tls }), { code: "in_use" });
+    await other.stop();
+  },
+);
 
 Deno.test("stop() finishes current requests, and accepts no new ones", async () => {
   const reply = Promise.withResolvers<Reply>();
@@ -127,7 +137,7 @@ Deno.test("renew() uses the new certificate, with or without a shared port", asy
     }).output();
     assert.equal(
       new TextDecoder().decode(stdout).trim(),
-      `${flags.length > 0} yes refused refused yes at last refused`,
+      `${flags.length > 0 && canSharePort()} yes refused refused yes at last refused`,
     );
   }
 });

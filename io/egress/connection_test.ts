@@ -5,6 +5,7 @@
 
 import assert from "node:assert/strict";
 import { certify, makeAuthority } from "../../tests/fixtures/certificates.ts";
+import { needing } from "../../tests/platform.ts";
 import { SystemClock } from "../clock.ts";
 import { HttpWebhookClient, type HttpWebhookClientOptions } from "./client.ts";
 import { Sockets } from "./connection.ts";
@@ -202,18 +203,22 @@ Deno.test("webhooks fail if the proxy refuses", async () => {
   });
 });
 
-Deno.test("webhooks try the next address if one accepts no connection", {
-  ignore: Deno.build.os !== "linux",
-}, async () => {
-  await serving(async (to) => {
-    // No other process uses the port at this moment.
-    Deno.listen({ hostname: "127.0.0.2", port: to }).close();
-    const url = `https://worker.example:${to}/`;
-    const expected = `200 worker.example:${to} body`;
-    assert.equal(told(await send(url, ["127.0.0.2", "127.0.0.1"])), expected);
-    assert.match(
-      told(await send(url, ["127.0.0.2"])),
-      /^unreachable: cannot connect: ECONNREFUSED/,
-    );
-  });
-});
+Deno.test(
+  needing(
+    "several loopback addresses",
+    "webhooks try the next address if one accepts no connection",
+  ),
+  async () => {
+    await serving(async (to) => {
+      // No other process uses the port at this moment.
+      Deno.listen({ hostname: "127.0.0.2", port: to }).close();
+      const url = `https://worker.example:${to}/`;
+      const expected = `200 worker.example:${to} body`;
+      assert.equal(told(await send(url, ["127.0.0.2", "127.0.0.1"])), expected);
+      assert.match(
+        told(await send(url, ["127.0.0.2"])),
+        /^unreachable: cannot connect: ECONNREFUSED/,
+      );
+    });
+  },
+);

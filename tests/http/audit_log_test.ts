@@ -3,6 +3,7 @@
 import assert from "node:assert/strict";
 import { ADMIN_PATHS } from "../../protocol/mod.ts";
 import { authFileOf, bearer } from "../fixtures/tokens.ts";
+import { needing } from "../platform.ts";
 import { SMALL, startServer } from "../server.ts";
 import { send, start } from "./client.ts";
 import { assertError, assertStatus } from "./expect.ts";
@@ -78,23 +79,30 @@ Deno.test("the audit log has the changes of operators on all shards, even after 
   });
 });
 
-Deno.test("an audit log that nobody reads only delays changes for a while, and loses no line", async () => {
-  await folderFor(async (folder) => {
-    const file = `${folder}/pipe`;
-    await new Deno.Command("mkfifo", { args: [file] }).output();
-    await using server = await start({ memory: true, args: ["--audit-log", file] });
-    const key = `${server.adminUrl}/__ursula/webhook-key`;
-    assertStatus(await send(key, "POST"), 200);
-    assertStatus(await send(`${server.url}/v1/stream/a`, "PUT", { headers: TEXT }), 201);
-    assert.match(await server.stderr(), /the audit log is missing a line.*webhook-key/);
-    const reader = new Deno.Command("head", { args: ["-n", "1", file], stdout: "piped" }).output();
-    assert.match(new TextDecoder().decode((await reader).stdout), /webhook-key/);
-  });
-});
+Deno.test(
+  needing(
+    "FIFOs",
+    "an audit log that nobody reads only delays changes for a while, and loses no line",
+  ),
+  async () => {
+    await folderFor(async (folder) => {
+      const file = `${folder}/pipe`;
+      await new Deno.Command("mkfifo", { args: [file] }).output();
+      await using server = await start({ memory: true, args: ["--audit-log", file] });
+      const key = `${server.adminUrl}/__ursula/webhook-key`;
+      assertStatus(await send(key, "POST"), 200);
+      assertStatus(await send(`${server.url}/v1/stream/a`, "PUT", { headers: TEXT }), 201);
+      assert.match(await server.stderr(), /the audit log is missing a line.*webhook-key/);
+      const reader = new Deno.Command("head", { args: ["-n", "1", file], stdout: "piped" })
+        .output();
+      assert.match(new TextDecoder().decode((await reader).stdout), /webhook-key/);
+    });
+  },
+);
 
 Deno.test("a server doesn't start if it can't write its audit log", async () => {
   const starting = start({ memory: true, args: ["--audit-log", "/no/such/folder/log"] });
-  await assert.rejects(starting, /cannot write to \/no\/such\/folder\/log \(--audit-log\)/);
+  await assert.rejects(starting, /cannot write to (\w:)?.no.such.folder.log \(--audit-log\)/);
 });
 
 Deno.test("without an auth file, web pages of other machines can't change anything", async () => {

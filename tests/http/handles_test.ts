@@ -6,6 +6,7 @@
 
 import assert from "node:assert/strict";
 import { variants } from "../long.ts";
+import { needing } from "../platform.ts";
 import { type ServerProcess, SMALL, startServer } from "../server.ts";
 import { send } from "./client.ts";
 import { eventually, pause } from "./expect.ts";
@@ -20,12 +21,9 @@ const REFUSED_MIN = 3;
 /** A few appends of this size need new files for the journal. */
 const APPEND_BYTES = 4 * 2 ** 20;
 
-const ignore = Deno.build.os === "windows";
-
 for (const cores of variants(["2", "1"])) {
   Deno.test(
-    `idle connections don't use up all handles, ${cores} shards`,
-    { ignore },
+    needing("/proc", `idle connections don't use up all handles, ${cores} shards`),
     async () => {
       await using server = await startServer({
         handlesMax: HANDLES_MAX,
@@ -58,8 +56,7 @@ for (const cores of variants(["2", "1"])) {
 }
 
 Deno.test(
-  "live readers don't use up all handles, and additional ones get 503",
-  { ignore },
+  needing("/proc", "live readers don't use up all handles, and additional ones get 503"),
   async () => {
     await using server = await startServer({ handlesMax: HANDLES_MAX, memory: true, env: SMALL });
     const url = `${server.url}/v1/stream/a`;

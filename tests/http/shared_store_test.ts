@@ -1,6 +1,7 @@
 /** A bucket that a copy of the disks, empty disks, or a server with a wrong endpoint uses. */
 
 import assert from "node:assert/strict";
+import { cp } from "node:fs/promises";
 import { s3Flags, type S3Server, startS3 } from "../cold/s3_servers.ts";
 import { runProgram, type ServerOptions } from "../server.ts";
 import { send, type Server, start } from "./client.ts";
@@ -49,7 +50,7 @@ Deno.test("a copy of a server's disks and the original can use the same bucket",
     assertStatus(await send(server.url + PATH, "PUT", { headers: TYPE }), 201);
     await appendCold(server, "a");
     await server.stop();
-    await new Deno.Command("cp", { args: ["-r", `${server.dataDir}/.`, copied] }).output();
+    await cp(server.dataDir, copied, { recursive: true });
     await server.restart();
     await appendCold(server, "b");
     await using copy = await start(optionsFor(s3, copied));

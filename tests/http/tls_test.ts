@@ -4,6 +4,7 @@ import assert from "node:assert/strict";
 import { certify, makeAuthority, writeCertified } from "../fixtures/certificates.ts";
 import { givenUpstream } from "../fixtures/upstream.ts";
 import { variants } from "../long.ts";
+import { needing } from "../platform.ts";
 import { runProgram, type ServerProcess, SMALL, startServer } from "../server.ts";
 import { eventually, pause } from "./expect.ts";
 import { type Served, start } from "./client.ts";
@@ -60,68 +61,74 @@ async function shows(authority: string, server: ServerProcess): Promise<boolean>
 }
 
 for (const [cores, how] of variants([[2, "by itself"], [1, "on SIGHUP"]] as const)) {
-  Deno.test(`--tls-cert is reloaded ${how} under load, with ${cores} shards`, async () => {
-    const folder = await Deno.makeTempDir({ prefix: "ursula-tls-" });
-    const [before, after] = [await makeAuthority("before"), await makeAuthority("after")];
-    const files = await writeCertified(`${folder}/node`, await certify(before));
-    const args = ["--tls-cert", files.certificate, "--tls-key", files.key];
-    const server = await startServer({
-      memory: true,
-      env: SMALL,
-      args: [...args, "--core-count", String(cores)],
-    });
-    try {
-      assert.match(await server.stdout(), /listening on https:\/\/127/);
-      await checkRenewal(server, folder, before, after, how === "on SIGHUP");
-      await checkBroken(server, files, after.pem);
-      assert.deepEqual(await server.stop(), { code: 0, signal: null });
-    } finally {
-      await server[Symbol.asyncDispose]();
-      await Deno.remove(folder, { recursive: true });
-    }
-  });
+  Deno.test(
+    needing("shared ports", `--tls-cert is reloaded ${how} under load, with ${cores} shards`),
+    async () => {
+      const folder = await Deno.makeTempDir({ prefix: "ursula-tls-" });
+      const [before, after] = [await makeAuthority("before"), await makeAuthority("after")];
+      const files = await writeCertified(`${folder}/node`, await certify(before));
+      const args = ["--tls-cert", files.certificate, "--tls-key", files.key];
+      const server = await startServer({
+        memory: true,
+        env: SMALL,
+        args: [...args, "--core-count", String(cores)],
+      });
+      try {
+        assert.match(await server.stdout(), /listening on https:\/\/127/);
+        await checkRenewal(server, folder, before, after, how === "on SIGHUP");
+        await checkBroken(server, files, after.pem);
+        assert.deepEqual(await server.stop(), { code: 0, signal: null });
+      } finally {
+        await server[Symbol.asyncDispose]();
+        await Deno.remove(folder, { recursive: true });
+      }
+    },
+  );
 }
 
-Deno.test("the proxy continues its answers, and begins new ones, after a reload", async () => {
-  const folder = await Deno.makeTempDir({ prefix: "ursula-tls-" });
-  try {
-    const authority = await makeAuthority();
-    const files = await writeCertified(`${folder}/node`, await certify(authority));
-    await using upstream = await givenUpstream();
-    await using server = await startServer({
-      memory: true,
-      env: SMALL,
-      args: [
-        ...["--tls-cert", files.certificate, "--tls-key", files.key],
-        ...["--core-count", "1", "--proxy-allow", `${upstream.url}/*`],
-      ],
-    });
-    const begin = async () => {
-      using client = new TlsClient(authority.pem, server);
-      const asked = upstream.next().then(({ response }) => {
-        response.writeHead(200, TYPE).flushHeaders();
-        return response;
+Deno.test(
+  needing("POSIX signals", "the proxy continues its answers, and begins new ones, after a reload"),
+  async () => {
+    const folder = await Deno.makeTempDir({ prefix: "ursula-tls-" });
+    try {
+      const authority = await makeAuthority();
+      const files = await writeCertified(`${folder}/node`, await certify(authority));
+      await using upstream = await givenUpstream();
+      await using server = await startServer({
+        memory: true,
+        env: SMALL,
+        args: [
+          ...["--tls-cert", files.certificate, "--tls-key", files.key],
+          ...["--core-count", "1", "--proxy-allow", `${upstream.url}/*`],
+        ],
       });
-      const headers = { "upstream-url": `${upstream.url}/chat`, "upstream-method": "GET" };
-      const answer = await client.ask("POST", "/v1/proxy", undefined, headers);
-      assert.equal(answer.status, 201, await answer.text());
-      return { path: answer.headers.get("location")?.slice(server.url.length), to: await asked };
-    };
-    const earlier = await begin();
-    await writeCertified(`${folder}/node`, await certify(authority));
-    Deno.kill(server.pid, "SIGHUP");
-    await eventually(async () => /are reloaded/.test(await server.stderr()), "reloaded");
-    await eventually(() => shows(authority.pem, server), "the new listener answers");
-    using later = new TlsClient(authority.pem, server);
-    for (const { path, to } of [earlier, await begin()]) {
-      to.end("tea");
-      const answer = await later.ask("GET", `${path}&offset=-1&live=long-poll`);
-      assert.equal(await answer.text(), "tea");
+      const begin = async () => {
+        using client = new TlsClient(authority.pem, server);
+        const asked = upstream.next().then(({ response }) => {
+          response.writeHead(200, TYPE).flushHeaders();
+          return response;
+        });
+        const headers = { "upstream-url": `${upstream.url}/chat`, "upstream-method": "GET" };
+        const answer = await client.ask("POST", "/v1/proxy", undefined, headers);
+        assert.equal(answer.status, 201, await answer.text());
+        return { path: answer.headers.get("location")?.slice(server.url.length), to: await asked };
+      };
+      const earlier = await begin();
+      await writeCertified(`${folder}/node`, await certify(authority));
+      Deno.kill(server.pid, "SIGHUP");
+      await eventually(async () => /are reloaded/.test(await server.stderr()), "reloaded");
+      await eventually(() => shows(authority.pem, server), "the new listener answers");
+      using later = new TlsClient(authority.pem, server);
+      for (const { path, to } of [earlier, await begin()]) {
+        to.end("tea");
+        const answer = await later.ask("GET", `${path}&offset=-1&live=long-poll`);
+        assert.equal(await answer.text(), "tea");
+      }
+    } finally {
+      await Deno.remove(folder, { recursive: true });
     }
-  } finally {
-    await Deno.remove(folder, { recursive: true });
-  }
-});
+  },
+);
 
 type Authority = Awaited<ReturnType<typeof makeAuthority>>;
 
@@ -282,14 +289,21 @@ Deno.test("a node doesn't start with invalid files, and says what is wrong", asy
   await Deno.remove(folder, { recursive: true });
 });
 
-Deno.test("SIGHUP doesn't end a node without files to reload", async () => {
-  await using server = await startServer({ memory: true, env: SMALL, args: ["--core-count", "1"] });
-  Deno.kill(server.pid, "SIGHUP");
-  await eventually(
-    async () => /nothing to reload/.test(await server.stderr()),
-    "it says so",
-  );
-  const answer = await fetch(`${server.url}/healthz`);
-  assert.equal(await answer.text(), "ok\n");
-  assert.deepEqual(await server.stop(), { code: 0, signal: null });
-});
+Deno.test(
+  needing("POSIX signals", "SIGHUP doesn't end a node without files to reload"),
+  async () => {
+    await using server = await startServer({
+      memory: true,
+      env: SMALL,
+      args: ["--core-count", "1"],
+    });
+    Deno.kill(server.pid, "SIGHUP");
+    await eventually(
+      async () => /nothing to reload/.test(await server.stderr()),
+      "it says so",
+    );
+    const answer = await fetch(`${server.url}/healthz`);
+    assert.equal(await answer.text(), "ok\n");
+    assert.deepEqual(await server.stop(), { code: 0, signal: null });
+  },
+);

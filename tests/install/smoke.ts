@@ -11,6 +11,7 @@
 
 import { Command } from "commander";
 import assert from "node:assert/strict";
+import { isWindows } from "../../io/runtime.ts";
 import { send } from "../http/client.ts";
 import { assertStatus, eventually } from "../http/expect.ts";
 import { EventReader } from "../http/sse.ts";
@@ -90,6 +91,8 @@ async function loadConsole(url: string): Promise<void> {
 /** Also waits for the log, because `npx` exits while the server still uses its data directory. */
 async function stop(server: ServerProcess, times: number): Promise<void> {
   await server.stop();
+  // On Windows, the server was killed.
+  if (isWindows) return;
   await eventually(
     async () => (await server.stderr()).split(" stopped: all ").length > times,
     "the server has stopped",

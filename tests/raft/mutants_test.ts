@@ -1,6 +1,7 @@
 /** The simulation notices every change in `raft/testing/mutants.ts`. */
 
 import assert from "node:assert/strict";
+import { pathToFileURL } from "node:url";
 import { type Mutant, MUTANTS } from "../../raft/testing/mutants.ts";
 import { simulate } from "../../raft/testing/simulation.ts";
 
@@ -54,7 +55,7 @@ function firstFault(
 
 for (const mutant of MUTANTS) {
   Deno.test(`simulate() fails without this: ${mutant.without}`, async () => {
-    const folder = new URL(`file://${await Deno.makeTempDir()}/`);
+    const folder = pathToFileURL(`${await Deno.makeTempDir()}/`);
     try {
       const fault = firstFault(await broken(mutant, folder), mutant.seed, {}, mutant.leaving);
       assert.notEqual(fault, undefined, `not within ${SEEDS_MAX} seeds`);

@@ -84,6 +84,8 @@ const PYTHON = ["tests/python"];
 const RUST = ["tests/rust"];
 /** Tests that take long, or measure gaps in a cluster's writes. */
 const LONG = ["tests/long", "tests/disasters"];
+/** Tests that also run on macOS and Windows. */
+const PORTABLE = [...UNITS, ...HTTP, ...SCALING, ...SIMULATED];
 
 /** The stages of `npm test`. They need only Node and npm, and five minutes on two cores. */
 const QUICK = [
@@ -171,6 +173,17 @@ export function stages(isLong: boolean): Stage[] {
 /** Returns the stages of `npm test`, or those of `npm run test:integration`, which are all others. */
 export function suiteOf(all: readonly Stage[], suite: "quick" | "integration"): Stage[] {
   return all.filter(({ name }) => QUICK.includes(name) === (suite === "quick"));
+}
+
+/**
+ * Returns why an operating system skips a stage; undefined if it runs it. The integration tests use
+ * Linux's signals, loopback addresses and programs throughout.
+ */
+export function unsupported({ folders = [] }: Stage, os: typeof Deno.build.os): string | undefined {
+  const isPortable = folders.every((path) =>
+    PORTABLE.some((one) => `${path}/`.startsWith(`${one}/`))
+  );
+  return os === "linux" || isPortable ? undefined : " (skipped: needs Linux)";
 }
 
 /** Returns a stage with the tests of a folder, such as `raft/`, or undefined if no stage has them. */

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { paths } from "../conventions/source.ts";
-import { folderStage, stages, suiteOf } from "./stages.ts";
+import { folderStage, stages, suiteOf, unsupported } from "./stages.ts";
 
 Deno.test("suiteOf() puts each stage into one suite, and the quick one needs no other programs", () => {
   const all = stages(false), quick = suiteOf(all, "quick"), rest = suiteOf(all, "integration");
@@ -28,4 +28,12 @@ Deno.test("folderStage() runs the tests of a folder like its stage", () => {
   });
   assert.deepEqual(folderStage(all, "tests/ctl/")?.folders, ["tests/ctl"]);
   assert.equal(folderStage(all, "docs/"), undefined);
+});
+
+Deno.test("unsupported() skips integration tests outside Linux, and nothing of npm test", () => {
+  const all = stages(false);
+  assert.deepEqual(all.filter((stage) => unsupported(stage, "linux")), []);
+  const skipped = all.filter((stage) => unsupported(stage, "windows"));
+  assert.deepEqual(suiteOf(skipped, "quick"), []);
+  assert.ok(skipped.some(({ name }) => name === "servers"));
 });
