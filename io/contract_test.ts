@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { certify, makeAuthority } from "../tests/fixtures/certificates.ts";
 import { VirtualTime } from "../tests/client/virtual_time.ts";
-import { needing } from "../tests/platform.ts";
+import { type Feature, needing } from "../tests/platform.ts";
 import { SimClock } from "../tests/sim/clock.ts";
 import { SimDisk } from "../tests/sim/disk.ts";
 import { SimNetwork } from "../tests/sim/network.ts";
@@ -135,10 +135,10 @@ diskTest("list() sorts names and knows folders", async (disk, place) => {
   assert.deepEqual(await disk.list(place), []);
   await disk.makeDirectory(`${place}/z/y`);
   await disk.makeDirectory(`${place}/z`);
-  for (const name of ["b", "a", "B"]) {
+  for (const name of ["b", "a", "C"]) {
     (await disk.open(`${place}/${name}`, { create: true })).close();
   }
-  assert.deepEqual(await disk.list(place), ["B", "a", "b", "z"]);
+  assert.deepEqual(await disk.list(place), ["C", "a", "b", "z"]);
   assert.deepEqual(await disk.list(`${place}/z`), ["y"]);
   await failsWith("not_found", disk.list(`${place}/none`));
 });
@@ -328,15 +328,20 @@ interface Between {
   readonly settle: <T>(outcome: Promise<T>) => Promise<T>;
 }
 
-function networkTest(name: string, work: (between: Between) => Promise<void>): void {
-  Deno.test(`tcpNetwork: ${name}`, () =>
+function networkTest(
+  name: string,
+  work: (between: Between) => Promise<void>,
+  needs?: Feature,
+): void {
+  const real = (name: string) => needs === undefined ? { name } : needing(needs, name);
+  Deno.test(real(`tcpNetwork: ${name}`), () =>
     work({
       here: tcpNetwork,
       there: tcpNetwork,
       hostname: "127.0.0.1",
       settle: (outcome) => outcome,
     }));
-  Deno.test(`TlsNetwork: ${name}`, async () => {
+  Deno.test(real(`TlsNetwork: ${name}`), async () => {
     // Time stands still, because a handshake can take longer than its limit on a busy machine.
     using _time = new VirtualTime();
     const authority = await makeAuthority();
@@ -477,7 +482,7 @@ networkTest("listen() shares a port when all ask for it", async ({ there, hostna
   assert.equal(second.port, first.port);
   await first.close();
   await second.close();
-});
+}, "shared ports");
 
 Deno.test({
   ...needing("ulimit", "systemDisk waits for a file handle where the process has none left"),

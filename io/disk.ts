@@ -56,7 +56,7 @@ export const systemDisk: Disk = {
   remove: (path) => mapped(path, retryWhileInUse(() => unlink(path))),
   async syncDirectory(path: string): Promise<void> {
     // Windows documents no fsync for directories, so a power failure can undo a recent rename.
-    if (isWindows) return;
+    if (isWindows) return await mapped(path, access(path));
     const folder = await opened(path, O_RDONLY);
     try {
       await mapped(path, called<void>((done) => fs.fsync(folder, done)));
