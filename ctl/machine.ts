@@ -58,6 +58,8 @@ export interface Machine {
    * standard error. Processes that it leaves running don't delay the result.
    */
   shell(command: string): Promise<number>;
+  /** Whether `shell()` uses `cmd.exe`, which has its own rules for quotes. */
+  readonly usesCmd?: boolean;
   /** Calls `listener` on SIGINT and SIGTERM, which then no longer end the process. */
   onInterrupt(listener: (signal?: "SIGINT" | "SIGTERM") => void): () => void;
   /** Ends the program at once. */

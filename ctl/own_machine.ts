@@ -134,6 +134,7 @@ export const ownMachine: Machine = {
       });
     });
   },
+  usesCmd: isWindows,
   onInterrupt(listener) {
     let lastMs = -Infinity;
     const onSignal = (signal: "SIGINT" | "SIGTERM"): void => {

@@ -157,12 +157,12 @@ diskTest("rename() replaces, and remove() removes", async (disk, place) => {
   await file.read(into, 0);
   assert.deepEqual(into, bytes(1));
   await disk.remove(`${place}/b`);
+  // An open file can still be read after it was removed. Windows may keep its name until it is closed.
+  assert.equal(await file.read(into, 0), 1);
+  file.close();
   await failsWith("not_found", disk.remove(`${place}/b`));
   await failsWith("not_found", disk.rename(`${place}/b`, `${place}/c`));
   await failsWith("not_found", disk.syncDirectory(`${place}/none`));
-  // An open file can still be read after it was removed.
-  assert.equal(await file.read(into, 0), 1);
-  file.close();
 });
 
 diskTest("lock() fails while the lock is held, and the file stays", async (disk, place) => {
@@ -421,7 +421,7 @@ networkTest("read() gives what was written, then 0, when the other end closes", 
   assert.equal(await settle(accepted.read(into)), 0);
   accepted.close();
   await listener.close();
-});
+}, "delivery after an abrupt close");
 
 networkTest("close() breaks this end's read and write", async (between) => {
   const { dialled, accepted, listener } = await joined(between);

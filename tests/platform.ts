@@ -16,6 +16,7 @@ const FEATURES = {
   "shared ports": isLinux,
   "a POSIX shell": !isWindows,
   "POSIX signals": !isWindows,
+  "delivery after an abrupt close": !isWindows,
   "FIFOs": !isWindows,
   "ulimit": !isWindows,
 };

@@ -1,4 +1,3 @@
-import { isWindows } from "../../io/runtime.ts";
 import type { Cluster } from "../cluster.ts";
 import type { Context } from "../context.ts";
 import { Aborted, UsageError } from "../errors.ts";
@@ -39,7 +38,9 @@ export async function restart(context: Context, options: RestartOptions): Promis
   const order = options.nodes ?? cluster.nodes.map(({ id }) => id);
   // Build every node's command now, so that an unknown node or a missing value fails before the
   // first restart, not halfway.
-  for (const id of order) fillIn(options.restartCmd, id, cluster.node(id).address);
+  for (const id of order) {
+    fillIn(options.restartCmd, id, cluster.node(id).address, context.machine.usesCmd);
+  }
   if (new Set(order).size < order.length) throw new UsageError("--nodes names a node twice");
   if (options.dryRun === true) return await plan(context, cluster, order, options);
   await roll(context, cluster, order, options);
@@ -91,7 +92,12 @@ async function roll(
         break;
       case "run": {
         const ranMs = performance.now();
-        const line = fillIn(restartCmd, step.node, cluster.node(step.node).address);
+        const line = fillIn(
+          restartCmd,
+          step.node,
+          cluster.node(step.node).address,
+          machine.usesCmd,
+        );
         rolling.ran(ranMs, await machine.shell(line));
       }
     }
@@ -120,7 +126,12 @@ function remainder(done: readonly number[], left: readonly number[]): string {
  *
  * @throws {UsageError} if the command has a placeholder for which the node has no value
  */
-export function fillIn(command: string, id: number, address: NodeAddress): string {
+export function fillIn(
+  command: string,
+  id: number,
+  address: NodeAddress,
+  isForCmd = false,
+): string {
   const values: Readonly<Record<string, string | undefined>> = {
     node_id: String(id),
     host: address.host,
@@ -136,7 +147,7 @@ export function fillIn(command: string, id: number, address: NodeAddress): strin
           "set it, as a string, in the file that you pass to --config",
       );
     }
-    return quoted(value);
+    return quoted(value, isForCmd);
   });
 }
 
@@ -145,7 +156,7 @@ export function fillIn(command: string, id: number, address: NodeAddress): strin
  *
  * @throws {UsageError} if `cmd.exe` would interpret the value even in quotes
  */
-export function quoted(value: string, isForCmd: boolean = isWindows): string {
+function quoted(value: string, isForCmd: boolean): string {
   if (isForCmd && UNQUOTABLE.test(value)) {
     throw new UsageError(`--restart-cmd: ${JSON.stringify(value)} can't be quoted for cmd.exe`);
   }
@@ -155,7 +166,7 @@ export function quoted(value: string, isForCmd: boolean = isWindows): string {
 
 /** Prints what a restart would do, and whether it could start now. */
 async function plan(
-  { screen }: Context,
+  { machine, screen }: Context,
   cluster: Cluster,
   order: readonly number[],
   { restartCmd, lagTolerance }: RestartOptions,
@@ -166,7 +177,7 @@ async function plan(
     return {
       node_id: id,
       leaderships: node === undefined ? 0 : leaderships(node),
-      command: fillIn(restartCmd, id, cluster.node(id).address),
+      command: fillIn(restartCmd, id, cluster.node(id).address, machine.usesCmd),
       obstacle: whyUnsafeToStop(view, id, lagTolerance) ?? null,
     };
   });

@@ -1,7 +1,6 @@
 import assert from "node:assert/strict";
-import { needing } from "../../tests/platform.ts";
 import { parseManifest } from "../manifest.ts";
-import { fillIn, quoted } from "./restart.ts";
+import { fillIn } from "./restart.ts";
 
 const address = (host: string, httpUrl = "http://10.0.0.2:4437") => ({
   id: 2,
@@ -21,7 +20,7 @@ Deno.test("fillIn() replaces placeholders, and keeps other braces", () => {
   );
 });
 
-Deno.test(needing("a POSIX shell", "fillIn() quotes text for the shell if necessary"), () => {
+Deno.test("fillIn() quotes text for the shell if necessary", () => {
   assert.equal(fillIn("a {host}", 2, address("[::1]")), "a '[::1]'");
   assert.equal(fillIn("a {host}", 2, address("x'; rm y")), `a 'x'\\''; rm y'`);
 });
@@ -34,14 +33,11 @@ function filled(command: string, fields: Record<string, unknown>): string {
   return fillIn(command, 2, node);
 }
 
-Deno.test(
-  needing("a POSIX shell", "fillIn() takes {name} and {instance_id} from the manifest"),
-  () => {
-    const command = "a {name} {instance_id} {name}{node_id}";
-    assert.equal(filled(command, { name: "two", instance_id: "i-2" }), "a two i-2 two2");
-    assert.equal(filled(command, { name: "n 2", instance_id: 7 }), "a 'n 2' 7 'n 2'2");
-  },
-);
+Deno.test("fillIn() takes {name} and {instance_id} from the manifest", () => {
+  const command = "a {name} {instance_id} {name}{node_id}";
+  assert.equal(filled(command, { name: "two", instance_id: "i-2" }), "a two i-2 two2");
+  assert.equal(filled(command, { name: "n 2", instance_id: 7 }), "a 'n 2' 7 'n 2'2");
+});
 
 Deno.test("fillIn() uses the id for a node without a name", () => {
   for (const name of [undefined, null]) assert.equal(filled("a {name}", { name }), "a 2");
@@ -72,15 +68,16 @@ Deno.test("fillIn() replaces {node_id} after a $ too, which selects an argument 
   assert.equal(filled("set -- a b c; ssh ${node_id}", {}), "set -- a b c; ssh $2");
 });
 
-Deno.test(needing("a POSIX shell", "fillIn() doesn't look for placeholders in values"), () => {
+Deno.test("fillIn() doesn't look for placeholders in values", () => {
   const fields = { name: "{instance_id}$&", instance_id: "{name}{host}" };
   assert.equal(filled("{name} {instance_id}", fields), "'{instance_id}$&' '{name}{host}'");
 });
 
-Deno.test("quoted() uses double quotes for cmd.exe, and refuses what they don't protect", () => {
-  assert.equal(quoted("node-2", true), "node-2");
-  assert.equal(quoted("a & b's", true), `"a & b's"`);
-  for (const value of ['a" & b', "%PATH%", "a\nb", "a b\\"]) {
-    assert.throws(() => quoted(value, true), /can't be quoted/);
+Deno.test("fillIn() uses double quotes for cmd.exe, and refuses what they don't protect", () => {
+  const forCmd = (host: string) => fillIn("{host}", 2, address(host), true);
+  assert.equal(forCmd("node-2"), "node-2");
+  assert.equal(forCmd("a & b's"), `"a & b's"`);
+  for (const host of ['a" & b', "%PATH%", "a\nb", "a b\\"]) {
+    assert.throws(() => forCmd(host), /can't be quoted/);
   }
 });

@@ -356,8 +356,8 @@ export function coldLocationOf(
   { record }: Pick<Store, "record">,
 ): string | undefined {
   if (record === undefined || coldBackend === "none" || coldBackend === "memory") return undefined;
-  const folders = [...foldersOf(coldRoot), record.id];
-  return `${coldBackend === "s3" ? `s3://${coldS3Bucket}` : ""}/${folders.join("/")}/`;
+  if (coldBackend !== "s3") return `${coldRoot}/${record.id}/`;
+  return `s3://${coldS3Bucket}/${[...foldersOf(coldRoot), record.id].join("/")}/`;
 }
 
 /** Splits the path in `--cold-root` into its folder names. */

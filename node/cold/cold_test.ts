@@ -95,6 +95,7 @@ Deno.test("coldLocationOf() says where to look for objects, where they outlive t
   const s3 = { coldBackend: "s3", coldS3Bucket: "objects" } as const;
   const place = (input: ConfigInput) => coldLocationOf(configOf(input), STORE);
   assert.equal(place({}), `/data/cold/${FORMATION}/`);
+  assert.equal(place({ coldRoot: "C:/cold" }), `C:/cold/${FORMATION}/`);
   assert.equal(place(s3), `s3://objects/${FORMATION}/`);
   assert.equal(place({ ...s3, coldRoot: "/a/b/" }), `s3://objects/a/b/${FORMATION}/`);
   assert.equal(place({ raftMemory: true }), undefined);

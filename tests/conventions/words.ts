@@ -15,9 +15,9 @@ interface BannedWord {
 
 const BANNED_WORDS: readonly BannedWord[] = [
   { pattern: /\b(?:TODO|FIXME|XXX|HACK)\b/g, instead: "do it, or leave it out", inComments: true },
-  // The other name is that of a class of Yjs.
+  // The exceptions are a class of Yjs and a registry key of Windows.
   {
-    pattern: /\b(?!UndoManager)[A-Za-z]*Manager\b/g,
+    pattern: /\b(?!UndoManager)(?<!Session )[A-Za-z]*Manager\b/g,
     instead: "say what it does",
     inComments: false,
   },
