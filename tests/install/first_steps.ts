@@ -18,7 +18,9 @@ const NPM = isWindows ? ["cmd", "/c", "npm"] : ["npm"];
 const README = await Deno.readTextFile(`${ROOT}README.md`);
 
 Deno.test("npm start passes the smoke test", async () => {
-  await smokeTest({ command: [...NPM, "start", "--"], cwd: ROOT });
+  // Unlike Ctrl-C, the test's signal only goes to npm, and Debian's sh wouldn't pass it on.
+  const env = isWindows ? undefined : { npm_config_script_shell: "bash" };
+  await smokeTest({ command: [...NPM, "start", "--"], cwd: ROOT, env });
 });
 
 Deno.test("on Deno, data survives a kill and a recovery", async () => {
