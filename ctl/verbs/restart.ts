@@ -24,6 +24,8 @@ const POLL_MS = 200;
 const DRAIN_EVERY_MS = 50;
 /** Text that needs no quotes in a shell command. */
 const PLAIN = /^[A-Za-z0-9_@%+=:,./-]+$/;
+/** Text that double quotes don't protect on Windows. */
+const UNQUOTABLE = /["%\r\n]|\\$/;
 /**
  * Matches a placeholder in the restart command. `{name}` and `{instance_id}` don't match after a
  * `$`, where they are shell variables. The others do.
@@ -36,7 +38,9 @@ export async function restart(context: Context, options: RestartOptions): Promis
   const order = options.nodes ?? cluster.nodes.map(({ id }) => id);
   // Build every node's command now, so that an unknown node or a missing value fails before the
   // first restart, not halfway.
-  for (const id of order) fillIn(options.restartCmd, id, cluster.node(id).address);
+  for (const id of order) {
+    fillIn(options.restartCmd, id, cluster.node(id).address, context.machine.usesCmd);
+  }
   if (new Set(order).size < order.length) throw new UsageError("--nodes names a node twice");
   if (options.dryRun === true) return await plan(context, cluster, order, options);
   await roll(context, cluster, order, options);
@@ -88,7 +92,12 @@ async function roll(
         break;
       case "run": {
         const ranMs = performance.now();
-        const line = fillIn(restartCmd, step.node, cluster.node(step.node).address);
+        const line = fillIn(
+          restartCmd,
+          step.node,
+          cluster.node(step.node).address,
+          machine.usesCmd,
+        );
         rolling.ran(ranMs, await machine.shell(line));
       }
     }
@@ -117,7 +126,12 @@ function remainder(done: readonly number[], left: readonly number[]): string {
  *
  * @throws {UsageError} if the command has a placeholder for which the node has no value
  */
-export function fillIn(command: string, id: number, address: NodeAddress): string {
+export function fillIn(
+  command: string,
+  id: number,
+  address: NodeAddress,
+  isForCmd = false,
+): string {
   const values: Readonly<Record<string, string | undefined>> = {
     node_id: String(id),
     host: address.host,
@@ -133,13 +147,26 @@ export function fillIn(command: string, id: number, address: NodeAddress): strin
           "set it, as a string, in the file that you pass to --config",
       );
     }
-    return PLAIN.test(value) ? value : `'${value.replaceAll("'", `'\\''`)}'`;
+    return quoted(value, isForCmd);
   });
+}
+
+/**
+ * Quotes a value for `sh`, or for `cmd.exe`.
+ *
+ * @throws {UsageError} if `cmd.exe` would interpret the value even in quotes
+ */
+function quoted(value: string, isForCmd: boolean): string {
+  if (isForCmd && UNQUOTABLE.test(value)) {
+    throw new UsageError(`--restart-cmd: ${JSON.stringify(value)} can't be quoted for cmd.exe`);
+  }
+  if (PLAIN.test(value)) return value;
+  return isForCmd ? `"${value}"` : `'${value.replaceAll("'", `'\\''`)}'`;
 }
 
 /** Prints what a restart would do, and whether it could start now. */
 async function plan(
-  { screen }: Context,
+  { machine, screen }: Context,
   cluster: Cluster,
   order: readonly number[],
   { restartCmd, lagTolerance }: RestartOptions,
@@ -150,7 +177,7 @@ async function plan(
     return {
       node_id: id,
       leaderships: node === undefined ? 0 : leaderships(node),
-      command: fillIn(restartCmd, id, cluster.node(id).address),
+      command: fillIn(restartCmd, id, cluster.node(id).address, machine.usesCmd),
       obstacle: whyUnsafeToStop(view, id, lagTolerance) ?? null,
     };
   });

@@ -72,3 +72,12 @@ Deno.test("fillIn() doesn't look for placeholders in values", () => {
   const fields = { name: "{instance_id}$&", instance_id: "{name}{host}" };
   assert.equal(filled("{name} {instance_id}", fields), "'{instance_id}$&' '{name}{host}'");
 });
+
+Deno.test("fillIn() uses double quotes for cmd.exe, and refuses what they don't protect", () => {
+  const forCmd = (host: string) => fillIn("{host}", 2, address(host), true);
+  assert.equal(forCmd("node-2"), "node-2");
+  assert.equal(forCmd("a & b's"), `"a & b's"`);
+  for (const host of ['a" & b', "%PATH%", "a\nb", "a b\\"]) {
+    assert.throws(() => forCmd(host), /can't be quoted/);
+  }
+});
