@@ -9,6 +9,7 @@ import { availableParallelism, totalmem } from "node:os";
 import process from "node:process";
 import type { CoreTime } from "./mod.ts";
 import { isShortage } from "./shortage.ts";
+import { canSharePort } from "./socket.ts";
 
 /** The cgroups of this process, one per line: `0::/a/b` for v2, `4:memory:/a/b` for v1. */
 const CGROUPS_FILE = "/proc/self/cgroup";
@@ -70,6 +71,19 @@ export function availableMemoryBytes(
     ]),
   ].map(Number);
   return Math.min(machineBytes, ...limits.filter((limit) => limit > 0));
+}
+
+/** Returns what the default number of shards depends on. */
+export function availableResources(): {
+  cores: number;
+  memoryBytes: number;
+  canSharePort: boolean;
+} {
+  return {
+    cores: availableCores(),
+    memoryBytes: availableMemoryBytes(),
+    canSharePort: canSharePort(),
+  };
 }
 
 /** Resources that this process uses, including all workers. */

@@ -11,7 +11,7 @@ import manifest from "../deno.json" with { type: "json" };
 import { trustAuthorities } from "../io/authorities.ts";
 import { proxyWarning } from "../io/fetch.ts";
 import { heapLimitBytes, tuneGarbageCollector } from "../io/heap.ts";
-import { availableCores, availableMemoryBytes } from "../io/machine.ts";
+import { availableMemoryBytes, availableResources } from "../io/machine.ts";
 import { messageOf, noProxyOf } from "../io/mod.ts";
 import { endWithNpm } from "../io/npm.ts";
 import { isDeno } from "../io/runtime.ts";
@@ -44,7 +44,8 @@ const SAME_SIGNAL_MS = 250;
 /** Runs the program. Ends the process itself. */
 export async function main(): Promise<void> {
   endWithNpm();
-  tuneGarbageCollector(availableCores(), availableMemoryBytes());
+  const resources = availableResources();
+  tuneGarbageCollector(resources.cores, resources.memoryBytes);
   const env = { ...process.env } as Record<string, string>;
   const noProxy = noProxyOf(env);
   if (noProxy !== undefined) process.env.NO_PROXY = noProxy;
@@ -52,7 +53,7 @@ export async function main(): Promise<void> {
     args: process.argv.slice(2),
     env,
     readFile: async (path) => decodeText(await readFile(path)),
-    machine: { cores: availableCores(), home: env.HOME ?? env.USERPROFILE },
+    machine: { ...resources, home: env.HOME ?? env.USERPROFILE },
     version: manifest.version,
     reader: {
       command: process.argv[1] === resolve("mod.ts") ? CHECKOUT : "ursula",

@@ -131,7 +131,7 @@ spec:
               cpu: "1"
               memory: 2Gi
             limits:
-              # The node adapts to this limit.
+              # The node adapts to this limit, and uses at most one CPU core per 512Mi.
               memory: 2Gi
           securityContext:
             allowPrivilegeEscalation: false

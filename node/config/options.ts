@@ -113,8 +113,12 @@ export const OPTIONS: { readonly [K in OptionKey]: Option<OptionValues[K]> } = {
     group: "Node",
     kind: kinds.integer(1, 256),
     fallback: (machine) => machine.cores,
-    fallbackText: "all available",
+    fallbackText: "automatic",
     help: "CPU cores to use",
+    details:
+      "By default, a node uses all cores, but at most one per 512 MiB of `--max-memory`, and only " +
+      "one where threads can't share a port: on macOS, on Windows, and on Deno without " +
+      "`--unstable-net`. The number can change at any start.",
   },
   maxMemoryBytes: {
     flag: "max-memory",

@@ -9,6 +9,7 @@ import { DuplicateKey, parseJsonc } from "../../protocol/mod.ts";
 import { adminListenOf } from "./admin.ts";
 import { clusterFileEntries, clusterOf } from "./cluster.ts";
 import { coldOf } from "./cold.ts";
+import { defaultCores } from "./cores.ts";
 import { CLIENT_VARIABLES, idleOptionWarnings } from "./idle_options.ts";
 import { narrowPatternWarnings } from "./narrow_patterns.ts";
 import {
@@ -281,7 +282,8 @@ function layer(given: readonly Given[], machine: Machine): Omit<ResolvedConfig, 
   const cluster = clusterOf(options, explicit.nodeId !== undefined);
   const clusterListen = cluster.listen ?? options.clusterListen;
   const adminListen = adminListenOf(options);
-  const config: Config = { ...options, ...cold, adminListen, clusterListen, cluster };
+  const cores = origins.cores === "default" && defaultCores(machine, options.maxMemoryBytes);
+  const config: Config = { ...options, ...cores, ...cold, adminListen, clusterListen, cluster };
   // The cast is safe: `defaults` and the loop above set every key.
   return { config, origins: origins as Record<OptionKey, string> };
 }

@@ -277,6 +277,8 @@ export interface Config extends Omit<OptionValues, keyof ColdConfig | "adminList
   readonly adminListen: HostPort;
   /** The cluster settings. A single node is a cluster of one. */
   readonly cluster: ClusterConfig;
+  /** A line for the log, if the default of `cores` leaves some of the machine's cores unused. */
+  readonly coresNotice?: string;
 }
 
 /** Options that `createNode()` doesn't accept. Pass a cluster file's values directly instead. */
@@ -314,6 +316,10 @@ export type ConfigInput =
 export interface Machine {
   /** CPU cores that this process can use. */
   readonly cores: number;
+  /** Bytes of memory that this process can use. @default Infinity */
+  readonly memoryBytes?: number;
+  /** Whether several threads can listen on one port. @default true */
+  readonly canSharePort?: boolean;
   /** The user's home directory, for paths that begin with `~`. */
   readonly home?: string | undefined;
 }
