@@ -2,6 +2,7 @@ import type { Clock } from "../io/mod.ts";
 import {
   type Entry,
   type Fetch,
+  isSoleVoter,
   type MemberId,
   type MembershipChange,
   Raft,
@@ -110,6 +111,8 @@ export class Group {
   isMemoryShort = false;
   /** When to call {@linkcode Group.tick} again, in ms. Until then, it would do nothing. */
   tickDueMs = 0;
+  /** Called by {@linkcode Group.requestTick}. */
+  onTickRequested: (() => void) | undefined = undefined;
   /** Commands that this replica proposed and that still wait for their results. */
   readonly proposals = new PendingProposals();
   /** Tracks the streams whose TTL must be extended, and expires those that are due. */
@@ -344,6 +347,12 @@ export class Group {
     return raft.isMember || this.leads ? raft.silentMs(nowMs) : Infinity;
   }
 
+  /** Makes the next tick due now, and wakes the shard if it sleeps. */
+  requestTick(): void {
+    this.tickDueMs = 0;
+    this.onTickRequested?.();
+  }
+
   /** Call this regularly, for elections, leases, timeouts, expired streams and extended TTLs. */
   tick(nowMs: number = this.#clock.monotonicMs()): void {
     const raft = this.#raft;
@@ -370,7 +379,10 @@ export class Group {
     }
     this.watches.endIfStale(nowMs, this.silentMs(nowMs), this.hasRoom, this.#reads);
     const isBusy = !this.ready || !this.proposals.isEmpty || this.#reads.pending.length > 0;
-    const isRead = this.watches.streams.size + this.bootstraps.sessions.size > 0;
+    // The only voter can't fall behind a leader, so its live readers only need ticks to extend TTLs.
+    const isWatched = this.watches.streams.size > 0 &&
+      (this.watches.extendsTtls || !isSoleVoter(raft.membership, this.member));
+    const isRead = isWatched || this.bootstraps.sessions.size > 0;
     const waitMs = isBusy ? 0 : this.deadlines.waitMs(this.state, this.time, nowMs, isRead);
     this.tickDueMs = Math.min(nowMs + waitMs, raft.nextTickMs);
   }
@@ -522,8 +534,10 @@ export class Group {
     } catch (error) {
       return refuseIfUnreadable(error);
     }
-    const touches = request.touch && factsRead(result)?.ttlSeconds !== undefined;
-    if (touches) this.deadlines.touch(this.state, [request.key], this.time.now());
+    if (factsRead(result)?.ttlSeconds === undefined) return result;
+    // Ticks extend the TTL, for this read and for a watch or bootstrap that it begins.
+    this.requestTick();
+    if (request.touch) this.deadlines.touch(this.state, [request.key], this.time.now());
     return result;
   }
 
@@ -624,7 +638,7 @@ export class Group {
   #markDirty(): void {
     if (this.#closed) return;
     this.dirty = true;
-    this.tickDueMs = 0;
+    this.requestTick();
     this.#onDirty(this);
   }
 }

@@ -95,6 +95,11 @@ export class Watches {
     return this.#touchedKeys;
   }
 
+  /** Whether any watch extends a TTL. */
+  get extendsTtls(): boolean {
+    return this.#touchedKeys.size > 0;
+  }
+
   extendsTtlOf(key: StreamKey): boolean {
     return this.#touchedKeys.has(key);
   }
@@ -120,7 +125,7 @@ export class Watches {
    */
   addBucket(key: StreamKey, watcher: Watcher): StreamFacts {
     const facts = { ...BUCKET_FACTS, tail: this.streams.get(key)?.sent ?? 0 };
-    return this.add(key, facts, watcher);
+    return this.add(key, facts, watcher, false);
   }
 
   /** Remembers a created stream for {@linkcode Watches.notify}. */

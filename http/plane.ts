@@ -162,11 +162,15 @@ export class ClientPlane {
   }
 
   #createHandler(changed: Partial<HttpContext>): Handler {
-    const { io, settings, logRequest, onError } = this.#options;
+    const { runtime: { shard }, io, settings, logRequest, onError } = this.#options;
     const requestLog = settings.logRequests && logRequest !== undefined
       ? { clock: io.clock, write: logRequest }
       : undefined;
-    return createHandler({ ...this.context, ...changed }, onError, requestLog);
+    const handle = createHandler({ ...this.context, ...changed }, onError, requestLog);
+    return (request, arrival) => {
+      shard.ticker.wake();
+      return handle(request, arrival);
+    };
   }
 
   /** Returns the interface through which other shards query this shard's HTTP handling. */

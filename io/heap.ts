@@ -117,7 +117,7 @@ export class MemoryRoom {
  * node's limit nor its other threads, and lets a heap grow to four times what is in use.
  */
 export function limitGarbage(
-  clock: Clock,
+  clock: Pick<Clock, "setTimer">,
   isShort: () => boolean,
   isStarting: () => boolean,
 ): void {

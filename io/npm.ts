@@ -6,7 +6,7 @@
 
 import process from "node:process";
 
-const POLL_MS = 100;
+const POLL_MS = 500;
 
 /**
  * Sends this process SIGTERM when `npx` or `npm run` was stopped: npm signals the shell between itself

@@ -68,6 +68,7 @@ export class Drivers {
     this.otherLife = new OtherLife(tier?.users, clock);
     this.subscriptions = new SubscriptionDriver({
       ...io,
+      ticker: shard.ticker,
       groups,
       access: cluster,
       subscriptions,
@@ -83,7 +84,7 @@ export class Drivers {
     this.later = new DeliveryDriver(shard, clock, log);
     this.#sweep = new Sweep({
       access: local,
-      clock,
+      clock: shard.ticker,
       log,
       buckets,
       folds,

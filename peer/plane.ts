@@ -105,7 +105,6 @@ export class PeerPlane {
     this.#onPeer = onPeer;
     this.#accepted = new AcceptedConnections(this.#context);
     this.setPeers(options.peers);
-    this.#setTimer();
   }
 
   /**
@@ -132,6 +131,7 @@ export class PeerPlane {
       const link = new Link(this.#context, address, () => this.#onPeer(nodeId));
       this.#links.set(nodeId, link);
       link.start();
+      this.#keepTicking();
     }
   }
 
@@ -399,11 +399,14 @@ export class PeerPlane {
     if (link !== undefined) this.#twins.seen(info, this.#context.clock.monotonicMs());
     if (link?.info !== undefined && link.info.storeId !== info.storeId) link.endForOtherStore();
     link?.dialNow();
+    this.#keepTicking();
   }
 
-  #setTimer(): void {
-    this.#timer = this.#context.clock.setTimer(TICK_MS, () => {
-      this.#setTimer();
+  /** Ticks for as long as there are peers or guests. */
+  #keepTicking(): void {
+    this.#timer ??= this.#context.clock.setTimer(TICK_MS, () => {
+      this.#timer = undefined;
+      if (this.#links.size > 0 || this.#accepted.sessions.length > 0) this.#keepTicking();
       for (const link of this.#links.values()) link.tick();
       this.#accepted.tick();
       this.#warnOfCopies();

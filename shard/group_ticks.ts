@@ -40,8 +40,25 @@ export class GroupTicks {
     this.#changeBytesMax = changeBytesMax;
   }
 
+  /** When the next group needs a tick. */
+  get dueMs(): number {
+    let dueMs = Infinity;
+    for (const { groups } of this.#lanes) {
+      for (const group of groups) dueMs = Math.min(dueMs, group.tickDueMs);
+    }
+    return dueMs;
+  }
+
+  /** Makes all groups due now, so that idle ones don't each wake the shard at a different time. */
+  align(): void {
+    this.#checkedMs = -Infinity;
+    for (const { groups } of this.#lanes) {
+      for (const group of groups) group.tickDueMs = 0;
+    }
+  }
+
   /**
-   * Call this every 20 ms. Returns whether it has checked all groups.
+   * Call this on each tick. Returns whether it has checked all groups.
    *
    * @param graceMs see `Stalls`
    */

@@ -113,6 +113,7 @@ export type {
   ShardSetup,
 } from "./setup.ts";
 export { Shard, type ShardBounds } from "./shard.ts";
+export { type Ticker, WAKE_AHEAD_MS } from "./ticker.ts";
 export type { ListRange, UnfinishedWork } from "./streams/questions.ts";
 export { streamFacts } from "./streams/fields.ts";
 export type { MaybePromise } from "../group/mod.ts";

@@ -49,6 +49,7 @@ import { EarlyBodies, WAITING_BYTES_MAX } from "./rpc/early_bodies.ts";
 import { commandVersionOf, connectedMember, type Peers } from "./rpc/peers.ts";
 import type { ShardHooks, ShardIo, ShardSetup } from "./setup.ts";
 import { type ClusterParts, Shard } from "./shard.ts";
+import { Ticker } from "./ticker.ts";
 import { AgreedClock, OwnClock } from "./wall_clock.ts";
 
 /** A shard and the files that it has open. */
@@ -245,18 +246,20 @@ export async function openShard(
   raftSender.own = cold?.own;
   const journals = lanes.flatMap(({ journal }) => journal ?? []);
   const written = () => journals.reduce((sum, journal) => sum + journal.usage().bytesWritten, 0);
+  const ticker = new Ticker(io.clock);
   const space = setup.directory === undefined
     ? undefined
-    : new DiskSpace(io, setup.directory, hooks.log, isAlone, written);
+    : new DiskSpace({ clock: ticker, disk: io.disk }, setup.directory, hooks.log, isAlone, written);
   const ids = parts.groups.map(({ id }) => id);
   const backups = openGroupBackups(setup, io, ids, tier, hooks.log);
-  const parking = parkingOf(lanes, setup, io, hooks, space, () => shard.fullestPart);
+  const parking = parkingOf(lanes, setup, io, hooks, ticker, space, () => shard.fullestPart);
   const pace = space && new DiskPace(lanes.map(({ lane }) => lane), hooks.log);
   const keepTablesOpen = (filesMax = 0) => lanes.forEach(({ tables }) => tables.keepOpen(filesMax));
   const shard: Shard = new Shard({
     index: setup.index,
     groupCount: setup.groupCount,
     clock: io.clock,
+    ticker,
     random: io.random,
     log: hooks.log,
     bounds: setup,
@@ -344,6 +347,7 @@ function parkingOf(
   { parking, eraseMs }: ShardSetup,
   { clock, random }: ShardIo,
   { log, onFatal }: ShardHooks,
+  ticker: Ticker,
   disk: DiskSpace | undefined,
   usedPart: () => number,
 ): Parking {
@@ -351,7 +355,7 @@ function parkingOf(
   const groups = lanes.flatMap(({ lane, tables, scheduler }) =>
     lane.groups.map((group) => new GroupTables(group, tables, scheduler, parts))
   );
-  return new Parking({ ...parts, groups, eraseMs, usedPart, onFatal });
+  return new Parking({ ...parts, groups, ticker, eraseMs, usedPart, onFatal });
 }
 
 function ordersOf(

@@ -11,7 +11,7 @@ import {
   type Watcher,
   type WireItem,
 } from "../group/mod.ts";
-import { type Clock, type LogLine, pause, type Random, type Timer } from "../io/mod.ts";
+import { type Clock, type LogLine, pause, type Random } from "../io/mod.ts";
 import { FITNESS } from "../peer/mod.ts";
 import { isSoleVoter, type MemberId } from "../raft/mod.ts";
 import type { Command, ObjectName, StreamFacts, StreamKey } from "../stream/mod.ts";
@@ -52,16 +52,9 @@ import type { EarlyBodies } from "./rpc/early_bodies.ts";
 import type { Peers } from "./rpc/peers.ts";
 import { Stalls } from "./load/stalls.ts";
 import type { ShardHooks, Submit } from "./setup.ts";
+import type { Ticker } from "./ticker.ts";
 import type { Wall } from "./wall_clock.ts";
 
-/** How often deadlines, elections and limits are checked. */
-const TICK_MS = 20;
-/**
- * If a tick is this late, the thread was suspended, and first processes the messages that have
- * arrived.
- */
-const LATE_MS = 100;
-const RECEIVE_MS = 1;
 /** How often the groups' members are checked. */
 const CHECK_MS = 1_000;
 /** Timeout for handing over this shard's leaderships. The next constant is the poll interval. */
@@ -131,7 +124,8 @@ export class Shard {
   #mayLackRoom = false;
   #stopping = false;
   #draining = false;
-  #ticker: Timer | undefined;
+  /** Schedules the ticks, and the polls of background tasks. */
+  readonly ticker: Ticker;
   readonly #cluster: ClusterParts;
   readonly #isAlone: () => boolean;
   readonly #ticks: GroupTicks;
@@ -147,15 +141,12 @@ export class Shard {
   readonly backups: GroupBackups | undefined;
   readonly numbers: ObjectNumbers;
   #checkedMs: number;
-  #tickedMs: number;
-  /** When the next tick is due. */
-  #dueMs: number;
-  #receivedFirst = false;
 
   constructor(options: {
     index: number;
     groupCount: number;
     clock: Clock;
+    ticker: Ticker;
     random: Random;
     bounds: ShardBounds;
     lanes: readonly Lane[];
@@ -190,6 +181,7 @@ export class Shard {
     log: LogLine;
   }) {
     this.#index = options.index;
+    this.ticker = options.ticker;
     this.groupCount = options.groupCount;
     this.#clock = options.clock;
     this.#hot = new HotBytes(options.bounds.hotBytesMax, options.log);
@@ -222,13 +214,18 @@ export class Shard {
       (options.bounds.memory?.changeBytesMax ?? Infinity) / options.groupCount,
     );
     this.numbers = options.cold?.numbers ?? new ObjectNumbers(options.random);
-    this.#checkedMs = this.#tickedMs = this.#dueMs = options.clock.monotonicMs();
+    this.#checkedMs = options.clock.monotonicMs();
     for (const lane of options.lanes) {
       for (const group of lane.groups) this.#groups.set(group.id, group);
     }
+    for (const group of this.#groups.values()) group.onTickRequested = () => this.ticker.wake();
     const hotBytesPart = options.bounds.hotBytesMax / Math.max(1, this.#groups.size);
     this.#reserve = new MemoryReserve(Math.min(hotBytesPart, this.#hotBytesPerGroupMax));
-    this.#tick();
+    this.ticker.start({
+      measure: (nowMs, lateMs) => this.#measure(nowMs, lateMs),
+      work: (nowMs) => this.#work(nowMs),
+      idleUntilMs: (nowMs) => this.#idleUntilMs(nowMs),
+    });
   }
 
   /** Large bodies that other nodes have sent ahead, and whose commands haven't arrived yet. */
@@ -290,7 +287,7 @@ export class Shard {
     const isGroupFull = hotBytes + pinnedBytes > this.#hotBytesPerGroupMax;
     const isSpared = leads &&
       this.#reserve.admits(replica.state, command, isGroupFull || this.#hot.overloaded);
-    if (leads && this.#mayLackRoom && addsBytes(command)) {
+    if (leads && (this.#mayLackRoom || this.#diskLow) && addsBytes(command)) {
       const refusal = this.refusal(group, isSpared);
       if (refusal !== undefined) return done(refusal);
     }
@@ -492,7 +489,7 @@ export class Shard {
     this.cold?.abandon();
     void this.parking?.stop();
     void this.#sweeper?.stop();
-    this.#ticker?.cancel();
+    this.ticker.stop();
     for (const group of this.#groups.values()) group.close();
   }
 
@@ -513,28 +510,30 @@ export class Shard {
     return { unavailable: "overloaded", ...(isDiskFull && { isDiskFull }) };
   }
 
-  /**
-   * After a suspension, the thread has not processed any messages yet. So it does that first, and
-   * then checks timeouts. Otherwise, it would start an election against a working leader, or
-   * disconnect its live readers.
-   */
-  #tick(): void {
-    const nowMs = this.#clock.monotonicMs();
-    const lateMs = nowMs - this.#dueMs;
+  #measure(nowMs: number, lateMs: number): void {
     this.#loopDelay.record(lateMs);
     this.#stalls.tick(nowMs, lateMs);
-    this.admission.tick(nowMs, lateMs);
+    // Systems fire long timers late to save power, which is no sign of load.
+    this.admission.tick(nowMs, this.ticker.isAsleep ? 0 : lateMs);
     this.#contention?.tick(nowMs);
-    const receivesFirst = nowMs - this.#tickedMs > LATE_MS && !this.#receivedFirst;
-    this.#receivedFirst = receivesFirst;
-    this.#tickedMs = nowMs;
-    if (!receivesFirst) this.#work(nowMs);
-    const delayMs = receivesFirst ? RECEIVE_MS : TICK_MS;
-    this.#dueMs = this.#clock.monotonicMs() + delayMs;
-    this.#ticker = this.#clock.setTimer(delayMs, () => this.#tick());
+  }
+
+  /**
+   * Only a single node sleeps. In a cluster, even a shard without groups tells other nodes about
+   * this node's fitness and memory.
+   */
+  #idleUntilMs(nowMs: number): number {
+    const isWriting = this.admission.inFlight > 0 ||
+      this.#lanes.some(({ oldestWrite }) => oldestWrite > 0);
+    // Ticks also lift these restrictions, which the next write shouldn't find outdated.
+    const isRestricted = this.#mayLackRoom || Boolean(this.#contention?.gapMs);
+    if (!this.#isAlone() || isWriting || isRestricted) return nowMs;
+    const flushMs = nowMs + (this.cold?.flushIntervalMs ?? Infinity);
+    return Math.min(this.#ticks.dueMs, this.#checkedMs + CHECK_MS, flushMs);
   }
 
   #work(nowMs: number): void {
+    if (this.ticker.isAsleep && nowMs - this.#checkedMs >= CHECK_MS) this.#ticks.align();
     this.#cluster.heartbeats.tick(nowMs);
     const all = this.#ticks.tick(nowMs, this.#stalls.graceMs);
     if (all) { for (const one of this.#schedulers) one.maybeSnapshot(this.#disk?.freeBytes); }
@@ -543,7 +542,7 @@ export class Shard {
     this.#hot.observe(hotBytes, this.memory.hotPart);
     this.#memoryGuard.tick();
     this.#disk?.tick?.();
-    this.#mayLackRoom = this.#hot.overloaded || this.#diskLow || this.#groupsOutOfDisk.size > 0;
+    this.#mayLackRoom = this.#hot.overloaded || this.#groupsOutOfDisk.size > 0;
     this.cold?.tick(nowMs, this.#hot);
     this.#pace?.tick(nowMs);
     this.fitness.tick();

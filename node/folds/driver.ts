@@ -65,7 +65,7 @@ export class FoldDriver {
     this.#task = new BackgroundTask({
       step: (signal) => this.#storeDue(signal),
       onError: logFailure(options.log, "cannot store the state of a fold"),
-      repeat: { clock: options.clock, everyMs: POLL_MS, retryMs: () => RETRY_MS },
+      repeat: { clock: options.shard.ticker, everyMs: POLL_MS, retryMs: () => RETRY_MS },
     }).start();
   }
 

@@ -1,6 +1,6 @@
 import type { Group } from "../../group/mod.ts";
 import { BackgroundTask, type Clock, logFailure, type LogLine } from "../../io/mod.ts";
-import type { LaterFacts, Shard } from "../../shard/mod.ts";
+import { type LaterFacts, type Shard, WAKE_AHEAD_MS } from "../../shard/mod.ts";
 import { bucketOf } from "../../protocol/mod.ts";
 import { type DueMessage, isPaused, SINCE, type WaitingMessage } from "../../stream/mod.ts";
 import { Rotation } from "./rotation.ts";
@@ -50,7 +50,7 @@ interface GroupEntry {
 
 /** Proposes to deliver the messages that are due, in the groups that this shard leads. */
 export class DeliveryDriver {
-  readonly #shard: Pick<Shard, "propose">;
+  readonly #shard: Pick<Shard, "propose" | "ticker">;
   readonly #clock: Clock;
   readonly #task: BackgroundTask;
   /** The groups in round-robin order, the next to be served first. */
@@ -59,7 +59,11 @@ export class DeliveryDriver {
   readonly #budget = { messages: 0, bytes: 0 };
   #delivered = 0;
 
-  constructor(shard: Pick<Shard, "groups" | "group" | "propose">, clock: Clock, log: LogLine) {
+  constructor(
+    shard: Pick<Shard, "groups" | "group" | "propose" | "ticker">,
+    clock: Clock,
+    log: LogLine,
+  ) {
     this.#shard = shard;
     this.#clock = clock;
     this.#groups = Array.from(shard.groups, (id) => shard.group(id))
@@ -73,7 +77,7 @@ export class DeliveryDriver {
     this.#task = new BackgroundTask({
       step: () => this.#step(),
       onError: logFailure(log, "cannot deliver scheduled messages", "error"),
-      repeat: { clock, everyMs: CHECK_MS },
+      repeat: { clock: shard.ticker, everyMs: CHECK_MS },
     }).start();
   }
 
@@ -126,7 +130,9 @@ export class DeliveryDriver {
     for (const [at, turn] of turns.entries()) {
       const { time, state, leads, ready } = turn.group, wallMs = time.wallDate(nowMs);
       if (time.jumpedTo() === undefined) turn.trustedIndex = state.index;
-      if ((state.waiting.scheduled.first?.atMs ?? Infinity) > wallMs) {
+      const firstMs = state.waiting.scheduled.first?.atMs ?? Infinity;
+      if (firstMs <= wallMs + WAKE_AHEAD_MS) this.#shard.ticker.wake();
+      if (firstMs > wallMs) {
         turn.punctualMs = wallMs;
         turn.rotation.reset();
       } else if (leads && ready && !turn.isBusy && !this.#deliver(turn, nowMs)) {

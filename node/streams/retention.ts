@@ -24,7 +24,7 @@ export class RetentionDriver {
   readonly #task: BackgroundTask;
 
   constructor(
-    shard: Pick<Shard, "groups" | "group" | "submit" | "read">,
+    shard: Pick<Shard, "groups" | "group" | "submit" | "read" | "ticker">,
     clock: Clock,
     log: LogLine,
   ) {
@@ -33,7 +33,7 @@ export class RetentionDriver {
     this.#task = new BackgroundTask({
       step: () => this.#trimAll(),
       onError: logFailure(log, "cannot delete old messages", "error"),
-      repeat: { clock, everyMs: CHECK_MS },
+      repeat: { clock: shard.ticker, everyMs: CHECK_MS },
     }).start();
   }
 

@@ -16,7 +16,7 @@ const CHANGES_AT_ONCE = 10;
 export interface SweepOptions {
   /** Access to this node's own replicas, so that the node only sweeps groups that it leads. */
   readonly access: Pick<GroupAccess, "ask">;
-  readonly clock: Clock;
+  readonly clock: Pick<Clock, "setTimer">;
   readonly log: LogLine;
   readonly buckets: Pick<Buckets, "finish" | "removeLeftovers">;
   readonly folds: Pick<Folds, "finish">;

@@ -1,6 +1,11 @@
 import type { Group } from "../../group/mod.ts";
 import { BackgroundTask, logFailure, type LogLine } from "../../io/mod.ts";
-import type { GroupAccess, SubscriptionFacts } from "../../shard/mod.ts";
+import {
+  type GroupAccess,
+  type SubscriptionFacts,
+  type Ticker,
+  WAKE_AHEAD_MS,
+} from "../../shard/mod.ts";
 import { type Backlog, isPaused } from "../../stream/mod.ts";
 import type { Copies } from "../copies/copies.ts";
 import { isUnavailable } from "../routing/cluster.ts";
@@ -26,6 +31,7 @@ const AUDIT_MS = 250;
 export interface SubscriptionDriverOptions extends DeliveryOptions {
   /** The groups on this node. The driver only works on those that it leads. */
   readonly groups: readonly Group[];
+  readonly ticker: Ticker;
   readonly access: GroupAccess;
   readonly streams: Pick<Streams, "append" | "read">;
   readonly copies: Pick<Copies, "capture" | "hasOlderNodes">;
@@ -57,7 +63,7 @@ export class SubscriptionDriver {
     this.#task = new BackgroundTask({
       step: () => this.#poll(),
       onError: logFailure(options.log, "cannot run subscriptions", "error"),
-      repeat: { clock: options.clock, everyMs: POLL_MS },
+      repeat: { clock: options.ticker, everyMs: POLL_MS },
     }).start(IDLE_POLL_MS);
     const { signal } = this.#task;
     const once = (name: string, work: () => Promise<unknown>) => this.#once(name, work);
@@ -95,17 +101,18 @@ export class SubscriptionDriver {
   /** Starts all due work. Returns the delay until the next poll. */
   #poll(): number {
     let isIdle = true;
-    const { otherLife, clock } = this.#options;
+    const { otherLife, clock, ticker } = this.#options;
     const nowMs = clock.monotonicMs();
-    const all = nowMs >= this.#allMs;
+    const all = nowMs >= this.#allMs || ticker.isAsleep;
     if (all) this.#allMs = nowMs + FULL_SCAN_MS;
-    const isAuditDue = nowMs >= this.#auditMs;
+    const isAuditDue = nowMs >= this.#auditMs || ticker.isAsleep;
     if (isAuditDue) this.#auditMs = nowMs + AUDIT_MS;
     for (const group of this.#options.groups) {
       const { cursorSets, subscriptions } = group.state;
       if (cursorSets.size === 0 && subscriptions.size === 0) continue;
       isIdle = false;
       if (!group.leads || !group.ready) continue;
+      if (ticker.isAsleep && hasWorkSoon(group)) ticker.wake();
       if (cursorSets.unreported.size > 0) this.#notifyHomes(group);
       if (all) this.#deadLetters.startDueWork(group);
       if (isAuditDue) this.#audit(group);
@@ -140,6 +147,7 @@ export class SubscriptionDriver {
     }).finally(() => {
       this.#busy.delete(name);
       this.#allMs = 0;
+      this.#options.ticker.wake();
     });
   }
 
@@ -160,4 +168,11 @@ export class SubscriptionDriver {
       });
     }
   }
+}
+
+/** Whether a lease, a wake or a pause before a retry would end while the shard sleeps. */
+function hasWorkSoon({ nowMs, state: { subscriptions, cursorSets } }: Group): boolean {
+  const soonMs = nowMs + WAKE_AHEAD_MS;
+  return [...subscriptions.all()].some((one) => !one.isDeleted && one.isDue(soonMs)) ||
+    [...cursorSets.waiting()].some(({ queue }) => queue?.isDue(soonMs));
 }

@@ -47,7 +47,8 @@ export class ColdWork {
    */
   readonly hotBytesPerGroupMax: number;
   readonly #parts: ColdParts;
-  readonly #flushIntervalMs: number;
+  /** How often the jobs look for work. */
+  readonly flushIntervalMs: number;
   readonly #flusher: Flusher;
   readonly #recovered: RecoveredObjects | undefined;
   readonly #moved: MovedObjects | undefined;
@@ -70,7 +71,7 @@ export class ColdWork {
         replicate: (group, object) => own.replicate(group, object),
       },
     };
-    this.#flushIntervalMs = tier.setup.flushIntervalMs;
+    this.flushIntervalMs = tier.setup.flushIntervalMs;
     this.reads = new ColdReads(parts);
     this.#proofs = new Proofs(this.reads, clock);
     this.hotBytesPerGroupMax = tier.setup.hotBytesPerGroupMax;
@@ -147,7 +148,7 @@ export class ColdWork {
   tick(nowMs: number, hot: HotBytes): void {
     this.#memory.tick();
     for (const job of this.#jobs) job.tick?.(nowMs);
-    if (nowMs - this.#checkedMs < this.#flushIntervalMs) return;
+    if (nowMs - this.#checkedMs < this.flushIntervalMs) return;
     this.#checkedMs = nowMs;
     for (const job of this.#jobs) job.poll(nowMs, hot);
   }

@@ -123,7 +123,7 @@ export class DiskSpace implements DiskRoom {
   freeBytesMin = FREE_BYTES_MIN;
   low = false;
   full = false;
-  readonly #io: { readonly clock: Clock; readonly disk: Disk };
+  readonly #io: { readonly disk: Disk };
   readonly #path: string;
   readonly #log: LogLine;
   readonly #isAlone: () => boolean;
@@ -133,7 +133,7 @@ export class DiskSpace implements DiskRoom {
   #seenBytes = 0;
 
   constructor(
-    io: { readonly clock: Clock; readonly disk: Disk },
+    io: { readonly clock: Pick<Clock, "setTimer">; readonly disk: Disk },
     path: string,
     log: LogLine,
     isAlone: () => boolean = () => false,
@@ -173,7 +173,10 @@ export class DiskSpace implements DiskRoom {
   async #measure(): Promise<void> {
     const { disk } = this.#io;
     this.#seenBytes = this.#written();
-    this.#update(...await Promise.all([disk.freeBytes(this.#path), disk.volumeBytes(this.#path)]));
+    const free = await disk.freeBytes(this.#path);
+    // Only the size of a small volume matters, and each call wakes another thread.
+    const isLarge = free * FREE_PART_MIN >= FREE_BYTES_MIN;
+    this.#update(free, isLarge ? Infinity : await disk.volumeBytes(this.#path));
   }
 
   #update(free: number, volume: number): void {

@@ -66,7 +66,7 @@ export class DueStreams {
       for (const stream of loaded) {
         // mark: a parked stream is loaded because it is due
         waiting.push(stream);
-        group.tickDueMs = 0;
+        group.requestTick();
       }
       if (slices.isOver) await slices.yieldToEventLoop();
       if (waiting.length >= most || group.state !== state) break;

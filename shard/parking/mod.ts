@@ -10,6 +10,7 @@ import { DiskError } from "../../io/mod.ts";
 import { Serial } from "../../io/serial.ts";
 import { TableDamaged } from "../../stream/mod.ts";
 import { FIRST_ERASE_MS } from "../replication/raft_snapshot_scheduler.ts";
+import type { Ticker } from "../ticker.ts";
 import { TimeSlices } from "../time_slices.ts";
 import { compact } from "./compaction.ts";
 import { DueStreams } from "./due_streams.ts";
@@ -28,6 +29,7 @@ const SCRUB_MS = 60_000;
 /** Options of {@linkcode Parking}. */
 export interface ParkingOptions extends ParkingParts {
   readonly groups: readonly GroupTables[];
+  readonly ticker: Ticker;
   readonly eraseMs: number | undefined;
   /** Returns the highest memory use of any node, as a fraction of its limit for state. */
   readonly usedPart: () => number;
@@ -96,7 +98,7 @@ export class Parking {
     return new BackgroundTask({
       // Check for fatal errors here, because `onError` only gets the first error of a series.
       step: (signal) => step(signal).catch((error) => this.#stopIfFatal(error)),
-      repeat: { clock: this.#options.clock, everyMs, retryMs: () => RETRY_MS },
+      repeat: { clock: this.#options.ticker, everyMs, retryMs: () => RETRY_MS },
       onError: (error) => this.#log(what, error),
     });
   }
@@ -135,6 +137,7 @@ export class Parking {
       const loading = signal.aborted ? undefined : due.load(usedPart);
       if (loading !== undefined && await loading) hasMore = true;
     }
+    if (hasMore) this.#options.ticker.wake();
     return hasMore ? 0 : undefined;
   }
 
