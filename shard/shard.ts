@@ -224,6 +224,7 @@ export class Shard {
     this.ticker.start({
       measure: (nowMs, lateMs) => this.#measure(nowMs, lateMs),
       work: (nowMs) => this.#work(nowMs),
+      resume: (nowMs) => this.#updateLimits(nowMs),
       idleUntilMs: (nowMs) => this.#idleUntilMs(nowMs),
     });
   }
@@ -264,6 +265,7 @@ export class Shard {
     done: (result: CommandResult) => void,
     sharedBody?: SharedBody,
   ): void {
+    this.ticker.wake();
     const replica = this.group(group), { state, leads } = replica, { quotas } = this;
     const damaged = leads ? replica.prefetch(command) : undefined;
     if (damaged !== undefined) return done(damaged);
@@ -287,7 +289,7 @@ export class Shard {
     const isGroupFull = hotBytes + pinnedBytes > this.#hotBytesPerGroupMax;
     const isSpared = leads &&
       this.#reserve.admits(replica.state, command, isGroupFull || this.#hot.overloaded);
-    if (leads && (this.#mayLackRoom || this.#diskLow) && addsBytes(command)) {
+    if (leads && this.#mayLackRoom && addsBytes(command)) {
       const refusal = this.refusal(group, isSpared);
       if (refusal !== undefined) return done(refusal);
     }
@@ -349,6 +351,7 @@ export class Shard {
 
   /** Status of the shard and all its groups. */
   report(): ShardOwnFacts {
+    if (this.ticker.isAsleep) this.#updateLimits(this.nowMs);
     const { bytes: now, bytesMax: max, refused } = this.#hot;
     const kept = this.#kept;
     const groups = Array.from(this.#groups.keys(), (id) => this.facts(id));
@@ -523,11 +526,12 @@ export class Shard {
    * this node's fitness and memory.
    */
   #idleUntilMs(nowMs: number): number {
+    if (!this.#isAlone()) return nowMs;
     const isWriting = this.admission.inFlight > 0 ||
       this.#lanes.some(({ oldestWrite }) => oldestWrite > 0);
     // Ticks also lift these restrictions, which the next write shouldn't find outdated.
     const isRestricted = this.#mayLackRoom || Boolean(this.#contention?.gapMs);
-    if (!this.#isAlone() || isWriting || isRestricted) return nowMs;
+    if (isWriting || this.cold?.hasPinned || isRestricted) return nowMs;
     const flushMs = nowMs + (this.cold?.flushIntervalMs ?? Infinity);
     return Math.min(this.#ticks.dueMs, this.#checkedMs + CHECK_MS, flushMs);
   }
@@ -537,17 +541,22 @@ export class Shard {
     this.#cluster.heartbeats.tick(nowMs);
     const all = this.#ticks.tick(nowMs, this.#stalls.graceMs);
     if (all) { for (const one of this.#schedulers) one.maybeSnapshot(this.#disk?.freeBytes); }
-    const hotBytes = this.#ticks.hotBytes + (this.cold?.memoryBytes ?? 0);
-    this.memory.observe(nowMs, this.#ticks.stateBytes, hotBytes);
-    this.#hot.observe(hotBytes, this.memory.hotPart);
-    this.#memoryGuard.tick();
-    this.#disk?.tick?.();
-    this.#mayLackRoom = this.#hot.overloaded || this.#groupsOutOfDisk.size > 0;
+    this.#updateLimits(nowMs);
     this.cold?.tick(nowMs, this.#hot);
     this.#pace?.tick(nowMs);
     this.fitness.tick();
     this.#sweeper?.poll(nowMs);
     this.#tickCluster(this.#cluster, nowMs);
+  }
+
+  /** Updates the limits that depend on other shards and on the disk, which change during sleep, too. */
+  #updateLimits(nowMs: number): void {
+    const hotBytes = this.#ticks.hotBytes + (this.cold?.memoryBytes ?? 0);
+    this.memory.observe(nowMs, this.#ticks.stateBytes, hotBytes);
+    this.#hot.observe(hotBytes, this.memory.hotPart);
+    this.#memoryGuard.tick();
+    this.#disk?.tick?.();
+    this.#mayLackRoom = this.#hot.overloaded || this.#diskLow || this.#groupsOutOfDisk.size > 0;
   }
 
   #tickCluster(cluster: ClusterParts, nowMs: number): void {

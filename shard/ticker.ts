@@ -22,6 +22,8 @@ export interface Ticked {
   measure(nowMs: number, lateMs: number): void;
   /** Checks deadlines, elections and limits. */
   work(nowMs: number): void;
+  /** Called when work ends a sleep, before that work is done. */
+  resume(nowMs: number): void;
   /** Returns when the next tick is needed, if no new work arrives. */
   idleUntilMs(nowMs: number): number;
 }
@@ -72,6 +74,7 @@ export class Ticker {
     if (!this.#isAsleep) return;
     this.#isAsleep = false;
     const nowMs = this.#clock.monotonicMs();
+    this.#ticked?.resume(nowMs);
     if (this.#dueMs <= nowMs + TICK_MS) return;
     this.#suspendedMs = nowMs + LATE_MS;
     this.#schedule(TICK_MS);

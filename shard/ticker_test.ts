@@ -18,6 +18,7 @@ async function givenAsleep() {
   ticker.start({
     measure: (_, lateMs) => late.push(lateMs),
     work: (nowMs) => worked.push(nowMs),
+    resume: () => {},
     idleUntilMs: () => Infinity,
   });
   await clock.run(100);

@@ -12,7 +12,8 @@ const KEY = "demo/a";
 async function given(retention: Retention) {
   const { clock, shard } = await givenShard();
   const state = { refused: 0 };
-  const access: Pick<Shard, "groups" | "group" | "submit" | "read"> = {
+  const access: Pick<Shard, "groups" | "group" | "submit" | "read" | "ticker"> = {
+    ticker: shard.ticker,
     get groups() {
       return shard.groups;
     },

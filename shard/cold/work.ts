@@ -144,6 +144,11 @@ export class ColdWork {
     return this.own?.hasCaughtUp(group) ?? true;
   }
 
+  /** Whether objects wait in memory for ticks to write them. */
+  get hasPinned(): boolean {
+    return this.#parts.groups.some(({ state }) => state.cold.pinnedBytes > 0);
+  }
+
   /** Call this on each tick. */
   tick(nowMs: number, hot: HotBytes): void {
     this.#memory.tick();
