@@ -19,6 +19,6 @@ export function defaultCores(
   const reason = canSharePort
     ? `the node has ${Math.floor(bytes / MiB)} MiB of memory, and allows ` +
       `${SHARD_BYTES / MiB} MiB per core; --core-count overrides this`
-    : "threads can't share a port here; that needs Linux, and on Deno also --unstable-net";
+    : "threads can't share a port here; that needs Linux, and deno needs --unstable-net";
   return { cores: most, coresNotice: `using ${most} of ${cores} CPU cores, because ${reason}` };
 }

@@ -117,7 +117,7 @@ export const OPTIONS: { readonly [K in OptionKey]: Option<OptionValues[K]> } = {
     help: "CPU cores to use",
     details:
       "By default, a node uses all cores, but at most one per 512 MiB of `--max-memory`, and only " +
-      "one where threads can't share a port: on macOS, on Windows, and on Deno without " +
+      "one where threads can't share a port: on macOS, on Windows, and if `deno` runs without " +
       "`--unstable-net`. The number can change at any start.",
   },
   maxMemoryBytes: {
