@@ -21,7 +21,7 @@ import {
 import { absolutePath } from "../io/absolute_path.ts";
 import { trustAuthorities } from "../io/authorities.ts";
 import { proxyWarning } from "../io/fetch.ts";
-import { availableCores } from "../io/machine.ts";
+import { availableResources } from "../io/machine.ts";
 import {
   BackgroundTask,
   formatHostPort,
@@ -70,7 +70,7 @@ const FIRST_LEADERS_MS_MAX = 5_000;
 
 /** Starts a node in this program, with defaults for missing options. It logs to standard error. */
 export async function createNode(input: ConfigInput = {}): Promise<UrsulaNode> {
-  const config = configFromInput(input, { cores: availableCores() });
+  const config = configFromInput(input, availableResources());
   const log = createLog(
     { level: config.logLevel, format: config.logFormat },
     (line) => console.error(line.trimEnd()),
