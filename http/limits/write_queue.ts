@@ -23,6 +23,12 @@ export const REJECTION_DELAY_MS = 500;
 export const REQUEST_BYTES: number = 4 * 1024;
 /** The cost of the writes that start in one event loop iteration, where a small write costs 1. */
 export const BATCH_COST = 256;
+/**
+ * Larger batches cost less per write, but each write waits for a few of them. So they are this
+ * small for `SHARED_MS` after different callers have used the queue.
+ */
+export const SHARED_BATCH_COST = 64;
+const SHARED_MS = 10_000;
 /** Asking whether a client has left is expensive, so it is only done after a wait this long. */
 const LONG_WAIT_MS = 2_000;
 /** How often waiting writes are checked for their deadline. */
@@ -58,6 +64,8 @@ export class WriteQueue {
   #checked = { ownMs: 0, atMs: 0 };
   #timer: Timer | undefined;
   #isScheduled = false;
+  #lastCaller: string | undefined;
+  #sharedUntilMs = -Infinity;
   /** Whether a write was rejected since the queue was last found empty. */
   #isOverloaded = false;
 
@@ -106,7 +114,7 @@ export class WriteQueue {
     bytes: number,
     propose: () => Promise<Result>,
   ): Promise<Result | Reply> {
-    const { admission, clock, groupOf, callerOf } = this.#options;
+    const { admission, clock, groupOf } = this.#options;
     const { promise, resolve } = Promise.withResolvers<Result | Reply>();
     const nowMs = clock.monotonicMs();
     if (this.#timer === undefined) this.#checkLater(nowMs);
@@ -124,12 +132,17 @@ export class WriteQueue {
     // A small write only gets here in a burst, which starts in batches.
     const isFirstLarge = this.size === 0 && bytes > SMALL_BYTES_MAX;
     if (isFirstLarge && admission.hasRoom(write, nowMs)) this.#start(write, nowMs);
-    else if (this.#waiting.add(callerOf(exchange), write)) this.#schedule();
-    else {
-      exchange.delayReply(REJECTION_DELAY_MS);
-      this.#reject(write, "the queue for writes is full");
-    }
+    else this.#wait(write, nowMs);
     return promise;
+  }
+
+  #wait(write: Waiter, nowMs: number): void {
+    const caller = this.#options.callerOf(write.exchange);
+    if (caller !== (this.#lastCaller ?? caller)) this.#sharedUntilMs = nowMs + SHARED_MS;
+    this.#lastCaller = caller;
+    if (this.#waiting.add(caller, write)) return this.#schedule();
+    write.exchange.delayReply(REJECTION_DELAY_MS);
+    this.#reject(write, "the queue for writes is full");
   }
 
   #schedule(): void {
@@ -145,7 +158,7 @@ export class WriteQueue {
     // A create is proposed a moment after its start, so its stream's appends await the next batch.
     const created = new Set<string>();
     const isReady = (write: Waiter) => admission.hasRoom(write, nowMs) && !created.has(write.key);
-    let cost = 0;
+    let costLeft = nowMs < this.#sharedUntilMs ? SHARED_BATCH_COST : BATCH_COST;
     for (const write of this.#waiting.take(isReady)) {
       const { exchange, sinceMs } = write;
       if (exchange.method === "PUT") created.add(write.key);
@@ -154,10 +167,10 @@ export class WriteQueue {
         write.resolve(respondError("overloaded"));
       } else if (exchange.hasOutlastedToken) write.resolve(respondOutlasted());
       else this.#start(write, nowMs);
-      cost += write.cost;
-      if (cost >= BATCH_COST) break;
+      costLeft -= write.cost;
+      if (costLeft <= 0) break;
     }
-    if (cost >= BATCH_COST || created.size > 0) this.#schedule();
+    if (costLeft <= 0 || created.size > 0) this.#schedule();
   };
 
   #start(write: Waiter, nowMs: number): void {

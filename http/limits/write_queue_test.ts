@@ -7,7 +7,13 @@ import { givenWriteQueue, occupy } from "../../tests/fixtures/write_queue.ts";
 import { SimClock } from "../../tests/sim/clock.ts";
 import type { Exchange } from "../exchange.ts";
 import type { HttpSettings } from "../settings.ts";
-import { BATCH_COST, REJECTION_DELAY_MS, REQUEST_BYTES, WAIT_MS_MAX } from "./write_queue.ts";
+import {
+  BATCH_COST,
+  REJECTION_DELAY_MS,
+  REQUEST_BYTES,
+  SHARED_BATCH_COST,
+  WAIT_MS_MAX,
+} from "./write_queue.ts";
 
 const A = "/v1/stream/demo/a";
 const DEADLINE_MS = APPEND_WAIT_MS_MAX + WAIT_MS_MAX;
@@ -53,17 +59,20 @@ Deno.test("a write starts at once if there is room, without identifying its call
   assert.deepEqual(started, [1, 32 << 20]);
 });
 
-Deno.test("a burst starts in batches, between which the event loop handles other requests", async () => {
-  const clock = new SimClock(), queue = givenWriteQueue({ clock, groupOf: Number });
-  let started = 0;
-  for (let n = 0; n < 2_000; n++) {
-    void queue.run(EXCHANGE, `${n}`, 0, () => new Promise(() => started++));
+Deno.test("a burst starts in batches, which are smaller if several callers write", async () => {
+  for (const [callers, batch] of [[1, BATCH_COST], [2, SHARED_BATCH_COST]] as const) {
+    let sent = 0, started = 0;
+    const clock = new SimClock(), callerOf = () => `${sent % callers}`;
+    const queue = givenWriteQueue({ clock, groupOf: Number, callerOf });
+    for (; sent < 2_000; sent++) {
+      void queue.run(EXCHANGE, `${sent}`, 0, () => new Promise(() => started++));
+    }
+    assert.equal(started, IN_FLIGHT_MIN);
+    while (started === IN_FLIGHT_MIN) await clock.step();
+    assert.equal(started, IN_FLIGHT_MIN + batch);
+    await clock.run(1);
+    assert.equal(started, 2_000);
   }
-  assert.equal(started, IN_FLIGHT_MIN);
-  while (started === IN_FLIGHT_MIN) await clock.step();
-  assert.equal(started, IN_FLIGHT_MIN + BATCH_COST);
-  await clock.run(1);
-  assert.equal(started, 2_000);
 });
 
 Deno.test("a burst is accepted whole on a slow disk", async () => {

@@ -60,7 +60,12 @@ Deno.test("a shard whose memory is full refuses what adds bytes, and takes the r
 
 /** A shard with a journal, and the stream `demo/a` in each of its two groups. */
 async function withStreams(hotBytesMax: number) {
-  const given = await givenShard({ groupCount: 2, hotBytesMax, directory: "data" });
+  const given = await givenShard({
+    groupCount: 2,
+    hotBytesMax,
+    directory: "data",
+    segmentBytes: 512 * KIB,
+  });
   for (const group of [0, 1]) {
     await given.clock.until(given.shard.submit(group, openBucketOf("demo")));
     await given.clock.until(given.shard.submit(group, createOf("demo/a")));
