@@ -1,12 +1,16 @@
 /**
  * Socket operations that `Deno.serve` lacks. It can't close a connection: while a client reads
  * nothing, it doesn't poll the response body, and so doesn't notice that the body has ended. It
- * also sends no TCP keepalives, and leaves Nagle's algorithm on with TLS.
+ * also sends no TCP keepalives, and leaves Nagle's algorithm on with TLS. Neither Deno nor Node tells
+ * how much of a socket's data is still in the kernel.
  *
  * @module
  */
 
-import { readdirSync } from "node:fs";
+import { Buffer } from "node:buffer";
+import { createReadStream, existsSync, readdirSync } from "node:fs";
+import { endianness } from "node:os";
+import { createInterface } from "node:readline";
 import { isDeno, isGranted } from "./runtime.ts";
 
 /** Address of the client, as `Deno.serve` passes it. */
@@ -16,11 +20,14 @@ export interface RemoteAddress {
 }
 
 export interface Connections {
-  /** Closes the connections from these addresses. */
-  close(remotes: readonly RemoteAddress[]): void;
+  /** Closes the connections from these addresses. Node doesn't need this. */
+  close?(remotes: readonly RemoteAddress[]): void;
   /** Returns the bytes that each client hasn't received yet. Omits closed connections. */
-  untaken(remotes: readonly RemoteAddress[]): Map<RemoteAddress, number>;
+  untaken(remotes: readonly RemoteAddress[]): Untaken | Promise<Untaken>;
 }
+
+/** The bytes in the send queue of each client's socket. */
+export type Untaken = Map<RemoteAddress, number>;
 
 /**
  * TCP keepalive probes start after this many idle seconds. Without them, the socket of a client
@@ -31,6 +38,10 @@ export const KEEPALIVE_SECONDS = 30;
 const KEEPALIVE_PROBES = 10;
 
 const HANDLES_FOLDER = "/proc/self/fd";
+/** Linux's lists of TCP sockets (`proc_net(5)`). The second is missing without IPv6. */
+const SOCKET_TABLES = ["/proc/net/tcp", "/proc/net/tcp6"];
+/** The remote address, remote port and send queue of a socket in `ESTABLISHED` or `CLOSE_WAIT`. */
+const SOCKET_ROW = /^ *\d+: \w+:\w+ (\w+):(\w+) 0[18] (\w+):/;
 /** Constants from Linux's `sys/socket.h` and `asm-generic/socket.h`. */
 const [AF_INET, AF_INET6, SOL_SOCKET, SO_KEEPALIVE, SO_LINGER, SHUT_RDWR] = [2, 10, 1, 9, 13, 2];
 /** Constants from `netinet/in.h` and `netinet/tcp.h`. */
@@ -65,6 +76,7 @@ export function canCloseConnections(): boolean {
 
 /** Returns the operations on this process's connections, or undefined if they're unavailable. */
 export function ownConnections(): Connections | undefined {
+  if (!isDeno) return { untaken: listedUnacknowledgedBytes };
   return canCloseConnections()
     ? { close: closeConnections, untaken: unacknowledgedBytes }
     : undefined;
@@ -81,12 +93,36 @@ export function closeConnections(remotes: readonly RemoteAddress[]): number {
 }
 
 /** Returns the bytes that each client hasn't received yet. Omits closed connections. */
-export function unacknowledgedBytes(remotes: readonly RemoteAddress[]): Map<RemoteAddress, number> {
+export function unacknowledgedBytes(remotes: readonly RemoteAddress[]): Untaken {
   const untaken = new Map<RemoteAddress, number>();
   const bytes = new Int32Array(1);
   eachFrom(remotes, ({ ioctl }, remote, handle) => {
     if (ioctl(handle, SIOCOUTQ, bytes) === 0) untaken.set(remote, bytes[0] ?? 0);
   });
+  return untaken;
+}
+
+/** Like {@linkcode unacknowledgedBytes}, but without FFI, and slower. Empty outside Linux. */
+export async function listedUnacknowledgedBytes(
+  remotes: readonly RemoteAddress[],
+): Promise<Untaken> {
+  const untaken = new Map<RemoteAddress, number>();
+  const byName = Map.groupBy(remotes, nameOf);
+  const ports = new Set(remotes.map(({ port }) => port));
+  for (const table of SOCKET_TABLES.filter(existsSync)) {
+    for await (const row of createInterface({ input: createReadStream(table) })) {
+      const [, hexAddress = "", hexPort = "", hexBytes = ""] = SOCKET_ROW.exec(row) ?? [];
+      const port = parseInt(hexPort, 16);
+      if (!ports.has(port)) continue;
+      // The address is printed as 32-bit words in the byte order of the machine.
+      const address = Buffer.from(hexAddress, "hex");
+      if (endianness() === "LE") address.swap32();
+      for (const remote of byName.get(nameOf({ hostname: hostnameOf(address), port })) ?? []) {
+        // A client can use the same port for connections to several servers.
+        untaken.set(remote, (untaken.get(remote) ?? 0) + parseInt(hexBytes, 16));
+      }
+    }
+  }
   return untaken;
 }
 
@@ -123,7 +159,7 @@ function eachFrom(
   visit: (system: System, remote: RemoteAddress, handle: number) => void,
 ): void {
   if (remotes.length === 0 || !canCloseConnections()) return;
-  const byName = new Map(remotes.map((remote) => [nameOf(remote), remote]));
+  const byName = Map.groupBy(remotes, nameOf);
   const ports = new Set(remotes.map(({ port }) => port));
   const address = new Uint8Array(ADDRESS_BYTES);
   const view = new DataView(address.buffer);
@@ -131,8 +167,10 @@ function eachFrom(
     if (system.getpeername(handle, address, new Uint32Array([ADDRESS_BYTES])) !== 0) return;
     const port = view.getUint16(2);
     const hostname = ports.has(port) ? hostnameIn(view) : undefined;
-    const remote = hostname && byName.get(nameOf({ hostname, port }));
-    if (remote) visit(system, remote, handle);
+    if (hostname === undefined) return;
+    for (const remote of byName.get(nameOf({ hostname, port })) ?? []) {
+      visit(system, remote, handle);
+    }
   });
 }
 
@@ -149,11 +187,14 @@ function eachHandle(visit: (system: System, handle: number) => void): void {
 function hostnameIn(view: DataView): string | undefined {
   // The family is in the byte order of the machine, which is little-endian wherever Deno runs.
   const family = view.getUint16(0, true);
-  if (family === AF_INET) {
-    return Array.from({ length: 4 }, (_, i) => view.getUint8(4 + i)).join(".");
-  }
-  if (family !== AF_INET6) return undefined;
-  return Array.from({ length: 8 }, (_, i) => view.getUint16(8 + 2 * i).toString(16)).join(":");
+  if (family === AF_INET) return hostnameOf(Buffer.from(view.buffer, 4, 4));
+  return family === AF_INET6 ? hostnameOf(Buffer.from(view.buffer, 8, 16)) : undefined;
+}
+
+/** Formats the 4 or 16 bytes of an IP address. */
+function hostnameOf(address: Buffer): string {
+  if (address.length === 4) return address.join(".");
+  return Array.from({ length: 8 }, (_, i) => address.readUInt16BE(2 * i).toString(16)).join(":");
 }
 
 /** Returns a lookup key for an address. `URL` normalizes the several spellings of IPv6. */

@@ -1,5 +1,10 @@
 import assert from "node:assert/strict";
-import { canCloseConnections, closeConnections, unacknowledgedBytes } from "./connections.ts";
+import {
+  canCloseConnections,
+  closeConnections,
+  listedUnacknowledgedBytes,
+  unacknowledgedBytes,
+} from "./connections.ts";
 
 Deno.test({
   name: "closeConnections() closes those from an address, and no others",
@@ -25,6 +30,26 @@ Deno.test({
       const byte = new Uint8Array(1);
       assert.deepEqual([await clients[1]?.read(byte), byte[0]], [1, 7]);
       for (const connection of [listener, ...clients, ...accepted]) connection.close();
+    }
+  },
+});
+
+Deno.test({
+  name: "both ways to read a send queue find it for each response on a connection",
+  ignore: !canCloseConnections(),
+  async fn() {
+    for (const hostname of ["127.0.0.1", "::1", "::ffff:127.0.0.1"]) {
+      using listener = Deno.listen({ hostname, port: 0 });
+      using _client = await Deno.connect({ hostname, port: listener.addr.port });
+      using served = await listener.accept();
+      const written = await served.write(new Uint8Array(8 << 20));
+      const remote = served.remoteAddr;
+      const remotes = [remote, { ...remote }, { ...remote, hostname: "10.0.0.1" }];
+      for (const read of [unacknowledgedBytes, listedUnacknowledgedBytes]) {
+        const untaken = await read(remotes);
+        assert.deepEqual([...untaken.keys()], [remote, remote]);
+        assert.ok(untaken.values().every((bytes) => bytes > 0 && bytes <= written));
+      }
     }
   },
 });

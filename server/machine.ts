@@ -43,7 +43,7 @@ export interface Machine {
   readonly webhooksOf: (settings: HttpSettings, clock: Clock) => Webhooks | undefined;
   /** Starts an HTTP server, for clients or for operators. */
   readonly listen: typeof listen;
-  /** Returns the open client connections; undefined if they can't be closed individually. */
+  /** Returns the open client connections; undefined if they can't be inspected. */
   readonly connections: () => Connections | undefined;
   /** Whether several shards can listen on one port. */
   readonly canSharePort: () => boolean;

@@ -1,6 +1,13 @@
 import type { SharedContext } from "../context.ts";
 import { type DirectWrite, type DirectWriter, directWriters } from "../transport/direct_writes.ts";
 import { SHARE_BYTES_MIN } from "../transport/outgoing.ts";
+import type { BodySource } from "../transport/stalled_clients.ts";
+
+/**
+ * A live response that has had no room for this long ends after its queued events, which frees its
+ * slot. It isn't aborted, because its client may still be reading what the kernel has buffered.
+ */
+export const FULL_MS_MAX = 30_000;
 
 /** The memory overhead of a queued event, in addition to its bytes. */
 const EVENT_BYTES = 512;
@@ -19,10 +26,12 @@ interface Counted {
  * The runtime retains each event until it is sent, and only then dequeues the next. The stream's
  * `pull` would signal that, but at a cost for every event of every reader, so this class polls.
  */
-export class EventQueue implements DirectWriter {
+export class EventQueue implements DirectWriter, BodySource {
   readonly body: ReadableStream<Uint8Array<ArrayBuffer>>;
   readonly #context: Pick<SharedContext, "fanOut" | "outgoing" | "stalled">;
   readonly #key: string;
+  /** Dropped at the end, so that the last events don't keep their reader in memory. */
+  #onCancel: (() => void) | undefined;
   #controller!: ReadableStreamDefaultController<Uint8Array>;
   /** Writes directly to the connection. Set while events can bypass the body stream. */
   #write: DirectWrite | undefined;
@@ -30,12 +39,14 @@ export class EventQueue implements DirectWriter {
   #total = 0;
   #lastSize = 0;
   #isCancelled = false;
+  /** How much of `#total` the runtime had taken at the last check. Undefined unless watched. */
+  #taken: number | undefined;
   /** The events that count against the limit on unsent data, oldest first. Usually none. */
   #counted: Counted[] | undefined;
 
   /**
    * @param key the response's key in the `FanOut` scheduler
-   * @param onCancel called if the client disconnects
+   * @param onCancel called if the client disconnects, or has stopped reading
    */
   constructor(
     context: Pick<SharedContext, "fanOut" | "outgoing" | "stalled">,
@@ -44,14 +55,15 @@ export class EventQueue implements DirectWriter {
   ) {
     this.#context = context;
     this.#key = key;
+    this.#onCancel = onCancel;
     this.body = new ReadableStream<Uint8Array<ArrayBuffer>>({
       start: (controller) => {
         this.#controller = controller;
       },
       cancel: () => {
         this.#isCancelled = true;
-        this.#releaseBefore(Infinity);
-        onCancel();
+        this.#release();
+        this.#onCancel?.();
       },
     }, { highWaterMark: 0, size: sizeOf });
     directWriters.set(this.body, this);
@@ -101,11 +113,30 @@ export class EventQueue implements DirectWriter {
     this.#context.fanOut.resume(this.#key, () => {
       if (this.#isCancelled) return;
       if (last !== undefined) this.add(last);
-      this.settle();
-      if (this.#counted !== undefined) this.#context.stalled.handedOver(this.body);
-      this.#releaseBefore(Infinity);
+      if (this.settle() > 0) this.watch();
+      if (this.#counted === undefined) this.#release();
+      else this.#handOver();
+      this.#onCancel = undefined;
       this.#controller.close();
     });
+  }
+
+  /** Call this if the client is slow. It is then disconnected if it stops reading altogether. */
+  watch(): void {
+    this.#taken ??= this.#total - this.settle();
+    this.#context.stalled.watch(this.body, this);
+  }
+
+  isBlocked(): boolean {
+    const waiting = this.settle(), before = this.#taken;
+    this.#taken = this.#total - waiting;
+    return waiting > 0 && this.#taken === before;
+  }
+
+  onStall(): void {
+    this.#onCancel?.();
+    this.#isCancelled = true;
+    this.cutOff();
   }
 
   /** Closes the connection. */
@@ -118,8 +149,21 @@ export class EventQueue implements DirectWriter {
 
   /** Aborts the response because of an error. */
   fail(reason: unknown): void {
-    this.#releaseBefore(Infinity);
+    this.#release();
     this.#controller.error(reason);
+  }
+
+  /** Counts the last events until the runtime has taken them. A closed stream doesn't signal that. */
+  #handOver(): void {
+    if (this.#isCancelled) return;
+    if (this.settle() > 0) return this.#context.stalled.checkSoon(() => this.#handOver());
+    this.#releaseBefore(Infinity);
+    this.#context.stalled.handedOver(this.body);
+  }
+
+  #release(): void {
+    this.#releaseBefore(Infinity);
+    this.#context.stalled.forget(this.body);
   }
 
   #releaseBefore(position: number): void {

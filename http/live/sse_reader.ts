@@ -35,7 +35,7 @@ import { SharedBody } from "../transport/shared_body.ts";
 import { CatchUp, type Found } from "../turns.ts";
 import type { LiveContext } from "./context.ts";
 import { type Cursor, cursorAfter } from "./cursor.ts";
-import { EventQueue } from "./event_queue.ts";
+import { EventQueue, FULL_MS_MAX } from "./event_queue.ts";
 import type { LiveReader } from "./live_readers.ts";
 import { respondEnded, respondNothing } from "./live_replies.ts";
 import {
@@ -68,8 +68,6 @@ import {
   WHOLE,
 } from "./sse_text.ts";
 
-/** A client that has queued data but reads nothing for this long is disconnected. */
-const STALL_MS = 30_000;
 /** After this time without an event, a comment line is sent. */
 const KEEP_ALIVE_MS = 15_000;
 
@@ -329,8 +327,9 @@ export class SseReader implements FeedReader, LiveReader {
     if (this.#hasRoom) {
       if (this.#isMidEvent) return;
       this.#send(this.#params.isEventSource ? ALIVE : KEEP_ALIVE, this.#position);
-    } else if (silenceMs >= STALL_MS) {
-      this.#cutOff();
+    } else if (silenceMs >= FULL_MS_MAX) {
+      this.#queue.watch();
+      if (!this.#isMidEvent) this.#retire();
     }
   }
 
@@ -635,7 +634,7 @@ export class SseReader implements FeedReader, LiveReader {
     return cursor;
   }
 
-  /** Ends a response that has reached its maximum age, and asks the client to reconnect soon. */
+  /** Ends the response between two events, and asks the client to reconnect soon. */
   #retire(): void {
     const { liveReaders, random } = this.#context;
     this.#close(retryLine(liveReaders.soonMs(random.next())));

@@ -297,7 +297,7 @@ Deno.test("a slow reader gets no batches, and catches up when it has space again
   assert.ok(await isSilent(client));
 });
 
-Deno.test("a reader that reads nothing for 30 s is disconnected", async () => {
+Deno.test("a reader that reads nothing loses its slot after 30 s, and later its connection", async () => {
   const stage = new Stage();
   const client = stage.open();
   stage.append("x".repeat(300 * KIB));
@@ -306,6 +306,7 @@ Deno.test("a reader that reads nothing for 30 s is disconnected", async () => {
   await stage.clock.run(2_000);
   assert.equal(stage.liveReaders.count, 0);
   assert.equal(stage.idle, 1);
+  await stage.clock.run(150_000);
   await assert.rejects(client.reader.read(), /client stopped reading/);
 });
 

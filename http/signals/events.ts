@@ -7,7 +7,7 @@ import type {
 import { CACHE_CONTROL, CONTENT_SECURITY_POLICY, ERRORS } from "../../protocol/mod.ts";
 import type { Seat } from "../../shard/mod.ts";
 import type { Exchange } from "../exchange.ts";
-import { EventQueue } from "../live/event_queue.ts";
+import { EventQueue, FULL_MS_MAX } from "../live/event_queue.ts";
 import { isEventSource } from "../live/event_source.ts";
 import type { LiveReader } from "../live/live_readers.ts";
 import {
@@ -33,8 +33,6 @@ import type { SignalsContext } from "./context.ts";
 
 /** While this many bytes are queued for a client, new signals for it are dropped. */
 const QUEUE_BYTES_MAX = 64 * 1024;
-/** A client with a full queue is disconnected if it reads nothing for this long. */
-const STALL_MS = 30_000;
 /** A keep-alive is sent after this time without a signal. */
 const KEEP_ALIVE_MS = 15_000;
 
@@ -168,17 +166,14 @@ class SignalEvents implements SignalListener, LiveReader {
   }
 
   onTime(nowMs: number): void {
-    if (nowMs >= this.#endsAtMs || isRevoked(this, nowMs)) {
-      const { liveReaders, random } = this.#context;
-      return this.#close(retryLine(liveReaders.soonMs(random.next())));
-    }
+    if (nowMs >= this.#endsAtMs || isRevoked(this, nowMs)) return this.#retire();
     this.#queue.settle();
     const silenceMs = nowMs - this.#lastSentMs;
     if (silenceMs < KEEP_ALIVE_MS) return;
     if (this.#hasRoom) return this.#send(this.#sign);
-    if (silenceMs < STALL_MS) return;
-    this.leave();
-    this.#queue.cutOff();
+    if (silenceMs < FULL_MS_MAX) return;
+    this.#queue.watch();
+    this.#retire();
   }
 
   /** Does nothing, because signals are dropped instead of waiting for room in the queue. */
@@ -204,6 +199,12 @@ class SignalEvents implements SignalListener, LiveReader {
     this.#lastSentMs = this.#context.liveReaders.nowMs;
     this.usage?.addBytes(event.length, this.#lastSentMs);
     this.#queue.add(event);
+  }
+
+  /** Ends the response, and asks the client to reconnect soon. */
+  #retire(): void {
+    const { liveReaders, random } = this.#context;
+    this.#close(retryLine(liveReaders.soonMs(random.next())));
   }
 
   #close(last?: Uint8Array): void {

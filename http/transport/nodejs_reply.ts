@@ -12,9 +12,8 @@ import type { Reply } from "../reply.ts";
 import { type DirectWrite, directWriters } from "./direct_writes.ts";
 import { written } from "./piece_pool.ts";
 import { SharedBody } from "./shared_body.ts";
+import { DRAIN_MS_MAX, STALL_MS } from "./stalled_clients.ts";
 
-/** A client that takes nothing of a finished response for this long is disconnected. */
-const LAST_BYTES_MS = 60_000;
 /** How long a client can continue to send a body that was refused. */
 const REFUSED_MS = 30_000;
 
@@ -119,7 +118,9 @@ function finish(to: ServerResponse, bytes?: Uint8Array): void {
   const hasArrived = req.complete || req.readableLength >= Number(req.headers["content-length"]);
   if (hasArrived || req.httpVersionMajor === 2) {
     to.end(bytes);
-    if (!to.writableFinished) to.setTimeout(LAST_BYTES_MS, () => to.destroy());
+    // The end of a streamed body may wait behind a full send buffer, whose progress Node can't see.
+    const timeoutMs = bytes === undefined ? DRAIN_MS_MAX : STALL_MS;
+    if (!to.writableFinished) to.setTimeout(timeoutMs, () => to.destroy());
     // Close the HTTP/2 stream, so that the client stops sending its body.
     if (!req.complete) streamOf(to)?.close();
     return;

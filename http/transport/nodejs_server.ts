@@ -194,8 +194,8 @@ class NodejsServer implements HttpServer {
     const { socket } = message;
     const request = new NodejsRequest(message, this.#scheme, to, isAwaited);
     if (message.httpVersionMajor === 1) this.#connections.set(socket, request);
-    const arrival = { remoteAddr: { hostname: socket.remoteAddress, port: socket.remotePort } };
-    this.#handle(request, arrival).then((reply) => {
+    const remoteAddr = { hostname: socket.remoteAddress, port: socket.remotePort };
+    this.#handle(request, { remoteAddr, response: to }).then((reply) => {
       if (this.#isStopping) to.shouldKeepAlive = false;
       send(reply, to);
       if (to.writableFinished) this.#release(socket, request);

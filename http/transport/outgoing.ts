@@ -2,7 +2,7 @@ import type { Clock, Timer } from "../../io/mod.ts";
 import type { MaybePromise } from "../../shard/mod.ts";
 import type { Slice } from "../../stream/mod.ts";
 import { PIECE_BYTES, PiecePool } from "./piece_pool.ts";
-import { StalledClients } from "./stalled_clients.ts";
+import { type BodySource, StalledClients } from "./stalled_clients.ts";
 
 /**
  * A response may always be this long, however little memory is left. Most of it fits into the
@@ -17,12 +17,8 @@ export const SHARE_BYTES_MIN: number = 8 * 1024;
 const SHARE_PART = 1 / 64;
 /** The fraction of the memory for responses that unused buffers may take up in the pool. */
 const POOL_PART = 1 / 8;
-/** A client that doesn't read a piece within this time is disconnected. 2 KiB/s is enough. */
-const STALL_MS = 120_000;
-/**
- * How many times per timeout period (`STALL_MS`) to check for clients that have stopped reading.
- */
-const CHECKS_PER_STALL = 10;
+/** How often to check whether the pool is still needed. */
+const POOL_CHECK_MS = 12_000;
 
 /**
  * Tracks large responses that clients haven't finished reading. Limits their total size, and how
@@ -165,9 +161,11 @@ export class Outgoing {
       return turn === undefined ? next() : turn.then(next);
     };
     const body = new OutgoingBody(inTurn, this.#stalled, () => {
+      this.#stalled.forget(body.stream);
       if (this.#underWay.delete(body)) release();
     });
     this.#underWay.add(body);
+    this.#stalled.watch(body.stream, body);
     if (this.#timer === undefined) this.#schedule();
     return body.stream;
   }
@@ -177,9 +175,8 @@ export class Outgoing {
   }
 
   #schedule(): void {
-    this.#timer = this.#clock.setTimer(STALL_MS / CHECKS_PER_STALL, () => {
+    this.#timer = this.#clock.setTimer(POOL_CHECK_MS, () => {
       this.#timer = undefined;
-      for (const body of this.#underWay) body.checkStall();
       if (this.#underWay.size > 0) this.#schedule();
       else this.#pool.clear();
     });
@@ -192,17 +189,14 @@ export interface Piece {
   readonly isLast: boolean;
 }
 
-class OutgoingBody {
+class OutgoingBody implements BodySource {
   readonly stream: ReadableStream<Uint8Array>;
   readonly #next: () => MaybePromise<Piece>;
   readonly #stalled: StalledClients;
   readonly #onEnd: () => void;
   #controller!: ReadableStreamDefaultController<Uint8Array>;
-  /**
-   * Number of checks since the client has taken something. Doesn't count while the next part is
-   * being fetched.
-   */
-  #idleChecks = 0;
+  /** Whether the runtime has taken a part since the last check. */
+  #hasMoved = true;
   #isFetching = false;
 
   constructor(next: () => MaybePromise<Piece>, stalled: StalledClients, onEnd: () => void) {
@@ -219,8 +213,13 @@ class OutgoingBody {
     }, { highWaterMark: 0 });
   }
 
-  checkStall(): void {
-    if (this.#isFetching || ++this.#idleChecks <= CHECKS_PER_STALL) return;
+  isBlocked(): boolean {
+    const isBlocked = !this.#hasMoved && !this.#isFetching;
+    this.#hasMoved = false;
+    return isBlocked;
+  }
+
+  onStall(): void {
     this.#onEnd();
     this.#stalled.cutOff(
       this.stream,
@@ -229,7 +228,6 @@ class OutgoingBody {
   }
 
   #pull(): Promise<void> | void {
-    this.#idleChecks = 0;
     const next = this.#next();
     if (!(next instanceof Promise)) return this.#give(next);
     this.#isFetching = true;
@@ -238,6 +236,7 @@ class OutgoingBody {
 
   #give({ piece, isLast }: Piece): void {
     this.#isFetching = false;
+    this.#hasMoved = true;
     this.#controller.enqueue(piece);
     if (!isLast) return;
     this.#onEnd();

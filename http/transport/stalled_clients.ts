@@ -2,128 +2,249 @@ import type { Connections, RemoteAddress } from "../../io/connections.ts";
 import type { Clock, Timer } from "../../io/mod.ts";
 import type { HttpRequest } from "../request.ts";
 
+/** A client may read nothing for this long. It is disconnected within two more checks. */
+export const STALL_MS = 120_000;
+/**
+ * The time in which even a slow client drains a send buffer far enough for the next write. This is
+ * the timeout where the state of a socket doesn't prove the progress of one response.
+ */
+export const DRAIN_MS_MAX = 600_000;
+/** How often progress is checked. A check may have to scan all connections. */
+const CHECK_MS = 30_000;
 /**
  * Stalled clients are collected for this long and then disconnected together, because each
  * disconnect has to scan all connections.
  */
 const GATHER_MS = 1_000;
-/** A client that takes none of the last bytes of its response for this long is disconnected. */
-const LAST_BYTES_MS = 60_000;
-/** Maximum number of finished responses to monitor for stalls. Further ones are ignored. */
-const ENDING_MAX = 10_000;
+/** How often to poll an ended body, whose memory counts until the runtime has taken it. */
+const SOON_MS = 100;
 
 /** The client of a request, as `Deno.serve` passes it. */
 export interface Arrival {
   readonly remoteAddr?: { readonly hostname?: string; readonly port?: number };
+  /** Only on Node. */
+  readonly response?: NodejsResponse;
 }
 
-/** A response that was fully handed to the runtime, but that the client may not have read yet. */
-interface Ending {
+/** The parts of Node's `ServerResponse` that are needed to abort it. */
+export interface NodejsResponse {
+  readonly req: { readonly httpVersionMajor: number };
+  readonly writableFinished: boolean;
+  once(event: "close", listener: () => void): unknown;
+  destroy(): unknown;
+}
+
+/** The producer of a response body that may have to wait for its client. */
+export interface BodySource {
+  /** Whether data waits for the runtime, which has taken none since the previous call. */
+  isBlocked(): boolean;
+  /** Called once if the client has stopped reading. Must free the body, and cut it off. */
+  onStall(): void;
+}
+
+interface Client {
   readonly remote: RemoteAddress;
-  sinceMs: number;
-  /** Bytes that the client hadn't received at the last check; undefined before the first. */
-  untaken: number | undefined;
+  /** Whether the connection carries other responses at the same time, as with HTTP/2. */
+  readonly isShared: boolean;
+  readonly response: NodejsResponse | undefined;
+}
+
+/** The progress of one response. */
+class Progress {
+  /** Undefined if the runtime has the whole body. */
+  readonly source: BodySource | undefined;
+  client: Client | undefined;
+  /** For how long the runtime has taken nothing. */
+  #blockedMs = 0;
+  /** For how much of that time the socket's send queue hasn't changed either. */
+  #idleMs = 0;
+  #untaken: number | undefined;
+
+  constructor(source: BodySource | undefined, client: Client | undefined) {
+    this.source = source;
+    this.client = client;
+  }
+
+  get isStalled(): boolean {
+    // Other responses can keep a shared socket busy forever.
+    return this.#idleMs >= STALL_MS ||
+      (this.client?.isShared === true && this.#blockedMs > DRAIN_MS_MAX);
+  }
+
+  reset(): void {
+    this.#blockedMs = 0;
+  }
+
+  /** Records a check at which the response was blocked. @param untaken the send queue, if known */
+  addCheck(untaken: number | undefined): void {
+    const isIdle = this.#blockedMs > 0 && untaken === this.#untaken;
+    this.#idleMs = isIdle ? this.#idleMs + CHECK_MS : 0;
+    this.#blockedMs += CHECK_MS;
+    this.#untaken = untaken;
+  }
 }
 
 /**
- * Disconnects clients that have stopped reading. Ending their response isn't enough, because Deno
- * only continues with the body after the client has taken the previous data.
+ * Tells clients that have stopped reading from slow ones, and disconnects them.
+ *
+ * A blocked body proves little: Linux accepts more data only after a third of the send buffer has
+ * drained, which can be over a megabyte. So a change of the socket's send queue is progress, too.
  */
 export class StalledClients {
   readonly #clock: Clock;
   readonly #connections: Connections | undefined;
-  readonly #remotes = new WeakMap<ReadableStream, RemoteAddress>();
-  /** Finished responses, by the client's port and address. A connection has one at a time. */
-  readonly #ending = new Map<string, Ending>();
+  readonly #clients = new WeakMap<ReadableStream, Client>();
+  /** By body. Once Deno has a whole body, by the name of its connection, which has one at a time. */
+  readonly #watched = new Map<ReadableStream | string, Progress>();
   #stalled: { readonly remote: RemoteAddress; readonly fail: () => void }[] = [];
-  #timer: Timer | undefined;
-  #endingTimer: Timer | undefined;
+  readonly #soon: (() => void)[] = [];
+  #soonTimer: Timer | undefined;
+  #gatherTimer: Timer | undefined;
+  #checkTimer: Timer | undefined;
+  #isClosed = false;
 
-  /** @param connections undefined if the process can't close connections */
+  /** @param connections undefined if the process can't inspect its connections */
   constructor(clock: Clock, connections?: Connections) {
     this.#clock = clock;
     this.#connections = connections;
   }
 
-  /** Records which client a response body goes to, so that it can be disconnected if it stalls. */
+  /** Records which client a response body goes to. */
   note(body: ReadableStream, { headers }: HttpRequest, arrival: Arrival | undefined): void {
+    const response = arrival?.response;
     const { hostname, port } = arrival?.remoteAddr ?? {};
-    if (this.#connections === undefined || hostname === undefined || port === undefined) return;
-    // Skip requests without `Host`. They use HTTP/2, where closing the connection would also
-    // end other requests.
-    if (headers.get("host") === null) return;
-    this.#remotes.set(body, { hostname, port });
-    this.#ending.delete(`${port} ${hostname}`);
+    if (hostname === undefined || port === undefined) return;
+    // Deno doesn't tell the version, but requests of HTTP/2 have no `Host`.
+    const isShared = response ? response.req.httpVersionMajor === 2 : headers.get("host") === null;
+    const client = { remote: { hostname, port }, isShared, response };
+    this.#clients.set(body, client);
+    this.#watched.delete(nameOf(client.remote));
+    const progress = this.#watched.get(body);
+    if (progress !== undefined) progress.client = client;
   }
 
-  /** Disconnects the client of a body. Calls `fail` to end the body if this isn't possible. */
-  cutOff(body: ReadableStream, fail: () => void): void {
-    const remote = this.#remotes.get(body);
-    if (remote === undefined) return fail();
-    this.#stalled.push({ remote, fail });
-    this.#timer ??= this.#clock.setTimer(GATHER_MS, () => this.#close());
+  /** Monitors a body until it stalls, or is forgotten or handed over. A second call does nothing. */
+  watch(body: ReadableStream, source: BodySource): void {
+    if (!this.#watched.has(body)) this.#add(body, new Progress(source, this.#clients.get(body)));
+  }
+
+  /** Calls `check` shortly. All ended bodies share one timer for this. */
+  checkSoon(check: () => void): void {
+    if (this.#isClosed) return;
+    this.#soon.push(check);
+    this.#soonTimer ??= this.#clock.setTimer(SOON_MS, () => {
+      this.#soonTimer = undefined;
+      for (const due of this.#soon.splice(0)) due();
+    });
+  }
+
+  /** Stops monitoring a body. */
+  forget(body: ReadableStream): void {
+    this.#watched.delete(body);
   }
 
   /**
-   * Starts to monitor a response whose body was completely passed to the runtime. The client may
-   * not have received all of it yet, so it can still stall.
+   * Monitors a response whose body was completely passed to the runtime. The client may not have
+   * received all of it yet, so it can still stall.
    */
   handedOver(body: ReadableStream): void {
-    const remote = this.#remotes.get(body);
-    if (remote === undefined || this.#ending.size >= ENDING_MAX) return;
-    const ending = { remote, sinceMs: this.#clock.monotonicMs(), untaken: undefined };
-    this.#ending.set(`${remote.port} ${remote.hostname}`, ending);
-    this.#endingTimer ??= this.#clock.setTimer(LAST_BYTES_MS, () => this.#checkEndings());
-  }
-
-  close(): void {
-    this.#timer?.cancel();
-    this.#endingTimer?.cancel();
-  }
-
-  #close(): void {
-    this.#timer = undefined;
-    const stalled = this.#stalled;
-    this.#stalled = [];
-    this.#disconnect(stalled.map(({ remote }) => remote));
-    // Fail the bodies only after a delay, during which Deno itself ends the bodies whose
-    // connections were closed.
-    this.#clock.setTimer(GATHER_MS, () => stalled.forEach(({ fail }) => fail()));
-  }
-
-  #disconnect(remotes: readonly RemoteAddress[]): void {
-    try {
-      this.#connections?.close(remotes);
-    } catch {
-      // Closing fails with an unsupported C library, or without a free file descriptor. The
-      // response bodies are still ended, but their connections stay open.
+    this.forget(body);
+    const client = this.#clients.get(body);
+    if (client?.response !== undefined) {
+      if (client.response.writableFinished) return;
+      this.#add(body, new Progress(undefined, client));
+      client.response.once("close", () => this.forget(body));
+    } else if (client !== undefined && this.#canClose(client)) {
+      this.#add(nameOf(client.remote), new Progress(undefined, client));
     }
   }
 
-  #untaken(remotes: readonly RemoteAddress[]): Map<RemoteAddress, number> | undefined {
+  /** Disconnects the client of a body where that is possible, and calls `fail` to end the body. */
+  cutOff(body: ReadableStream, fail: () => void): void {
+    this.#disconnect(this.#clients.get(body), fail);
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    this.#soonTimer?.cancel();
+    this.#gatherTimer?.cancel();
+    this.#checkTimer?.cancel();
+  }
+
+  #add(key: ReadableStream | string, progress: Progress): void {
+    this.#watched.set(key, progress);
+    this.#schedule();
+  }
+
+  #schedule(): void {
+    if (this.#isClosed || this.#watched.size === 0) return;
+    this.#checkTimer ??= this.#clock.setTimer(CHECK_MS, async () => {
+      await this.#check();
+      this.#checkTimer = undefined;
+      this.#schedule();
+    });
+  }
+
+  async #check(): Promise<void> {
+    const blocked: [ReadableStream | string, Progress][] = [];
+    for (const [key, progress] of this.#watched) {
+      if (progress.source?.isBlocked() === false) progress.reset();
+      else blocked.push([key, progress]);
+    }
+    const queues = await this.#untaken(blocked.flatMap(([, { client }]) => client?.remote ?? []));
+    for (const [key, progress] of blocked) {
+      if (this.#isClosed || this.#watched.get(key) !== progress) continue;
+      const { source, client } = progress;
+      const untaken = client && queues?.get(client.remote);
+      progress.addCheck(untaken);
+      // Deno doesn't report when a response has been sent.
+      const isSent = typeof key === "string" && !untaken;
+      if (isSent) this.#watched.delete(key);
+      else if (progress.isStalled) {
+        this.#watched.delete(key);
+        if (source === undefined) this.#disconnect(client, () => {});
+        else source.onStall();
+      }
+    }
+  }
+
+  async #untaken(remotes: RemoteAddress[]): Promise<Map<RemoteAddress, number> | undefined> {
     try {
-      return this.#connections?.untaken(remotes);
+      return remotes.length === 0 ? undefined : await this.#connections?.untaken(remotes);
     } catch {
+      // Without `/proc` or a free file descriptor, only what the runtime takes is progress.
       return undefined;
     }
   }
 
-  #checkEndings(): void {
-    this.#endingTimer = undefined;
-    const nowMs = this.#clock.monotonicMs();
-    const due = [...this.#ending].filter(([, { sinceMs }]) => nowMs - sinceMs >= LAST_BYTES_MS);
-    const untaken = this.#untaken(due.map(([, { remote }]) => remote));
-    const stalled: RemoteAddress[] = [];
-    for (const [name, ending] of due) {
-      const bytes = untaken?.get(ending.remote) ?? 0;
-      const isStalled = bytes > 0 && bytes === ending.untaken;
-      if (isStalled) stalled.push(ending.remote);
-      if (isStalled || bytes === 0) this.#ending.delete(name);
-      ending.sinceMs = nowMs;
-      ending.untaken = bytes;
-    }
-    if (stalled.length > 0) this.#disconnect(stalled);
-    if (this.#ending.size === 0) return;
-    this.#endingTimer = this.#clock.setTimer(LAST_BYTES_MS, () => this.#checkEndings());
+  #canClose({ isShared }: Client): boolean {
+    return !isShared && this.#connections?.close !== undefined;
   }
+
+  #disconnect(client: Client | undefined, fail: () => void): void {
+    client?.response?.destroy();
+    if (client === undefined || !this.#canClose(client)) return fail();
+    // Failing the body isn't enough, because Deno doesn't poll it while the client reads nothing.
+    this.#stalled.push({ remote: client.remote, fail });
+    this.#gatherTimer ??= this.#clock.setTimer(GATHER_MS, () => this.#closeStalled());
+  }
+
+  #closeStalled(): void {
+    this.#gatherTimer = undefined;
+    const stalled = this.#stalled;
+    this.#stalled = [];
+    try {
+      this.#connections?.close?.(stalled.map(({ remote }) => remote));
+    } catch {
+      // Closing fails with an unsupported C library, or without a free file descriptor. The
+      // response bodies are still ended, but their connections stay open.
+    }
+    // Fail the bodies only after a delay, during which Deno itself ends the bodies whose
+    // connections were closed.
+    this.#clock.setTimer(GATHER_MS, () => stalled.forEach(({ fail }) => fail()));
+  }
+}
+
+function nameOf({ hostname, port }: RemoteAddress): string {
+  return `${port} ${hostname}`;
 }

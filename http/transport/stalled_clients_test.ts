@@ -1,4 +1,5 @@
 import assert from "node:assert/strict";
+import { EventEmitter } from "node:events";
 import type { Connections, RemoteAddress } from "../../io/connections.ts";
 import { SimClock } from "../../tests/sim/clock.ts";
 import { StalledClients } from "./stalled_clients.ts";
@@ -50,8 +51,42 @@ Deno.test("a client that doesn't take the end of its response is disconnected", 
   await clock.run(61_000);
   untaken[2] = 400;
   body(4);
-  await clock.run(60_000);
+  await clock.run(90_000);
   assert.deepEqual(closed, [1]);
   await clock.run(60_000);
   assert.deepEqual(closed, [1, 2], "it was slow, and then it stopped");
+});
+
+Deno.test("a socket that moves keeps a blocked body, but a shared one only for ten minutes", async () => {
+  const untaken: Record<number, number> = {}, ended: number[] = [];
+  const { clock, stalled, body } = given(untaken);
+  stalled.watch(body(1), { isBlocked: () => true, onStall: () => ended.push(1) });
+  stalled.watch(body(2, {}), { isBlocked: () => true, onStall: () => ended.push(2) });
+  for (let minutes = 2; minutes <= 30; minutes += 2) {
+    untaken[1] = untaken[2] = 1_000 - minutes;
+    await clock.run(120_000);
+    assert.deepEqual(ended, minutes <= 10 ? [] : [2]);
+  }
+  await clock.run(30_000);
+  assert.deepEqual(ended, [2, 1]);
+});
+
+Deno.test("on Node, a response whose last bytes are never sent is destroyed", async () => {
+  const clock = new SimClock(), stalled = new StalledClients(clock), destroyed: number[] = [];
+  const responses = [1, 2, 2].map((httpVersionMajor, port) => {
+    const body = new ReadableStream(), remoteAddr = { hostname: "10.0.0.1", port };
+    const destroy = () => destroyed.push(port);
+    const response = Object.assign(new EventEmitter(), {
+      req: { httpVersionMajor },
+      writableFinished: false,
+      destroy,
+    });
+    stalled.note(body, new Request("http://node/"), { remoteAddr, response });
+    stalled.handedOver(body);
+    return response;
+  });
+  await clock.run(120_000);
+  responses[2]?.emit("close");
+  await clock.run(30_000);
+  assert.deepEqual(destroyed, [0, 1]);
 });

@@ -1,14 +1,12 @@
 import { joinBytes } from "../../../stream/mod.ts";
 import { isRevoked, msUntilTokenExpires } from "../../streams/read_request.ts";
-import { EventQueue } from "../event_queue.ts";
+import { EventQueue, FULL_MS_MAX } from "../event_queue.ts";
 import { ALIVE, KEEP_ALIVE, opening, retryLine } from "../sse_events.ts";
 import type { MultiplexContext } from "./context.ts";
 import { controlEvent, jsonOf } from "./events.ts";
 import { StreamsReader, type Wanted } from "./reader.ts";
 import type { Outlet } from "./writer.ts";
 
-/** The connection is closed if a client doesn't read for this time. */
-const STALL_MS = 30_000;
 /**
  * A keep-alive is sent after this time without an event. The TypeScript client closes a connection
  * that is silent for twice this time.
@@ -63,9 +61,9 @@ abstract class LiveBody implements Outlet {
     const silenceMs = nowMs - this.#lastSentMs;
     if (this.hasRoom) {
       if (silenceMs >= KEEP_ALIVE_MS && !isWithin) this.send(this.keepAlive);
-    } else if (silenceMs >= STALL_MS) {
-      this.reader.leave();
-      this.cutOff();
+    } else if (silenceMs >= FULL_MS_MAX) {
+      this.#queue.watch();
+      if (!isWithin) this.finish(true);
     }
   }
 
