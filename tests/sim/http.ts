@@ -1,9 +1,9 @@
 /**
  * A `fetch` that reaches the handlers of simulated machines, and never a socket.
  *
- * Each request has a connection of its own. Its two directions deliver in order, on the simulated
- * clock, and bodies are streams in memory, so a seed decides when everything arrives. Errors have
- * the texts of Deno, by which the client and `ursulactl` know whether a request was sent.
+ * By default, each request has its own connection. Both directions deliver in order, on the
+ * simulated clock, and bodies are streams in memory, so a seed decides when everything arrives. Errors
+ * have the texts of Deno, by which the client and `ursulactl` know whether a request was sent.
  *
  * @module
  */
@@ -76,8 +76,16 @@ export class SimHttp {
   }
 
   /** Like the global one, but it follows no redirects and asks for no compression. */
-  readonly fetch: typeof fetch = (input, init) =>
-    new Promise((resolve, reject) => {
+  readonly fetch: typeof fetch = (input, init) => this.#fetch(input, init);
+
+  /** Returns a `fetch` whose requests arrive in order and from one port, as with HTTP/2. */
+  multiplexed(): typeof fetch {
+    const session = { id: ++this.#count, arrivalMs: 0 };
+    return (input, init) => this.#fetch(input, init, session);
+  }
+
+  #fetch(input: RequestInfo | URL, init?: RequestInit, session?: Session): Promise<Response> {
+    return new Promise((resolve, reject) => {
       const owner = SimProcess.current;
       if (owner?.isKilled) return;
       // A `Request` follows a signal through weak references, which the garbage collector ends.
@@ -86,8 +94,9 @@ export class SimHttp {
       const request = new Request(input, { ...init, signal: null });
       const isChunked = init?.body instanceof ReadableStream;
       const call = { id: ++this.#count, owner, request, isChunked, signal, resolve, reject };
-      SimProcess.outside(() => void new Connection(this, call).run());
+      SimProcess.outside(() => void new Connection(this, { ...call, session }).run());
     });
+  }
 
   /** The IP address of a sender. Each name has its own. */
   addressOf(sender: string): string {
@@ -111,9 +120,17 @@ export class SimHttp {
   }
 }
 
+/** What the requests of a multiplexed connection share. */
+interface Session {
+  readonly id: number;
+  /** When its latest request reaches the server. */
+  arrivalMs: number;
+}
+
 /** A call of `fetch`. */
 interface Call {
   readonly id: number;
+  readonly session: Session | undefined;
   readonly owner: SimProcess | undefined;
   readonly request: Request;
   /** Whether the length of the body is unknown. */
@@ -165,12 +182,13 @@ class Connection {
   }
 
   async run(): Promise<void> {
-    const { request, isChunked } = this.#call;
+    const { request, isChunked, session } = this.#call;
     const { faults, options: { clock, random, hostOf } } = this.#http;
     const { hostname, port } = this.#url;
     this.#note(`${this.#sender} ${request.method} ${request.url}`);
+    const delayMs = session && this.#delayIn(session);
     const bytes = isChunked || request.body === null ? undefined : await request.bytes();
-    await pause(clock, this.#latencyMs());
+    await pause(clock, delayMs ?? this.#latencyMs());
     const host = hostOf(hostname);
     if (host === undefined) return this.#break(NO_NAME);
     if (this.#http.unreachable.has(hostname)) return this.#break(NO_ROUTE);
@@ -211,7 +229,7 @@ class Connection {
     const observers = Array.from(this.#http.observers, (observer) => observer(seen));
     const remoteAddr = {
       hostname: this.#http.addressOf(this.#sender),
-      port: EPHEMERAL_PORT + id % EPHEMERAL_PORT,
+      port: EPHEMERAL_PORT + (this.#call.session?.id ?? id) % EPHEMERAL_PORT,
     };
     const { signal } = this.#atServer;
     const reply = await server.handle(
@@ -374,6 +392,13 @@ class Connection {
     this.#call.signal?.removeEventListener("abort", this.#onAbort);
     this.#call.owner?.onKill.delete(this.#hangUp);
     this.#onClose?.delete(this.#onServerClosed);
+  }
+
+  /** Returns a latency with which this request arrives after the earlier ones of its session. */
+  #delayIn(session: Session): number {
+    const nowMs = this.#http.options.clock.monotonicMs();
+    session.arrivalMs = Math.max(session.arrivalMs + 0.001, nowMs + this.#latencyMs());
+    return session.arrivalMs - nowMs;
   }
 
   #latencyMs(): number {

@@ -21,6 +21,7 @@ export interface Options {
   readonly features?: true;
   readonly copies?: true;
   readonly impaired?: true;
+  readonly floods?: true;
   readonly nodes?: number;
   readonly only?: readonly string[];
   readonly replicas?: number;
@@ -38,6 +39,7 @@ const CONFLICTS = [
   ["replicas", ["operator"]],
   ["copies", ["only", "operator", "features", "replicas"]],
   ["impaired", ["only", "operator", "features", "copies"]],
+  ["floods", ["only", "operator", "features", "replicas", "copies", "impaired"]],
 ] as const;
 
 /** Why these flags don't work together; undefined if they do. */
@@ -69,6 +71,7 @@ export function parseOptions(args: readonly string[]): Options {
     .option("--features", "let every seed switch on some features")
     .option("--copies", "only simulate restores, and copies between two clusters")
     .option("--impaired", "only simulate nodes that are half broken, and check liveness")
+    .option("--floods", "only simulate floods of writes, and check their order and fairness")
     .option("--nodes <count>", "number of nodes at the beginning", atLeast(1))
     .option("--replicas <count>", "replicas of each group (default: one on each node)", atLeast(1))
     .option(

@@ -7,6 +7,7 @@
 import { simulateCopies } from "./copies/simulation.ts";
 import { FEATURES } from "./features/mod.ts";
 import { drawFeatures, FOCUSED, onlyFeatures, withFeatures } from "./features/plan.ts";
+import { simulateFlood } from "./floods/simulation.ts";
 import { simulateImpairments } from "./impairments/simulation.ts";
 import { BATCH_SEEDS_MAX, runJobs } from "./jobs.ts";
 import { unreachedLine, watchMarks } from "./marks.ts";
@@ -43,6 +44,7 @@ async function main(options: Options): Promise<number> {
   if (options.features) flags.push("--features");
   if (options.copies) flags.push("--copies");
   if (options.impaired) flags.push("--impaired");
+  if (options.floods) flags.push("--floods");
   const isShaped = (nodes ?? only ?? replicas) !== undefined;
   if (!verbose && (jobs > 1 || count > BATCH_SEEDS_MAX)) {
     const { passed, failed } = await runJobs(
@@ -63,7 +65,7 @@ async function main(options: Options): Promise<number> {
     const seedBeganMs = performance.now();
     const extra = EXTRAS[seed % EXTRAS.length] ?? "nothing";
     const isChosen = options.operator || options.features || options.copies || options.impaired ||
-      isShaped;
+      options.floods || isShaped;
     const hasOperator = options.operator || (!isChosen && extra === "operator");
     const hasFeatures = options.features ||
       (!isChosen && (extra === "features" || (hasOperator && seed % 3 === 0)));
@@ -75,6 +77,8 @@ async function main(options: Options): Promise<number> {
     const operated = hasOperator && hasFeatures ? featuresOf(seed) : [];
     const { failure, tail, digest, plan: { features = operated } } = options.copies
       ? await simulateCopies(seed, { print, nodes })
+      : options.floods
+      ? await simulateFlood(seed, { print, plan: nodes ? { nodes } : {} })
       : options.impaired
       ? await simulateImpairments(seed, { print, replicas, plan: nodes ? { nodes } : {} })
       : hasOperator
