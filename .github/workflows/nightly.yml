@@ -34,6 +34,7 @@ jobs:
           - simulated seeds sim sim-replicas
           - apps client contract manual python rust
           - sim-impaired unit scaling install node types docs publish format lint
+          - sim-floods
           - long soak
     runs-on: ubuntu-latest
     container:

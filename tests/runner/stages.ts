@@ -154,6 +154,7 @@ export function stages(isLong: boolean): Stage[] {
     program("sim", ...SIM, "4", ...seeds),
     program("sim-replicas", ...SIM, "1", ...placed, ...PLACED),
     program("sim-impaired", ...SIM, "1", ...placed, "--impaired"),
+    program("sim-floods", ...SIM, "1", ...placed, "--floods"),
     check("docs", "doc", "--lint", "mod.ts", "client/mod.ts", "client/fetch.ts", "ctl/mod.ts"),
     // Another stage checks the types.
     check("publish", "publish", "--dry-run", "--allow-dirty", "--no-check"),

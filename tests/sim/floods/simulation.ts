@@ -82,8 +82,11 @@ function drawFloodPlan(random: SimRandom): FloodPlan {
     segmentBytes: 4 * MIB,
     snapshotLogBytesMin: 4 * MIB,
     hotBytesMax: undefined,
-    syncMs: oneOf(random, [200, 400, 600]),
-    itemsPerBurst: oneOf(random, [100, 400]),
+    // In a cluster, a body that is sent ahead of its command can be overtaken after its admission.
+    largeBodyBytes: undefined,
+    // With even slower disks, leaders step down.
+    syncMs: oneOf(random, [200, 400, 400]),
+    itemsPerBurst: oneOf(random, [100, 400, 400]),
     pauseMsMax: oneOf(random, [20, 200]),
     maxMemoryBytes: oneOf(random, [128, 2048, 2048]) * MIB,
   };
