@@ -47,7 +47,7 @@ Deno.test({
       const remotes = [remote, { ...remote }, { ...remote, hostname: "10.0.0.1" }];
       for (const read of [unacknowledgedBytes, listedUnacknowledgedBytes]) {
         const untaken = await read(remotes);
-        assert.deepEqual([...untaken.keys()], [remote, remote]);
+        assert.deepEqual([...untaken.keys()], remotes.slice(0, 2));
         assert.ok(untaken.values().every((bytes) => bytes > 0 && bytes <= written));
       }
     }
