@@ -23,8 +23,8 @@ import type { ReadResult } from "./results.ts";
  */
 export const BOOTSTRAP_AGE_MS_MAX = 60 * 60 * 1000;
 /**
- * A bootstrap that isn't used for this long has been abandoned. Clients that stop reading are
- * disconnected earlier.
+ * A bootstrap that isn't used for this long has been abandoned. Its response renews it for as
+ * long as the client is connected.
  */
 const IDLE_MS = 60_000;
 

@@ -62,6 +62,7 @@ const RESPONSES = [
   ["SSE within an event", SSE, LONG_MESSAGE],
   ["multiplexed SSE within an event", MULTIPLEXED, LONG_MESSAGE],
   ["a multiplexed long-poll", `${MULTIPLEXED}&live=long-poll`, LONG_MESSAGE],
+  ["a bootstrap", "/demo/a/bootstrap", LONG_MESSAGE],
   ["a catch-up read", "/demo/a?offset=-1", LONG_MESSAGE],
 ] as const;
 

@@ -1,6 +1,6 @@
 import { Buffer } from "node:buffer";
 import type { PublishedSnapshot } from "../../group/mod.ts";
-import type { Clock, Timer } from "../../io/mod.ts";
+import type { Clock } from "../../io/mod.ts";
 import { Bootstrap } from "../../node/streams/streams.ts";
 import {
   CACHE_CONTROL,
@@ -26,7 +26,7 @@ import {
   tailHeaders,
 } from "../reply.ts";
 import type { Outgoing } from "../transport/outgoing.ts";
-import type { StalledClients } from "../transport/stalled_clients.ts";
+import type { BodySource, StalledClients } from "../transport/stalled_clients.ts";
 import type { SnapshotsContext } from "./context.ts";
 import { CHUNK_BYTES, MultipartMessages } from "./multipart.ts";
 import { parseRead } from "./read_request.ts";
@@ -129,13 +129,11 @@ function bootstrapHeaders({ facts, snapshot }: Bootstrap, boundary: string): Hea
 const PIECE_BYTES = 1024 * 1024;
 /** Rendering the headers of a part takes about as long as sending this many bytes. */
 const PART_COST = 1024;
-/** A client that reads nothing for this long is disconnected. */
-const STALL_MS = 30_000;
 /** How often to tell the stream's group that the client is still reading the bootstrap response. */
 const KEEP_ALIVE_MS = 10_000;
 
 /** The streamed body of a `GET …/bootstrap` response. Only a few chunks are in memory at a time. */
-class BootstrapBody {
+class BootstrapBody implements BodySource {
   /** Body of the response. */
   readonly stream: ReadableStream<Uint8Array<ArrayBuffer>>;
   readonly #bootstrap: Bootstrap;
@@ -143,9 +141,9 @@ class BootstrapBody {
   readonly #stalled: StalledClients;
   readonly #chunks: AsyncGenerator<Uint8Array, void, void>;
   #controller!: ReadableStreamDefaultController<Uint8Array>;
-  #stall: Timer | undefined;
   #isFetching = false;
-  #takenMs: number;
+  /** Whether the runtime has taken a chunk since the last check. */
+  #hasMoved = true;
   #keptAliveMs: number;
 
   constructor(
@@ -157,7 +155,7 @@ class BootstrapBody {
     this.#clock = clock;
     this.#stalled = stalled;
     this.#chunks = chunks;
-    this.#takenMs = this.#keptAliveMs = clock.monotonicMs();
+    this.#keptAliveMs = clock.monotonicMs();
     // The queue has room for one chunk, so `pull` runs each time the client has read one.
     this.stream = new ReadableStream<Uint8Array<ArrayBuffer>>({
       start: (controller) => {
@@ -166,16 +164,26 @@ class BootstrapBody {
       pull: () => this.#pull(),
       cancel: () => this.#end(),
     });
-    this.#checkStallAfter(STALL_MS);
+    stalled.watch(this.stream, this);
+  }
+
+  isBlocked(): boolean {
+    // A slow client may not ask for a chunk before the group would give up on the bootstrap.
+    this.#keepAlive();
+    const isBlocked = !this.#hasMoved && !this.#isFetching;
+    this.#hasMoved = false;
+    return isBlocked;
+  }
+
+  onStall(): void {
+    this.#end();
+    const fail = () => this.#controller.error(new Error("the client stopped reading"));
+    this.#stalled.cutOff(this.stream, fail);
   }
 
   /** Enqueues the next chunk. Called when the client has read the previous one. */
   async #pull(): Promise<void> {
-    const nowMs = this.#clock.monotonicMs();
-    if (nowMs - this.#keptAliveMs >= KEEP_ALIVE_MS) {
-      this.#keptAliveMs = nowMs;
-      this.#bootstrap.renew();
-    }
+    this.#keepAlive();
     this.#isFetching = true;
     try {
       const { done, value } = await this.#chunks.next();
@@ -189,23 +197,19 @@ class BootstrapBody {
       this.#controller.error(reason);
     } finally {
       this.#isFetching = false;
-      this.#takenMs = this.#clock.monotonicMs();
+      this.#hasMoved = true;
     }
   }
 
-  #checkStallAfter(delayMs: number): void {
-    this.#stall = this.#clock.setTimer(delayMs, () => {
-      const silentMs = this.#clock.monotonicMs() - this.#takenMs;
-      if (this.#isFetching) return this.#checkStallAfter(STALL_MS);
-      if (silentMs < STALL_MS) return this.#checkStallAfter(STALL_MS - silentMs);
-      this.#end();
-      const fail = () => this.#controller.error(new Error("the client stopped reading"));
-      this.#stalled.cutOff(this.stream, fail);
-    });
+  #keepAlive(): void {
+    const nowMs = this.#clock.monotonicMs();
+    if (nowMs - this.#keptAliveMs < KEEP_ALIVE_MS) return;
+    this.#keptAliveMs = nowMs;
+    this.#bootstrap.renew();
   }
 
   #end(): void {
-    this.#stall?.cancel();
+    this.#stalled.forget(this.stream);
     this.#bootstrap.end();
   }
 }

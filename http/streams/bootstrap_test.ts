@@ -341,7 +341,7 @@ Deno.test("bootstrap() ends if the stream is deleted or the client reads nothing
   await deleted.node.close();
   const silent = await begun(false);
   const sessions = () => silent.node.groups.flatMap(({ bootstraps }) => [...bootstraps.keys()]);
-  await silent.node.clock.run(29_000);
+  await silent.node.clock.run(179_000);
   assert.equal(sessions().length, 1);
   await silent.node.clock.run(2_000);
   assert.equal(sessions().length, 0);
