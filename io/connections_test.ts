@@ -30,8 +30,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "both ways to read a send queue find it for each response on a connection",
-  ignore: !canCloseConnections(),
+  ...needing("/proc", "both ways to read a send queue find it for each response on a connection"),
   async fn() {
     for (const hostname of ["127.0.0.1", "::1", "::ffff:127.0.0.1"]) {
       using listener = Deno.listen({ hostname, port: 0 });

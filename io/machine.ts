@@ -164,15 +164,6 @@ export function threadCoreTime(
     : { ranMs: Number(match[1]) / 1e6, waitedMs: Number(match[2]) / 1e6 };
 }
 
-/** Id that Linux creates at each boot; empty on other systems. */
-export function bootId(): string {
-  try {
-    return readFileSync("/proc/sys/kernel/random/boot_id", "utf8").trim();
-  } catch {
-    return "";
-  }
-}
-
 /** Folders of this process's cgroup and all cgroups above it. `controller` is empty for v2. */
 function foldersOf(listed: string, controller: string): string[] {
   const lines = listed.split("\n").map((line) => /^\d+:([^:]*):(\/.*)$/.exec(line));

@@ -1,4 +1,5 @@
 import assert from "node:assert/strict";
+import { needing } from "../tests/platform.ts";
 import { availableCores, availableMemoryBytes, handleUse, threadCoreTime } from "./machine.ts";
 
 const GiB = 2 ** 30;
@@ -87,8 +88,7 @@ function growthWith(count: number): number {
 }
 
 Deno.test({
-  name: "handleUse() counts what is open, up to the bound of the process",
-  ignore: Deno.build.os !== "linux",
+  ...needing("/proc", "handleUse() counts what is open, up to the bound of the process"),
   fn() {
     // Other tests in this process also open and close files, so try several times.
     const differences: number[] = [];

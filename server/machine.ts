@@ -2,7 +2,7 @@ import { totalmem } from "node:os";
 import type { Worker } from "node:worker_threads";
 import type { HttpSettings } from "../http/settings.ts";
 import { listen } from "../http/transport/mod.ts";
-import { queryBootId } from "../io/boot_query.ts";
+import { bootId } from "../io/boot_id.ts";
 import { SystemClock } from "../io/clock.ts";
 import { findCommit } from "../io/commit.ts";
 import { type Connections, ownConnections } from "../io/connections.ts";
@@ -10,7 +10,6 @@ import { systemDisk } from "../io/disk.ts";
 import { heapLimitBytes, limitGarbage } from "../io/heap.ts";
 import {
   availableMemoryBytes,
-  bootId,
   type HandleUse,
   handleUse,
   type ProcessUsage,
@@ -100,7 +99,7 @@ export function systemMachine(): Machine {
       limitGarbage: (shortBytes, isStarting) =>
         limitGarbage(clock, () => residentBytes() > shortBytes, isStarting),
     },
-    bootId: () => bootId() || queryBootId(),
+    bootId,
     commit: findCommit,
     usage: processUsage,
     handleUse,

@@ -272,10 +272,10 @@ export function checkIdentity(
 /**
  * Whether acknowledged writes may be missing, so that the node must rejoin as a new member. This is
  * the case if the last run didn't fsync and didn't stop cleanly, and the machine has rebooted
- * since.
+ * since. A run that didn't know its boot id is no evidence of a reboot.
  */
 export function mayHaveLostWrites(found: Identity, bootId: string): boolean {
-  return hasUnsyncedWrites(found) && found.bootId !== bootId;
+  return hasUnsyncedWrites(found) && found.bootId !== "" && found.bootId !== bootId;
 }
 
 /** Whether the last run didn't fsync and didn't stop cleanly. */

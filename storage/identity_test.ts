@@ -140,6 +140,7 @@ Deno.test("mayHaveLostWrites() is only true without syncs and after a restart of
   const never = { ...IDENTITY, fsync: "never" } as const;
   assert.equal(mayHaveLostWrites(never, "boot-2"), true);
   assert.equal(mayHaveLostWrites(never, "boot-1"), false);
+  assert.equal(mayHaveLostWrites({ ...never, bootId: "" }, "boot-1"), false);
   assert.equal(mayHaveLostWrites({ ...never, clean: true }, "boot-2"), false);
   assert.equal(mayHaveLostWrites(IDENTITY, "boot-2"), false);
 });

@@ -155,9 +155,9 @@ export async function openStore(
     }
     const isUnsynced = found !== undefined && hasUnsyncedWrites(found);
     // Don't assume a reboot: a cluster whose processes were all killed would give up all its data.
-    if (isUnsynced && bootId === "") {
+    if (isUnsynced && found?.bootId === "") {
       log(
-        `${directory}: the node crashed with --fsync never, and can't read the machine's boot id; ` +
+        `${directory}: the node crashed with --fsync never, and couldn't read the machine's boot id; ` +
           "if the machine went down, too, acknowledged writes may be missing",
         "warn",
       );

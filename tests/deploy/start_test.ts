@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { fileURLToPath } from "node:url";
-import { bootId } from "../../io/machine.ts";
+import { bootId } from "../../io/boot_id.ts";
 import { freePorts } from "../cluster/ports.ts";
 import { eventually } from "../http/expect.ts";
 import { SMALL } from "../server.ts";

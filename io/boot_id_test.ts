@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { queryBootId } from "./boot_query.ts";
+import { queryBootId } from "./boot_id.ts";
 
 Deno.test("queryBootId() takes the id from the output of sysctl or reg.exe", () => {
   const uuid = "0F6A4C1E-7B52-4D3A-9E18-2C5D8B7A6F41";

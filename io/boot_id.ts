@@ -1,10 +1,11 @@
 /**
- * The boot id on macOS and Windows, where only a system program reports it.
+ * The id that the operating system gives each boot of the machine.
  *
  * @module
  */
 
 import { execFileSync } from "node:child_process";
+import { readFileSync } from "node:fs";
 import process from "node:process";
 import { isGranted } from "./runtime.ts";
 
@@ -12,7 +13,16 @@ import { isGranted } from "./runtime.ts";
 const BOOT_KEY =
   "HKLM\\SYSTEM\\CurrentControlSet\\Control\\Session Manager\\Memory Management\\PrefetchParameters";
 
-/** Returns the id of this boot; empty on other systems, or if the program can't tell. */
+/** Returns the id of this boot; empty if it is unknown. */
+export function bootId(): string {
+  try {
+    return readFileSync("/proc/sys/kernel/random/boot_id", "utf8").trim();
+  } catch {
+    return queryBootId();
+  }
+}
+
+/** Asks a system program on macOS and Windows. Empty elsewhere, or if the program can't tell. */
 export function queryBootId(
   platform: NodeJS.Platform = process.platform,
   run: (program: string, ...args: string[]) => string = outputOf,
