@@ -166,6 +166,7 @@ Deno.test("a full queue rejects the flood after a delay, and serves a quiet call
   assert.deepEqual(statuses, Array(120).fill(503));
   node.release();
   assert.equal((await node.clock.until(quiet)).status, 204);
+  await node.clock.run(1);
   assert.equal(await node.read(), `xq${"x".repeat(79)}`);
 });
 

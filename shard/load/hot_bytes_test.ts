@@ -63,9 +63,11 @@ async function withStreams(hotBytesMax: number) {
   const given = await givenShard({
     groupCount: 2,
     hotBytesMax,
-    directory: "data",
+    directory: "/data",
     segmentBytes: 512 * KIB,
   });
+  // The syncs of a faster disk would block the event loop.
+  given.disk.syncMsMin = 200;
   for (const group of [0, 1]) {
     await given.clock.until(given.shard.submit(group, openBucketOf("demo")));
     await given.clock.until(given.shard.submit(group, createOf("demo/a")));
