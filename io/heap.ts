@@ -134,17 +134,17 @@ export function limitGarbage(
 ): void {
   /** The lowest usage since the last forced collection. */
   let leastBytes = Infinity;
-  /** The usage when it last changed by `GROWTH_BYTES`. */
-  let changed = { bytes: 0, atMs: 0 };
+  /** The usage when it last changed by `GROWTH_BYTES`, and the number of checks since. */
+  let changed = { bytes: 0, checks: 0 };
   const check = () => {
-    const bytes = lastingBytes(), atMs = clock.monotonicMs();
-    if (Math.abs(bytes - changed.bytes) >= GROWTH_BYTES) changed = { bytes, atMs };
+    const bytes = lastingBytes();
+    if (Math.abs(bytes - changed.bytes) >= GROWTH_BYTES) changed = { bytes, checks: 0 };
     leastBytes = Math.min(leastBytes, bytes);
     if (bytes > leastBytes * (1 + GROWTH_PART) + GROWTH_BYTES && isShort()) {
       leastBytes = bytes;
       collectSoon();
     }
-    const isBusy = isStarting() || atMs - changed.atMs < COLLECT_MS;
+    const isBusy = isStarting() || changed.checks++ < COLLECT_MS / BUSY_CHECK_MS;
     clock.setTimer(isBusy ? BUSY_CHECK_MS : COLLECT_MS, check);
   };
   check();
