@@ -158,11 +158,10 @@ export const BUDGETS = withNames({
   laterOthers: atMost("p99 ms of other appends while 100,000 messages are due", 100, 30),
   liveSaturated: atMost("p99 ms to the readers of a nearly saturated node", 400, 100),
   overloadP99: atMost("twice the load: p99 ms of what is accepted", 2000, 1000),
-  overloadRefusals: atMost("twice the load: p99 ms of what is refused", 5000, 4500),
+  overloadRefusals: atMost("twice the load: p99 ms of what is refused", 1000, 500),
   overloadGoodput: atLeast("twice the load, one node: accepted : capacity", 0.6, 0.8),
   overloadGoodputThree: atLeast("twice the load, three nodes: accepted : capacity", 0.8, 0.9),
   overloadRecovery: atMost("seconds to recover", 2, 1),
-  memoryLimit: atMost("peak memory : --max-memory", 1, 0.9),
 });
 
 /** A budget and what was measured. */

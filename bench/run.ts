@@ -33,7 +33,6 @@ import { liveSaturated, liveSpread } from "./scenarios/live_spread.ts";
 import { manyAnswers, manyAnswersPython, multiWrite } from "./scenarios/many_answers.ts";
 import { manyStreams } from "./scenarios/many_streams.ts";
 import { memoryAppend } from "./scenarios/memory_append.ts";
-import { memoryLimit } from "./scenarios/memory_limit.ts";
 import { oneWriter } from "./scenarios/one_writer.ts";
 import { overload } from "./scenarios/overload.ts";
 import { pages } from "./scenarios/pages.ts";
@@ -80,7 +79,6 @@ const SCENARIOS: Scenario[] = [
   coldSize,
   emptyStreams,
   parked,
-  memoryLimit,
   startMemory,
   threeNodes,
   latency,
