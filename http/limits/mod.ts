@@ -38,7 +38,7 @@ import { Addresses } from "./address.ts";
 import { BYTES_PER_COST, Fairness, type SenderShare } from "./fairness.ts";
 import { Reports } from "./reports.ts";
 import type { Sender } from "./sender.ts";
-import { type Identity, Senders } from "./senders.ts";
+import { Senders } from "./senders.ts";
 import { canOnlyClose, headerBytesOf, inputBytesOf } from "./stored_headers.ts";
 import { type Addition, SubscriptionSizes } from "./subscription_sizes.ts";
 import { SubscriptionSlots } from "./subscriptions.ts";

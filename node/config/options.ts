@@ -391,7 +391,7 @@ export const OPTIONS: { readonly [K in OptionKey]: Option<OptionValues[K]> } = {
     group: "Limits",
     kind: kinds.duration(10, MINUTE_MS),
     fallback: 300,
-    help: "Queue writes if appends take longer",
+    help: "Queue writes above this delay",
     details: "A write gets 503 once it has been queued for this time plus 4 seconds. With slow " +
       "disks or distant nodes, allow several times the append latency.",
   },
