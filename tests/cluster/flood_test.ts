@@ -24,10 +24,13 @@ function setSyncMs({ nodes }: Cluster, ms: number): void {
 }
 
 /** Clients of node 1 that each append the next number as soon as they have a response. */
-function startFlood(cluster: Cluster): { statuses: number[]; stop(): Promise<unknown> } {
+function startFlood(
+  cluster: Cluster,
+  count = CLIENTS,
+): { statuses: number[]; stop(): Promise<unknown> } {
   const statuses: number[] = [];
   let isOver = false;
-  const clients = Array.from({ length: CLIENTS }, async () => {
+  const clients = Array.from({ length: count }, async () => {
     while (!isOver) {
       const number = statuses.push(0) - 1, parts = { headers: JSON_TYPE, body: `${number}` };
       const response = await send(urlOf(cluster, 1, "busy"), "POST", parts).catch(() => undefined);
@@ -65,7 +68,8 @@ function floodTest(name: string, body: (cluster: Cluster) => Promise<void>): voi
 }
 
 floodTest("a flood gets few rejections, spares a quiet stream, and ends", async (cluster) => {
-  const flood = startFlood(cluster), parts = { headers: JSON_TYPE, body: "0" };
+  // More clients than the queue can serve before their deadline.
+  const flood = startFlood(cluster, 2 * CLIENTS), parts = { headers: JSON_TYPE, body: "0" };
   for (let n = 0; n < 8; n++) {
     assertStatus(await send(urlOf(cluster, 1, "quiet"), "POST", parts), 204);
   }

@@ -50,9 +50,9 @@ async function startOnDeno(script: string, config = configOf(script)): Promise<v
 }
 
 Deno.test("every task and npm script that the docs name exists", async () => {
-  const listed = namesIn(await readProjectFile("CONTRIBUTING.md"), /^\| `([a-z:]+)/gm);
-  const tasks = [...listed, ...namesIn(DOCS, /deno task (?:--quiet )?([a-z:]+)/g)];
-  const scripts = namesIn(DOCS, /npm (?:--prefix \S+ )?run ([a-z:]+)/g);
+  const listed = namesIn(await readProjectFile("CONTRIBUTING.md"), /^\| `([a-z][a-z:-]*)/gm);
+  const tasks = [...listed, ...namesIn(DOCS, /deno task (?:--quiet )?([a-z][a-z:-]*)/g)];
+  const scripts = namesIn(DOCS, /npm (?:--prefix \S+ )?run ([a-z][a-z:-]*)/g);
   assert.ok(tasks.includes("soak") && scripts.includes("packages"));
   assert.deepEqual(tasks.filter((name) => !(name in TASKS)), []);
   assert.deepEqual(scripts.filter((name) => !(name in npm.scripts)), []);
@@ -75,7 +75,7 @@ Deno.test("every other script that the docs or package.json name starts", async 
 });
 
 Deno.test("every task that the docs call with --help prints its usage", async () => {
-  const tasks = namesIn(DOCS, /deno task ([a-z:]+)[^\n]*--help/g);
+  const tasks = namesIn(DOCS, /deno task ([a-z][a-z:-]*)[^\n]*--help/g);
   assert.ok(tasks.includes("bench"));
   for (const name of tasks) {
     assert.match(await run(Deno.execPath(), "task", "--quiet", name, "--help"), /usage/i);
