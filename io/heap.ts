@@ -126,11 +126,13 @@ export class MemoryRoom {
 /**
  * Has V8 collect garbage early while memory is short, until the clock is closed. V8 knows neither the
  * node's limit nor its other threads, and lets a heap grow to four times what is in use.
+ *
+ * @param ticker returns the timers that let an idle shard sleep; undefined while the shard starts
  */
 export function limitGarbage(
-  clock: Pick<Clock, "setTimer">,
+  clock: Clock,
   isShort: () => boolean,
-  isStarting: () => boolean,
+  ticker: () => Pick<Clock, "setTimer"> | undefined,
 ): void {
   /** The lowest usage since the last forced collection. */
   let leastBytes = Infinity;
@@ -144,8 +146,9 @@ export function limitGarbage(
       leastBytes = bytes;
       collectSoon();
     }
-    const isBusy = isStarting() || changed.checks++ < COLLECT_MS / BUSY_CHECK_MS;
-    clock.setTimer(isBusy ? BUSY_CHECK_MS : COLLECT_MS, check);
+    const isBusy = changed.checks++ < COLLECT_MS / BUSY_CHECK_MS, timers = ticker();
+    if (isBusy || timers === undefined) clock.setTimer(BUSY_CHECK_MS, check);
+    else timers.setTimer(COLLECT_MS, check);
   };
   check();
 }

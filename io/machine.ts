@@ -9,7 +9,7 @@ import { availableParallelism, totalmem } from "node:os";
 import process from "node:process";
 import type { CoreTime } from "./mod.ts";
 import { isShortage } from "./shortage.ts";
-import { canSharePort } from "./socket.ts";
+import { canSharePort, needsUnstableNet } from "./socket.ts";
 
 /** The cgroups of this process, one per line: `0::/a/b` for v2, `4:memory:/a/b` for v1. */
 const CGROUPS_FILE = "/proc/self/cgroup";
@@ -78,11 +78,13 @@ export function availableResources(): {
   cores: number;
   memoryBytes: number;
   canSharePort: boolean;
+  needsUnstableNet: boolean;
 } {
   return {
     cores: availableCores(),
     memoryBytes: availableMemoryBytes(),
     canSharePort: canSharePort(),
+    needsUnstableNet: needsUnstableNet(),
   };
 }
 

@@ -106,7 +106,8 @@ export async function startNode(
   try {
     security = await Security.open(config, machine.clock, log, machine.files);
     const parts = await prepareParts(config, log, machine, security, options);
-    machine.heap?.limitGarbage?.(parts.memory.shortBytes, () => isStarting);
+    const ticker = () => isStarting ? undefined : node?.runtime?.shard.ticker ?? machine.clock;
+    machine.heap?.limitGarbage?.(parts.memory.shortBytes, ticker);
     // The node writes to disk while it opens, so it can fail before `embedded` exists.
     let failure: Error | undefined;
     let onFatal = (reason: Error): void => void (failure ??= reason);

@@ -62,7 +62,10 @@ export interface Machine {
      * Collects garbage early while the process uses more than `shortBytes` of memory. Undefined if
      * the process belongs to another program.
      */
-    readonly limitGarbage?: (shortBytes: number, isStarting: () => boolean) => void;
+    readonly limitGarbage?: (
+      shortBytes: number,
+      ticker: () => Pick<Clock, "setTimer"> | undefined,
+    ) => void;
   };
   /** Id of this boot of the machine; empty if it is unknown. */
   readonly bootId: () => string;
@@ -96,8 +99,8 @@ export function systemMachine(): Machine {
     totalMemoryBytes: totalmem,
     heap: {
       limitBytes: () => heapLimitBytes(availableMemoryBytes()),
-      limitGarbage: (shortBytes, isStarting) =>
-        limitGarbage(clock, () => residentBytes() > shortBytes, isStarting),
+      limitGarbage: (shortBytes, ticker) =>
+        limitGarbage(clock, () => residentBytes() > shortBytes, ticker),
     },
     bootId,
     commit: findCommit,

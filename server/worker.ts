@@ -70,9 +70,7 @@ async function handleMessage(order: ToWorker | LookupsOrder): Promise<void> {
     case "start": {
       const extra = order.extra as PlaneSetup;
       const { settings, identity, security, shortBytes } = extra;
-      const setTimer = (delayMs: number, check: () => void) =>
-        (runtime?.shard.ticker ?? machine.clock).setTimer(delayMs, check);
-      limitGarbage({ setTimer }, () => residentBytes() > shortBytes, () => runtime === undefined);
+      limitGarbage(machine.clock, () => residentBytes() > shortBytes, () => runtime?.shard.ticker);
       machine.network = networkOf(security);
       certificates = expiriesOf(security);
       const { setup, lines } = order;

@@ -10,7 +10,7 @@ const SHARD_BYTES = 512 * MiB;
  * use and has memory for.
  */
 export function defaultCores(
-  { cores, memoryBytes = Infinity, canSharePort = true }: Machine,
+  { cores, memoryBytes = Infinity, canSharePort = true, needsUnstableNet }: Machine,
   maxMemoryBytes: number = Infinity,
 ): Pick<Config, "cores" | "coresNotice"> {
   const bytes = Math.min(memoryBytes, maxMemoryBytes);
@@ -19,6 +19,7 @@ export function defaultCores(
   const reason = canSharePort
     ? `the node has ${Math.floor(bytes / MiB)} MiB of memory, and allows ` +
       `${SHARD_BYTES / MiB} MiB per core; --core-count overrides this`
-    : "threads can't share a port here; that needs Linux, and deno needs --unstable-net";
+    : "threads can't share a port " +
+      (needsUnstableNet ? "unless deno runs with --unstable-net" : "on this operating system");
   return { cores: most, coresNotice: `using ${most} of ${cores} CPU cores, because ${reason}` };
 }

@@ -28,6 +28,9 @@ Deno.test("a node uses one core if its threads can't share a port", () => {
   const { cores, coresNotice = "" } = configFromInput({}, { ...HOST, canSharePort: false });
   assert.equal(cores, 1);
   assert.match(coresNotice, /^using 1 of 64 CPU cores, because threads can't share a port/);
+  assert.doesNotMatch(coresNotice, /--unstable-net/);
+  const withoutFlag = { ...HOST, canSharePort: false, needsUnstableNet: true };
+  assert.match(configFromInput({}, withoutFlag).coresNotice ?? "", /runs with --unstable-net$/);
 });
 
 Deno.test("an option or a profile overrides the default number of cores", () => {

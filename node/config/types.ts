@@ -320,6 +320,8 @@ export interface Machine {
   readonly memoryBytes?: number;
   /** Whether several threads can listen on one port. @default true */
   readonly canSharePort?: boolean;
+  /** Whether they could, if Deno ran with `--unstable-net`. */
+  readonly needsUnstableNet?: boolean;
   /** The user's home directory, for paths that begin with `~`. */
   readonly home?: string | undefined;
 }

@@ -32,6 +32,7 @@ export type NodeEntry = Pick<PlacedNode, "host" | "port" | "url" | "zone" | "rol
 export interface PlacementDriverOptions {
   readonly placements: Placements;
   readonly clock: Clock;
+  readonly ticker: Pick<Clock, "setTimer">;
   readonly log: LogLine;
   /** The groups of this shard. */
   readonly groups: readonly Group[];
@@ -92,7 +93,7 @@ export class PlacementDriver {
     this.#task = new BackgroundTask({
       step: () => this.#step(),
       onError: logFailure(options.log, "cannot move groups"),
-      repeat: { clock: options.clock, everyMs: RECONCILE_MS },
+      repeat: { clock: options.ticker, everyMs: RECONCILE_MS },
     }).start(0);
   }
 

@@ -25,6 +25,7 @@ Deno.test("an older list of nodes doesn't end the connection to a newer node", a
   const driver = new PlacementDriver({
     placements: { read: () => Promise.resolve(table) } as unknown as Placements, // all it uses
     clock,
+    ticker: clock,
     log: () => {},
     groups: [],
     balancer: { moveTowards: () => "arrived" },
@@ -60,6 +61,7 @@ Deno.test("a node without a table seldom asks for one, until a peer reaches a ne
   // The casts leave out what the driver doesn't use.
   const driver = new PlacementDriver({
     ...{ clock, log: () => {}, isMemory: false, nodes: [], self: { nodeId: 1, storeId: "s1" } },
+    ticker: clock,
     placements: { read: () => (reads++, Promise.resolve(cluster.table)) } as unknown as Placements,
     groups: [],
     balancer: { moveTowards: () => "arrived" },
@@ -97,6 +99,7 @@ async function observedBy(given: PlacementTable, connected: readonly number[], m
   // The casts leave out what the driver doesn't use.
   const driver = new PlacementDriver({
     ...{ clock, log: () => {}, isMemory: false, nodes: [], self: { nodeId: 1, storeId: "s1" } },
+    ticker: clock,
     placements: placements as unknown as Placements,
     groups: [group as unknown as Group],
     balancer: { moveTowards: () => "arrived" },
@@ -141,6 +144,7 @@ async function storeAfterWipe(role: PlacedNode["role"], members: readonly string
   };
   const driver = new PlacementDriver({
     ...{ clock, log: () => {}, isMemory: false, nodes: [], self: { nodeId: 2, storeId: "new" } },
+    ticker: clock,
     placements: placements as unknown as Placements, // all it uses
     groups: [],
     balancer: { moveTowards: () => "arrived" },

@@ -49,6 +49,7 @@ export class Placement {
     this.#driver = new PlacementDriver({
       placements: this.placements,
       clock,
+      ticker: shard.ticker,
       log,
       groups,
       balancer: shard.balancer,

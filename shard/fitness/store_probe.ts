@@ -19,6 +19,8 @@ const RETRY_MS = 250;
 /** Pause after a probe, and between two checks whether one is needed. */
 const PAUSE_MS = 1_000;
 const IDLE_MS = 250;
+/** How often a single node checks whether it has got peers. */
+const ALONE_MS = 5_000;
 /**
  * For how long a success counts. This is less than {@linkcode PROBE_MS}, so that a success from before
  * an outage has expired by the time that another node's probe has failed.
@@ -75,8 +77,10 @@ export class StoreProbe {
    * Clears the flags that report a failing store. Probes stop when the last peer is removed, so
    * the flags would otherwise stay set for ever.
    */
-  #clearFailure(): void {
-    this.#options.fitness.set(FITNESS.storeFails | FITNESS.coldStore, false);
+  #clearFailure(): number {
+    const { fitness, peers } = this.#options;
+    fitness.set(FITNESS.storeFails | FITNESS.coldStore, false);
+    return peers.nodes?.length ? IDLE_MS : ALONE_MS;
   }
 
   async #step(signal: AbortSignal): Promise<number> {
