@@ -242,8 +242,10 @@ export class BodyReader {
         if (!fits || !this.#hasRoom(length)) return this.#refuse();
         const added = into.add(value);
         if (added !== undefined) await added;
-        for (; pausedMs < PAUSED_MS_MAX && this.budget.shouldPause(length); pausedMs += POLL_MS) {
+        while (pausedMs < PAUSED_MS_MAX && this.budget.shouldPause(length)) {
+          const sinceMs = this.#clock.monotonicMs();
           await pause(this.#clock, POLL_MS);
+          pausedMs += this.#clock.monotonicMs() - sinceMs;
         }
       }
     } catch {
