@@ -157,8 +157,10 @@ export class WriteQueue {
     this.#isScheduled = false;
     // A create is proposed a moment after its start, so its stream's appends await the next batch.
     const created = new Set<string>();
-    const isReady = (write: Waiter) => admission.hasRoom(write, nowMs) && !created.has(write.key);
-    let costLeft = nowMs < this.#sharedUntilMs ? SHARED_BATCH_COST : BATCH_COST;
+    const isShared = nowMs < this.#sharedUntilMs;
+    const isReady = (write: Waiter) =>
+      admission.hasRoom(write, nowMs, isShared) && !created.has(write.key);
+    let costLeft = isShared ? SHARED_BATCH_COST : BATCH_COST;
     for (const write of this.#waiting.take(isReady)) {
       const { exchange, sinceMs } = write;
       if (exchange.method === "PUT") created.add(write.key);

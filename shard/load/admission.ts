@@ -16,6 +16,7 @@ export const WINDOW_MIN = 16;
 export const SMALL_BYTES_MAX: number = 64 * 1024;
 /** The bytes of large writes that may be ahead of a small one on the disk and the network. */
 export const LARGE_BYTES_MAX: number = 4 << 20;
+const SHARED_LARGE_BYTES_MAX = LARGE_BYTES_MAX / 8;
 /** After this time, a large write no longer holds back others, as it may wait for an election. */
 export const LARGE_MS_MAX = 250;
 
@@ -65,9 +66,9 @@ export class Admission {
     return this.inFlight < IN_FLIGHT_MIN && bytes <= SMALL_BYTES_MAX;
   }
 
-  /** Whether a write can start. */
-  hasRoom({ group, bytes }: Write, nowMs: number): boolean {
-    if (bytes > SMALL_BYTES_MAX && !this.#hasRoomForLarge(nowMs)) return false;
+  /** Whether a write can start. @param isShared whether several callers are writing */
+  hasRoom({ group, bytes }: Write, nowMs: number, isShared = false): boolean {
+    if (bytes > SMALL_BYTES_MAX && !this.#hasRoomForLarge(nowMs, isShared)) return false;
     if (this.inFlight < IN_FLIGHT_MIN) return true;
     const { used, size } = this.#windowOf(group);
     // However large its window is, a group leaves as many slots free as it uses.
@@ -106,12 +107,14 @@ export class Admission {
     return this.#windows[group] ??= { used: 0, size: WINDOW_MIN };
   }
 
-  #hasRoomForLarge(nowMs: number): boolean {
+  #hasRoomForLarge(nowMs: number, isShared: boolean): boolean {
     let bytes = 0;
     for (const [write, startMs] of this.#large) {
       if (nowMs - startMs < LARGE_MS_MAX) bytes += write.bytes;
       else this.#large.delete(write);
     }
+    // On a busy core, large writes gain little from overlapping, and other callers wait for each.
+    if (isShared && this.isBusy) return bytes < SHARED_LARGE_BYTES_MAX;
     // Two writes of any size may overlap, so that one is copied while the other is synced.
     return bytes < LARGE_BYTES_MAX || this.#large.size < 2;
   }

@@ -65,3 +65,14 @@ Deno.test("large writes hold back large ones for a while, and never a small one"
   assert.equal(fill(admission, 1, bytes, LARGE_MS_MAX - 1).length, 0);
   assert.equal(fill(admission, 1, 8 * LARGE_BYTES_MAX, LARGE_MS_MAX).length, 2);
 });
+
+Deno.test("large writes don't overlap while several callers share a busy core", () => {
+  const admission = new Admission(), write = { group: 0, bytes: 1 << 20 };
+  const hasRoom = () => [false, true].map((isShared) => admission.hasRoom(write, 0, isShared));
+  admission.enter(write, 0);
+  assert.deepEqual(hasRoom(), [true, true]);
+  admission.tick(20);
+  assert.deepEqual(hasRoom(), [true, false]);
+  admission.leave(write, 1);
+  assert.deepEqual(hasRoom(), [true, true]);
+});
