@@ -31,7 +31,7 @@ export interface HttpSettings {
   readonly bodyBytesInFlightMax: number;
   /** Counts the large bodies of all shards; see `BodyBudget`. */
   readonly sharedBodyCount?: Int32Array;
-  /** The limit for the whole process, and how many shards share it. Near it, fewer bodies fit. */
+  /** The process size that bodies may cause, and how many shards share it. */
   readonly processMemory?: { readonly bytesMax: number; readonly shards: number } | undefined;
   /** The memory limit of the container or service. Above it, large bodies get `overloaded`. */
   readonly memoryBytesMax?: number | undefined;

@@ -21,6 +21,12 @@ const STORE_THREAD_FROM_BYTES = 16 * THREAD_BYTES;
 const UNCOUNTED_BYTES = 120 * MiB;
 /** Memory that a burst of uploads can take before their garbage is collected. */
 const BURST_BYTES = 256 * MiB;
+/**
+ * V8 gives the young generation of each thread about this part of the whole machine. A shard with
+ * less than `DEFAULT_YOUNG_FROM_BYTES` only gets this part of its own memory.
+ */
+const YOUNG_PART = 3 / 64;
+const DEFAULT_YOUNG_FROM_BYTES = 1024 * MiB;
 /** Heap memory that the program itself uses. */
 const PROGRAM_HEAP_BYTES = 24 * MiB;
 /**
@@ -62,11 +68,18 @@ export interface MemoryBudget {
   readonly storedBytes: number;
   /** Limit for the heap of each thread that the node starts for its shards. */
   readonly heapBytes: number;
+  /** Limit for the young generation of each such heap; undefined if V8's default fits. */
+  readonly youngBytes: number | undefined;
   /**
    * In a container, a thread refuses large bodies if its heap and its buffers would exceed this. It
    * ignores `--max-memory`, because the heap of an embedded node is also that of its program.
    */
   readonly threadBytes: number;
+  /**
+   * The process size that concurrent bodies may cause. The rest is kept for the copies of one
+   * largest append, because the allocator can rarely reuse the gaps that smaller ones have left.
+   */
+  readonly residentBytes: number;
   /** Above this process size, threads run garbage collection early. */
   readonly shortBytes: number;
   /** Log entries that leaders keep for followers that are missing them. */
@@ -129,8 +142,9 @@ export function memoryBudgetOf(
   heapBytes: number = availableBytes,
 ): MemoryBudget {
   const totalBytes = Math.min(options.maxMemoryBytes ?? Infinity, availableBytes);
+  const shardBytes = totalBytes / options.cores;
   const hasStoreThreads = options.coldBackend === "s3" &&
-    totalBytes / options.cores >= STORE_THREAD_FROM_BYTES;
+    shardBytes >= STORE_THREAD_FROM_BYTES;
   const threads = hasStoreThreads ? 2 * options.cores : options.cores;
   const programBytes = PROGRAM_BYTES + (threads - 1) * THREAD_BYTES;
   const dataBytes = Math.max(totalBytes - programBytes, totalBytes / 2);
@@ -154,7 +168,9 @@ export function memoryBudgetOf(
     ),
     storedBytes: Math.floor(dataBytes * 0.7),
     heapBytes: Math.max(heapBytes, Math.floor(totalBytes * 0.8)),
+    youngBytes: shardBytes < DEFAULT_YOUNG_FROM_BYTES ? shardBytes * YOUNG_PART : undefined,
     threadBytes: Math.max(availableBytes - UNCOUNTED_BYTES, availableBytes / 2),
+    residentBytes: totalBytes - Math.min(4 * options.maxAppendBytes, totalBytes / 4),
     shortBytes: Math.floor(totalBytes - Math.max(totalBytes * 0.3, burstBytes)),
     retainedBytes: Math.floor(Math.min(RETAINED_BYTES_MAX, totalBytes / 8)),
     keptBytes: Math.floor(Math.min(KEPT_BYTES_MAX, totalBytes / 16)),
@@ -176,4 +192,9 @@ export function memoryBudgetOf(
 /** Whether the first thread's heap limit wastes more memory than an extra thread would cost. */
 export function needsLargerHeap({ stateBytes, threadStateBytes }: MemoryBudget): boolean {
   return stateBytes - threadStateBytes > 2 * THREAD_BYTES;
+}
+
+/** Whether V8 has sized the first thread's heap for far more memory than the node may use. */
+export function needsSmallerHeap({ availableBytes, totalBytes }: MemoryBudget): boolean {
+  return totalBytes < DEFAULT_YOUNG_FROM_BYTES && availableBytes >= 2 * DEFAULT_YOUNG_FROM_BYTES;
 }

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { configFromInput, type ConfigInput } from "./config/mod.ts";
-import { memoryBudgetOf } from "./memory_budget.ts";
+import { memoryBudgetOf, needsSmallerHeap } from "./memory_budget.ts";
 
 const MiB = 2 ** 20;
 const GiB = 2 ** 30;
@@ -13,6 +13,19 @@ Deno.test("memoryBudgetOf() takes the lower of the option and the machine's memo
   assert.equal(budgetOf({}, GiB).totalBytes, GiB);
   assert.equal(budgetOf({ maxMemoryBytes: 256 * MiB }, GiB).totalBytes, 256 * MiB);
   assert.equal(budgetOf({ maxMemoryBytes: 4 * GiB }, GiB).totalBytes, GiB);
+});
+
+Deno.test("memoryBudgetOf() keeps room for the copies of a largest append", () => {
+  const kept = (bytes: number) => (bytes - budgetOf({}, bytes).residentBytes) / MiB;
+  assert.deepEqual([256 * MiB, 512 * MiB, 8 * GiB].map(kept), [64, 128, 128]);
+});
+
+Deno.test("a small node gets small heaps, even on a large machine", () => {
+  const small = budgetOf({ maxMemoryBytes: 512 * MiB }, 64 * GiB), large = budgetOf({}, 64 * GiB);
+  assert.deepEqual([small.youngBytes, large.youngBytes], [24 * MiB, undefined]);
+  assert.equal(budgetOf({ cores: 4 }, 2 * GiB).youngBytes, 24 * MiB);
+  const container = budgetOf({}, 512 * MiB);
+  assert.deepEqual([small, large, container].map(needsSmallerHeap), [true, false, false]);
 });
 
 Deno.test("memoryBudgetOf() gives live readers half of the memory at most", () => {

@@ -241,7 +241,7 @@ function openNode(parts: Parts, onFatal: (reason: Error) => void): Promise<Node>
     handlesMax: parts.handles.limit,
     bootId: machine.bootId(),
     sharesPorts: machine.canSharePort(),
-    spawn: () => machine.spawn(memory.heapBytes),
+    spawn: () => machine.spawn(memory),
     extra,
     onFatal,
     probe: machine.probe,

@@ -26,7 +26,7 @@ import type { Webhooks } from "../node/subscriptions/delivery.ts";
 import { type ColdIo, StoreThread } from "../storage/cold/mod.ts";
 import { type SettingsFiles, systemFiles } from "./file_watch.ts";
 import { networkOf, type SecuritySetup } from "./security.ts";
-import { spawnShard, spawnStoreWorker } from "./spawn.ts";
+import { type HeapLimits, spawnShard, spawnStoreWorker } from "./spawn.ts";
 import { webhooksOf } from "./webhooks.ts";
 
 /** The I/O with which `startNode()` assembles a node. A simulation can pass its own. */
@@ -48,7 +48,7 @@ export interface Machine {
   /** Whether several shards can listen on one port. */
   readonly canSharePort: () => boolean;
   /** Starts another shard's thread, with a heap limit. The thread creates its own I/O. */
-  readonly spawn: (heapBytes: number) => Worker;
+  readonly spawn: (limits: HeapLimits) => Worker;
   /** The thread for S3 requests; undefined in a simulation. `closeMachine()` ends it. */
   readonly storeThread?: StoreThread;
   /** Bytes of memory that the process can use. */

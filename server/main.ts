@@ -19,7 +19,7 @@ import { telemetryWarning } from "../io/telemetry.ts";
 import { EXIT_USAGE, readCommandLine } from "../node/config/cli.ts";
 import { asksForTokens, type Config } from "../node/config/mod.ts";
 import { createLog, type Log } from "../node/log.ts";
-import { memoryBudgetOf, needsLargerHeap } from "../node/memory_budget.ts";
+import { memoryBudgetOf, needsLargerHeap, needsSmallerHeap } from "../node/memory_budget.ts";
 import { decodeText } from "../protocol/mod.ts";
 import { exit, exitWithin } from "./exit.ts";
 import { type ProgramNode, startNodeInThread } from "./node_thread.ts";
@@ -124,7 +124,9 @@ async function start(config: Config, log: Log): Promise<ProgramNode> {
   const available = availableMemoryBytes();
   const memory = memoryBudgetOf(config, available, heapLimitBytes(available));
   tuneGarbageCollector(availableCores(), memory.totalBytes);
-  if (needsLargerHeap(memory)) return await startNodeInThread(config, log, memory.heapBytes);
+  // Deno's young generation is half as large, so a further thread would cost what it saves.
+  const needsThread = needsLargerHeap(memory) || (!isDeno && needsSmallerHeap(memory));
+  if (needsThread) return await startNodeInThread(config, log, memory);
   const { startNode } = await import("./embed.ts");
   return await startNode(config, log);
 }

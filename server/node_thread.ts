@@ -1,6 +1,7 @@
 /**
- * Runs the node in a thread with a larger heap. The heap of the main thread is fixed before the program
- * starts, at 4 GiB at most. The main thread keeps the signals, the log and the exit code.
+ * Runs the node in a thread whose heap fits the node's memory. The heap of the main thread is fixed
+ * before the program starts: by the machine's memory, and at 4 GiB at most. The main thread keeps the
+ * signals, the log and the exit code.
  *
  * Starting the program again with a flag wouldn't do: the flag also overrides the limits of the threads
  * for folds, and a compiled program doesn't take it.
@@ -11,7 +12,7 @@
 import type { MessagePort } from "node:worker_threads";
 import type { Config } from "../node/config/mod.ts";
 import type { Log } from "../node/log.ts";
-import { spawnWorker } from "./spawn.ts";
+import { type HeapLimits, spawnWorker } from "./spawn.ts";
 import type { UrsulaNode } from "./ursula_node.ts";
 
 /** The part of `UrsulaNode` that `main.ts` uses. */
@@ -43,15 +44,13 @@ type FromThread =
 
 /**
  * Like `startNode()`, in a new thread. An uncaught error there is thrown again in this thread.
- *
- * @param heapBytes limit for the thread's heap
  */
 export async function startNodeInThread(
   config: Config,
   log: Log,
-  heapBytes: number,
+  limits: HeapLimits,
 ): Promise<ProgramNode> {
-  const worker = spawnWorker(heapBytes, { config } satisfies NodeThreadData);
+  const worker = spawnWorker(limits, { config } satisfies NodeThreadData);
   const waiting = new Map<number, PromiseWithResolvers<unknown>>();
   const resultOf = (call: number) => {
     const result = Promise.withResolvers<unknown>();

@@ -40,7 +40,7 @@ export function settingsOf(
     streamSeqBytesMax: config.maxStreamSeqBytes,
     bodyBytesInFlightMax: Math.floor(memory.bodyBytes / shards),
     sharedBodyCount: sharedBodyCount(),
-    processMemory: ownsProcess ? { bytesMax: memory.totalBytes, shards } : undefined,
+    processMemory: ownsProcess ? { bytesMax: memory.residentBytes, shards } : undefined,
     memoryBytesMax: memory.availableBytes < machineBytes ? memory.threadBytes : undefined,
     outgoingBytesMax: memory.outgoingBytes / shards,
     waitingBytesMax: memory.waitingBytes / shards,

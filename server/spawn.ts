@@ -2,6 +2,7 @@ import { MessageChannel, type MessagePort, type Worker } from "node:worker_threa
 import { serveLookups } from "../io/dns.ts";
 import { isDeno } from "../io/runtime.ts";
 import { startThread } from "../io/thread.ts";
+import type { MemoryBudget } from "../node/memory_budget.ts";
 
 /** Limit for V8's young generation in a thread for S3 requests. The default is up to 192 MiB. */
 const STORE_YOUNG_MIB = 12;
@@ -15,15 +16,21 @@ export interface LookupsOrder {
   readonly port: MessagePort;
 }
 
-/** Starts `worker.ts` in a new thread. @param heapBytes limit for its heap */
-export function spawnWorker(heapBytes: number, workerData?: unknown): Worker {
-  const resourceLimits = { maxOldGenerationSizeMb: Math.ceil(heapBytes / 2 ** 20) };
+/** The limits for the heap of a thread. */
+export type HeapLimits = Pick<MemoryBudget, "heapBytes" | "youngBytes">;
+
+/** Starts `worker.ts` in a new thread. */
+export function spawnWorker({ heapBytes, youngBytes }: HeapLimits, workerData?: unknown): Worker {
+  const resourceLimits = {
+    maxOldGenerationSizeMb: Math.ceil(heapBytes / 2 ** 20),
+    ...(youngBytes && { maxYoungGenerationSizeMb: Math.ceil(youngBytes / 2 ** 20) }),
+  };
   return startThread(new URL("./worker.ts", import.meta.url), { resourceLimits, workerData });
 }
 
-/** Starts the thread of another shard. @param heapBytes limit for its heap */
-export function spawnShard(heapBytes: number): Worker {
-  const worker = spawnWorker(heapBytes);
+/** Starts the thread of another shard. */
+export function spawnShard(limits: HeapLimits): Worker {
+  const worker = spawnWorker(limits);
   if (isDeno) return worker;
   const port = lookupsPort();
   worker.postMessage({ type: "lookups", port } satisfies LookupsOrder, [port]);
