@@ -6,6 +6,7 @@
 
 import { readFileSync } from "node:fs";
 import { resolve } from "node:path";
+import { embeddedText, isEmbedded } from "./embedded.ts";
 import { isGranted } from "./runtime.ts";
 
 /** The file in which packages and executables record their commit. */
@@ -19,6 +20,7 @@ const COMMIT = /^(?:[0-9a-f]{40}|[0-9a-f]{64})$/;
  * @param root the program's folder; undefined if it was loaded from the network
  */
 export function findCommit(root: string | undefined = ownFolder()): string | null {
+  if (isEmbedded) return embeddedText(new URL(`../${BUILT_FROM}`, import.meta.url)) || null;
   if (root === undefined) return null;
   const found = commitOfCheckout(resolve(root, ".git")) ?? textOf(resolve(root, BUILT_FROM));
   return found !== undefined && COMMIT.test(found) ? found : null;

@@ -8,6 +8,7 @@
 import { existsSync, realpathSync } from "node:fs";
 import process from "node:process";
 import { pathToFileURL } from "node:url";
+import { isEmbedded } from "./embedded.ts";
 
 /** The oldest supported versions, as in `engines` of `package.json`. */
 const OLDEST_DENO = "2.9.0";
@@ -104,4 +105,5 @@ function checkProgram(): void {
   process.exit(1);
 }
 
-checkProgram();
+// A single executable contains its runtime.
+if (!isEmbedded) checkProgram();

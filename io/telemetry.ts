@@ -8,6 +8,7 @@
 
 import process from "node:process";
 import type { Observable } from "@opentelemetry/api";
+import { isEmbedded } from "./embedded.ts";
 import type { MetricInstrument, MetricRow, Span, SpanAttributes, SpanName, Tracer } from "./mod.ts";
 import { isCompiled, isDeno } from "./runtime.ts";
 
@@ -23,8 +24,8 @@ function isOn(): boolean {
 
 /** What decides whether telemetry is exported. */
 export interface TelemetrySetup {
-  /** The runtime. `compiled` means an executable built with `deno compile`. */
-  readonly runtime: "deno" | "compiled" | "node";
+  /** The runtime. `compiled` is an executable from `deno compile`, `sea` one from `npm run binary`. */
+  readonly runtime: "deno" | "compiled" | "node" | "sea";
   /** Whether `OTEL_DENO` asks for telemetry. */
   readonly isOn: boolean;
   /** Whether an SDK has registered itself, as Deno's does if it is enabled. */
@@ -32,7 +33,7 @@ export interface TelemetrySetup {
 }
 
 function ownSetup(): TelemetrySetup {
-  const runtime = !isDeno ? "node" : isCompiled ? "compiled" : "deno";
+  const runtime = isEmbedded ? "sea" : !isDeno ? "node" : isCompiled ? "compiled" : "deno";
   return { runtime, isOn: isOn(), hasSdk: SDK in globalThis };
 }
 
@@ -48,6 +49,10 @@ export function telemetryWarning(
     return "OTEL_DENO has no effect in this executable, because it was compiled without it; " +
       'build it with "OTEL_DENO=true deno task compile", or run the server uncompiled; ' +
       "see docs/operations.md";
+  }
+  if (runtime === "sea") {
+    return "OTEL_DENO is set, but this executable also needs OpenTelemetry's SDK in NODE_OPTIONS, " +
+      "with --require instead of --import; see docs/operations.md";
   }
   return "OTEL_DENO is set, but on Node, telemetry also needs OpenTelemetry's SDK in NODE_OPTIONS; " +
     "see docs/operations.md";

@@ -12,10 +12,11 @@ Deno.test("telemetryWarning() says how to compile a server that exports telemetr
 
 Deno.test("telemetryWarning() asks for the SDK on Node", () => {
   assert.match(telemetryWarning({ ...COMPILED, runtime: "node" }) ?? "", /SDK in NODE_OPTIONS/);
+  assert.match(telemetryWarning({ ...COMPILED, runtime: "sea" }) ?? "", /with --require/);
 });
 
 Deno.test("telemetryWarning() returns nothing if telemetry is off, or is exported", () => {
-  for (const runtime of ["compiled", "deno", "node"] as const) {
+  for (const runtime of ["compiled", "deno", "node", "sea"] as const) {
     assert.equal(telemetryWarning({ runtime, isOn: false, hasSdk: false }), undefined);
     assert.equal(telemetryWarning({ runtime, isOn: true, hasSdk: true }), undefined);
   }

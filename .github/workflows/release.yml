@@ -31,22 +31,31 @@ jobs:
   executables:
     strategy:
       matrix:
+        runtime: [node, deno]
+        platform: [linux-x64, linux-arm64, macos-arm64]
         include:
+          - { runtime: node, build: npm run binary }
+          - { runtime: deno, build: npx --yes deno@2.9.6 task compile, suffix: -deno }
           - { runner: ubuntu-latest, platform: linux-x64 }
           - { runner: ubuntu-24.04-arm, platform: linux-arm64 }
           - { runner: macos-latest, platform: macos-arm64 }
     runs-on: ${{ matrix.runner }}
+    env:
+      NAME: ursula-${{ github.ref_name }}-${{ matrix.platform }}${{ matrix.suffix }}
     steps:
       - uses: actions/checkout@v5
       - uses: actions/setup-node@v5
         with:
           node-version: 24
-      - run: npx --yes deno@2.9.6 task compile
-      - run: npx --yes deno@2.9.6 task smoke --ctl dist/ursulactl dist/ursula
-      - run: tar -C dist -czf "ursula-$GITHUB_REF_NAME-${{ matrix.platform }}.tar.gz" ursula ursulactl
+      - run: ${{ matrix.build }}
+      - run: npx --yes deno@2.9.6 test -A --no-check --config tests/deno.json tests/binary
+        env:
+          URSULA_TEST_BINARIES: dist
+      - run: cp ../LICENSE . && tar -czf "../$NAME.tar.gz" ursula ursulactl LICENSE*
+        working-directory: dist
       - uses: actions/upload-artifact@v4
         with:
-          name: ${{ matrix.platform }}
+          name: ${{ env.NAME }}
           path: ursula-*.tar.gz
 
   publish:

@@ -76,6 +76,8 @@ const CLUSTERS = ["tests/cluster"];
 /** Clusters in Linux network namespaces, whose packets are dropped. */
 const NETWORK = ["tests/network/scenarios"];
 const INSTALL = ["tests/install"];
+/** The single executables for Node. */
+const BINARY = ["tests/binary"];
 /** Servers that run on Node. */
 const NODE = ["tests/nodejs"];
 /** The package in `python/`. */
@@ -144,6 +146,7 @@ export function stages(isLong: boolean): Stage[] {
     { ...tests("network", 1, NETWORK), needs: "network namespace with iproute2 and nftables" },
     shared(tests("manual", 2, MANUAL)),
     tests("install", 1, INSTALL),
+    tests("binary", 1, BINARY),
     tests("node", 2, NODE),
     { ...shared(tests("python", 2, PYTHON)), needs: "Python 3.11 with venv" },
     { ...shared(tests("rust", 1, RUST)), needs: "Rust 1.88" },

@@ -1,0 +1,129 @@
+// @ts-check
+/**
+ * Writes `ursula` and `ursulactl` as single executable applications of Node for this platform, and
+ * their licenses. This is `npm run binary [FOLDER]`; the default folder is `dist`.
+ * See https://nodejs.org/docs/latest-v24.x/api/single-executable-applications.html
+ *
+ * @module
+ */
+
+import { execFileSync } from "node:child_process";
+import { cp, mkdtemp, rename, rm } from "node:fs/promises";
+import { createRequire } from "node:module";
+import { tmpdir } from "node:os";
+import { join, resolve } from "node:path";
+import process from "node:process";
+import { readJson, ROOT, write, writeJson } from "../npm/convert.js";
+import { bundle, embeddedUrl } from "./bundle.js";
+import { licenses } from "./licenses.js";
+
+/** Each program's main module, and the modules that it passes to `startThread()`. */
+const PROGRAMS = [
+  {
+    name: "ursula",
+    main: "mod.ts",
+    threads: ["server/worker.ts", "server/store_worker.ts", "folds/worker.ts"],
+  },
+  { name: "ursulactl", main: "ctl/mod.ts", threads: [] },
+];
+/** The marker in Node's executable that says whether it contains an application. */
+const FUSE = "NODE_SEA_FUSE_fce680ab2cc467b6e072b8b5df1996b2";
+const HERE = join(ROOT, "deploy/binary");
+
+const runtime = await runtimePackage();
+// npm runs scripts in the checkout, and has the caller's folder in INIT_CWD.
+const out = resolve(process.env.INIT_CWD ?? ".", process.argv[2] ?? join(ROOT, "dist"));
+const work = await mkdtemp(join(tmpdir(), "ursula-binary-"));
+const server = join(work, "server"), tools = join(work, "tools");
+const node = join(tools, "node_modules", runtime, "bin/node");
+try {
+  await install(ROOT, server, "--omit=optional");
+  await install(HERE, tools, "--include=optional");
+  await useOldestTelemetryApi();
+  await write(join(out, "LICENSES.txt"), await licenses(server, tools, runtime));
+  for (const program of PROGRAMS) {
+    const executable = await inject(await prepareBlob(program));
+    await cp(executable, join(out, program.name));
+    console.log(join(out, program.name));
+  }
+} finally {
+  await rm(work, { recursive: true });
+}
+
+/** The name of the npm package with Node for this platform. Exits if there is none. */
+async function runtimePackage() {
+  const platform = `${process.platform}-${process.arch}`;
+  const { optionalDependencies } = await readJson(join(HERE, "package.json"));
+  const name = Object.keys(optionalDependencies).find((name) => name.endsWith(platform));
+  if (name !== undefined) return name;
+  console.error(`There is no binary for ${platform}. Use "npm run packages" instead.`);
+  process.exit(1);
+}
+
+/**
+ * Installs the packages of a lock file elsewhere, so that the checkout's `node_modules` neither
+ * changes nor affects the result.
+ *
+ * @param {string} from the folder with the lock file
+ * @param {string} to
+ * @param {string} flag for `npm ci`
+ */
+async function install(from, to, flag) {
+  for (const name of ["package.json", "package-lock.json"]) {
+    await cp(join(from, name), join(to, name));
+  }
+  const flags = ["--ignore-scripts", "--prefer-offline", "--no-audit", "--loglevel=error", flag];
+  execFileSync("npm", ["ci", "--prefix", ".", ...flags], { cwd: to });
+}
+
+/** OpenTelemetry's API silently ignores an SDK that was installed with an older version of it. */
+async function useOldestTelemetryApi() {
+  const api = "node_modules/@opentelemetry/api";
+  await rm(join(server, api), { recursive: true });
+  await rename(join(tools, api), join(server, api));
+}
+
+/**
+ * Packs a program's scripts and the commit into one file, and returns its path.
+ *
+ * @param {{ main: string, threads: readonly string[] }} program
+ */
+async function prepareBlob({ main, threads }) {
+  const esbuild = createRequire(join(tools, "package.json"))("esbuild");
+  const assets = { [embeddedUrl("dist/commit")]: "commit" };
+  await write(join(server, "commit"), commit());
+  for (const path of threads) assets[embeddedUrl(path)] = await bundle(esbuild, path, server);
+  await writeJson(join(server, "sea.json"), {
+    main: await bundle(esbuild, main, server),
+    assets,
+    output: "sea.blob",
+    useCodeCache: true,
+    disableExperimentalSEAWarning: true,
+  });
+  execFileSync(node, ["--experimental-sea-config", "sea.json"], { cwd: server, stdio: "pipe" });
+  return join(server, "sea.blob");
+}
+
+/** The checkout's commit, or an empty string. The Node of this script may not run TypeScript. */
+function commit() {
+  const script = 'require("./io/commit.ts").findCommit() ?? ""';
+  return execFileSync(node, ["--print", script], { cwd: ROOT, encoding: "utf8" }).trim();
+}
+
+/**
+ * Injects a blob into a copy of Node, and returns its path.
+ *
+ * @param {string} blob
+ */
+async function inject(blob) {
+  const executable = join(work, "executable");
+  const isMac = process.platform === "darwin";
+  await cp(node, executable);
+  if (isMac) execFileSync("codesign", ["--remove-signature", executable]);
+  execFileSync(node, [
+    ...[join(tools, "node_modules/.bin/postject"), executable, "NODE_SEA_BLOB", blob],
+    ...["--sentinel-fuse", FUSE, "--macho-segment-name", "NODE_SEA"],
+  ], { stdio: "pipe", encoding: "utf8" });
+  if (isMac) execFileSync("codesign", ["--sign", "-", executable]);
+  return executable;
+}
