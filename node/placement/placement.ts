@@ -21,7 +21,7 @@ const encoder = new TextEncoder();
 /** Options of {@linkcode Placement}. */
 export interface PlacementOptions {
   readonly setup: ShardSetup;
-  readonly shard: Pick<Shard, "groups" | "group" | "balancer" | "orders" | "fitness">;
+  readonly shard: Pick<Shard, "groups" | "group" | "balancer" | "ticker" | "orders" | "fitness">;
   readonly access: GroupAccess;
   readonly peers: PeerPlane;
   readonly io: { readonly clock: Clock; readonly disk: Disk };
