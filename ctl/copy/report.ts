@@ -1,6 +1,7 @@
 import { bucketOf } from "../../protocol/mod.ts";
 import { CliError } from "../errors.ts";
 import { plural, type Screen, sizeText } from "../output.ts";
+import { repeatAdvice } from "./advice.ts";
 import type { ConflictKind } from "./source.ts";
 
 /** How many stream names a dry run prints. Streams with problems are always printed. */
@@ -52,9 +53,10 @@ export interface SubscriptionOutcome {
 const ADVICE: Readonly<Record<ConflictKind, string | undefined>> = {
   other: "to replace what the target has, add --overwrite, or choose other names",
   diverged: "the target may have the only copy of some messages, so see docs/copy.md#conflicts",
-  written: "stop the writers of these streams, and run this again",
+  written: "do not run this again, unless you want to discard the new writes to these streams",
   deleted: undefined,
-  erased: "delete the streams in the target that the source has deleted, with ursulactl rm",
+  erased:
+    "unless you need their messages, delete the streams in the target that the source has deleted, with ursulactl rm",
 };
 
 /** Options that determine the text of a report. */
@@ -82,13 +84,18 @@ export class Report {
   readonly omissions: Set<string> = new Set();
   /** The error that currently blocks progress, if any. */
   trouble: string | undefined;
+  /** Whether the command has `--overwrite`. */
+  readonly overwrites: boolean;
+  /** Whether the command has said that apps can switch to the target. */
+  mayHaveSwitched = false;
   /** The outcome of each stream, by its name in the target. */
   readonly #outcomes = new Map<string, Outcome>();
   readonly #bucket: string | undefined;
 
   /** @param bucket the target bucket; undefined if there can be several */
-  constructor(bucket: string | undefined) {
+  constructor(bucket: string | undefined, overwrites = false) {
     this.#bucket = bucket;
+    this.overwrites = overwrites;
   }
 
   /** Number of streams so far. */
@@ -217,10 +224,11 @@ export class Report {
         "workers don't get these messages, even those that they hadn't processed yet; " +
           "with --wake-workers, they get all of them",
       );
-    } else if (wakes && unchanged > 0) {
+    } else if (wakes && unchanged > 0 && !this.mayHaveSwitched) {
       await screen.note(
         `--wake-workers has no effect on streams that were ${verb} earlier; ` +
-          "delete those whose jobs should run, and run this again",
+          "delete those whose jobs should run, unless they have newer messages, and run this again " +
+          "without --overwrite",
       );
     }
     const offsets = areAllOther
@@ -277,9 +285,12 @@ export class Report {
     // The advice for `other` is `--overwrite`, which would also replace diverged streams. If there
     // can be such streams, give the advice for `diverged` instead.
     if ((isPair || kinds.has("diverged")) && kinds.delete("other")) kinds.add("diverged");
+    // After a switch, the target differs because it is in use, and no advice for conflicts is safe.
+    if (this.mayHaveSwitched) kinds.clear();
     const advice = [...kinds].sort().flatMap((kind) => ADVICE[kind] ?? []);
-    if (this.named("failed").length + subscriptions > 0) {
-      advice.push("once the cause is gone, run this again");
+    const hasFailures = this.named("failed").length + subscriptions > 0;
+    if (this.mayHaveSwitched || (hasFailures && !kinds.has("written"))) {
+      advice.push(repeatAdvice("once the cause is gone, run this again", this));
     }
     const what = [
       ...streams > 0 ? [plural(streams, "stream")] : [],

@@ -48,6 +48,6 @@ export function transferText({ kind, to, source, updated_ms = 0 }: Transfer): st
   const place = new StreamSelection(`/${to}`), at = timeText(new Date(updated_ms).toISOString());
   return kind === "restore"
     ? `the restore of ${place} from backup ${source} is unfinished; unless it is still running, ` +
-      "run the same command again"
+      "run the same command again; with --overwrite, that discards newer writes to the remaining streams"
     : `${place} is a standby, last reported at ${at}; to switch to it, see docs/copy.md#fail-over`;
 }

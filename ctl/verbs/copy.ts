@@ -1,5 +1,6 @@
 import { decodeText } from "../../protocol/mod.ts";
 import type { Context } from "../context.ts";
+import { repeatAdvice } from "../copy/advice.ts";
 import { ChangeFeed } from "../copy/changes.ts";
 import { ContinuousCopy } from "../copy/continuous_copy.ts";
 import { CopyHistory } from "../copy/history.ts";
@@ -25,6 +26,7 @@ const TICK_MS = 250;
 const TICKS_PER_LAG = 20;
 /** The retry timeout with `--follow`. It is short, because the next round retries anyway. */
 const FOLLOW_PATIENCE_MS = 5_000;
+const CONTINUE = "run this again to continue";
 
 /** Options that `copy` and `restore` share. */
 export interface CopyingOptions {
@@ -69,7 +71,7 @@ export async function copy(
     : new StreamSelection((fromUrl?.path ?? from).replace(/\/?$/, "/"));
   const there = toUrl ? selectionIn(toUrl) : new StreamSelection(to);
   const renaming = new Renaming(place, there.text === "" ? undefined : there);
-  const report = new Report(renaming.to.bucket);
+  const report = new Report(renaming.to.bucket, options.overwrite);
   const source = new ServerSource({
     remote,
     place,
@@ -87,7 +89,7 @@ export async function copy(
     mode: { is: "migration", follows } as const,
   };
   using command = new LongCommand(context, {
-    nextStep: () => "run this again to continue",
+    nextStep: () => repeatAdvice(CONTINUE, report),
     stopping: follows ? "copying the last changes" : undefined,
   });
   const job = new CopyJob({
@@ -188,7 +190,7 @@ export async function runJob<T>(
     return await work();
   } catch (error) {
     if (!(error instanceof ServerUnreachable)) throw error;
-    throw new CliError(`${error.message}; run this again to continue`);
+    throw new CliError(`${error.message}; ${repeatAdvice(CONTINUE, report)}`);
   } finally {
     clearInterval(timer);
   }
@@ -231,6 +233,7 @@ async function follow(
   for (const what of report.omissions) {
     await screen.note(`before you switch: this leaves out ${what}`);
   }
+  report.mayHaveSwitched = report.isComplete;
   await screen.line(
     report.isComplete
       ? "the target has everything, so you can switch to it; comparing both sides"

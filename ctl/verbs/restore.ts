@@ -1,5 +1,6 @@
 import { RESTORE_HOLD_MS, type Transfer } from "../../protocol/mod.ts";
 import type { Context } from "../context.ts";
+import { repeatAdvice } from "../copy/advice.ts";
 import { type BackupChoice, ChosenBackup } from "../copy/chosen_backup.ts";
 import { CopyJob, withRetries } from "../copy/job.ts";
 import { Renaming, StreamSelection } from "../copy/stream_selection.ts";
@@ -19,6 +20,7 @@ import { type CopyingOptions, newRun, runJob, timesOf } from "./copy.ts";
  * being deleted.
  */
 const RENEW_MS = RESTORE_HOLD_MS / 24;
+const CONTINUE = "to continue, run this again";
 
 /** Options of {@linkcode restore}. */
 export interface RestoreOptions extends BackupChoice, CopyingOptions {
@@ -48,7 +50,8 @@ export async function restore(
   }
   const isDry = options.yes !== true;
   const chosen = new ChosenBackup(context);
-  let nextStep = "to continue, run this again";
+  const report = new Report(renaming.to.bucket, options.overwrite);
+  let nextStep = repeatAdvice(CONTINUE, report);
   using _command = new LongCommand(context, {
     nextStep: () => isDry ? "nothing was changed" : nextStep,
     cleanUp: () => chosen[Symbol.asyncDispose](),
@@ -58,8 +61,7 @@ export async function restore(
   await using _held = chosen;
   const { overwrite = false, wakeWorkers: wakes = false, timeout: patienceMs } = options;
   const urls = (await context.addresses()).map(({ httpUrl }) => httpUrl);
-  const target = new Target(new Remote(urls, context.token)),
-    report = new Report(renaming.to.bucket);
+  const target = new Target(new Remote(urls, context.token));
   const ask = <T>(work: () => Promise<T>): Promise<T> =>
     runJob(context, report, () => withRetries({ report, patienceMs }, work));
   const beganMs = overwrite ? await ask(() => timesOf(context, target, renaming.to)) : [];
@@ -73,7 +75,9 @@ export async function restore(
     await screen.line("continuing an unfinished restore; for another backup, add --backup");
   }
   const { summary: { id, at }, manifest, store } = await chosen.open(choice);
-  if (options.backup === undefined) nextStep += ` with --backup ${id}`;
+  if (options.backup === undefined) {
+    nextStep = repeatAdvice(`${CONTINUE} with --backup ${id}`, report);
+  }
   await screen.line(`backup ${id}, as of ${timeText(at)}`);
   const { run = newRun(), before = options.before } = unfinished?.source === id ? unfinished : {};
   const record = { ...names, source: id, run, before };

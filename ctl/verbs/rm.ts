@@ -84,7 +84,9 @@ export async function rm(
   });
   await screen.line(`${plural(deleted, "stream")} deleted`);
   if (first !== undefined) {
-    const why = first.error ? whyFailed(first.error) : "it was created meanwhile; run this again";
+    const why = first.error
+      ? whyFailed(first.error)
+      : "it was created meanwhile; run this again if it should be deleted, too";
     throw new CliError(`${plural(left.length, "stream")} left, such as /${first.name}: ${why}`);
   }
   if (deleted === 0) {

@@ -97,7 +97,10 @@ Deno.test("only --overwrite fills a hole that 0.6.0 has left, and no failback de
   for (let run = 0; run < 2; run++) {
     const { code, stdout } = await follow(primary.url, standby.url).stop();
     assert.deepEqual([code, await textAt(standby, "/live/hole")], [1, 404]);
-    assert.match(stdout, /hole: .*skipped by an earlier copy; to copy it, add --overwrite/);
+    assert.match(
+      stdout,
+      /hole: .*skipped by an earlier copy; to copy it, copy only this stream, with --overwrite/,
+    );
   }
   const back = await ctl(["copy", standby.url, primary.url, "--overwrite"]);
   assert.doesNotMatch(back.stdout + back.stderr, /\brm\b|delete/);

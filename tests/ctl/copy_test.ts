@@ -224,6 +224,25 @@ Deno.test("copy --follow writes nothing once it has said that you can switch", a
   ]);
 });
 
+Deno.test("copy --follow doesn't advise another run once you can have switched", async () => {
+  await using from = await startSmall(1);
+  await using to = await startSmall(1);
+  await using relay = new Relay(from);
+  await must(from, "PUT", "/v1/stream/live/a", JSON_TYPE, "1");
+  let interrupt = () => {};
+  const flags = ["--follow", "--overwrite", "--timeout", "0s"];
+  const { code, stderr } = await ctl(["copy", relay.url, to.url, ...flags], {
+    onStart: (it) => interrupt = it,
+    onOutput(text) {
+      if (text.includes("caught up")) interrupt();
+      if (!text.includes("you can switch")) return;
+      relay.intercept = () => Promise.resolve(new Response(null, { status: 502 }));
+    },
+  });
+  assert.equal(code, 1);
+  assert.match(stderr, /502; everything was copied, .* do not run this again, because --overwrite/);
+});
+
 Deno.test("copy sends each side only its own token, and explains what it can't use", async () => {
   await using node = await startSmall(1);
   await using from = new Relay(node);
