@@ -81,7 +81,7 @@ export class CallError extends CliError {
 
   /** Whether the same request may succeed in a moment. */
   get isTransient(): boolean {
-    if (this.status === 0 || this.status === 503) return true;
+    if (this.status === 0 || this.status === 503 || this.code === "outcome_unknown") return true;
     return this.code !== undefined && ERRORS[this.code]?.retryable === true;
   }
 }

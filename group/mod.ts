@@ -32,6 +32,8 @@ export {
   type ReadRequest,
   type ReadResult,
   type Unavailable,
+  UNKNOWN,
+  unknownAsNoLeader,
 } from "./results.ts";
 export type { Completion } from "./completion.ts";
 export type { VersionOf, VersionUse } from "./command_versions.ts";

@@ -64,9 +64,18 @@ export function refuseIfUnreadable(error: unknown): Unavailable {
 /** The result of a command. */
 export type CommandResult = Outcome | Unavailable;
 
+/** The result of a request that fails after any part of its change may have been applied. */
+export const UNKNOWN: Unavailable = { unavailable: "outcome_unknown" };
+
 /** Whether a command may have been applied, or may still be. */
 export function isUnknown(result: CommandResult): boolean {
   return "unavailable" in result && result.unavailable === "outcome_unknown";
+}
+
+/** For a step before the caller's change: whatever its outcome was, that change wasn't applied. */
+export function unknownAsNoLeader<T extends object>(result: T): T | Unavailable {
+  const wasUnknown = "unavailable" in result && result.unavailable === "outcome_unknown";
+  return wasUnknown ? { unavailable: "no_leader" } : result;
 }
 
 /** A read of a stream in its group. */

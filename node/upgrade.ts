@@ -1,4 +1,4 @@
-import type { Unavailable } from "../group/mod.ts";
+import { type Unavailable, UNKNOWN } from "../group/mod.ts";
 import type { UpgradeFinished } from "../protocol/mod.ts";
 import type { GroupAccess, ResultOf } from "../shard/mod.ts";
 import { nodeOf } from "../storage/member.ts";
@@ -34,7 +34,8 @@ export async function finishUpgrade(
   const asked = await askAll(node, false);
   if (!Array.isArray(asked)) return asked;
   const begun = await askAll(node, true);
-  if (!Array.isArray(begun)) return begun;
+  // Other groups may have upgraded, which already rules out a rollback.
+  if (!Array.isArray(begun)) return isUnavailable(begun) ? UNKNOWN : begun;
   const groups = asked.filter(({ used }) => used < COMMAND_VERSION).length;
   return { command_version: COMMAND_VERSION, groups };
 }

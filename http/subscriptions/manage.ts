@@ -5,6 +5,7 @@
  * @module
  */
 
+import { UNKNOWN } from "../../group/mod.ts";
 import { callbackRoot, describeStream } from "../../node/subscriptions/delivery.ts";
 import { describeLoss } from "../../node/subscriptions/losses.ts";
 import { STREAMS_PER_WAKE_MAX } from "../../node/subscriptions/subscriptions.ts";
@@ -108,7 +109,9 @@ export async function putSubscription(
     // Pass the credentials, so that `describe()` checks permissions again. The response lists the
     // subscription's streams, and other callers may have added some.
     const status = result.created ? 201 : 200;
-    return await describe(context, bucket, id, status, { credentials, sent: body.values });
+    return afterChange(
+      await describe(context, bucket, id, status, { credentials, sent: body.values }),
+    );
   };
   const { limiter } = context, { usage } = exchange;
   const name = credentials && creatorOf(credentials);
@@ -190,8 +193,13 @@ export async function changeSubscription(
     );
     if ("status" in result) return result;
     if (!("created" in result)) return respondRefusal(result);
-    return await describe(context, bucket, id, 200, { sent: values });
+    return afterChange(await describe(context, bucket, id, 200, { sent: values }));
   });
+}
+
+/** Keeps an outage that only affects the response from saying that nothing was changed. */
+function afterChange(reply: Reply): Reply {
+  return reply.status === 503 ? respondFailure(UNKNOWN) : reply;
 }
 
 /** Creates the dead-letter stream unless it exists. Returns an error if it can't be used. */

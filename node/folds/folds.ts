@@ -4,7 +4,7 @@ import {
   type CheckedModule,
   type FoldExecutor,
 } from "../../folds/mod.ts";
-import type { CommandResult, Unavailable } from "../../group/mod.ts";
+import { type CommandResult, type Unavailable, UNKNOWN } from "../../group/mod.ts";
 import type { Clock } from "../../io/mod.ts";
 import { bucketOf } from "../../protocol/mod.ts";
 import { type FoldedState, type FoldQuestion, type GroupAccess, groupOf } from "../../shard/mod.ts";
@@ -37,7 +37,6 @@ type Folding = Extract<CommandResult, { ok: "folding" }>;
 export type FoldChangeResult = Folding | Exclude<CommandResult, { ok: unknown }>;
 
 const NOT_FOUND = { refused: "stream_not_found" } as const;
-const UNKNOWN = { unavailable: "outcome_unknown" } as const;
 
 /** Sets and reads the folds of streams and buckets. Works on any node, not only on leaders. */
 export class Folds {

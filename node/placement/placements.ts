@@ -1,4 +1,4 @@
-import type { Unavailable } from "../../group/mod.ts";
+import { type Unavailable, UNKNOWN } from "../../group/mod.ts";
 import type { Clock } from "../../io/mod.ts";
 import type { GroupAccess } from "../../shard/mod.ts";
 import { isUnavailable } from "../routing/cluster.ts";
@@ -73,7 +73,7 @@ export class Placements {
       if (isUnavailable(result)) return result;
       if ("refused" in result) return { refused: "upgrade_unfinished" };
       const after = await this.read();
-      if (isUnavailable(after)) return after;
+      if (isUnavailable(after)) return UNKNOWN;
       if (this.#version === version + 1 && JSON.stringify(after) === table) return after;
     }
     return { unavailable: "overloaded" };

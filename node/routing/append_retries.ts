@@ -12,7 +12,7 @@
  * @module
  */
 
-import { type CommandResult, isUnknown, type Unavailable } from "../../group/mod.ts";
+import { type CommandResult, isUnknown, type Unavailable, UNKNOWN } from "../../group/mod.ts";
 import { type Backoff, backoffMs, type Clock, pause } from "../../io/mod.ts";
 import type { GroupAccess, ResultOf } from "../../shard/mod.ts";
 import type { AppendStream, Command, StreamKey } from "../../stream/mod.ts";
@@ -30,8 +30,6 @@ export const RETRY_WINDOW_MS = 12_000;
  */
 const EPOCH_START_MS = 2_500;
 const BACKOFF: Backoff = { minMs: RETRY_PAUSE_MS, maxMs: 500 };
-
-const UNKNOWN: CommandResult = { unavailable: "outcome_unknown" };
 
 /** An append command with an extra hint for retries, which is never sent to other nodes. */
 export interface RoutedAppend extends AppendStream {

@@ -1,4 +1,4 @@
-import type { CommandResult } from "../../group/mod.ts";
+import { type CommandResult, UNKNOWN } from "../../group/mod.ts";
 import type { Clock, LogLine, Span, Timer, Tracer } from "../../io/mod.ts";
 import type { CallFailed, CallOptions, PeerInfo } from "../../peer/mod.ts";
 import {
@@ -59,7 +59,6 @@ const TIMEOUT_CHECK_MS = 100;
 const WAITING_PROTOCOL = 11;
 
 const NO_LEADER: CommandResult = { unavailable: "no_leader" };
-const UNKNOWN: CommandResult = { unavailable: "outcome_unknown" };
 
 /** A command on its way to its group's leader. */
 class Submission {

@@ -3,6 +3,7 @@ import {
   isUnknown,
   type MaybePromise,
   type Unavailable,
+  UNKNOWN,
 } from "../../group/mod.ts";
 import { type Clock, pause } from "../../io/mod.ts";
 import type { GroupAccess } from "../../shard/mod.ts";
@@ -32,6 +33,23 @@ export async function retryWhile<T>(
 }
 
 /**
+ * {@linkcode retryWhile} for a change. Once an attempt has had an unknown outcome, a later outage
+ * can't show that the change wasn't applied, so the outcome stays unknown.
+ */
+export async function retryChange(
+  clock: Clock,
+  attempt: () => Promise<CommandResult>,
+  shouldRetry: (result: CommandResult) => boolean,
+): Promise<CommandResult> {
+  let wasUnknown = false;
+  const last = await retryWhile(clock, attempt, (result) => {
+    wasUnknown ||= isUnknown(result);
+    return shouldRetry(result);
+  });
+  return wasUnknown && "unavailable" in last ? UNKNOWN : last;
+}
+
+/**
  * Submits a command, and retries while its outcome is unknown. Only for idempotent commands: a
  * version or token must make late and repeated copies harmless.
  */
@@ -41,11 +59,7 @@ export function submitUntilKnown(
   group: number,
   command: Command,
 ): Promise<CommandResult> {
-  return retryWhile(
-    clock,
-    () => access.submit(group, command),
-    isUnknown,
-  );
+  return retryChange(clock, () => access.submit(group, command), isUnknown);
 }
 
 /**
@@ -65,7 +79,9 @@ export async function submitToGroups(
     if ("ok" in result) accepted.add(group);
     return result;
   }));
-  return results.find((result) => "unavailable" in result) ?? results;
+  const failure = results.find((result) => "unavailable" in result);
+  if (failure === undefined) return results;
+  return accepted.size > 0 || results.some(isUnknown) ? UNKNOWN : failure;
 }
 
 /** Resolves like `outcome`, or to undefined at `deadlineMs` of the monotonic clock. */

@@ -1,7 +1,8 @@
 import assert from "node:assert/strict";
 import { SimClock } from "../../tests/sim/clock.ts";
+import { type CommandResult, UNKNOWN } from "../../group/mod.ts";
 import { pause } from "../../io/mod.ts";
-import { RETRY_TIMEOUT_MS, retryWhile, withDeadline } from "./retry.ts";
+import { RETRY_TIMEOUT_MS, retryWhile, submitToGroups, withDeadline } from "./retry.ts";
 
 Deno.test("retryWhile() tries again until the answer is another one", async () => {
   const clock = new SimClock();
@@ -33,6 +34,19 @@ Deno.test("retryWhile() passes a failure on", async () => {
   const clock = new SimClock();
   const failing = retryWhile(clock, () => Promise.reject(new Error("no")), () => true);
   await assert.rejects(clock.until(failing), /^Error: no$/);
+});
+
+Deno.test("submitToGroups() only fails definitely if no group can have the command", async () => {
+  const clock = new SimClock(), command = { type: "delete", key: "a/b" } as const;
+  const submit = (...groups: CommandResult[][]) => {
+    const access = { submit: (group: number) => Promise.resolve(groups[group]?.shift() ?? done) };
+    return clock.until(submitToGroups(access, clock, groups.map((_, group) => [group, command])));
+  };
+  const done = { ok: "done" } as const, noLeader = { unavailable: "no_leader" } as const;
+  assert.deepEqual(await submit([noLeader], [noLeader]), noLeader);
+  assert.deepEqual(await submit([UNKNOWN, done]), [done]);
+  assert.deepEqual(await submit([noLeader], [UNKNOWN, noLeader]), UNKNOWN);
+  assert.deepEqual(await submit([noLeader], [done]), UNKNOWN);
 });
 
 Deno.test("withDeadline() gives what comes in time, and undefined for what does not", async () => {

@@ -1,4 +1,4 @@
-import type { CommandResult, Unavailable } from "../../group/mod.ts";
+import { type CommandResult, type Unavailable, UNKNOWN } from "../../group/mod.ts";
 import type { Clock } from "../../io/mod.ts";
 import type { GroupAccess } from "../../shard/mod.ts";
 import { groupOf } from "../../shard/mod.ts";
@@ -325,8 +325,6 @@ export async function findBucket(
   const others = groups.filter((group) => group !== home);
   return { isOpen: phase === "open", groups: [home, ...others], retention, policy };
 }
-
-const UNKNOWN: BucketResult = { unavailable: "outcome_unknown" };
 
 function isBucket(result: CommandResult): result is BucketOutcome {
   return "ok" in result && result.ok === "bucket";

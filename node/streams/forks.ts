@@ -5,6 +5,8 @@ import {
   type ReadRequest,
   type ReadResult,
   type Unavailable,
+  UNKNOWN,
+  unknownAsNoLeader,
 } from "../../group/mod.ts";
 import type { Clock } from "../../io/mod.ts";
 import { type GroupAccess, groupOf } from "../../shard/mod.ts";
@@ -34,7 +36,6 @@ const BUSY: CommandResult = { refused: "subscription_busy" };
 
 /** The key of a fork source that can never exist, because its bucket name is empty. */
 const MISSING_SOURCE: StreamKey = "/";
-const UNKNOWN: CommandResult = { unavailable: "outcome_unknown" };
 
 /**
  * Forks whose path hashes to another group than their source's.
@@ -81,7 +82,9 @@ export class Forks {
     });
     // The deadline of this reservation is long over, so this result means that the fork has ended
     // and only its link is left.
-    if (!("refused" in result) || result.refused !== "fork_too_late") return result;
+    if (!("refused" in result) || result.refused !== "fork_too_late") {
+      return unknownAsNoLeader(result);
+    }
     await this.#unlink(command.key, moved.token, moved.target);
     return RESERVED;
   }
@@ -278,7 +281,7 @@ export class Forks {
     for (const id of ids) {
       const links = [{ key, linked: false }];
       const relinked = await this.#subscriptions.change({ type: "relink", id, links, again: true });
-      if ("unavailable" in relinked) return relinked;
+      if ("unavailable" in relinked) return unknownAsNoLeader(relinked);
       if ("refused" in relinked && relinked.refused !== "subscription_not_found") return BUSY;
     }
     return undefined;
@@ -382,7 +385,7 @@ export async function completeLink(
   if (found.link?.token !== token) return moved;
   const home = groupOf(key, access.groupCount);
   const result = await submitUntilKnown(access, clock, home, { type: "link", key, token });
-  return "unavailable" in result ? result : { ...moved, linked: true };
+  return "unavailable" in result ? unknownAsNoLeader(result) : { ...moved, linked: true };
 }
 
 /**

@@ -1,4 +1,10 @@
-import type { CommandResult, MaybePromise, ReadResult, Unavailable } from "../../group/mod.ts";
+import {
+  type CommandResult,
+  type MaybePromise,
+  type ReadResult,
+  type Unavailable,
+  unknownAsNoLeader,
+} from "../../group/mod.ts";
 import type { Clock } from "../../io/mod.ts";
 import {
   type ColdTier,
@@ -19,7 +25,7 @@ import {
   type StreamKey,
   type StreamSnapshot,
 } from "../../stream/mod.ts";
-import { retryWhile, submitUntilKnown } from "../routing/retry.ts";
+import { retryChange, submitUntilKnown } from "../routing/retry.ts";
 import { completeLink, findLink, isMoved, isStreamMissing, type Moved } from "./forks.ts";
 
 /**
@@ -29,7 +35,6 @@ import { completeLink, findLink, isMoved, isStreamMissing, type Moved } from "./
 const NO_OBJECT: ObjectName = { number: 0, term: 0, length: 0 };
 
 const NOT_FOUND = { refused: "stream_not_found" } as const;
-const NO_LEADER: Unavailable = { unavailable: "no_leader" };
 const STORE_UNAVAILABLE: Unavailable = { unavailable: "cold_unavailable" };
 
 /** A StreamSnapshot to publish. */
@@ -162,8 +167,7 @@ export class StreamSnapshots {
       result = await submitUntilKnown(this.#access, this.#clock, group, command);
     }
     if (isMoved(result)) return { group, result: NOT_FOUND };
-    // A dry run has no effect, so report an unknown outcome as the retryable `no_leader`.
-    return { group, result: isUnavailable(result, "outcome_unknown") ? NO_LEADER : result };
+    return { group, result: unknownAsNoLeader(result) };
   }
 }
 
@@ -193,7 +197,7 @@ export class SnapshotGroup implements ObjectGroup {
    */
   submit(command: Command): Promise<CommandResult> {
     const isPiece = command.type === "stage";
-    return retryWhile(
+    return retryChange(
       this.clock,
       () => this.access.submit(this.id, command),
       (result) =>

@@ -5,11 +5,11 @@ import {
   type BootstrapStart,
   type BootstrapStretch,
   type CommandResult,
-  isUnknown,
   type PublishedSnapshot,
   type ReadRequest,
   type ReadResult,
   type Unavailable,
+  unknownAsNoLeader,
 } from "../../group/mod.ts";
 import type { Clock } from "../../io/mod.ts";
 import { bucketOf } from "../../protocol/mod.ts";
@@ -269,14 +269,6 @@ function isElsewhere(result: CommandResult): boolean {
 
 function isReserved(result: CommandResult): boolean {
   return "refused" in result && result.refused === "path_reserved";
-}
-
-/**
- * Turns an unknown outcome of creating a bucket into the retryable `no_leader`. The client asked
- * for a stream, and that was certainly not created.
- */
-function unknownAsNoLeader(result: CommandResult): CommandResult {
-  return isUnknown(result) ? NO_LEADER : result;
 }
 
 function isBucketBusy(result: CommandResult): boolean {

@@ -1,4 +1,4 @@
-import type { CommandResult, Unavailable } from "../../group/mod.ts";
+import { type CommandResult, isUnknown, type Unavailable, UNKNOWN } from "../../group/mod.ts";
 import type { Clock } from "../../io/mod.ts";
 import { bucketOf } from "../../protocol/mod.ts";
 import { type GroupAccess, groupOf } from "../../shard/mod.ts";
@@ -32,6 +32,8 @@ export interface SubscriptionFound {
  * groups were updated, or the reason why a group was unavailable.
  */
 type UpdatedGroups = number[] | undefined | Unavailable;
+
+type Submit = (command: Command) => Promise<CommandResult>;
 
 /** A command that creates or deletes a subscription, or changes its linked streams. */
 export type SubscriptionChange = Extract<
@@ -67,29 +69,23 @@ export class SubscriptionChanges {
     version?: number,
   ): Promise<SubscriptionFound | SubscriptionRefusal> {
     let since: number | undefined;
-    const result = await retryWhile<CommandResult>(
-      this.#clock,
-      async () => {
-        const home = this.#homeOf(command.id);
-        if (command.type === "subscribe") {
-          return await submitUntilKnown(this.#access, this.#clock, home, command);
-        }
-        const found = await this.#access.ask(home, "subscription", { id: command.id, brief: true });
-        if (isUnavailable(found)) return found;
-        const { subscription } = found;
-        version ??= subscription?.version;
-        if (subscription === undefined || subscription.version !== version) {
-          return { refused: "subscription_not_found" };
-        }
-        const { revision } = subscription;
-        since = revision;
-        return await submitUntilKnown(this.#access, this.#clock, home, { ...command, revision });
-      },
-      (result) => "refused" in result && result.refused === "subscription_busy",
-    );
+    const result = await this.#atHome<never>(command.id, async (submit, home) => {
+      if (command.type === "subscribe") return await submit(command);
+      const found = await this.#access.ask(home, "subscription", { id: command.id, brief: true });
+      if (isUnavailable(found)) return found;
+      const { subscription } = found;
+      version ??= subscription?.version;
+      if (subscription === undefined || subscription.version !== version) {
+        return { refused: "subscription_not_found" };
+      }
+      const { revision } = subscription;
+      since = revision;
+      return await submit({ ...command, revision });
+    });
     if (!("ok" in result) || result.ok !== "subscribed") return refusalOf(result);
     const failure = await this.propagate(result.subscription, command.type === "unsubscribe");
-    return failure ?? { ...result, since };
+    // The sweep completes a change that has only reached its home group.
+    return failure ? UNKNOWN : { ...result, since };
   }
 
   /**
@@ -101,21 +97,39 @@ export class SubscriptionChanges {
     id: string,
     settingsOf: (subscription: SubscriptionView, links: readonly StreamKey[]) => Settings | T,
   ): Promise<SubscriptionFound | SubscriptionRefusal | T> {
-    const result = await retryWhile<CommandResult | T>(this.#clock, async () => {
-      const found = await this.#access.ask(this.#homeOf(id), "subscription", { id });
+    const result = await this.#atHome<T>(id, async (submit, home) => {
+      const found = await this.#access.ask(home, "subscription", { id });
       if (isUnavailable(found)) return found;
       const { subscription, links } = found;
       if (subscription === undefined) return { refused: "subscription_not_found" };
       const settings = settingsOf(subscription, links);
       if (!("leaseMs" in settings)) return settings;
       const { revision } = subscription;
-      const command = { type: "configure", id, revision, ...settings } as const;
-      return await submitUntilKnown(this.#access, this.#clock, this.#homeOf(id), command);
-    }, (result) => "refused" in result && result.refused === "subscription_busy");
+      return await submit({ type: "configure", id, revision, ...settings });
+    });
     if (!("ok" in result || "refused" in result || "unavailable" in result)) return result;
     const changed = result as CommandResult; // all others have been returned
     if (!("ok" in changed) || changed.ok !== "subscribed") return refusalOf(changed);
-    return await this.propagate(changed.subscription, false) ?? changed;
+    return await this.propagate(changed.subscription, false) ? UNKNOWN : changed;
+  }
+
+  /**
+   * Repeats `attempt` while another change of the subscription is in progress. After an unknown
+   * outcome, that other change can be this one, so giving up is no definite failure.
+   */
+  async #atHome<T extends object>(
+    id: string,
+    attempt: (submit: Submit, home: number) => Promise<CommandResult | T>,
+  ): Promise<CommandResult | T> {
+    const home = this.#homeOf(id);
+    let wasUnknown = false;
+    const submit: Submit = (command) =>
+      retryWhile(this.#clock, () => this.#access.submit(home, command), (result) => {
+        wasUnknown ||= isUnknown(result);
+        return isUnknown(result);
+      });
+    const result = await retryWhile(this.#clock, () => attempt(submit, home), isBusy);
+    return wasUnknown && (isUnavailable(result) || isBusy(result)) ? UNKNOWN : result;
   }
 
   /**
@@ -324,6 +338,10 @@ export class SubscriptionChanges {
   #homeOf(id: string): number {
     return groupOf(id, this.#access.groupCount);
   }
+}
+
+function isBusy(result: object): boolean {
+  return "refused" in result && result.refused === "subscription_busy";
 }
 
 /** Why a command about a subscription has failed. */

@@ -161,3 +161,22 @@ Deno.test("subscriptions hear of the streams that they name, whatever happens at
   );
   await fc.assert(property, { numRuns: isLong ? 1000 : 30 });
 });
+
+Deno.test("a change that may have been applied never fails with a definite error", async () => {
+  const { clock, access, subscribe, link } = await given();
+  const unknown = { unavailable: "outcome_unknown" };
+  access.refuses = () => true;
+  assert.deepEqual(await clock.until(subscribe("demo/a")), { unavailable: "no_leader" });
+
+  // The leader applies the command, and fails before it responds.
+  let attempts = 0;
+  access.forgets = () => true;
+  access.refuses = () => attempts++ > 0;
+  assert.deepEqual(await clock.until(subscribe("demo/a")), unknown);
+
+  // Only the home group gets the change.
+  access.forgets = access.refuses = () => false;
+  assert.ok("created" in await clock.until(subscribe("demo/b")));
+  access.refuses = (_, { type }) => type !== "relink";
+  assert.deepEqual(await clock.until(link("demo/b", SOURCE, true)), unknown);
+});

@@ -1,4 +1,4 @@
-import type { Unavailable } from "../../group/mod.ts";
+import { type Unavailable, UNKNOWN, unknownAsNoLeader } from "../../group/mod.ts";
 import type { Clock, Random } from "../../io/mod.ts";
 import type { GroupAccess } from "../../shard/mod.ts";
 import { isUnavailable } from "../routing/cluster.ts";
@@ -42,7 +42,7 @@ export class KeyStore {
     if (isUnavailable(found)) return this.#ring ?? found;
     if (found.keys !== "") return this.#use(JSON.parse(found.keys));
     const made = await this.#replace(0, []);
-    return "refused" in made ? { unavailable: "no_leader" } : made;
+    return "refused" in made ? { unavailable: "no_leader" } : unknownAsNoLeader(made);
   }
 
   /** Makes new keys. Old ones stay valid for a day. */
@@ -67,8 +67,7 @@ export class KeyStore {
     if ("refused" in result) return { refused: "upgrade_unfinished" };
     // Read the keys back, because another node may have won the race to replace them.
     const found = await this.#access.ask(GROUP, "keys", {});
-    if (isUnavailable(found)) return found;
-    if (found.keys === "") return { unavailable: "no_leader" };
+    if (isUnavailable(found) || found.keys === "") return UNKNOWN;
     return this.#use(JSON.parse(found.keys));
   }
 

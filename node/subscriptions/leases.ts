@@ -1,9 +1,9 @@
-import { type CommandResult, isUnknown, type Unavailable } from "../../group/mod.ts";
+import { type CommandResult, isUnknown, type Unavailable, UNKNOWN } from "../../group/mod.ts";
 import type { Clock } from "../../io/mod.ts";
 import { type GroupAccess, groupOf, type ResultOf } from "../../shard/mod.ts";
 import type { LastLease, OfferedStream, StreamReturn, SubscriptionView } from "../../stream/mod.ts";
 import { isUnavailable } from "../routing/cluster.ts";
-import { retryWhile, submitUntilKnown } from "../routing/retry.ts";
+import { submitUntilKnown } from "../routing/retry.ts";
 import { refusalOf, type SubscriptionRefusal } from "./changes.ts";
 import { FolderTurns } from "./folder_turns.ts";
 import type { Acknowledged, Wake, Work } from "./subscriptions.ts";
@@ -94,15 +94,10 @@ export class StreamLeases {
       }
       const offer = { type: "offer_streams", id, version, generation, limit: 1 } as const;
       const command = { ...offer, folder: folderTurns?.take(group) };
-      let wasUnknown = false;
-      const offered = await retryWhile(this.#clock, async () => {
-        const result = await this.#access.submit(group, command);
-        wasUnknown ||= isUnknown(result);
-        return result;
-      }, isUnknown);
+      const offered = await this.#submit(group, command);
       // Don't try another group: this one may have assigned a stream to the lease, and only the
       // lease's expiry can take that stream back.
-      if (wasUnknown && isUnavailable(offered)) return { unavailable: "no_leader" };
+      if (isUnknown(offered)) return { unavailable: "no_leader" };
       if ("ok" in offered && offered.ok === "offered") {
         const { streams, more, over, turn: number } = offered;
         if (streams.length > 0) {
@@ -187,6 +182,7 @@ export class StreamLeases {
     if (wantsNext) {
       const next = await this.acquire(id, "", { generation, group, backlog });
       if ("streams" in next) return { hasMore: next.more, next, ...lost };
+      if (isUnavailable(next)) return UNKNOWN;
       const isNone = "refused" in next &&
         (next.refused === "subscription_idle" || next.refused === "subscription_claimed");
       return isNone ? { hasMore: next.refused === "subscription_claimed", ...lost } : next;
@@ -195,6 +191,7 @@ export class StreamLeases {
     if ("created" in finished) {
       return { hasMore: backlog !== undefined || finished.subscription.work.length > 0, ...lost };
     }
+    if (isUnavailable(finished)) return UNKNOWN;
     // If this is a retry after a lost response, the first request has already ended the lease.
     const isRepeated = "refused" in finished && finished.refused === "subscription_fenced" &&
       acks.length > 0;
@@ -215,7 +212,7 @@ export class StreamLeases {
     },
   ): Acknowledgement | SubscriptionRefusal {
     // Failing is safe here: the worker retries, and gets the same stream.
-    if (isUnavailable(found)) return found;
+    if (isUnavailable(found)) return UNKNOWN;
     const { subscription: home } = found;
     if (home?.version !== version) return { refused: "subscription_not_found" };
     if (over !== undefined) this.#reportDrained(home.id, version, group, over);

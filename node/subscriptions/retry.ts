@@ -4,6 +4,7 @@
  * @module
  */
 
+import { UNKNOWN } from "../../group/mod.ts";
 import { type EventsRetried, formatOffset } from "../../protocol/mod.ts";
 import { CHANGED_STATES, type LetterAction } from "../../stream/mod.ts";
 import { isUnavailable } from "../routing/cluster.ts";
@@ -75,7 +76,7 @@ async function change(
       ? { type: "change_letters", id, version, action, place, events } as const
       : { type: "retry", id, version, events } as const;
     const outcome = await submitUntilKnown(context.access, context.clock, group, command);
-    if (isUnavailable(outcome)) return outcome;
+    if (isUnavailable(outcome)) return changed > 0 ? UNKNOWN : outcome;
     if (!("ok" in outcome)) continue;
     if (outcome.ok === "acked") changed += events.length - outcome.missing.length;
     for (const state of outcome.ok === "letters" ? outcome.states : []) {

@@ -1,4 +1,4 @@
-import type { Unavailable } from "../../group/mod.ts";
+import { type Unavailable, UNKNOWN } from "../../group/mod.ts";
 import type { Clock, Random } from "../../io/mod.ts";
 import { bucketOf } from "../../protocol/mod.ts";
 import { type GroupAccess, groupOf, type ResultOf } from "../../shard/mod.ts";
@@ -258,7 +258,18 @@ export class Subscriptions {
   ): Promise<{ readonly hasMore: boolean } | SubscriptionRefusal> {
     const extended = await this.#lease(id, "extend", wake);
     if (!("subscription" in extended) || !("created" in extended)) return extended;
-    const result = await this.#ack(extended.subscription, acks, ({ key }) => this.homeOf(key));
+    const result = await this.#acknowledgeHeld(extended.subscription, wake, acks, isDone);
+    return isUnavailable(result) ? UNKNOWN : result;
+  }
+
+  /** The steps of an acknowledgement after its lease is extended. Each changes another group. */
+  async #acknowledgeHeld(
+    subscription: SubscriptionView,
+    wake: Wake,
+    acks: readonly Acknowledged[],
+    isDone: boolean,
+  ): Promise<{ readonly hasMore: boolean } | SubscriptionRefusal> {
+    const result = await this.#ack(subscription, acks, ({ key }) => this.homeOf(key));
     if (!("missing" in result)) return result;
     const { missing } = result;
     if (missing.length > 0) {
@@ -270,13 +281,13 @@ export class Subscriptions {
         if (group !== undefined) groups.set(key, group);
       }
       const forks = missing.filter(({ key }) => groups.has(key));
-      const rest = await this.#ack(extended.subscription, forks, ({ key }) => groups.get(key) ?? 0);
+      const rest = await this.#ack(subscription, forks, ({ key }) => groups.get(key) ?? 0);
       if (!("missing" in rest)) return rest;
     }
     if (!isDone) return { hasMore: false };
-    const finished = await this.finish(id, wake);
+    const finished = await this.finish(subscription.id, wake);
     if (finished !== undefined) return finished;
-    const groups = await this.#groupsWithEvents(extended.subscription);
+    const groups = await this.#groupsWithEvents(subscription);
     return isUnavailable(groups) ? groups : { hasMore: groups.length > 0 };
   }
 
