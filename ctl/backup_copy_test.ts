@@ -54,6 +54,7 @@ async function copyAs(
       if (!keys.includes(key)) throw new CallError(`no ${key}`, 404);
     };
     return {
+      isFit: () => Promise.resolve(true),
       // deno-lint-ignore require-await -- rejects like a request
       async objects(key: string) {
         check(key);

@@ -41,6 +41,9 @@ const READ_MS_MAX = 5_000;
  * transferring a leadership or waiting for a replica to catch up.
  */
 const CHANGE_MS_MAX = 60_000;
+/** How quickly a fit node responds, and how long that finding is reused. */
+const FIT_MS_MAX = 1_500;
+const FITNESS_KEPT_MS = 10_000;
 
 /**
  * Sends requests to one node. Idempotent requests are retried once if the connection fails or the
@@ -50,6 +53,7 @@ export class NodeClient {
   readonly id: number;
   readonly address: NodeAddress;
   readonly #token: string | undefined;
+  #fitness: { readonly atMs: number; readonly isFit: Promise<boolean> } | undefined;
 
   constructor(id: number, address: NodeAddress, token: string | undefined) {
     this.id = id;
@@ -60,6 +64,17 @@ export class NodeClient {
   /** Fetches the node's metrics. @throws {CallError} as do all methods of this class */
   metrics(): Promise<NodeMetrics> {
     return metricsAt(this.address, this.#token);
+  }
+
+  /** Whether the node responds promptly, and reports no impairment. Never rejects. */
+  isFit(ageMsMax: number = FITNESS_KEPT_MS): Promise<boolean> {
+    const atMs = performance.now();
+    if (this.#fitness === undefined || atMs - this.#fitness.atMs >= ageMsMax) {
+      const isFit = this.#act<NodeMetrics>("GET", ADMIN_PATHS.metrics, FIT_MS_MAX, [])
+        .then(({ impairments = [] }) => impairments.length === 0).catch(() => false);
+      this.#fitness = { atMs, isFit };
+    }
+    return this.#fitness.isFit;
   }
 
   /** Returns another node's metrics, which this node fetches on our behalf. */

@@ -55,7 +55,7 @@ export async function verifyBackup(
 
 /** Begins an operation on any node, and waits until it is done. */
 async function follow(
-  { nodes }: Cluster,
+  { nodes }: Pick<Cluster, "nodes">,
   begin: (node: NodeClient) => Promise<Operation>,
   onProgress: OnProgress,
 ): Promise<Operation> {
@@ -79,6 +79,11 @@ async function follow(
       (error, _, ms) =>
         error instanceof CallError && error.isTransient && !error.isLate && ms <= SILENT_MS_MAX,
     ).catch((error) => Promise.reject(error instanceof CallError ? lost(node, error) : error));
+  }
+  // A node may only notice its fault through this operation, whose findings then mean nothing.
+  const hasFailed = operation.state === "failed" || Boolean(operation.problems?.length);
+  if (hasFailed && nodes.length > 1 && !await node.isFit(0)) {
+    return await follow({ nodes: nodes.filter((other) => other !== node) }, begin, onProgress);
   }
   if (operation.state === "failed") {
     throw new CliError(operation.error ?? "the node gave no reason");

@@ -25,6 +25,7 @@ export * from "./errors.ts";
 export * from "./log_position.ts";
 export * from "./headers.ts";
 export * from "./health/health.ts";
+export { impairmentsOf, impairmentsText } from "./health/impairments.ts";
 export * from "./health/codes.ts";
 export * from "./health/lockouts.ts";
 export {

@@ -13,13 +13,15 @@ import {
   backupSummary,
   parseSince,
   type Transfer,
+  UNKNOWN_ID,
 } from "../../protocol/mod.ts";
 import { BackupFolder } from "../backup_folder.ts";
 import { BackupHold } from "../backup_hold.ts";
 import type { BackupStore, BucketOptions } from "../backup_store.ts";
+import { NodeClient } from "../client.ts";
 import type { Context } from "../context.ts";
 import { CliError } from "../errors.ts";
-import { askInTurn } from "../turns.ts";
+import { askInTurn, fittestFirst } from "../turns.ts";
 import { timeText } from "../verbs/backups.ts";
 import { Remote } from "./remote.ts";
 
@@ -54,10 +56,11 @@ export class ChosenBackup implements AsyncDisposable {
   ): Promise<{ summary: BackupSummary; manifest: BackupManifest; store: BackupStore }> {
     const context = this.#context, { machine, screen } = context;
     const stores = await machine.backupStores();
-    const admin = new Remote(
-      (await context.addresses()).map(({ adminUrl }) => adminUrl),
-      context.token,
+    const { token } = context, addresses = await context.addresses();
+    const ranked = await fittestFirst(
+      addresses.map((address) => new NodeClient(address.id ?? UNKNOWN_ID, address, token)),
     );
+    const admin = new Remote(ranked.map(({ address }) => address.adminUrl), token);
     const { from } = choice;
     if (from === undefined && choice.coldS3Bucket === undefined) {
       const { nodes } = await context.clusterToInspect();
@@ -110,7 +113,7 @@ export class ChosenBackup implements AsyncDisposable {
    */
   async #holdIfOwn(admin: Remote, { id, formation }: BackupSummary): Promise<boolean> {
     try {
-      const { backups } = await admin.json<BackupList>(ADMIN_PATHS.backups);
+      const { backups } = await admin.atAnyNode(() => admin.json<BackupList>(ADMIN_PATHS.backups));
       if (!backups.some((one) => one.id === id && one.formation === formation)) return false;
       await this.#hold(admin, id);
       return true;

@@ -71,9 +71,8 @@ export async function store(
   { dryRun }: { readonly dryRun?: boolean },
 ): Promise<void> {
   if (action !== "forget") throw new UsageError(`store can't ${action}; use: store forget LIFE`);
-  const [node] = (await context.cluster()).nodes;
-  if (node === undefined) throw new CliError("the manifest lists no nodes");
-  if (dryRun !== true) await node.forgetLife(life);
+  const { nodes } = await context.cluster();
+  if (dryRun !== true) await askInTurn(nodes, (node) => node.forgetLife(life));
   await context.screen.result({ life, dry_run: dryRun });
   await context.screen.line(`life ${life} ${dryRun === true ? "would be" : "is"} forgotten`);
 }

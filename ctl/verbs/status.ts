@@ -1,6 +1,8 @@
 import {
   type Health,
   healthOf,
+  impairmentsOf,
+  impairmentsText,
   memoryFullness,
   memoryPercent,
   named,
@@ -40,15 +42,16 @@ export async function status(context: Context): Promise<void> {
   const without = leaderless(view);
   const { warnings, transfers } = withTransfers(view, warningsOf(view));
   const behind = lags(view);
+  const state = await cluster.stateOf(view);
   const nodes = view.nodes.map((node, at) => ({
     id: node.id === UNKNOWN_ID ? null : node.id,
     http_url: cluster.nodes[at]?.address.httpUrl ?? "",
     ...reportOf(node, behind),
+    impairments: impairmentsOf(state.nodes, node.id),
   }));
   // Find the cluster's nodes that the manifest lacks. If we don't know the id of a node in the
   // manifest, it could be any of those, so report none.
   const unlisted = nodes.some(({ id }) => id === null) ? [] : unlistedNodes(view);
-  const state = await cluster.stateOf(view);
   const found = healthOf({ ...state, manifest: context.nodeOptions });
   const silent = nodes.filter(({ id, state }) => id !== null && state === "down");
   const health = withManifest(found, silent, view.byUrl ? [] : unlisted);
@@ -88,6 +91,10 @@ export async function status(context: Context): Promise<void> {
     if (reason === null) continue;
     const name = id === null ? `the node at ${http_url}` : `node ${id}`;
     await screen.line(`${name} ${VERBS[state] ?? `is ${state}`}: ${reason}`);
+  }
+  for (const { id } of state.nodes) {
+    const text = impairmentsText(impairmentsOf(state.nodes, id));
+    if (text !== "") await screen.line(`node ${id} is impaired: ${text}`, "yellow");
   }
   if (health.commands.length > 0 && silent.some(({ id }) => id && health.nodes.includes(id))) {
     await screen.line("if a node stays down although you have started it, its log says why", "dim");

@@ -28,7 +28,7 @@ import {
   startCommands,
 } from "./commands.ts";
 import { count, type GroupHealth, groupsOf, type VoterState } from "./groups.ts";
-import { impaired, impairedBy } from "./impairments.ts";
+import { impaired, impairedBy, withOtherImpairments } from "./impairments.ts";
 import {
   brokenLinks,
   commonEnd,
@@ -116,7 +116,8 @@ export function healthOf(cluster: ClusterState): Health {
   const cause = lockedOut(cluster, groups, health) ?? withCauses(cluster, health);
   // Failing requests are reported first, unless the other problem is urgent (severity `page`). Then
   // they are likely to be its result.
-  return cause.severity === "page" ? cause : failingRequests(cluster.nodes) ?? cause;
+  const first = cause.severity === "page" ? cause : failingRequests(cluster.nodes) ?? cause;
+  return withOtherImpairments(cluster.nodes, first);
 }
 
 /** Reports running nodes that look down because their peers reject them, if there are any. */

@@ -437,6 +437,15 @@ Deno.test("healthOf() names an impaired node, and not those whose requests fail 
   );
 });
 
+Deno.test("healthOf() doesn't let one node's impairment hide another's", () => {
+  const hung = { impairments: ["slow_disk"], cores: [{ disk_slow: true }] } as const;
+  const state = changed(given(THREE), { 1: { impairments: ["cold_store"] }, 2: hung });
+  assert.match(
+    healthOf(state).sentence,
+    /cold storage fails on node 1, .* Also, node 2 is impaired: its disk is slow or hangs\.$/,
+  );
+});
+
 Deno.test("healthOf() doesn't blame the network or a disk if two processes use one id", () => {
   for (const more of [{}, { unstable: true }] as const) {
     const peers = { nodes: { 2: { connected: false, runs_twice: true, ...more } } } as const;

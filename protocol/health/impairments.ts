@@ -9,13 +9,40 @@ import type { Health } from "../admin/schemas/monitoring.ts";
 import type { NodeState } from "./health.ts";
 import { is, named, say } from "./words.ts";
 
-/** Returns the nodes with an impairment. For an unresponsive node, uses its peers' reports. */
+const TEXTS: Readonly<Record<Impairment, string>> = {
+  network: "its connections to other nodes fail",
+  file_handles: "it is out of file descriptors",
+  slow_disk: "its disk is slow or hangs",
+  damaged_table: "a table on its disk is damaged",
+  full_disk: "its disk is almost full",
+  cold_store: "cold storage fails on it",
+};
+
+/** Returns a node's impairments. For an unresponsive node, uses its peers' reports. */
+export function impairmentsOf(nodes: readonly NodeState[], id: number): Impairment[] {
+  const own = nodes.find((node) => node.id === id)?.metrics;
+  const reports = own ? [own] : nodes.flatMap(({ metrics }) => metrics?.peers?.nodes?.[id] ?? []);
+  return [...new Set(reports.flatMap(({ impairments = [] }) => impairments))];
+}
+
+/** Returns the nodes with an impairment. */
 export function impairedBy(nodes: readonly NodeState[], impairment: Impairment): number[] {
-  const reportsOn = ({ id, metrics }: NodeState) =>
-    metrics ? [metrics] : nodes.flatMap((other) => other.metrics?.peers?.nodes?.[id] ?? []);
-  return nodes.filter((node) =>
-    reportsOn(node).some(({ impairments }) => impairments?.includes(impairment))
-  ).map(({ id }) => id);
+  return nodes.map(({ id }) => id).filter((id) => impairmentsOf(nodes, id).includes(impairment));
+}
+
+/** Describes a node's impairments, including those that only a newer release knows. */
+export function impairmentsText(impairments: readonly Impairment[]): string {
+  return impairments.map((impairment) => TEXTS[impairment] ?? impairment).join(", and ");
+}
+
+/** Adds the impaired nodes that a summary doesn't name, so that one fault can't hide another. */
+export function withOtherImpairments(nodes: readonly NodeState[], health: Health): Health {
+  if (health.severity === "ok") return health;
+  const others = nodes.filter(({ id }) => !health.nodes.includes(id)).flatMap(({ id }) => {
+    const text = impairmentsText(impairmentsOf(nodes, id));
+    return text === "" ? [] : `Also, node ${id} is impaired: ${text}.`;
+  });
+  return { ...health, sentence: [health.sentence, ...others].join(" ") };
 }
 
 /** Describes impairments that have no health code of their own; undefined without any. */
