@@ -7,6 +7,7 @@
  */
 
 import process from "node:process";
+// Pinned to 1.9, because the API silently ignores an SDK that uses an older minor version of it.
 import type { Observable } from "@opentelemetry/api";
 import { isEmbedded } from "./embedded.ts";
 import type { MetricInstrument, MetricRow, Span, SpanAttributes, SpanName, Tracer } from "./mod.ts";

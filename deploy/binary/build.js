@@ -8,7 +8,7 @@
  */
 
 import { execFileSync } from "node:child_process";
-import { cp, mkdtemp, rename, rm } from "node:fs/promises";
+import { cp, mkdtemp, rm } from "node:fs/promises";
 import { createRequire } from "node:module";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
@@ -39,7 +39,6 @@ const node = join(tools, "node_modules", runtime, "bin/node");
 try {
   await install(ROOT, server, "--omit=optional");
   await install(HERE, tools, "--include=optional");
-  await useOldestTelemetryApi();
   await write(join(out, "LICENSES.txt"), await licenses(server, tools, runtime));
   for (const program of PROGRAMS) {
     const executable = await inject(await prepareBlob(program));
@@ -74,13 +73,6 @@ async function install(from, to, flag) {
   }
   const flags = ["--ignore-scripts", "--prefer-offline", "--no-audit", "--loglevel=error", flag];
   execFileSync("npm", ["ci", "--prefix", ".", ...flags], { cwd: to });
-}
-
-/** OpenTelemetry's API silently ignores an SDK that was installed with an older version of it. */
-async function useOldestTelemetryApi() {
-  const api = "node_modules/@opentelemetry/api";
-  await rm(join(server, api), { recursive: true });
-  await rename(join(tools, api), join(server, api));
 }
 
 /**
