@@ -9,14 +9,15 @@ import { askInTurn } from "../../ctl/turns.ts";
 interface Stub extends AsyncDisposable {
   readonly url: string;
   readonly node: NodeClient;
-  /** The header `Authorization` of each request. */
+  /** The header `Authorization` of each request, except those for metrics. */
   readonly seen: readonly (string | null)[];
 }
 
 function givenServer(respond: () => Response = () => Response.json({})): Stub {
   const seen: (string | null)[] = [];
-  const server = Deno.serve({ hostname: "127.0.0.1", port: 0, onListen() {} }, ({ headers }) => {
-    seen.push(headers.get("authorization"));
+  const server = Deno.serve({ hostname: "127.0.0.1", port: 0, onListen() {} }, (request) => {
+    if (request.url.endsWith("/metrics")) return Response.json({ impairments: [] });
+    seen.push(request.headers.get("authorization"));
     return respond();
   });
   const url = `http://127.0.0.1:${server.addr.port}`;

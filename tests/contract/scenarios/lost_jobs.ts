@@ -1,7 +1,9 @@
 /** No job disappears silently. */
 
 import assert from "node:assert/strict";
+import { afterApplying, refuse } from "../faults.ts";
 import { allDone, createJobs, startWorker, subscribe } from "../jobs.ts";
+import { acknowledgements, writes } from "../network.ts";
 import { forEach, type Scenario } from "../scenario.ts";
 import { Mailer } from "../services.ts";
 
@@ -60,6 +62,19 @@ export const LOST_JOBS: Scenario[] = [
       assert.deepEqual(mailer.effects, ["kept"]);
     },
   })),
+  {
+    name: "a new subscription and an acknowledgement are retried after an unknown outcome",
+    needs: ["workers"],
+    async run(context) {
+      const unknown = refuse(424, "outcome_unknown");
+      context.network.inject(writes, afterApplying(unknown), 1);
+      await createJobs(context, ["once"]);
+      context.network.inject(acknowledgements, unknown, 1);
+      const mailer = new Mailer(context.resources);
+      await allDone(context, startWorker(context, mailer));
+      assert.deepEqual(mailer.effects, ["once"]);
+    },
+  },
   {
     name: "a worker reports a loss after which no event follows",
     needs: ["workers"],
