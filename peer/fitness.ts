@@ -31,7 +31,7 @@ export const FITNESS = {
   network: 1 << 5,
   /** The node has failed repeatedly, so groups that it handed over don't return to it yet. */
   onProbation: 1 << 8,
-  /** The node's last cold store probe failed. This prompts the other nodes to probe, too. */
+  /** The node's cold store probe is failing. This prompts the other nodes to probe, too. */
   storeFails: 1 << 9,
   /** A probe of the node's cold store has just succeeded. */
   storeWorks: 1 << 10,
@@ -42,6 +42,10 @@ export const FITNESS = {
    * peers, to test their connections with large packets.
    */
   hasBadLink: 1 << 12,
+  /** Like `storeFails`, `storeWorks` and `storeIsSuspect`, but for large requests and probes. */
+  transfersFail: 1 << 13,
+  transfersWork: 1 << 14,
+  transfersStall: 1 << 15,
 } as const;
 
 const NAMES: readonly (readonly [Impairment, Fitness])[] = [
@@ -67,5 +71,6 @@ export function impairmentsOf(fitness: Fitness): Impairment[] {
  * whether the store fails for other nodes, too.
  */
 export function rankOf(fitness: Fitness): Fitness {
-  return (fitness & IMPAIRED) | (fitness & FITNESS.storeFails ? FITNESS.coldStore : 0);
+  const probeFails = fitness & (FITNESS.storeFails | FITNESS.transfersFail);
+  return (fitness & IMPAIRED) | (probeFails ? FITNESS.coldStore : 0);
 }

@@ -25,6 +25,7 @@ import type { ShardSetup } from "../setup.ts";
 import { isIsolated } from "./isolation.ts";
 import { NodeFitness, sharedFitness } from "./node_fitness.ts";
 import { Probation } from "./probation.ts";
+import { largeProbe, smallProbe } from "./probe_kinds.ts";
 import { StoreProbe } from "./store_probe.ts";
 
 export { sharedFitness };
@@ -55,7 +56,7 @@ export class FitnessMonitor {
   readonly #options: FitnessMonitorOptions;
   readonly #self: number;
   readonly #node: NodeFitness;
-  readonly #probe: StoreProbe | undefined;
+  readonly #probes: readonly StoreProbe[] = [];
   readonly #probation = new Probation();
   /** The groups that were led here at the last check, with their terms. */
   #led = new Map<Group, number>();
@@ -73,8 +74,12 @@ export class FitnessMonitor {
       log,
     );
     if (tier === undefined || index > 0) return;
-    const key = probeKey(tier.setup.formation, this.#self), isBusy = () => tier.monitored.isBusy;
-    this.#probe = new StoreProbe({ store: tier.probed, key, isBusy, fitness, peers, clock, log });
+    const { probed: store, monitored, setup: { formation, flushMaxBytes } } = tier;
+    const kinds = [smallProbe(probeKey(formation, this.#self), monitored)];
+    if (store.isShared) {
+      kinds.push(largeProbe(probeKey(formation, this.#self, "-large"), flushMaxBytes));
+    }
+    this.#probes = kinds.map((kind) => new StoreProbe({ kind, store, fitness, peers, clock, log }));
   }
 
   /** The flags that say how this node is impaired, combined over all its shards. */
@@ -103,7 +108,10 @@ export class FitnessMonitor {
 
   /** Call this on each tick. */
   tick(): void {
-    this.#node.set(FITNESS.storeIsSuspect, this.#options.tier?.monitored.isSuspect ?? false);
+    const store = this.#options.tier?.monitored;
+    this.#node.set(FITNESS.storeIsSuspect, store?.isSuspect ?? false);
+    this.#node.set(FITNESS.transfersStall, store?.isStalled ?? false);
+    this.#node.set(FITNESS.coldStore, this.#probes.some(({ isImpaired }) => isImpaired));
     this.#node.refresh();
   }
 
@@ -126,7 +134,7 @@ export class FitnessMonitor {
   }
 
   stop(): void {
-    this.#probe?.stop();
+    for (const probe of this.#probes) probe.stop();
   }
 
   #isIsolated(): boolean {

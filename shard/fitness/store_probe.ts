@@ -1,64 +1,72 @@
-import {
-  BackgroundTask,
-  type Clock,
-  logFailure,
-  type LogLine,
-  pause,
-  type Timer,
-} from "../../io/mod.ts";
+/**
+ * Finds out whether the cold store fails on this node alone. A node is only impaired if all of this
+ * holds:
+ *
+ * - Its real requests don't get through.
+ * - Neither does any attempt of a probe. The attempts overlap (hedged requests), so a store that is
+ *   only slow now and then passes, and so does one whose outage has just ended.
+ * - Meanwhile, the same probe is fast on another node, the witness.
+ *
+ * @module
+ */
+
+import { BackgroundTask, type Clock, logFailure, type LogLine, type Timer } from "../../io/mod.ts";
 import { FITNESS, type Fitness } from "../../peer/mod.ts";
-import { ColdError, type ColdStore, unlessAborted, within } from "../../storage/cold/mod.ts";
+import { ColdError, type ColdStore, unlessAborted } from "../../storage/cold/mod.ts";
+import type { Direction } from "../cold/monitored_store.ts";
 import type { Peers } from "../rpc/peers.ts";
 import type { NodeFitness } from "./node_fitness.ts";
+import type { ProbeKind } from "./probe_kinds.ts";
 
-/** Content of the probe's object. It fills whole packets, as real uploads do. */
-const CONTENT = new Uint8Array(16 << 10);
-/** A probe fails if no attempt succeeds within this time. */
-export const PROBE_MS = 3_000;
-const RETRY_MS = 250;
-/** Pause after a probe, and between two checks whether one is needed. */
-const PAUSE_MS = 1_000;
-const IDLE_MS = 250;
 /** How often a single node checks whether it has got peers. */
 const ALONE_MS = 5_000;
+/** An impaired node has recovered after this many good probes in a row, with this pause. */
+const RECOVERY = { probes: 3, pauseMs: 500 };
 /**
- * For how long a success counts. This is less than {@linkcode PROBE_MS}, so that a success from before
- * an outage has expired by the time that another node's probe has failed.
+ * Fractions of a probe's timeout. The gaps between them keep a store that is equally slow for all
+ * from producing both a witness and a failure, and a borderline node from flapping.
  */
-const SUCCESS_MS = 2_500;
+const FRACTIONS = {
+  /** A faster probe makes this node a witness. */
+  witness: 1 / 4,
+  /** A faster probe counts towards recovery. */
+  good: 1 / 2,
+  /** When the other nodes are asked to probe. */
+  askPeers: 1 / 3,
+  /** When a witness has to have succeeded. It is checked again at the timeout. */
+  checkPeers: 3 / 4,
+};
 
 /** Options of {@linkcode StoreProbe}. */
 export interface StoreProbeOptions {
-  readonly store: ColdStore;
-  /** This node's own key in the store. */
-  readonly key: string;
-  /** Returns whether the store works, but has so many requests that a probe would be queued. */
-  readonly isBusy: () => boolean;
-  readonly fitness: NodeFitness;
+  readonly kind: ProbeKind;
+  readonly store: Pick<ColdStore, "put" | "get">;
+  readonly fitness: Pick<NodeFitness, "flags" | "set">;
   readonly peers: Pick<Peers, "nodes" | "peer">;
   readonly clock: Clock;
   readonly log: LogLine;
 }
 
-/**
- * Finds out whether the cold store fails on this node alone, by writing and reading a small object.
- *
- * A node probes while its own requests fail or hang, and while the probes of another node fail. It only
- * counts as impaired if a probe of its own fails between two successes of another node. So no node is
- * impaired by an outage of the store, not even at its beginning or end.
- */
+/** Writes and reads an object while the store is in doubt; see the module comment. */
 export class StoreProbe {
   readonly #options: StoreProbeOptions;
   readonly #task: BackgroundTask;
   #expiry: Timer | undefined;
+  /** How many good probes this node still needs to recover; 0 unless it is impaired. */
+  #probesToRecover = 0;
 
   constructor(options: StoreProbeOptions) {
     this.#options = options;
     this.#task = new BackgroundTask({
-      step: (signal) => this.#isNeeded ? this.#step(signal) : this.#clearFailure(),
+      step: (signal) => this.#isNeeded ? this.#probe(signal) : this.#rest(),
       onError: logFailure(options.log, "cannot probe cold storage", "error"),
-      repeat: { clock: options.clock, everyMs: IDLE_MS },
+      repeat: { clock: options.clock, everyMs: options.kind.idleMs },
     }).start();
+  }
+
+  /** Whether the store fails on this node, although it works on another one. */
+  get isImpaired(): boolean {
+    return this.#probesToRecover > 0;
   }
 
   stop(): void {
@@ -67,79 +75,108 @@ export class StoreProbe {
   }
 
   get #isNeeded(): boolean {
-    const { fitness, peers } = this.#options;
+    const { kind, fitness, peers } = this.#options;
     if (!peers.nodes?.length) return false;
-    return fitness.has(FITNESS.storeIsSuspect | FITNESS.storeFails) ||
-      this.#peersWith(FITNESS.storeFails).length > 0;
+    return this.isImpaired ||
+      kind.isNeeded(fitness.flags, peers.nodes.map((id) => peers.peer(id)?.fitness ?? 0));
   }
 
-  /**
-   * Clears the flags that report a failing store. Probes stop when the last peer is removed, so
-   * the flags would otherwise stay set for ever.
-   */
-  #clearFailure(): number {
-    const { fitness, peers } = this.#options;
-    fitness.set(FITNESS.storeFails | FITNESS.coldStore, false);
-    return peers.nodes?.length ? IDLE_MS : ALONE_MS;
+  /** Forgets any failure, since no probe would clear it. Returns the time until the next check. */
+  #rest(): number {
+    const { kind, fitness, peers } = this.#options;
+    this.#probesToRecover = 0;
+    fitness.set(kind.fails, false);
+    return peers.nodes?.length ? kind.idleMs : ALONE_MS;
   }
 
-  async #step(signal: AbortSignal): Promise<number> {
-    const { fitness, isBusy, clock } = this.#options;
-    const witnesses = this.#peersWith(FITNESS.storeWorks);
-    const works = await this.#probe(signal);
-    signal.throwIfAborted();
-    if (works) {
-      this.#expiry?.cancel();
-      this.#expiry = clock.setTimer(SUCCESS_MS, () => fitness.set(FITNESS.storeWorks, false));
-      fitness.set(FITNESS.storeWorks, true);
-      fitness.set(FITNESS.storeFails | FITNESS.coldStore, false);
-    } else if (!isBusy()) {
-      const isFirst = !fitness.has(FITNESS.storeFails);
-      fitness.set(FITNESS.storeFails, true);
-      if (this.#peersWith(FITNESS.storeWorks).some((id) => witnesses.includes(id))) {
-        // mark: a node finds that the cold store fails on it alone
-        fitness.set(FITNESS.coldStore, true);
-      } else if (!this.#mayWorkElsewhere) fitness.set(FITNESS.coldStore, false);
-      // Pause only after the first failure, which gives the other nodes time to probe the store as
-      // well. After further failures, probe again at once.
-      if (!isFirst) return 0;
+  /** Returns the time until the next probe. */
+  async #probe(signal: AbortSignal): Promise<number> {
+    const { kind, fitness, clock } = this.#options;
+    let slowestMs = 0;
+    for (const direction of ["put", "get"] as const) {
+      const beganMs = clock.monotonicMs();
+      if (!await this.#test(direction, signal)) return kind.idleMs;
+      slowestMs = Math.max(slowestMs, clock.monotonicMs() - beganMs);
     }
-    return PAUSE_MS;
+    if (this.isImpaired) {
+      const isGood = slowestMs <= FRACTIONS.good * kind.timeoutMs;
+      this.#probesToRecover = isGood ? this.#probesToRecover - 1 : RECOVERY.probes;
+      if (this.isImpaired) return isGood ? RECOVERY.pauseMs : kind.pauseMs;
+    }
+    fitness.set(kind.fails, false);
+    fitness.set(kind.works, slowestMs <= FRACTIONS.witness * kind.timeoutMs);
+    this.#expiry?.cancel();
+    this.#expiry = clock.setTimer(kind.successMs, () => fitness.set(kind.works, false));
+    return kind.pauseMs;
   }
 
-  async #probe(stopping: AbortSignal): Promise<boolean> {
-    const { store, key, clock } = this.#options;
+  /** Returns whether a request gets through. If not, decides whether this node is at fault. */
+  async #test(direction: Direction, signal: AbortSignal): Promise<boolean> {
+    const { kind, fitness, clock } = this.#options, beganMs = clock.monotonicMs();
+    const fails = () => this.isImpaired || kind.isConfirmed(direction, beganMs, fitness.flags);
+    let witnesses: number[] = [];
+    const timers = [
+      clock.setTimer(FRACTIONS.askPeers * kind.timeoutMs, () => fitness.set(kind.fails, fails())),
+      clock.setTimer(FRACTIONS.checkPeers * kind.timeoutMs, () => witnesses = this.#witnesses),
+    ];
     try {
-      await within(store, clock, PROBE_MS, async (late) => {
-        const signal = AbortSignal.any([late, stopping]);
-        const attempt = async () => {
-          await store.put(key, CONTENT.length, [CONTENT], signal);
-          await store.get(key, 0, CONTENT.length, signal);
-        };
-        for (;; await pause(clock, RETRY_MS, signal)) {
-          signal.throwIfAborted();
-          try {
-            // Race against the signal, because a hung disk ignores it.
-            return await unlessAborted(attempt(), signal);
-          } catch (reason) {
-            if (!(reason instanceof ColdError)) throw reason;
-          }
-        }
-      });
-      return true;
-    } catch (reason) {
-      if (reason instanceof ColdError) return false;
-      throw reason;
+      if (await this.#hedge(direction, signal)) return true;
+    } finally {
+      for (const timer of timers) timer.cancel();
     }
+    fitness.set(kind.fails, fails());
+    const hasWitness = this.#witnesses.some((id) => witnesses.includes(id));
+    if (this.isImpaired ? this.#mayWorkElsewhere : hasWitness && fails()) {
+      // mark: a node finds that the cold store fails on it alone
+      this.#probesToRecover = RECOVERY.probes;
+    } else this.#probesToRecover = 0;
+    return false;
+  }
+
+  /** Starts attempts at even intervals. Returns whether one succeeds before the timeout. */
+  async #hedge(direction: Direction, stopping: AbortSignal): Promise<boolean> {
+    const { kind: { key, bytes, attempts, timeoutMs }, store, clock } = this.#options;
+    const { promise, resolve, reject } = Promise.withResolvers<boolean>();
+    const started: AbortController[] = [];
+    let timer: Timer | undefined;
+    const attempt = () => {
+      if (started.length === attempts) return resolve(false);
+      timer = clock.setTimer(timeoutMs / attempts, attempt);
+      const aborting = new AbortController();
+      started.push(aborting);
+      const request = direction === "put"
+        ? store.put(key, bytes, [new Uint8Array(bytes)], aborting.signal)
+        : store.get(key, 0, bytes, aborting.signal);
+      request.then(() => resolve(true), (reason) => {
+        if (!(reason instanceof ColdError)) reject(reason);
+      });
+    };
+    try {
+      stopping.throwIfAborted();
+      attempt();
+      return await unlessAborted(promise, stopping);
+    } finally {
+      timer?.cancel();
+      for (const aborting of started) aborting.abort();
+    }
+  }
+
+  get #witnesses(): number[] {
+    const { works, fails } = this.#options.kind;
+    return this.#peersWhere((flags) => (flags & (works | fails)) === works);
   }
 
   get #mayWorkElsewhere(): boolean {
-    const { peers } = this.#options, failing = this.#peersWith(FITNESS.storeFails);
-    return peers.nodes?.some((id) => peers.peer(id) && !failing.includes(id)) ?? false;
+    const failing = this.#options.kind.fails | FITNESS.storeFails;
+    return this.#peersWhere((flags) => (flags & failing) === 0).length > 0;
   }
 
-  #peersWith(flag: Fitness): number[] {
+  /** The connected nodes whose flags pass a test. */
+  #peersWhere(test: (flags: Fitness) => boolean): number[] {
     const { peers } = this.#options;
-    return peers.nodes?.filter((id) => (peers.peer(id)?.fitness ?? 0) & flag) ?? [];
+    return peers.nodes?.filter((id) => {
+      const peer = peers.peer(id);
+      return peer !== undefined && test(peer.fitness);
+    }) ?? [];
   }
 }

@@ -398,14 +398,16 @@ Deno.test("an impaired node gives its groups to the fittest other one, unless no
 });
 
 Deno.test("check() gives no group back to a node that is impaired or on probation", () => {
-  const { storeWorks, storeIsSuspect, hasBadLink, ...unfit } = FITNESS;
+  const { storeWorks, storeIsSuspect, transfersWork, transfersStall, hasBadLink, ...unfit } =
+    FITNESS;
   const doneWith = (flag: Fitness) => {
     const { group, done } = given({ id: 1 });
     settled(new LeaderBalancer(peersWith(ALL, {}, [], { 2: flag }), false), group);
     return done;
   };
   for (const [name, flag] of Object.entries(unfit)) assert.deepEqual(doneWith(flag), [], name);
-  assert.deepEqual(doneWith(storeWorks | storeIsSuspect | hasBadLink), ["transfer 2.a"]);
+  const harmless = storeWorks | storeIsSuspect | transfersWork | transfersStall | hasBadLink;
+  assert.deepEqual(doneWith(harmless), ["transfer 2.a"]);
 });
 
 Deno.test("check() moves a group to a voter that reaches a node without a replica of it", () => {

@@ -106,6 +106,6 @@ export function objectNameOf(key: string): ColdObjectName | undefined {
 }
 
 /** Key of the object with which a node tests its store. */
-export function probeKey(formation: string, nodeId: number): string {
-  return `${formationPrefix(formation)}probes/${nodeId}.bin`;
+export function probeKey(formation: string, nodeId: number, suffix: "" | "-large" = ""): string {
+  return `${formationPrefix(formation)}probes/${nodeId}${suffix}.bin`;
 }
