@@ -1,4 +1,4 @@
-import { BackgroundTask, logFailure, type LogLine, messageOf } from "../../io/mod.ts";
+import { BackgroundTask, backoffMs, logFailure, type LogLine, messageOf } from "../../io/mod.ts";
 import { Serial } from "../../io/serial.ts";
 import {
   type BackupManifest,
@@ -29,6 +29,8 @@ import { StoredFiles } from "./stored_files.ts";
 const CHECK_MS = 5_000;
 /** Time until the first backup of a new cluster. */
 const FIRST_MS = 60_000;
+/** Pause after a failed automatic backup. It doubles with each failure, up to the interval. */
+const RETRY_MS = 5_000;
 /** Timeout for a backup if each node has its own store. */
 const OWN_BACKUP_MS_MAX = 3_600_000;
 
@@ -76,6 +78,8 @@ export class Backups {
   #readMs = -Infinity;
   /** Monotonic time before which this node doesn't attempt another automatic backup. */
   #tryMs = -Infinity;
+  /** Automatic backups that have failed since the last complete backup. */
+  #failuresInRow = 0;
   /** This node only makes one backup at a time. */
   readonly #serial = new Serial();
   /** Wall time at which the last backup completed; undefined if there is none or it is unknown. */
@@ -267,7 +271,11 @@ export class Backups {
     } catch (reason) {
       if (this.#task.signal.aborted) return;
       this.#problems.made = `the backup failed: ${messageOf(reason)}`;
-      log(`${this.#problems.made}; the next one is due in ${intervalMs / 1_000} s`, "warn");
+      const pauseMs = backoffMs({ minMs: RETRY_MS, maxMs: intervalMs }, ++this.#failuresInRow);
+      this.#tryMs = Math.min(this.#tryMs, clock.monotonicMs() + pauseMs);
+      // The early retries would flood the log.
+      if (this.#failuresInRow > 1 && pauseMs < intervalMs) return;
+      log(`${this.#problems.made}; the next one is due in ${pauseMs / 1_000} s`, "warn");
     }
   }
 
@@ -289,6 +297,7 @@ export class Backups {
     if (this.#lastMs !== undefined && lastMs <= this.#lastMs) return;
     const { clock, setup: { intervalMs } } = this.#options;
     this.#lastMs = lastMs;
+    this.#failuresInRow = 0;
     this.#problems.made = undefined;
     // Cap the delay, because `lastMs` may come from another node's wrong clock.
     const leftMs = Math.min(lastMs + intervalMs - clock.wallMs(), intervalMs);

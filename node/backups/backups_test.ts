@@ -69,7 +69,7 @@ Deno.test("changed groups are saved again, and states that no backup names are d
   await node.close();
 });
 
-Deno.test("a backup that fails is logged once, and the next one works", async () => {
+Deno.test("a backup that fails is logged once, and retried long before the next interval", async () => {
   const node = await givenBackups({ intervalMs: 5 * MINUTE });
   assert.equal((await node.ask("PUT", "/v1/stream/a", "")).status, 201);
   await node.clock.run(2 * MINUTE);
@@ -77,13 +77,13 @@ Deno.test("a backup that fails is logged once, and the next one works", async ()
   node.bucket.faults.isFull = true;
   await node.clock.run(5 * MINUTE);
   assert.equal(node.lines.length, 1, node.lines.join("\n"));
-  assert.match(node.lines[0] ?? "", /the backup failed: .*no room; the next one is due in 300 s/);
+  assert.match(node.lines[0] ?? "", /the backup failed: .*no room; the next one is due in 5 s/);
   node.bucket.heal();
   await node.show();
-  await node.clock.run(5 * MINUTE);
+  await node.clock.run(MINUTE);
   assert.equal((await node.clock.until(listBackups(node.store, COLD_FORMATION))).length, 2);
   assert.equal(node.lines.length, 1, node.lines.join("\n"));
-  assert.deepEqual(node.backups.facts().failed, 1);
+  assert.deepEqual(node.backups.facts().failed, 4);
   await node.close();
 });
 

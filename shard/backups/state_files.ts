@@ -1,5 +1,5 @@
 import { createHash } from "node:crypto";
-import { backoffMs, type Clock, pause, type Random } from "../../io/mod.ts";
+import { type Clock, pause } from "../../io/mod.ts";
 import type { BackupFile } from "../../protocol/mod.ts";
 import {
   damageIn,
@@ -9,9 +9,8 @@ import {
   statePartKey,
   tablePartKey,
 } from "../../storage/backups/mod.ts";
-import { ColdError, type ColdStore } from "../../storage/cold/mod.ts";
+import type { ColdStore } from "../../storage/cold/mod.ts";
 import type { ParkedTable } from "../../stream/mod.ts";
-import { UPLOAD_BACKOFF } from "../cold/new_object.ts";
 
 /**
  * Maximum size of one file of a saved state. Uploading a larger file would make the S3 client
@@ -30,8 +29,6 @@ const AHEAD_BYTES_MAX = 64 << 20;
 const HASH_BYTES = 64 << 10;
 /** CPU time for storing a byte, including what the S3 client does. */
 const STORE_MS_PER_BYTE = 15 / (1 << 20);
-/** Most attempts to store a file. */
-const TRIES_MAX = 5;
 /** The shard counts as busy if yielding to the event loop takes longer than this. */
 const BUSY_MS = 1;
 /** Ratio of pause to work on a busy shard. It limits a backup to a twentieth of a core. */
@@ -41,7 +38,6 @@ const PAUSES = 19;
 export interface StateFilesParts {
   readonly store: ColdStore;
   readonly clock: Clock;
-  readonly random: Random;
 }
 
 /** Stores one state and its index as files, one after the other. */
@@ -150,19 +146,10 @@ export class StateFiles {
   }
 
   async #store({ key, size }: BackupFile, pieces: readonly Uint8Array[]): Promise<void> {
-    const { store, clock, random } = this.parts;
-    for (let failures = 1;; failures++) {
-      this.signal.throwIfAborted();
-      try {
-        await store.put(key, size, pieces, this.signal);
-        this.onStored(size);
-        return await this.#yieldToOtherWork(size * STORE_MS_PER_BYTE);
-      } catch (reason) {
-        const mayPass = reason instanceof ColdError && reason.kind === "unavailable";
-        if (!mayPass || failures >= TRIES_MAX) throw reason;
-      }
-      await pause(clock, backoffMs(UPLOAD_BACKOFF, failures, random), this.signal);
-    }
+    this.signal.throwIfAborted();
+    await this.parts.store.put(key, size, pieces, this.signal);
+    this.onStored(size);
+    await this.#yieldToOtherWork(size * STORE_MS_PER_BYTE);
   }
 
   async #sumOf(pieces: readonly Uint8Array[]): Promise<string> {

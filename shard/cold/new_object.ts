@@ -30,7 +30,6 @@ import {
 } from "../../group/mod.ts";
 import { type Backoff, backoffMs, type Clock, pause } from "../../io/mod.ts";
 import {
-  ColdError,
   type ColdObject,
   type ColdStore,
   encodeObject,
@@ -47,8 +46,6 @@ import type { ColdParts, ColdTier, StoreHealth } from "./tier.ts";
  * barred ("condemned") the object's number before a command referred to it.
  */
 const NAMES_MAX = 4;
-/** Maximum upload attempts for an object whose bytes can't be retained indefinitely. */
-const UPLOADS_MAX = 4;
 /**
  * Largest piece to stage, because appends wait while it is written. Including the log's headers,
  * eight pieces fit into a slab of 1 MiB.
@@ -164,8 +161,8 @@ async function store(
 ): Promise<CommandResult | undefined> {
   if (tier === undefined) return await stage(clock, group, object, bytes);
   const how = bytesSource === "replicas"
-    ? { health, triesMax: Infinity, signal }
-    : { triesMax: UPLOADS_MAX, isUrgent: bytesSource === "sender", signal };
+    ? { health, outlastsOutage: true, signal }
+    : { isUrgent: bytesSource === "sender", signal };
   const stored = tier.object(group.id, object);
   if (tier.move !== undefined) {
     await upload({ tier, clock }, stored, bytes, { ...how, to: tier.move });
@@ -290,9 +287,9 @@ export function leadsNow(group: Group): boolean {
 
 /** How to upload an object. */
 export interface UploadOptions {
-  /** Most attempts. The same bytes are uploaded again if the store is unavailable. */
-  readonly triesMax: number;
-  /** Records the result of each attempt. If set, all kinds of errors are retried. */
+  /** Whether to start over after any failure. The store itself only retries for a few seconds. */
+  readonly outlastsOutage?: boolean;
+  /** Records the result of each attempt. */
   readonly health?: StoreHealth | undefined;
   /** Whether a client is waiting for the upload. */
   readonly isUrgent?: boolean;
@@ -313,7 +310,7 @@ export async function upload(
   { tier, clock }: { readonly tier: ColdTier; readonly clock: Clock },
   object: ColdObject,
   bytes: ObjectBytes,
-  { triesMax, health, isUrgent = false, to = tier.store, signal }: UploadOptions,
+  { outlastsOutage = false, health, isUrgent = false, to = tier.store, signal }: UploadOptions,
 ): Promise<void> {
   const isSlow = object.bytes > LARGE_BYTES && !isUrgent;
   const slices = new TimeSlices(clock);
@@ -342,8 +339,7 @@ export async function upload(
     } catch (reason) {
       signal?.throwIfAborted();
       health?.failed(reason);
-      const mayPass = reason instanceof ColdError && reason.kind === "unavailable";
-      if (failures >= triesMax || (health === undefined && !mayPass)) throw reason;
+      if (!outlastsOutage) throw reason;
     }
     await pause(clock, backoffMs(UPLOAD_BACKOFF, failures, tier.random), signal);
   }

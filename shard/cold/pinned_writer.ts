@@ -71,7 +71,7 @@ export class PinnedWriter implements ColdJob {
     const object = tier.object(group.id, state.cold.objects.get(number) as ObjectName); // it is due
     const bytes = state.cold.pinnedRanges(number);
     try {
-      await upload(this.#parts, object, bytes, { triesMax: 1, health, signal });
+      await upload(this.#parts, object, bytes, { health, signal });
     } catch {
       const nowMs = clock.monotonicMs();
       // Writes that ran at the same time count as one failure.

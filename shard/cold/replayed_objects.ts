@@ -160,7 +160,7 @@ export class ReplayedObjects {
       // mark: a replay writes an object that is missing or damaged
       const bytes = state.cold.pinnedRanges(number);
       const write = (signal: AbortSignal): Promise<void> =>
-        upload(this.#options, object, bytes, { triesMax: 1, isUrgent: true, signal });
+        upload(this.#options, object, bytes, { isUrgent: true, signal });
       if (!await this.#ask(object.bytes, write)) return;
     }
     state.cold.unpin(number);

@@ -5,6 +5,8 @@
  *   and also retry requests that take unusually long. Sources:
  *   https://docs.aws.amazon.com/AmazonS3/latest/userguide/ErrorBestPractices.html,
  *   https://docs.aws.amazon.com/whitepapers/latest/s3-optimizing-performance-best-practices/timeouts-and-retries-for-latency-sensitive-applications.html
+ * - Only this layer retries a request. All of them are idempotent, since none is conditional and a
+ *   key always has the same data. Callers see `unavailable` only if the store keeps failing.
  * - If all requests fail, retries only delay the callers. After a while, each request is only sent
  *   once, until one succeeds.
  *
@@ -14,7 +16,7 @@
 import { Buffer } from "node:buffer";
 import { createHash, createHmac, type Hash, type Hmac } from "node:crypto";
 import { type Backoff, backoffMs, type Clock, pause, type Random } from "../../io/mod.ts";
-import { ColdError, type ColdErrorKind } from "./store.ts";
+import { ColdError, type ColdErrorKind, unlessAborted } from "./store.ts";
 
 export interface S3RequestsOptions {
   /** Name of the store, for errors. */
@@ -24,8 +26,8 @@ export interface S3RequestsOptions {
   /** Timeout of a request, including its body. */
   readonly requestMsMax: number;
   /**
-   * How long to retry a request. Retries also stop once all requests to the store have been failing
-   * for half this time. 0 disables retries.
+   * How long to retry a request after its first failure. Retries also stop once all requests to the
+   * store have been failing for half this time. 0 disables retries.
    */
   readonly repeatMsMax: number;
   /** Looks for new credentials. Returns whether they have changed. */
@@ -37,8 +39,6 @@ export interface S3RequestsOptions {
 /** Options of a request. */
 export interface AskOptions {
   readonly signal?: AbortSignal | undefined;
-  /** Disables retries, because the caller does its own. */
-  readonly isOnce?: boolean;
   /**
    * Disables the retry after the store has rejected the signature as too old. That happens after
    * the machine was suspended, when the reason for the request may be stale.
@@ -50,12 +50,14 @@ export interface AskOptions {
 
 /** Backoff between retries. */
 const BACKOFF: Backoff = { minMs: 100, maxMs: 2_000 };
+/** Fewer failures in a row can be bad luck, however long they take. */
+const OUTAGE_FAILURES = 6;
 
 /** Sends S3 requests with timeouts and retries; see the module comment. */
 export class S3Requests {
   readonly #options: S3RequestsOptions;
   /** When requests began to fail, and when the last one failed; undefined if they succeed. */
-  #outage: { readonly sinceMs: number; lastMs: number } | undefined;
+  #outage: { readonly sinceMs: number; lastMs: number; failures: number } | undefined;
   /** Incremented each time the credentials change. */
   #version = 0;
   #renewing: Promise<boolean> | undefined;
@@ -71,11 +73,11 @@ export class S3Requests {
    */
   async ask<T>(
     key: string,
-    { signal, isOnce = false, isTimely = false, firstMsMax = Infinity }: AskOptions,
+    { signal, isTimely = false, firstMsMax = Infinity }: AskOptions,
     work: (abortSignal: AbortSignal) => Promise<T>,
   ): Promise<T> {
     const { clock, requestMsMax, repeatMsMax } = this.#options;
-    const beganMs = clock.monotonicMs();
+    let untilMs: number | undefined;
     for (let failures = 1;; failures++) {
       const isFirst = failures === 1 && firstMsMax < repeatMsMax;
       const msMax = isFirst ? Math.min(firstMsMax, requestMsMax) : requestMsMax;
@@ -85,24 +87,30 @@ export class S3Requests {
         return found;
       } catch (reason) {
         // Check the signal first, because an abort reason can look like a transient store error.
-        if (signal?.aborted || !isRetryable(reason) || isTimely && isTooLate(reason)) throw reason;
-        const isOutage = this.#failed() >= repeatMsMax / 2;
-        if (isOnce || isOutage || clock.monotonicMs() - beganMs >= repeatMsMax) throw reason;
+        if (signal?.aborted || isTimely && isTooLate(reason)) throw reason;
+        if (!isRetryable(reason)) {
+          // A response such as 404 shows that the store works, too.
+          this.#outage = undefined;
+          throw reason;
+        }
+        untilMs ??= clock.monotonicMs() + repeatMsMax;
+        if (this.#failed() || clock.monotonicMs() >= untilMs) throw reason;
       }
       await pause(clock, backoffMs(BACKOFF, failures, this.#options.random), signal);
     }
   }
 
-  /** Notes a failure. Returns for how long all requests have failed. */
-  #failed(): number {
+  /** Notes a failure. Returns whether the store has an outage. */
+  #failed(): boolean {
     const { clock, repeatMsMax } = this.#options;
     const nowMs = clock.monotonicMs();
     // Start a new outage if the last failure was long ago.
     if (this.#outage === undefined || nowMs - this.#outage.lastMs > repeatMsMax) {
-      this.#outage = { sinceMs: nowMs, lastMs: nowMs };
+      this.#outage = { sinceMs: nowMs, lastMs: nowMs, failures: 0 };
     }
     this.#outage.lastMs = nowMs;
-    return nowMs - this.#outage.sinceMs;
+    return ++this.#outage.failures >= OUTAGE_FAILURES &&
+      nowMs - this.#outage.sinceMs >= repeatMsMax / 2;
   }
 
   /** Sends a request. Retries it once if the credentials were rejected and there are new ones. */
@@ -116,7 +124,8 @@ export class S3Requests {
     try {
       return await this.#askOnce(key, signal, msMax, work);
     } catch (reason) {
-      if (!isOfCredentials(reason) || !await this.#hasNewerCredentials(version)) throw reason;
+      if (!isOfCredentials(reason)) throw reason;
+      if (!await unlessAborted(this.#hasNewerCredentials(version), signal)) throw reason;
     }
     return await this.#askOnce(key, signal, msMax, work);
   }
@@ -148,7 +157,8 @@ export class S3Requests {
       ending.abort();
     });
     try {
-      return await work(ending.signal);
+      // The SDK ignores the signal until it sends the request, such as while it waits for credentials.
+      return await unlessAborted(work(ending.signal), ending.signal);
     } catch (error) {
       if (signal?.aborted) throw signal.reason;
       const host = isLate || factsOf(error).name === "TimeoutError" ? slowName?.() : undefined;
@@ -269,10 +279,12 @@ const OF_CREDENTIALS: ReadonlySet<string> = new Set([
 
 /** Whether an error is transient, so that the request can be retried. */
 export function isRetryable(reason: unknown): boolean {
-  return reason instanceof ColdError && reason.kind === "unavailable" &&
-    // `NoSuchUpload` is permanent: the multipart upload was aborted, or was already completed by a
-    // request whose response was lost.
-    factsOf(reason.cause).name !== "NoSuchUpload";
+  return reason instanceof ColdError && reason.kind === "unavailable" && !isUploadOver(reason);
+}
+
+/** Whether a multipart upload was aborted, or completed by a request whose response was lost. */
+export function isUploadOver(reason: unknown): boolean {
+  return reason instanceof ColdError && factsOf(reason.cause).name === "NoSuchUpload";
 }
 
 /**

@@ -19,6 +19,7 @@ import {
   type AskOptions,
   isBare,
   isBareNotFound,
+  isUploadOver,
   mayWantSum,
   type S3Requests,
 } from "./s3_requests.ts";
@@ -83,8 +84,7 @@ export class S3ColdStore implements ColdStore {
     if (size > SINGLE_BYTES_MAX) return await this.#putInParts(key, size, whole, signal);
     for await (const Body of gathered(whole, size, size)) {
       const input = { ...to, ...this.options.uploads, Body, ContentLength: size };
-      // No retries here: the caller retries a put, with its own backoff.
-      await this.#upload(key, { signal, isOnce: true }, Body, async (sum, abortSignal) => {
+      await this.#upload(key, { signal }, Body, async (sum, abortSignal) => {
         const command = new this.sdk.PutObjectCommand({ ...input, ...sum });
         const { ETag } = await this.client.send(command, { abortSignal });
         if (ETag === undefined) throw this.#noStore(key);
@@ -241,7 +241,10 @@ export class S3ColdStore implements ColdStore {
         key,
         { signal },
         (abortSignal) => client.send(end, { abortSignal }),
-      );
+      ).catch(async (reason) => {
+        // An earlier attempt may have succeeded. A key always has the same data.
+        if (!isUploadOver(reason) || (await this.stat(key, signal))?.size !== size) throw reason;
+      });
     } catch (error) {
       const abort = new sdk.AbortMultipartUploadCommand({ ...to, UploadId });
       // Parts cost money until they are deleted. If this fails, a lifecycle rule of the bucket can

@@ -243,8 +243,8 @@ export function unlessAborted<T>(
   if (signal === undefined) return outcome;
   return new Promise((resolve, reject) => {
     const abort = () => reject(signal.reason);
-    if (signal.aborted) return abort();
-    signal.addEventListener("abort", abort, { once: true });
+    if (signal.aborted) abort();
+    else signal.addEventListener("abort", abort, { once: true });
     const over = () => signal.removeEventListener("abort", abort);
     outcome.then((value) => {
       over();
