@@ -5,7 +5,7 @@
  * @module
  */
 
-import type { Clock } from "../../io/mod.ts";
+import { type Clock, pause } from "../../io/mod.ts";
 import {
   type ByteParts,
   ColdError,
@@ -13,6 +13,7 @@ import {
   type ObjectStat,
 } from "../../storage/cold/mod.ts";
 import { checkedKey, checkedPrefix } from "../../storage/cold/keys.ts";
+import { S3Requests } from "../../storage/cold/s3_requests.ts";
 import { exactly, foldersOf } from "../../storage/cold/store.ts";
 import { ObjectSum } from "./check/cold_objects.ts";
 import type { ColdPlan } from "./plan.ts";
@@ -21,6 +22,7 @@ import type { SimRandom } from "./random.ts";
 /** Maximum duration of a slow request. A real client waits for 30 s. */
 const SLOW_MS_MAX = 4_000;
 const TIMEOUT_MS = 30_000;
+const REPEAT_MS_MAX = 10_000;
 /** Keys per page of a listing. There are few, so that a lot happens between two pages. */
 const PAGE_KEYS_MAX = 4;
 
@@ -33,6 +35,17 @@ export interface ColdLook {
   put(key: string, sum: string): void;
   deleted(key: string): void;
 }
+
+/** What S3 does even while it is healthy. */
+export interface BucketNoise {
+  /** Probability that a request gets `503 SlowDown`. */
+  readonly throttles: number;
+  /** Probability that a request is slow, and also that its response is. */
+  readonly drags: number;
+}
+
+/** The noise of ordinary seeds. */
+export const USUAL_NOISE: BucketNoise = { throttles: 0.05, drags: 0.005 };
 
 /** The current problems of a {@linkcode SimBucket}. */
 export interface BucketFaults {
@@ -49,6 +62,8 @@ export interface BucketFaults {
   readonly silent: Set<number>;
   /** Nodes that may only read. */
   readonly readOnly: Set<number>;
+  /** By node: the bytes that it can upload in a second, if its route is slow. */
+  readonly uploadRates: Map<number, number>;
 }
 
 /** Options of a {@linkcode SimBucket}. */
@@ -57,6 +72,8 @@ export interface SimBucketOptions {
   readonly random: SimRandom;
   /** Maximum time for a request, and also for its response, without problems. */
   readonly latencyMsMax: number;
+  /** If set, clients retry as they do with S3. Otherwise, each fault reaches the caller at once. */
+  readonly noise?: BucketNoise | undefined;
   readonly look?: ColdLook;
   /** The bucket and the root, as a URL. */
   readonly name?: string;
@@ -101,7 +118,10 @@ export class SimBucket {
     cutOff: new Set(),
     silent: new Set(),
     readOnly: new Set(),
+    uploadRates: new Map(),
   };
+  /** Unlike faults, this outlasts {@linkcode SimBucket.heal}. */
+  noise: BucketNoise | undefined;
   /** Number of received requests. */
   requests = 0;
   /** Number of uploads that `readOnly` has denied. */
@@ -113,6 +133,7 @@ export class SimBucket {
 
   constructor(options: SimBucketOptions) {
     this.options = options;
+    this.noise = options.noise;
     this.name = options.name ?? `s3://${BUCKET_NAME}`;
   }
 
@@ -142,6 +163,7 @@ export class SimBucket {
     faults.isDown = faults.isFull = false;
     faults.fails = faults.failsLate = faults.drags = 0;
     for (const nodes of [faults.cutOff, faults.silent, faults.readOnly]) nodes.clear();
+    faults.uploadRates.clear();
   }
 
   /** Stores an object. Only for {@linkcode SimBucketStore}. */
@@ -200,6 +222,7 @@ export class SimBucket {
     });
     this.requests++;
     if (isDown || cutOff.has(node)) return failed("nobody answers");
+    if (1 - fate < (this.noise?.throttles ?? 0)) return failed("SlowDown");
     if (fate < fails) return failed("it is not in the mood");
     try {
       const value = work();
@@ -211,7 +234,7 @@ export class SimBucket {
 
   #wayMs(): number {
     const { random, latencyMsMax } = this.options;
-    const drags = random.chance(this.faults.drags);
+    const drags = random.chance(Math.max(this.faults.drags, this.noise?.drags ?? 0));
     return random.next() * (drags ? SLOW_MS_MAX : latencyMsMax);
   }
 }
@@ -222,11 +245,20 @@ class SimBucketStore implements ColdStore {
   readonly node: number;
   readonly process: Clock;
   readonly isShared = true;
+  readonly #requests: S3Requests | undefined;
 
   constructor(bucket: SimBucket, node: number, process: Clock) {
     this.bucket = bucket;
     this.node = node;
     this.process = process;
+    this.#requests = bucket.options.noise && new S3Requests({
+      name: bucket.name,
+      clock: process,
+      random: bucket.options.random,
+      requestMsMax: TIMEOUT_MS,
+      repeatMsMax: REPEAT_MS_MAX,
+      renew: () => Promise.resolve(false),
+    });
   }
 
   get name(): string {
@@ -247,7 +279,7 @@ class SimBucketStore implements ColdStore {
         throw new ColdError("denied", this.name, key, "access denied");
       }
       this.bucket.put(key, bytes);
-    });
+    }, size);
   }
 
   async get(
@@ -298,7 +330,18 @@ class SimBucketStore implements ColdStore {
 
   close(): void {}
 
-  #request<T>(key: string, signal: AbortSignal | undefined, work: () => T): Promise<T> {
-    return this.bucket.request({ node: this.node, process: this.process, key }, signal, work);
+  #request<T>(
+    key: string,
+    signal: AbortSignal | undefined,
+    work: () => T,
+    sentBytes = 0,
+  ): Promise<T> {
+    const { bucket, node, process } = this;
+    const attempt = (signal: AbortSignal | undefined) => {
+      const send = () => bucket.request({ node, process, key }, signal, work);
+      const rate = bucket.faults.uploadRates.get(node);
+      return rate ? pause(process, 1_000 * sentBytes / rate, signal).then(send) : send();
+    };
+    return this.#requests?.ask(key, { signal }, attempt) ?? attempt(signal);
   }
 }

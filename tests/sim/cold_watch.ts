@@ -32,7 +32,12 @@ export class ColdWatch implements ReplicaLook {
     this.#world = world;
     const { plan, clock, random } = world;
     const look = this.look(EVERYBODY);
-    const bucket = this.bucket = sharedBucket(plan.cold, { clock, random, look });
+    const bucket = this.bucket = sharedBucket(plan.cold, {
+      clock,
+      random,
+      look,
+      noise: plan.storeNoise,
+    });
     this.objects = new ColdObjects({
       isShared: bucket !== undefined,
       nodes: plan.nodes,

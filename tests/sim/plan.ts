@@ -1,4 +1,5 @@
 import type { ColdTiming } from "../../shard/mod.ts";
+import type { BucketNoise } from "./cold_store.ts";
 import type { SimRandom } from "./random.ts";
 
 /** Faults of a node. */
@@ -134,6 +135,8 @@ export interface Plan {
   readonly cluster: ClusterPlan | undefined;
   /** Undefined if all data stays in memory. */
   readonly cold: ColdPlan | undefined;
+  /** How often a shared store throttles or is slow, apart from its faults. By default, never. */
+  readonly storeNoise?: BucketNoise;
   /** Timeout of clients, or undefined if they wait forever. */
   readonly patienceMs: number | undefined;
 }

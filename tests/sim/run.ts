@@ -4,6 +4,7 @@
  * @module
  */
 
+import { USUAL_NOISE } from "./cold_store.ts";
 import { simulateCopies } from "./copies/simulation.ts";
 import { FEATURES } from "./features/mod.ts";
 import { drawFeatures, FOCUSED, onlyFeatures, withFeatures } from "./features/plan.ts";
@@ -71,7 +72,7 @@ async function main(options: Options): Promise<number> {
       (!isChosen && (extra === "features" || (hasOperator && seed % 3 === 0)));
     const plan = (drawn: Plan, random: SimRandom) => {
       const change = hasFeatures ? withFeatures : only ? onlyFeatures(only) : PLANS[extra];
-      const whole = change?.(drawn, random) ?? drawn;
+      const whole = { ...change?.(drawn, random) ?? drawn, storeNoise: USUAL_NOISE };
       return replicas === undefined ? whole : withReplicas(replicas)(whole);
     };
     const operated = hasOperator && hasFeatures ? featuresOf(seed) : [];
@@ -85,6 +86,7 @@ async function main(options: Options): Promise<number> {
       ? await simulateOperator(seed, {
         print,
         nodes,
+        plan: { storeNoise: USUAL_NOISE },
         features: operated.flatMap((name) => FEATURES[name] ?? []),
       })
       : await simulate(seed, { print, nodes, plan });

@@ -207,6 +207,8 @@ class Simulation implements ClusterWorld {
     await this.#auditPublished(publishers);
     await this.#drive(auditObjects(this), TROUBLE_MS_MAX);
     await this.#drive(auditBackups(this), TROUBLE_MS_MAX);
+    // The time limits of backups are scaled down, so one slow request would keep old objects alive.
+    if (this.#cold?.bucket) this.#cold.bucket.noise = undefined;
     if (this.plan.cold?.sweepsOut) await this.#drive(auditOrphans(this));
     if (features !== undefined) await this.#drive(features.endCalm());
     await this.#turnOver(publishers);

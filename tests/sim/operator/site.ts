@@ -66,7 +66,12 @@ export class Site implements FeatureWorld {
     this.#random = random;
     const latencyMsMax = plan.cluster?.latencyMsMax;
     this.network = new SimNetwork({ clock, random: random.fork(), latencyMsMax });
-    this.buckets = new SimBuckets({ clock, random: random.fork(), latencyMsMax: 20 });
+    this.buckets = new SimBuckets({
+      clock,
+      random: random.fork(),
+      latencyMsMax: 20,
+      noise: plan.storeNoise,
+    });
     const hostOf = (name: string) => this.at(name);
     this.http = new SimHttp({ clock, random: random.fork(), hostOf, trace, latencyMsMax });
   }
