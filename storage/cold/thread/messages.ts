@@ -27,8 +27,11 @@ export type Operation =
 /** A message to the store's thread. */
 export type ToStore =
   | { readonly type: "call"; readonly id: number; readonly store: number; readonly call: Operation }
-  /** The next part of an upload; undefined at its end. */
-  | { readonly type: "part"; readonly id: number; readonly bytes: Uint8Array | undefined }
+  /**
+   * The next part of an upload; undefined at its end. It is a buffer, because Deno takes time for
+   * each element of a typed array that is posted to a worker. The other direction is fast.
+   */
+  | { readonly type: "part"; readonly id: number; readonly bytes: ArrayBuffer | undefined }
   | { readonly type: "next" | "abort"; readonly id: number }
   | { readonly type: "close"; readonly store: number };
 

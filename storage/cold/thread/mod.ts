@@ -96,7 +96,7 @@ class ThreadedStore implements ColdStore {
       ) {
         if (type !== "next") continue;
         const { value: bytes } = await source.next();
-        connection.post({ type: "part", id, bytes }, bytes && [bytes.buffer]);
+        connection.post({ type: "part", id, bytes }, bytes && [bytes]);
       }
     } finally {
       await source.return(undefined);
@@ -168,10 +168,10 @@ async function resultOf<Result>(call: AsyncIterable<Progress>): Promise<Result> 
 /** Copies an upload's parts, which the caller owns, so they can be transferred to the thread. */
 async function* copiesOf(
   parts: AsyncIterable<Uint8Array>,
-): AsyncGenerator<Uint8Array<ArrayBuffer>, undefined> {
+): AsyncGenerator<ArrayBuffer, undefined> {
   for await (const part of parts) {
     for (let at = 0; at < part.length; at += PART_BYTES_MAX) {
-      yield new Uint8Array(part.subarray(at, at + PART_BYTES_MAX));
+      yield new Uint8Array(part.subarray(at, at + PART_BYTES_MAX)).buffer;
     }
   }
 }

@@ -122,3 +122,15 @@ Deno.test("a store that its thread can't open runs without it, unless its option
   assert.match(lines.join(), /run on the event loop.*no module/);
   await assert.rejects(given(() => Promise.reject(new RangeError("bad root"))), RangeError);
 });
+
+Deno.test("an upload posts no typed arrays, which are slow on Deno", async () => {
+  const { store, inner, workers: [worker] } = await given();
+  const thread = worker as unknown as StoreWorker, { postMessage } = thread, posted: unknown[] = [];
+  thread.postMessage = (message) => {
+    posted.push(...Object.values(message));
+    postMessage(message);
+  };
+  await store.put(KEY, 2, [Uint8Array.of(1, 2, 3).subarray(1)]);
+  assert.deepEqual(await inner.get(KEY, 0, 2), Uint8Array.of(2, 3));
+  assert.deepEqual(posted.filter(ArrayBuffer.isView), []);
+});

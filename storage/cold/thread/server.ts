@@ -11,7 +11,7 @@ interface RunningCall {
   readonly id: number;
   readonly aborting: AbortController;
   /** Called when the caller replies: with the next part of an upload, or to ask for more items. */
-  onReply?: (bytes: Uint8Array | undefined) => void;
+  onReply?: (bytes: ArrayBuffer | undefined) => void;
 }
 
 /** Runs the stores of the {@linkcode StoreThread} at the other end of a port. */
@@ -91,7 +91,7 @@ export class StoreServer {
     for (;;) {
       const bytes = await this.#ask(call, { type: "next", id: call.id });
       if (bytes === undefined) return;
-      yield bytes;
+      yield new Uint8Array(bytes);
     }
   }
 
@@ -105,8 +105,8 @@ export class StoreServer {
     return items;
   }
 
-  #ask(call: RunningCall, message: FromStore): Promise<Uint8Array | undefined> {
-    const reply = new Promise<Uint8Array | undefined>((resolve) => call.onReply = resolve);
+  #ask(call: RunningCall, message: FromStore): Promise<ArrayBuffer | undefined> {
+    const reply = new Promise<ArrayBuffer | undefined>((resolve) => call.onReply = resolve);
     this.#port.postMessage(message);
     return unlessAborted(reply, call.aborting.signal);
   }
