@@ -11,6 +11,7 @@ import type { LookupFunction } from "node:net";
 import process from "node:process";
 import { isSlowName, socketLookup } from "../../io/dns.ts";
 import { type Clock, proxyFor, type Random } from "../../io/mod.ts";
+import { type Credentials, S3Credentials } from "./s3_credentials.ts";
 import { S3Requests, Sha256 } from "./s3_requests.ts";
 import { S3ColdStore } from "./s3_store.ts";
 import type { ColdStore } from "./store.ts";
@@ -61,8 +62,6 @@ const ROOT_BYTES_MAX = 500;
 const REQUEST_MS_MAX = 30_000;
 const CONNECT_MS_MAX = 5_000;
 const REPEAT_MS_MAX = 10_000;
-/** Maximum number of requests at the same time. Others wait for a connection. */
-const CONNECTIONS_MAX = 64;
 
 /**
  * Opens a bucket. Sends no requests yet.
@@ -87,14 +86,22 @@ export async function openS3ColdStore(options: S3ColdStoreOptions): Promise<Cold
     host = hostname;
     return socketLookup()(hostname, ...rest);
   };
-  const agent = { keepAlive: true, maxSockets: CONNECTIONS_MAX, lookup, ...proxyOf(options) };
-  const client = new sdk.S3Client({
+  const { bucket, clock, random, requestMsMax = REQUEST_MS_MAX } = options;
+  const credentials = new S3Credentials(
+    accessKeyId !== undefined && secretAccessKey !== undefined
+      ? () => Promise.resolve({ accessKeyId, secretAccessKey, sessionToken })
+      : () => findCredentials(client),
+    clock,
+  );
+  // `S3Requests` limits the connections, because the SDK counts a wait for one as time to connect.
+  const agent = { keepAlive: true, maxSockets: Infinity, lookup, ...proxyOf(options) };
+  const client: S3Client = new sdk.S3Client({
     ...FRESH_FILES,
     ...(endpoint === undefined
       ? { region, forcePathStyle: options.addressingStyle === "path" }
       : { endpoint, forcePathStyle: !isVirtual, region: region ?? "us-east-1" }),
-    ...(accessKeyId !== undefined && secretAccessKey !== undefined &&
-      { credentials: { accessKeyId, secretAccessKey, sessionToken } }),
+    // `memoized` keeps the SDK from adding its own cache.
+    credentials: Object.assign(() => credentials.get(), { memoized: true }),
     // Disable the SDK's retries, because `S3Requests` does its own.
     maxAttempts: 1,
     // Otherwise, the SDK would wait for `100 Continue`, which not all stores send and not all
@@ -107,21 +114,22 @@ export async function openS3ColdStore(options: S3ColdStoreOptions): Promise<Cold
     responseChecksumValidation: "WHEN_REQUIRED",
     requestHandler: {
       connectionTimeout: options.connectMsMax ?? CONNECT_MS_MAX,
-      requestTimeout: options.requestMsMax ?? REQUEST_MS_MAX,
+      // For the SDK's own requests, such as those to STS. `S3Requests` ends the others earlier.
+      requestTimeout: requestMsMax + CONNECT_MS_MAX,
+      throwOnRequestTimeout: true,
       httpAgent: agent,
       httpsAgent: agent,
     },
   });
-  const { bucket, clock, random } = options;
   const prefix = root === "" ? "" : `${root}/`;
   const name = `s3://${bucket}/${root}`.replace(/\/$/, "");
   const requests = new S3Requests({
     name,
     clock,
     random,
-    requestMsMax: options.requestMsMax ?? REQUEST_MS_MAX,
+    requestMsMax,
     repeatMsMax: options.repeatMsMax ?? REPEAT_MS_MAX,
-    renew: () => renewCredentials(client),
+    renew: () => credentials.renew(),
     slowName: () => isSlowName(host) ? host : undefined,
   });
   const { encryption, encryptionKey } = options;
@@ -141,17 +149,16 @@ export async function openS3ColdStore(options: S3ColdStoreOptions): Promise<Cold
  */
 const FRESH_FILES = { ignoreCache: true };
 
-/** Looks for new credentials. Returns whether they have changed. */
-async function renewCredentials({ config }: S3Client): Promise<boolean> {
-  try {
-    const old = await config.credentials();
-    const found = await config.credentials({ forceRefresh: true });
-    return found.accessKeyId !== old.accessKeyId || found.sessionToken !== old.sessionToken ||
-      found.secretAccessKey !== old.secretAccessKey;
-  } catch {
-    // Let the caller report the store's original error, which is more informative.
-    return false;
-  }
+/** Asks a new instance of the SDK's default chain, which has no cache and no pending lookup. */
+async function findCredentials({ config }: S3Client): Promise<Credentials> {
+  // Without this handler, requests for SSO would have no timeout.
+  const clientConfig = { requestHandler: config.requestHandler };
+  const chain = config.credentialDefaultProvider({
+    ...config,
+    parentClientConfig: config,
+    clientConfig,
+  });
+  return await chain({ callerClientConfig: config });
 }
 
 /** The proxy for the bucket, as an option for Node's HTTP agents. */

@@ -15,6 +15,7 @@
 
 import { Buffer } from "node:buffer";
 import { createHash, createHmac, type Hash, type Hmac } from "node:crypto";
+import { FairSemaphore } from "../../io/fair_semaphore.ts";
 import { type Backoff, backoffMs, type Clock, pause, type Random } from "../../io/mod.ts";
 import { ColdError, type ColdErrorKind, unlessAborted } from "./store.ts";
 
@@ -52,6 +53,8 @@ export interface AskOptions {
 const BACKOFF: Backoff = { minMs: 100, maxMs: 2_000 };
 /** Fewer failures in a row can be bad luck, however long they take. */
 const OUTAGE_FAILURES = 6;
+/** Maximum number of requests at the same time. Others wait, which counts towards their timeout. */
+const CONNECTIONS_MAX = 64;
 
 /** Sends S3 requests with timeouts and retries; see the module comment. */
 export class S3Requests {
@@ -61,6 +64,7 @@ export class S3Requests {
   /** Incremented each time the credentials change. */
   #version = 0;
   #renewing: Promise<boolean> | undefined;
+  readonly #connections = new FairSemaphore([CONNECTIONS_MAX]);
 
   constructor(options: S3RequestsOptions) {
     this.#options = options;
@@ -156,7 +160,9 @@ export class S3Requests {
       isLate = true;
       ending.abort();
     });
+    const release = await this.#connections.acquire([], ending.signal);
     try {
+      ending.signal.throwIfAborted();
       // The SDK ignores the signal until it sends the request, such as while it waits for credentials.
       return await unlessAborted(work(ending.signal), ending.signal);
     } catch (error) {
@@ -168,6 +174,7 @@ export class S3Requests {
         : `no response, and DNS is slow to resolve ${host}`;
       throw new ColdError("unavailable", name, key, detail, { cause: error });
     } finally {
+      release?.();
       timer.cancel();
       signal?.removeEventListener("abort", abort);
     }

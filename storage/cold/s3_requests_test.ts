@@ -46,15 +46,13 @@ Deno.test("S3Requests.ask() repeats requests after temporary errors, with longer
   });
 });
 
-Deno.test("S3Requests.ask() doesn't repeat rejected requests, or those that its caller repeats", async () => {
+Deno.test("S3Requests.ask() doesn't repeat rejected requests", async () => {
   const { clock, requests, sentMs, work } = given();
   const denied = requests.ask("a", {}, work(answered("AccessDenied", 403)));
   await clock.until(failsWith("denied", denied, "a"));
   const over = requests.ask("a", {}, work(answered("NoSuchUpload", 404)));
   await clock.until(failsWith("unavailable", over, "a"));
-  const once = requests.ask("a", { isOnce: true }, work(SLOW_DOWN));
-  await clock.until(failsWith("unavailable", once, "a"));
-  assert.equal(sentMs.length, 3);
+  assert.equal(sentMs.length, 2);
 });
 
 Deno.test("S3Requests.ask() sends requests once during an outage, and repeats them afterwards", async () => {
@@ -164,4 +162,38 @@ Deno.test("S3Requests.ask() doesn't repeat a request that its caller has given u
   controller.abort(late);
   await assert.rejects(asked, (reason) => reason === late);
   assert.ok(readings < 10, `${readings}`);
+});
+
+Deno.test("S3Requests.ask() retries after a timeout, even if the attempt ignores its signal", async () => {
+  const { clock, requests, work } = given();
+  const attempts = [() => NEVER, work(SLOW_DOWN), work()];
+  assert.equal(
+    await clock.until(requests.ask("a", {}, () => attempts.shift()?.() ?? NEVER)),
+    "done",
+  );
+  await clock.until(failsWith("unavailable", requests.ask("a", {}, () => NEVER), "a"));
+});
+
+Deno.test("S3Requests.ask() doesn't take throttled requests for missing keys for an outage", async () => {
+  const { clock, requests, work } = given();
+  for (let count = 0; count < 10; count++) {
+    const asked = requests.ask("a", {}, work(SLOW_DOWN, answered("NoSuchKey", 404)));
+    await clock.until(failsWith("not_found", asked, "a"));
+    await clock.run(3_000);
+  }
+});
+
+Deno.test("S3Requests.ask() sends 64 requests at a time, and skips those that were aborted", async () => {
+  const { clock, requests } = given();
+  const aborting = new AbortController(), sent: Record<number, number> = {};
+  const work = () => {
+    sent[clock.monotonicMs()] = (sent[clock.monotonicMs()] ?? 0) + 1;
+    return pause(clock, 8_000);
+  };
+  const ask = (length: number, signal?: AbortSignal) =>
+    Promise.allSettled(Array.from({ length }, () => requests.ask("a", { signal }, work)));
+  const asked = Promise.all([ask(64), ask(10, aborting.signal), ask(70)]);
+  aborting.abort();
+  await clock.until(asked);
+  assert.deepEqual(sent, { 0: 64, 8_000: 64, 16_000: 6 });
 });

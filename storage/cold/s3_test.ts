@@ -131,7 +131,7 @@ async function withStrict(
   }
 }
 
-Deno.test("S3 store repeats requests if the server is busy, except for single puts", async () => {
+Deno.test("S3 store repeats requests if the server is busy", async () => {
   await withStrict(async (store, { rules, objects }) => {
     const large = patterned(20 << 20);
     rules.busyEvery = 2;
@@ -141,8 +141,8 @@ Deno.test("S3 store repeats requests if the server is busy, except for single pu
       assert.deepEqual(await store.get(KEY, at, 3), large.subarray(at, at + 3));
       assert.deepEqual(await Array.fromAsync(store.list("f/")), [KEY]);
     }
-    rules.busyEvery = 1;
-    await failsWith("unavailable", store.put(KEY, 3, [patterned(3)]), KEY);
+    for (const length of [3, 4]) await store.put(KEY, length, [patterned(length)]);
+    assert.deepEqual(objects.get(KEY), patterned(4));
   }, { repeatMsMax: 10_000 });
 });
 
@@ -474,6 +474,23 @@ Deno.test("S3 store lists all pages of keys", async () => {
     return new Response(text, { headers: { "content-type": "application/xml" } });
   }, async (store) => {
     assert.deepEqual(await Array.fromAsync(store.list("f/")), pages.flat());
+  });
+});
+
+Deno.test("S3 store accepts a multipart upload that an earlier attempt has completed", async () => {
+  const bytes = new Uint8Array(10 << 20);
+  let stored = bytes;
+  const response: Answer = ({ method, url }) => {
+    if (new URL(url).searchParams.has("uploads")) {
+      return new Response("<Result><UploadId>u1</UploadId></Result>");
+    }
+    if (method === "POST") return refusal(404, "NoSuchUpload");
+    return new Response(method === "HEAD" ? stored : null, { headers: { etag: '"e"' } });
+  };
+  await withAnswers(response, async (store) => {
+    await store.put(KEY, bytes.length, [bytes]);
+    stored = bytes.subarray(1);
+    await failsWith("unavailable", store.put(KEY, bytes.length, [bytes]), KEY);
   });
 });
 
