@@ -17,14 +17,8 @@ const SNAPSHOT: NewObject = {
   }),
 };
 
-Deno.test("createObject() uploads an object again while the store is unavailable, but not for ever", async () => {
-  for (
-    const [kind, failures, puts] of [["unavailable", 3, 4], ["unavailable", 4, 4], [
-      "denied",
-      1,
-      1,
-    ]] as const
-  ) {
+Deno.test("createObject() leaves the retries of a snapshot's upload to the store", async () => {
+  for (const [kind, failures] of [["unavailable", 0], ["unavailable", 1], ["denied", 1]] as const) {
     const all = await ColdGroup.open({ isShared: true });
     await all.append("demo/a", "hello");
     all.store.fail("put", kind, failures);
@@ -33,8 +27,8 @@ Deno.test("createObject() uploads an object again while the store is unavailable
     const made = createObject(all.parts, group, SNAPSHOT).catch((reason) => reason);
     await all.settle();
     const result = await made;
-    assert.equal(all.store.askedTo("put").length, puts);
-    assert.equal(result instanceof ColdError, failures === puts, `${kind} ${failures} times`);
-    assert.deepEqual(await all.store.numbers(), failures === puts ? [] : [1]);
+    assert.equal(all.store.askedTo("put").length, 1);
+    assert.equal(result instanceof ColdError, failures > 0, `${kind} ${failures} times`);
+    assert.deepEqual(await all.store.numbers(), failures > 0 ? [] : [1]);
   }
 });

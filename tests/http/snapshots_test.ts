@@ -231,11 +231,10 @@ const node = snapshotFixture(file, "none", {
 });
 
 file.test(
-  "a store that fails for a while is asked again, one that goes on failing is 503",
+  "a store that fails is 503, and keeps the earlier snapshot",
   async () => {
     const { api, store } = shared();
     const path = await api.create(TEXT, "hello");
-    store.fail("put", "unavailable", 2);
     assertStatus(await publish(api, path, 5, "fold"), 204);
     await api.append(path, TEXT, "!");
     store.fail("put", "unavailable", 100);

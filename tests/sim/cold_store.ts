@@ -5,7 +5,7 @@
  * @module
  */
 
-import { type Clock, pause } from "../../io/mod.ts";
+import type { Clock } from "../../io/mod.ts";
 import {
   type ByteParts,
   ColdError,
@@ -62,8 +62,6 @@ export interface BucketFaults {
   readonly silent: Set<number>;
   /** Nodes that may only read. */
   readonly readOnly: Set<number>;
-  /** By node: the bytes that it can upload in a second, if its route is slow. */
-  readonly uploadRates: Map<number, number>;
 }
 
 /** Options of a {@linkcode SimBucket}. */
@@ -118,7 +116,6 @@ export class SimBucket {
     cutOff: new Set(),
     silent: new Set(),
     readOnly: new Set(),
-    uploadRates: new Map(),
   };
   /** Unlike faults, this outlasts {@linkcode SimBucket.heal}. */
   noise: BucketNoise | undefined;
@@ -163,7 +160,6 @@ export class SimBucket {
     faults.isDown = faults.isFull = false;
     faults.fails = faults.failsLate = faults.drags = 0;
     for (const nodes of [faults.cutOff, faults.silent, faults.readOnly]) nodes.clear();
-    faults.uploadRates.clear();
   }
 
   /** Stores an object. Only for {@linkcode SimBucketStore}. */
@@ -279,7 +275,7 @@ class SimBucketStore implements ColdStore {
         throw new ColdError("denied", this.name, key, "access denied");
       }
       this.bucket.put(key, bytes);
-    }, size);
+    });
   }
 
   async get(
@@ -334,14 +330,9 @@ class SimBucketStore implements ColdStore {
     key: string,
     signal: AbortSignal | undefined,
     work: () => T,
-    sentBytes = 0,
   ): Promise<T> {
     const { bucket, node, process } = this;
-    const attempt = (signal: AbortSignal | undefined) => {
-      const send = () => bucket.request({ node, process, key }, signal, work);
-      const rate = bucket.faults.uploadRates.get(node);
-      return rate ? pause(process, 1_000 * sentBytes / rate, signal).then(send) : send();
-    };
+    const attempt = (signal?: AbortSignal) => bucket.request({ node, process, key }, signal, work);
     return this.#requests?.ask(key, { signal }, attempt) ?? attempt(signal);
   }
 }

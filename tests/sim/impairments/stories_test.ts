@@ -79,6 +79,16 @@ storyTest("an outage of S3 moves no leader, and all nodes stay ready", {}, async
   assert.ok(bucket.keys().some((key) => key.includes("/probes/")), "the nodes have probed");
 });
 
+storyTest(
+  "S3 that throttles and is often slow for all nodes moves no leader",
+  { plan: { storeNoise: { throttles: 0.1, drags: 0.1 } } },
+  async ({ site }) => {
+    const terms = termsOf(site);
+    await site.pause(60_000);
+    assert.deepEqual(termsOf(site), terms);
+  },
+);
+
 storyTest("a healthy cluster doesn't probe its store", {}, ({ site }) => {
   assert.deepEqual(site.buckets.at(BUCKET).keys().filter((key) => key.includes("/probes/")), []);
   return Promise.resolve();
