@@ -13,7 +13,7 @@
 
 import { Buffer } from "node:buffer";
 import type { Group } from "../../group/mod.ts";
-import { type Clock, messageOf, type Random } from "../../io/mod.ts";
+import { type Clock, messageOf, pause, type Random } from "../../io/mod.ts";
 import type { BackupFile, BackupObjects } from "../../protocol/mod.ts";
 import {
   lifeInKey,
@@ -60,6 +60,8 @@ import type { OwnBackups } from "./own_backups.ts";
 import { Savepoints } from "./savepoints.ts";
 import { isWhole, StateFiles } from "./state_files.ts";
 
+/** A node that has just started can take a while to record its life in a slow store. */
+const LIFE = { waitMsMax: 15_000, pollMs: 500 };
 /** Bytes of a file that are read at a time. */
 const READ_BYTES = 1 << 20;
 /** How long the result of saving a group's state is remembered. */
@@ -307,8 +309,12 @@ export class GroupBackups {
     // The name of the saved state includes the id of the cluster's current life, to show later who
     // wrote it. Refresh the list of the store's users to get that id.
     await users?.refresh(signal);
-    if (users !== undefined && users.life === undefined) {
-      throw new Error("the store doesn't know this node yet");
+    const untilMs = clock.monotonicMs() + LIFE.waitMsMax;
+    while (users !== undefined && users.life === undefined) {
+      if (clock.monotonicMs() > untilMs) throw new Error("the store doesn't know this node yet");
+      await pause(clock, LIFE.pollMs, signal);
+      signal.throwIfAborted();
+      await users.refresh(signal);
     }
     const follows = known.length > 0 && !group.leads, askedMs = Math.floor(clock.wallMs());
     const failure = follows && await unlessAborted(Promise.resolve(group.catchUp()), signal);

@@ -46,20 +46,12 @@ Deno.test("backup, restore and recovery succeed while S3 throttles and is someti
 
   await using lost = await start();
   await ready(lost);
-  const { run, json } = operating(lost, { ...env, URSULA_COLD_S3_ENDPOINT: proxy.url });
+  const { json } = operating(lost, { ...env, URSULA_COLD_S3_ENDPOINT: proxy.url });
   await must(lost, "PUT", "/demo");
   await must(lost, "PUT", "/demo/a", JSON_TYPE, '["cold"]');
   await json("flush-cold", "--all");
   await must(lost, "POST", "/demo/a", JSON_TYPE, '["hot"]');
-  await eventually(
-    async () => {
-      const { code, stderr } = await run("backup");
-      if (code !== 0) assert.match(stderr, /doesn't know this node yet/);
-      return code === 0;
-    },
-    "the store knows the node",
-    READY_MS_MAX,
-  );
+  await json("backup");
   await json("backup", "verify", `s3://${s3.bucket}`);
   await json("restore", "/demo/a", "--as", "/demo/b", "--yes");
   await json("backup");
