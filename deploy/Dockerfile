@@ -21,9 +21,10 @@ WORKDIR /opt/ursula
 COPY . .
 
 # Install the packages of the lock file and build the server. It starts faster than from its source.
-RUN npm ci --ignore-scripts \
+RUN export npm_config_cache=/tmp/npm \
+    && npm ci --ignore-scripts \
     && node deploy/npm/build.js \
-    && rm -r deploy/npm
+    && rm -r deploy/npm /tmp/*
 RUN ln -s /opt/ursula/dist/npm/mod.js /usr/local/bin/ursula \
     && ln -s /opt/ursula/dist/npm/ctl/mod.js /usr/local/bin/ursulactl \
     # Earlier manifests start /tini and /opt/ursula/deploy/ursula.
