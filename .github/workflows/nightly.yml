@@ -50,3 +50,20 @@ jobs:
       - uses: ./.github/actions/rust
       # The same as `deno task test:long`, with the programs that .ci/run installs.
       - run: URSULA_TEST_LONG=1 .ci/run ${{ matrix.stages }}
+
+  deploy:
+    name: The image, the systemd unit, power cuts and a memory limit
+    runs-on: ubuntu-latest
+    container:
+      image: node:24-bookworm
+      # The tests create mount, process and network namespaces.
+      options: --init --privileged
+    timeout-minutes: 90
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          fetch-depth: 0
+      - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
+      - run: apt-get update
+      - run: apt-get install -y --no-install-recommends buildah iproute2 mmdebstrap qemu-system-x86
+      - run: npm run test:deploy

@@ -65,8 +65,6 @@ Deno.test({
       const append = { method: "POST", headers, body: "by name" };
       assert.equal(await statusOf(`${urls[1]}/v1/stream/a`, append), 204);
       assert.equal(await (await fetch(`${urls[2]}/v1/stream/a`)).text(), "by name");
-      assert.equal(await healthy(ports[0] ?? 0), 0, "deploy/healthy");
-      assert.equal(await healthy(ports[0] ?? 0, "/nowhere"), 1, "deploy/healthy /nowhere");
       // The nodes have replaced their shells, so they get the signal themselves.
       for (const pod of pods) pod.kill("SIGTERM");
       const late = setTimeout(() => pods.forEach(kill), STOP_MS_MAX);
@@ -101,15 +99,6 @@ async function statusOf(url: string, init?: RequestInit): Promise<number> {
   const { status, body } = await fetch(url, init);
   await body?.cancel();
   return status;
-}
-
-async function healthy(port: number, ...args: string[]): Promise<number> {
-  const { code } = await new Deno.Command(`${ROOT}deploy/healthy`, {
-    args,
-    env: { URSULA_LISTEN: `0.0.0.0:${port}` },
-    stderr: "null",
-  }).output();
-  return code;
 }
 
 function kill(pod: Deno.ChildProcess): void {

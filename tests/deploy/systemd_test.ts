@@ -4,32 +4,10 @@ import { EXIT_USAGE } from "../../node/config/cli.ts";
 import { readProjectFile } from "../conventions/source.ts";
 import { deployFile } from "./files.ts";
 
-const ANALYZE = "/usr/bin/systemd-analyze";
-
 /** Returns a setting of the unit. */
 async function setting(name: string): Promise<string | undefined> {
   return new RegExp(`^${name}=(.*)$`, "m").exec(await deployFile("ursula.service"))?.[1];
 }
-
-Deno.test({
-  name: "deploy/ursula.service is a unit (skipped where there is no systemd-analyze)",
-  ignore: !isThere(ANALYZE),
-  async fn() {
-    const folder = await Deno.makeTempDir({ prefix: "ursula-unit-" });
-    try {
-      // systemd also checks the program, which isn't installed here.
-      const unit = (await deployFile("ursula.service"))
-        .replace("ExecStart=ursula", "ExecStart=/bin/true");
-      const path = `${folder}/ursula.service`;
-      await Deno.writeTextFile(path, unit);
-      assert.equal(await verify(path), "");
-      await Deno.writeTextFile(path, unit.replace("Restart=on-failure", "Restart=sometimes"));
-      assert.match(await verify(path), /sometimes/, "it finds what is wrong");
-    } finally {
-      await Deno.remove(folder, { recursive: true });
-    }
-  },
-});
 
 Deno.test("deploy/ursula.service gives a node time to stop, and doesn't restart it after a disk failure", async () => {
   const fatal = /EXIT_FATAL = (\d+)/.exec(await readProjectFile("server/main.ts"))?.[1];
@@ -56,19 +34,3 @@ Deno.test("the files of deploy/ only use existing options", async () => {
     }
   }
 });
-
-/** Returns the problems of a unit according to systemd. */
-async function verify(path: string): Promise<string> {
-  const { stdout, stderr } = await new Deno.Command(ANALYZE, {
-    args: ["verify", "--man=no", path],
-  }).output();
-  return new TextDecoder().decode(stdout) + new TextDecoder().decode(stderr);
-}
-
-function isThere(path: string): boolean {
-  try {
-    return Deno.statSync(path).isFile;
-  } catch {
-    return false;
-  }
-}

@@ -1,6 +1,7 @@
 /**
  * Simulated machines for pages that need a cluster. Each one has an address of the loopback
  * interface and its own directory. The scripts in `machine/` replace `ssh`, `scp` and `systemctl`.
+ * The unit itself is tested in `tests/deploy/real/`.
  *
  * @module
  */
@@ -17,7 +18,7 @@ import { type Block, isAsSaid } from "./page.ts";
 const ROOT = fileURLToPath(new URL("../../", import.meta.url));
 const MACHINES = [1, 2, 3];
 /** Programs that must be replaced. */
-const STAND_INS = ["ursula", "ursulactl", "ssh", "scp", "systemctl", "mount"];
+const STAND_INS = ["ursula", "ursulactl", "ssh", "scp", "systemctl"];
 const BLOCK_MS_MAX = 240_000;
 const AGAIN_MS_MAX = 120_000;
 /** Most of these blocks start `ursulactl`, which takes CPU time from the nodes. */
