@@ -34,7 +34,7 @@ jobs:
           - simulated seeds sim sim-replicas
           - apps client contract manual python rust
           - sim-impaired unit scaling install node types docs publish format lint
-          - sim-floods
+          - sim-floods binary
           - long soak
     runs-on: ubuntu-latest
     container:
@@ -58,7 +58,7 @@ jobs:
       image: node:24-bookworm
       # The tests create mount, process and network namespaces.
       options: --init --privileged
-    timeout-minutes: 90
+    timeout-minutes: 180
     steps:
       - uses: actions/checkout@v5
         with:

@@ -18,7 +18,7 @@ const PACKAGES = [
   ...["curl", "e2fsprogs", "iproute2", "procps"],
 ];
 /** Emulation is slow, so this only ends what hangs. */
-export const PATIENCE_MS = 300_000;
+export const PATIENCE_MS = 600_000;
 
 /** Runs each line of its input as a script in Base64, and prints the exit code after the output. */
 const SHELL = `

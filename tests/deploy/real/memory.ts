@@ -23,6 +23,8 @@ const LOADS: readonly Load[] = [
   LARGEST_UPLOADS,
 ];
 const LOAD_MS_MIN = 45_000;
+/** With immediate retries, the emulated core does little but discard rejected bodies. */
+const RETRY_MS = 20_000;
 const STREAMS = 64;
 const TYPE = "application/octet-stream";
 const CGROUP = "/sys/fs/cgroup/system.slice/ursula.service";
@@ -60,6 +62,7 @@ async function overload(guest: Guest, pid: string, load: Load): Promise<void> {
   const open = () => {
     const socket = connect(guest.port, "127.0.0.1").setEncoding("latin1");
     const send = () => {
+      if (socket.destroyed) return;
       socket.write(
         `POST /v1/stream/${Math.floor(Math.random() * STREAMS)} HTTP/1.1\r\nHost: localhost\r\n` +
           `Content-Type: ${TYPE}\r\nContent-Length: ${body.length}\r\n\r\n`,
@@ -74,11 +77,14 @@ async function overload(guest: Guest, pid: string, load: Load): Promise<void> {
         const status = /HTTP\/1\.1 (\d+)/.exec(head)?.[1] ?? head;
         statuses[status] = (statuses[status] ?? 0) + 1;
         if (/^connection: close/im.test(head)) socket.destroy();
-        else send();
+        else setTimeout(send, status === "503" ? RETRY_MS : 0);
       }
     });
     // The server may reset the connection of an upload that it has rejected.
-    socket.on("error", () => {}).on("close", () => sockets.delete(socket));
+    socket.on("error", () => {}).on(
+      "close",
+      () => setTimeout(() => sockets.delete(socket), RETRY_MS),
+    );
     sockets.add(socket);
     for (let sent = 0; sent < load.pipelined; sent++) send();
   };
