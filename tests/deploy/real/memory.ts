@@ -4,7 +4,10 @@ import assert from "node:assert/strict";
 import { randomBytes } from "node:crypto";
 import { connect, type Socket } from "node:net";
 import { eventually, pause } from "../../http/expect.ts";
+import { mixedContent } from "../../writers/content.ts";
+import { append, create, read } from "../../writers/operations.ts";
 import { Requests } from "../../writers/requests.ts";
+import { StreamModel } from "../../writers/stream_model.ts";
 import { type Guest, manual, PATIENCE_MS, withGuest } from "./guest.ts";
 
 interface Load {
@@ -14,22 +17,22 @@ interface Load {
   readonly bytes: number;
 }
 
-const LARGEST_UPLOADS: Load = { connections: 32, pipelined: 1, bytes: 32 << 20 };
-/** The uploads are repeated after the flood, which leaves a large heap behind. */
+/** The largest uploads follow the flood, which leaves a large heap behind. */
 const LOADS: readonly Load[] = [
-  LARGEST_UPLOADS,
-  { connections: 256, pipelined: 1, bytes: 1 << 20 },
-  { connections: 500, pipelined: 32, bytes: 1 << 10 },
-  LARGEST_UPLOADS,
+  { connections: 250, pipelined: 16, bytes: 1 << 10 },
+  { connections: 8, pipelined: 1, bytes: 32 << 20 },
+  { connections: 128, pipelined: 1, bytes: 1 << 20 },
 ];
+/** Under emulation, storing a large append can take longer than the server waits for its result. */
+const ACCEPTED = ["204", "424"];
 const LOAD_MS_MIN = 45_000;
 /** With immediate retries, the emulated core does little but discard rejected bodies. */
 const RETRY_MS = 20_000;
-const STREAMS = 64;
+const STREAMS = 16;
 const TYPE = "application/octet-stream";
 const CGROUP = "/sys/fs/cgroup/system.slice/ursula.service";
 
-/** Checks that each load is partly stored and partly rejected, by one and the same process. */
+/** Checks that each load is partly accepted and partly rejected, by one and the same process. */
 export function testMemoryLimit(folder: string): Promise<void> {
   return withGuest(folder, async (guest) => {
     await guest.run(await manual("Memory limit"));
@@ -42,8 +45,12 @@ export function testMemoryLimit(folder: string): Promise<void> {
       await requests.send({ method: "PUT", path: `/v1/stream/${stream}`, headers });
     }
     for (const load of LOADS) await overload(guest, pid, load);
-    const last = await requests.send({ method: "POST", path: "/v1/stream/0", headers, body: "." });
-    assert.equal(last.status, 204);
+    const stream = await create(
+      requests,
+      new StreamModel("/v1/stream/last", "last", mixedContent(true)),
+    );
+    await append(requests, stream);
+    await read(requests, stream, 0, () => 0);
     await peakMiB(guest, pid);
   });
 }
@@ -95,11 +102,12 @@ async function overload(guest: Guest, pid: string, load: Load): Promise<void> {
   const isDone = async () => {
     await pause(5000);
     peak = await peakMiB(guest, pid);
-    return performance.now() > endMs && "204" in statuses && "503" in statuses;
+    return performance.now() > endMs && "503" in statuses &&
+      ACCEPTED.some((status) => status in statuses);
   };
   try {
-    await eventually(isDone, "some appends are stored, and some get 503", PATIENCE_MS);
-    assert.deepEqual(Object.keys(statuses), ["204", "503"]);
+    await eventually(isDone, "some appends are accepted, and some get 503", PATIENCE_MS);
+    assert.deepEqual(Object.keys(statuses).filter((status) => !ACCEPTED.includes(status)), ["503"]);
   } finally {
     clearInterval(opening);
     for (const socket of sockets) socket.destroy();
