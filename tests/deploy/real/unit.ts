@@ -17,13 +17,10 @@ export function testUnit(folder: string): Promise<void> {
     assert.equal(await guest.run("systemd-analyze verify --man=no ursula.service"), "");
 
     console.log("the old unit");
+    const oldUnit = await run(ROOT, ["git", "show", OLD_UNIT]);
     await guest.run(`
       userdel ursula
-      cat > /etc/systemd/system/ursula.service <<'END'\n${await run(ROOT, [
-      "git",
-      "show",
-      OLD_UNIT,
-    ])}END
+      cat > /etc/systemd/system/ursula.service <<'END'\n${oldUnit}END
       systemctl daemon-reload`);
     await guest.run(setUp.code);
     await guest.ready();
@@ -34,6 +31,14 @@ export function testUnit(folder: string): Promise<void> {
     await guest.run(await manual("Replace the systemd unit", "docs/reference/upgrade.md"));
     await assertServes(guest, "http");
     await guest.run(backUp.code);
+
+    console.log("data that systemd couldn't move");
+    await guest.run(`
+      systemctl stop ursula
+      install -D -t /var/lib/private/ursula /var/lib/ursula/identity.json
+      if systemctl start ursula; then exit 1; fi
+      systemctl stop ursula
+      rm -r /var/lib/private/ursula`);
 
     console.log("a data disk, another directory and a private key");
     await guest.run(`
@@ -59,11 +64,12 @@ export function testUnit(folder: string): Promise<void> {
     const stop = "systemctl stop ursula; systemctl show ursula -P Result";
     assert.equal(await guest.run(stop), "success");
 
-    console.log("a recovery from a directory that root has made");
+    console.log("a recovery from the backup, which only root can read");
     await guest.run(`
-      cd /var/lib/ursula
-      files=$(ls) && mkdir old && mv $files old
-      echo URSULA_RECOVER=/var/lib/ursula/old >> /etc/ursula/ursula.env
+      rm -r /var/lib/ursula/*
+      cp -a /var/backups/ursula /var/lib/ursula/backup
+      chown -R --reference=/var/lib/ursula /var/lib/ursula
+      echo URSULA_RECOVER=/var/lib/ursula/backup >> /etc/ursula/ursula.env
       systemctl start ursula`);
     await assertServes(guest, "https");
     const requires = await guest.run("systemctl show ursula -P Requires");
