@@ -51,7 +51,9 @@ export interface SubscriptionOutcome {
  * can be a standby with the only good data.
  */
 const ADVICE: Readonly<Record<ConflictKind, string | undefined>> = {
-  other: "to replace what the target has, add --overwrite, or choose other names",
+  other:
+    "choose other names; --overwrite would delete all messages that only the target has, in every " +
+    "selected stream, so only use it on single streams that you have checked",
   diverged: "the target may have the only copy of some messages, so see docs/copy.md#conflicts",
   written: "do not run this again, unless you want to discard the new writes to these streams",
   deleted: undefined,
@@ -215,8 +217,8 @@ export class Report {
     await line(deleted, `${plural(deleted, "stream")} deleted, as in the source`);
     await line(
       kept,
-      `${plural(kept, "stream")} still there and left alone; to roll back to the backup, add ` +
-        "--overwrite",
+      `${plural(kept, "stream")} still there and left alone; to roll back to the backup, which ` +
+        "deletes their newer messages, add --overwrite",
     );
     const lacksCursors = this.omissions.size > 0 || !keepsIds;
     if (!wakes && written.length > 0 && lacksCursors) {

@@ -109,7 +109,7 @@ Deno.test("copy overwrites nothing unasked, and wakes no workers unasked", async
   const first = await copy();
   assert.equal(first.code, 1);
   assert.match(first.stdout, /^\/jobs\/taken: another stream has this name$/m);
-  assert.match(first.stderr, /2 streams not copied; .*--overwrite/);
+  assert.match(first.stderr, /2 streams not copied; .*--overwrite would delete .* in every/);
   assert.deepEqual([
     await textAt(to, "/jobs/taken"),
     await textAt(to, "/jobs/free"),
