@@ -93,7 +93,10 @@ export async function status(context: Context): Promise<void> {
     await screen.line(`${name} ${VERBS[state] ?? `is ${state}`}: ${reason}`);
   }
   for (const { id } of state.nodes) {
-    const text = impairmentsText(impairmentsOf(state.nodes, id));
+    const warned = warnings.filter(({ node_id }) => node_id === id).map(({ code }) => code);
+    const text = impairmentsText(
+      impairmentsOf(state.nodes, id).filter((one) => !warned.includes(one)),
+    );
     if (text !== "") await screen.line(`node ${id} is impaired: ${text}`, "yellow");
   }
   if (health.commands.length > 0 && silent.some(({ id }) => id && health.nodes.includes(id))) {

@@ -70,13 +70,13 @@ export const BACKUP_ROUTES: readonly AdminRoute[] = [
       GET: {
         id: "listBackups",
         purpose: "List backups",
-        handle: withBackups(list),
+        handle: withStore(list),
         responses: { 200: json("The backups, newest first.", BACKUP_LIST) },
       },
       POST: {
         id: "beginBackup",
         purpose: "Start a backup that is kept until you delete it",
-        handle: withBackups(begin),
+        handle: withStore(begin),
         parameters: [
           inQuery(
             "request",
@@ -118,7 +118,7 @@ export const BACKUP_ROUTES: readonly AdminRoute[] = [
       POST: {
         id: "verifyBackup",
         purpose: "Start verifying all files of a backup",
-        handle: withBackups(verify),
+        handle: withStore(verify),
         parameters: [BACKUP],
         responses: { 202: json("The verification has started.", OPERATION_STATUS) },
       },
@@ -132,7 +132,7 @@ export const BACKUP_ROUTES: readonly AdminRoute[] = [
       POST: {
         id: "holdBackup",
         purpose: "Keep a backup for ten minutes while you read it, and get its manifest",
-        handle: withBackups(hold),
+        handle: withStore(hold),
         details: "Repeat the request to keep it longer.",
         parameters: [BACKUP, READER],
         responses: {
@@ -178,7 +178,7 @@ export const BACKUP_ROUTES: readonly AdminRoute[] = [
       GET: {
         id: "getBackupFile",
         purpose: "Get a file of a backup",
-        handle: withBackups((backups, { key, search }) => {
+        handle: withStore((backups, { key, search }) => {
           const query = new URLSearchParams(search);
           return query.has("objects") ? objects(backups, key) : file(backups, key, query);
         }),
@@ -245,6 +245,13 @@ function withBackups<Request>(
       return failure({ failed: reason.kind, message: reason.message });
     }
   };
+}
+
+/** {@linkcode withBackups} for a request that another node should serve if the store fails here. */
+function withStore<Request>(
+  handle: (backups: Backups, request: Request) => MaybePromise<Reply>,
+): (target: OnNode<"backups">, request: Request) => Promise<Reply> {
+  return withBackups((backups, request) => backups.unlessImpaired(() => handle(backups, request)));
 }
 
 async function list(backups: Backups): Promise<Reply> {

@@ -1,5 +1,7 @@
+import type { MaybePromise } from "../../group/mod.ts";
 import { BackgroundTask, backoffMs, logFailure, type LogLine, messageOf } from "../../io/mod.ts";
 import { Serial } from "../../io/serial.ts";
+import { FITNESS } from "../../peer/mod.ts";
 import {
   type BackupManifest,
   type BackupSummary,
@@ -21,6 +23,7 @@ import {
 } from "../../storage/backups/mod.ts";
 import { ColdError, type Life } from "../../storage/cold/mod.ts";
 import { Operations } from "../operations.ts";
+import { withDeadline } from "../routing/retry.ts";
 import { type BackupKind, type BackupParts, makeBackup, type NewBackup } from "./make_backup.ts";
 import { VerificationTurns } from "./shared_files.ts";
 import { StoredFiles } from "./stored_files.ts";
@@ -31,6 +34,7 @@ const CHECK_MS = 5_000;
 const FIRST_MS = 60_000;
 /** Pause after a failed automatic backup. It doubles with each failure, up to the interval. */
 const RETRY_MS = 5_000;
+const IMPAIRED_POLL_MS = 1_000;
 /** Timeout for a backup if each node has its own store. */
 const OWN_BACKUP_MS_MAX = 3_600_000;
 
@@ -54,6 +58,8 @@ export interface BackupsOptions extends BackupParts {
   readonly local: GroupAccess;
   /** Tracks who else uses the shared cold store; undefined if each node has its own store. */
   readonly users: BackupUsers | undefined;
+  /** Returns whether the store fails on this node, although it works on others. */
+  readonly failsHere?: () => boolean;
 }
 
 /**
@@ -114,6 +120,25 @@ export class Backups {
       const needs = "--cold-backend s3 and a --backup-interval";
       options.log(`--backup-retention has no effect: automatic backups need ${needs}`, "warn");
     }
+  }
+
+  /**
+   * Runs an operator's request, and gives up once the shared store is found to fail on this node
+   * alone, so that the caller can ask another node.
+   *
+   * @throws ColdError
+   */
+  async unlessImpaired<T>(work: () => MaybePromise<T>): Promise<T> {
+    const { clock, store, failsHere } = this.#options;
+    if (store === undefined) return await work();
+    let running: Promise<[T]> | undefined;
+    while (!failsHere?.()) {
+      running ??= Promise.all([work()]);
+      const done = await withDeadline(clock, clock.monotonicMs() + IMPAIRED_POLL_MS, running);
+      if (done !== undefined) return done[0];
+    }
+    const detail = "the store only fails on this node; ask another one, with --url or --config";
+    throw new ColdError("unavailable", store.name, "", detail);
   }
 
   /** Returns this node's backup counters, and the times of the last and the next backup. */
@@ -377,7 +402,7 @@ export class Backups {
 export function backupsOf(
   { index, backups: setup }: ShardSetup,
   { clock, random }: Pick<BackupsOptions, "clock" | "random">,
-  { tier }: OpenShard,
+  { tier, shard }: OpenShard,
   access: GroupAccess,
   local: GroupAccess,
   log: LogLine,
@@ -385,5 +410,6 @@ export function backupsOf(
   if (index !== 0 || setup === undefined) return undefined;
   const store = tier?.store.isShared === true ? tier.store : undefined;
   const users = tier?.users;
-  return new Backups({ access, local, store, users, setup, clock, random, log });
+  const failsHere = (): boolean => shard.fitness.has(FITNESS.coldStore);
+  return new Backups({ access, local, store, users, failsHere, setup, clock, random, log });
 }

@@ -16,7 +16,7 @@ function givenNodes() {
   const random = new SimRandom(5);
   const bucket = new SimBucket({ clock, random, latencyMsMax: 10 });
   const lines: string[] = [];
-  const given = { leader: 0 };
+  const given = { leader: 0, isImpaired: false };
   const setup = {
     formation: FORMATION,
     clusterId: "ursula",
@@ -45,13 +45,15 @@ function givenNodes() {
     const local = { groupCount: 1, ask } as unknown as GroupAccess;
     const store = bucket.open(id, clock);
     const log = (line: string) => void lines.push(line);
-    return new Backups({ access, local, store, users: undefined, setup, clock, random, log });
+    const parts = { access, local, store, users: undefined, setup, clock, random, log };
+    return new Backups({ ...parts, failsHere: () => given.isImpaired });
   });
   return {
     clock,
     bucket,
     given,
     lines,
+    first: nodes[0] as Backups, // there are three
     ids: () => clock.until(listBackups(bucket.open(9, clock), FORMATION)),
     facts: () => nodes[given.leader]?.facts(),
     [Symbol.dispose]: () => nodes.forEach((node) => node.stop()),
@@ -90,4 +92,14 @@ Deno.test("facts() names no last backup while the store refuses everything", asy
   const { lastMs = 0, dueMs = 0, problem } = nodes.facts() ?? {};
   assert.ok(lastMs > beganMs + 20 * MINUTE && dueMs > nodes.clock.wallMs());
   assert.equal(problem, undefined);
+});
+
+Deno.test("an operator's request ends once the store is found to fail on this node", async () => {
+  using nodes = givenNodes();
+  const { clock, first, given } = nodes;
+  assert.deepEqual(await clock.until(first.unlessImpaired(() => first.list())), []);
+  clock.setTimer(5_000, () => given.isImpaired = true);
+  const hanging = first.unlessImpaired(() => new Promise(() => {}));
+  await assert.rejects(clock.until(hanging), /only fails on this node; ask another/);
+  await assert.rejects(first.unlessImpaired(() => assert.fail("it has run")), /ask another/);
 });

@@ -25,7 +25,7 @@ const FAILED_MS = 45_000;
 export type Direction = "put" | "get";
 
 interface StoreRequest {
-  readonly method: Direction | "stat";
+  readonly method: Direction | "other";
   readonly bytes: number;
   readonly sinceMs: number;
   failedMs?: number;
@@ -39,7 +39,7 @@ export class MonitoredStore extends ColdStoreWrapper {
   /** Large requests that are pending or have failed, with no similar success since; oldest first. */
   readonly #unproven = new Set<StoreRequest>();
   #failedMs = -Infinity;
-  readonly #succeededMs = { put: -Infinity, get: -Infinity, stat: -Infinity };
+  readonly #succeededMs = { put: -Infinity, get: -Infinity, other: -Infinity };
 
   constructor(inner: ColdStore, clock: Pick<Clock, "monotonicMs">) {
     super(inner);
@@ -86,7 +86,37 @@ export class MonitoredStore extends ColdStoreWrapper {
   }
 
   override stat(key: string, signal?: AbortSignal): Promise<ObjectStat | undefined> {
-    return this.#watch("stat", 0, super.stat(key, signal));
+    return this.#watch("other", 0, super.stat(key, signal));
+  }
+
+  override delete(key: string, signal?: AbortSignal): Promise<void> {
+    return this.#watch("other", 0, super.delete(key, signal));
+  }
+
+  override list(prefix: string, signal?: AbortSignal): AsyncIterable<string> {
+    return this.#watchEach(super.list(prefix, signal));
+  }
+
+  override listSizes(
+    prefix: string,
+    signal?: AbortSignal,
+  ): AsyncIterable<[string, number]> | undefined {
+    const sizes = super.listSizes(prefix, signal);
+    return sizes && this.#watchEach(sizes);
+  }
+
+  /** Only counts the waits for the store, and not the time that the caller takes between items. */
+  async *#watchEach<T>(items: AsyncIterable<T>): AsyncGenerator<T> {
+    const iterator = items[Symbol.asyncIterator]();
+    try {
+      for (;;) {
+        const next = await this.#watch("other", 0, iterator.next());
+        if (next.done) return;
+        yield next.value;
+      }
+    } finally {
+      await iterator.return?.();
+    }
   }
 
   async #watch<T>(method: StoreRequest["method"], bytes: number, result: Promise<T>): Promise<T> {
