@@ -12,16 +12,14 @@ import { type Guest, manual, PATIENCE_MS, withGuest } from "./guest.ts";
 
 interface Load {
   readonly connections: number;
-  /** Appends in flight on each connection. */
-  readonly pipelined: number;
   readonly bytes: number;
 }
 
 /** The largest uploads follow the flood, which leaves a large heap behind. */
 const LOADS: readonly Load[] = [
-  { connections: 250, pipelined: 16, bytes: 1 << 10 },
-  { connections: 8, pipelined: 1, bytes: 32 << 20 },
-  { connections: 128, pipelined: 1, bytes: 1 << 20 },
+  { connections: 2_000, bytes: 4 << 10 },
+  { connections: 8, bytes: 32 << 20 },
+  { connections: 128, bytes: 1 << 20 },
 ];
 /** Under emulation, storing a large append can take longer than the server waits for its result. */
 const ACCEPTED = ["204", "424"];
@@ -65,7 +63,7 @@ async function peakMiB(guest: Guest, pid: string): Promise<number> {
 async function overload(guest: Guest, pid: string, load: Load): Promise<void> {
   const body = randomBytes(load.bytes), statuses: Record<string, number> = {};
   const sockets = new Set<Socket>();
-  // Unlike `fetch`, a socket can pipeline, and gets a response that precedes the end of its request.
+  // Unlike `fetch`, a socket gets a response that precedes the end of its request.
   const open = () => {
     const socket = connect(guest.port, "127.0.0.1").setEncoding("latin1");
     const send = () => {
@@ -93,7 +91,7 @@ async function overload(guest: Guest, pid: string, load: Load): Promise<void> {
       () => setTimeout(() => sockets.delete(socket), RETRY_MS),
     );
     sockets.add(socket);
-    for (let sent = 0; sent < load.pipelined; sent++) send();
+    send();
   };
   // One at a time, because qemu's port has a backlog of one connection.
   const opening = setInterval(() => sockets.size < load.connections && open(), 20);
