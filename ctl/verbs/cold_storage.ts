@@ -1,7 +1,7 @@
 import type { ColdFlushed } from "../../protocol/mod.ts";
 import type { Cluster } from "../cluster.ts";
 import type { Context } from "../context.ts";
-import { CliError, UsageError } from "../errors.ts";
+import { UsageError } from "../errors.ts";
 import { plural } from "../output.ts";
 import { parseStreamName } from "../streams.ts";
 import { askInTurn } from "../turns.ts";
