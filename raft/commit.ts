@@ -74,7 +74,9 @@ function membershipCommitted<P extends Payload>(core: Core<P>, membership: Membe
   // First, it sends its remaining entries and asks another voter to take over.
   flushAppends(core);
   const heir = mostCaughtUpVoter(core);
-  if (heir !== undefined) {
+  // A second candidate would split the vote with a target that is known to have the whole log.
+  const hasCandidate = core.config.expectsReordering && core.transfer?.asked;
+  if (heir !== undefined && !hasCandidate) {
     core.send({ type: "timeout_now", from: core.id, to: heir, term: core.term });
   }
   core.becomeFollower(core.term, undefined);

@@ -73,6 +73,16 @@ export interface RaftConfig<P extends Payload> {
   readonly nowMs: number;
   /** Whether a leader with a lease serves reads directly, without a heartbeat round. */
   readonly readLease: boolean;
+  /**
+   * Whether no member of the group ever uses `readLease`. A member then takes part in leadership
+   * transfers right after its start. Default: false.
+   */
+  readonly isLeaseFree?: boolean | undefined;
+  /**
+   * Whether messages routinely overtake each other. That is always safe, but with this setting it
+   * doesn't stall replication or transfers, which take one more round trip. Default: false.
+   */
+  readonly expectsReordering?: boolean | undefined;
 }
 
 /**
@@ -91,6 +101,7 @@ export function checkConfig<P extends Payload>(config: RaftConfig<P>): void {
     leaseDriftMs >= 0 && leaseDriftMs < electionTimeoutMs,
     "leaseDriftMs lies below electionTimeoutMs",
   );
+  invariant(!(config.readLease && config.isLeaseFree), "isLeaseFree excludes readLease");
   invariant(config.inflightEntriesMax > 0, "inflightEntriesMax is positive");
   for (let i = 0; i < entries.length; i++) {
     invariant(

@@ -74,7 +74,7 @@ export class Core<P extends Payload> {
 
   /** The current time: the highest `nowMs` that the caller has passed in. */
   nowMs: number;
-  /** When this member started. It doesn't vote during the first election timeout. */
+  /** When this member started. To protect leases, it doesn't vote for an election timeout. */
   readonly startedMs: number;
   /**
    * When this member last heard from a leader, of any term. It doesn't vote within an election

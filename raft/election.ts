@@ -22,8 +22,9 @@ export function delaysElection<P extends Payload>(core: Core<P>): boolean {
     core.nowMs - core.heardMs < RELUCTANCE * core.config.electionTimeoutMs;
 }
 
-function startedLately<P extends Payload>(core: Core<P>): boolean {
-  return core.nowMs - core.startedMs < core.config.electionTimeoutMs;
+/** Whether a lease that this member has granted before its start may still be valid. */
+function mayOweLease<P extends Payload>(core: Core<P>): boolean {
+  return !core.config.isLeaseFree && core.nowMs - core.startedMs < core.config.electionTimeoutMs;
 }
 
 /** Sends pre-vote requests (dissertation §9.6). A sole voter starts the election at once. */
@@ -153,12 +154,12 @@ function lose<P extends Payload>(core: Core<P>): void {
 
 /**
  * Answers a vote request (paper §5.2, §5.4.1). Ignores it while a leader may have a lease, unless
- * the leader itself asked for the election. Always ignores it during the first election timeout
- * after the start.
+ * the leader itself asked for the election. In a group with leases, always ignores it during the
+ * first election timeout after the start.
  */
 export function onVote<P extends Payload>(core: Core<P>, message: Vote): void {
   if (message.term >= core.term) {
-    if (startedLately(core) || (!message.transfer && heardLately(core))) return;
+    if (mayOweLease(core) || (!message.transfer && heardLately(core))) return;
     if (message.term > core.term) core.becomeFollower(message.term, undefined);
   }
   const granted = message.term === core.term &&
@@ -201,6 +202,6 @@ export function onVoteResponse<P extends Payload>(core: Core<P>, message: VoteRe
 /** Starts an election because the leader has asked for it. */
 export function onTimeoutNow<P extends Payload>(core: Core<P>, message: TimeoutNow): void {
   if (message.term !== core.term || core.role === "leader") return;
-  if (!core.promotable || startedLately(core)) return;
+  if (!core.promotable || mayOweLease(core)) return;
   campaign(core, true);
 }

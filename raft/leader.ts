@@ -5,7 +5,7 @@ import { heartbeatsConfirmed } from "./read_index.ts";
 import { probeLoss } from "./replication.ts";
 import { askToTakeOver } from "./transfer.ts";
 import type { Progress } from "./tracker/progress.ts";
-import type { Payload } from "./types.ts";
+import type { MemberId, Payload } from "./types.ts";
 
 /**
  * Records that the leader has heard from member `from`, and returns that member's replication
@@ -33,6 +33,8 @@ export function onAppendReject<P extends Payload>(core: Core<P>, message: Append
   if (progress === undefined) return;
   const hint = core.log.lastAtOrBelowTerm(message.hintIndex, message.hintTerm);
   if (progress.refused(message.rejected, hint)) core.replicationWanted = true;
+  // The rejection may only look stale, because the acknowledgement of earlier entries overtook it.
+  else if (core.config.expectsReordering) probeInflight(core, progress);
 }
 
 /** Handles the reply to a heartbeat. */
@@ -56,11 +58,20 @@ export function onHeartbeatResponse<P extends Payload>(
 function recoverLostAppends<P extends Payload>(core: Core<P>, progress: Progress): void {
   const stuck = progress.match === progress.matchAtHeartbeat;
   progress.matchAtHeartbeat = progress.match;
-  if (progress.state === "probe") {
-    progress.probing = false;
-  } else if (progress.state === "replicate" && stuck && progress.inflights.entries > 0) {
-    // mark: a leader probes a follower whose appends were lost
-    probeLoss(core, progress);
-  }
+  if (stuck || progress.state === "probe") probeNow(core, progress.id);
   core.replicationWanted = true;
+}
+
+/** Finds out what a member lacks, such as after its restart, without waiting for a heartbeat. */
+export function probeNow<P extends Payload>(core: Core<P>, id: MemberId): void {
+  const progress = core.tracker.get(id);
+  if (progress?.state === "probe") progress.probing = false;
+  else if (progress !== undefined) probeInflight(core, progress);
+  core.replicationWanted = true;
+}
+
+function probeInflight<P extends Payload>(core: Core<P>, progress: Progress): void {
+  if (progress.state !== "replicate" || progress.inflights.entries === 0) return;
+  // mark: a leader probes a follower whose appends were lost
+  probeLoss(core, progress);
 }

@@ -5,6 +5,7 @@ import { checkConfig, type RaftConfig } from "./config.ts";
 import { Core, type Fetch, type Role } from "./core.ts";
 import { heardLately, preCampaign } from "./election.ts";
 import { invariant } from "./invariant.ts";
+import { probeNow } from "./leader.ts";
 import {
   isJoint,
   isMember,
@@ -159,6 +160,8 @@ export class Raft<P extends Payload> {
     if (to === core.id) return this.#refused("unchanged");
     if (!core.membership.voters.includes(to)) return this.#refused("invalid");
     beginTransfer(core, to);
+    // Proposals have stopped, so no further append would reveal a gap in the target's log.
+    if (core.config.expectsReordering) probeNow(core, to);
     return undefined;
   }
 

@@ -1,4 +1,5 @@
 import type { Core } from "./core.ts";
+import { isJoint } from "./membership.ts";
 import type { MemberId, Payload } from "./types.ts";
 
 /**
@@ -15,12 +16,17 @@ export function beginTransfer<P extends Payload>(core: Core<P>, to: MemberId): v
  * Asks the target to start an election once all entries were sent to it. The leader doesn't wait
  * for acknowledgements, so the target can sync the entries together with its vote. If some are
  * lost, members with a longer log refuse to vote for it.
+ *
+ * If the request could overtake the entries, the leader does wait until the target has its final
+ * entry. A joint membership is never final, because the leader appends another entry to end it.
  */
 export function askToTakeOver<P extends Payload>(core: Core<P>): void {
   const { transfer } = core;
   if (transfer === undefined || transfer.asked) return;
   const progress = core.tracker.get(transfer.to);
   if (progress?.state !== "replicate" || progress.full || progress.next <= core.log.last) return;
+  const isComplete = progress.match === core.log.last && !isJoint(core.membership);
+  if (core.config.expectsReordering && !isComplete) return;
   transfer.asked = true;
   // Disable leases for the rest of this term. The request below can arrive at any later time, and
   // starts an election in which members vote without waiting for the lease to end.

@@ -183,7 +183,8 @@ export interface Member<Result> {
   ): Promise<Outcome<void>>;
   /**
    * Asks another voter to take over, and returns whether the attempt has begun. Proposals are
-   * `busy` until it succeeds, or for one election timeout. Only for the leader.
+   * `busy` until it succeeds, which takes a few round trips if the voter is up to date, or for one
+   * election timeout. Only for the leader.
    */
   transferLeadership(to: string): boolean;
   /** Returns this member's view of the group. */

@@ -97,7 +97,9 @@ export function configOf(
     heartbeatIntervalMs: electionTimeoutMs / 10,
     // Read leases are off, so that no guarantee depends on the caller's clock.
     readLease: false,
+    isLeaseFree: true,
     leaseDriftMs: 0,
+    expectsReordering: true,
     inflightEntriesMax: WAITING_ENTRIES_MAX,
     inflightBytesMax: 4 * MIB,
     messageBytesMax: MIB,

@@ -46,6 +46,13 @@ Deno.test("simulate() violates no property of the paper's figure 3, and the clus
   }
 });
 
+Deno.test("simulate() violates none of them with the library's settings", () => {
+  const settings = { readLease: false, isLeaseFree: true, expectsReordering: true };
+  let confirmed = 0;
+  for (let seed = 0; seed < SEEDS / 2; seed++) confirmed += simulate(seed, settings).confirmed;
+  assert.ok(confirmed > SEEDS, "reads are checked");
+});
+
 Deno.test("simulate() always has the same result for a seed", () => {
   assert.deepEqual(run(7), run(7));
 });
