@@ -31,7 +31,7 @@ function stepInAnyTerm<P extends Payload>(core: Core<P>, message: Message<P>): b
 }
 
 /** Whether only leaders send this message. */
-function isFromLeader<P extends Payload>(message: Message<P>): boolean {
+export function isFromLeader<P extends Payload>(message: Message<P>): boolean {
   switch (message.type) {
     case "append":
     case "commit":

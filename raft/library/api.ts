@@ -59,7 +59,8 @@ export interface MemberOptions<Result> {
   readonly id: string;
   /**
    * The voters of a new group, including `id`, and the same on each of them. Empty for a member
-   * that joins an existing group. Only used while the storage is empty.
+   * that joins an existing group. Only used while the storage is empty. They are recorded as the
+   * group's founders, whose order doesn't matter.
    */
   readonly voters: readonly string[];
   /** The state machine to replicate. It must be in its initial state, the same on all members. */
@@ -193,8 +194,9 @@ export interface Member<Result> {
   close(): Promise<void>;
   /**
    * Resolves after {@linkcode close}. Rejects if the member has closed itself, because its storage
-   * or state machine has failed, or it has noticed a loss of committed entries. Unless you handle
-   * that, it ends the process, like any unhandled rejection.
+   * or state machine has failed, it has noticed a loss of committed entries, or a group with other
+   * founders has added it. Unless you handle that, it ends the process, like any unhandled
+   * rejection.
    */
   readonly closed: Promise<void>;
 }

@@ -15,6 +15,7 @@ import type {
   StateMachine,
   Status,
 } from "./api.ts";
+import { areSame, describeConflict, reactionToStranger } from "./founders.ts";
 import {
   configOf,
   type Settings,
@@ -44,6 +45,7 @@ export async function startMember<Result>(options: MemberOptions<Result>): Promi
   const log = new StoredLog(group, id);
   let snapshot = log.load(await storage.load());
   if (snapshot === undefined) {
+    if (voters.length > 0) log.founders = voters.toSorted();
     const membership = { voters: [...voters], outgoing: [], learners: [] };
     snapshot = { mark: { index: 0, term: 0, membership }, state: serialize(stateMachine) };
     await storage.replace(log.compact(snapshot));
@@ -146,6 +148,8 @@ class Driver<Result> implements Member<Result> {
     const { group, id, now } = this.#settings;
     let content = unwrap(message, group, id);
     if (this.#isClosed) return;
+    const ours = this.#log.founders, theirs = content.founders;
+    if (ours && theirs && !areSame(ours, theirs)) return this.#onStranger(content, ours, theirs);
     this.#checkPossible(content);
     if (content.type === "snapshot") {
       // Copy the mark to get a unique key for `#received`: the same message object can arrive again
@@ -155,13 +159,25 @@ class Driver<Result> implements Member<Result> {
       content = { ...content, mark };
     }
     try {
+      const wasEmpty = this.#raft.lastIndex === 0;
       this.#raft.step(content, now());
+      // Only the source of a member's first entries proves which group its log belongs to.
+      if (wasEmpty && this.#raft.lastIndex > 0) this.#log.founders ??= theirs;
       const { halted } = this.#raft;
       if (halted !== undefined) throw new Error(`raft: ${HALTS[halted]}`);
       this.#schedule();
     } catch (error) {
       this.#fail(error);
     }
+  }
+
+  /** Handles a message from a group with the same name, but other founders. */
+  #onStranger(content: Content, ours: readonly string[], theirs: readonly string[]): void {
+    const reaction = reactionToStranger(this.#raft, content, theirs, this.#settings);
+    if (reaction === "ignore") return;
+    const conflict = describeConflict(this.#settings.group, content, ours, theirs);
+    if (reaction === "throw") throw new TypeError(conflict);
+    this.#fail(new Error(conflict));
   }
 
   /** Rejects the messages that a leader can only get if the group is set up wrongly. */
@@ -380,7 +396,9 @@ class Driver<Result> implements Member<Result> {
     if (content === undefined) return;
     const { send, group } = this.#settings;
     // Ignore errors of the transport, because Raft retransmits lost messages.
-    new Promise((resolve) => resolve(send(wrap(content, group)))).catch(() => {});
+    new Promise((resolve) => resolve(send(wrap(content, group, this.#log.founders)))).catch(
+      () => {},
+    );
   }
 
   /**

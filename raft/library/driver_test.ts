@@ -73,6 +73,9 @@ Deno.test("receive() rejects bad messages, and the member carries on", async () 
     [{ from: leaderId }, /also has the id/],
     [{ type: "constructor" }, /expected a message/],
     [{ match: null }, /malformed field match/],
+    ...[null, "a", [], [1], ["b", "a"], ["a", "a"]].map((
+      founders,
+    ): [object, RegExp] => [{ founders }, /malformed field founders/]),
     [{ match: 99 }, /don't exist/],
     [{ type: "commit", commit: 0 }, /also leads/],
   ];

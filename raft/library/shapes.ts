@@ -48,6 +48,11 @@ const isPosition = objectOf({ index: isCount, term: isCount });
 export const isIdSet: Check = (value) =>
   isNames(value) && new Set(value as string[]).size === (value as string[]).length;
 
+/** Accepts the founders of a group: at least one id, in ascending order. */
+export const isFounders: Check = (value) =>
+  isNames(value) && (value as string[]).length > 0 &&
+  (value as string[]).every((id, i, ids) => (ids[i - 1] ?? "") < id);
+
 /** Validates a snapshot's metadata. Rejects the flag `dropped`, which marks a removed member. */
 export const isMark: Check = objectOf({
   index: isCount,

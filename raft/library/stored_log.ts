@@ -5,6 +5,7 @@ import {
   fieldOf,
   isCount,
   isEntry,
+  isFounders,
   isMark,
   isName,
   isString,
@@ -29,6 +30,8 @@ interface LogRecord extends StoredRecord {
   readonly votedFor?: string | undefined;
   /** The snapshot that the log starts from, and whose log it is. Only the first record has this. */
   readonly base?: Snapshot & { readonly group: string; readonly id: string };
+  /** Only in the first record since they are known, and in each record with a `base`. */
+  readonly founders?: readonly string[];
   /** Log entries. They replace all stored entries from the index of the first one on. */
   readonly entries: readonly Entry<string>[];
 }
@@ -37,6 +40,7 @@ const RECORD: Shape = {
   term: isCount,
   votedFor: optional(isName),
   base: optional(objectOf({ group: isName, id: isName, mark: isMark, state: isString })),
+  founders: optional(isFounders),
   entries: listOf(isEntry),
 };
 
@@ -45,6 +49,12 @@ export class StoredLog {
   readonly #group: string;
   readonly #id: string;
   #snapshotIndex = 0;
+  #hasRecordedFounders = false;
+  /**
+   * The group's founders, if known. Once set, they go into the next record. They aren't inferred
+   * from the first membership of 0.7.0, where members with different lists can share a group.
+   */
+  founders: readonly string[] | undefined;
   hardState: HardState = { term: 0, votedFor: undefined };
   /** The entries after the snapshot. */
   entries: Entry<string>[] = [];
@@ -69,7 +79,7 @@ export class StoredLog {
       }
       const wrong = wrongField(record, RECORD);
       if (wrong !== undefined) throw damaged(`has a malformed field ${wrong}`);
-      const { term, votedFor, base, entries } = record as LogRecord;
+      const { term, votedFor, base, founders, entries } = record as LogRecord;
       if (base !== undefined) {
         if (base.group !== this.#group || base.id !== this.#id) {
           throw damaged(`belongs to member "${base.id}" of group "${base.group}"`);
@@ -81,8 +91,10 @@ export class StoredLog {
         throw damaged("is out of order, or an earlier one is missing");
       }
       this.hardState = { term, votedFor };
+      this.founders ??= founders;
       this.#put(entries);
     }
+    this.#hasRecordedFounders = this.founders !== undefined;
     return snapshot;
   }
 
@@ -105,6 +117,7 @@ export class StoredLog {
   compact({ mark, state }: Snapshot): StoredRecord {
     this.entries = this.entries.slice(mark.index - this.#snapshotIndex);
     this.#snapshotIndex = mark.index;
+    this.#hasRecordedFounders = false;
     const base = { group: this.#group, id: this.#id, mark, state };
     const record: LogRecord = { ...this.#record([...this.entries]), base };
     return record;
@@ -112,7 +125,10 @@ export class StoredLog {
 
   #record(entries: readonly Entry<string>[]): LogRecord {
     const { term, votedFor } = this.hardState;
-    return { version: VERSION, term, ...(votedFor === undefined ? {} : { votedFor }), entries };
+    const vote = votedFor === undefined ? {} : { votedFor };
+    const founders = this.#hasRecordedFounders ? undefined : this.founders;
+    this.#hasRecordedFounders = this.founders !== undefined;
+    return { version: VERSION, term, ...vote, ...founders && { founders }, entries };
   }
 
   #reset(mark: SnapshotMark): void {

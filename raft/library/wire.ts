@@ -1,5 +1,5 @@
 /**
- * The format of the library's messages: those of the core, with a version and a group.
+ * The format of the library's messages: those of the core, with a version, a group and its founders.
  *
  * @module
  */
@@ -11,10 +11,12 @@ import {
   isBoolean,
   isCount,
   isEntry,
+  isFounders,
   isMark,
   isName,
   isString,
   listOf,
+  optional,
   type Shape,
   wrongField,
 } from "./shapes.ts";
@@ -32,7 +34,20 @@ export type Content =
   | Exclude<CoreMessage<string>, { type: Removal | "snapshot" }>
   | InstallSnapshot & { readonly state: string };
 
-const ENVELOPE: Shape = { group: isName, from: isName, to: isName, term: isCount };
+/** What the library adds to the core's messages, apart from the group. */
+interface Header {
+  readonly version: number;
+  /** Missing if the sender hasn't recorded them. */
+  readonly founders?: readonly string[];
+}
+
+const ENVELOPE: Shape = {
+  group: isName,
+  from: isName,
+  to: isName,
+  term: isCount,
+  founders: optional(isFounders),
+};
 
 const SHAPES: Record<Content["type"], Shape> = {
   pre_vote: { lastIndex: isCount, lastTerm: isCount },
@@ -57,8 +72,12 @@ export function isKnownType(type: unknown): type is Content["type"] {
 }
 
 /** Wraps a Raft message in the envelope that is passed to the transport. */
-export function wrap(content: Content, group: string): Message & { readonly version: number } {
-  return { version: VERSION, group, ...content };
+export function wrap(
+  content: Content,
+  group: string,
+  founders: readonly string[] | undefined,
+): Message & Header {
+  return { version: VERSION, group, ...founders && { founders }, ...content };
 }
 
 /**
@@ -66,7 +85,7 @@ export function wrap(content: Content, group: string): Message & { readonly vers
  *
  * @throws {TypeError} if it is malformed, or for somebody else
  */
-export function unwrap(message: Message, group: string, id: string): Content {
+export function unwrap(message: Message, group: string, id: string): Content & Header {
   const type = fieldOf(message, "type");
   if (fieldOf(message, "version") !== VERSION || !isKnownType(type)) {
     throw new TypeError(`raft: expected a message of version ${VERSION}, as an object`);
@@ -80,7 +99,7 @@ export function unwrap(message: Message, group: string, id: string): Content {
     throw new TypeError(`raft: a message for "${message.to}" has reached "${id}"`);
   }
   if (message.from === id) throw new TypeError(`raft: another member also has the id "${id}"`);
-  const content = message as Message & Content;
+  const content = message as Message & Content & Header;
   if (
     content.type === "append" &&
     content.entries.some(({ index }, i) => index !== content.prevIndex + 1 + i)

@@ -13,6 +13,7 @@ import { ctl, ctlJson } from "../ctl/ctl.ts";
 import { Supervisor } from "../ctl/supervisor.ts";
 import { assertStatus } from "../http/expect.ts";
 import { isLong } from "../long.ts";
+import { hasRelease, withRelease } from "../releases.ts";
 import { Cluster, type ClusterOptions } from "./cluster.ts";
 import { runOn } from "./cluster_case.ts";
 import type { ClusterNode } from "./cluster_node.ts";
@@ -53,37 +54,16 @@ const PARKING: ClusterOptions = {
   args: ["--cold-flush-min-hot-bytes", "1B", "--max-memory", "768MiB"],
 };
 
-async function shell(script: string, ...args: string[]): Promise<boolean> {
-  const { success } = await new Deno.Command("sh", { args: ["-c", script, "sh", ...args] })
-    .output();
-  return success;
-}
-
 /** Adds a long test that gets a folder with the source of a release. */
 async function releaseTest(
   name: string,
   { commit }: Release,
   body: (folder: string) => Promise<void>,
 ): Promise<void> {
-  const exists = isLong && await shell('git -C "$1" cat-file -e "$2^{commit}"', ROOT, commit);
   Deno.test({
     name: `a cluster of ${commit} ${name}`,
-    ignore: !exists,
-    async fn() {
-      const folder = await Deno.makeTempDir({ prefix: "ursula-old-" });
-      try {
-        const taken = await shell(
-          'git -C "$1" archive "$2" | tar -x -C "$3"',
-          ROOT,
-          commit,
-          folder,
-        );
-        assert.ok(taken, "the old program can't be taken out of the history");
-        await body(folder);
-      } finally {
-        await Deno.remove(folder, { recursive: true });
-      }
-    },
+    ignore: !(isLong && await hasRelease(commit)),
+    fn: () => withRelease(commit, body),
   });
 }
 
