@@ -148,10 +148,11 @@ function serve<Context extends SharedContext>(
     const { origin } = exchange.fields = readFields(request.headers);
     if (exchange.credentials !== undefined && !exchange.isItem) context.bodies.guard(exchange);
     const { refusesForeignPages, corsOrigins } = context.settings;
-    // A program that embeds the node (no `arrival`) decides itself which requests to accept.
+    // A program that embeds the node decides itself which requests to accept.
+    const isDirect = arrival !== undefined && !arrival.isEmbedded;
     // A POST that opens SSE for many streams is only a read.
     const mayChange = exchange.operation !== OPERATION.sse;
-    if (origin !== undefined && refusesForeignPages && arrival !== undefined && mayChange) {
+    if (origin !== undefined && refusesForeignPages && isDirect && mayChange) {
       if (isForeignPage(request, origin, corsOrigins)) {
         return exchange.reply(respondError("origin_forbidden"));
       }

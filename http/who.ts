@@ -21,5 +21,5 @@ export function whoOf(credentials: Credentials | undefined): LogFields {
 export function whereOf(arrival: Arrival | undefined): LogFields {
   const { hostname, port } = arrival?.remoteAddr ?? {};
   if (hostname === undefined) return {};
-  return { remote: formatHostPort(hostname, port ?? 0) };
+  return { remote: port === undefined ? hostname : formatHostPort(hostname, port) };
 }

@@ -31,6 +31,7 @@ Deno.test("logs contain the issuer and the subject of a JWT, shortened and escap
 });
 
 Deno.test("logs contain the address of a request if it is known", () => {
+  assert.deepEqual(whereOf({ remoteAddr: { hostname: "::1" } }), { remote: "::1" });
   assert.deepEqual(whereOf({ remoteAddr: { hostname: "::1", port: 7 } }), { remote: "[::1]:7" });
   assert.deepEqual(whereOf(undefined), {});
 });

@@ -4,7 +4,6 @@ import { type AdminOptions, createAdminHandler } from "../http/admin/mod.ts";
 import { type AuditLog, auditLogOf } from "../http/audit_log.ts";
 import { Gate, TokenDays } from "../http/auth/mod.ts";
 import type { Handler } from "../http/handler.ts";
-import { passOn } from "../http/location.ts";
 import type { NodeIdentity } from "../http/metrics/context.ts";
 import { unformedHealth } from "../http/metrics/health.ts";
 import { Samples } from "../http/metrics/history.ts";
@@ -13,10 +12,10 @@ import { ClientPlane } from "../http/plane.ts";
 import type { LogRequest } from "../http/request_log.ts";
 import type { HttpSettings } from "../http/settings.ts";
 import {
+  EmbeddedServer,
   FileHandleMonitor,
   type Listener,
   type ListenOptions,
-  responseOf,
 } from "../http/transport/mod.ts";
 import { absolutePath } from "../io/absolute_path.ts";
 import { trustAuthorities } from "../io/authorities.ts";
@@ -303,6 +302,7 @@ function requestLogOf(log: Log): LogRequest {
 
 /** A node and its listeners. Created once the data directory is open. */
 class EmbeddedNode implements UrsulaNode {
+  readonly fetch: UrsulaNode["fetch"];
   readonly closed: Promise<Error | undefined>;
   readonly #config: Config;
   readonly #log: Log;
@@ -311,6 +311,7 @@ class EmbeddedNode implements UrsulaNode {
   readonly #security: Security;
   readonly #gate: Gate | undefined;
   readonly #handles: FileHandleMonitor;
+  readonly #embedded: EmbeddedServer;
   readonly #logs: Pick<AdminOptions, "audit" | "requestLog">;
   #resolveClosed!: (reason: Error | undefined) => void;
   #plane: ClientPlane | undefined;
@@ -331,12 +332,11 @@ class EmbeddedNode implements UrsulaNode {
     this.#security = parts.security;
     this.#gate = parts.gate;
     this.#handles = parts.handles;
+    this.#embedded = new EmbeddedServer(this.#handle, clock, parts.config.publicUrl);
+    this.fetch = this.#embedded.fetch;
     this.closed = new Promise((resolve) => this.#resolveClosed = resolve);
     parts.security.onRenew = (setup) => this.#renew(setup, parts.io.network);
   }
-
-  readonly fetch = async (request: Request): Promise<Response> =>
-    responseOf(await this.#handle(passOn(request)));
 
   /** Handles a request. Requests can arrive before `#plane` exists. */
   readonly #handle: Handler = (request, arrival) =>
@@ -480,6 +480,7 @@ class EmbeddedNode implements UrsulaNode {
     await this.#node.handOver();
     await Promise.all([
       this.#plane?.endLiveReads(),
+      this.#embedded.stop(),
       this.#listener?.stop(),
       this.#adminListener?.stop(),
       this.#node.drainRequests(),
@@ -495,6 +496,7 @@ class EmbeddedNode implements UrsulaNode {
   async #abandon(reason: Error): Promise<void> {
     this.#security.close();
     this.#plane?.close();
+    this.#embedded.abandon();
     this.#node.abandon();
     closeMachine(this.#machine);
     this.#resolveClosed(reason);

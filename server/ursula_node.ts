@@ -18,10 +18,18 @@ export interface ListenAddress {
 /** A node in this process. */
 export interface UrsulaNode {
   /**
-   * Handles a request of the Durable Streams Protocol. Pass it to `Deno.serve`, or call it from a
-   * router. Don't change the bytes of response bodies, because they can be the node's own memory.
+   * Handles a request of the Durable Streams Protocol.
+   *
+   * With a URL or the options of `fetch()`, it works like `fetch()` without a network, so a client
+   * can use it.
+   *
+   * Otherwise, it is a handler for `Deno.serve` or a router. `info` provides the visitor's address,
+   * as `{ remoteAddr: { hostname } }` or Node's `{ incoming }`. Don't change the bytes of these
+   * responses, because they can be the node's own memory.
    */
-  readonly fetch: (request: Request) => Promise<Response>;
+  readonly fetch:
+    & ((input: Request | string | URL, init?: RequestInit) => Promise<Response>)
+    & ((request: Request, info?: unknown) => Promise<Response>);
   /** Resolves when the node has stopped. If it couldn't continue, the value is the reason. */
   readonly closed: Promise<Error | undefined>;
   /** Listens at the configured or another address. @throws if it is in use */

@@ -8,6 +8,7 @@
  * @module
  */
 
+export { EmbeddedServer } from "./embedded.ts";
 export { FileHandleMonitor } from "./handle_monitor.ts";
 export { responseOf } from "./response.ts";
 export { listen, type Listener, type ListenOptions } from "./serve.ts";

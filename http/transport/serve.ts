@@ -50,7 +50,7 @@ export interface Listener {
 }
 
 /** How long `stop()` waits for requests in flight. */
-const GRACE_MS = 5_000;
+export const GRACE_MS = 5_000;
 /** The backoff between attempts to listen on the port again. */
 const BACKOFF: Backoff = { minMs: 2, maxMs: 100 };
 /**

@@ -22,6 +22,8 @@ const SOON_MS = 100;
 /** The client of a request, as `Deno.serve` passes it. */
 export interface Arrival {
   readonly remoteAddr?: { readonly hostname?: string; readonly port?: number };
+  /** Whether the request comes from an app that embeds the node. */
+  readonly isEmbedded?: boolean;
   /** Only on Node. */
   readonly response?: NodejsResponse;
 }
