@@ -13,6 +13,8 @@
  * await node.close();
  * ```
  *
+ * `docs/embedding.md` covers routers, clients and permissions.
+ *
  * @module
  */
 

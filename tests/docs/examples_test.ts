@@ -26,6 +26,7 @@ const PAGES = [
   "docs/answers.md",
   "docs/client.md",
   "docs/cold-storage.md",
+  "docs/embedding.md",
   "docs/folds.md",
   "docs/http-api.md",
   "docs/later.md",
