@@ -255,7 +255,7 @@ function effectOf(chat: Conversation, change: Change): Effect | undefined {
  * @throws {TypeError} for messages that would break all pages of the chat
  */
 export function spliceBetween(
-  { messages, endings }: Conversation,
+  { messages, endings, truncated }: Conversation,
   wanted: readonly UIMessage[],
 ): Splice | undefined {
   checkMessages(wanted);
@@ -267,6 +267,7 @@ export function spliceBetween(
     from: messages[at]?.id,
     messages: added,
     endings: [...endings].filter(([id]) => ids.has(id)),
+    truncated: truncated?.size ? [...truncated].filter((id) => ids.has(id)) : undefined,
   };
 }
 

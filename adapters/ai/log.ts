@@ -59,6 +59,8 @@ export interface Splice {
   readonly messages: readonly UIMessage[];
   /** Those of the messages that it repeats, because their `end` can expire first. */
   readonly endings?: readonly (readonly [string, Ending])[] | undefined;
+  /** The ids of the truncated answers that it repeats, for the same reason. */
+  readonly truncated?: readonly string[] | undefined;
   /** Removed messages that return to the front of the queue. */
   readonly requeued?: readonly Queued[] | undefined;
 }
@@ -139,6 +141,8 @@ export interface Conversation<M extends UIMessage = UIMessage> {
   readonly lost?: readonly QueuedId[] | undefined;
   /** The incomplete answers, by the ids of their messages. */
   readonly endings: ReadonlyMap<string, Ending>;
+  /** The ids of the answers that hit the model's token limit. */
+  readonly truncated?: ReadonlySet<string> | undefined;
   /** The newest attempt. */
   readonly attempt: Attempt | undefined;
   /** Whether the newest attempt is still running. */
@@ -177,6 +181,7 @@ export function apply(chat: Conversation, event: ChatEvent): Conversation {
 /** Like {@linkcode apply}, but copies the conversation once. Skips events of later releases. */
 export function applyAll(chat: Conversation, events: readonly ChatEvent[]): Conversation {
   const messages = [...chat.messages], endings = new Map(chat.endings);
+  const truncated = new Set(chat.truncated);
   let changes = [...chat.changes];
   let queue = chat.queue && byMessageId(chat.queue);
   let { attempt, isRunning, isFailing } = chat;
@@ -197,6 +202,7 @@ export function applyAll(chat: Conversation, events: readonly ChatEvent[]): Conv
       // Releases that didn't repeat the attempt stored outages and rejections alike.
       const wasRejected = !!event.attempt && !hasContent(event.message);
       if (event.ending) endings.set(event.message.id, withVerdict(event.ending, wasRejected));
+      if (event.finishReason === "length") truncated.add(event.message.id);
       for (const id of event.rejected ?? []) {
         const ending = endings.get(id);
         if (ending) endings.set(id, { ...ending, isRejected: true });
@@ -214,19 +220,33 @@ export function applyAll(chat: Conversation, events: readonly ChatEvent[]): Conv
         if (queued.sender === sender) queue?.set(id, { ...queued, isOrphaned });
       }
     } else if (event?.type === "change") {
-      splice(messages, endings, event);
+      splice(messages, endings, truncated, event);
       for (const { id } of event.messages) queue?.delete(id);
       if (event.requeued) queue = byMessageId([...event.requeued, ...queue?.values() ?? []]);
       changes.push(event.id);
       attempt = event.attempt ?? attempt;
       isRunning = event.attempt !== undefined;
       // An attempt goes on with the last message.
-      if (isRunning) endings.delete(messages.at(-1)?.id ?? "");
+      const continued = isRunning && messages.at(-1);
+      if (continued) {
+        endings.delete(continued.id);
+        truncated.delete(continued.id);
+      }
     }
   }
   const queued = queue && [...queue.values()];
   const lost = events.length > 0 ? lostAfter(events.at(-1), queued) : chat.lost;
-  return { messages, queue: queued, lost, endings, attempt, isRunning, isFailing, changes };
+  return {
+    messages,
+    queue: queued,
+    lost,
+    endings,
+    truncated,
+    attempt,
+    isRunning,
+    isFailing,
+    changes,
+  };
 }
 
 function lostAfter(event: Backlog | undefined, queue: readonly Queued[] = []): QueuedId[] {
@@ -238,15 +258,24 @@ function byMessageId(queue: readonly Queued[]): Map<string, Queued> {
   return new Map(queue.map((queued) => [queued.message.id, queued]));
 }
 
-function splice(messages: UIMessage[], endings: Map<string, Ending>, change: Splice): void {
+function splice(
+  messages: UIMessage[],
+  endings: Map<string, Ending>,
+  truncated: Set<string>,
+  change: Splice,
+): void {
   const added = new Set(change.messages.map(({ id }) => id));
   // If the first message to remove has expired, all that are left came after it.
   while (change.from !== undefined && messages.length > 0) {
     const { id } = messages.pop() as UIMessage;
-    if (!added.has(id)) endings.delete(id);
+    if (!added.has(id)) {
+      endings.delete(id);
+      truncated.delete(id);
+    }
     if (id === change.from) break;
   }
   for (const message of change.messages) messages.push(message);
+  for (const id of change.truncated ?? []) truncated.add(id);
   const empty = new Set(
     change.messages.filter((message) => !hasContent(message)).map(({ id }) => id),
   );

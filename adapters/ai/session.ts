@@ -536,6 +536,7 @@ export class ChatSession<M extends UIMessage = UIMessage> {
         : "submitted",
       error,
       endings: chat.endings,
+      truncated: chat.truncated,
       isLoading: !isLoaded && !readError,
       waiting,
       isReconnecting: waiting !== undefined ||

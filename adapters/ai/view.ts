@@ -39,6 +39,8 @@ export interface ChatView<M extends UIMessage = UIMessage> {
   readonly error: Error | undefined;
   /** The answers that were stopped, have failed or were interrupted, by the ids of their messages. */
   readonly endings: ReadonlyMap<string, Ending>;
+  /** The ids of the answers that hit the model's token limit. That alone isn't a failure. */
+  readonly truncated?: ReadonlySet<string> | undefined;
   /** Whether the stored messages are still loading. */
   readonly isLoading: boolean;
   /** Whether sending or loading is currently failing. The session retries automatically. */
