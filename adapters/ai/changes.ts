@@ -8,7 +8,7 @@
 import { isToolUIPart, type UIMessage } from "ai";
 import { apply, type ChatEvent, type Conversation, type Queued, type Splice } from "./log.ts";
 import { olderMarksBefore } from "./older_rejections.ts";
-import { needsOutput, settle, throughLastTool, type ToolPart, waitsForPage } from "./tools.ts";
+import { dismiss, needsOutput, throughLastTool, type ToolPart, waitsForPage } from "./tools.ts";
 
 /**
  * What a page wants. `seen` is the newest attempt that it knew, so that a page that is out of date
@@ -149,7 +149,7 @@ export function stepsOf(chat: Conversation, change: Change): Step[] {
         type: "change",
         id: `${id}:`,
         from: last.id,
-        messages: [settle(last)],
+        messages: [dismiss(last)],
       };
       return [{ event, asks: false }, ...stepsOf(apply(chat, event), change)];
     }

@@ -7,8 +7,7 @@
 
 import type { UIMessage, UIMessageChunk } from "ai";
 import type { Attempt, Ending } from "./log.ts";
-
-type Part = UIMessage["parts"][number];
+import type { Part } from "./steps.ts";
 
 /** A message of an attempt's stream. */
 export type Item =
@@ -48,6 +47,17 @@ export function isData({ type }: Item): boolean {
 }
 
 /** Whether a message has something to show. */
+export function isVisible({ parts }: UIMessage): boolean {
+  return parts.some(isVisiblePart);
+}
+
+/** Whether this part is something that the model has said or done, rather than thought. */
+export function isReply(part: Part): boolean {
+  return isVisiblePart(part) && !/^(data-|source-|reasoning)/.test(part.type) &&
+    Object(part).state !== "input-streaming";
+}
+
+/** Whether a message has any content, visible or not. */
 export function hasContent({ parts }: UIMessage): boolean {
   return parts.some(isContent);
 }
@@ -55,6 +65,11 @@ export function hasContent({ parts }: UIMessage): boolean {
 /** Whether the SDK passes this part of an answer to the model. */
 export function isPromptPart(part: Part): boolean {
   return isContent(part) && !/^(data|source)-/.test(part.type);
+}
+
+/** Provider packages keep their own bookkeeping in `custom` parts. */
+function isVisiblePart(part: Part): boolean {
+  return "text" in part ? /\S/.test(part.text) : !["step-start", "custom"].includes(part.type);
 }
 
 function isContent(part: Part): boolean {

@@ -6,8 +6,10 @@
 
 import type { UIMessage, UIMessageChunk } from "ai";
 import { MessageBuilder } from "./builder.ts";
-import { chunksOf, hasContent, INTERRUPTED, isData, isPromptPart, type Item } from "./chunks.ts";
+import { chunksOf, INTERRUPTED, isData, isPromptPart, isVisible, type Item } from "./chunks.ts";
 import { type Conversation, type Ended, type Ending, withVerdict } from "./log.ts";
+import { mayBeReference } from "./replay.ts";
+import { markUnfinished } from "./steps.ts";
 import { isAppTool, leaveToPage, settle } from "./tools.ts";
 
 const FAILED: Ending = { reason: "failed", text: "The model has failed to answer." };
@@ -28,7 +30,7 @@ export async function endedOf(start: UIMessage, items: readonly Item[]): Promise
   const message = builder.snapshot();
   const finishReason = chunks.filter((chunk) => chunk.type === "finish").at(-1)?.finishReason;
   const hasData = items.some(isData) || undefined;
-  const isEmpty = !hasContent(message) && !hasData && message.metadata === undefined;
+  const isEmpty = !isVisible(message) && !hasData && message.metadata === undefined;
   const isCutOff = finishReason !== "stop" &&
     message.parts.some((part) => "state" in part && /streaming/.test(part.state ?? ""));
 
@@ -41,30 +43,40 @@ export async function endedOf(start: UIMessage, items: readonly Item[]): Promise
   }
   if (builder.error || isEmpty) ending ??= FAILED;
   if (isCutOff) ending ??= INTERRUPTED;
-  return { message: (ending ? settle : leaveToPage)(message), ending, finishReason, hasData };
+  // A response that just ends between two parts looks complete, but may not have been stored.
+  const isDoubtful = finishReason === "other" && message.parts.some(mayBeReference);
+  const marked = isDoubtful ? markUnfinished(message) : message;
+  return { message: (ending ? settle : leaveToPage)(marked), ending, finishReason, hasData };
 }
 
 /** Completes an ending for the log: with what prompts leave out, and with advice if failures repeat. */
 export function endingInChat(chat: Conversation, answer: UIMessage, ending: Ending): Ending {
   const omitted = omittedAfter(chat, answer, ending);
   const isRepeated = chat.isFailing && ending.reason === "failed";
+  // A model that has begun to respond has accepted the messages.
+  const mayBeMessage = ending.isRejected || !(ending.isTemporary || hasOutput(chat, answer));
   return {
     ...withVerdict(ending, false),
     ...omitted && { omitted },
-    ...isRepeated && { text: `${ending.text} ${ADVICE}` },
+    ...isRepeated && mayBeMessage && { text: `${ending.text} ${ADVICE}` },
   };
 }
 
 function omittedAfter(
-  { messages, attempt }: Conversation,
+  chat: Conversation,
   answer: UIMessage,
   { isRejected }: Ending,
 ): readonly string[] | undefined {
-  const before = messages.at(-2), start = messages.at(-1) ?? answer;
+  const before = chat.messages.at(-2);
   if (isRejected && answer.parts.some(isAppTool)) return [answer.id];
   if (isRejected) return before?.role === "user" ? [before.id] : [];
-  const hasOutput = answer.parts.slice(start.parts.length).some(isPromptPart);
-  return hasOutput ? undefined : attempt?.resent;
+  return hasOutput(chat, answer) ? undefined : chat.attempt?.resent;
+}
+
+/** Whether the model has added anything in the running attempt. */
+function hasOutput({ messages }: Conversation, answer: UIMessage): boolean {
+  const start = messages.at(-1) ?? answer;
+  return answer.parts.slice(start.parts.length).some(isPromptPart);
 }
 
 function isLastStepEmpty(chunks: readonly UIMessageChunk[]): boolean {

@@ -15,6 +15,14 @@ import { isApproved } from "./tools.ts";
 const REJECTIONS = [400, 413, 415, 422];
 /** The SDK's errors for a file that it can't pass on. */
 const UNUSABLE_CONTENT = /Download|InvalidDataContent|UnsupportedFunctionality/;
+/** The types and codes of Anthropic and OpenAI for an outage within a stream, which has no status. */
+const OUTAGES = [
+  "overloaded_error",
+  "api_error",
+  "rate_limit_error",
+  "server_error",
+  "rate_limit_exceeded",
+];
 
 type Question = Parameters<ChatHandlerOptions["answer"]>[0];
 
@@ -68,12 +76,18 @@ function missesResults(error: unknown): boolean {
   return name === "AI_MissingToolResultsError" || statusCode === 400;
 }
 
+function isOutage(event: unknown): boolean {
+  const { error, response } = Object(event);
+  const { type, code } = Object(error ?? response?.error ?? event);
+  return OUTAGES.includes(type) || OUTAGES.includes(code);
+}
+
 function failureOf(error: unknown, text: string): Ending {
   const failure: Ending = { reason: "failed", text };
   const cause = RetryError.isInstance(error) ? error.lastError : error;
   const { name, statusCode, status = statusCode, isRetryable } = Object(cause);
   const isUnusable = AISDKError.isInstance(cause) && UNUSABLE_CONTENT.test(name);
   if (isUnusable || REJECTIONS.includes(status)) return { ...failure, isRejected: true };
-  const isTemporary = typeof status === "number" || isRetryable === true;
+  const isTemporary = typeof status === "number" || isRetryable === true || isOutage(cause);
   return isTemporary ? { ...failure, isTemporary } : failure;
 }

@@ -8,7 +8,8 @@
 import { isToolUIPart } from "ai";
 import { isPromptPart } from "./chunks.ts";
 import type { Conversation, Ending } from "./log.ts";
-import { isAppTool, lastStepWith } from "./tools.ts";
+import { lastStepWith } from "./steps.ts";
+import { isAppTool } from "./tools.ts";
 
 /** Returns the ids of the questions, and of the answers with tool results, that they left out. */
 export function omittedByOlderReleases({ messages, endings }: Conversation): Set<string> {

@@ -26,7 +26,10 @@ export interface ChatRequest {
 export interface Question<M extends UIMessage = UIMessage> extends ChatRequest {
   /** The name of the chat's stream. */
   readonly stream: string;
-  /** The conversation. After a tool has run, its last message is the unfinished answer. */
+  /**
+   * The conversation, prepared as a prompt. After one of the app's tools has run, its last message
+   * is the unfinished answer. To get the messages as they are stored, use `readChat()`.
+   */
   readonly messages: M[];
 }
 

@@ -9,14 +9,18 @@ import type { UIMessage } from "ai";
 import { hasContent, isPromptPart } from "./chunks.ts";
 import { apply, type ChangeEvent, type Conversation } from "./log.ts";
 import { omittedByOlderReleases } from "./older_rejections.ts";
+import { replayOf } from "./replay.ts";
+import { lastStepWith, markUnfinished } from "./steps.ts";
 import {
+  dismiss,
   isApproved,
   isAppTool,
-  lastStepWith,
+  isSettled,
   settle,
   type ToolPart,
   waitsForPage,
 } from "./tools.ts";
+import { withUserTurns } from "./turns.ts";
 
 const REJECTED_OUTPUT = "This tool has run, but its result can't be shown. Don't run it again.";
 const REJECTED_ERROR = "This tool's error can't be shown. The tool may have run.";
@@ -24,16 +28,20 @@ const REJECTED_ERROR = "This tool's error can't be shown. The tool may have run.
 /** Returns the conversation without empty answers, rejected questions and rejected tool results. */
 export function promptOf(chat: Conversation): UIMessage[] {
   const { messages, endings } = chat, omitted = omittedIn(chat);
-  return messages.flatMap((message, at) => {
-    if (message.role === "user") return omitted.has(message.id) ? [] : [message];
-    if (omitted.has(message.id)) return [withoutLastResults(message)];
-    if (!(endings.has(message.id) ? message.parts.some(isPromptPart) : hasContent(message))) {
-      return [];
-    }
-    // `setMessages()` and older releases can leave an open tool call in the middle.
-    const isOpen = waitsForPage(message) || message.parts.some(isApproved);
-    return [isOpen && at < messages.length - 1 ? settle(message) : message];
-  });
+  return withUserTurns(messages.flatMap((message, at) => {
+    const { id, role } = message, isLast = at === messages.length - 1;
+    if (role === "user") return omitted.has(id) ? [] : [message];
+    let answer = endings.has(id) ? markUnfinished(message) : message;
+    if (omitted.has(id)) answer = withoutLastResults(answer);
+    answer = replayOf(isLast ? answer : withoutOpenCalls(answer), isLast);
+    return (endings.has(id) ? answer.parts.some(isPromptPart) : hasContent(answer)) ? [answer] : [];
+  }));
+}
+
+/** `setMessages()` and older releases can leave an open tool call in the middle of a chat. */
+function withoutOpenCalls(answer: UIMessage): UIMessage {
+  if (waitsForPage(answer)) return dismiss(answer);
+  return answer.parts.some(isApproved) ? settle(answer) : answer;
 }
 
 /** Returns the ids of the rejected questions, and of the answers with rejected tool results. */
@@ -74,7 +82,7 @@ function withoutResult(part: ToolPart): ToolPart {
     ...Object(part),
     approval: part.approval && { ...part.approval, reason: undefined },
   };
-  if (part.state === "output-denied") return rest;
+  if (part.state === "output-denied" || isSettled(part)) return rest;
   const errorText = part.state === "output-available" ? REJECTED_OUTPUT : REJECTED_ERROR;
   // As an output, the text would be passed to the tool's `toModelOutput()`.
   return { ...rest, state: "output-error", errorText, output: undefined };

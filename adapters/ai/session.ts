@@ -22,7 +22,7 @@ import {
   lastTurnIndex,
   type Receipt,
 } from "./changes.ts";
-import { hasContent } from "./chunks.ts";
+import { isVisible } from "./chunks.ts";
 import { identityOf } from "../identity.ts";
 import { ChatTracker } from "./chat_tracker.ts";
 import type { Conversation, Ended } from "./log.ts";
@@ -525,7 +525,7 @@ export class ChatSession<M extends UIMessage = UIMessage> {
     const error = this.#entries.find(({ error }) => error)?.error ?? this.#checkError ??
       this.#expiryError ??
       (readError && !isRetryable(readError) ? errorOf(readError) : this.#failureOf(chat));
-    const isStreaming = active[0] === stored.attempt?.id && answer && hasContent(answer);
+    const isStreaming = active[0] === stored.attempt?.id && answer && isVisible(answer);
     const idle = error ? "error" : "ready";
     return {
       ...messagesInView<M>(chat, this.#entries),

@@ -5,11 +5,13 @@
  */
 
 import { type DynamicToolUIPart, isToolUIPart, type ToolUIPart, type UIMessage } from "ai";
+import { lastStepWith, markUnfinished, type Part } from "./steps.ts";
 
 /** A tool call, in any state. */
 export type ToolPart = ToolUIPart | DynamicToolUIPart;
-type Part = UIMessage["parts"][number];
 
+// These texts are stored, and identify such calls in older chats. Don't reword them.
+const NOT_RUN = "This tool did not run, because the conversation moved on before it could start.";
 const NO_RESULT = "The answer ended before this tool had a result. The tool may have run.";
 
 /** Whether the app supplies the result of this call, rather than the provider. */
@@ -17,14 +19,14 @@ export function isAppTool(part: Part): part is ToolPart {
   return isToolUIPart(part) && !part.providerExecuted;
 }
 
-/** Returns the parts of the last step that has a matching part. */
-export function lastStepWith({ parts }: UIMessage, matches: (part: Part) => boolean): Part[] {
-  const steps: Part[][] = [[]];
-  for (const part of parts) {
-    if (part.type === "step-start") steps.unshift([]);
-    else steps[0]?.push(part);
-  }
-  return steps.find((step) => step.some(matches)) ?? [];
+/** Whether the provider runs this call itself, like a web search. */
+export function isProviderTool(part: Part): part is ToolPart {
+  return isToolUIPart(part) && !!part.providerExecuted;
+}
+
+/** Whether the adapter has closed this call, because it had no result. */
+export function isSettled({ errorText }: ToolPart): boolean {
+  return errorText === NO_RESULT || errorText === NOT_RUN;
 }
 
 /** Whether this call waits for an output from a page, once its answer has ended. */
@@ -69,9 +71,20 @@ export function settle(message: UIMessage): UIMessage {
   return { ...message, parts };
 }
 
-/** Returns the steps of a message up to its last tool call, which another attempt must not repeat. */
+/** Settles an answer that waits for a page. Its approved calls were waiting, too, so they never ran. */
+export function dismiss(message: UIMessage): UIMessage {
+  const step = lastStepWith(message, isToolUIPart);
+  const parts = message.parts.map((part): Part => {
+    const isWaiting = isToolUIPart(part) && part.state === "approval-responded" &&
+      part.approval.approved && !needsOutput(part) && step.includes(part);
+    return isWaiting ? { ...Object(part), state: "output-error", errorText: NOT_RUN } : part;
+  });
+  return settle({ ...message, parts });
+}
+
+/** Returns the steps of an incomplete answer up to its last tool call, which another attempt must not repeat. */
 export function throughLastTool(message: UIMessage): UIMessage {
-  const { parts } = message;
+  const { parts } = markUnfinished(message);
   const end = parts.map((part) => isToolUIPart(part)).lastIndexOf(true) + 1;
   return { ...message, parts: parts.slice(0, end) };
 }

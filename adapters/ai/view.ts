@@ -7,7 +7,7 @@
 import type { UrsulaError } from "@ursula/client";
 import type { ChatStatus, UIMessage } from "ai";
 import { activeQueue, hasMessage, isQueuePaused, stepsOf } from "./changes.ts";
-import { hasContent, STOPPED } from "./chunks.ts";
+import { isVisible, STOPPED } from "./chunks.ts";
 import { apply, type Conversation, type Ending } from "./log.ts";
 import type { Entry } from "./outbox.ts";
 import { omittedIn } from "./prompt.ts";
@@ -120,7 +120,7 @@ export function shownMessages(
   { messages, endings, isRunning, changes }: Conversation,
 ): UIMessage[] {
   return messages.filter((message) => {
-    if (message.role !== "assistant" || hasContent(message) || endings.has(message.id)) return true;
+    if (message.role !== "assistant" || isVisible(message) || endings.has(message.id)) return true;
     if (isRunning && message === messages.at(-1)) return false;
     // As in the SDK, metadata or a chosen id make a message, too.
     return message.metadata !== undefined || !changes.includes(message.id);
