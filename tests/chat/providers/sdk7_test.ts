@@ -1,0 +1,12 @@
+/** Runs the other tests of this folder with AI SDK 7 and its provider packages. */
+
+import assert from "node:assert/strict";
+
+Deno.test("chats work with the provider packages of AI SDK 7", async () => {
+  const config = "../../adapters/differential/ai7.json";
+  const { success, stdout, stderr } = await new Deno.Command(Deno.execPath(), {
+    args: ["test", "-A", "--no-check", "--config", config, "stories_test.ts", "clicks_test.ts"],
+    cwd: import.meta.dirname,
+  }).output();
+  assert.ok(success, await new Blob([stdout, stderr]).text());
+});
