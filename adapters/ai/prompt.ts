@@ -20,7 +20,6 @@ import {
   type ToolPart,
   waitsForPage,
 } from "./tools.ts";
-import { withUserTurns } from "./turns.ts";
 
 const REJECTED_OUTPUT = "This tool has run, but its result can't be shown. Don't run it again.";
 const REJECTED_ERROR = "This tool's error can't be shown. The tool may have run.";
@@ -28,14 +27,14 @@ const REJECTED_ERROR = "This tool's error can't be shown. The tool may have run.
 /** Returns the conversation without empty answers, rejected questions and rejected tool results. */
 export function promptOf(chat: Conversation): UIMessage[] {
   const { messages, endings } = chat, omitted = omittedIn(chat);
-  return withUserTurns(messages.flatMap((message, at) => {
+  return messages.flatMap((message, at) => {
     const { id, role } = message, isLast = at === messages.length - 1;
     if (role === "user") return omitted.has(id) ? [] : [message];
     let answer = endings.has(id) ? markUnfinished(message) : message;
     if (omitted.has(id)) answer = withoutLastResults(answer);
     answer = replayOf(isLast ? answer : withoutOpenCalls(answer), isLast);
     return (endings.has(id) ? answer.parts.some(isPromptPart) : hasContent(answer)) ? [answer] : [];
-  }));
+  });
 }
 
 /** `setMessages()` and older releases can leave an open tool call in the middle of a chat. */

@@ -21,6 +21,7 @@ import { ModelCall } from "./model_call.ts";
 import type { ChatHandlerOptions, Question } from "./options.ts";
 import { promptOf, resentBy } from "./prompt.ts";
 import { appendTo, readChat } from "./store.ts";
+import { withUserTurns } from "./turns.ts";
 
 /** The request on whose behalf the model is asked. */
 export interface Asker extends Omit<Question, "messages"> {
@@ -30,7 +31,7 @@ export interface Asker extends Omit<Question, "messages"> {
 
 /** Returns what the app gets for a request. The sender isn't verified, so the app doesn't get it. */
 export function questionOf({ sender: _, ...asker }: Asker, chat: Conversation): Question {
-  return { ...asker, messages: promptOf(chat) };
+  return { ...asker, messages: withUserTurns(promptOf(chat)) };
 }
 
 /** Only the process that has appended an attempt to the log asks the model. */

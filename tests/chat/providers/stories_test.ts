@@ -139,3 +139,48 @@ for (const approved of [true, false]) {
     assert.equal(call?.state, approved ? "output-available" : "output-denied");
   });
 }
+
+for (const name of ["OpenAI Responses", "Anthropic"] as const) {
+  Deno.test(`${name}: a chat in which a retry of 0.7.0 has failed recovers`, async () => {
+    await using chat = await chatWith(APIS[name]());
+    const isClaude = name === "Anthropic";
+    const providerMetadata = isClaude
+      ? { anthropic: { signature: "s" } }
+      : { openai: { itemId: "rs_lost" } };
+    const output = [{
+      type: "web_search_result",
+      url: "found.test",
+      title: "",
+      pageAge: null,
+      encryptedContent: "x",
+    }];
+    const parts = [
+      { type: "step-start" },
+      { type: "reasoning", text: "Hm", state: "done", providerMetadata },
+      {
+        type: "tool-web_search",
+        toolCallId: "lost",
+        providerExecuted: true,
+        state: "output-available",
+        input: {},
+        output,
+      },
+    ];
+    const message = { id: "a", role: "assistant", parts },
+      attempt = { id: "a", key: "k", beatMs: 2_500 };
+    const verdict = isClaude ? { isRejected: true, omitted: ["Sencha"] } : { isTemporary: true };
+    const log = chat.app.ursula.stream(chat.app.stream);
+    await log.create();
+    await log.appendBatch([
+      { type: "change", id: "a", messages: [messageOf("user", "Sencha"), message], attempt },
+      { type: "end", message, ending: { reason: "failed", text: "No", ...verdict }, attempt },
+    ]);
+    const page = await chat.app.open();
+    await page.retry();
+    assert.deepEqual([page.view.error, page.view.omitted], [undefined, new Set()]);
+    assert.match(
+      chat.prompt(),
+      isClaude ? /Sencha.*web_search_tool_result/ : /Sencha.*found\.test/,
+    );
+  });
+}
