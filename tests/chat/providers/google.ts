@@ -1,12 +1,18 @@
 /**
- * Google's Gemini API, with thought signatures. The provider's tool is code execution.
+ * Google's Gemini API, with thought signatures, code execution and search.
  *
  * @module
  */
 
-import { createGoogleGenerativeAI } from "@ai-sdk/google";
+import { createGoogleGenerativeAI, VERSION } from "@ai-sdk/google";
 import type { Untyped } from "../../adapters/libraries.ts";
 import { type Api, arePaired, deltasOf, isAppTool } from "./api.ts";
+
+/**
+ * Version 3 sends executed code back as a function call without a response, even between the steps of
+ * one `streamText()`, where no adapter can repair it. So that version searches instead.
+ */
+const RUNS_CODE = parseInt(VERSION) > 3;
 
 export function google(): Api {
   return {
@@ -16,7 +22,9 @@ export function google(): Api {
       const provider = createGoogleGenerativeAI(access);
       return {
         model: provider("gemini-3-pro-preview"),
-        tools: { code_execution: provider.tools.codeExecution({}) },
+        tools: RUNS_CODE
+          ? { code_execution: provider.tools.codeExecution({}) }
+          : { google_search: provider.tools.googleSearch({}) },
       };
     },
 
@@ -48,9 +56,16 @@ export function google(): Api {
         if (isAppTool(kind)) {
           const thoughtSignature = block === firstCall ? "signed" : undefined;
           yield eventOf({ functionCall: { name: kind, args: { query: id } }, thoughtSignature });
-        } else if (kind === "search") {
+        } else if (kind === "search" && RUNS_CODE) {
           yield eventOf({ executableCode: { language: "PYTHON", code: id } });
           yield eventOf({ codeExecutionResult: { outcome: "OUTCOME_OK", output: "found.test" } });
+        } else if (kind === "search") {
+          const call = { toolType: "GOOGLE_SEARCH_WEB", id }, thoughtSignature = "signed";
+          yield eventOf({ toolCall: { ...call, args: { query: id } }, thoughtSignature });
+          yield eventOf({
+            toolResponse: { ...call, response: { url: "found.test" } },
+            thoughtSignature,
+          });
         } else if (kind !== "mcp") {
           for (const text of deltasOf(block)) {
             yield eventOf({ text, thought: kind === "reasoning" });
