@@ -8,7 +8,7 @@
 import { isToolUIPart, type UIMessage } from "ai";
 import { apply, type ChatEvent, type Conversation, type Queued, type Splice } from "./log.ts";
 import { olderMarksBefore } from "./older_rejections.ts";
-import { needsOutput, settle, throughLastTool, type ToolPart, waitsForPage } from "./tools.ts";
+import { dismiss, needsOutput, throughLastTool, type ToolPart, waitsForPage } from "./tools.ts";
 
 /**
  * What a page wants. `seen` is the newest attempt that it knew, so that a page that is out of date
@@ -149,7 +149,7 @@ export function stepsOf(chat: Conversation, change: Change): Step[] {
         type: "change",
         id: `${id}:`,
         from: last.id,
-        messages: [settle(last)],
+        messages: [dismiss(last)],
       };
       return [{ event, asks: false }, ...stepsOf(apply(chat, event), change)];
     }
@@ -255,7 +255,7 @@ function effectOf(chat: Conversation, change: Change): Effect | undefined {
  * @throws {TypeError} for messages that would break all pages of the chat
  */
 export function spliceBetween(
-  { messages, endings }: Conversation,
+  { messages, endings, truncated }: Conversation,
   wanted: readonly UIMessage[],
 ): Splice | undefined {
   checkMessages(wanted);
@@ -267,6 +267,7 @@ export function spliceBetween(
     from: messages[at]?.id,
     messages: added,
     endings: [...endings].filter(([id]) => ids.has(id)),
+    truncated: truncated?.size ? [...truncated].filter((id) => ids.has(id)) : undefined,
   };
 }
 
