@@ -3,6 +3,8 @@
 import type { UIMessage } from "ai";
 
 const TITLE_LENGTH_MAX = 80;
+/** The page refuses to send a question with more characters. */
+export const QUESTION_LENGTH_MAX = 8_000;
 
 /** What a page gets for its cookie. */
 export interface Session {

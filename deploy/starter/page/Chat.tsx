@@ -6,10 +6,12 @@ import type { Account } from "./account.ts";
 import { isNewChat } from "./address.ts";
 import { Composer } from "./Composer.tsx";
 import { Answer, Question } from "./Messages.tsx";
+import { isSilent } from "./parts.ts";
 
 const SUGGESTIONS = [
   "How do I brew green tea?",
   "Please refund order 1042",
+  "Write the code for a tea timer",
   "What time is it here?",
   "Show me an answer that fails",
 ];
@@ -42,6 +44,7 @@ export function Chat({ id, account: { user, ursula, renew }, question, begin }: 
   const messages = queueStart < 0 ? chat.messages : chat.messages.slice(0, queueStart);
   const queue = chat.messages.slice(messages.length);
   const isBusy = status === "submitted" || status === "streaming";
+  const isThinking = status === "submitted" || (isBusy && isSilent(messages.at(-1)));
   // The answer to the last question shows its own ending. Reminders can follow it.
   const last = messages[messages.findLastIndex(({ role }) => role === "user") + 1];
   const isShown = error?.message === chat.endings.get(last?.id ?? "")?.text;
@@ -91,7 +94,7 @@ export function Chat({ id, account: { user, ursula, renew }, question, begin }: 
           {/* In one list, a question that is being edited keeps its text when its turn comes. */}
           {[
             ...messages.map(show),
-            status === "submitted" && <p key="thinking" className="thinking">Thinking…</p>,
+            isThinking && <p key="thinking" className="thinking">Thinking…</p>,
             ...queue.map(show),
           ]}
           {chat.messages.length === 0 && !chat.isLoading && (

@@ -1,4 +1,5 @@
 import { type KeyboardEvent, type ReactNode, type SyntheticEvent, useState } from "react";
+import { QUESTION_LENGTH_MAX } from "../shared.ts";
 
 interface Props {
   label: string;
@@ -15,11 +16,15 @@ export function Composer(
   { label, action, initial = "", onSubmit, children }: Props,
 ) {
   const [text, setText] = useState(initial);
+  const question = text.trim();
+  // The field has no `maxLength`, because browsers silently cut a paste to fit it.
+  const isTooLong = question.length > QUESTION_LENGTH_MAX;
+  const canSubmit = question !== "" && !isTooLong;
 
   function submit(event: SyntheticEvent) {
     event.preventDefault();
-    if (text.trim() === "") return;
-    onSubmit(text.trim());
+    if (!canSubmit) return;
+    onSubmit(question);
     setText("");
   }
 
@@ -31,18 +36,24 @@ export function Composer(
 
   return (
     <form className="composer" onSubmit={submit}>
+      {isTooLong && (
+        <p role="alert" className="notice problem">
+          This message is too long to send: {question.length.toLocaleString()}{" "}
+          characters, and the limit is {QUESTION_LENGTH_MAX.toLocaleString()}.
+        </p>
+      )}
       <textarea
         aria-label={label}
         placeholder="Ask anything"
         rows={1}
-        maxLength={8_000}
+        aria-invalid={isTooLong}
         autoFocus
         value={text}
         onChange={(event) => setText(event.target.value)}
         onKeyDown={onKeyDown}
       />
       {children}
-      <button type="submit" className="primary" disabled={text.trim() === ""}>
+      <button type="submit" className="primary" disabled={!canSubmit}>
         {action}
       </button>
     </form>

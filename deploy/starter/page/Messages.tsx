@@ -1,22 +1,16 @@
 import type { DurableChat } from "@ursula/adapters/ai-react";
-import Markdown from "markdown-to-jsx/react";
-import { memo, useState } from "react";
+import { isToolUIPart } from "ai";
+import { useState } from "react";
 import type { Message } from "../server/assistant.ts";
 import { Composer } from "./Composer.tsx";
+import { Markdown } from "./Markdown.tsx";
+import { type Part, visibleParts } from "./parts.ts";
+import { Tool } from "./Tool.tsx";
 
 interface Props {
   chat: DurableChat<Message>;
   message: Message;
 }
-
-type Part = Message["parts"][number];
-
-/** A model can be talked into writing anything, so its HTML and its images aren't loaded. */
-const MARKDOWN = {
-  disableParsingRawHTML: true,
-  forceBlock: true,
-  overrides: { img: () => null },
-};
 
 export function Question({ chat, message }: Props) {
   const [isEditing, setEditing] = useState(false);
@@ -71,12 +65,32 @@ export function Answer(
   // The backend has added it during an answer.
   const isQueued = chat.queued.has(message.id);
   const regenerate = () => chat.regenerate({ messageId: message.id });
+  const parts = visibleParts(message);
+
+  function show(part: Part, index: number) {
+    if (part.type === "text") return <Markdown key={index} text={part.text} />;
+    if (part.type === "reasoning") {
+      return (
+        <details key={index} className="reasoning" open={part === parts.at(-1)}>
+          <summary>Reasoning</summary>
+          <Markdown text={part.text} />
+        </details>
+      );
+    }
+    if (part.type === "file") {
+      return <a key={index} href={part.url} download>Download {part.filename ?? part.mediaType}</a>;
+    }
+    return isToolUIPart(part) && (
+      <Tool key={index} chat={chat} part={part} isRunning={isLast && isBusy} />
+    );
+  }
+
   return (
     <article className="answer" data-queued={isQueued}>
-      {message.parts.map((part, index) =>
-        part.type === "text"
-          ? <Text key={index} text={part.text} />
-          : <Tool key={index} chat={chat} part={part} />
+      {parts.map(show)}
+      <Sources parts={message.parts} />
+      {chat.truncated?.has(message.id) && (
+        <p className="notice">This answer was cut off at the model's token limit.</p>
       )}
       {ending && (
         <p
@@ -105,46 +119,28 @@ export function Answer(
   );
 }
 
-const Text = memo(({ text }: { text: string }) => (
-  <div className="text">
-    <Markdown options={MARKDOWN}>{text}</Markdown>
-  </div>
-));
-
-function Tool({ chat, part }: { chat: DurableChat<Message>; part: Part }) {
-  if (part.type !== "tool-refund" && part.type !== "tool-localTime") {
-    return null;
+function Sources({ parts }: { parts: Part[] }) {
+  // Providers repeat a source each time that it is cited.
+  const sources = new Map<string, { title: string; url?: string }>();
+  for (const part of parts) {
+    if (part.type === "source-document") sources.set(part.title, part);
+    if (part.type === "source-url") {
+      sources.set(part.url, { ...part, title: part.title || part.url });
+    }
   }
-  const { state, approval } = part;
-  const respond = (approved: boolean) =>
-    approval && chat.addToolApprovalResponse({ id: approval.id, approved });
-  const isDenied = state === "output-denied" || approval?.approved === false;
-  const result = state === "output-available"
-    ? "Done"
-    : state === "output-error"
-    ? "No result"
-    : "Working…";
-  return (
-    <div className="tool" data-state={state}>
-      <span>
-        {part.type === "tool-refund"
-          ? `Refund order ${part.input?.order ?? ""}`
-          : "Read your clock"}
-      </span>
-      {state === "approval-requested"
-        ? (
-          <div>
-            <button type="button" onClick={() => respond(false)}>Deny</button>
-            <button
-              type="button"
-              className="primary"
-              onClick={() => respond(true)}
-            >
-              Approve
-            </button>
-          </div>
-        )
-        : <small>{isDenied ? "Denied" : result}</small>}
-    </div>
+  return sources.size > 0 && (
+    <details className="sources">
+      <summary>Sources ({sources.size})</summary>
+      <ol>
+        {Array.from(
+          sources,
+          ([key, { title, url }]) => (
+            <li key={key}>
+              {url ? <a href={url} target="_blank" rel="noreferrer">{title}</a> : title}
+            </li>
+          ),
+        )}
+      </ol>
+    </details>
   );
 }

@@ -6,9 +6,11 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import process from "node:process";
 import { after, test } from "node:test";
+import { setTimeout } from "node:timers/promises";
 import { ChatSession, readChat } from "@ursula/adapters/ai";
 import { Ursula } from "@ursula/client";
-import { chatOf, listOf, type Session } from "../shared.ts";
+import { isToolUIPart } from "ai";
+import { chatOf, listOf, QUESTION_LENGTH_MAX, type Session } from "../shared.ts";
 import { startApp } from "./app.ts";
 
 // The tests use the demo model.
@@ -101,6 +103,27 @@ test("a user can only ask so often", async (context) => {
     await chat.sendMessage({ text: "A refund, please" });
   }
   assert.match(String(chat.view.error), /2 questions per minute/);
+});
+
+for (const [approved, state] of [[true, "output-available"], [false, "output-denied"]] as const) {
+  test(`a tool call reaches ${state} at the rate limit, in a full chat`, async (context) => {
+    const { chat } = await open(approved ? "ada" : "dan");
+    context.after(chat.subscribe(() => {}));
+    await begin(chat, "A refund, please");
+    await chat.sendMessage({ text: "refund ".repeat(1_500) });
+    const call = () => chat.view.messages.at(-1)?.parts.find(isToolUIPart);
+    chat.addToolApprovalResponse({ id: call()?.approval?.id ?? "", approved });
+    do await setTimeout(20); while (call()?.state === "approval-responded");
+    assert.equal(chat.view.error, undefined);
+    assert.equal(call()?.state, state);
+  });
+}
+
+test("the backend accepts the largest question that the page does", async (context) => {
+  const { chat } = await open("eli");
+  context.after(chat.subscribe(() => {}));
+  await begin(chat, "refund".padEnd(QUESTION_LENGTH_MAX, "\x1b"));
+  assert.equal(chat.view.error, undefined);
 });
 
 test("there is no token without a login", async () => {

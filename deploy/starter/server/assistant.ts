@@ -6,6 +6,7 @@ import {
   type LanguageModel,
   streamText,
   tool,
+  toUIMessageStream,
   type UIDataTypes,
   type UIMessage,
 } from "ai";
@@ -39,8 +40,10 @@ export type Message = UIMessage<
 export async function answer(
   { messages, abortSignal }: { messages: Message[]; abortSignal: AbortSignal },
 ) {
-  return streamText({
+  const { stream } = streamText({
     model: await chooseModel(),
+    // Claude only shows its reasoning on request. Some OpenAI-compatible models reject this.
+    reasoning: process.env.ANTHROPIC_API_KEY ? "medium" : undefined,
     instructions: "You are the friendly assistant of a tea shop.",
     messages: await convertToModelMessages(messages),
     tools,
@@ -50,6 +53,11 @@ export async function answer(
     experimental_download: (files) => Promise.resolve(files.map(() => null)),
     abortSignal,
   });
+  // The SDK omits sources by default. The handler passes `onError` to learn why an answer failed.
+  return {
+    toUIMessageStream: ({ onError }: { onError: (error: unknown) => string }) =>
+      toUIMessageStream({ stream, tools, onError, sendSources: true }),
+  };
 }
 
 async function chooseModel(): Promise<LanguageModel> {

@@ -3,7 +3,7 @@ import { hasCode, type Ursula } from "@ursula/client";
 import { APICallError, RetryError } from "ai";
 import { Hono } from "hono";
 import { bodyLimit } from "hono/body-limit";
-import { chatOf, isChatId, titleOf } from "../shared.ts";
+import { chatOf, isChatId, QUESTION_LENGTH_MAX, titleOf } from "../shared.ts";
 import { answer, type Message } from "./assistant.ts";
 import { CHAT_BYTES, isLarger, limitRequests } from "./limits.ts";
 import { ignoreMissing, note } from "./list.ts";
@@ -13,7 +13,7 @@ const STILL_LISTED =
   "Delete more chats, and then this one again.";
 
 export interface ChatOptions {
-  /** How often one user can ask the model. */
+  /** The rate limit for one user's questions, and separately for their responses to tools. */
   readonly questionsPerMinute: number;
   /** The size at which a chat takes no more questions. */
   readonly chatBytes?: number;
@@ -36,24 +36,29 @@ export function createChats(
     answer,
     errorText,
     silenceMs,
-    maxBytes: 32_000,
+    // Whatever the page accepts must fit, and JSON takes up to six bytes per character.
+    maxBytes: 6 * QUESTION_LENGTH_MAX + 2_000,
     async streamOf({ request, id }) {
       const user = await userOf(request);
       if (!user) return new Response("Please log in again.", { status: 401 });
       const stream = chatOf(user, id);
-      // The margin lets a user stop the last answers of a full chat.
+      // The margin lets a user finish or stop the last answers of a full chat.
       return await isLarger(ursula, stream, 2 * chatBytes) ? chatIsFull() : stream;
     },
     async admit({ stream, id, messages, body }) {
       const { user } = partsOf(stream);
-      const count = (questions.get(user) ?? 0) + 1;
-      questions.set(user, count);
+      // Approvals and tool results continue an answer, which the last allowed question needs too.
+      const isQuestion = messages.at(-1)?.role !== "assistant";
+      const key = isQuestion ? user : `${user}/tools`;
+      const count = (questions.get(key) ?? 0) + 1;
+      questions.set(key, count);
       if (count > questionsPerMinute) {
-        const text =
-          `You can ask ${questionsPerMinute} questions per minute. Please wait a moment.`;
-        return new Response(text, { status: 429 });
+        const limit = isQuestion
+          ? `ask ${questionsPerMinute} questions`
+          : `respond to ${questionsPerMinute} tool calls`;
+        return new Response(`You can ${limit} per minute. Please wait a moment.`, { status: 429 });
       }
-      if (await isLarger(ursula, stream, chatBytes)) return chatIsFull();
+      if (isQuestion && await isLarger(ursula, stream, chatBytes)) return chatIsFull();
       // Only its first question creates a chat. Any other would take the name of a deleted one.
       const isFirst = messages[0]?.id === id || body.isFirst === true;
       if (!isFirst && !await ursula.stream(stream).info()) {
@@ -114,7 +119,9 @@ function partsOf(stream: string): { user: string; id: string } {
 /** The provider's own text can contain parts of your key, so it only goes to the log. */
 function errorText(error: unknown): string {
   const cause = RetryError.isInstance(error) ? error.lastError : error;
-  const status = APICallError.isInstance(cause) ? cause.statusCode : undefined;
+  // The errors of tools also arrive here.
+  if (!APICallError.isInstance(cause)) return "Something went wrong.";
+  const status = cause.statusCode;
   if (status === 401 || status === 403) {
     return "The model's provider doesn't accept the API key.";
   }

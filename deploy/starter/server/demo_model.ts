@@ -17,8 +17,16 @@ const TEA = `Green tea is delicate, so a little care goes a long way:
 
 While I write, try to reload the page, open it in a second tab, or go to another chat. \
 The answer goes on, and only *Stop* stops it.`;
+const CODE = `This timer tells you when to take the leaves out:
+
+\`\`\`js
+// Green tea needs two minutes.
+function steep(minutes = 2) {
+  setTimeout(() => console.log("Your tea is ready!"), minutes * 60_000);
+}
+\`\`\``;
 const OTHER =
-  `I'm only a demo, and know about **tea**, **refunds** and the **time**. To chat with a \
+  `I'm only a demo, and know about **tea**, **code**, **refunds** and the **time**. To chat with a \
 real model, put \`ANTHROPIC_API_KEY\` or \`OPENAI_API_KEY\` into the file \`.env\`, and restart the app.`;
 
 let failures = 0;
@@ -59,7 +67,14 @@ function* reply({ prompt }: Call): Generator<Part> {
       yield* say("Done. You'll have the money in three days.");
     } else yield* say("All right, I'll leave it at that.");
   } else if (/refund/i.test(text)) {
+    yield* write("reasoning", "A refund needs approval.");
     yield* use("refund", { order: /\d+/.exec(text)?.[0] ?? "1042" });
+  } else if (/\bcode\b/i.test(text)) {
+    yield* write(
+      "reasoning",
+      "A timeout is enough. It takes milliseconds, so I'll convert the minutes.",
+    );
+    yield* say(CODE);
   } else if (/\btime\b/i.test(text)) {
     yield* use("localTime", {});
   } else if (/fail/i.test(text)) {
@@ -75,12 +90,16 @@ function* reply({ prompt }: Call): Generator<Part> {
 }
 
 function* say(text: string): Generator<Part> {
-  yield { type: "text-start", id: "text" };
-  for (const delta of text.split(/(?<= )/)) {
-    yield { type: "text-delta", id: "text", delta };
-  }
-  yield { type: "text-end", id: "text" };
+  yield* write("text", text);
   yield finish("stop");
+}
+
+function* write(kind: "text" | "reasoning", text: string): Generator<Part> {
+  yield { type: `${kind}-start`, id: kind };
+  for (const delta of text.split(/(?<= )/)) {
+    yield { type: `${kind}-delta`, id: kind, delta };
+  }
+  yield { type: `${kind}-end`, id: kind };
 }
 
 function* use(toolName: string, input: object): Generator<Part> {
