@@ -36,12 +36,6 @@ export function Composer(
 
   return (
     <form className="composer" onSubmit={submit}>
-      {isTooLong && (
-        <p role="alert" className="notice problem">
-          This message is too long to send: {question.length.toLocaleString()}{" "}
-          characters, and the limit is {QUESTION_LENGTH_MAX.toLocaleString()}.
-        </p>
-      )}
       <textarea
         aria-label={label}
         placeholder="Ask anything"
@@ -56,6 +50,12 @@ export function Composer(
       <button type="submit" className="primary" disabled={!canSubmit}>
         {action}
       </button>
+      {isTooLong && (
+        <p role="alert" className="notice problem">
+          This message is too long to send: {question.length.toLocaleString()}{" "}
+          characters, and the limit is {QUESTION_LENGTH_MAX.toLocaleString()}.
+        </p>
+      )}
     </form>
   );
 }
