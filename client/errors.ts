@@ -1,4 +1,5 @@
 import type { ServerErrorCode } from "./codes.ts";
+import { initError, kindOf } from "./error_kinds.ts";
 import { causeOf } from "./runtime.ts";
 
 /** Error codes of the client itself. */
@@ -9,6 +10,8 @@ export type ClientErrorCode =
   | "events_lost"
   /** Somebody has deleted the stream whose events a handler processes. */
   | "job_cancelled"
+  /** A notice to `onError`: a job runs alone, because it has lost its worker repeatedly. */
+  | "job_isolated"
   /** A worker's output has the results of another subscription for the same events. */
   | "output_in_use"
   /** The stream starts with a snapshot, and `open()` has no `onSnapshot`. */
@@ -95,18 +98,13 @@ export class UrsulaError extends Error {
   /** Creates an error, for example in a mock of the client. */
   constructor(code: ErrorCode, message: string, details?: ErrorDetails) {
     super(message);
-    Object.assign(this, { status: 0, maybeApplied: false }, details, { name: "UrsulaError", code });
+    initError(this, "UrsulaError", { status: 0, maybeApplied: false, ...details, code });
   }
 }
 
 /** Whether this is an error of the client, even of another copy of it in the same program. */
 export function isUrsulaError(error: unknown): error is UrsulaError {
-  try {
-    return (error as Error | undefined)?.name === "UrsulaError";
-  } catch {
-    // A handler can throw anything, even an object whose getters throw.
-    return false;
-  }
+  return kindOf(error) === "UrsulaError";
 }
 
 /**
@@ -182,5 +180,6 @@ export function malformedResponseError(cause: unknown, maybeApplied = false): Ur
 
 /** Corrects what an error says about the outcome. Errors of the program stay as they are. */
 export function withMaybeApplied(error: unknown, maybeApplied: boolean): unknown {
-  return isUrsulaError(error) ? Object.assign(error, { maybeApplied }) : error;
+  if (isUrsulaError(error)) Reflect.set(error, "maybeApplied", maybeApplied);
+  return error;
 }

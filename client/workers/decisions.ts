@@ -1,9 +1,10 @@
 /**
- * Errors with which a handler decides what happens to its event. Workers recognize them by their
- * names, because a program can contain several copies of the client.
+ * Errors with which a handler decides what happens to its event.
  *
  * @module
  */
+
+import { initError } from "../error_kinds.ts";
 
 /** Options of {@linkcode RetryLater}. */
 export interface RetryLaterOptions {
@@ -34,7 +35,7 @@ export class RetryLater extends Error {
    */
   constructor(afterMs: number, options?: RetryLaterOptions) {
     super(`after ${afterMs} ms`, options);
-    Object.assign(this, { name: "RetryLater", afterMs, counts: options?.counts ?? true });
+    initError(this, "RetryLater", { afterMs, counts: options?.counts ?? true });
   }
 }
 
@@ -43,6 +44,9 @@ export class RetryLater extends Error {
  * immediately, or is skipped if the subscription has none.
  */
 export class GiveUp extends Error {
-  /** Always `GiveUp`. */
-  override readonly name = "GiveUp";
+  /** Creates the error for a handler to throw. Operators see its message, and that of its cause. */
+  constructor(message?: string, options?: { readonly cause?: unknown }) {
+    super(message, options);
+    initError(this, "GiveUp");
+  }
 }

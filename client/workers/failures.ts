@@ -4,6 +4,7 @@
  * @module
  */
 
+import { kindOf } from "../error_kinds.ts";
 import type { Answers } from "./answer.ts";
 import type { Failure } from "./claim.ts";
 import type { RetryLater } from "./decisions.ts";
@@ -47,10 +48,11 @@ export function forbidden(reason: unknown): EventFailure {
 
 /** Returns what a handler wants to happen to its event, if it has said so. */
 export function decisionOf(reason: unknown): Omit<Failure, "error"> | undefined {
+  const kind = kindOf(reason);
+  if (kind === "GiveUp") return { give_up: true };
+  if (kind !== "RetryLater") return undefined;
   try {
-    const { name, afterMs, counts } = reason as RetryLater;
-    if (name === "GiveUp") return { give_up: true };
-    if (name !== "RetryLater") return undefined;
+    const { afterMs, counts } = reason as RetryLater;
     // JSON has no infinite numbers.
     const ms = Math.min(Math.max(Number(afterMs), 0), Number.MAX_SAFE_INTEGER);
     return { retry_after_ms: Number.isNaN(ms) ? PAUSE_MS : ms, counts: counts !== false };

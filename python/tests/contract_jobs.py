@@ -18,6 +18,16 @@ PAUSE = timedelta(milliseconds=10)
 on_report: ContextVar[Callable[[str], None]] = ContextVar("on_report")
 
 
+@dataclass
+class Locked(RetryLater):
+    counts: bool
+
+
+@dataclass(frozen=True)
+class Invalid(GiveUp):
+    event: str
+
+
 class Reports(logging.Handler):
     """Passes the code of each logged error to the command that has caused it."""
 
@@ -63,6 +73,10 @@ class Service:
             raise RetryLater(PAUSE, counts=False)
         if response.status_code == 400:
             raise GiveUp("rejected")
+        if response.status_code == 423:
+            raise Locked(counts=False)
+        if response.status_code == 422:
+            raise Invalid(id)
         if response.status_code == 499:
             raise asyncio.CancelledError
         response.raise_for_status()

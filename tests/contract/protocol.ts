@@ -74,8 +74,9 @@ export interface SubscriptionSettings {
 
 /**
  * A handler that posts a {@linkcode ServiceRequest} for each event, in order. After 429, it asks for a
- * short pause that doesn't count. After 400, it gives up. After 499, it throws its language's
- * error for a cancellation. After any other error, it fails. It returns the messages of its events.
+ * short pause that doesn't count. After 400, it gives up. After 423 and 422, it does the same
+ * with subclasses of those errors. After 499, it throws its language's error for a cancellation.
+ * After any other error, it fails. It returns the messages of its events.
  */
 export interface HandlerSettings {
   /** The URL of the service. */

@@ -3,13 +3,14 @@
 import traceback
 from datetime import timedelta
 
+from ._base_error import BaseError
 from ._content import milliseconds
 
 REASON_MAX = 1024
 """How many bytes the server stores of the reason why an event has failed."""
 
 
-class RetryLater(Exception):  # noqa: N818
+class RetryLater(BaseError):  # noqa: N818
     """Raised by a handler to have its events redelivered after a delay of up to a day.
 
     The worker is free meanwhile, and later events of the same stream wait.
@@ -26,8 +27,11 @@ class RetryLater(Exception):  # noqa: N818
         self.after = max(after, timedelta(0))
         self.counts = counts
 
+    def _field_defaults(self) -> dict[str, object]:
+        return vars(RetryLater(timedelta(seconds=1)))
 
-class GiveUp(Exception):  # noqa: N818
+
+class GiveUp(BaseError):  # noqa: N818
     """Raised by a handler for a permanent failure.
 
     The event goes to the dead-letter queue immediately, or is skipped if there is none.
@@ -39,7 +43,9 @@ def report_on(error: Exception, end: str | None) -> dict[str, object]:
     errors: list[BaseException | None] = [error]
     report: dict[str, object] = {"end_offset": end} if end else {}
     if isinstance(error, RetryLater):
-        report |= {"retry_after_ms": milliseconds(error.after), "counts": error.counts}
+        # A subclass can set `after` itself.
+        after = max(error.after, timedelta(0))
+        report |= {"retry_after_ms": milliseconds(after), "counts": error.counts}
     if isinstance(error, GiveUp):
         report |= {"give_up": True}
     if isinstance(error, RetryLater | GiveUp):

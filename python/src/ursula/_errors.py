@@ -3,8 +3,10 @@
 from collections.abc import Iterator
 from contextlib import contextmanager
 
+from ._base_error import BaseError
 
-class UrsulaError(Exception):
+
+class UrsulaError(BaseError):
     """A failed request.
 
     Attributes:
@@ -14,6 +16,8 @@ class UrsulaError(Exception):
         offset: The end of the stream if the response has it, or where a recovery has truncated it.
         incarnation: The incarnation of the stream that `offset` belongs to.
     """
+
+    _default_code = "unknown"
 
     def __init__(
         self,
@@ -35,6 +39,9 @@ class UrsulaError(Exception):
         self._is_outage = False
         """Set if the circumstances make the error transient, whatever its code is."""
 
+    def _field_defaults(self) -> dict[str, object]:
+        return vars(UrsulaError(self._default_code, Exception.__str__(self)))
+
     def __str__(self) -> str:
         return f"{self.code}: {self.message}"
 
@@ -52,33 +59,49 @@ class UrsulaError(Exception):
 class UnreachableError(UrsulaError):
     """No node has responded in time."""
 
+    _default_code = "unreachable"
+
 
 class StreamNotFoundError(UrsulaError):
     """The stream doesn't exist, or not any more."""
+
+    _default_code = "stream_not_found"
 
 
 class StreamClosedError(UrsulaError):
     """The stream is complete, or somebody has closed it to stop its writer."""
 
+    _default_code = "stream_closed"
+
 
 class StreamReplacedError(UrsulaError):
     """The stream was deleted and recreated. Discard your state and read from the beginning."""
+
+    _default_code = "incarnation_mismatch"
 
 
 class StreamTruncatedError(UrsulaError):
     """A recovery from a backup has lost the messages after `offset`."""
 
+    _default_code = "stream_truncated"
+
 
 class OffsetMismatchError(UrsulaError):
     """The stream doesn't end at `if_match`, but at `offset`."""
+
+    _default_code = "offset_mismatch"
 
 
 class JobCancelledError(UrsulaError):
     """Somebody has deleted the stream whose events a handler processes."""
 
+    _default_code = "job_cancelled"
+
 
 class InvalidSignatureError(UrsulaError):
     """The server hasn't signed this webhook, or it is too old."""
+
+    _default_code = "invalid_signature"
 
 
 CLASSES: dict[str, type[UrsulaError]] = {

@@ -5,8 +5,7 @@ import inspect
 import signal
 import traceback
 from asyncio import CancelledError
-from collections.abc import Iterator
-from contextlib import contextmanager
+from contextlib import ContextDecorator
 from itertools import pairwise
 from types import CodeType, FrameType
 
@@ -33,15 +32,21 @@ class HandlerExitError(RuntimeError):
         )
 
 
-@contextmanager
-def exits_as_errors(*passing: type[BaseException]) -> Iterator[None]:
-    """Turns the exit of the program's code into a `HandlerExitError`, unless it is a shutdown."""
-    try:
-        yield
-    except BaseException as error:
-        if isinstance(error, (Exception, *passing)) or _is_shutdown(error):
-            raise
-        raise HandlerExitError(error) from error
+class exits_as_errors(ContextDecorator):  # noqa: N801
+    """Turns the exit of the program's code into a `HandlerExitError`, unless it is a shutdown.
+
+    `@contextmanager` would assign to each passing error, which fails for a frozen dataclass.
+    """
+
+    def __init__(self, *passing: type[BaseException]) -> None:
+        self._passing: tuple[type[BaseException], ...] = (Exception, *passing)
+
+    def __enter__(self) -> None:
+        pass
+
+    def __exit__(self, _type: object, error: BaseException | None, _traceback: object) -> None:
+        if not (error is None or isinstance(error, self._passing) or _is_shutdown(error)):
+            raise HandlerExitError(error) from error
 
 
 def exit_in(error: BaseException) -> BaseException:

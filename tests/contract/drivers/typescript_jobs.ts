@@ -16,6 +16,14 @@ import type { CallEvent, HandlerSettings, JobCommand } from "../protocol.ts";
 
 const PAUSE_MS = 10;
 
+class Locked extends RetryLater {
+  override readonly name = "Locked";
+}
+
+class Invalid extends GiveUp {
+  override readonly name = "Invalid";
+}
+
 /** Runs a command, and returns its value. */
 export async function runJobCommand(
   client: Ursula,
@@ -95,6 +103,8 @@ async function send(
   await response.text();
   if (response.status === 429) throw new RetryLater(PAUSE_MS, { counts: false });
   if (response.status === 400) throw new GiveUp("rejected");
+  if (response.status === 423) throw new Locked(PAUSE_MS, { counts: false });
+  if (response.status === 422) throw new Invalid();
   if (response.status === 499) throw AbortSignal.abort().reason;
   if (!response.ok) throw new Error("the service has failed");
 }

@@ -1,0 +1,37 @@
+/**
+ * Recognizes the client's errors. `instanceof` would miss those of another copy of the client in the
+ * same program, and a subclass can have any `name`.
+ *
+ * @module
+ */
+
+const KIND = Symbol.for("ursula.error");
+
+/** Marks a new error, and sets its fields. A subclass keeps its own name and its getters. */
+export function initError(
+  error: Error,
+  kind: "UrsulaError" | "RetryLater" | "GiveUp",
+  fields?: object,
+): void {
+  Object.defineProperty(error, KIND, { value: kind });
+  for (const [key, value] of Object.entries({ ...fields, name: kind })) {
+    if (key !== "name" || !hasClassName(error)) Reflect.set(error, key, value);
+  }
+}
+
+/** Returns which of the client's classes an error descends from. Up to 0.7.0, only its name says so. */
+export function kindOf(error: unknown): unknown {
+  try {
+    return Object(error)[KIND] ?? Object(error).name;
+  } catch {
+    // A handler can throw anything, even an object whose getters throw.
+    return undefined;
+  }
+}
+
+/** Doesn't read the name, because a getter may need fields that aren't set yet. */
+function hasClassName(object: object): boolean {
+  const parent = Object.getPrototypeOf(object);
+  if (!parent || parent === Error.prototype) return false;
+  return Object.hasOwn(parent, "name") || hasClassName(parent);
+}
