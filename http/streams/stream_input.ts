@@ -5,7 +5,7 @@ import {
   parseOffset,
   parseStreamReference,
 } from "../../protocol/mod.ts";
-import type { AppendStream, StreamKey } from "../../stream/mod.ts";
+import { type AppendStream, GAP_BYTES, type StreamKey } from "../../stream/mod.ts";
 
 /** Matches an incarnation, whether this server or another one has issued it. */
 const INCARNATION = /^[\w.-]{1,128}$/;
@@ -44,8 +44,17 @@ export function parseInput(text: string): AppendStream["input"] {
   const from = old === NONE ? old : parsePosition(old);
   const to = parsePosition(next);
   if (input === undefined || from === undefined || to === undefined) return undefined;
-  // Within one incarnation, `to` must be after `from`. Offsets can be compared as text.
-  const [, incarnation] = to.split("~");
-  const isBack = from.endsWith(`~${incarnation}`) && to <= from;
-  return others.length > 0 || isBack ? undefined : { input, from, to };
+  return others.length > 0 || isBack(from, to) ? undefined : { input, from, to };
+}
+
+/**
+ * Whether `to` fails to advance. Offsets of different incarnations or recoveries have no order: a
+ * second recovery from one backup can get lower offsets than the first.
+ */
+function isBack(from: string, to: string): boolean {
+  const originOf = (position: string): string => {
+    const { offset, incarnation } = parseEventId(position);
+    return `${incarnation} ${Math.floor(Number(offset) / GAP_BYTES)}`;
+  };
+  return to <= from && originOf(from) === originOf(to);
 }
