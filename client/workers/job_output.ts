@@ -4,6 +4,7 @@
  * @module
  */
 
+import type { Body } from "../encoding/content.ts";
 import { ignoreErrors, UrsulaError } from "../errors.ts";
 import type { StreamRef } from "../resources/stream_ref.ts";
 import type { Cancellation } from "./cancellation.ts";
@@ -11,7 +12,7 @@ import type { ClaimedStream } from "./claim.ts";
 import type { ClaimRun } from "./claim_run.ts";
 import { reportTo } from "./failures.ts";
 import type { Output } from "./handler.ts";
-import { inheritedOffset } from "./lineage.ts";
+import { originalOffset, presentOffset } from "./lineage.ts";
 import {
   checkPermission,
   NO_POSITION,
@@ -20,13 +21,14 @@ import {
   type Target,
   targetOf,
 } from "./output.ts";
-import { formatOwner, isDeleted, type Owner, parseOwner } from "./output_owner.ts";
+import { checkSkip, type Coverage, formatOwner, parseOwner } from "./output_owner.ts";
 import { Results } from "./results.ts";
+
+/** Results don't fit the type of their output. The `cause` is the error for the program. */
+export class UnfitResults extends Error {}
 
 /** Finds an output, and stores results in it. */
 export class JobOutput {
-  /** Whether the last `store()` has failed because its results don't fit the output's type. */
-  isUnfit = false;
   readonly #output: Output;
   readonly #claim: ClaimRun;
   readonly #pending: ClaimedStream;
@@ -61,28 +63,22 @@ export class JobOutput {
    * @throws {UrsulaError} `output_in_use` if those belong to another subscription, or leave a gap
    */
   async open(offset: string): Promise<string | undefined> {
-    const { held, stopping } = this.#claim, { acked_offset, lineage, last_error } = this.#pending;
+    const { held, stopping } = this.#claim, { acked_offset, last_error } = this.#pending;
     const target = await this.#find(stopping);
-    const [stored = "", incarnation = ""] = target.position.split("~");
-    const isSame = incarnation === this.#job.incarnation;
-    const translate = (at: string) =>
-      isSame || !at ? at : inheritedOffset(lineage, incarnation, at);
-    const answered = translate(stored), found = target.owner ? parseOwner(target.owner) : undefined;
-    const owner = found && { ...found, since: translate(found.since) };
-    const rival = owner?.bucket === "" && owner.id === held.subscription ? undefined : owner;
-    // The acknowledged offset can be higher, because an event that was given up has no result.
-    if (answered > offset) {
-      if (owner && offset < owner.since) throw this.#gapError(target.name, owner.since);
-      if (rival) await this.#checkDeleted(rival, target.name);
-      this.#reportSkip(target.name, !!rival, isSame);
+    const coverage = this.#coverageOf(target), { since, end, rival } = coverage;
+    const skips = end > offset;
+    if (skips) {
+      await checkSkip(held, coverage, offset, stopping);
+      this.#reportSkip(target, coverage);
     }
     // The last worker may have ended because it couldn't store the result.
     if (last_error) await checkPermission(target, stopping);
-    const hasGap = !answered || rival && answered < offset;
-    this.#since = hasGap ? acked_offset : owner?.since ?? "";
-    const end = answered > offset ? await this.#pastRetries(answered) : undefined;
+    // One's own results can end before `offset` without a gap, because dead letters have none.
+    const hasGap = !end || rival && end < offset;
+    this.#since = hasGap ? acked_offset : since;
+    const answered = skips ? await this.#pastRetries(end) : undefined;
     this.#target = target;
-    return end;
+    return answered;
   }
 
   /** Set if the output is closed, so that no handler needs to run. */
@@ -96,25 +92,21 @@ export class JobOutput {
     return new Results(messages, this.#target?.json);
   }
 
-  /** Stores the results of the events up to an offset. Returns false if it has to be opened again. */
+  /**
+   * Stores the results of the events up to an offset. Returns false if it has to be opened again.
+   *
+   * @throws {UnfitResults}
+   */
   async store(results: Results, end: string): Promise<boolean> {
-    const { held, worker, lost } = this.#claim, cutoff = worker?.cutoff;
-    const owner = formatOwner({ bucket: "", id: held.subscription, since: this.#since });
-    const step = { position: `${end}~${this.#job.incarnation}`, owner };
-    const storeIn = async (target: Target) => {
-      this.isUnfit = true;
-      const body = results.bodyFor(target.contentType, target.json);
-      this.isUnfit = false;
-      const storing = storeResults(target, step, body, cutoff);
-      return await ignoreErrors(["input_mismatch", "stream_not_found"], storing);
-    };
-    this.isUnfit = false;
+    const { worker, lost } = this.#claim, cutoff = worker?.cutoff;
     await this.#job.check(cutoff);
-    this.#target &&= await storeIn(this.#target);
+    this.#target &&= await this.#storeIn(this.#target, results, end);
     if (!this.#target) {
       // If the output was deleted during the call, this saves its results even in a shutdown.
       const reopened = await this.#find(cutoff ?? lost);
-      if (reopened.position === NO_POSITION) this.#target = await storeIn(reopened);
+      if (reopened.position === NO_POSITION) {
+        this.#target = await this.#storeIn(reopened, results, end);
+      }
     }
     return this.isOpen;
   }
@@ -124,59 +116,77 @@ export class JobOutput {
     if (this.#target) await removeIfUnused(this.#target);
   }
 
-  /** Results can't be stored before others, and skipping these events would lose them. */
-  #gapError(output: string, since: string): UrsulaError {
-    const { subscription } = this.#claim.held;
-    return new UrsulaError(
-      "output_in_use",
-      `${output} only has all results for ${this.#input.name} from offset ${since} on, and can't ` +
-        `take earlier ones: give ${subscription} its own output, which runs all its waiting events`,
-    );
+  /** Returns undefined if the output is deleted, or somebody else has moved its position. */
+  async #storeIn(target: Target, results: Results, end: string): Promise<Target | undefined> {
+    const { held, worker } = this.#claim;
+    const owner = formatOwner({ bucket: "", id: held.subscription, since: this.#since });
+    const step = { position: `${end}~${this.#job.incarnation}`, owner };
+    const storing = storeResults(target, step, bodyFor(target, results), worker?.cutoff);
+    return await ignoreErrors(["input_mismatch", "stream_not_found"], storing);
   }
 
-  /** A subscription only continues the results of another one if that is deleted. */
-  async #checkDeleted(rival: Owner, output: string): Promise<void> {
-    const { held: { connection, subscription }, stopping } = this.#claim;
-    if (await isDeleted(connection, rival, stopping)) return;
-    const name = [rival.bucket, rival.id].filter(Boolean).join("/");
-    throw new UrsulaError(
-      "output_in_use",
-      `${output} has the results of the subscription ${name} for ${this.#input.name}: ` +
-        `give ${subscription} its own output, or delete ${name} if ${subscription} replaces it`,
-    );
+  #coverageOf(target: Target): Coverage {
+    const stream = { ...this.#pending, incarnation: this.#job.incarnation };
+    const [end = "", incarnation = ""] = target.position.split("~");
+    const owner = target.owner ? parseOwner(target.owner) : undefined;
+    const isOwn = owner?.bucket === "" && owner.id === this.#claim.held.subscription;
+    return {
+      input: this.#input.name,
+      output: target.name,
+      since: presentOffset(stream, incarnation, owner?.since ?? ""),
+      end: presentOffset(stream, incarnation, end),
+      rival: isOwn ? undefined : owner,
+    };
   }
 
   /** An older worker doesn't say whose results it stores, so even one's own position may be wrong. */
-  #reportSkip(output: string, isInherited: boolean, isSame: boolean): void {
-    const { path, retry, attempt, last_error } = this.#pending;
+  #reportSkip({ position }: Target, { input, output, rival }: Coverage): void {
+    const { retry, attempt, last_error } = this.#pending;
+    const isFirstAttempt = attempt === 1 && !retry && !last_error;
     // The copy of an output can be newer than that of the subscription.
-    if (!isInherited && !(isSame && attempt === 1 && !retry && !last_error)) return;
-    const why = isInherited
+    const isCopied = !position.endsWith(`~${this.#job.incarnation}`);
+    if (!rival && (isCopied || !isFirstAttempt)) return;
+    const why = rival
       ? "a deleted subscription has stored them"
       : "this is normal after a recovery or a replacement; otherwise, give each subscription its own output";
     const message =
-      `skipped events of ${path}, because ${output} has their results already: ${why}`;
+      `skipped events of ${input}, because ${output} has their results already: ${why}`;
     reportTo(this.#claim.options, new Error(message));
   }
 
   /** The last events of a replaced subscription can be dead letters, whose retries have results. */
   async #pastRetries(offset: string): Promise<string> {
     if (this.#pending.retry || offset >= this.#pending.tail_offset) return offset;
-    const { position } = await this.#find(this.#claim.stopping, offset);
-    const [end = "", incarnation] = position.split("~");
-    return incarnation === this.#job.incarnation && end > offset ? this.#pastRetries(end) : offset;
+    const { end } = this.#coverageOf(await this.#findRetry(offset, this.#claim.stopping));
+    return end > offset ? this.#pastRetries(end) : offset;
   }
 
-  /** @param retried the offset of a retried dead letter, which has a position of its own */
-  #find(
-    signal: AbortSignal,
-    retried: string | undefined = this.#pending.retry ? this.#pending.acked_offset : undefined,
-  ): Promise<Target> {
+  #find(signal: AbortSignal): Promise<Target> {
+    const { retry, acked_offset } = this.#pending;
+    return retry ? this.#findRetry(acked_offset, signal) : this.#findUnder("", signal);
+  }
+
+  /** A retried dead letter has its own position, under its original offset, which no copy changes. */
+  async #findRetry(offset: string, signal: AbortSignal): Promise<Target> {
+    const original = originalOffset(this.#pending.lineage, offset);
+    const target = await this.#findUnder(`/${original}`, signal);
+    if (original === offset || target.position !== NO_POSITION) return target;
+    // Workers up to 0.7.0 use the present offset.
+    const older = await this.#findUnder(`/${offset}`, signal);
+    return older.position === NO_POSITION ? target : older;
+  }
+
+  #findUnder(suffix: string, signal: AbortSignal): Promise<Target> {
     const { lineage = [] } = this.#pending;
-    const key = {
-      suffix: retried === undefined ? "" : `/${retried}`,
-      incarnations: [...lineage.map(({ incarnation }) => incarnation), this.#job.incarnation],
-    };
-    return targetOf(this.#input, this.#output, key, this.#job, signal);
+    const incarnations = [...lineage.map(({ incarnation }) => incarnation), this.#job.incarnation];
+    return targetOf(this.#input, this.#output, { suffix, incarnations }, this.#job, signal);
+  }
+}
+
+function bodyFor({ contentType, json }: Target, results: Results): Body | undefined {
+  try {
+    return results.bodyFor(contentType, json);
+  } catch (cause) {
+    throw new UnfitResults(`the results don't fit ${contentType}`, { cause });
   }
 }

@@ -1,11 +1,17 @@
 /**
  * Relates the events of a restored or copied stream to the incarnations that they come from.
  *
+ * Each recovery from a backup begins an _era_, whose offsets are a multiple of 2^40 higher than their
+ * byte positions. A higher era needn't have the events of a lower one, so offsets of different eras
+ * can only be compared within one stream.
+ *
  * @module
  */
 
 import { toOffset } from "../encoding/offsets.ts";
 import { eventId } from "./event_id.ts";
+
+const ERA_BYTES = 2 ** 40;
 
 /** A range of a stream, which can be empty. Its offsets are those of the present stream. */
 interface LineageEntry {
@@ -22,18 +28,49 @@ export type Lineage = readonly LineageEntry[] | undefined;
 
 /** Returns the id that the event at `start` got where it was first appended. */
 export function originalId(lineage: Lineage, incarnation: string, start: number): string {
-  const entry = lineage?.find(({ end_offset }) => start < Number(end_offset));
+  const entry = entryAt(lineage, start);
   return eventId(entry?.incarnation ?? incarnation, start + (entry?.shift ?? 0));
 }
 
-/** Returns the present offset for one of another incarnation, or "" if the lineage has none. */
-export function inheritedOffset(lineage: Lineage, incarnation: string, offset: string): string {
-  let highest = -1;
-  for (const entry of lineage ?? []) {
+/** Returns the offset that the event at `start` had where it was first appended. */
+export function originalOffset(lineage: Lineage, start: string): string {
+  const shift = entryAt(lineage, Number(start))?.shift;
+  return shift ? toOffset(Number(start) + shift) : start;
+}
+
+/** A stream as it is now. */
+interface Present {
+  readonly incarnation: string | undefined;
+  readonly tail_offset: string;
+  readonly lineage?: Lineage;
+}
+
+/**
+ * Returns up to where a stream has the events that `incarnation` had before `offset`, or "" if that
+ * is unknown. Even its own offsets can have moved, if a copy has brought back what a recovery lost.
+ */
+export function presentOffset(stream: Present, incarnation: string, offset: string): string {
+  if (!offset) return "";
+  const exact: number[] = [], atLeast: number[] = [];
+  for (const entry of stream.lineage ?? []) {
     const present = Number(offset) - entry.shift;
-    if (entry.incarnation !== incarnation || present < Number(entry.min_offset)) continue;
-    // The source may have got further events, which aren't those that follow here.
-    highest = Math.max(highest, Math.min(present, Number(entry.end_offset)));
+    const min = Number(entry.min_offset), end = Number(entry.end_offset);
+    if (entry.incarnation !== incarnation || present < min || eraOf(present) > eraOf(min)) continue;
+    if (present % ERA_BYTES <= end % ERA_BYTES) exact.push(present);
+    // The source has got further events, which aren't those that follow here.
+    else atLeast.push(end);
   }
-  return highest >= 0 ? toOffset(highest) : "";
+  if (incarnation === stream.incarnation && eraOf(offset) <= eraOf(stream.tail_offset)) {
+    atLeast.push(Number(offset));
+  }
+  const found = exact.length > 0 ? exact : atLeast;
+  return found.length > 0 ? toOffset(Math.max(...found)) : "";
+}
+
+function entryAt(lineage: Lineage, start: number): LineageEntry | undefined {
+  return lineage?.find(({ end_offset }) => start < Number(end_offset));
+}
+
+function eraOf(offset: string | number): number {
+  return Math.floor(Number(offset) / ERA_BYTES);
 }

@@ -5,8 +5,9 @@
  */
 
 import { subscriptionPath } from "../encoding/path.ts";
-import { hasCode, hasStatus } from "../errors.ts";
+import { hasCode, hasStatus, UrsulaError } from "../errors.ts";
 import type { Connection } from "../transport/connection.ts";
+import type { HeldClaim } from "./claim.ts";
 
 /** The value of `Stream-Input-Owner`. */
 export interface Owner {
@@ -26,8 +27,47 @@ export function parseOwner(header: string): Owner {
   return { bucket, id, since };
 }
 
+/** The results that an output has for an input, in the input's present offsets. */
+export interface Coverage {
+  readonly input: string;
+  readonly output: string;
+  /** Where they begin. Empty for the input's start, or if that is unknown. */
+  readonly since: string;
+  /** Where they end. Empty if there are none. */
+  readonly end: string;
+  /** Set if another subscription has stored the last of them. */
+  readonly rival: Owner | undefined;
+}
+
+/**
+ * Checks that a subscription may skip its events from `offset` to the end of the results.
+ *
+ * @throws {UrsulaError} `output_in_use` if the results begin later, or their owner still exists
+ */
+export async function checkSkip(
+  { connection, subscription }: HeldClaim,
+  { input, output, since, rival }: Coverage,
+  offset: string,
+  signal: AbortSignal,
+): Promise<void> {
+  if (offset < since) {
+    throw new UrsulaError(
+      "output_in_use",
+      `${output} only has all results for ${input} from offset ${since} on, and can't ` +
+        `take earlier ones: give ${subscription} its own output, which runs all its waiting events`,
+    );
+  }
+  if (!rival || await isDeleted(connection, rival, signal)) return;
+  const name = [rival.bucket, rival.id].filter(Boolean).join("/");
+  throw new UrsulaError(
+    "output_in_use",
+    `${output} has the results of the subscription ${name} for ${input}: ` +
+      `give ${subscription} its own output, or delete ${name} if ${subscription} replaces it`,
+  );
+}
+
 /** Whether the server confirms that an owner's subscription no longer exists. */
-export async function isDeleted(
+async function isDeleted(
   connection: Connection,
   { bucket, id }: Owner,
   signal: AbortSignal,

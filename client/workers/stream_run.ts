@@ -24,7 +24,7 @@ import {
   type Thrown,
 } from "./failures.ts";
 import type { HandlerContext } from "./handler.ts";
-import { JobOutput } from "./job_output.ts";
+import { JobOutput, UnfitResults } from "./job_output.ts";
 import { Pacing } from "./pacing.ts";
 import type { PageSlice } from "./processor.ts";
 import { messagesOf } from "./results.ts";
@@ -283,8 +283,9 @@ export class StreamRun {
       }
       unstored.keep(this.#key, results);
       return "read";
-    } catch (reason) {
-      const isUnfit = output.isUnfit || hasStatus(reason, 413);
+    } catch (error) {
+      const reason = error instanceof UnfitResults ? error.cause : error;
+      const isUnfit = error instanceof UnfitResults || hasStatus(reason, 413);
       const isBatch = slice.to - slice.from > 1 || results.end !== slice.offset;
       // Only further calls can show which event of a batch has the unfit result.
       if (isUnfit && isBatch || this.#job.signal.aborted) unstored.forget(this.#key);

@@ -12,7 +12,7 @@ from ._errors import DELETED, UrsulaError, ignoring
 from ._event_page import EventPage, PageReader
 from ._exits import HandlerExitError, exit_in
 from ._handler_call import HandlerCall
-from ._job_output import JobOutput
+from ._job_output import JobOutput, UnfitResultsError
 from ._lease import Lease, Pending
 from ._pacing import Pacing
 from ._processor import CallContext
@@ -277,13 +277,16 @@ class Job:
         try:
             is_stored = await output.store(kept.results, kept.end)
         except BaseException as error:
-            is_unfit = output.is_unfit or (isinstance(error, UrsulaError) and error.status == 413)
+            is_too_large = isinstance(error, UrsulaError) and error.status == 413
+            is_unfit = is_too_large or isinstance(error, UnfitResultsError)
             is_batch = len(events.messages) > 1 or kept.end != events.offset
             # Only further calls can show which event of a batch has the unfit result.
             if (is_unfit and is_batch) or self._cancellation.has_happened.is_set():
                 unstored.forget(self._key)
             else:
                 unstored.keep(self._key, replace(kept, is_unfit=is_unfit))
+            if isinstance(error, UnfitResultsError):
+                raise error.reason from error.reason.__cause__
             raise
         if is_stored:
             self._finish(kept.end)

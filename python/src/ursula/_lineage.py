@@ -1,10 +1,16 @@
-"""Ids and positions of events, which stay valid in a restored or copied stream."""
+"""Ids and positions of events, which stay valid in a restored or copied stream.
+
+Each recovery from a backup begins an era, whose offsets are a multiple of 2^40 higher than their
+byte positions. A higher era needn't have the events of a lower one, so offsets of different eras
+can only be compared within one stream.
+"""
 
 import string
 from collections.abc import Sequence
-from typing import TypeAlias, TypedDict
+from typing import NamedTuple, TypeAlias, TypedDict
 
 from ._content import to_offset
+from ._reader import RECOVERY_STEP
 
 DIGITS = string.digits + string.ascii_lowercase
 
@@ -38,19 +44,53 @@ def event_id(incarnation: str | None, start: int) -> str:
 
 def original_id(lineage: Lineage, incarnation: str | None, start: int) -> str:
     """Returns the id that the event at `start` got where it was first appended."""
-    for entry in lineage:
-        if start < int(entry["end_offset"]):
-            return event_id(entry["incarnation"], start + entry["shift"])
+    if entry := _entry_at(lineage, start):
+        return event_id(entry["incarnation"], start + entry["shift"])
     return event_id(incarnation, start)
 
 
-def inherited_offset(lineage: Lineage, incarnation: str, offset: str) -> str:
-    """Returns the present offset for one of another incarnation, or "" if the lineage has none."""
-    candidates = [
-        # The source may have got further events, which aren't those that follow here.
-        min(present, int(entry["end_offset"]))
-        for entry in lineage
-        if entry["incarnation"] == incarnation
-        and (present := int(offset) - entry["shift"]) >= int(entry["min_offset"])
-    ]
-    return to_offset(max(candidates)) if candidates else ""
+def original_offset(lineage: Lineage, start: str) -> str:
+    """Returns the offset that the event at `start` had where it was first appended."""
+    entry = _entry_at(lineage, int(start))
+    return to_offset(int(start) + entry["shift"]) if entry else start
+
+
+class Present(NamedTuple):
+    """A stream as it is now."""
+
+    incarnation: str | None
+    tail: str
+    lineage: Lineage
+
+
+def present_offset(stream: Present, incarnation: str, offset: str) -> str:
+    """Returns up to where a stream has the events that `incarnation` had before `offset`.
+
+    Returns "" if that is unknown. Even the stream's own offsets can have moved, if a copy has
+    brought back what a recovery lost.
+    """
+    if not offset or not incarnation:
+        return ""
+    exact, at_least = [], []
+    for entry in stream.lineage:
+        present = int(offset) - entry["shift"]
+        low, end = int(entry["min_offset"]), int(entry["end_offset"])
+        if entry["incarnation"] != incarnation or present < low or _era(present) > _era(low):
+            continue
+        if present % RECOVERY_STEP <= end % RECOVERY_STEP:
+            exact.append(present)
+        else:
+            # The source has got further events, which aren't those that follow here.
+            at_least.append(end)
+    if incarnation == stream.incarnation and _era(offset) <= _era(stream.tail):
+        at_least.append(int(offset))
+    found = exact or at_least
+    return to_offset(max(found)) if found else ""
+
+
+def _entry_at(lineage: Lineage, start: int) -> LineageEntry | None:
+    return next((entry for entry in lineage if start < int(entry["end_offset"])), None)
+
+
+def _era(offset: str | int) -> int:
+    return int(offset) // RECOVERY_STEP

@@ -5,12 +5,14 @@ import { editBody } from "../faults.ts";
 import { allDone, createJobs, startWorker } from "../jobs.ts";
 import { acknowledgements, claims } from "../network.ts";
 import { type Context, forEach, numbered, type Scenario } from "../scenario.ts";
-import { Payments } from "../services.ts";
+import { Payments, rejection } from "../services.ts";
 
 /** Each is stored in 10 bytes, so they start at 0, 10, … 50. */
 const ORDERS = numbered("order-", 6);
 /** Stands for the stream's own incarnation. */
 const OWN = "own";
+/** A recovery raises offsets by a multiple of this. */
+const ERA = 2 ** 40;
 
 type Entry = readonly [incarnation: string, min: number, end: number, shift: number];
 
@@ -70,6 +72,11 @@ const POSITIONS: Record<string, readonly [number, string, readonly Entry[], numb
   "with several entries": [130, "a", [["a", 0, 10, 0], ["a", 10, 40, 100], ["a", 0, 50, 110]], 3],
   "of an unknown incarnation": [20, "b", [["a", 0, 40, 0]], 0],
   "of the stream itself": [30, OWN, [[OWN, 0, 10, 0]], 3],
+  "that a repair has moved": [ERA + 20, OWN, [[OWN, 0, 40, ERA]], 2],
+  "beyond a repair": [ERA + 50, OWN, [[OWN, 0, 40, ERA]], 4],
+  "from after a repair": [ERA + 20, "a", [["a", 0, 50, 0], ["a", 0, 50, ERA]], 2],
+  "of an unknown recovery": [ERA + 20, "a", [["a", 0, 50, 0]], 0],
+  "of an unknown recovery of the stream itself": [ERA + 20, OWN, [], 0],
 };
 
 const OUTPUTS = forEach(POSITIONS, (what, [offset, incarnation, entries, answered]) => ({
@@ -85,6 +92,29 @@ const OUTPUTS = forEach(POSITIONS, (what, [offset, incarnation, entries, answere
     await allDone(context, client.start({ op: "work", subscription: bucket, output }));
     assert.deepEqual(await server.messages(output), ORDERS.slice(answered));
     assert.equal(await server.position(output, stream), `${offsetOf(60)}~${own}`);
+  },
+}));
+
+const RETRIES = forEach({ original: ERA, present: 0 }, (which, start) => ({
+  name: `a retry's position under its ${which} offset keeps it from running again`,
+  async run(context) {
+    const { client, server, bucket, stream } = context, output = `${bucket}/output`;
+    await createJobs(context, ["order-0"], { deadLetterStream: `${bucket}/failed` });
+    injectLineage(context, "", [["a", 0, 10, ERA]]);
+    const payments = new Payments(context.resources);
+    payments.inject("order-0", rejection);
+    const worker = startWorker(context, payments, { output });
+    await worker.runsUntil("it gives up", () => payments.requests.length > 0);
+    await allDone(context, worker);
+    await server.setFirstPosition(
+      output,
+      `${stream}/${offsetOf(start)}`,
+      `${offsetOf(ERA + 10)}~a`,
+    );
+    assert.equal(await client.run({ op: "retry", subscription: bucket }), 1);
+    await server.append(stream, "order-1");
+    await allDone(context, worker);
+    assert.deepEqual(await server.messages(output), ["order-1"]);
   },
 }));
 
@@ -116,5 +146,5 @@ const STORED_LETTERS: Scenario = {
   },
 };
 
-export const LINEAGE: Scenario[] = [...IDS, ...OUTPUTS, STORED_LETTERS]
+export const LINEAGE: Scenario[] = [...IDS, ...OUTPUTS, ...RETRIES, STORED_LETTERS]
   .map((scenario) => ({ ...scenario, needs: ["workers"] }));

@@ -15,7 +15,14 @@ export const NAMES = ["jobs/large", "jobs/a", "jobs/b", "jobs/chat:1", "jobs/kim
 
 /** A plan whose `nodes` and `groups` are those of the primary. */
 export interface CopiesPlan extends OperatorPlan {
-  readonly story: "restore" | "standby" | "forks" | "creates" | "outputs" | "recoveries";
+  readonly story:
+    | "restore"
+    | "standby"
+    | "forks"
+    | "creates"
+    | "outputs"
+    | "recoveries"
+    | "repairs";
   readonly standby: { readonly nodes: number; readonly groups: number };
   /** Whether a stream takes several requests, or nodes have so little memory that it gets full. */
   readonly strain: "large" | "full" | "none";
@@ -43,5 +50,8 @@ export function drawCopiesPlan(random: SimRandom, nodes?: number): CopiesPlan {
     ...strain === "large" && random.below(3) === 1 && { story: "forks" as const },
   };
   if (strain === "full" || random.chance(0.6)) return plan;
-  return { ...plan, story: oneOf(random, ["creates", "outputs", "recoveries"] as const) };
+  return {
+    ...plan,
+    story: oneOf(random, ["creates", "outputs", "recoveries", "repairs"] as const),
+  };
 }

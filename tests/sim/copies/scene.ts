@@ -42,11 +42,18 @@ export class Scene {
     return cluster;
   }
 
-  /** Turns the clusters off for good, and recovers a single server from a fresh copy of a folder. */
-  async recover(folder: string): Promise<Recovered> {
+  /**
+   * Turns the clusters off for good, and recovers a single server from a fresh copy of a folder.
+   *
+   * @param survivor a cluster that keeps running
+   */
+  async recover(folder: string, survivor?: Cluster): Promise<Recovered> {
     const { site, plan } = this;
     this.clusters.length = 0;
-    for (const machine of site.machines) if (machine.running) machine.cutPower();
+    if (survivor) this.clusters.push(survivor);
+    for (const machine of site.machines) {
+      if (machine.running && !survivor?.machines.includes(machine)) machine.cutPower();
+    }
     site.isRecovered = true;
     const machine = site.addMachine({
       clusterId: "primary",

@@ -15,6 +15,7 @@ import { forksStory } from "./forks.ts";
 import { outputsStory } from "./outputs.ts";
 import { type CopiesPlan, drawCopiesPlan } from "./plan.ts";
 import { recoveriesStory } from "./recoveries.ts";
+import { repairsStory } from "./repairs.ts";
 import { restoreStory } from "./restore.ts";
 import { Scene } from "./scene.ts";
 import { standbyStory } from "./standby.ts";
@@ -26,6 +27,7 @@ const STORIES = {
   creates: createsStory,
   outputs: outputsStory,
   recoveries: recoveriesStory,
+  repairs: repairsStory,
 };
 const RUN_MS_MAX = 300_000;
 
