@@ -4,8 +4,8 @@
  * @module
  */
 
-import { abortable, after, linkAbort, onAbort } from "../abort.ts";
-import { hasCode } from "../errors.ts";
+import { abortable, after, linkAbort, onAbort, sleep } from "../abort.ts";
+import { hasCode, UrsulaError } from "../errors.ts";
 import {
   type Ack,
   acknowledge,
@@ -15,7 +15,7 @@ import {
   type ClaimedStream,
   type HeldClaim,
 } from "./claim.ts";
-import { type EventFailure, postponed, type Thrown } from "./failures.ts";
+import { type EventFailure, postponed, reportTo, type Thrown } from "./failures.ts";
 import type { HandlerOptions } from "./handler.ts";
 import { SUSPECT_LEASES } from "./isolation.ts";
 import { Lease } from "./lease.ts";
@@ -128,9 +128,9 @@ export class ClaimRun {
     const length = Math.min(concurrency, streams.length);
     const queue = streams.values();
     const { isolation } = this.process;
-    const isSuspect = streams.some(({ lost_leases = 0 }) => lost_leases >= SUSPECT_LEASES);
-    if (!isSuspect && !isolation.isReserved) isolation.enter(this.lease);
-    else await this.#waitForTurn(isSuspect).catch((reason) => this.#fail(reason, false));
+    const suspect = streams.find(({ lost_leases = 0 }) => lost_leases >= SUSPECT_LEASES);
+    if (!suspect && !isolation.isReserved) isolation.enter(this.lease);
+    else await this.#waitForTurn(suspect).catch((reason) => this.#fail(reason, false));
     if (!this.#failure) await Promise.all(Array.from({ length }, () => this.#runStreams(queue)));
     isolation.leave(this.lease);
     this.lease.end();
@@ -141,16 +141,32 @@ export class ClaimRun {
     return this.#fenced ? this.#outcome(this.#fenced) : await this.#finish();
   }
 
+  async #waitForTurn(suspect: ClaimedStream | undefined): Promise<void> {
+    if (suspect) return await this.#isolate(suspect);
+    const { isolation } = this.process;
+    while (isolation.isReserved) await isolation.whenFree(this.stopping);
+    isolation.enter(this.lease);
+  }
+
   /** A suspect that can't get the process for itself goes back to the server. */
-  async #waitForTurn(isSuspect: boolean): Promise<void> {
-    const { lease, stopping, process: { isolation } } = this;
-    if (!isSuspect) {
-      while (isolation.isReserved) await isolation.whenFree(stopping);
-      return isolation.enter(lease);
+  async #isolate({ path, acked_offset, lost_leases }: ClaimedStream): Promise<void> {
+    const { held, lease, stopping, process: { isolation } } = this;
+    // A program that calls `claim()` itself would take paused suspects for an empty queue.
+    const isManual = !this.worker && held.claim.sentMs !== undefined;
+    while (!isolation.reserve(lease, `${held.subscription} ${path} ${acked_offset}`)) {
+      if (!isManual) this.#giveBack(isolation.pauseMs);
+      await sleep(isolation.pauseMs, stopping);
     }
-    if (await isolation.enterAlone(lease, stopping)) return;
+    if (!await isolation.enterAlone(lease, stopping)) this.#giveBack();
+    stopping.throwIfAborted();
+    const message = `an event of ${path} has lost its worker ${lost_leases} times, so it runs ` +
+      "alone: other jobs of this process wait";
+    reportTo(this.options, new UrsulaError("job_isolated", message));
+  }
+
+  #giveBack(pauseMs?: number): never {
     const reason = new Error("it has lost its worker repeatedly, and waits for one that is idle");
-    this.#failedEvent = postponed(reason);
+    this.#failedEvent = postponed(reason, pauseMs);
     throw reason;
   }
 

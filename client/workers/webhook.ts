@@ -43,7 +43,7 @@ export async function readWebhook(
   const body = await request.text();
   const header = request.headers.get("webhook-signature") ?? "";
   if (!await isSigned(connection, keys, header, body)) {
-    throw new UrsulaError("invalid_signature", "the server didn't sign this");
+    throw new UrsulaError("invalid_signature", "invalid webhook signature");
   }
   const { callback_url, callback_token, ...claim } = JSON.parse(body);
   // The creator of a subscription chooses the host, so only the path counts.

@@ -139,10 +139,23 @@ export class Server {
       const claiming = this.#send("POST", `${path}/claim`, {}, '{"worker":"lost"}');
       return (text = await claiming.then(({ text }) => text, () => "")) !== "";
     });
-    const { wake_id, generation, token } = JSON.parse(text);
-    const ack = JSON.stringify({ wake_id, generation, acks: [], done: false, begun: true });
-    await this.#send("POST", `${path}/ack`, { authorization: `Bearer ${token}` }, ack);
+    const claim = JSON.parse(text);
+    await this.#begin(`${path}/ack`, claim, claim.token);
     await until("the lease has ended", async () => (await this.subscription(id)).workers === 0);
+  }
+
+  /** Begins the event of a webhook, so that the end of its lease counts. */
+  async beginWebhook(id: string, body: Record<string, unknown>): Promise<void> {
+    await this.#begin(`v1/stream/__ds/subscriptions/${id}/callback`, body, body.callback_token);
+  }
+
+  async #begin(
+    path: string,
+    { wake_id, generation }: Record<string, unknown>,
+    token: unknown,
+  ): Promise<void> {
+    const ack = JSON.stringify({ wake_id, generation, acks: [], done: false, begun: true });
+    await this.#send("POST", path, { authorization: `Bearer ${token}` }, ack);
   }
 
   /** Creates an empty answer, as a worker of this subscription does in `write()`. */

@@ -3,12 +3,13 @@
 import dataclasses
 from asyncio import CancelledError
 from collections.abc import Iterator
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 
 from ._errors import UrsulaError
-from ._isolation import isolation
+from ._isolation import SUSPECT_LEASES, isolation
 from ._job import EventFailedError, Job, postponed
-from ._lease import Lease
+from ._lease import Lease, Pending
+from ._reports import report
 from ._routine import Routine
 from ._tasks import clean_up, race, together
 
@@ -58,13 +59,30 @@ async def _run_and_acknowledge(lease: Lease, routine: Routine) -> None:
 
 
 async def _run_in_turn(lease: Lease, routine: Routine) -> None:
+    suspect = next((one for one in lease.streams if one.lost_leases >= SUSPECT_LEASES), None)
     try:
-        if not await isolation.enter(lease, routine.is_stopping):
-            reason = "it has lost its worker repeatedly, and waits for one that is idle"
-            raise postponed(lease.streams[0].path, RuntimeError(reason))
+        if suspect:
+            await _isolate(lease, suspect, routine)
+        else:
+            await isolation.enter(lease, routine.is_stopping)
         await _run_streams(lease, routine)
     finally:
         isolation.leave(lease)
+
+
+async def _isolate(lease: Lease, suspect: Pending, routine: Routine) -> None:
+    """A suspect that can't get the process for itself goes back to the server."""
+    reason = RuntimeError("it has lost its worker repeatedly, and waits for one that is idle")
+    if not isolation.reserve(lease, f"{lease.subscription} {suspect.path} {suspect.start}"):
+        raise postponed(suspect.path, reason, round(isolation.pause * 1000))
+    if not await isolation.enter(lease, routine.is_stopping):
+        raise postponed(suspect.path, reason)
+    if not routine.is_stopping():
+        message = (
+            f"an event of {suspect.path} has lost its worker {suspect.lost_leases} times, so it "
+            "runs alone: other jobs of this process wait"
+        )
+        report(UrsulaError("job_isolated", message))
 
 
 async def _run_streams(lease: Lease, routine: Routine) -> None:
@@ -92,4 +110,5 @@ def _noted(error: Exception) -> Iterator[None]:
     try:
         yield
     except UrsulaError as other:
-        error.add_note(f"Telling the server has failed, too: {other}")
+        with suppress(dataclasses.FrozenInstanceError):
+            error.add_note(f"Telling the server has failed, too: {other}")

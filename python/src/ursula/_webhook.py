@@ -148,7 +148,7 @@ class Keys:
             public = Ed25519PublicKey.from_public_bytes(_decode(key))
             public.verify(_decode(signature), f"{seconds}.".encode() + body)
         except InvalidSignature:
-            raise _refusal("the server hasn't signed this body") from None
+            raise _refusal("invalid webhook signature") from None
 
     async def _find(self, key_id: str) -> str | None:
         # Known keys are loaded again, too, so that one that was replaced stops working.

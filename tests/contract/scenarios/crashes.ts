@@ -10,6 +10,8 @@ import { until } from "../until.ts";
 const LEASE_MS = 1_500;
 /** How long the healthy job runs. It is longer than any pause between the first attempts. */
 const JOB_MS = 2_500;
+/** After this many crashes, the backoff is at its maximum. */
+const CRASHES_MAX = 8;
 
 const sleep = (ms: number) => new Promise((resolve) => setTimeout(resolve, ms));
 
@@ -60,6 +62,18 @@ class Supervisor implements AsyncDisposable {
     this.process = launch();
   }
 
+  /**
+   * The poison can come first in each new process, until its backoff outlasts a restart. On a busy
+   * machine, that takes several slow restarts, so each one gets its own time limit.
+   */
+  async untilHealthyDone(): Promise<void> {
+    while (!this.isHealthyDone) {
+      const { crashes } = this;
+      assert.ok(crashes <= CRASHES_MAX, "the healthy job never gets its turn");
+      await until("a job ends or crashes", () => this.isHealthyDone || this.crashes > crashes);
+    }
+  }
+
   async [Symbol.asyncDispose](): Promise<void> {
     this.#isOver = true;
     await (await this.process)[Symbol.asyncDispose]();
@@ -86,7 +100,7 @@ const NEIGHBORS: Scenario[] = [
           startWorker({ ...context, client, bucket: id }, service, { concurrency: 4 });
         }
       });
-      await until("the healthy job has finished", () => supervisor.isHealthyDone);
+      await supervisor.untilHealthyDone();
       assert.ok(supervisor.interrupted <= 2, `it was interrupted ${supervisor.interrupted} times`);
     },
   })),
@@ -110,7 +124,7 @@ const NEIGHBORS: Scenario[] = [
       await server.create(`${bucket}/a`, ["poison"]);
       await until("the job is a suspect", () => lostLeases >= 2);
       await server.create(`${bucket}/b`, ["healthy"]);
-      await until("the healthy job has finished", () => supervisor.isHealthyDone);
+      await supervisor.untilHealthyDone();
       assert.equal(supervisor.interrupted, 0);
       assert.deepEqual(requests.slice(0, 3).map(({ attempt }) => attempt), [1, 1, 2]);
     },
@@ -170,5 +184,17 @@ const INTERRUPTED: Scenario = {
   },
 };
 
-export const CRASHES: Scenario[] = [...NEIGHBORS, CANCELLED, INTERRUPTED]
+const SUBCLASSES: Scenario = {
+  name: "subclasses of RetryLater and GiveUp keep their meaning",
+  async run(context) {
+    await createJobs(context, ["first", "second"]);
+    const mailer = new Mailer(context.resources);
+    mailer.inject("first", () => 423, () => 422);
+    await allDone(context, startWorker(context, mailer));
+    assert.deepEqual(mailer.requests.map(({ attempt }) => attempt), [1, 1, 1]);
+    assert.deepEqual(mailer.effects, ["second"]);
+  },
+};
+
+export const CRASHES: Scenario[] = [...NEIGHBORS, CANCELLED, INTERRUPTED, SUBCLASSES]
   .map((scenario) => ({ ...scenario, needs: ["workers", "call control"] }));

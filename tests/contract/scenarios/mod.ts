@@ -22,6 +22,7 @@ import { OUTPUTS } from "./outputs.ts";
 import { READS } from "./reads.ts";
 import { RECREATED } from "./recreated.ts";
 import { SIDE_EFFECTS } from "./side_effects.ts";
+import { SUSPECT_TURNS } from "./suspects.ts";
 import { WEBHOOKS } from "./webhooks.ts";
 import { WORKERS } from "./workers.ts";
 import { WRITES } from "./writes.ts";
@@ -29,6 +30,7 @@ import { WRITES } from "./writes.ts";
 /** The slowest groups come first, so that no driver is idle at the end. */
 const GROUPS = {
   crashes: CRASHES,
+  suspects: SUSPECT_TURNS,
   outages: OUTAGES,
   names: NAMES,
   "side effects": SIDE_EFFECTS,
