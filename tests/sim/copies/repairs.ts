@@ -53,7 +53,7 @@ async function use(scene: Scene, server: Recovered): Promise<void> {
   for (let left = scene.random.below(5); left > 0; left--) {
     await server.ursula.stream(INPUT).append(scene.label("job"));
   }
-  await work(scene, server, scene.random.below(4));
+  await work(scene, server, oneOf(scene.random, [0, 1, 3, Infinity, Infinity]));
 }
 
 /** Stores the results of up to `count` more jobs. */
