@@ -18,7 +18,8 @@ export function isGone(error: unknown): boolean {
 
 /** Wraps other errors of a request, such as that of a token function, as `unreachable`. */
 export function asUrsulaError(error: unknown): UrsulaError {
-  if (Object(error).name === "UrsulaError") return error as UrsulaError;
+  // `hasCode()` also recognizes subclasses that have their own name.
+  if (hasCode(error, Object(error).code)) return error;
   return new UrsulaError("unreachable", String(error), { cause: error });
 }
 
