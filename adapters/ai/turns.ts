@@ -45,5 +45,12 @@ function getsResponse(part: Part): boolean {
 
 function continuation(before: readonly UIMessage[]): UIMessage {
   const id = `${before.at(-1)?.id ?? ""}:continue`;
-  return { id, role: "user", parts: [{ type: "text", text: "Continue." }] };
+  // Apps read settings, such as the model, from the last user message.
+  const metadata = before.filter(({ role }) => role === "user").at(-1)?.metadata;
+  return {
+    id,
+    role: "user",
+    ...metadata !== undefined && { metadata },
+    parts: [{ type: "text", text: "Continue." }],
+  };
 }

@@ -31,7 +31,7 @@ export interface Asker extends Omit<Question, "messages"> {
 
 /** Returns what the app gets for a request. The sender isn't verified, so the app doesn't get it. */
 export function questionOf({ sender: _, ...asker }: Asker, chat: Conversation): Question {
-  return { ...asker, messages: withUserTurns(promptOf(chat)) };
+  return { ...asker, messages: promptOf(chat) };
 }
 
 /** Only the process that has appended an attempt to the log asks the model. */
@@ -114,7 +114,12 @@ export class Writers {
   async #write(chat: StoredConversation, attempt: Attempt, asker: Asker): Promise<void> {
     const stop = new AbortController();
     if (this.#life.deadline.aborted) stop.abort();
-    const question = { ...questionOf(asker, chat), abortSignal: stop.signal };
+    const asked = questionOf(asker, chat);
+    const question = {
+      ...asked,
+      messages: withUserTurns(asked.messages),
+      abortSignal: stop.signal,
+    };
     const call = new ModelCall(this.#options, question);
     this.#stops.set(attempt.key, stop);
     try {

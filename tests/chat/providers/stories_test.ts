@@ -184,3 +184,23 @@ for (const name of ["OpenAI Responses", "Anthropic"] as const) {
     );
   });
 }
+
+Deno.test("only answer() gets the added user turn, with the question's metadata", async () => {
+  const admitted: string[] = [], metadata: unknown[] = [];
+  await using service = new Service(Object.values(APIS)[0]!(), () => ({ blocks: ["text"] }));
+  await using app = new App({
+    admit: ({ messages }) => void admitted.push(JSON.stringify(messages)),
+    answer(question) {
+      metadata.push(question.messages.at(-1)?.metadata);
+      return service.answer(question);
+    },
+  });
+  const page = await app.open();
+  await page.sendMessage({ text: "One", metadata: { model: "small" } });
+  await app.start().addMessage(app.stream, messageOf("assistant", "Tea"));
+  await until(() => textOf(page).includes("Tea"), "the page shows it");
+  await page.regenerate({ messageId: "Tea" });
+  assert.match(service.requests.at(-1) ?? "", /Continue\./);
+  assert.deepEqual(admitted.map((json) => json.includes("Continue.")), [false, false]);
+  assert.deepEqual(metadata, [{ model: "small" }, { model: "small" }]);
+});
