@@ -7,6 +7,7 @@
 
 import type { Disk, DiskFile, LogLine } from "../../io/mod.ts";
 import type { EntrySink, StoredGroup } from "../types.ts";
+import { BlockAppender } from "./block_appender.ts";
 import { JournalDamaged } from "./damaged.ts";
 import { ZERO_STEP_BYTES } from "./format.ts";
 import type { GroupTrack } from "./group_track.ts";
@@ -186,6 +187,7 @@ async function readNewest(
   await file.sync();
   await place.disk.syncDirectory(place.directory);
   await walk(reader, SEGMENT_HEADER_BYTES, whole, header.salt, visitorOf(segment, replay));
+  segment.appender = await BlockAppender.resume(file, size, whole);
   segment.file = file;
   segment.writtenEnd = whole;
   segment.synced = whole;

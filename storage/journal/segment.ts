@@ -5,6 +5,7 @@
  */
 
 import type { DiskFile } from "../../io/mod.ts";
+import type { BlockAppender } from "./block_appender.ts";
 
 /** A group's entries in a segment, which keep the segment from being deleted. */
 export interface Pin {
@@ -22,6 +23,8 @@ export class Segment {
   readonly size: number;
   /** The open file; undefined before it exists, and after it was closed. */
   file: DiskFile | undefined = undefined;
+  /** Writes to the file; undefined until the file has its header. */
+  appender: BlockAppender | undefined = undefined;
   /** Path of the file until it gets its final name. */
   temporaryPath = "";
   /** Whether the file has its final name, durably. */

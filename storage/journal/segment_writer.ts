@@ -12,6 +12,7 @@
 
 import type { Clock, Disk, DiskFile } from "../../io/mod.ts";
 import { finishPart, type Part } from "./batch.ts";
+import { BlockAppender } from "./block_appender.ts";
 import { BLOCKING_SYNC_BYTES_MAX, IDLE_SYNC_BYTES } from "./format.ts";
 import type { Segment } from "./segment.ts";
 import { SyncStrategy } from "./sync_strategy.ts";
@@ -82,7 +83,8 @@ export class SegmentWriter {
   writeHeader(segment: Segment, header: Uint8Array): void {
     if (segment.file === undefined || this.failure) return;
     try {
-      segment.file.writeSync(header, 0);
+      segment.appender = new BlockAppender(segment.file, segment.size);
+      segment.appender.append(header, 0);
     } catch (error) {
       this.fail(error);
     }
@@ -141,12 +143,15 @@ export class SegmentWriter {
 
   #put(part: Part): void {
     const { segment } = part;
-    if (this.failure || segment.file === undefined) return;
+    if (this.failure) return;
+    if (segment.appender === undefined) {
+      throw new Error("invariant: a segment begins with a header");
+    }
     finishPart(part);
     let position = part.position;
     try {
       for (const { slab, start, end } of part.slices) {
-        segment.file.writeSync(slab.bytes.subarray(start, end), position);
+        segment.appender.append(slab.bytes.subarray(start, end), position);
         position += end - start;
       }
     } catch (error) {
