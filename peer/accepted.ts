@@ -77,12 +77,12 @@ export class AcceptedConnections {
   }
 
   async #shakeHands(connection: Connection): Promise<void> {
-    const { clock, problems, random, secret, otherSecret, self, processId } = this.#context;
+    const { clock, problems, random, secret, otherSecret, self, processId, shard } = this.#context;
     this.#handshakes.add(connection);
     const timer = clock.setTimer(HANDSHAKE_MS_MAX, () => connection.close());
     const expects = (hello: Hello) => this.#expects(hello, connection);
     try {
-      const setup = { self, secret, otherSecret, clock, random, processId, expects };
+      const setup = { self, secret, otherSecret, clock, random, processId, shard, expects };
       const hello = await accept(connection, setup);
       if (this.#closed) return connection.close();
       const accepted: AcceptedConnection = new AcceptedConnection(

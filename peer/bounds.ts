@@ -8,8 +8,8 @@
  * The newest version of the protocol between nodes. Two nodes use the newest one that both support.
  * Check `PeerInfo.protocol` before you send anything that older versions don't have.
  */
-export const PEER_PROTOCOL_VERSION = 16;
-/** The oldest supported version, which is that of the last release. */
+export const PEER_PROTOCOL_VERSION = 17;
+/** The oldest supported version. */
 export const PEER_PROTOCOL_OLDEST = 3;
 
 /** The first protocol version in which the frames of several long messages can be interleaved. */
@@ -20,6 +20,9 @@ export const INTERLEAVED_PROTOCOL = 6;
  * whether large packets get through.
  */
 export const FITNESS_PROTOCOL = 15;
+
+/** The first protocol version in which a handshake says which shard has accepted it. */
+export const PAIRING_PROTOCOL = 17;
 
 /** Payload size of a probe, which tests for lost large packets. Fills even a jumbo frame. */
 export const PROBE_BYTES = 16 << 10;

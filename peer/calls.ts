@@ -42,6 +42,11 @@ export class Calls {
     this.#clock = clock;
   }
 
+  /** Number of calls without a reply. */
+  get size(): number {
+    return this.#size;
+  }
+
   /**
    * Starts a call. `queue` must enqueue the call for sending under the given call number,
    * and return undefined if it can't.

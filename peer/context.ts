@@ -8,6 +8,7 @@ import type {
   PeerPlaneOptions,
   PeerSelf,
   PeerTraffic,
+  ShardPlace,
 } from "./types.ts";
 
 /** State and callbacks shared by all parts of a `PeerPlane`: a shard's links to other nodes. */
@@ -30,6 +31,7 @@ export interface PlaneContext {
   readonly otherSecret: Uint8Array | undefined;
   /** Id of this process, which peers learn in the handshake; see `makeChallenge()`. */
   readonly processId: string;
+  readonly shard: ShardPlace;
   readonly log: LogLine;
   readonly problems: Problems;
   /** Returns the traffic counters for a node. They persist across reconnects. */

@@ -186,7 +186,7 @@ export class FrameSender {
   }
 
   #blockWithRoom(lane: SendQueue, size: number): Block {
-    const last = lane.blocks[lane.blocks.length - 1];
+    const last = lane.blocks.at(-1);
     if (last !== undefined && last.length + size <= WHOLE_FRAME_BYTES_MAX) return last;
     const block = this.#newBlock(lane);
     lane.blocks.push(block);

@@ -1,9 +1,18 @@
 import { Buffer } from "node:buffer";
 import { createHash, createHmac, timingSafeEqual } from "node:crypto";
 import { type Clock, type Connection, NetworkError, type Random } from "../io/mod.ts";
-import { HELLO_BYTES_MAX, HELLO_TEXT_BYTES_MAX } from "./bounds.ts";
-import { mismatchOf, protocolRefusal, PROTOCOLS, Refusal, SAME_SECRET } from "./compatibility.ts";
-import type { PeerSelf, Versions } from "./types.ts";
+import { joinBytes } from "../stream/mod.ts";
+import { HELLO_BYTES_MAX, HELLO_TEXT_BYTES_MAX, PAIRING_PROTOCOL } from "./bounds.ts";
+import {
+  commonProtocol,
+  mismatchOf,
+  protocolRefusal,
+  PROTOCOLS,
+  Refusal,
+  SAME_SECRET,
+} from "./compatibility.ts";
+import { ONLY_SHARD } from "./pairing.ts";
+import type { PeerSelf, ShardPlace, Versions } from "./types.ts";
 
 /** Input of a handshake. */
 export interface HandshakeSetup {
@@ -15,13 +24,16 @@ export interface HandshakeSetup {
   readonly random: Random;
   /** Identifies this process with 16 hex digits. All shards of a node use the same id. */
   readonly processId: string;
+  /** The shard that accepts the connection. @default the only one */
+  readonly shard?: ShardPlace;
   /** Checks the other side's hello (first message). Returns why it is refused, or undefined. */
   readonly expects: (hello: Hello) => Refusal | undefined;
 }
 
 /**
  * Performs the handshake on the connecting side. Each side sends a hello, and then a verdict with a
- * proof. This side goes first both times. To enforce a timeout, close the connection.
+ * proof. This side goes first both times, and finally learns which shard has accepted. To enforce a
+ * timeout, close the connection.
  *
  * @throws {Refusal}
  * @throws {NetworkError} if the connection breaks
@@ -33,7 +45,8 @@ export async function dial(connection: Connection, setup: HandshakeSetup): Promi
   check(own, hello, setup);
   await connection.write(verdict(ACCEPTED, proofOf(setup.secret, "dialled", said, heard)));
   await readVerdict(connection, [setup.secret], "accepted", said, heard);
-  return hello;
+  if (!namesShard(own, hello)) return hello;
+  return { ...hello, shard: decodeShard(await readExactly(connection, SHARD_BYTES)) };
 }
 
 /**
@@ -63,8 +76,30 @@ export async function accept(connection: Connection, setup: HandshakeSetup): Pro
     }
     throw reason;
   }
-  await connection.write(verdict(ACCEPTED, proofOf(secret, "accepted", heard, said)));
+  const shard = namesShard(own, hello) ? [encodeShard(setup.shard ?? ONLY_SHARD)] : [];
+  const proof = proofOf(secret, "accepted", heard, said);
+  await connection.write(joinBytes([verdict(ACCEPTED, proof), ...shard]));
   return hello;
+}
+
+function namesShard(own: Hello, hello: Hello): boolean {
+  return commonProtocol(own.protocols, hello.protocols) >= PAIRING_PROTOCOL;
+}
+
+/** A shard's index, and the numbers of shards and of owners: 16 bits each, little-endian. */
+const SHARD_BYTES = 6;
+
+function encodeShard({ index, count, owners }: ShardPlace): Uint8Array {
+  const bytes = new Uint8Array(SHARD_BYTES);
+  [index, count, owners].forEach((value, at) => viewOf(bytes).setUint16(2 * at, value, true));
+  return bytes;
+}
+
+function decodeShard(bytes: Uint8Array): ShardPlace {
+  const numberAt = (at: number): number => viewOf(bytes).getUint16(2 * at, true);
+  const [index, count, owners] = [numberAt(0), numberAt(1), numberAt(2)];
+  if (index < count && owners >= 1 && owners <= count) return { index, count, owners };
+  throw new Refusal("hello", "sent a malformed handshake message");
 }
 
 function ownHello({ self, secret, clock, random, processId }: HandshakeSetup): [Hello, Uint8Array] {
@@ -200,6 +235,8 @@ export interface Hello extends PeerSelf {
   readonly secret: boolean;
   /** Wall clock, in ms since the Unix epoch. */
   readonly wallMs: number;
+  /** The shard that has accepted the connection, if it says so after its verdict. */
+  readonly shard?: ShardPlace;
 }
 
 /** Encodes a hello, which is the first message of each side in a handshake. */

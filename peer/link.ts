@@ -2,14 +2,16 @@ import { messageOf } from "../io/errors.ts";
 import { backoffMs, type Connection, NetworkError, type Resolved, type Timer } from "../io/mod.ts";
 import type { UnreachableCause } from "../protocol/mod.ts";
 import { BACKOFF_MS_MAX, BACKOFF_MS_MIN, HANDSHAKE_MS_MAX } from "./bounds.ts";
-import { Calls, NOT_SENT } from "./calls.ts";
+import { NOT_SENT } from "./calls.ts";
 import { ANY_NODE, CHECK_IDS, Refusal } from "./compatibility.ts";
 import type { PeerProblem, PlaneContext } from "./context.ts";
+import { DialledConnection, type DialledOwner } from "./dialled.ts";
 import { FITNESS } from "./fitness.ts";
-import { CALL, MESSAGE, ProtocolViolation, REPLY } from "./frames.ts";
-import { dial, type Hello } from "./handshake.ts";
+import { MESSAGE } from "./frames.ts";
+import { dial, type Hello, processOf } from "./handshake.ts";
 import { LinkQuality } from "./link_quality.ts";
-import { PeerSession, type SessionOwner, Silence } from "./session.ts";
+import { findCounterpart, type Greeted, isCounterpart } from "./pairing.ts";
+import { type PeerSession, Silence } from "./session.ts";
 import type {
   CallFailed,
   CallOptions,
@@ -39,9 +41,9 @@ const TLS_STALLS: PeerProblem = {
 
 /**
  * The outgoing connection to a peer, which carries this node's messages and calls. Reconnects
- * indefinitely, with exponential backoff.
+ * indefinitely, with exponential backoff, and moves to this shard's counterpart (`pairing.ts`).
  */
-export class Link implements SessionOwner {
+export class Link implements DialledOwner {
   /** The protocol version of the current or last connection; 0 before the first. */
   protocol = 0;
   readonly quality: LinkQuality;
@@ -51,8 +53,11 @@ export class Link implements SessionOwner {
   readonly #address: PeerAddress;
   readonly #name: string;
   readonly #onChange: () => void;
-  #session: PeerSession | undefined;
-  #calls: Calls;
+  #current: DialledConnection | undefined;
+  /** The connection to the counterpart, until it replaces the current one. */
+  #next: DialledConnection | undefined;
+  /** The replaced connection, until its calls have ended. */
+  #previous: DialledConnection | undefined;
   /** The new connection, while its handshake is in progress. */
   #dialling: Connection | undefined;
   /** Timer for the backoff between attempts, or for the timeout of an attempt. */
@@ -60,10 +65,12 @@ export class Link implements SessionOwner {
   #isPausing = false;
   /** Number of failures since the last stable connection. Determines the backoff. */
   #failures = 0;
-  /** Aborted when the current attempt to connect has ended, so that its result is ignored. */
+  /** Aborted when the current attempt to connect has failed, or its connection has ended. */
   #attempt = new AbortController();
   /** Whether the current or last attempt used cached addresses, because DNS was slow or failed. */
   #isStale = false;
+  /** The IP addresses of the current or last attempt. */
+  #addresses: Resolved["addresses"] = [];
   #upSinceMs = 0;
   /** The peer's state when the last connection ended. */
   #lastInfo: PeerInfo | undefined;
@@ -75,16 +82,24 @@ export class Link implements SessionOwner {
     this.#address = address;
     this.#name = `node ${address.nodeId}`;
     this.#onChange = onChange;
-    this.#calls = new Calls(context.clock);
     this.quality = new LinkQuality(context.clock, this.#name, context.log);
   }
 
   get info(): PeerInfo | undefined {
-    return this.#session?.info;
+    return this.session?.info;
   }
 
   get session(): PeerSession | undefined {
-    return this.#session;
+    return this.#current?.session;
+  }
+
+  /** Includes the second session that exists while the link moves to its counterpart. */
+  get sessions(): PeerSession[] {
+    return this.#connections.map(({ session }) => session);
+  }
+
+  get #connections(): DialledConnection[] {
+    return [this.#current, this.#next, this.#previous].filter((one) => one !== undefined);
   }
 
   /** The peer's last known state. Stays available while a lossy link reconnects. */
@@ -107,7 +122,7 @@ export class Link implements SessionOwner {
 
   /** Ends the session because the peer has a new store id. Not counted as a network failure. */
   endForOtherStore(): void {
-    this.#session?.end(new Error("the node restarted with other data"));
+    this.session?.end(new Error("the node restarted with other data"));
     this.quality.noteOutage();
   }
 
@@ -139,7 +154,7 @@ export class Link implements SessionOwner {
 
   /** Copies a message into the control or bulk queue. Returns false if it was dropped. */
   send(lane: PeerPriority, kind: PeerKind, parts: readonly Uint8Array[], flow: number): boolean {
-    const { outgoing } = this.#session ?? {};
+    const { outgoing } = this.session ?? {};
     return outgoing?.queue(lane, MESSAGE, kind, 0, parts, flow) !== undefined;
   }
 
@@ -147,23 +162,16 @@ export class Link implements SessionOwner {
   call(
     kind: PeerKind,
     parts: readonly Uint8Array[],
-    { lasts }: CallOptions,
+    options: CallOptions,
   ): Promise<Uint8Array | CallFailed> {
-    const { outgoing } = this.#session ?? {};
-    if (outgoing === undefined) return Promise.resolve(NOT_SENT);
-    const flow = this.#context.flowOf(kind);
-    return this.#calls.begin((call) =>
-      outgoing.queue("bulk", CALL, kind, call, parts, flow, lasts)
-    );
+    return this.#current?.call(kind, parts, options) ?? Promise.resolve(NOT_SENT);
   }
 
   /** Call this every `TICK_MS`. */
   tick(): void {
-    // Restart the timeout of replies that are still arriving, so a slow link doesn't fail them.
-    for (const call of this.#session?.unfinished() ?? []) this.#calls.touch(call);
-    this.#calls.expire();
-    this.#session?.tick();
-    const session = this.#session;
+    this.#moveOn();
+    for (const dialled of this.#connections) dialled.tick();
+    const { session } = this;
     if (session === undefined) return;
     // Probe if either node reports a bad link. Another shard may have noticed lost large packets,
     // which this link can't notice as long as it only sends short messages.
@@ -177,14 +185,7 @@ export class Link implements SessionOwner {
     this.#attempt.abort();
     this.#timer?.cancel();
     this.#dialling?.close();
-    this.#session?.end(new Error("this node closed it"));
-  }
-
-  receive(type: number, _kind: number, call: number, bytes: Uint8Array): void {
-    if (type !== REPLY) {
-      throw new ProtocolViolation("sent a message type that only the connecting side may send");
-    }
-    this.#calls.resolve(call, bytes);
+    this.#current?.close();
   }
 
   formationChanged(): void {
@@ -195,13 +196,15 @@ export class Link implements SessionOwner {
     this.quality.noteEcho();
   }
 
-  ended(reason: Error): void {
-    const { clock, log } = this.#context;
+  ended(dialled: DialledConnection, reason: Error): void {
+    if (dialled === this.#previous) this.#previous = undefined;
+    if (dialled === this.#next) void this.#pair();
+    if (dialled !== this.#current) return;
+    const { clock, log } = this.#context, all = this.#connections;
     this.#lastInfo = this.info;
-    this.#session = undefined;
-    const calls = this.#calls;
-    this.#calls = new Calls(clock);
-    calls.fail();
+    this.#attempt.abort();
+    this.#current = this.#next = this.#previous = undefined;
+    for (const other of all) other.close();
     if (this.#closed) return;
     this.quality.noteEnd();
     this.unreachable = reason instanceof Silence ? "silent" : undefined;
@@ -225,6 +228,7 @@ export class Link implements SessionOwner {
 
   #connect({ addresses, isStale }: Resolved, attempt: AbortSignal): void {
     this.#isStale = isStale;
+    this.#addresses = addresses;
     this.quality.noteDial();
     let isInTls = false;
     this.#limit(attempt, () =>
@@ -256,10 +260,56 @@ export class Link implements SessionOwner {
       if (attempt.aborted) return connection.close();
       this.#timer?.cancel();
       this.#dialling = undefined;
-      this.#begin(new PeerSession(connection, this.#context, self, hello, this));
+      this.#begin(new DialledConnection({ connection, hello, self }, this.#context, this));
+      if (!isCounterpart(this.#context.shard, hello.shard)) void this.#pair();
     } catch (reason) {
       this.#failed(attempt, this.#whyRefused(reason, connection));
     }
+  }
+
+  /** Opens `#next`, unless the current connection ends first. */
+  async #pair(): Promise<void> {
+    const { shard, clock } = this.#context, { signal } = this.#attempt;
+    this.#next = undefined;
+    const found = await findCounterpart(shard, () => this.#dialAgain(signal), clock, signal);
+    if (found === undefined || signal.aborted) return found?.connection.close();
+    this.#next = new DialledConnection(found, this.#context, this);
+    this.#next.session.start(this.#context.self);
+  }
+
+  /** Opens another connection to the same process. A failure is harmless, so it isn't reported. */
+  async #dialAgain(ended: AbortSignal): Promise<Greeted | undefined> {
+    const { clock, network } = this.#context, attempt = new AbortController();
+    let connection: Connection | undefined;
+    const giveUp = (): void => {
+      timer.cancel();
+      attempt.abort();
+      connection?.close();
+    };
+    const timer = clock.setTimer(2 * HANDSHAKE_MS_MAX, giveUp), { signal } = attempt;
+    ended.addEventListener("abort", giveUp);
+    try {
+      connection = await network.connect(this.#address, { addresses: this.#addresses, signal });
+      signal.throwIfAborted();
+      const { self } = this.#context, hello = await this.#greet(connection);
+      if (processOf(hello.challenge) === this.session?.processId) {
+        return { connection, hello, self };
+      }
+      giveUp();
+    } catch {
+      giveUp();
+    } finally {
+      timer.cancel();
+      ended.removeEventListener("abort", giveUp);
+    }
+  }
+
+  /** Switches to `#next` once no caller can tell the difference. No call fails because of that. */
+  #moveOn(): void {
+    if (this.#previous?.isDrained) this.#previous.close();
+    if (!this.#next?.session.hasState) return;
+    if (this.#current?.hasOrderedCalls || this.quality.isProbing) return;
+    [this.#previous, this.#current, this.#next] = [this.#current, this.#next, undefined];
   }
 
   #greet(connection: Connection): Promise<Hello> {
@@ -278,9 +328,9 @@ export class Link implements SessionOwner {
       : { kind: "certificate", problem: `rejects the certificate of this node, which ${own}` };
   }
 
-  #begin(session: PeerSession): void {
+  #begin(dialled: DialledConnection): void {
     const { clock, problems, log, onSeen, self } = this.#context;
-    this.#session = session;
+    const { session } = this.#current = dialled;
     this.#upSinceMs = clock.monotonicMs();
     this.unreachable = undefined;
     this.quality.noteStart(session.processId);

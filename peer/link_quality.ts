@@ -56,6 +56,11 @@ export class LinkQuality {
     return this.#lostProbes >= LOST_PROBES_MIN;
   }
 
+  /** Whether the current connection has yet to pass a probe. */
+  get isProbing(): boolean {
+    return this.#probe !== "none";
+  }
+
   get #hasLasted(): boolean {
     return this.#clock.monotonicMs() - this.#startedMs >= STABLE_MS;
   }

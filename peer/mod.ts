@@ -3,7 +3,7 @@
  *
  * Each shard of a node has a {@linkcode PeerPlane}, which connects to all peers. The shard sends
  * its messages and calls on these connections, and gets each reply on the connection of the call.
- * Any shard of the peer can accept a connection.
+ * Any shard of the peer can accept a connection, but a link prefers one of them (`pairing.ts`).
  *
  * ```text
  * send ─► lane control ─┐  one write at a time, with everything   ┌─► onMessage
@@ -17,9 +17,9 @@
  * with other messages.
  *
  * Messages are never duplicated. Messages of the same kind in the same lane stay in order, unless
- * their `flow` differs or the kind is `unordered`. If the connection breaks, queued and in-flight
- * messages are lost. `send` returns false if it drops a message at once, because there is no
- * connection or the queue is full.
+ * their `flow` differs or the kind is `unordered`. One-way messages on a new connection can overtake
+ * those on the old one. If a connection breaks, queued and in-flight messages are lost. `send` returns
+ * false if it drops a message at once, because there is no connection or the queue is full.
  *
  * A connection begins with a handshake: both ends identify themselves, and prove that they know the
  * secret if there is one. A connection ends when it breaks, after 2 s without data (idle nodes send

@@ -6,6 +6,7 @@ import { NOT_SENT } from "./calls.ts";
 import { type PeerProblem, type PlaneContext, Problems } from "./context.ts";
 import type { Fitness } from "./fitness.ts";
 import { Link } from "./link.ts";
+import { ONLY_SHARD } from "./pairing.ts";
 import type { PeerSession } from "./session.ts";
 import { Twins } from "./twins.ts";
 import type {
@@ -92,6 +93,7 @@ export class PeerPlane {
       secret,
       otherSecret: options.otherSecret,
       processId,
+      shard: options.shard ?? ONLY_SHARD,
       log,
       onMessage,
       onCall,
@@ -343,9 +345,7 @@ export class PeerPlane {
 
   #sessions(): PeerSession[] {
     const { sessions } = this.#accepted;
-    for (const { session } of this.#links.values()) {
-      if (session !== undefined) sessions.push(session);
-    }
+    for (const link of this.#links.values()) sessions.push(...link.sessions);
     return sessions;
   }
 

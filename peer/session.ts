@@ -108,6 +108,8 @@ export class PeerSession {
   readonly processId: string | undefined;
   /** Start of the session, on the monotonic clock. */
   readonly beganMs: number;
+  /** Whether a ping has arrived. Until then, `info` only has what the handshake says. */
+  hasState = false;
   readonly #info: KnownPeer;
   readonly #connection: Connection;
   readonly #context: SessionContext;
@@ -257,6 +259,7 @@ export class PeerSession {
     } else if (type === PING) {
       const ping = decodePing(bytes);
       if (ping === undefined) throw new ProtocolViolation("sent a malformed ping");
+      this.hasState = true;
       this.#info.setWall(ping.wallMs);
       this.#info.reaches = ping.reaches;
       this.#info.draining = ping.draining;

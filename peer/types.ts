@@ -34,6 +34,15 @@ export interface PeerSelf {
   readonly protocols?: Versions;
 }
 
+/** Which of its node's shards a thread runs. */
+export interface ShardPlace {
+  readonly index: number;
+  /** The number of shards. */
+  readonly count: number;
+  /** How many shards own groups. They are the first ones. */
+  readonly owners: number;
+}
+
 /** A connected peer. The object changes when the peer sends its new state. */
 export interface PeerInfo {
   readonly nodeId: number;
@@ -149,6 +158,8 @@ export interface PeerPlaneOptions {
   readonly otherSecret?: Uint8Array | undefined;
   /** Identifies this process with 16 hex digits. All shards of a node use the same id. */
   readonly processId: string;
+  /** The shard of this plane, if all shards of the node accept connections; see `pairing.ts`. */
+  readonly shard?: ShardPlace | undefined;
   readonly log: LogLine;
   /** Handles a message. If this throws, the connection ends. */
   readonly onMessage: (message: PeerMessage) => void;

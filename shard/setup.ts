@@ -1,6 +1,6 @@
 import type { Group } from "../group/mod.ts";
 import type { Clock, Disk, LogLine, Random, Tracer } from "../io/mod.ts";
-import type { PeerAddress, PeerSelf } from "../peer/mod.ts";
+import type { PeerAddress, PeerSelf, ShardPlace } from "../peer/mod.ts";
 import type { MemberId } from "../raft/mod.ts";
 import type { ColdBackend, ColdStore, LivesTiming } from "../storage/cold/mod.ts";
 import type { RecordLog, StoredGroup } from "../storage/types.ts";
@@ -17,6 +17,8 @@ export interface ClusterSetup {
   readonly listen: { readonly hostname: string; readonly port: number } | undefined;
   /** Whether all shards of the node listen on that port. */
   readonly shared: boolean;
+  /** The place of this shard among those that listen; undefined unless the port is shared. */
+  readonly shard?: ShardPlace | undefined;
   /** The secret with which peers authenticate. If undefined, all peers are trusted. */
   readonly secret: Uint8Array | undefined;
   /** A second accepted secret, for key rotation. */

@@ -389,9 +389,9 @@ export class Shard {
     replica.step(readMessage(item, from, replica.member, this.bodies), nowMs);
   }
 
-  /** Processes heartbeats, or the reply to them, from another node. @throws Error if malformed */
-  receiveHeartbeats(kind: number, from: MemberId, bytes: Uint8Array): void {
-    this.#cluster.heartbeats.receive(kind, from, bytes, this.#clock.monotonicMs());
+  /** Processes heartbeats, or the reply to them, from another node; see `Heartbeats.receive()`. */
+  receiveHeartbeats(kind: number, from: MemberId, bytes: Uint8Array): boolean {
+    return this.#cluster.heartbeats.receive(kind, from, bytes, this.#clock.monotonicMs());
   }
 
   /** Processes a step of a RaftSnapshot's transfer. Returns the reply for the sender. */

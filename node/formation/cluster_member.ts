@@ -13,6 +13,7 @@ import {
   type PeerInfo,
   type PeerMessage,
   PeerPlane,
+  type ShardPlace,
 } from "../../peer/mod.ts";
 import type { FormationProblem } from "../../protocol/mod.ts";
 import {
@@ -46,6 +47,8 @@ export interface ClusterMemberOptions {
   readonly recovers?: boolean;
   /** Whether every shard of the node listens on the port for other nodes. */
   readonly shared: boolean;
+  /** The place of the first shard, if the port is shared. */
+  readonly shard?: ShardPlace | undefined;
   /**
    * The newest command version that the node says it supports. For tests; default: this release's.
    */
@@ -130,6 +133,7 @@ export class ClusterMember {
       peers,
       listen: this.#listen,
       shared,
+      shard: this.#options.shard,
       secret: bytesOf(secret),
       otherSecret: bytesOf(otherSecret),
       processId: this.#processId,
@@ -279,6 +283,7 @@ export class PeerConnections {
       secret: setup.secret,
       otherSecret: setup.otherSecret,
       processId: setup.processId,
+      shard: setup.shard,
       log,
       onMessage: (message) => {
         if (this.plane.knows(message.from.nodeId)) this.#receiver?.handleMessage(message);

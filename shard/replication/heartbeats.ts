@@ -55,38 +55,47 @@ export class Heartbeats {
     for (const [member, list] of lists) this.#send(member, PEER_KINDS.HEARTBEATS, list);
   }
 
-  /** Handles a message that arrived before `nowMs`. @throws Error if it is malformed */
-  receive(kind: number, from: MemberId, bytes: Uint8Array, nowMs: number): void {
-    if (kind === PEER_KINDS.HEARTBEATS) this.#hear(from, bytes, nowMs);
-    else if (kind === PEER_KINDS.HEARTBEATS_CONFIRMED) this.#confirmed(from, bytes, nowMs);
-    else throw new Error(`invariant: unexpected message of kind ${kind}`);
+  /**
+   * Handles a message that arrived before `nowMs`. Returns whether this shard owns all its groups.
+   *
+   * @throws Error if it is malformed
+   */
+  receive(kind: number, from: MemberId, bytes: Uint8Array, nowMs: number): boolean {
+    if (kind === PEER_KINDS.HEARTBEATS) return this.#hear(from, bytes, nowMs);
+    if (kind === PEER_KINDS.HEARTBEATS_CONFIRMED) return this.#confirmed(from, bytes, nowMs);
+    throw new Error(`invariant: unexpected message of kind ${kind}`);
   }
 
-  #hear(from: MemberId, bytes: Uint8Array, nowMs: number): void {
+  #hear(from: MemberId, bytes: Uint8Array, nowMs: number): boolean {
+    let ownsAll = true;
     const numbers = numbersOf(bytes, HEARTBEAT_NUMBERS);
     const confirmed = new GroupList(numbers[0] as number);
     for (let at = 1, id = 0; at < numbers.length; at += HEARTBEAT_NUMBERS) {
       id += numbers[at] as number;
       const [term, commit] = [numbers[at + 1] as number, numbers[at + 2] as number];
-      // Skip groups that belong to other shards.
       const group = this.#groups.get(id);
-      if (group === undefined) continue;
-      if (group.core.coalesced.hear(from, term, commit, nowMs)) confirmed.add(id, term);
+      if (group === undefined) ownsAll = false;
+      else if (group.core.coalesced.hear(from, term, commit, nowMs)) confirmed.add(id, term);
       else {
         const to = group.member;
         group.step({ type: "heartbeat", from, to, term, round: 0, sentMs: 0, commit }, nowMs);
       }
     }
     this.#send(from, PEER_KINDS.HEARTBEATS_CONFIRMED, confirmed);
+    return ownsAll;
   }
 
-  #confirmed(from: MemberId, bytes: Uint8Array, nowMs: number): void {
+  #confirmed(from: MemberId, bytes: Uint8Array, nowMs: number): boolean {
+    let ownsAll = true;
     const numbers = numbersOf(bytes, CONFIRMED_NUMBERS);
     for (let at = 1, id = 0; at < numbers.length; at += CONFIRMED_NUMBERS) {
       id += numbers[at] as number;
       const [term, sentMs] = [numbers[at + 1] as number, numbers[0] as number];
-      this.#groups.get(id)?.core.coalesced.confirmed(from, term, sentMs, nowMs);
+      const group = this.#groups.get(id);
+      if (group === undefined) ownsAll = false;
+      else group.core.coalesced.confirmed(from, term, sentMs, nowMs);
     }
+    return ownsAll;
   }
 
   /**

@@ -319,7 +319,7 @@ export class Mailbox {
       case RAFT:
         return shard.step(wholeItem(group, parcel.slice(bodyAt, end)), valueOf(item) as MemberId);
       case HEARTBEATS:
-        return shard.receiveHeartbeats(
+        return void shard.receiveHeartbeats(
           group,
           valueOf(item) as MemberId,
           parcel.subarray(bodyAt, end),

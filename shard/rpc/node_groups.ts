@@ -189,9 +189,9 @@ export class NodeGroups implements ServedGroups {
     }
   }
 
-  /** Passes heartbeats to every shard that owns groups. */
+  /** Passes heartbeats to every shard that owns groups, unless they are all for this one. */
   #receiveHeartbeats(kind: number, from: MemberId, bytes: Uint8Array): void {
-    this.#shard.receiveHeartbeats(kind, from, bytes);
+    if (this.#shard.receiveHeartbeats(kind, from, bytes)) return;
     this.#owners ??= new Set(Array.from({ length: this.groupCount }, (_, id) => this.#ownerOf(id)));
     for (const owner of this.#owners) owner?.passHeartbeats(kind, from, bytes);
   }
