@@ -49,7 +49,7 @@ export interface HttpSettings {
     readonly allow: WebhookAllowList;
     /** Whether webhooks can reach this machine. */
     readonly isDevelopment: boolean;
-    /** Maximum number of concurrent webhook requests in a shard. */
+    /** Maximum number of concurrent webhook requests of the node. */
     readonly requestsMax: number;
   };
   /** The default limits for callers whose token sets none. */

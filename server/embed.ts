@@ -193,9 +193,8 @@ async function prepareParts(
   const settings = settingsOf(config, memory, machine.totalMemoryBytes(), ownsProcess);
   const audit = auditLogOf(settings, config.nodeId, clock, lineLogOf(log));
   await audit?.check();
-  const webhooks = machine.webhooksOf(settings, clock);
   const openCold = openColdOf(machine, memory, lineLogOf(log));
-  const io = { clock, random, disk, network, tracer, webhooks, openCold, ...machine.probe?.io };
+  const io = { clock, random, disk, network, tracer, openCold, ...machine.probe?.io };
   const handles = new FileHandleMonitor(clock, machine.handleUse);
   const identity = {
     nodeId: config.nodeId,
@@ -241,6 +240,7 @@ function openNode(parts: Parts, onFatal: (reason: Error) => void): Promise<Node>
     bootId: machine.bootId(),
     sharesPorts: machine.canSharePort(),
     spawn: () => machine.spawn(memory),
+    webhooksOf: (owners) => machine.webhooksOf(settings, machine.clock, owners),
     extra,
     onFatal,
     probe: machine.probe,

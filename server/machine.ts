@@ -40,7 +40,11 @@ export interface Machine {
   /** Creates the network for other nodes, which depends on the certificates. */
   readonly networkOf: (security: SecuritySetup) => Network;
   /** Creates the client for webhooks; undefined if the machine sends none. */
-  readonly webhooksOf: (settings: HttpSettings, clock: Clock) => Webhooks | undefined;
+  readonly webhooksOf: (
+    settings: HttpSettings,
+    clock: Clock,
+    owners: number,
+  ) => Webhooks | undefined;
   /** Starts an HTTP server, for clients or for operators. */
   readonly listen: typeof listen;
   /** Returns the open client connections; undefined if they can't be inspected. */

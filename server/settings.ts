@@ -6,7 +6,6 @@ import { sharedBodyCount } from "../http/transport/body_budget.ts";
 import { erasedWithinMs } from "../node/cold/cold.ts";
 import { asksForTokens, type Config, isLoopback } from "../node/config/mod.ts";
 import type { MemoryBudget } from "../node/mod.ts";
-import { ownersOf } from "../shard/mod.ts";
 import type { SecuritySetup } from "./security.ts";
 
 /** Maximum number of webhooks that a node sends at the same time. One host gets a quarter of them. */
@@ -49,7 +48,7 @@ export function settingsOf(
     webhooks: {
       allow: config.webhookAllow,
       isDevelopment: isLoopback(config.listen.hostname),
-      requestsMax: Math.ceil(WEBHOOKS_MAX / ownersOf(shards)),
+      requestsMax: WEBHOOKS_MAX,
     },
     limits: {
       connections: config.limitConnections,

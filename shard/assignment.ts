@@ -55,28 +55,3 @@ export function journalOf(group: number, journalCount: number): number {
 export function shardOf(journal: number, ownerCount: number): number {
   return journal % ownerCount;
 }
-
-/**
- * An append spends about a quarter of its CPU time in its group. So one shard that owns groups
- * keeps up with four shards that handle requests.
- */
-const SHARDS_PER_OWNER = 4;
-
-/**
- * How many of a node's shards own groups. The others only handle requests. Fewer owners write larger
- * batches and sync less often, which saves more than the calls from other shards cost.
- */
-export function ownersOf(shardCount: number, journalCount: number = Infinity): number {
-  return Math.min(Math.ceil(shardCount / SHARDS_PER_OWNER), journalCount);
-}
-
-/**
- * How many client connections a shard should accept, relative to one without groups, so that appends
- * keep all shards equally busy.
- *
- * @param ownerCount how many of the first shards run groups
- */
-export function connectionWeightOf(shard: number, shardCount: number, ownerCount: number): number {
-  if (shard >= ownerCount || ownerCount === shardCount) return 1;
-  return Math.max(0, 1 - shardCount / SHARDS_PER_OWNER / ownerCount);
-}

@@ -70,7 +70,7 @@ export { sharedCounts } from "./load/state_memory.ts";
 export { Line, type LineEnd, newLine } from "./rpc/line.ts";
 export { Mailbox } from "./rpc/mailbox.ts";
 export { NodeGroups } from "./rpc/node_groups.ts";
-export { connectionWeightOf, groupOf, journalOf, ownersOf, shardOf } from "./assignment.ts";
+export { groupOf, journalOf, shardOf } from "./assignment.ts";
 export type { LeaderBalancer } from "./replication/leader_balancer.ts";
 export type { MoveProgress, TargetPlacement } from "./replication/moves.ts";
 export { type OpenShard, openShard } from "./open.ts";

@@ -256,13 +256,14 @@ class RestartingListener implements Listener {
  * take milliseconds and clients open more connections, which would wait for seconds on one socket.
  *
  * The kernel spreads connections evenly over the sockets of a port, so their number is also a weight.
+ * Even a shard of weight 0 has one, so the others need many on Deno, too.
  */
 function socketCount({ isForClients, shared, weight = 1, handles }: ListenOptions): number {
   if (!isForClients || !canSharePort()) return 1;
-  const forBursts = isDeno
+  const most = isDeno && !shared
     ? 1
     : Math.min(SOCKETS_MAX, Math.ceil((handles?.limit ?? 1) * SOCKETS_PART));
-  return Math.max(1, Math.round(weight * Math.max(forBursts, shared ? SHARED_SOCKETS_MIN : 1)));
+  return Math.max(1, Math.round(weight * Math.max(most, shared ? SHARED_SOCKETS_MIN : 1)));
 }
 
 function sleep(ms: number): Promise<void> {

@@ -9,7 +9,8 @@ import { createHash } from "node:crypto";
 import type { Clock, Disk, DiskLock, Random } from "../../io/mod.ts";
 import { MOVES_TO } from "../../peer/mod.ts";
 import { S3_URL } from "../../protocol/mod.ts";
-import { type BackupSetup, type ColdSetup, ownersOf } from "../../shard/mod.ts";
+import type { BackupSetup, ColdSetup } from "../../shard/mod.ts";
+import { ownersOf, type RolesConfig } from "../shard_roles.ts";
 import {
   type ColdBackend,
   ColdError,
@@ -212,7 +213,7 @@ function aboutTarget(message: string): string {
  * @param process id of this process for the other users of a shared store
  */
 export function coldSetupOf(
-  config: NodeColdConfig,
+  config: NodeColdConfig & RolesConfig,
   store: Pick<Store, "record" | "journalCount" | "lives" | "isMarked">,
   process?: string,
 ): ColdSetup | undefined {
@@ -221,7 +222,7 @@ export function coldSetupOf(
   if (store.record === undefined) {
     throw new Error("invariant: a node without a formation has no cold objects");
   }
-  const shards = ownersOf(config.cores, store.journalCount);
+  const shards = ownersOf(config, store.journalCount);
   const to = moveTargetOf(config);
   return {
     backend,

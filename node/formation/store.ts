@@ -1,6 +1,6 @@
 import { Buffer } from "node:buffer";
 import type { Disk, LogLine, Random } from "../../io/mod.ts";
-import { ownersOf } from "../../shard/mod.ts";
+import { ownersOf, type RolesConfig } from "../shard_roles.ts";
 import { FORMATION_LETTERS, newFormationId } from "../../storage/formation_id.ts";
 import {
   checkIdentity,
@@ -96,6 +96,7 @@ export interface Store {
 
 /** Options for opening a data directory. The cold backend is only checked if it is given. */
 export type StoreConfig =
+  & RolesConfig
   & Partial<Pick<Config, "coldBackend" | "restored">>
   & {
     /** Journals of a new store. By default, there is one for each shard that has groups. */
@@ -367,7 +368,7 @@ function fixedBy(config: StoreConfig) {
   return {
     clusterId: config.clusterId,
     groupCount: config.raftGroupCount,
-    journalCount: Math.min(config.journalCount ?? ownersOf(config.cores), config.raftGroupCount),
+    journalCount: Math.min(config.journalCount ?? ownersOf(config), config.raftGroupCount),
   };
 }
 
