@@ -215,7 +215,7 @@ export class PendingProposals {
 
   /** Adds a proposal. */
   add(index: number, term: number, sinceMs: number, done: (result: CommandResult) => void): void {
-    const last = this.#pending[this.#pending.length - 1];
+    const last = this.#pending.at(-1);
     // Another leader has truncated our log, so this index is being reused. The old proposals'
     // outcome is unknown: a node that still has their entries may commit them.
     if (last !== undefined && last.index >= index) this.#giveUp((one) => one.index >= index);

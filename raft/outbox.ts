@@ -56,7 +56,7 @@ export class Outbox<P extends Payload> {
 
   /** Sends `message` once all pending writes are durable. */
   sendWhenStable(message: Message<P>): void {
-    const last = this.#outstanding[this.#outstanding.length - 1];
+    const last = this.#outstanding.at(-1);
     if (
       this.#log.handed < this.#log.last || this.#hardState !== undefined ||
       this.#snapshot !== undefined

@@ -517,7 +517,7 @@ export class Raft<P extends Payload> {
 
 /** Adds a message to the list. Merges consecutive acknowledgements, keeping the highest. */
 function addMessage<P extends Payload>(messages: Message<P>[], message: Message<P>): void {
-  const last = messages[messages.length - 1];
+  const last = messages.at(-1);
   if (
     last?.type !== "append_ack" || message.type !== "append_ack" || last.to !== message.to ||
     last.term !== message.term

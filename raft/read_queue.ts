@@ -154,14 +154,14 @@ export class ReadQueue {
 
   /** Follower: returns the id to retry. That is the newest, whose reply also covers older ids. */
   resend(resendDueMs: number): number | undefined {
-    const newest = this.#sent[this.#sent.length - 1];
+    const newest = this.#sent.at(-1);
     this.resendDueMs = newest === undefined ? Infinity : resendDueMs;
     return newest?.id;
   }
 
   /** Follower: resolves the reads of request `id`, and of all older requests, with `index`. */
   resolveForwarded(id: number, index: number): void {
-    const newest = this.#sent[this.#sent.length - 1];
+    const newest = this.#sent.at(-1);
     if (newest === undefined || id > newest.id) return;
     let done = 0;
     for (const sent of this.#sent) {

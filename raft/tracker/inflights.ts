@@ -51,9 +51,8 @@ export class Inflights {
       this.bytes -= this.#bytes[this.#start] ?? 0;
       this.#start++;
     }
-    if (this.#start === this.#last.length) {
-      this.clear();
-    } else if (this.#start > 64 && this.#start * 2 > this.#last.length) {
+    // Emptying the arrays each time would reallocate them for nearly every append.
+    if (this.#start > 64 && this.#start * 2 > this.#last.length) {
       this.#last.splice(0, this.#start);
       this.#entries.splice(0, this.#start);
       this.#bytes.splice(0, this.#start);
