@@ -16,10 +16,10 @@ import { reportOf } from "./report.ts";
 
 const CHECK_MS = 2_000;
 /**
- * The pause between checks grows by this much per reported group, up to `REST_MS_MAX`. Otherwise,
- * an idle large cluster would spend most of its time on health checks.
+ * The pause between checks grows by this much per reported group, up to `REST_MS_MAX`. Each report
+ * blocks a thread that runs groups for milliseconds, which shows in the tail latency of appends.
  */
-const REST_MS_PER_GROUP = 5;
+const REST_MS_PER_GROUP = 30;
 const REST_MS_MAX = 15_000;
 /** The timeout for another node's metrics. */
 const RESPONSE_MS_MAX = 1_000;
@@ -46,7 +46,7 @@ export class HealthMonitor {
   readonly #options: HealthMonitorOptions;
   #latest: Health | undefined;
   #logged: Health["code"] = "ok";
-  /** Which nodes were connected at the last check. */
+  /** Which nodes were connected, and how fit, at the last check. */
   #connections = "";
   /** When the next check is due, as long as the cluster is healthy and no connection changes. */
   #dueMs = 0;
@@ -68,7 +68,9 @@ export class HealthMonitor {
   async #checkIfDue(): Promise<void> {
     const { clock, runtime } = this.#options;
     const nowMs = clock.monotonicMs();
-    const connections = runtime.peers.map(({ nodeId, connected }) => `${nodeId} ${connected}`)
+    const connections = runtime.peers.map((
+      { nodeId, connected, fitness },
+    ) => [nodeId, connected, fitness])
       .join();
     const isQuiet = this.#latest?.code === "ok" && this.#logged === "ok" &&
       connections === this.#connections && nowMs < this.#dueMs;
