@@ -25,7 +25,7 @@ const COMMA = 0x2c;
  */
 export const LINE_BYTES: number = EVENT_BYTES_MAX;
 /**
- * JSON up to this length is copied into one array with its `control` event, because the copy
+ * Data up to this length is copied into one array with its `control` event, because the copy
  * takes less time than allocating separate arrays.
  */
 export const SHORT_BYTES_MAX = 1_024;
@@ -99,15 +99,35 @@ function controlText(control: Control): string {
 }
 
 /**
- * Creates a `data` event with up to {@linkcode SHORT_BYTES_MAX} of JSON, and its `control` event. It
- * allocates one array instead of four. Allocation dominates for tiny messages, such as LLM tokens.
+ * Creates a `data` event and its `control` event with one allocation instead of four, which dominate
+ * for tiny messages, such as LLM tokens. Returns undefined for text that isn't one plain line.
+ *
+ * @param stored up to {@linkcode SHORT_BYTES_MAX}
  */
-export function shortJsonEvents(stored: Uint8Array, control: Control): Uint8Array {
-  const head = `id:${formatEventId(control.nextOffset, control.incarnation)}\nevent: data\ndata:[`;
-  const json = stored.at(-1) === COMMA ? stored.subarray(0, -1) : stored;
-  const events = encoder.encode(`${head}${" ".repeat(json.length)}]\n\n${controlText(control)}`);
-  events.set(json, head.length);
-  return events;
+export function shortEvents(
+  stored: Uint8Array,
+  form: DataForm,
+  control: Control,
+): Uint8Array | undefined {
+  if (form === "text" && !isPlainLine(stored)) return undefined;
+  const head = `id:${formatEventId(control.nextOffset, control.incarnation)}\nevent: data\ndata:`;
+  const tail = `\n\n${controlText(control)}`;
+  if (form === "base64") return encoder.encode(head + encodeBase64(stored) + tail);
+  if (form === "text") return enclosed(head, stored, tail);
+  return enclosed(
+    `${head}[`,
+    stored.at(-1) === COMMA ? stored.subarray(0, -1) : stored,
+    `]${tail}`,
+  );
+}
+
+/** Puts bytes between two ASCII texts. */
+function enclosed(before: string, bytes: Uint8Array, after: string): Uint8Array {
+  const all = new Uint8Array(before.length + bytes.length + after.length);
+  encoder.encodeInto(before, all);
+  encoder.encodeInto(after, all.subarray(before.length + bytes.length));
+  all.set(bytes, before.length);
+  return all;
 }
 
 /** Tells an `EventSource` how long to wait before it reconnects. */
@@ -188,7 +208,7 @@ export class DataEvent {
 
   /** Turns text into `data:` lines, splitting at each SSE line break: CR LF, LF and CR. */
   #lines(text: Uint8Array): Uint8Array {
-    if (text.length > 0 && text[0] !== SPACE && !hasBreak(text)) {
+    if (isPlainLine(text)) {
       this.#isLineStart = false;
       return text;
     }
@@ -225,8 +245,9 @@ export class DataEvent {
   }
 }
 
-function hasBreak(text: Uint8Array): boolean {
-  return text.includes(LF) || text.includes(CR);
+/** Whether text can follow `data:` as it is. */
+function isPlainLine(text: Uint8Array): boolean {
+  return text.length > 0 && text[0] !== SPACE && !text.includes(LF) && !text.includes(CR);
 }
 
 /** Adds a line break at each position. */

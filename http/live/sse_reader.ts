@@ -51,7 +51,7 @@ import {
   opening,
   retryLine,
   SHORT_BYTES_MAX,
-  shortJsonEvents,
+  shortEvents,
 } from "./sse_events.ts";
 import {
   canFollow,
@@ -387,8 +387,9 @@ export class SseReader implements FeedReader, LiveReader {
       const { upToDate, closed } = batch;
       const control = { nextOffset, incarnation, cursor, upToDate, closed };
       if (bytes.length === 0) return controlEvent(control);
-      const isShortJson = this.#form === "json" && bytes.length <= SHORT_BYTES_MAX;
-      if (isShortJson) return shortJsonEvents(this.#textOf(batch, bytes), control);
+      const short = bytes.length <= SHORT_BYTES_MAX &&
+        shortEvents(this.#textOf(batch, bytes), this.#form, control);
+      if (short) return short;
       const data = batch.rendering(
         this.#addsOffsets ? "state" : this.#form,
         () => {

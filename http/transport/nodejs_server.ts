@@ -12,6 +12,7 @@ import { KEEPALIVE_SECONDS } from "../../io/connections.ts";
 import { type Backoff, backoffMs } from "../../io/mod.ts";
 import type { Handler } from "../handler.ts";
 import { HTTP2_WINDOW_BYTES } from "../request.ts";
+import { deferPipelined } from "./nodejs_pipeline.ts";
 import { send } from "./nodejs_reply.ts";
 import { NodejsRequest } from "./nodejs_request.ts";
 import type { HttpServer, ServerOptions } from "./server.ts";
@@ -181,12 +182,7 @@ class NodejsServer implements HttpServer {
     // can't be answered, so its client would send it again (RFC 9112, 9.6).
     if (message.httpVersionMajor === 1 && !socket.writable) return;
     if (to.socket === null) {
-      // A pipelined request: defer it until the previous response is sent, as it may depend on it.
-      socket.pause();
-      to.once("socket", () => {
-        socket.resume();
-        this.#exchange(message, to, isAwaited);
-      });
+      deferPipelined(socket, to, () => this.#exchange(message, to, isAwaited));
     } else this.#exchange(message, to, isAwaited);
   }
 
