@@ -1,10 +1,11 @@
 /**
- * Nodes of this server, on one shard each.
+ * Nodes of this server.
  *
  * @module
  */
 
 import { onNode } from "../../tests/nodejs/program.ts";
+import { CORES } from "./cores.ts";
 import { NODES, type RunningNodes } from "./nodes.ts";
 import type { Peer, Running } from "./peer.ts";
 import { freePort, scratchFolder, startProcess } from "./process.ts";
@@ -39,6 +40,8 @@ interface NodesOptions {
   readonly runtime?: "Deno" | "Node";
   /** Raft groups; left out for the server's default. */
   readonly groups?: number | undefined;
+  /** Shards of each node. With several, nodes start on all cores. @default 1 */
+  readonly shards?: number;
   /** How many there are. */
   readonly nodes?: number;
   /** Nodes that have each group; left out for all. */
@@ -57,6 +60,7 @@ export class OurNodes implements RunningNodes {
   readonly #scratch: string;
   readonly #groups: number | undefined;
   readonly #memory: boolean;
+  readonly #shards: number;
   readonly #runtime: NodesOptions["runtime"];
   readonly #replicas: number | undefined;
   readonly #flags: readonly string[];
@@ -66,11 +70,13 @@ export class OurNodes implements RunningNodes {
 
   private constructor(
     scratch: string,
-    { groups, memory = false, nodes = NODES, replicas, runtime, flags = [], env }: NodesOptions,
+    { groups, memory = false, nodes = NODES, replicas, runtime, flags = [], env, shards = 1 }:
+      NodesOptions,
   ) {
     this.#scratch = scratch;
     this.#groups = groups;
     this.#memory = memory;
+    this.#shards = shards;
     this.#runtime = runtime;
     this.#replicas = replicas;
     this.#flags = flags;
@@ -121,14 +127,14 @@ export class OurNodes implements RunningNodes {
         ...["--admin-listen", "127.0.0.1:0"],
         ...["--cluster-listen", `127.0.0.1:${this.#peerPorts[at]}`],
         ...["--raft-node-id", String(at + 1), ...peers, "--raft-init-membership"],
-        ...["--core-count", "1"],
+        ...["--core-count", String(this.#shards)],
         ...(this.#replicas === undefined ? [] : ["--replicas", String(this.#replicas)]),
         ...(this.#memory ? ["--raft-memory"] : ["--data-dir", `${this.#scratch}/${at}`]),
         ...(this.#groups === undefined ? [] : ["--raft-group-count", String(this.#groups)]),
         ...this.#flags,
       ],
       cwd: ROOT,
-      cores,
+      cores: cores ?? (this.#shards > 1 ? CORES : undefined),
       env: this.#env,
       port: this.#ports[at] ?? 0,
       prefix: this.prefix,

@@ -101,8 +101,11 @@ const TABLES: readonly Table[] = [
   {
     heading: "Many cores",
     scenario: "shard-balance",
-    corner: "Eight shards",
-    rows: { "On Node": "Node", "On Deno": "Deno" },
+    corner: "Nodes × shards",
+    rows: Object.fromEntries(
+      ["1 × 8", "3 × 4", "3 × 8"].flatMap((shape) => [`${shape} on Node`, `${shape} on Deno`])
+        .map((name) => [name, name]),
+    ),
     columns: {
       "All threads, µs": "all threads µs",
       "Busiest shard, µs": "busiest µs",

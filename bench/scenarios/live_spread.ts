@@ -5,7 +5,7 @@ import { officialMemory, officialWal } from "../peers/official.ts";
 import { oursFsync, oursFsyncNode, oursMemory } from "../peers/ours.ts";
 import { interleave } from "../samples.ts";
 import { liveReaders } from "./live.ts";
-import { each, ratio, type Scenario } from "./scenario.ts";
+import { each, labelled, ratio, type Scenario } from "./scenario.ts";
 
 /** See the budgets `spread…`. */
 export const liveSpread: Scenario = {
@@ -41,7 +41,7 @@ export const liveSpread: Scenario = {
   },
 };
 
-/** See the budget `liveSaturated`. */
+/** See the budgets `liveSaturated…`. */
 export const liveSaturated: Scenario = {
   name: "live-saturated",
   about: "1,000 streams with two SSE readers each, written 10 times a second, synced",
@@ -58,6 +58,10 @@ export const liveSaturated: Scenario = {
       liveReaders(peer, shape)
     );
     const samples = await interleave(subjects, settings);
-    return { samples, verdicts: each(BUDGETS.liveSaturated, "p99 ms", samples.slice(0, 2)) };
+    const ours = samples.slice(0, 2);
+    const costs = ours.map((own) =>
+      ratio(labelled(own.subject, BUDGETS.liveSaturatedCpu), "CPU µs/delivery", own, samples[2])
+    );
+    return { samples, verdicts: [...each(BUDGETS.liveSaturated, "p99 ms", ours), ...costs] };
   },
 };
