@@ -55,7 +55,9 @@ export function planFor(
   if (present.incarnation === source.incarnation) return { is: "keep" };
   const progress = progressOf(present), isOwn = progress?.origin === origin;
   const isCopy = progress?.incarnation === source.incarnation && (isOwn || isExact);
-  if (isCopy && isUntouched(present, progress)) return continuing(source, present, progress);
+  if (isCopy && isUntouched(present, progress)) {
+    return continuing(source, present, relocated(source, present, progress));
+  }
 
   const shared = sharedLength(source, present) ?? -1, { tail_position: tail, closed } = present;
   const isAncestor = isCopyOf(source, present) && shared === tail;
@@ -92,6 +94,13 @@ function hasOnlyDelivered(
   const { before_deliveries: before } = present, isInUse = source.written_ms !== source.copied_ms;
   return before !== undefined && isInUse && isCopyOf(source, present) && before.tail <= shared &&
     before.ms === noteOf(source).writtenMs;
+}
+
+/** Updates a copy's offset in the source, where a repair gives lost messages new offsets. */
+function relocated(source: SourceDescription, copy: CapturedStream, progress: Progress): Progress {
+  const { offsets, history = [] } = source, { tail, skip } = progress;
+  const isIntact = offsets && (commonLength(history, copy.history ?? []) ?? -1) >= tail;
+  return isIntact ? { ...progress, offset: offsetAt(offsets, tail - skip) } : progress;
 }
 
 function continuing(source: SourceDescription, present: CapturedStream, from: Progress): Plan {
@@ -151,7 +160,8 @@ export function sharedLength(one: SourceDescription, other: SourceDescription): 
   return lengths.length === 0 ? undefined : Math.max(...lengths);
 }
 
-function commonLength(
+/** Returns the position up to which two histories agree; undefined if they are unrelated. */
+export function commonLength(
   one: readonly LineageSegment[],
   other: readonly LineageSegment[],
 ): number | undefined {

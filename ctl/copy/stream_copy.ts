@@ -13,6 +13,7 @@ import {
   type CopyStep,
   parseOffset,
 } from "../../protocol/mod.ts";
+import { lineageAfter } from "./lineage.ts";
 import { inBatches, inOneStep, NO_MESSAGES, type Piece, skipping, upTo } from "./pieces.ts";
 import { isCopyOf, type Original, planFor } from "./plan.ts";
 import {
@@ -85,6 +86,8 @@ interface Update {
   /** The stream that gets the first write: a hidden draft, or the copy that clients see. */
   readonly copy: TargetStream;
   readonly from: Progress;
+  /** The segments of the target's history that this update overwrites. */
+  readonly overwritten: CapturedStream["history"];
   readonly change: ScheduleChange;
   readonly notes: { readonly before: Note; readonly after: Note };
   /**
@@ -147,7 +150,8 @@ export class StreamCopy {
         : undefined,
     };
     const notes = { before: { ...this.#note, digest: undefined }, after: this.#note };
-    const update = { copy: draft, from: progress, change, notes, ending: { publish } };
+    const overwritten = old?.history ?? [], ending = { publish };
+    const update = { copy: draft, from: progress, overwritten, change, notes, ending };
     const end = await (known ? this.#resume(update) : this.#write(update));
     return {
       hasOtherOffsets: this.#hasOtherOffsets(end, draft.shift),
@@ -175,7 +179,8 @@ export class StreamCopy {
       after: { ...this.#note, run: before.run },
     };
     const canExtend = present.is_fork ? can_extend_fork : can_extend;
-    const update = { copy, from, change, notes, canExtend };
+    const overwritten = present.history.filter((one) => one.incarnation !== present.incarnation);
+    const update = { copy, from, overwritten, change, notes, canExtend };
     const draft = has_draft && !isCurrent ? await this.#usableExtension(from) : undefined;
     const end = isCurrent ? from : await (draft
       ? this.#resume({
@@ -303,7 +308,9 @@ export class StreamCopy {
    * Writes the messages up to the tail in the source's description, and then the rest of the
    * stream's state, such as producers and scheduled messages.
    */
-  async #write({ copy, from, change, notes, ending, canExtend }: Update): Promise<Progress> {
+  async #write(
+    { copy, from, overwritten, change, notes, ending, canExtend }: Update,
+  ): Promise<Progress> {
     const { source, keepsIds, isLive: live, wakes, onPiece } = this.#options;
     const delayed = this.#options.delayedCursors(), cursors = delayed ?? this.#options.cursors;
     const { history, closed, seq, work, tail_position = Infinity, tail_offset } =
@@ -331,7 +338,7 @@ export class StreamCopy {
         note: formatNote(
           ending?.splice ? { run: EXTENSION, writtenMs: notes.after.writtenMs } : notes.before,
         ),
-        lineage: keepsIds ? history : undefined,
+        lineage: keepsIds && history ? lineageAfter(history, overwritten) : undefined,
         cursors: ending && !isLast ? undefined : cursors,
         shared: change.keepsOwn,
         ...{ live, wakes, ...more },

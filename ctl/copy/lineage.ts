@@ -1,0 +1,35 @@
+/**
+ * Keeps the positions of outputs valid when their input is overwritten.
+ *
+ * @module
+ */
+
+import type { LineageSegment } from "../../protocol/mod.ts";
+import { commonLength } from "./plan.ts";
+
+/** Keeps repeated restores from filling a lineage, whose length the server limits. */
+const REMEMBERED_MAX = 16;
+
+/**
+ * Returns the source's history, plus empty segments that record how many of its messages each
+ * incarnation and recovery of the overwritten stream had.
+ */
+export function lineageAfter(
+  history: readonly LineageSegment[],
+  overwritten: readonly LineageSegment[],
+): readonly LineageSegment[] {
+  const shared = commonLength(history, overwritten) ?? 0, lineage = [...history];
+  const unknown = overwritten
+    .map((segment) => ({ ...segment, to: Math.min(segment.to, shared) }))
+    .filter(({ incarnation, shift, to }) =>
+      to > 0 &&
+      !history.some((one) => one.incarnation === incarnation && one.shift === shift && one.to >= to)
+    );
+  for (const segment of unknown.slice(-REMEMBERED_MAX)) {
+    const { to } = segment, around = lineage.find((one) => one.to >= to);
+    if (around && around.to > to) lineage.push({ ...around, to });
+    lineage.push(segment);
+    lineage.sort((a, b) => a.to - b.to);
+  }
+  return lineage;
+}
