@@ -12,7 +12,7 @@ import type { ClaimedStream } from "./claim.ts";
 import type { ClaimRun } from "./claim_run.ts";
 import { reportTo } from "./failures.ts";
 import type { Output } from "./handler.ts";
-import { originalOffset, presentOffset } from "./lineage.ts";
+import { isAmbiguous, originalOffset, type Present, presentOffset } from "./lineage.ts";
 import {
   checkPermission,
   NO_POSITION,
@@ -60,11 +60,13 @@ export class JobOutput {
   /**
    * Finds the output. Returns up to where it has results, if that is after `offset`.
    *
-   * @throws {UrsulaError} `output_in_use` if those belong to another subscription, or leave a gap
+   * @throws {UrsulaError} `output_in_use` if those belong to another subscription or an unknown
+   * recovery, or leave a gap
    */
   async open(offset: string): Promise<string | undefined> {
     const { held, stopping } = this.#claim, { acked_offset, last_error } = this.#pending;
     const target = await this.#find(stopping);
+    await this.#checkEra(target, offset);
     const coverage = this.#coverageOf(target), { since, end, rival } = coverage;
     const skips = end > offset;
     if (skips) {
@@ -125,8 +127,28 @@ export class JobOutput {
     return await ignoreErrors(["input_mismatch", "stream_not_found"], storing);
   }
 
+  get #present(): Present {
+    return { ...this.#pending, incarnation: this.#job.incarnation };
+  }
+
+  async #checkEra({ name, position }: Target, offset: string): Promise<void> {
+    if (!await isAmbiguous(this.#present, position, offset, (at) => this.#findCut(at))) return;
+    throw new UrsulaError(
+      "output_in_use",
+      `${name} has results from another recovery of ${this.#input.name}, so it is unknown which ` +
+        `events are finished: restore both from the same backup, or give ` +
+        `${this.#claim.held.subscription} a new output, which runs all its waiting events`,
+    );
+  }
+
+  async #findCut(offset: string): Promise<string | undefined> {
+    const { connection, paths } = this.#input, query = { offset, max_bytes: 1 };
+    const reading = connection.send(paths.flat, { query, signal: this.#claim.stopping });
+    return (await ignoreErrors([404, 410], reading))?.header("stream-truncated-offset");
+  }
+
   #coverageOf(target: Target): Coverage {
-    const stream = { ...this.#pending, incarnation: this.#job.incarnation };
+    const stream = this.#present;
     const [end = "", incarnation = ""] = target.position.split("~");
     const owner = target.owner ? parseOwner(target.owner) : undefined;
     const isOwn = owner?.bucket === "" && owner.id === this.#claim.held.subscription;

@@ -39,7 +39,7 @@ export function originalOffset(lineage: Lineage, start: string): string {
 }
 
 /** A stream as it is now. */
-interface Present {
+export interface Present {
   readonly incarnation: string | undefined;
   readonly tail_offset: string;
   readonly lineage?: Lineage;
@@ -65,6 +65,31 @@ export function presentOffset(stream: Present, incarnation: string, offset: stri
   }
   const found = exact.length > 0 ? exact : atLeast;
   return found.length > 0 ? toOffset(Math.max(...found)) : "";
+}
+
+/**
+ * Whether an output's position is from an era that the stream doesn't know, and that may or may not
+ * have had the event at `next`.
+ *
+ * @param findCut returns where a recovery has cut the stream, if it has lost `offset`
+ */
+export async function isAmbiguous(
+  stream: Present,
+  position: string,
+  next: string,
+  findCut: (offset: string) => Promise<string | undefined>,
+): Promise<boolean> {
+  const [offset = "", incarnation] = position.split("~");
+  if (!incarnation || Number(offset) % ERA_BYTES <= Number(next) % ERA_BYTES) return false;
+  const erasAhead = (stream.lineage ?? [])
+    .filter((entry) => entry.incarnation === incarnation)
+    .map(({ shift, min_offset }) => eraOf(Number(offset) - shift) - eraOf(min_offset));
+  if (erasAhead.includes(0)) return false;
+  const era = eraOf(offset), first = eraOf(next), last = eraOf(stream.tail_offset);
+  if (incarnation !== stream.incarnation || era < first) return erasAhead.some((n) => n > 0);
+  if (era === first || era === last) return false;
+  // A claim doesn't list the eras in between.
+  return era > last || eraOf(await findCut(offset) ?? offset) !== era;
 }
 
 function entryAt(lineage: Lineage, start: number): LineageEntry | undefined {

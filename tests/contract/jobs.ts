@@ -72,3 +72,8 @@ export async function allDone({ server, bucket }: Context, worker?: Call): Promi
     return streams_pending === 0 && workers === 0;
   });
 }
+
+/** Whether a worker has passed an error with this code to `onError`. */
+export function hasReported(worker: Call, code: string): boolean {
+  return worker.events.some((event) => "report" in event && event.report === code);
+}

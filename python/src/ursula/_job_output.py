@@ -5,10 +5,10 @@ from collections.abc import Awaitable
 from typing import Any
 
 from ._cancellation import Cancellation
-from ._errors import StreamClosedError, ignoring
+from ._errors import StreamClosedError, UrsulaError, ignoring
 from ._exits import exits_as_errors
 from ._lease import Lease, Pending
-from ._lineage import Present, original_offset, present_offset
+from ._lineage import Present, is_ambiguous, original_offset, present_offset
 from ._output import Output, Resolve, Results, Target
 from ._output_owner import Coverage, Owner, check_skip
 from ._paths import Paths
@@ -55,7 +55,8 @@ class JobOutput:
         """Finds the output. Returns up to where it has results, if that is after `offset`.
 
         Raises:
-            UrsulaError: `output_in_use` if those belong to another subscription, or leave a gap.
+            UrsulaError: `output_in_use` if those belong to another subscription or an unknown
+                recovery, or leave a gap.
         """
         if not self._job.incarnation and (info := await self._input.info()):
             self._job.incarnation = info.incarnation
@@ -63,6 +64,7 @@ class JobOutput:
             found = self._output(self._input.name) if callable(self._output) else self._output
             stream = await found if isinstance(found, Awaitable) else found
         target = await self._find(self._resolve(stream))
+        await self._check_era(target, offset)
         coverage = self._coverage_of(target)
         skips = coverage.end > offset
         if skips:
@@ -148,8 +150,30 @@ class JobOutput:
             return True
         return False
 
+    @property
+    def _present(self) -> Present:
+        return Present(self._job.incarnation, self._pending.end, self._pending.lineage)
+
+    async def _check_era(self, target: Target, offset: str) -> None:
+        if await is_ambiguous(self._present, target.position, offset, self._find_cut):
+            raise UrsulaError(
+                "output_in_use",
+                f"{target.stream.name} has results from another recovery of {self._input.name}, "
+                "so it is unknown which events are finished: restore both from the same backup, or "
+                f"give {self._lease.subscription[1]} a new output, "
+                "which runs all its waiting events",
+            )
+
+    async def _find_cut(self, offset: str) -> str | None:
+        with ignoring("stream_not_found", "offset_trimmed"):
+            response = await self._input._connection.send(
+                "GET", Paths.of(self._input.name).flat, query={"offset": offset, "max_bytes": 1}
+            )
+            return response.headers.get("stream-truncated-offset")
+        return None
+
     def _coverage_of(self, target: Target) -> Coverage:
-        stream = Present(self._job.incarnation, self._pending.end, self._pending.lineage)
+        stream = self._present
         end, _, incarnation = target.position.partition("~")
         owner = Owner.parse(target.owner) if target.owner else Owner(*self._lease.subscription)
         return Coverage(

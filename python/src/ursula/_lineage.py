@@ -6,7 +6,7 @@ can only be compared within one stream.
 """
 
 import string
-from collections.abc import Sequence
+from collections.abc import Awaitable, Callable, Sequence
 from typing import NamedTuple, TypeAlias, TypedDict
 
 from ._content import to_offset
@@ -86,6 +86,32 @@ def present_offset(stream: Present, incarnation: str, offset: str) -> str:
         at_least.append(int(offset))
     found = exact or at_least
     return to_offset(max(found)) if found else ""
+
+
+async def is_ambiguous(
+    stream: Present, position: str, start: str, find_cut: Callable[[str], Awaitable[str | None]]
+) -> bool:
+    """Whether a position is from an unknown era, which may or may not have the event at `start`.
+
+    `find_cut` returns where a recovery has cut the stream, if it has lost an offset.
+    """
+    offset, _, incarnation = position.partition("~")
+    if not incarnation or int(offset) % RECOVERY_STEP <= int(start) % RECOVERY_STEP:
+        return False
+    eras_ahead = [
+        _era(int(offset) - entry["shift"]) - _era(entry["min_offset"])
+        for entry in stream.lineage
+        if entry["incarnation"] == incarnation
+    ]
+    if 0 in eras_ahead:
+        return False
+    era, first, last = _era(offset), _era(start), _era(stream.tail)
+    if incarnation != stream.incarnation or era < first:
+        return any(n > 0 for n in eras_ahead)
+    if era in (first, last):
+        return False
+    # A claim doesn't list the eras in between.
+    return era > last or _era(await find_cut(offset) or offset) != era
 
 
 def _entry_at(lineage: Lineage, start: int) -> LineageEntry | None:

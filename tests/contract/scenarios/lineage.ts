@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { editBody } from "../faults.ts";
-import { allDone, createJobs, startWorker } from "../jobs.ts";
+import { allDone, createJobs, hasReported, startWorker } from "../jobs.ts";
 import { acknowledgements, claims } from "../network.ts";
 import { type Context, forEach, numbered, type Scenario } from "../scenario.ts";
 import { Payments, rejection } from "../services.ts";
@@ -75,8 +75,7 @@ const POSITIONS: Record<string, readonly [number, string, readonly Entry[], numb
   "that a repair has moved": [ERA + 20, OWN, [[OWN, 0, 40, ERA]], 2],
   "beyond a repair": [ERA + 50, OWN, [[OWN, 0, 40, ERA]], 4],
   "from after a repair": [ERA + 20, "a", [["a", 0, 50, 0], ["a", 0, 50, ERA]], 2],
-  "of an unknown recovery": [ERA + 20, "a", [["a", 0, 50, 0]], 0],
-  "of an unknown recovery of the stream itself": [ERA + 20, OWN, [], 0],
+  "of an unknown recovery, before the waiting events,": [ERA, "a", [["a", 0, 50, 0]], 0],
 };
 
 const OUTPUTS = forEach(POSITIONS, (what, [offset, incarnation, entries, answered]) => ({
@@ -92,6 +91,24 @@ const OUTPUTS = forEach(POSITIONS, (what, [offset, incarnation, entries, answere
     await allDone(context, client.start({ op: "work", subscription: bucket, output }));
     assert.deepEqual(await server.messages(output), ORDERS.slice(answered));
     assert.equal(await server.position(output, stream), `${offsetOf(60)}~${own}`);
+  },
+}));
+
+const AMBIGUOUS = forEach({ "its source": "a", "the input": OWN }, (what, incarnation) => ({
+  name: `an output's position from an unknown recovery of ${what} leaves the events waiting`,
+  async run(context) {
+    const { server, bucket, stream } = context, output = `${bucket}/output`;
+    await createJobs(context, ORDERS);
+    const own = await server.incarnation(stream) ?? "";
+    injectLineage(context, own, [["a", 0, 50, 0]]);
+    await server.create(output);
+    const position = `${offsetOf(ERA + 20)}~${incarnation.replace(OWN, own)}`;
+    await server.setFirstPosition(output, stream, position);
+    const payments = new Payments(context.resources);
+    const worker = startWorker(context, payments, { output });
+    await worker.runsUntil("it reports the conflict", () => hasReported(worker, "output_in_use"));
+    const { streams: [waiting] } = await server.subscription(bucket);
+    assert.deepEqual([payments.requests, waiting?.acked_offset], [[], offsetOf(0)]);
   },
 }));
 
@@ -146,5 +163,5 @@ const STORED_LETTERS: Scenario = {
   },
 };
 
-export const LINEAGE: Scenario[] = [...IDS, ...OUTPUTS, ...RETRIES, STORED_LETTERS]
+export const LINEAGE: Scenario[] = [...IDS, ...OUTPUTS, ...AMBIGUOUS, ...RETRIES, STORED_LETTERS]
   .map((scenario) => ({ ...scenario, needs: ["workers"] }));

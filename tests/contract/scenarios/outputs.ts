@@ -1,9 +1,15 @@
 /** A job runs once even if its output refuses the result, and never counts as done without a run. */
 
 import assert from "node:assert/strict";
-import type { Call } from "../call.ts";
 import { pass, refuse } from "../faults.ts";
-import { allDone, createJobs, createWebhookJobs, startWorker, subscribe } from "../jobs.ts";
+import {
+  allDone,
+  createJobs,
+  createWebhookJobs,
+  hasReported,
+  startWorker,
+  subscribe,
+} from "../jobs.ts";
 import { containing, type Match } from "../network.ts";
 import type { HandlerSettings } from "../protocol.ts";
 import { type Context, forEach, type Scenario } from "../scenario.ts";
@@ -31,10 +37,6 @@ async function failsTwice({ server, network, bucket }: Context, error: RegExp): 
   });
   const failure = await network.inject(containing('"failed"'), pass, 1).fired();
   assert.match(`${failure.body}`, error);
-}
-
-function hasReported(worker: Call, code: string): boolean {
-  return worker.events.some((event) => "report" in event && event.report === code);
 }
 
 /** The path of a stream in a folder. */

@@ -22,7 +22,8 @@ export interface CopiesPlan extends OperatorPlan {
     | "creates"
     | "outputs"
     | "recoveries"
-    | "repairs";
+    | "repairs"
+    | "halves";
   readonly standby: { readonly nodes: number; readonly groups: number };
   /** Whether a stream takes several requests, or nodes have so little memory that it gets full. */
   readonly strain: "large" | "full" | "none";

@@ -21,7 +21,7 @@ export async function repairsStory(scene: Scene): Promise<void> {
   let primary: Recovered = await scene.addCluster("primary");
   const standby = await scene.addCluster("standby");
   const copy = (words: string) => scene.succeed({ urls: [] }, `copy ${words}`);
-  const updateStandby = () => copy(`${primary.urls[0]} ${standby.urls[0]} --overwrite`);
+  const updateStandby = () => copy(`${primary.urls[0]} ${standby.urls[0]}`);
   const repair = (path = "") => copy(`${standby.urls[0]}${path} ${primary.urls[0]}${path}`);
   await primary.ursula.subscription(SUBSCRIPTION).create({ pattern: "jobs/*" });
   for (const name of [INPUT, OUTPUT]) await primary.ursula.stream(name).create();
@@ -46,6 +46,47 @@ export async function repairsStory(scene: Scene): Promise<void> {
   await use(scene, primary);
   await updateStandby();
   await finish(scene, oneOf(random, [primary, standby]));
+}
+
+/** Restores only the input or only the output, across a recovery. @throws Violation */
+export async function halvesStory(scene: Scene): Promise<void> {
+  let server: Recovered = await scene.addCluster("primary");
+  const add = (job: string) => server.ursula.stream(INPUT).append(job);
+  const backUp = (folder: string) => scene.succeed(server, `backup --to ${folder}`);
+  const restore = (name: string, folder: string) =>
+    scene.succeed(server, `restore /${name} --from ${folder} --overwrite --yes`);
+  const expectResults = async (expected: string) => {
+    await work(scene, server, Infinity);
+    const results = await Array.fromAsync(server.ursula.stream(OUTPUT).open({ live: false }));
+    if (`${results}` !== expected) throw new Violation("jobs", `${results} isn't ${expected}`);
+  };
+  await server.ursula.subscription(SUBSCRIPTION).create({ pattern: "jobs/*" });
+  for (const name of [INPUT, OUTPUT]) await server.ursula.stream(name).create();
+  await add("first");
+  await backUp("early");
+  await add("lost");
+  await backUp("late");
+  server = await scene.recover("early");
+  await add("diverged");
+  await expectResults("first,diverged");
+  await backUp("diverged");
+  // The position is now from neither the first nor the last recovery of the waiting jobs.
+  await add("open");
+  await backUp("again");
+  server = await scene.recover("again");
+  await expectResults("first,diverged,open");
+
+  await restore(INPUT, "early");
+  await add("next");
+  await expectResults("first,diverged,open,next");
+  await restore(INPUT, "late");
+  await expectResults("first,diverged,open,next,lost");
+
+  // Nothing here says whether the other recovery had the job "lost".
+  server = await scene.recover("late");
+  await restore(OUTPUT, "diverged");
+  await add("waiting");
+  await expectResults("first,diverged");
 }
 
 /** Adds some jobs and runs some, or none. */

@@ -15,7 +15,7 @@ import { forksStory } from "./forks.ts";
 import { outputsStory } from "./outputs.ts";
 import { type CopiesPlan, drawCopiesPlan } from "./plan.ts";
 import { recoveriesStory } from "./recoveries.ts";
-import { repairsStory } from "./repairs.ts";
+import { halvesStory, repairsStory } from "./repairs.ts";
 import { restoreStory } from "./restore.ts";
 import { Scene } from "./scene.ts";
 import { standbyStory } from "./standby.ts";
@@ -28,6 +28,7 @@ const STORIES = {
   outputs: outputsStory,
   recoveries: recoveriesStory,
   repairs: repairsStory,
+  halves: halvesStory,
 };
 const RUN_MS_MAX = 300_000;
 
