@@ -1,6 +1,7 @@
 /** How evenly appends load the threads of a node, and those of a cluster. @module */
 
 import { readdirSync, readFileSync } from "node:fs";
+import { setTimeout } from "node:timers/promises";
 import { BUDGETS } from "../budgets.ts";
 import { runWrkOnNodes } from "../load/run.ts";
 import { quiet } from "../load/window.ts";
@@ -22,9 +23,10 @@ const SHAPES: readonly Shape[] = [
   { nodes: 3, shards: 8 },
 ];
 /** The kernel spreads connections at random, so a few would be uneven. */
-const CONNECTIONS_PER_SHARD = 128;
-/** Each shard compiles its code for itself. That takes so long that all rounds use one server. */
-const WARM_SECONDS_PER_SHARD = 2;
+const CONNECTIONS = 1_024;
+const COLD_SECONDS = 8;
+/** Each shard compiles its code for itself, which adds two seconds. So all rounds use one server. */
+const WARM_SECONDS = 12;
 
 /** Two cores can't show what many would do, but the busiest thread sets a ceiling. */
 export const shardBalance: Scenario = {
@@ -48,36 +50,63 @@ async function measure(shape: Shape, runtime: Runtime, settings: Settings): Prom
   const subject = `${shape.nodes} × ${shape.shards} on ${runtime}`, rounds: Figures[] = [];
   const { seconds, progress } = settings, threads = shape.nodes * shape.shards;
   await quiet(OTHERS_SHARE_MAX, settings.patienceMs);
-  const cluster = await OurNodes.start({ ...shape, runtime });
+  const cluster = await OurNodes.start({ ...shape, runtime, flags: ["--max-append-wait", "1m"] });
   try {
     const nodes = await createStreams(cluster, STREAMS), { prefix } = cluster;
-    const work = { nodes, prefix, bytes: BYTES, connections: threads * CONNECTIONS_PER_SHARD };
+    const work = { nodes, prefix, bytes: BYTES }, warmSeconds = WARM_SECONDS + 2 * threads;
     // Until their code is compiled, so many threads on two cores can only serve a few connections.
-    const connections = work.connections / 8;
-    await runWrkOnNodes({ ...work, connections, seconds: threads * WARM_SECONDS_PER_SHARD });
-    while (rounds.length < settings.rounds) {
-      const before = new Map(nodes.flatMap(({ pid }) => [...threadMicros(pid)]));
-      const { perSecond, cpuMicros } = await runWrkOnNodes({ ...work, seconds });
-      // Not every runtime names its threads, but those for I/O and garbage do less than any shard.
-      const shards = nodes.flatMap(({ pid }) =>
-        Array.from(threadMicros(pid), ([id, micros]) => micros - (before.get(id) ?? 0))
-          .sort((one, other) => other - one).slice(0, shape.shards)
-      );
-      const figures = figuresOf(shards.map((micros) => micros / perSecond / seconds), cpuMicros);
-      progress(`${rounds.push(figures)}/${settings.rounds} ${subject}: ${brief(figures)}`);
-    }
+    await runWrkOnNodes({ ...work, connections: CONNECTIONS / 4, seconds: COLD_SECONDS });
+    const sample = async (): Promise<void> => {
+      await setTimeout(1_000 * warmSeconds);
+      let before = await Promise.all(nodes.map(usageOf));
+      while (rounds.length < settings.rounds) {
+        await setTimeout(1_000 * seconds);
+        const after = await Promise.all(nodes.map(usageOf));
+        const figures = figuresOf(before, after, shape.shards);
+        progress(`${rounds.push(figures)}/${settings.rounds} ${subject}: ${brief(figures)}`);
+        before = after;
+      }
+    };
+    // One load spans all rounds, because opening its connections costs as much as a round.
+    const total = warmSeconds + settings.rounds * (seconds + 1);
+    await Promise.all([
+      runWrkOnNodes({ ...work, connections: CONNECTIONS, seconds: total }),
+      sample(),
+    ]);
   } finally {
     await cluster.stop();
   }
   return { subject, rounds, figures: medians(rounds), failures: [] };
 }
 
-/** @param shards the CPU time of each shard for an append, in µs */
-function figuresOf(shards: readonly number[], allMicros: number): Figures {
-  const busiest = Math.max(...shards);
-  const mean = shards.reduce((sum, one) => sum + one) / shards.length;
+/** A node's totals since its start. */
+interface Usage {
+  readonly appends: number;
+  readonly threads: ReadonlyMap<string, number>;
+}
+
+async function usageOf({ port, pid }: { port: number; pid: number }): Promise<Usage> {
+  const response = await fetch(`http://127.0.0.1:${port}/__ursula/metrics`);
+  const threads = threadMicros(pid);
+  const { cores } = await response.json() as { cores: { appends: number }[] };
+  return { appends: sum(cores.map(({ appends }) => appends)), threads };
+}
+
+function sum(values: readonly number[]): number {
+  return values.reduce((total, one) => total + one, 0);
+}
+
+function figuresOf(before: Usage[], after: Usage[], shardCount: number): Figures {
+  const appends = sum(after.map(({ appends }, at) => appends - (before[at]?.appends ?? 0)));
+  const nodes = after.map(({ threads }, at) =>
+    Array.from(threads, ([id, micros]) => (micros - (before[at]?.threads.get(id) ?? 0)) / appends)
+      .sort((one, other) => other - one)
+  );
+  // Not every runtime names its threads, but those for I/O and garbage do less than any shard.
+  const shards = nodes.flatMap((threads) => threads.slice(0, shardCount));
+  const busiest = Math.max(...shards), mean = sum(shards) / shards.length;
   return {
-    "all threads µs": allMicros,
+    "all threads µs": sum(nodes.flat()),
     "busiest µs": busiest,
     "idlest µs": Math.min(...shards),
     "busiest : mean": busiest / mean,
