@@ -427,7 +427,7 @@ Deno.test("report() contains the version of a node with another protocol", async
   assert.deepEqual([peer?.nodeId, peer?.connected, peer?.problem?.kind], [2, false, "version"]);
   assert.match(
     peer?.problem?.problem ?? "",
-    /^speaks version 99 of .*, but this node speaks versions 3 to 16/,
+    /^speaks version 99 of .*, but this node speaks versions 3 to 17/,
   );
 });
 

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { connectionWeightOf, groupOf, journalOf, ownersOf, shardOf } from "./assignment.ts";
+import { groupOf, journalOf, shardOf } from "./assignment.ts";
 
 Deno.test("groupOf() places a key where it was placed before, for ever", () => {
   // Computed apart from this code: a change here moves streams away from their data.
@@ -15,11 +15,6 @@ Deno.test("groupOf() places a key where it was placed before, for ever", () => {
     assert.equal(groupOf(key, 2 ** 32), hash, key);
     for (const groups of [1, 2, 3, 64, 100]) assert.equal(groupOf(key, groups), hash % groups);
   }
-});
-
-Deno.test("ownersOf() gives groups to one in four shards", () => {
-  assert.deepEqual([1, 2, 4, 5, 8, 9, 256].map((n) => ownersOf(n)), [1, 1, 1, 2, 2, 3, 64]);
-  assert.equal(ownersOf(256, 3), 3, "but to no more than there are journals");
 });
 
 Deno.test("groupOf() spreads names that differ in little", () => {
@@ -55,17 +50,4 @@ Deno.test("journalOf() and shardOf() give every group one owner when there are 1
   }
   assert.deepEqual([0, 1, 5, 8].map((group) => journalOf(group, 4)), [0, 1, 1, 0]);
   assert.deepEqual([0, 1, 2, 3].map((journal) => shardOf(journal, 2)), [0, 1, 0, 1]);
-});
-
-Deno.test("connectionWeightOf() gives fewer connections to shards with groups", () => {
-  const percents = (shards: number, owners: number) =>
-    Array.from(
-      { length: shards },
-      (_, at) => Math.round(100 * connectionWeightOf(at, shards, owners)),
-    );
-  assert.deepEqual(percents(1, 1), [100]);
-  assert.deepEqual(percents(2, 1), [50, 100]);
-  assert.deepEqual(percents(8, 2), [0, 0, 100, 100, 100, 100, 100, 100]);
-  assert.deepEqual(percents(6, 2), [25, 25, 100, 100, 100, 100]);
-  assert.equal(percents(8, 1)[0], 0);
 });

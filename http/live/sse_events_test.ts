@@ -12,7 +12,7 @@ import {
   dataEvent,
   type DataForm,
   dataFormOf,
-  shortJsonEvents,
+  shortEvents,
 } from "./sse_events.ts";
 
 const encoder = new TextEncoder();
@@ -159,12 +159,21 @@ Deno.test("joinBytes([]) joins two arrays", () => {
   assert.equal(textOf(joinBytes([encoder.encode("ab"), encoder.encode("c")])), "abc");
 });
 
-Deno.test("shortJsonEvents() gives the same bytes as the two events", () => {
+Deno.test("shortEvents() gives the same bytes as the two events", () => {
   const values = fc.array(fc.jsonValue({ stringUnit: anyCharacter }), { minLength: 1 });
   fc.assert(fc.property(values, fc.boolean(), (messages, closed) => {
     const stored = encoder.encode(messages.map((value) => `${JSON.stringify(value)},`).join(""));
     const control = { nextOffset: "7", incarnation: "a1", cursor: 3, upToDate: true, closed };
-    const data = dataEvent(stored, "json", formatEventId("7", "a1"));
-    assert.deepEqual(shortJsonEvents(stored, control), joinBytes([data, controlEvent(control)]));
+    for (const form of ["json", "text", "base64"] as const) {
+      const events = [dataEvent(stored, form, formatEventId("7", "a1")), controlEvent(control)];
+      assert.deepEqual(shortEvents(stored, form, control), joinBytes(events));
+    }
   }));
+});
+
+Deno.test("shortEvents() declines text that needs further lines or a space", () => {
+  const control = { nextOffset: "7", incarnation: "a1", cursor: 3, upToDate: true, closed: false };
+  for (const text of [" a", "a\nb", "a\r"]) {
+    assert.equal(shortEvents(encoder.encode(text), "text", control), undefined);
+  }
 });

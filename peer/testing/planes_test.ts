@@ -29,6 +29,8 @@ export interface TestPlaneOptions extends Partial<PeerSelf> {
   readonly nodes?: readonly number[];
   readonly onMessage?: PeerPlaneOptions["onMessage"];
   readonly unordered?: PeerPlaneOptions["unordered"];
+  /** Makes the plane one of several that share their node's port and process. */
+  readonly shard?: PeerPlaneOptions["shard"];
 }
 
 export function bytesOf(text: string): Uint8Array {
@@ -67,7 +69,8 @@ export class TestPlanes {
   }
 
   async start(nodeId: number, options: TestPlaneOptions = {}): Promise<TestPlane> {
-    const { secret, nodes = [1, 2], onMessage, unordered, machine = nodeId, ...self } = options;
+    const { secret, nodes = [1, 2], onMessage, unordered, shard, machine = nodeId, ...self } =
+      options;
     const random = this.random.fork();
     const test: Omit<TestPlane, "plane"> = { messages: [], calls: [], lines: [], seen: [] };
     const plane = new PeerPlane({
@@ -78,7 +81,10 @@ export class TestPlanes {
         clock: this.#clockOf(nodeId),
         random,
       },
-      processId: random.next().toString(16).slice(2).padEnd(16, "0").slice(0, 16),
+      shard,
+      processId: shard
+        ? `${nodeId}`.repeat(16)
+        : random.next().toString(16).slice(2).padEnd(16, "0").slice(0, 16),
       secret: secret === undefined ? undefined : bytesOf(secret),
       log: (line) => test.lines.push(line),
       onMessage: onMessage ?? ((message) => test.messages.push(message)),
@@ -86,7 +92,7 @@ export class TestPlanes {
       onPeer: (peer) => test.seen.push(peer),
       unordered,
     });
-    await plane.listen({ hostname: "0.0.0.0", port: PORT }, false);
+    await plane.listen({ hostname: "0.0.0.0", port: PORT }, shard !== undefined);
     return { plane, ...test };
   }
 

@@ -25,8 +25,8 @@ export interface ClusterOptions {
    * {@linkcode Cluster.invite}. @default 0
    */
   readonly spares?: number;
-  /** Number of shards of each node. A simulated node always has one. @default 1 */
-  readonly cores?: number;
+  /** Number of shards of all nodes, or of each. A simulated node always has one. @default 1 */
+  readonly cores?: number | readonly number[];
   /** Number of Raft groups. @default the server's own default */
   readonly groups?: number;
   /** Whether to store nothing on disk. @default false */
@@ -184,7 +184,7 @@ export class Cluster implements AsyncDisposable {
     const own = ["--cluster-listen", textOf(this.#hosts.route(id, id)), "--raft-node-id", `${id}`];
     return [
       ...(all.length === 1 ? [] : [...own, ...peers, "--raft-init-membership"]),
-      ...["--core-count", String(cores)],
+      ...["--core-count", String(typeof cores === "number" ? cores : cores[id - 1])],
       ...(groups === undefined ? [] : ["--raft-group-count", String(groups)]),
       ...args,
     ];

@@ -80,6 +80,23 @@ await releaseTest("keeps its parked streams in a rolling upgrade", PREVIOUS, asy
   await withOldCluster(parkingCommandOf(folder), PARKING, upgradeWithParkedStreams);
 });
 
+const UNPAIRED: Release = { commit: "d7e7687", commandVersion: 21 };
+
+await releaseTest(
+  "with several shards is upgraded under load",
+  UNPAIRED,
+  (folder) =>
+    withOldCluster(commandOf(folder), { cores: [2, 4, 5] }, async (operated) => {
+      const { cluster, supervisor, config } = operated;
+      await Load.during(cluster, { streams: 24, paceMs: 100 }, async (load) => {
+        for (const node of cluster.nodes) node.command = undefined;
+        await load.fault("all nodes become new", async () => {
+          await ctlJson(["restart", "--config", config, "--restart-cmd", supervisor.command]);
+        }, PATIENT);
+      });
+    }),
+);
+
 function commandOf(folder: string, ...flags: string[]): string[] {
   return [Deno.execPath(), "run", "-A", "--unstable-net", ...flags, join(folder, "mod.ts")];
 }

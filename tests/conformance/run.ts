@@ -46,7 +46,8 @@ type Entry =
 interface Run {
   readonly runtime: Runtime;
   readonly memory: boolean;
-  readonly cores: number;
+  /** Shards of all nodes, or of each of three. */
+  readonly cores: number | readonly number[];
   /** Uses a cluster. Without it, a single server. */
   readonly entry?: Entry;
   /** Keeps nothing in memory, so that reads need objects. */
@@ -68,6 +69,7 @@ const RUNS: readonly Run[] = [
   { runtime: "node", memory: true, cores: 1, entry: "round robin", quick: true },
   { runtime: "node", memory: true, cores: 1, entry: "round robin", cold: true },
   { runtime: "deno", memory: false, cores: 2, entry: "round robin", cold: true },
+  { runtime: "node", memory: false, cores: [2, 5, 8], entry: "round robin" },
   { runtime: "node", memory: false, cores: 1, entry: "rolling restart" },
   { runtime: "node", memory: false, cores: 2, entry: "no replicas", cold: true },
   { runtime: "node", memory: false, cores: 1, entry: "six nodes" },

@@ -188,6 +188,26 @@ for (const [runtime, command] of Object.entries(RUNTIMES)) {
   });
 }
 
+Deno.test("on Node, pipelined appends are stored in order, wherever a read splits them", async () => {
+  const args = ["--profile", "tiny"], path = "/v1/stream/piped";
+  await using server = await startServer({ command: RUNTIMES.Node, memory: true, args });
+  assert.equal(await statusOf(server.url + path, { method: "PUT", headers: TEXT }), 201);
+  const bodies = Array.from({ length: 600 }, (_, at) => `${at},`.repeat(at % 200 === 7 ? 3e4 : 99));
+  const socket = connect(server.address.port, "127.0.0.1");
+  socket.write(
+    bodies.map((body) =>
+      `POST ${path} HTTP/1.1\r\nHost: localhost\r\nContent-Type: text/plain\r\n` +
+      `Content-Length: ${body.length}\r\n\r\n${body}`
+    ).join(""),
+  );
+  let received = "";
+  socket.on("data", (bytes) => received += bytes);
+  const isAnswered = () => received.match(/HTTP\/1.1 204/g)?.length === bodies.length;
+  await eventually(() => Promise.resolve(isAnswered()), "all appends are acknowledged")
+    .finally(() => once(socket.destroy(), "close"));
+  assert.equal(await (await fetch(server.url + path)).text(), bodies.join(""));
+});
+
 Deno.test("on Node, warnings only ask for what helps there", async () => {
   const [node = "", ...first] = await onNode();
   const macos = 'data:text/javascript,Object.defineProperty(process,"platform",{value:"darwin"})';

@@ -151,6 +151,8 @@ export function stages(isLong: boolean): Stage[] {
     { ...shared(tests("python", 2, PYTHON)), needs: "Python 3.11 with venv" },
     { ...shared(tests("rust", 1, RUST)), needs: "Rust 1.88" },
     program("conformance", "tests/conformance/run.ts", ...conformance),
+    // The long run has this set-up among all others.
+    ...isLong ? [] : [program("conformance-shards", "tests/conformance/run.ts", "--only", "2,5,8")],
     { ...tests("unit", 2, UNITS), modules: 2 },
     check("types", "check", "--quiet", "--config", TESTS_CONFIG, "."),
     // Without invariants, whose steps would count.
