@@ -26,7 +26,7 @@ function groupPartOf({ cluster, role, replicas }: RolesConfig): number {
  * Returns how many shards own groups. Each needs a journal, and a new data directory gets enough.
  *
  * A cluster's number is rounded down, because more owners sync and send smaller batches. With four
- * shards, a second owner costs a third more CPU, and leaves the busiest thread as busy as before.
+ * shards, a second owner costs more CPU in total, and hardly relieves the busiest thread.
  */
 export function ownersOf(config: RolesConfig, journalCount: number = Infinity): number {
   const { cores, raftGroupCount = Infinity } = config;
