@@ -67,7 +67,7 @@ export class JobOutput {
     const { held, stopping } = this.#claim, { acked_offset, last_error } = this.#pending;
     const target = await this.#find(stopping);
     await this.#checkEra(target, offset);
-    const coverage = this.#coverageOf(target), { since, end, rival } = coverage;
+    const coverage = this.#coverageOf(target), { since, end, otherOwner } = coverage;
     const skips = end > offset;
     if (skips) {
       await checkSkip(held, coverage, offset, stopping);
@@ -76,7 +76,7 @@ export class JobOutput {
     // The last worker may have ended because it couldn't store the result.
     if (last_error) await checkPermission(target, stopping);
     // One's own results can end before `offset` without a gap, because dead letters have none.
-    const hasGap = !end || rival && end < offset;
+    const hasGap = !end || otherOwner && end < offset;
     this.#since = hasGap ? acked_offset : since;
     const answered = skips ? await this.#pastRetries(end) : undefined;
     this.#target = target;
@@ -157,18 +157,18 @@ export class JobOutput {
       output: target.name,
       since: presentOffset(stream, incarnation, owner?.since ?? ""),
       end: presentOffset(stream, incarnation, end),
-      rival: isOwn ? undefined : owner,
+      otherOwner: isOwn ? undefined : owner,
     };
   }
 
   /** An older worker doesn't say whose results it stores, so even one's own position may be wrong. */
-  #reportSkip({ position }: Target, { input, output, rival }: Coverage): void {
+  #reportSkip({ position }: Target, { input, output, otherOwner }: Coverage): void {
     const { retry, attempt, last_error } = this.#pending;
     const isFirstAttempt = attempt === 1 && !retry && !last_error;
     // The copy of an output can be newer than that of the subscription.
     const isCopied = !position.endsWith(`~${this.#job.incarnation}`);
-    if (!rival && (isCopied || !isFirstAttempt)) return;
-    const why = rival
+    if (!otherOwner && (isCopied || !isFirstAttempt)) return;
+    const why = otherOwner
       ? "a deleted subscription has stored them"
       : "this is normal after a recovery or a replacement; otherwise, give each subscription its own output";
     const message =

@@ -36,7 +36,7 @@ export interface Coverage {
   /** Where they end. Empty if there are none. */
   readonly end: string;
   /** Set if another subscription has stored the last of them. */
-  readonly rival: Owner | undefined;
+  readonly otherOwner: Owner | undefined;
 }
 
 /**
@@ -46,7 +46,7 @@ export interface Coverage {
  */
 export async function checkSkip(
   { connection, subscription }: HeldClaim,
-  { input, output, since, rival }: Coverage,
+  { input, output, since, otherOwner }: Coverage,
   offset: string,
   signal: AbortSignal,
 ): Promise<void> {
@@ -57,8 +57,8 @@ export async function checkSkip(
         `take earlier ones: give ${subscription} its own output, which runs all its waiting events`,
     );
   }
-  if (!rival || await isDeleted(connection, rival, signal)) return;
-  const name = [rival.bucket, rival.id].filter(Boolean).join("/");
+  if (!otherOwner || await isDeleted(connection, otherOwner, signal)) return;
+  const name = [otherOwner.bucket, otherOwner.id].filter(Boolean).join("/");
   throw new UrsulaError(
     "output_in_use",
     `${output} has the results of the subscription ${name} for ${input}: ` +
