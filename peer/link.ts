@@ -304,7 +304,7 @@ export class Link implements DialledOwner {
     }
   }
 
-  /** Switches to `#next` once no caller can tell the difference. No call fails because of that. */
+  /** Switches to `#next` between ordered calls. Other calls finish on the old connection. */
   #moveOn(): void {
     if (this.#previous?.isDrained) this.#previous.close();
     if (!this.#next?.session.hasState) return;

@@ -166,7 +166,8 @@ export interface PeerPlaneOptions {
   /** Handles a call. Call `respond` once, now or later. Further calls have no effect. */
   readonly onCall: (message: PeerMessage, respond: (bytes: Uint8Array) => void) => void;
   /**
-   * Kinds of calls that may overtake long calls of the same kind. Their replies may, too.
+   * Kinds of calls that may overtake long calls of the same kind, or any while their link moves to
+   * another shard. Their replies may, too.
    * @default none
    */
   readonly unordered?: readonly PeerKind[];

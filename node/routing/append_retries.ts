@@ -75,6 +75,8 @@ interface Pipeline {
   isStalled: boolean;
   /** Rounds of retries since the last success. */
   rounds: number;
+  /** The highest sequence number that has succeeded; -1 if none has. */
+  storedSeq: number;
 }
 
 /** Proposes commands, and retries the idempotent appends among them. */
@@ -118,6 +120,7 @@ export class AppendRetries {
         inFlight: 0,
         isStalled: false,
         rounds: 0,
+        storedSeq: -1,
       };
       this.#pipelines.set(id, pipeline);
     }
@@ -135,6 +138,7 @@ export class AppendRetries {
       const isReplaced = pinned !== undefined && "ok" in result && result.ok === "moved";
       if ("ok" in result && !isReplaced) {
         pipeline.rounds = 0;
+        pipeline.storedSeq = Math.max(pipeline.storedSeq, command.producer?.seq ?? -1);
         this.#finish(pipeline, append, result);
       } else {
         append.failure = append.failure === UNKNOWN || isUnknown(result) ? UNKNOWN : result;
@@ -145,13 +149,15 @@ export class AppendRetries {
     });
   }
 
-  #shouldRetry({ appends }: Pipeline, append: Pending, result: CommandResult): boolean {
+  #shouldRetry({ appends, storedSeq }: Pipeline, append: Pending, result: CommandResult): boolean {
     const { clock, isIsolated } = this.#options;
     const ageMs = clock.monotonicMs() - append.arrivedMs;
     if (ageMs >= RETRY_WINDOW_MS || isIsolated()) return false;
     if (append.failure !== UNKNOWN) {
       if (awaitsEpochStart(result) && ageMs < EPOCH_START_MS) return true;
-      return isGap(result) && hasPredecessor(appends, append);
+      // Results can arrive on different connections, so the missing append may have ended already.
+      const isFilled = "expectedSeq" in result && (result.expectedSeq ?? Infinity) <= storedSeq;
+      return isGap(result) && (isFilled || hasPredecessor(appends, append));
     }
     // Don't retry a scheduled message. If the retry were a duplicate, its result would lack the
     // message's id.

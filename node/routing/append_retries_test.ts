@@ -170,6 +170,19 @@ Deno.test("a stalled pipeline waits for its attempts, resends in order, and hold
   assert.deepEqual(seqs(), [0, 1, 3, 9, 1, 2, 3]);
 });
 
+Deno.test("AppendRetries retries a gap whose missing append has succeeded meanwhile", async () => {
+  const { append, settle, seqs, results } = await givenPending();
+  for (const seq of [1, 2, 5]) append(stamp(seq));
+  await settle(0, OK);
+  await settle(1, { refused: "producer_gap", expectedSeq: 1 });
+  await settle(2, { refused: "producer_gap", expectedSeq: 1 });
+  assert.deepEqual(seqs(), [1, 2, 5, 2, 5]);
+  const real = { refused: "producer_gap", expectedSeq: 3 } as const;
+  await settle(3, OK);
+  await settle(4, real);
+  assert.deepEqual(results, [OK, OK, real]);
+});
+
 Deno.test("AppendRetries reports a gap that no earlier request will fill", async () => {
   for (const [order, attempt] of [[[5, 3], 0], [[5, 3], 1], [[3, 3], 1]] as const) {
     const { append, settle, results } = await givenPending();
