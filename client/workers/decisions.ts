@@ -44,6 +44,9 @@ export class RetryLater extends Error {
  * immediately, or is skipped if the subscription has none.
  */
 export class GiveUp extends Error {
+  /** `GiveUp`, unless a subclass has its own name. */
+  declare name: string;
+
   /** Creates the error for a handler to throw. Operators see its message, and that of its cause. */
   constructor(message?: string, options?: { readonly cause?: unknown }) {
     super(message, options);
