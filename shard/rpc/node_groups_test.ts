@@ -179,7 +179,12 @@ Deno.test("NodeGroups doesn't mix up equal reads of two groups, such as a fork's
 
 Deno.test("NodeGroups passes heartbeats to each shard with groups once", () => {
   const taken: string[] = [];
-  const shard = { groupCount: 8, receiveHeartbeats: () => taken.push("own") };
+  let ownsAll = false;
+  const receiveHeartbeats = () => {
+    taken.push("own");
+    return ownsAll;
+  };
+  const shard = { groupCount: 8, receiveHeartbeats };
   const mailboxes = ["first", "second"].map((name) => {
     return { passHeartbeats: () => taken.push(name) } as unknown as Mailbox;
   });
@@ -189,4 +194,7 @@ Deno.test("NodeGroups passes heartbeats to each shard with groups once", () => {
     groups.receive(PEER_KINDS.HEARTBEATS, "1.a", new Uint8Array(0));
   }
   assert.deepEqual(taken, ["own", "first", "second", "own", "first", "second"]);
+  ownsAll = true;
+  groups.receive(PEER_KINDS.HEARTBEATS, "1.a", new Uint8Array(0));
+  assert.deepEqual(taken.slice(6), ["own"], "unless they are all for this shard");
 });
