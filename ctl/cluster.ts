@@ -18,6 +18,8 @@ import {
 
 /** How long to wait for a group that has no leader, or whose leader returns transient errors. */
 const LEADER_MS_MAX = 15_000;
+/** How long to wait for a node that is starting its shards, and reports no problem. */
+const START_MS_MAX = 120_000;
 const POLL_MS = 200;
 /** How long `recentView()` reuses the nodes' state before it asks them again. */
 const FRESH_MS = 400;
@@ -128,12 +130,14 @@ export class Cluster {
    * @param needed nodes that may have just started, and get time to find their cluster
    */
   async ledView(needed: readonly number[] = []): Promise<ClusterView> {
-    const deadlineMs = performance.now() + LEADER_MS_MAX;
+    const beganMs = performance.now();
     for (;;) {
       const view = await this.view();
-      const isSettled = groupsAwaitingLeader(view).length === 0 &&
-        !view.nodes.some(({ id, absence }) => absence === "forming" && needed.includes(id));
-      if (isSettled || view.atMs > deadlineMs) return view;
+      const forming = view.nodes
+        .filter(({ id, absence }) => absence === "forming" && needed.includes(id));
+      if (forming.length === 0 && groupsAwaitingLeader(view).length === 0) return view;
+      const isStarting = forming.some(({ formation }) => formation === undefined);
+      if (view.atMs - beganMs > (isStarting ? START_MS_MAX : LEADER_MS_MAX)) return view;
       await pause(POLL_MS);
     }
   }

@@ -12,9 +12,10 @@ const BACKUP = /--recover latest to begin with the backup of (.*?)(?:, or |$)/;
 
 /**
  * Derives why a cluster has not formed from the message of a `not_ready` error, because older
- * releases don't send the field `formation`.
+ * releases don't send the field `formation`. Returns undefined for a node that is merely starting.
  */
-export function formationProblemIn(message: string): FormationProblem {
+export function formationProblemIn(message: string): FormationProblem | undefined {
+  if (message.endsWith("has not formed yet")) return undefined;
   const reason = message.replace(UNFORMED, "");
   return { reason, backup: BACKUP.exec(reason)?.[1] };
 }

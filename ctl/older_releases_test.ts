@@ -3,6 +3,7 @@ import type { NodeMetrics, PeerMetrics } from "../protocol/mod.ts";
 import { formationProblemIn, withCauses } from "./older_releases.ts";
 
 Deno.test("formationProblemIn() finds the reason, and the backup if the message offers one", () => {
+  assert.equal(formationProblemIn("the cluster has not formed yet"), undefined);
   const reason = "s3://b has data of the cluster main, but this node has none: mount its disks, " +
     "or start with --recover latest to begin with the backup of 2026-01-02 03:04:05 UTC, " +
     "or start with --new-cluster 1f to begin an empty cluster";

@@ -35,6 +35,23 @@ storyTest("status and replace-node say why an empty node waits on --join", {
   await joinEmpty(operator, third, peerAddress(first));
 });
 
+storyTest("replace-node waits for a node that starts slowly", {
+  nodes: 3,
+}, async (operator, [, , third]) => {
+  assert.ok(third);
+  const { site } = operator;
+  third.kill();
+  third.wipe();
+  third.disk.syncMsMin = 4_000;
+  site.start(third);
+  const isListening = async () =>
+    /node 3 waits for its cluster/.test((await operator.ctl("status")).stdout);
+  while (!await isListening()) await site.pause(200);
+  third.disk.syncMsMin = 20_000;
+  site.clock.setTimer(10_000, () => third.disk.syncMsMin = 0);
+  await succeed(operator, "replace-node --node 3");
+});
+
 storyTest("status also advises to start the node that an empty one waits for", {
   nodes: 1,
 }, async (operator, all) => {
