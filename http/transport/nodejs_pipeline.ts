@@ -7,22 +7,33 @@
 import type { ServerResponse } from "node:http";
 import type { Socket } from "node:net";
 
-/** For each connection with waiting requests: the response to the newest one. */
-const newest = new WeakMap<Socket, ServerResponse>();
-
 /**
- * Calls `begin` once the previous response is sent, as the request may depend on it. Reads no more
- * from the connection until then. Only the newest request can lack a part of its body.
+ * A connection is paused while this many of its requests wait. It isn't paused earlier, because only
+ * reading notices that the client has left.
  */
+const WAITING_MAX = 16;
+
+const waiting = new WeakMap<Socket, number>();
+
+/** Calls `begin` once the previous response is sent, as the request may depend on it. */
 export function deferPipelined(socket: Socket, to: ServerResponse, begin: () => void): void {
-  // Node resumes the socket whenever a request ends, or its body is read.
-  if (!newest.has(socket)) socket.pause().on("resume", socket.pause);
-  newest.set(socket, to);
+  if (count(socket, 1) === WAITING_MAX) socket.pause().on("resume", keepPaused);
   to.once("socket", () => {
-    if (newest.get(socket) === to) {
-      newest.delete(socket);
-      socket.off("resume", socket.pause).resume();
-    }
+    if (count(socket, -1) === WAITING_MAX - 1) socket.off("resume", keepPaused).resume();
     begin();
   });
+}
+
+function count(socket: Socket, change: number): number {
+  const total = (waiting.get(socket) ?? 0) + change;
+  waiting.set(socket, total);
+  return total;
+}
+
+/**
+ * Node resumes a socket whenever a request ends, or its body is read. Its parser stops on the `pause`
+ * event, which `pause()` omits if the socket was paused after the resume had been scheduled.
+ */
+function keepPaused(this: Socket): void {
+  this.pause().emit("pause");
 }

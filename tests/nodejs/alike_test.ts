@@ -208,6 +208,18 @@ Deno.test("on Node, pipelined appends are stored in order, wherever a read split
   assert.equal(await (await fetch(server.url + path)).text(), bodies.join(""));
 });
 
+Deno.test("on Node, a client that leaves is noticed behind a pipelined request", async () => {
+  const args = ["--profile", "tiny"], path = "/v1/stream/piped";
+  await using server = await startServer({ command: RUNTIMES.Node, memory: true, args });
+  assert.equal(await statusOf(server.url + path, { method: "PUT", headers: TEXT }), 201);
+  const socket = connect(server.address.port, "127.0.0.1");
+  socket.write(`GET ${path}?offset=now&live=sse HTTP/1.1\r\nHost: localhost\r\n\r\n`.repeat(2));
+  await once(socket, "data");
+  socket.end().resume();
+  await eventually(() => Promise.resolve(socket.closed), "the server ends the live read")
+    .finally(() => socket.destroy());
+});
+
 Deno.test("on Node, warnings only ask for what helps there", async () => {
   const [node = "", ...first] = await onNode();
   const macos = 'data:text/javascript,Object.defineProperty(process,"platform",{value:"darwin"})';
