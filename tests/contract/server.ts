@@ -18,6 +18,7 @@ export const OFFSET_ZERO: string = "0".repeat(20);
 
 /** How far a subscription is. */
 export interface Progress {
+  readonly status: string;
   readonly streams: readonly { readonly acked_offset: string }[];
   readonly last_error?: string | null;
   readonly streams_pending: number;
@@ -167,6 +168,13 @@ export class Server {
       "producer-epoch": String(generation),
       "producer-seq": "0",
     });
+  }
+
+  /** Ends the pause after a failed webhook, as any change of a setting does. */
+  async resetBackoff(id: string): Promise<void> {
+    if ((await this.subscription(id)).status !== "failed") return;
+    const change = JSON.stringify({ description: crypto.randomUUID() });
+    await this.#send("PATCH", `v1/stream/__ds/subscriptions/${id}`, {}, change);
   }
 
   async subscription(id: string): Promise<Progress> {

@@ -122,7 +122,11 @@ const NEIGHBORS: Scenario[] = [
       // A short lease could expire while the server stalls, which would count the first crash.
       await subscribe({ ...context, stream: `${bucket}/*` }, { webhook, leaseMs: 10_000 });
       await server.create(`${bucket}/a`, ["poison"]);
-      await until("the job is a suspect", () => lostLeases >= 2);
+      await until("the job is a suspect", async () => {
+        // The backoff doubles with each crash, and would take most of the time.
+        await server.resetBackoff(bucket);
+        return lostLeases >= 2;
+      });
       await server.create(`${bucket}/b`, ["healthy"]);
       await supervisor.untilHealthyDone();
       assert.equal(supervisor.interrupted, 0);
