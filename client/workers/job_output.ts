@@ -12,7 +12,7 @@ import type { ClaimedStream } from "./claim.ts";
 import type { ClaimRun } from "./claim_run.ts";
 import { reportTo } from "./failures.ts";
 import type { Output } from "./handler.ts";
-import { isAmbiguous, originalOffset, type Present, presentOffset } from "./lineage.ts";
+import { originalOffset, presentOffset } from "./lineage.ts";
 import {
   checkPermission,
   NO_POSITION,
@@ -22,6 +22,13 @@ import {
   targetOf,
 } from "./output.ts";
 import { checkSkip, type Coverage, formatOwner, parseOwner } from "./output_owner.ts";
+import {
+  finishedOffset,
+  hasCutAfter,
+  offsetToStore,
+  readRecords,
+  type Records,
+} from "./position.ts";
 import { Results } from "./results.ts";
 
 /** Results don't fit the type of their output. The `cause` is the error for the program. */
@@ -38,6 +45,8 @@ export class JobOutput {
   #target: Target | undefined;
   /** Where in the input the output's results begin, once this worker has stored some. */
   #since = "";
+  /** Those of the input, if a recovery has cut it within the claimed events. */
+  #records: Records | undefined;
 
   constructor(
     output: Output,
@@ -61,13 +70,15 @@ export class JobOutput {
    * Finds the output. Returns up to where it has results, if that is after `offset`.
    *
    * @throws {UrsulaError} `output_in_use` if those belong to another subscription or an unknown
-   * recovery, or leave a gap
+   * version of the input, or leave a gap
    */
   async open(offset: string): Promise<string | undefined> {
     const { held, stopping } = this.#claim, { acked_offset, last_error } = this.#pending;
     const target = await this.#find(stopping);
-    await this.#checkEra(target, offset);
-    const coverage = this.#coverageOf(target), { since, end, otherOwner } = coverage;
+    if (hasCutAfter(this.#pending, offset)) {
+      this.#records = await readRecords(this.#input, stopping);
+    }
+    const coverage = await this.#coverageOf(target, offset), { since, end, otherOwner } = coverage;
     const skips = end > offset;
     if (skips) {
       await checkSkip(held, coverage, offset, stopping);
@@ -122,41 +133,35 @@ export class JobOutput {
   async #storeIn(target: Target, results: Results, end: string): Promise<Target | undefined> {
     const { held, worker } = this.#claim;
     const owner = formatOwner({ bucket: "", id: held.subscription, since: this.#since });
-    const step = { position: `${end}~${this.#job.incarnation}`, owner };
+    const step = {
+      position: `${offsetToStore(this.#records, end)}~${this.#job.incarnation}`,
+      owner,
+    };
     const storing = storeResults(target, step, bodyFor(target, results), worker?.cutoff);
     return await ignoreErrors(["input_mismatch", "stream_not_found"], storing);
   }
 
-  get #present(): Present {
-    return { ...this.#pending, incarnation: this.#job.incarnation };
-  }
-
-  async #checkEra({ name, position }: Target, offset: string): Promise<void> {
-    if (!await isAmbiguous(this.#present, position, offset, (at) => this.#findCut(at))) return;
-    throw new UrsulaError(
-      "output_in_use",
-      `${name} has results from another recovery of ${this.#input.name}, so it is unknown which ` +
-        `events are finished: restore both from the same backup, or give ` +
-        `${this.#claim.held.subscription} a new output, which runs all its waiting events`,
-    );
-  }
-
-  async #findCut(offset: string): Promise<string | undefined> {
-    const { connection, paths } = this.#input, query = { offset, max_bytes: 1 };
-    const reading = connection.send(paths.flat, { query, signal: this.#claim.stopping });
-    return (await ignoreErrors([404, 410], reading))?.header("stream-truncated-offset");
-  }
-
-  #coverageOf(target: Target): Coverage {
-    const stream = this.#present;
-    const [end = "", incarnation = ""] = target.position.split("~");
+  /** @param next the offset of the first waiting event */
+  async #coverageOf(target: Target, next: string): Promise<Coverage> {
+    const stream = { ...this.#pending, incarnation: this.#job.incarnation };
+    const read = () => readRecords(this.#input, this.#claim.stopping);
+    const end = await finishedOffset(stream, target.position, next, read);
+    if (end === undefined) {
+      throw new UrsulaError(
+        "output_in_use",
+        `${target.name} has results from another recovery or copy of ${this.#input.name}, so it is ` +
+          `unknown which events are finished: restore both from the same backup, or give ` +
+          `${this.#claim.held.subscription} a new output, which runs all its waiting events`,
+      );
+    }
+    const [, incarnation = ""] = target.position.split("~");
     const owner = target.owner ? parseOwner(target.owner) : undefined;
     const isOwn = owner?.bucket === "" && owner.id === this.#claim.held.subscription;
     return {
       input: this.#input.name,
       output: target.name,
       since: presentOffset(stream, incarnation, owner?.since ?? ""),
-      end: presentOffset(stream, incarnation, end),
+      end,
       otherOwner: isOwn ? undefined : owner,
     };
   }
@@ -179,7 +184,8 @@ export class JobOutput {
   /** The last events of a replaced subscription can be dead letters, whose retries have results. */
   async #pastRetries(offset: string): Promise<string> {
     if (this.#pending.retry || offset >= this.#pending.tail_offset) return offset;
-    const { end } = this.#coverageOf(await this.#findRetry(offset, this.#claim.stopping));
+    const target = await this.#findRetry(offset, this.#claim.stopping);
+    const { end } = await this.#coverageOf(target, offset);
     return end > offset ? this.#pastRetries(end) : offset;
   }
 

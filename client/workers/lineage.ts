@@ -11,7 +11,8 @@
 import { toOffset } from "../encoding/offsets.ts";
 import { eventId } from "./event_id.ts";
 
-const ERA_BYTES = 2 ** 40;
+/** The distance between the offsets of two consecutive eras. */
+export const ERA_BYTES: number = 2 ** 40;
 
 /** A range of a stream, which can be empty. Its offsets are those of the present stream. */
 interface LineageEntry {
@@ -67,35 +68,12 @@ export function presentOffset(stream: Present, incarnation: string, offset: stri
   return found.length > 0 ? toOffset(Math.max(...found)) : "";
 }
 
-/**
- * Whether an output's position is from an era that the stream doesn't know, and that may or may not
- * have had the event at `next`.
- *
- * @param findCut returns where a recovery has cut the stream, if it has lost `offset`
- */
-export async function isAmbiguous(
-  stream: Present,
-  position: string,
-  next: string,
-  findCut: (offset: string) => Promise<string | undefined>,
-): Promise<boolean> {
-  const [offset = "", incarnation] = position.split("~");
-  if (!incarnation || Number(offset) % ERA_BYTES <= Number(next) % ERA_BYTES) return false;
-  const erasAhead = (stream.lineage ?? [])
-    .filter((entry) => entry.incarnation === incarnation)
-    .map(({ shift, min_offset }) => eraOf(Number(offset) - shift) - eraOf(min_offset));
-  if (erasAhead.includes(0)) return false;
-  const era = eraOf(offset), first = eraOf(next), last = eraOf(stream.tail_offset);
-  if (incarnation !== stream.incarnation || era < first) return erasAhead.some((n) => n > 0);
-  if (era === first || era === last) return false;
-  // A claim doesn't list the eras in between.
-  return era > last || eraOf(await findCut(offset) ?? offset) !== era;
-}
-
-function entryAt(lineage: Lineage, start: number): LineageEntry | undefined {
+/** Returns undefined if the event at `start` was not copied. */
+export function entryAt(lineage: Lineage, start: number): LineageEntry | undefined {
   return lineage?.find(({ end_offset }) => start < Number(end_offset));
 }
 
-function eraOf(offset: string | number): number {
+/** Returns the number of the recovery that an offset belongs to, or 0. */
+export function eraOf(offset: string | number): number {
   return Math.floor(Number(offset) / ERA_BYTES);
 }

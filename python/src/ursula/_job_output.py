@@ -2,16 +2,18 @@
 
 from asyncio import CancelledError
 from collections.abc import Awaitable
+from functools import partial
 from typing import Any
 
 from ._cancellation import Cancellation
 from ._errors import StreamClosedError, UrsulaError, ignoring
 from ._exits import exits_as_errors
 from ._lease import Lease, Pending
-from ._lineage import Present, is_ambiguous, original_offset, present_offset
+from ._lineage import Present, era_of, original_offset, present_offset
 from ._output import Output, Resolve, Results, Target
 from ._output_owner import Coverage, Owner, check_skip
 from ._paths import Paths
+from ._position import Records, finished_offset, offset_to_store, read_records
 from ._reports import log
 from ._stream import AsyncStream
 
@@ -44,6 +46,8 @@ class JobOutput:
         self._job = job
         self._since = ""
         """Where in the input the output's results begin, once this worker has stored some."""
+        self._records: Records | None = None
+        """Those of the input, if a recovery has cut it within the claimed events."""
         self._target: Target | None = None
         """None before `open()`, and after somebody else has moved the position."""
 
@@ -56,7 +60,7 @@ class JobOutput:
 
         Raises:
             UrsulaError: `output_in_use` if those belong to another subscription or an unknown
-                recovery, or leave a gap.
+                version of the input, or leave a gap.
         """
         if not self._job.incarnation and (info := await self._input.info()):
             self._job.incarnation = info.incarnation
@@ -64,8 +68,9 @@ class JobOutput:
             found = self._output(self._input.name) if callable(self._output) else self._output
             stream = await found if isinstance(found, Awaitable) else found
         target = await self._find(self._resolve(stream))
-        await self._check_era(target, offset)
-        coverage = self._coverage_of(target)
+        if era_of(offset) != era_of(self._pending.end):
+            self._records = await read_records(self._input._connection, self._input._paths)
+        coverage = await self._coverage_of(target, offset)
         skips = coverage.end > offset
         if skips:
             await check_skip(self._job.connection, self._lease.subscription[1], coverage, offset)
@@ -74,7 +79,7 @@ class JobOutput:
         if self._pending.last_error:
             await target.check_permission()
         # One's own results can end before `offset` without a gap, because dead letters have none.
-        has_gap = not coverage.end or (coverage.rival and coverage.end < offset)
+        has_gap = not coverage.end or (coverage.other_owner and coverage.end < offset)
         self._since = self._pending.start if has_gap else coverage.since
         end = await self._past_retries(target.stream, coverage.end) if skips else None
         self._target = target
@@ -111,7 +116,8 @@ class JobOutput:
     async def _past_retries(self, stream: AsyncStream[Any], offset: str) -> str:
         """A replaced subscription can end with dead letters, whose retries have results."""
         while not self._pending.is_retry and offset < self._pending.end:
-            end = self._coverage_of(await self._find_retry(stream, offset)).end
+            target = await self._find_retry(stream, offset)
+            end = (await self._coverage_of(target, offset)).end
             if end <= offset:
                 break
             offset = end
@@ -145,43 +151,33 @@ class JobOutput:
         except Exception as error:
             raise UnfitResultsError(error) from None
         owner = Owner(*self._lease.subscription, self._since)
+        position = f"{offset_to_store(self._records, end)}~{self._job.incarnation}"
         with ignoring("input_mismatch", "stream_not_found"):
-            await target.store(body, f"{end}~{self._job.incarnation}", owner.format())
+            await target.store(body, position, owner.format())
             return True
         return False
 
-    @property
-    def _present(self) -> Present:
-        return Present(self._job.incarnation, self._pending.end, self._pending.lineage)
-
-    async def _check_era(self, target: Target, offset: str) -> None:
-        if await is_ambiguous(self._present, target.position, offset, self._find_cut):
+    async def _coverage_of(self, target: Target, start: str) -> Coverage:
+        """`start` is the offset of the first waiting event."""
+        stream = Present(self._job.incarnation, self._pending.end, self._pending.lineage)
+        read = partial(read_records, self._input._connection, self._input._paths)
+        end = await finished_offset(stream, target.position, start, read)
+        if end is None:
             raise UrsulaError(
                 "output_in_use",
-                f"{target.stream.name} has results from another recovery of {self._input.name}, "
-                "so it is unknown which events are finished: restore both from the same backup, or "
-                f"give {self._lease.subscription[1]} a new output, "
+                f"{target.stream.name} has results from another recovery or copy of "
+                f"{self._input.name}, so it is unknown which events are finished: restore both "
+                f"from the same backup, or give {self._lease.subscription[1]} a new output, "
                 "which runs all its waiting events",
             )
-
-    async def _find_cut(self, offset: str) -> str | None:
-        with ignoring("stream_not_found", "offset_trimmed"):
-            response = await self._input._connection.send(
-                "GET", Paths.of(self._input.name).flat, query={"offset": offset, "max_bytes": 1}
-            )
-            return response.headers.get("stream-truncated-offset")
-        return None
-
-    def _coverage_of(self, target: Target) -> Coverage:
-        stream = self._present
-        end, _, incarnation = target.position.partition("~")
+        _, _, incarnation = target.position.partition("~")
         owner = Owner.parse(target.owner) if target.owner else Owner(*self._lease.subscription)
         return Coverage(
             input=self._input.name,
             output=target.stream.name,
             since=present_offset(stream, incarnation, owner.since),
-            end=present_offset(stream, incarnation, end),
-            rival=None if owner[:2] == self._lease.subscription else owner,
+            end=end,
+            other_owner=None if owner[:2] == self._lease.subscription else owner,
         )
 
     def _report_skip(self, target: Target, coverage: Coverage) -> None:
@@ -190,11 +186,11 @@ class JobOutput:
         is_first = pending.attempt == 1 and not pending.is_retry and not pending.last_error
         # The copy of an output can be newer than that of the subscription.
         is_copied = not target.position.endswith(f"~{self._job.incarnation}")
-        if not coverage.rival and (is_copied or not is_first):
+        if not coverage.other_owner and (is_copied or not is_first):
             return
         why = (
             "a deleted subscription has stored them"
-            if coverage.rival
+            if coverage.other_owner
             else "this is normal after a recovery or a replacement; "
             "otherwise, give each subscription its own output"
         )

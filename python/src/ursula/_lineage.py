@@ -6,7 +6,7 @@ can only be compared within one stream.
 """
 
 import string
-from collections.abc import Awaitable, Callable, Sequence
+from collections.abc import Sequence
 from typing import NamedTuple, TypeAlias, TypedDict
 
 from ._content import to_offset
@@ -44,14 +44,14 @@ def event_id(incarnation: str | None, start: int) -> str:
 
 def original_id(lineage: Lineage, incarnation: str | None, start: int) -> str:
     """Returns the id that the event at `start` got where it was first appended."""
-    if entry := _entry_at(lineage, start):
+    if entry := entry_at(lineage, start):
         return event_id(entry["incarnation"], start + entry["shift"])
     return event_id(incarnation, start)
 
 
 def original_offset(lineage: Lineage, start: str) -> str:
     """Returns the offset that the event at `start` had where it was first appended."""
-    entry = _entry_at(lineage, int(start))
+    entry = entry_at(lineage, int(start))
     return to_offset(int(start) + entry["shift"]) if entry else start
 
 
@@ -75,48 +75,22 @@ def present_offset(stream: Present, incarnation: str, offset: str) -> str:
     for entry in stream.lineage:
         present = int(offset) - entry["shift"]
         low, end = int(entry["min_offset"]), int(entry["end_offset"])
-        if entry["incarnation"] != incarnation or present < low or _era(present) > _era(low):
+        if entry["incarnation"] != incarnation or present < low or era_of(present) > era_of(low):
             continue
         if present % RECOVERY_STEP <= end % RECOVERY_STEP:
             exact.append(present)
         else:
             # The source has got further events, which aren't those that follow here.
             at_least.append(end)
-    if incarnation == stream.incarnation and _era(offset) <= _era(stream.tail):
+    if incarnation == stream.incarnation and era_of(offset) <= era_of(stream.tail):
         at_least.append(int(offset))
     found = exact or at_least
     return to_offset(max(found)) if found else ""
 
 
-async def is_ambiguous(
-    stream: Present, position: str, start: str, find_cut: Callable[[str], Awaitable[str | None]]
-) -> bool:
-    """Whether a position is from an unknown era, which may or may not have the event at `start`.
-
-    `find_cut` returns where a recovery has cut the stream, if it has lost an offset.
-    """
-    offset, _, incarnation = position.partition("~")
-    if not incarnation or int(offset) % RECOVERY_STEP <= int(start) % RECOVERY_STEP:
-        return False
-    eras_ahead = [
-        _era(int(offset) - entry["shift"]) - _era(entry["min_offset"])
-        for entry in stream.lineage
-        if entry["incarnation"] == incarnation
-    ]
-    if 0 in eras_ahead:
-        return False
-    era, first, last = _era(offset), _era(start), _era(stream.tail)
-    if incarnation != stream.incarnation or era < first:
-        return any(n > 0 for n in eras_ahead)
-    if era in (first, last):
-        return False
-    # A claim doesn't list the eras in between.
-    return era > last or _era(await find_cut(offset) or offset) != era
-
-
-def _entry_at(lineage: Lineage, start: int) -> LineageEntry | None:
+def entry_at(lineage: Lineage, start: int) -> LineageEntry | None:
     return next((entry for entry in lineage if start < int(entry["end_offset"])), None)
 
 
-def _era(offset: str | int) -> int:
+def era_of(offset: str | int) -> int:
     return int(offset) // RECOVERY_STEP

@@ -34,7 +34,7 @@ class Coverage(NamedTuple):
     """Where they begin. Empty for the input's start, or if that is unknown."""
     end: str
     """Where they end. Empty if there are none."""
-    rival: Owner | None
+    other_owner: Owner | None
     """Set if another subscription has stored the last of them."""
 
 
@@ -44,15 +44,15 @@ async def check_skip(connection: Connection, own: str, coverage: Coverage, offse
     Raises:
         UrsulaError: `output_in_use` if the results begin later, or their owner still exists.
     """
-    input, output, since, _, rival = coverage
+    input, output, since, _, other_owner = coverage
     if offset < since:
         raise UrsulaError(
             "output_in_use",
             f"{output} only has all results for {input} from offset {since} on, and can't take "
             f"earlier ones: give {own} its own output, which runs all its waiting events",
         )
-    if rival and not await _is_deleted(connection, rival):
-        name = "/".join(filter(None, rival[:2]))
+    if other_owner and not await _is_deleted(connection, other_owner):
+        name = "/".join(filter(None, other_owner[:2]))
         raise UrsulaError(
             "output_in_use",
             f"{output} has the results of the subscription {name} for {input}: "

@@ -70,7 +70,8 @@ const POSITIONS: Record<string, readonly [number, string, readonly Entry[], numb
   "before the stream": [10, "a", [["a", 0, 40, 100]], 0],
   "at an empty entry": [120, "a", [["b", 0, 20, 0], ["a", 20, 20, 100]], 2],
   "with several entries": [130, "a", [["a", 0, 10, 0], ["a", 10, 40, 100], ["a", 0, 50, 110]], 3],
-  "of an unknown incarnation": [20, "b", [["a", 0, 40, 0]], 0],
+  "of an unknown incarnation, in a stream that isn't a copy,": [20, "b", [], 0],
+  "of an incarnation older than the events": [20, "c.0.z", [["c.0.10", 0, 40, 0]], 0],
   "of the stream itself": [30, OWN, [[OWN, 0, 10, 0]], 3],
   "that a repair has moved": [ERA + 20, OWN, [[OWN, 0, 40, ERA]], 2],
   "beyond a repair": [ERA + 50, OWN, [[OWN, 0, 40, ERA]], 4],
@@ -94,15 +95,23 @@ const OUTPUTS = forEach(POSITIONS, (what, [offset, incarnation, entries, answere
   },
 }));
 
-const AMBIGUOUS = forEach({ "its source": "a", "the input": OWN }, (what, incarnation) => ({
-  name: `an output's position from an unknown recovery of ${what} leaves the events waiting`,
+const UNKNOWN: Record<string, readonly [offset: number, incarnation: string]> = {
+  "from an unknown recovery of its source": [ERA + 20, "c.0.5"],
+  "from an unknown recovery of the input": [ERA + 20, OWN],
+  "from an unknown copy in the same cluster": [20, "c.0.6"],
+  "from an unknown copy in another cluster": [20, "d.0.4"],
+  "beyond the end of the input": [70, OWN],
+};
+
+const AMBIGUOUS = forEach(UNKNOWN, (what, [offset, incarnation]) => ({
+  name: `an output's position ${what} leaves the events waiting`,
   async run(context) {
     const { server, bucket, stream } = context, output = `${bucket}/output`;
     await createJobs(context, ORDERS);
     const own = await server.incarnation(stream) ?? "";
-    injectLineage(context, own, [["a", 0, 50, 0]]);
+    injectLineage(context, own, [["c.0.5", 0, 50, 0]]);
     await server.create(output);
-    const position = `${offsetOf(ERA + 20)}~${incarnation.replace(OWN, own)}`;
+    const position = `${offsetOf(offset)}~${incarnation.replace(OWN, own)}`;
     await server.setFirstPosition(output, stream, position);
     const payments = new Payments(context.resources);
     const worker = startWorker(context, payments, { output });
@@ -111,6 +120,24 @@ const AMBIGUOUS = forEach({ "its source": "a", "the input": OWN }, (what, incarn
     assert.deepEqual([payments.requests, waiting?.acked_offset], [[], offsetOf(0)]);
   },
 }));
+
+const RECORDED: Scenario = {
+  name: "an output's position is translated with a record that the claim leaves out",
+  async run(context) {
+    const { client, server, network, bucket, stream } = context, output = `${bucket}/output`;
+    await createJobs(context, ORDERS);
+    injectLineage(context, "", [["a", 0, 50, 0]]);
+    const history = [{ incarnation: "b", shift: ERA, to: 20 }];
+    network.inject(
+      ({ path }) => path.endsWith("/copy-state"),
+      editBody((text) => JSON.stringify({ stream: { ...JSON.parse(text).stream, history } })),
+    );
+    await server.create(output);
+    await server.setFirstPosition(output, stream, `${offsetOf(ERA + 40)}~b`);
+    await allDone(context, client.start({ op: "work", subscription: bucket, output }));
+    assert.deepEqual(await server.messages(output), ORDERS.slice(2));
+  },
+};
 
 const RETRIES = forEach({ original: ERA, present: 0 }, (which, start) => ({
   name: `a retry's position under its ${which} offset keeps it from running again`,
@@ -163,5 +190,12 @@ const STORED_LETTERS: Scenario = {
   },
 };
 
-export const LINEAGE: Scenario[] = [...IDS, ...OUTPUTS, ...AMBIGUOUS, ...RETRIES, STORED_LETTERS]
+export const LINEAGE: Scenario[] = [
+  ...IDS,
+  ...OUTPUTS,
+  ...AMBIGUOUS,
+  RECORDED,
+  ...RETRIES,
+  STORED_LETTERS,
+]
   .map((scenario) => ({ ...scenario, needs: ["workers"] }));

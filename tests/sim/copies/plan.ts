@@ -23,7 +23,9 @@ export interface CopiesPlan extends OperatorPlan {
     | "outputs"
     | "recoveries"
     | "repairs"
-    | "halves";
+    | "halves"
+    | "cuts"
+    | "deletions";
   readonly standby: { readonly nodes: number; readonly groups: number };
   /** Whether a stream takes several requests, or nodes have so little memory that it gets full. */
   readonly strain: "large" | "full" | "none";

@@ -11,9 +11,9 @@ import { oneOf } from "../plan.ts";
 import { Violation } from "../violation.ts";
 import type { Recovered, Scene } from "./scene.ts";
 
-const INPUT = "jobs/a";
-const OUTPUT = "results/a";
-const SUBSCRIPTION = "work";
+export const INPUT = "jobs/a";
+export const OUTPUT = "results/a";
+export const SUBSCRIPTION = "work";
 
 /** @throws Violation */
 export async function repairsStory(scene: Scene): Promise<void> {
@@ -48,47 +48,6 @@ export async function repairsStory(scene: Scene): Promise<void> {
   await finish(scene, oneOf(random, [primary, standby]));
 }
 
-/** Restores only the input or only the output, across a recovery. @throws Violation */
-export async function halvesStory(scene: Scene): Promise<void> {
-  let server: Recovered = await scene.addCluster("primary");
-  const add = (job: string) => server.ursula.stream(INPUT).append(job);
-  const backUp = (folder: string) => scene.succeed(server, `backup --to ${folder}`);
-  const restore = (name: string, folder: string) =>
-    scene.succeed(server, `restore /${name} --from ${folder} --overwrite --yes`);
-  const expectResults = async (expected: string) => {
-    await work(scene, server, Infinity);
-    const results = await Array.fromAsync(server.ursula.stream(OUTPUT).open({ live: false }));
-    if (`${results}` !== expected) throw new Violation("jobs", `${results} isn't ${expected}`);
-  };
-  await server.ursula.subscription(SUBSCRIPTION).create({ pattern: "jobs/*" });
-  for (const name of [INPUT, OUTPUT]) await server.ursula.stream(name).create();
-  await add("first");
-  await backUp("early");
-  await add("lost");
-  await backUp("late");
-  server = await scene.recover("early");
-  await add("diverged");
-  await expectResults("first,diverged");
-  await backUp("diverged");
-  // The position is now from neither the first nor the last recovery of the waiting jobs.
-  await add("open");
-  await backUp("again");
-  server = await scene.recover("again");
-  await expectResults("first,diverged,open");
-
-  await restore(INPUT, "early");
-  await add("next");
-  await expectResults("first,diverged,open,next");
-  await restore(INPUT, "late");
-  await expectResults("first,diverged,open,next,lost");
-
-  // Nothing here says whether the other recovery had the job "lost".
-  server = await scene.recover("late");
-  await restore(OUTPUT, "diverged");
-  await add("waiting");
-  await expectResults("first,diverged");
-}
-
 /** Adds some jobs and runs some, or none. */
 async function use(scene: Scene, server: Recovered): Promise<void> {
   for (let left = scene.random.below(5); left > 0; left--) {
@@ -97,8 +56,9 @@ async function use(scene: Scene, server: Recovered): Promise<void> {
   await work(scene, server, oneOf(scene.random, [0, 1, 3, Infinity, Infinity]));
 }
 
-/** Stores the results of up to `count` more jobs. */
-async function work(scene: Scene, server: Recovered, count: number): Promise<void> {
+/** Stores the results of up to `count` more jobs. Returns the reported errors. */
+export async function work(scene: Scene, server: Recovered, count: number): Promise<unknown[]> {
+  const errors: unknown[] = [];
   await scene.succeed(server, "subscriptions resume");
   const ursula = inOwnProcess(new Ursula(server.urls, { fetch: withoutAcks }));
   await scene.untilNone("there is no claim", async () => {
@@ -106,9 +66,10 @@ async function work(scene: Scene, server: Recovered, count: number): Promise<voi
     await wake?.consume(({ message }) => {
       if (count-- > 0) return message;
       throw new RetryLater(0, { counts: false });
-    }, { output: OUTPUT, onError() {} });
+    }, { output: OUTPUT, onError: (error) => void errors.push(error) });
     return wake ? [] : [INPUT];
   });
+  return errors;
 }
 
 function withoutAcks(url: RequestInfo | URL, init?: RequestInit): Promise<Response> {

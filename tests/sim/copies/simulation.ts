@@ -12,10 +12,11 @@ import type { Outcome } from "../simulation.ts";
 import { Violation } from "../violation.ts";
 import { createsStory } from "./creates.ts";
 import { forksStory } from "./forks.ts";
+import { cutsStory, deletionsStory, halvesStory } from "./halves.ts";
 import { outputsStory } from "./outputs.ts";
 import { type CopiesPlan, drawCopiesPlan } from "./plan.ts";
 import { recoveriesStory } from "./recoveries.ts";
-import { halvesStory, repairsStory } from "./repairs.ts";
+import { repairsStory } from "./repairs.ts";
 import { restoreStory } from "./restore.ts";
 import { Scene } from "./scene.ts";
 import { standbyStory } from "./standby.ts";
@@ -29,6 +30,8 @@ const STORIES = {
   recoveries: recoveriesStory,
   repairs: repairsStory,
   halves: halvesStory,
+  cuts: cutsStory,
+  deletions: deletionsStory,
 };
 const RUN_MS_MAX = 300_000;
 

@@ -13,6 +13,12 @@ for (const story of ["creates", "outputs", "recoveries", "repairs", "halves"] as
   });
 }
 
+for (const story of ["cuts", "deletions"] as const) {
+  Deno.test(`the story "${story}" keeps its promises`, async () => {
+    assert.ifError((await simulateCopies(1, { story })).failure);
+  });
+}
+
 Deno.test("simulateCopies() repeats a seed exactly", async () => {
   const first = await simulateCopies(6), second = await simulateCopies(6);
   assert.ifError(first.failure);
