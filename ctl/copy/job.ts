@@ -91,6 +91,8 @@ export class CopyJob {
    * replaced. See `rewind.ts`.
    */
   readonly lostInputs: Set<string> = new Set();
+  /** The first output that comes without its input. Its warning stands for all others. */
+  loneOutput: string | undefined;
   /**
    * The settings of each source bucket as JSON, by bucket id. Each promise resolves once the
    * corresponding bucket in the target is set up.

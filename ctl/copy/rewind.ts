@@ -19,6 +19,8 @@ import { storeCursors } from "./target_stream.ts";
  * its own, which is named after its stream with this suffix.
  */
 const RETRY = /\/\d{20}$/;
+/** Begins the name of an input that is in another cluster than its output. */
+const REMOTE = "_remote/";
 
 /**
  * Returns the input streams whose results would be lost if the target's stream `name` were
@@ -77,4 +79,20 @@ export function remarkOn(lost: readonly string[], place: StreamSelection): strin
   return outside === undefined
     ? "it loses results of jobs, so all subscriptions of their inputs go back to where they are in the source"
     : `it loses results of jobs that don't run again, because their input, such as /${outside}, isn't copied with it`;
+}
+
+/**
+ * Returns a warning for an output that comes from another cluster without its input. Workers can't
+ * always tell that its position refers to another version of that input.
+ */
+export function warningOnInputs(
+  { work }: SourceDescription,
+  place: StreamSelection,
+): string | undefined {
+  const outside = work?.inputs.find(({ input }) =>
+    !input.startsWith(REMOTE) && !place.includes(input) && !place.includes(input.replace(RETRY, ""))
+  );
+  return outside &&
+    `its input /${outside.input} isn't copied with it; take the inputs of all outputs from the ` +
+      "same source before workers run, or they can skip or repeat jobs";
 }

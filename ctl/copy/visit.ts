@@ -20,7 +20,7 @@ import {
   progressOf,
 } from "./progress.ts";
 import { joinRemarks, type Outcome } from "./report.ts";
-import { inputsLostWith, remarkOn, rewind } from "./rewind.ts";
+import { inputsLostWith, remarkOn, rewind, warningOnInputs } from "./rewind.ts";
 import { lossIn, lossOfOriginal } from "./rollback.ts";
 import {
   Changed,
@@ -230,9 +230,10 @@ export class Visit {
     const isFailback = isLive && present !== null && isCopyOf(description, present);
     const isAhead = plan.is === "leave" && (isFailback || this.#overwrites);
     const lost = plan.is === "replace" ? await this.#lostInputs() : [];
+    const warning = isComplete ? undefined : this.#warningOnInputs(opened, there);
     const remark = isAhead
       ? "it has messages that the source lacks, which stay"
-      : joinRemarks(remarkOn(lost, renaming.from), omission);
+      : [remarkOn(lost, renaming.from), warning, omission].reduce(joinRemarks);
     if (isDry) {
       const from = plan.is === "continue" ? plan.from.tail : first_position;
       if (!isComplete) report.add(0, Math.max(0, tail_position - from));
@@ -272,6 +273,14 @@ export class Visit {
     report.set(this.#to, outcome);
     const compared = await compareCopy(options.source, opened.isExact, target, this.#to);
     return { ...outcome, remark: joinRemarks(remark, compared) };
+  }
+
+  #warningOnInputs({ origin, description }: Opened, { cluster }: CapturedPath): string | undefined {
+    const { renaming } = this.#job.options;
+    if (!renaming.keepsNames || origin === originOf(cluster, this.#to)) return undefined;
+    const warning = warningOnInputs(description, renaming.from);
+    if (warning !== undefined) this.#job.loneOutput ??= this.#to;
+    return this.#job.loneOutput === this.#to ? warning : undefined;
   }
 
   async #lostInputs(): Promise<string[]> {

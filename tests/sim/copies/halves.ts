@@ -5,6 +5,7 @@
  * @module
  */
 
+import assert from "node:assert/strict";
 import { hasCode } from "../../../client/errors.ts";
 import { Violation } from "../violation.ts";
 import { INPUT, OUTPUT, SUBSCRIPTION, work } from "./repairs.ts";
@@ -63,7 +64,7 @@ export async function cutsStory(scene: Scene): Promise<void> {
   } while (await tail() <= diverged);
   await expectResults("first,ours");
 
-  await restore(OUTPUT, "diverged");
+  assert.match(await restore(OUTPUT, "diverged"), /input \/jobs\/a isn't copied.*skip or repeat/);
   await expectConflict("first,them");
 }
 
