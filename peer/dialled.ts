@@ -16,18 +16,12 @@ export class DialledConnection implements SessionOwner {
   readonly #context: PlaneContext;
   readonly #owner: DialledOwner;
   readonly #calls: Calls;
-  #orderedCalls = 0;
 
   constructor({ connection, hello, self }: Greeted, context: PlaneContext, owner: DialledOwner) {
     this.#context = context;
     this.#owner = owner;
     this.#calls = new Calls(context.clock);
     this.session = new PeerSession(connection, context, self, hello, this);
-  }
-
-  /** Whether a call is in progress that later calls must follow, on this same connection. */
-  get hasOrderedCalls(): boolean {
-    return this.#orderedCalls > 0;
   }
 
   /** Whether everything is sent, and all calls have ended. */
@@ -42,14 +36,9 @@ export class DialledConnection implements SessionOwner {
     { lasts }: CallOptions,
   ): Promise<Uint8Array | CallFailed> {
     const { outgoing } = this.session, flow = this.#context.flowOf(kind);
-    const reply = this.#calls.begin((call) =>
+    return this.#calls.begin((call) =>
       outgoing.queue("bulk", CALL, kind, call, parts, flow, lasts)
     );
-    if (flow !== undefined) {
-      this.#orderedCalls++;
-      void reply.then(() => this.#orderedCalls--);
-    }
-    return reply;
   }
 
   /** Call this every `TICK_MS`. */

@@ -164,7 +164,10 @@ export class Link implements DialledOwner {
     parts: readonly Uint8Array[],
     options: CallOptions,
   ): Promise<Uint8Array | CallFailed> {
-    return this.#current?.call(kind, parts, options) ?? Promise.resolve(NOT_SENT);
+    // An ordered call must reach the same shard as those that are in progress.
+    const follows = this.#previous !== undefined && this.#context.flowOf(kind) !== undefined;
+    const dialled = follows ? this.#previous : this.#current;
+    return dialled?.call(kind, parts, options) ?? Promise.resolve(NOT_SENT);
   }
 
   /** Call this every `TICK_MS`. */
@@ -304,11 +307,10 @@ export class Link implements DialledOwner {
     }
   }
 
-  /** Switches to `#next` between ordered calls. Other calls finish on the old connection. */
+  /** Switches to `#next`. Calls in progress finish on the old connection. */
   #moveOn(): void {
     if (this.#previous?.isDrained) this.#previous.close();
-    if (!this.#next?.session.hasState) return;
-    if (this.#current?.hasOrderedCalls || this.quality.isProbing) return;
+    if (!this.#next?.session.hasState || this.quality.isProbing) return;
     [this.#previous, this.#current, this.#next] = [this.#current, this.#next, undefined];
   }
 

@@ -62,18 +62,24 @@ Deno.test("links move to shards that start late, without failing or repeating a 
   }
 });
 
-Deno.test("a link stays with its shard while an ordered call is in progress", async () => {
+Deno.test("ordered calls stay with their shard while one is in progress, but messages move", async () => {
   const planes = new TestPlanes(), places = placesOf(2, 1);
   const one = await start(planes, 1, places), two = await start(planes, 2, places.slice(0, 1));
   await planes.run(500);
   const reply = one[1]?.plane.call(2, ORDERED, []);
   two.push(...await start(planes, 2, places.slice(1)));
   await planes.run(15_000);
-  assert.deepEqual(await reached(planes, one, two), [0, 0]);
-  two[0]?.calls[0]?.respond(bytesOf("done"));
+  assert.deepEqual(await reached(planes, one, two), [0, 1]);
+  const callCounts = async () => {
+    void one[1]?.plane.call(2, ORDERED, []);
+    await planes.run(100);
+    return two.map(({ calls }) => calls.length);
+  };
+  assert.deepEqual(await callCounts(), [2, 0]);
+  for (const { respond } of two[0]?.calls ?? []) respond(bytesOf("done"));
   await planes.run(500);
   assert.deepEqual(await reply, bytesOf("done"));
-  assert.deepEqual(await reached(planes, one, two), [0, 1]);
+  assert.deepEqual(await callCounts(), [2, 1]);
 });
 
 Deno.test("links pair again, whenever their connections break", async () => {
