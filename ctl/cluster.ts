@@ -185,7 +185,8 @@ async function fetchView(node: NodeClient): Promise<NodeView> {
     const { error } = metrics;
     const view = nodeView(id, undefined, messageOf(error), undefined, absenceOf(error));
     if (view.absence !== "forming" || !(error instanceof CallError)) return view;
-    return { ...view, formation: error.refusal.formation ?? formationProblemIn(error.message) };
+    const formation = error.refusal.formation ?? formationProblemIn(error.message);
+    return formation ? { ...view, formation } : { ...view, trouble: "it is starting" };
   }
   if (id === UNKNOWN_ID || metrics.node_id === id) {
     return nodeView(metrics.node_id, withCauses(metrics), undefined, whyNotReady);

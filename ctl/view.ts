@@ -17,7 +17,7 @@ export interface NodeView {
   /** The category of `trouble`. */
   readonly absence: Absence | undefined;
   /** Why the node's cluster hasn't formed yet. Only set if `absence` is `forming`. */
-  readonly formation?: FormationProblem | undefined;
+  readonly formation?: FormationProblem;
   readonly whyNotReady: string | undefined;
   /** The node's replicas, by group id. */
   readonly groups: ReadonlyMap<number, GroupMetrics>;
