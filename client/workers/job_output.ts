@@ -149,9 +149,8 @@ export class JobOutput {
     if (end === undefined) {
       throw new UrsulaError(
         "output_in_use",
-        `${target.name} has results from another recovery or copy of ${this.#input.name}, so it is ` +
-          `unknown which events are finished: restore both from the same backup, or give ` +
-          `${this.#claim.held.subscription} a new output, which runs all its waiting events`,
+        `${target.name} has results from another version of ${this.#input.name}, so it is ` +
+          "unknown which events are finished; see docs/reference/jobs.md#output-positions",
       );
     }
     const [, incarnation = ""] = target.position.split("~");

@@ -77,7 +77,7 @@ export async function finishedOffset(
   const isListed = isInClaim(stream, incarnation, offset, next);
   const hasCut = hasCutAfter(stream, next);
   const isRecreated = incarnation !== stream.incarnation && !entryAt(stream.lineage, Number(next));
-  if (isRecreated || isListed && !hasCut || isBehind && claimed <= next) return claimed;
+  if (isRecreated || isListed && (!hasCut || isBehind && claimed <= next)) return claimed;
 
   const records = await read(), noFurther = claimed < next ? claimed : next;
   if (records && records.incarnation === stream.incarnation) {
@@ -87,7 +87,12 @@ export async function finishedOffset(
     if (end) return end > next ? end : noFurther;
   }
   if (isListed) return claimed;
-  return isBehind || isOlder(stream, incarnation, offset, next) ? noFurther : undefined;
+  // An unknown incarnation can be a recreated input, whose position has replaced a higher one.
+  const isRelated = [stream, ...stream.lineage ?? [], ...records?.history ?? []]
+    .some((known) => known.incarnation === incarnation);
+  return isRelated && isBehind || isOlder(stream, incarnation, offset, next)
+    ? noFurther
+    : undefined;
 }
 
 function isInClaim(stream: Present, incarnation: string, offset: string, next: string): boolean {

@@ -93,6 +93,6 @@ export function warningOnInputs(
     !input.startsWith(REMOTE) && !place.includes(input) && !place.includes(input.replace(RETRY, ""))
   );
   return outside &&
-    `its input /${outside.input} isn't copied with it; take the inputs of all outputs from the ` +
-      "same source before workers run, or they can skip or repeat jobs";
+    `take its input /${outside.input}, and those of other outputs, from the same source before ` +
+      "workers run, or they can skip or repeat jobs";
 }

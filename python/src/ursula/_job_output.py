@@ -165,10 +165,9 @@ class JobOutput:
         if end is None:
             raise UrsulaError(
                 "output_in_use",
-                f"{target.stream.name} has results from another recovery or copy of "
-                f"{self._input.name}, so it is unknown which events are finished: restore both "
-                f"from the same backup, or give {self._lease.subscription[1]} a new output, "
-                "which runs all its waiting events",
+                f"{target.stream.name} has results from another version of {self._input.name}, so "
+                "it is unknown which events are finished; see "
+                "docs/reference/jobs.md#output-positions",
             )
         _, _, incarnation = target.position.partition("~")
         owner = Owner.parse(target.owner) if target.owner else Owner(*self._lease.subscription)

@@ -83,7 +83,7 @@ async def finished_offset(
     is_listed = _is_in_claim(stream, incarnation, offset, start)
     has_cut = era_of(start) != era_of(stream.tail)
     is_recreated = incarnation != stream.incarnation and not entry_at(stream.lineage, int(start))
-    if is_recreated or (is_listed and not has_cut) or (is_behind and claimed <= start):
+    if is_recreated or (is_listed and (not has_cut or (is_behind and claimed <= start))):
         return claimed
 
     records, no_further = await read(), min(claimed, start)
@@ -95,7 +95,12 @@ async def finished_offset(
             return end if end > start else no_further
     if is_listed:
         return claimed
-    return no_further if is_behind or _is_older(stream, incarnation, offset, start) else None
+    # An unknown incarnation can be a recreated input, whose position has replaced a higher one.
+    related = {stream.incarnation, *(entry["incarnation"] for entry in stream.lineage)}
+    related.update(segment["incarnation"] for segment in (records["history"] if records else []))
+    if (incarnation in related and is_behind) or _is_older(stream, incarnation, offset, start):
+        return no_further
+    return None
 
 
 def _is_in_claim(stream: Present, incarnation: str, offset: str, start: str) -> bool:

@@ -100,6 +100,7 @@ const UNKNOWN: Record<string, readonly [offset: number, incarnation: string]> = 
   "from an unknown recovery of the input": [ERA + 20, OWN],
   "from an unknown copy in the same cluster": [20, "c.0.6"],
   "from an unknown copy in another cluster": [20, "d.0.4"],
+  "from a recreated input, not after the waiting events,": [0, "c.0.6"],
   "beyond the end of the input": [70, OWN],
 };
 

@@ -64,13 +64,16 @@ export async function cutsStory(scene: Scene): Promise<void> {
   } while (await tail() <= diverged);
   await expectResults("first,ours");
 
-  assert.match(await restore(OUTPUT, "diverged"), /input \/jobs\/a isn't copied.*skip or repeat/);
+  assert.match(await restore(OUTPUT, "diverged"), /input \/jobs\/a, .*skip or repeat/);
   await expectConflict("first,them");
 }
 
 /** The output's position is that of a deleted input. @throws Violation */
 export async function deletionsStory(scene: Scene): Promise<void> {
-  const { input, add, backUp, restore, expectResults, expectConflict } = await begin(scene);
+  const { input, add, acknowledge, moveToTail, backUp, restore, expectResults, expectConflict } =
+    await begin(
+      scene,
+    );
   const recreateWith = async (job: string) => {
     await input().delete();
     await input().create();
@@ -89,6 +92,19 @@ export async function deletionsStory(scene: Scene): Promise<void> {
   await expectConflict("first,second");
   await recreateWith("third");
   await expectResults("first,second,third");
+
+  // The position of a recreated input says nothing about the restored one, even if it is lower.
+  await acknowledge();
+  await add("open");
+  await backUp("open");
+  await acknowledge();
+  await recreateWith("n");
+  await acknowledge();
+  await restore(INPUT, "open");
+  await expectConflict("first,second,third,open,n");
+  await moveToTail();
+  await add("last");
+  await expectResults("first,second,third,open,n,last");
 }
 
 /** Creates a cluster with both streams, and returns the steps of a story. */
@@ -107,9 +123,20 @@ async function begin(scene: Scene) {
     }
   }
 
+  /** Sets the output's position by hand, as `docs/reference/jobs.md#output-positions` says. */
+  async function moveToTail(): Promise<void> {
+    const url = `${server.urls[0]}/v1/stream/${OUTPUT}`, info = await input().info();
+    const stored = await fetch(`${url}?input=${INPUT}`, { method: "HEAD" });
+    const step = `${stored.headers.get("stream-input")} ${info?.offset}~${info?.incarnation}`;
+    const headers = { "stream-input": `${INPUT} ${step}` };
+    assert.equal((await fetch(url, { method: "POST", headers })).status, 204);
+  }
+
   return {
     input,
     add: (job: string) => input().append(job),
+    acknowledge: () => work(scene, server, Infinity, fetch),
+    moveToTail,
     tail: async () => Number((await input().info())?.offset),
     backUp: (folder: string) => scene.succeed(server, `backup --to ${folder}`),
     recover: async (folder: string) => server = await scene.recover(folder),

@@ -57,10 +57,15 @@ async function use(scene: Scene, server: Recovered): Promise<void> {
 }
 
 /** Stores the results of up to `count` more jobs. Returns the reported errors. */
-export async function work(scene: Scene, server: Recovered, count: number): Promise<unknown[]> {
+export async function work(
+  scene: Scene,
+  server: Recovered,
+  count: number,
+  send: typeof fetch = withoutAcks,
+): Promise<unknown[]> {
   const errors: unknown[] = [];
   await scene.succeed(server, "subscriptions resume");
-  const ursula = inOwnProcess(new Ursula(server.urls, { fetch: withoutAcks }));
+  const ursula = inOwnProcess(new Ursula(server.urls, { fetch: send }));
   await scene.untilNone("there is no claim", async () => {
     const wake = await ursula.subscription(SUBSCRIPTION).claim();
     await wake?.consume(({ message }) => {
