@@ -7,7 +7,7 @@
 import { Buffer } from "node:buffer";
 import { UrlPatterns, urlPatterns, urlPatternWarning } from "../../io/egress/mod.ts";
 import { duration } from "../../node/config/kinds.ts";
-import { DuplicateKey, parseJsonc } from "../../protocol/mod.ts";
+import { DuplicateKey, parseJsonc, parseTimestamp } from "../../protocol/mod.ts";
 import { readRequiredClaims, type RequiredClaims } from "./claims.ts";
 import { AuthFileError, FieldReader } from "./field_reader.ts";
 import { readLimits, type TokenLimits } from "./limits.ts";
@@ -320,7 +320,11 @@ function isKeyUrl(text: string): boolean {
 }
 
 function readTime(raw: unknown): number | undefined {
-  if (typeof raw !== "string") return undefined;
+  return typeof raw === "string" ? parseTimestamp(raw) ?? readOverflowingTime(raw) : undefined;
+}
+
+/** Existing files can have times that RFC 3339 doesn't allow, such as 24:00:00 or June 31. */
+function readOverflowingTime(raw: string): number | undefined {
   if (!/^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(\.\d+)?(Z|[+-]\d\d:\d\d)$/.test(raw)) return undefined;
   const ms = Date.parse(raw);
   return Number.isNaN(ms) ? undefined : ms;
