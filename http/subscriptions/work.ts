@@ -126,8 +126,9 @@ async function acknowledgeOne(
   }
   const ring = wantsNext ? await keys.get() : undefined;
   if (ring !== undefined && "unavailable" in ring) return respondFailure(ring);
-  const end = isDone ? failed ?? { as: "done" } as const : undefined;
-  const result = await subscriptions.leases.acknowledge(id, lease, acks, end, wantsNext, begun);
+  const result = isDone
+    ? await subscriptions.leases.finish(id, lease, acks, failed ?? { as: "done" }, wantsNext)
+    : await subscriptions.leases.heartbeat(id, lease, acks, begun);
   if (!("hasMore" in result)) return respondRefusal(result);
   const { hasMore, next, isLost } = result;
   return respondJson(200, {
@@ -181,7 +182,7 @@ export async function release(
   const { wake, lease } = found;
   const result = lease === undefined
     ? await context.subscriptions.acknowledge(id, wake, [], true)
-    : await context.subscriptions.leases.acknowledge(id, lease, [], { as: "done" });
+    : await context.subscriptions.leases.finish(id, lease, [], { as: "done" });
   return "hasMore" in result ? respond(204, {}) : respondRefusal(result);
 }
 

@@ -92,10 +92,11 @@ function ofAppend(stream: Stream, command: Append, bytes: number): Growth | unde
   const { closed, input, inputOwner = "", later, streamSeq = "" } = command,
     { inputs, lastStreamSeq = "" } = stream.rare ?? {};
   const isNewInput = input !== undefined && !inputs?.has(input.input);
+  const previousOwner = input === undefined ? "" : positionIn(stream, input.input).owner ?? "";
   let overhead = producerBytes(command, stream) +
     Math.max(0, streamSeq.length - lastStreamSeq.length) +
     (isNewInput ? input.input.length + input.to.length : 0) +
-    Math.max(0, inputOwner.length - (input && positionIn(stream, input.input).owner || "").length);
+    Math.max(0, inputOwner.length - previousOwner.length);
   if (closed && bytes === 0 && overhead <= FREE_TEXT_BYTES) return undefined;
   if (isNewInput) overhead += INPUT_OVERHEAD_BYTES;
   if (later !== undefined) overhead += WAITING_OVERHEAD_BYTES + (later.messageKey?.length ?? 0);

@@ -28,10 +28,10 @@ export interface SubscriptionFound {
 }
 
 /**
- * The result of sending a change to groups: the ids of the updated groups, undefined if all
- * groups were updated, or the reason why a group was unavailable.
+ * The result of sending a change to groups: the ids of the updated groups, or the reason why a
+ * group was unavailable.
  */
-type UpdatedGroups = number[] | undefined | Unavailable;
+type UpdatedGroups = number[] | "all" | Unavailable;
 
 type Submit = (command: Command) => Promise<CommandResult>;
 
@@ -141,7 +141,7 @@ export class SubscriptionChanges {
     isDeleted: boolean,
   ): Promise<Unavailable | undefined> {
     const home = this.#homeOf(id);
-    let updated: UpdatedGroups | false;
+    let updated: UpdatedGroups | "outdated";
     if (isDeleted) {
       updated = await this.#submitTo(groups ?? allGroups(this.#access), {
         type: "close_cursors",
@@ -154,8 +154,8 @@ export class SubscriptionChanges {
       // There is nothing to send if all groups have this revision, or a newer one has replaced it.
       const { subscription, change, isSpread: isSettled, isLocal } = found;
       if (subscription?.revision !== revision || isSettled) return undefined;
-      updated = isLocal && await this.#updateConcernedGroups(subscription, change);
-      if (updated === false) {
+      updated = isLocal ? await this.#updateConcernedGroups(subscription, change) : "outdated";
+      if (updated === "outdated") {
         // Some group doesn't support command version 6 yet, which these settings need. Return a
         // retryable error, so that the change waits until all groups do.
         const { parallel, past } = subscription.settings;
@@ -170,7 +170,7 @@ export class SubscriptionChanges {
       type: "settle_subscription",
       id,
       revision,
-      groups: groups && updated,
+      groups: groups === undefined || updated === "all" ? undefined : updated,
     } as const;
     const result = await submitUntilKnown(this.#access, this.#clock, home, settle);
     return isUnavailable(result) ? result : undefined;
@@ -182,12 +182,12 @@ export class SubscriptionChanges {
    * wake and dead-letter streams affect their groups, where no pattern may match them. A pattern
    * affects all groups.
    *
-   * @returns the affected groups; false if one of them uses an older command version
+   * @returns the affected groups; `outdated` if one of them uses an older command version
    */
   async #updateConcernedGroups(
     subscription: SubscriptionView,
     change: LinksChange | undefined,
-  ): Promise<number[] | false | Unavailable> {
+  ): Promise<number[] | "outdated" | Unavailable> {
     const { id, version, revision, settings, groups } = subscription;
     const { pattern, wakeStream, parallel } = settings;
     const home = this.#homeOf(id);
@@ -262,16 +262,16 @@ export class SubscriptionChanges {
 
   /**
    * Submits a command to each group. Returns the linked streams that turned out to be in other
-   * groups, or false if a group uses an older command version and can't tell.
+   * groups, or `outdated` if a group uses an older command version and can't tell.
    */
   async #submitAll(
     commands: ReadonlyMap<number, Command>,
-  ): Promise<MovedLink[] | false | Unavailable> {
+  ): Promise<MovedLink[] | "outdated" | Unavailable> {
     const results = await submitToGroups(this.#access, this.#clock, commands);
     if (!Array.isArray(results)) return results;
     const moved: MovedLink[] = [];
     for (const result of results) {
-      if (!("ok" in result) || result.ok !== "watched") return false;
+      if (!("ok" in result) || result.ok !== "watched") return "outdated";
       moved.push(...result.moved);
     }
     return moved;
@@ -289,7 +289,7 @@ export class SubscriptionChanges {
       const failure = results.find((result) => typeof result === "object");
       if (failure !== undefined) return failure;
       groups = groups.filter((group) => results[group] === false);
-      if (groups.length === 0) return undefined;
+      if (groups.length === 0) return "all";
     }
     // Send the full list of linked streams: the subscription is new, or the remaining groups
     // can't apply a partial change.
@@ -311,10 +311,10 @@ export class SubscriptionChanges {
     return await this.#submitTo(groups, all);
   }
 
-  async #submitTo(groups: readonly number[], command: Command): Promise<Unavailable | undefined> {
+  async #submitTo(groups: readonly number[], command: Command): Promise<"all" | Unavailable> {
     const commands = groups.map((group) => [group, command] as const);
     const results = await submitToGroups(this.#access, this.#clock, commands);
-    return Array.isArray(results) ? undefined : results;
+    return Array.isArray(results) ? "all" : results;
   }
 
   /** Sends a group only the changed links. Returns false if it needs the full list instead. */

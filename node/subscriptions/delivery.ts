@@ -160,7 +160,7 @@ export class Delivery {
   async extend(subscription: SubscriptionView): Promise<void> {
     const { subscriptions } = this.#options, { id } = subscription, lease = leaseOf(subscription);
     if (lease === undefined) await subscriptions.acknowledge(id, subscription, [], false);
-    else await subscriptions.leases.acknowledge(id, lease, []);
+    else await subscriptions.leases.heartbeat(id, lease, []);
   }
 
   #keepLeaseAlive(subscription: SubscriptionView): { cancel(): void } {

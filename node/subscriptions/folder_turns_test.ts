@@ -33,7 +33,7 @@ async function givenWorker() {
       const acks: Acknowledged[] = allOf(work).filter(({ key }) => finishes(key));
       await clock.run(50);
       const result = await clock.until(
-        subscriptions.leases.acknowledge(ID, lease, acks, { as: "done" }, true),
+        subscriptions.leases.finish(ID, lease, acks, { as: "done" }, true),
       );
       work = "hasMore" in result ? result.next : assert.fail(JSON.stringify(result));
     }

@@ -121,37 +121,47 @@ export class StreamLeases {
   }
 
   /**
-   * Records what a worker has processed of its stream. With `end`, gives the stream back; otherwise,
-   * extends the lease.
+   * Extends a lease, and records what the worker has processed of its stream.
    *
-   * @param wantsNext whether the worker wants another stream after `end`
    * @param begins whether the worker is starting on its events. Except for the first lease, only
    * then does a lease count as an attempt.
    */
-  async acknowledge(
+  async heartbeat(
     id: string,
     lease: LeaseReference,
     acks: readonly Acknowledged[],
-    end?: StreamReturn,
-    wantsNext: boolean = false,
     begins: boolean = false,
   ): Promise<Acknowledgement | SubscriptionRefusal> {
     const { version, generation, wakeId, group, turn } = lease;
-    if (end === undefined) {
-      const extended = await this.#lease(id, "extend", generation, wakeId);
-      if (begins && "created" in extended) {
-        const begin = { type: "ack", id, version, generation, begun: true, acks: [] } as const;
-        // Record that the worker has begun, so that this counts as an attempt. Ignore a rejection:
-        // while the cluster has older nodes, every lease counts as an attempt anyway.
-        const begun = await this.#submit(group, begin);
-        if (isUnavailable(begun)) return begun;
-      }
-      if (!("created" in extended) || acks.length === 0) {
-        return "created" in extended ? { hasMore: false } : extended;
-      }
+    const extended = await this.#lease(id, "extend", generation, wakeId);
+    if (!("created" in extended)) return extended;
+    const ack = { type: "ack", id, version, generation } as const;
+    if (begins) {
+      // Ignore a rejection: while the cluster has older nodes, every lease counts as an attempt.
+      const begun = await this.#submit(group, { ...ack, begun: true, acks: [] });
+      if (isUnavailable(begun)) return begun;
     }
+    if (acks.length === 0) return { hasMore: false };
+    const result = await this.#submit(group, { ...ack, acks, turn: turn?.number });
+    const isAcked = "ok" in result && result.ok === "acked";
+    return isAcked || isFenced(result) ? { hasMore: false } : await this.#reject(id, lease, result);
+  }
+
+  /**
+   * Records what a worker has processed of its stream, and gives the stream back.
+   *
+   * @param wantsNext whether the worker wants another stream
+   */
+  async finish(
+    id: string,
+    lease: LeaseReference,
+    acks: readonly Acknowledged[],
+    end: StreamReturn,
+    wantsNext: boolean = false,
+  ): Promise<Acknowledgement | SubscriptionRefusal> {
+    const { version, generation, wakeId, group, turn } = lease;
     const folderTurns = this.#folderTurns.get(id);
-    const stays = wantsNext && end?.as === "done" && turn !== undefined &&
+    const stays = wantsNext && end.as === "done" && turn !== undefined &&
       turn.number < TURNS_MAX && turn.untilMs > this.#clock.wallMs() &&
       (folderTurns?.dueGroups()?.includes(group) ?? true);
     const ack = { type: "ack", id, version, generation, end, acks, turn: turn?.number } as const;
@@ -164,15 +174,9 @@ export class StreamLeases {
     // If the lease has already moved on but the worker missed the response, get that stream again.
     const [result, found] = wantsNext && !stays && isLate(sent[0]) ? await send(true) : sent;
     const isAcked = "ok" in result && result.ok === "acked";
-    // If the group rejects the acknowledgement although the lease is still valid, the stream has
-    // ended. That is the only reason for a group to take a stream back during a lease.
-    const hasEnded = "refused" in result && result.refused === "subscription_fenced" &&
-      (end === undefined || "created" in await this.#lease(id, "extend", generation, wakeId));
-    if (!isAcked && !hasEnded) {
-      if (!isUnavailable(result)) await this.#lease(id, "finish", generation, wakeId);
-      return refusalOf(result);
-    }
-    if (end === undefined) return { hasMore: false };
+    const hasEnded = isFenced(result) &&
+      "created" in await this.#lease(id, "extend", generation, wakeId);
+    if (!isAcked && !hasEnded) return await this.#reject(id, lease, result);
     if (isAcked && result.next !== undefined && found !== undefined) {
       return this.#nextInGroup(lease, found, result.next, result);
     }
@@ -196,6 +200,16 @@ export class StreamLeases {
     const isRepeated = "refused" in finished && finished.refused === "subscription_fenced" &&
       acks.length > 0;
     return isRepeated ? { hasMore: backlog !== undefined } : finished;
+  }
+
+  /** Ends a lease whose acknowledgement has failed, unless a retry can still succeed. */
+  async #reject(
+    id: string,
+    { generation, wakeId }: LeaseReference,
+    result: CommandResult,
+  ): Promise<SubscriptionRefusal> {
+    if (!isUnavailable(result)) await this.#lease(id, "finish", generation, wakeId);
+    return refusalOf(result);
   }
 
   /**
@@ -270,4 +284,9 @@ export class StreamLeases {
   #homeOf(id: string): number {
     return groupOf(id, this.#access.groupCount);
   }
+}
+
+/** Whether the group has taken the stream back. During a valid lease, the stream must have ended. */
+function isFenced(result: CommandResult): boolean {
+  return "refused" in result && result.refused === "subscription_fenced";
 }

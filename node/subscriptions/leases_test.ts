@@ -23,7 +23,7 @@ function lease({ subscription, turn }: Work): LeaseReference {
 function finish({ clock, subscriptions }: GivenSubscriptions, work: Work, wantsNext = false) {
   const end = { as: "done" } as const;
   return clock.until(
-    subscriptions.leases.acknowledge(ID, lease(work), allOf(work), end, wantsNext),
+    subscriptions.leases.finish(ID, lease(work), allOf(work), end, wantsNext),
   );
 }
 
@@ -118,7 +118,7 @@ Deno.test("acknowledge() of a part extends the lease, and keeps the stream", asy
   for (let times = 0; times < 3; times++) {
     await clock.run(LEASE_MS * 0.8);
     const result = await clock.until(
-      subscriptions.leases.acknowledge(ID, lease(work), allOf(work)),
+      subscriptions.leases.heartbeat(ID, lease(work), allOf(work)),
     );
     assert.deepEqual(result, { hasMore: false });
   }

@@ -242,7 +242,7 @@ export class Wakes {
         return void await subscriptions.acknowledge(id, subscription, acks, true);
       }
       const end = { as: "done" } as const;
-      const acknowledged = await subscriptions.leases.acknowledge(
+      const acknowledged = await subscriptions.leases.finish(
         id,
         lease,
         acks,
@@ -268,7 +268,7 @@ export class Wakes {
     const error = problem.slice(0, PROBLEM_LENGTH_MAX);
     const unlessBegun = { as: "expired", error, isUncounted: true } as const;
     const back = end ?? (mayHaveCrashed ? unlessBegun : { as: "done" } as const);
-    await subscriptions.leases.acknowledge(id, lease, [], back);
+    await subscriptions.leases.finish(id, lease, [], back);
     return undefined;
   }
 

@@ -59,7 +59,7 @@ Deno.test("workers are woken as long as there are streams and places for more of
   assert.equal(await count(), before, "both places are taken");
   const lease = leaseOf(first.subscription) ?? assert.fail();
   await clock.until(
-    subscriptions.leases.acknowledge(ID, lease, allOf(first), { as: "done" }),
+    subscriptions.leases.finish(ID, lease, allOf(first), { as: "done" }),
   );
   await clock.run(1_000);
   assert.equal(await count(), before + 1);
