@@ -63,7 +63,7 @@ export interface Subject<S extends Running = Running> {
  * Measures all subjects in turn, round after round, every second round backwards: what the machine
  * does meanwhile meets all of them. Each measurement has a server of its own, started empty.
  *
- * Strangers on the machine are waited for; see {@linkcode Rounds.patienceMs}.
+ * Waits until other processes are idle; see {@linkcode Rounds.patienceMs}.
  */
 export async function interleave(subjects: Subject[], settings: Rounds): Promise<Sample[]> {
   const { rounds, progress } = settings;
@@ -100,10 +100,10 @@ export const OTHERS = "others share";
 /** The figure that says which share of what was written reached its readers in the window. */
 export const DELIVERED = "delivered";
 
-/** Above this share, strangers disturbed the measurement. */
+/** Above this share, other processes disturbed the measurement. */
 export const OTHERS_SHARE_MAX = 0.1;
 
-/** How often a measurement that strangers disturbed is taken again. */
+/** How often a measurement that other processes disturbed is taken again. */
 const REPEATS_MAX = 2;
 
 /** Waits for a quiet machine and measures; repeats what was disturbed, and keeps the quietest. */

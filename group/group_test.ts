@@ -214,7 +214,7 @@ Deno.test("tick() ends no stream early after a start with a clock that was a yea
   assert.deepEqual(found(), [false, false, false]);
 });
 
-Deno.test("tick() holds a deadline off when somebody has read or watches", async () => {
+Deno.test("a read or a live reader renews the TTL", async () => {
   const given = withStream({ ttlSeconds: 10 });
   const { clock, group, incarnation } = given;
   await clock.run(5_000);

@@ -21,7 +21,7 @@ export interface NodeFacts extends NodeIdentity {
   readonly wallMs: number;
   /** The expiry dates of the node's certificates. */
   readonly certificates: readonly CertificateFacts[];
-  /** The process's resource usage; undefined if the node is embedded in another program. */
+  /** The resource usage of the whole process, also if embedded. Undefined in some tests. */
   readonly process: ProcessUsage | undefined;
   /** Whether the node is shutting down. */
   readonly stopping: boolean;

@@ -126,9 +126,10 @@ export const OPTIONS: { readonly [K in OptionKey]: Option<OptionValues[K]> } = {
     kind: kinds.size(MiB, 4096 * GiB),
     fallback: undefined,
     fallbackText: "all available",
-    help: "Memory limit",
-    details: "Set it if the node shares its machine or container with other programs. Below " +
-      "512MiB, also use the profile tiny.",
+    help: "Memory budget",
+    details: "Set it if the node shares its machine or container with other programs. It sizes " +
+      "buffers and caches, and is no hard limit. Below 512MiB, the process exceeds it unless you " +
+      "also use the profile tiny.",
   },
   raftGroupCount: {
     flag: "raft-group-count",

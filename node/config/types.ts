@@ -27,7 +27,7 @@ export interface OptionValues {
   readonly profile: ProfileName | "none";
   /** CPU cores to use. Each core after the first runs a shard in a worker thread. */
   readonly cores: number;
-  /** Memory to use, in bytes. Default: that of the machine, or the limit of the container. */
+  /** Memory budget, in bytes. Default: that of the machine, or the limit of the container. */
   readonly maxMemoryBytes: number | undefined;
   /** Raft groups for all streams. Can't be changed once there is data. */
   readonly raftGroupCount: number;

@@ -42,8 +42,8 @@ const coldPiece: Field<ColdPiece> = record({
 export const countField = record({ incarnation: text, until: uint, at: uint, left: uint });
 
 /**
- * The progress of a read that searches for the first message at a given time; see `Sought` in
- * `stream/read/times.ts`.
+ * The progress of a read that searches for the first message at a given time; see
+ * `SearchProgress` in `stream/read/times.ts`.
  */
 export const soughtField = record({ incarnation: text, at: uint, isFound: flag });
 

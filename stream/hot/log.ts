@@ -498,12 +498,6 @@ export class StreamLog {
     }
     return out;
   }
-
-  byteAt(offset: number): number {
-    const i = this.chunkAt(offset);
-    const position = this.positionOf(i) + offset - this.startOf(i);
-    return this.slabOf(i).bytes[position] as number; // in bounds by contract
-  }
 }
 
 /** Size of the slabs for imports. */
