@@ -9,6 +9,7 @@ import assert from "node:assert/strict";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import manifest from "../../deno.json" with { type: "json" };
+import { COMMAND_VERSION } from "../../stream/mod.ts";
 import { ctl, ctlJson } from "../ctl/ctl.ts";
 import { Supervisor } from "../ctl/supervisor.ts";
 import { assertStatus } from "../http/expect.ts";
@@ -42,6 +43,7 @@ const RELEASES: readonly Release[] = [
   { commit: "60ece95b", commandVersion: 12 },
   { commit: "6dfe9ac2", commandVersion: 13 },
   { commit: "6e1078c", commandVersion: 19 },
+  { commit: "d7e7687", commandVersion: 21 },
 ];
 /** The release that a cluster can mix with this checkout. */
 const PREVIOUS = RELEASES.at(-1) as Release; // the list isn't empty
@@ -80,11 +82,9 @@ await releaseTest("keeps its parked streams in a rolling upgrade", PREVIOUS, asy
   await withOldCluster(parkingCommandOf(folder), PARKING, upgradeWithParkedStreams);
 });
 
-const UNPAIRED: Release = { commit: "d7e7687", commandVersion: 21 };
-
 await releaseTest(
   "with several shards is upgraded under load",
-  UNPAIRED,
+  PREVIOUS,
   (folder) =>
     withOldCluster(commandOf(folder), { cores: [2, 4, 5] }, async (operated) => {
       const { cluster, supervisor, config } = operated;
@@ -162,8 +162,9 @@ async function upgrade(operated: Operated, { commandVersion }: Release): Promise
     const last = cluster.node(3);
     last.command = old;
     await last.stop();
-    // It can't read what the cluster writes now.
-    await assert.rejects(last.start(), /exit code 1[^]* version /);
+    // It only starts if it can read what the cluster writes now.
+    if (commandVersion === COMMAND_VERSION) await last.start();
+    else await assert.rejects(last.start(), /exit code 1[^]* version /);
     await last.kill();
     last.command = undefined;
     await last.start();
@@ -192,8 +193,10 @@ async function upgradeWithParkedStreams(operated: Operated): Promise<void> {
     };
     await restart(1, current);
     await restart(2, current);
-    const early = await ctl(["upgrade", ...at, "--finish"]);
-    assert.notEqual(early.code, 0, "the upgrade can't be finished while a node is old");
+    if (PREVIOUS.commandVersion < COMMAND_VERSION) {
+      const early = await ctl(["upgrade", ...at, "--finish"]);
+      assert.notEqual(early.code, 0, "the upgrade can't be finished while a node is old");
+    }
     // The old release has to read the tables that the new one has written.
     await restart(1, old);
     await idle.verify();

@@ -33,7 +33,7 @@ SILENCE = 3.0
 """After this time without a byte, the node or the connection may be dead. Doubles each time."""
 SILENCE_MAX = 24.0
 
-USER_AGENT = "ursula-python/0.7.0"
+USER_AGENT = "ursula-python/0.8.0"
 
 in_worker: ContextVar[bool] = ContextVar("ursula_in_worker", default=False)
 """Whether requests are those of a connected worker, for which a missing token is an outage."""
