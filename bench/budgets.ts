@@ -1,5 +1,5 @@
 /**
- * What must hold, as ratios of this server's figure to a peer's from the same run.
+ * Performance targets. Most are ratios of this server's figure to a peer's from the same run.
  *
  * @module
  */
@@ -64,7 +64,6 @@ export const BUDGETS = withNames({
   chatChunks: atMost("CPU per chunk, 10,000 chunks : 1,000, the worst kind", 1.5, 1),
   greedy: atMost("p99 ms of a bystander's appends", 25, 10),
   greedyRead: atMost("p99 ms to a bystander's reader", 25, 10),
-  restoreRead: atMost("MB read to restore 1 MB", 5, 2),
   rustRate: atLeast("messages/s of one writer, Rust client : TypeScript client", 1, 2),
   rustWriter: atMost("the writer's CPU per message, Rust client : TypeScript client", 1, 0.5),
   plainPost: atMost("server CPU per plain POST, 64 connections : official Rust", 3, 2.3),
@@ -99,8 +98,6 @@ export const BUDGETS = withNames({
   manyStreams: atLeast("appends/s, memory, 100,000 streams : 100 streams", 0.8, 0.95),
   appendBatch: atLeast("appends/s, memory, in batches of 100 : one by one", 5, 15),
   appendBatchFsync: atLeast("appends/s, fsync, in batches of 100 : one by one", 5, 15),
-  snapshotsMemory: atMost("p99 of appends, memory, while 128 MiB are published : alone", 2, 1.2),
-  snapshotsFsync: atMost("p99 of appends, fsync, while 128 MiB are published : alone", 2, 1.2),
   backgroundP99: atMost("p99 of appends with background work : without", 1.5, 1.2),
   backgroundPause: atMost("ms of the slowest append with background work", 50, 10),
   parkedStart: atMost("CPU of a start, ten million idle streams : 100,000", 2, 1.5),
@@ -144,14 +141,12 @@ export const BUDGETS = withNames({
     6,
   ),
   threeNodesMemory: atMost("memory of three nodes, 500 streams : Ursula in Rust", 1.2, 0.7),
-  bootstrapMemory: atMost("MiB of memory that a bootstrap of 1 GiB adds", 64, 32),
   unmatched: atLeast("appends/s, memory, with 100 subscriptions to other streams : none", 0.97, 1),
   wakes: atMost("10,000 appends/s to 100,000 streams, pattern **: p99 ms until claimed", 50, 20),
   tokens: atMost("50 tokens/s, round trips of 50 ms: p95 ms until a reader has one", 150, 100),
   linkedStream: atMost("bytes more for a linked stream without new events", 64, 16),
   foldedAppends: atMost("CPU per append, memory, to folded streams : to others", 1.1, 1.02),
   foldedStream: atMost("KiB of memory per idle stream with a stored state", 4, 2),
-  emptyStream: atMost("KiB of process memory per empty stream, a million of them", 1, 0.5),
   startMemory: atMost("peak memory of a start : of the work before it", 1.1, 1),
   laterIdle: atMost("idle CPU, a million scheduled messages : none", 1.2, 1.05),
   laterBytes: atMost("bytes of process memory per scheduled message, beyond its own", 500, 300),

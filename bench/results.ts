@@ -1,6 +1,6 @@
 /**
  * `results.json` has every round behind the published figures, and `verdicts.json` has the latest
- * result for every budget. `deno task docs` makes the tables and the charts from them.
+ * result for every budget. `deno task docs` makes the tables and the charts from the first.
  *
  * @module
  */
@@ -8,6 +8,7 @@
 import { execFileSync } from "node:child_process";
 import { cpus, totalmem } from "node:os";
 import { node24 } from "../tests/nodejs/install.ts";
+import { BUDGETS, keeps } from "./budgets.ts";
 import { OTHERS, OTHERS_SHARE_MAX, type Sample } from "./samples.ts";
 import type { Findings, Settings } from "./scenarios/scenario.ts";
 
@@ -33,6 +34,8 @@ export interface Result {
 /** How a run of one scenario compares with its budgets. */
 export interface SavedVerdicts extends Pick<Result, "date" | "commit" | "seconds"> {
   readonly rounds: number;
+  /** A line for each result that misses its budget. */
+  readonly missed: readonly string[];
   /** The results by the name of the budget, and by its label. The label may be empty. */
   readonly values: Record<string, Record<string, number>>;
 }
@@ -61,7 +64,8 @@ export async function saveResult(
   if (problem !== undefined) return problem;
   const date = new Date().toISOString().slice(0, 10);
   const commit = outputOf("git", "rev-parse", "--short", "HEAD");
-  const saved: SavedVerdicts = { date, commit, rounds, seconds, values: verdictValuesOf(verdicts) };
+  const values = verdictValuesOf(verdicts);
+  const saved: SavedVerdicts = { date, commit, rounds, seconds, missed: missesIn(values), values };
   const all = JSON.stringify({ ...readVerdicts(), [scenario]: saved }, null, 2);
   await Deno.writeTextFile(VERDICTS_FILE, `${all}\n`);
   if (!isPublished) return undefined;
@@ -120,6 +124,14 @@ export function verdictValuesOf(verdicts: Findings["verdicts"]): SavedVerdicts["
     own[label] = Number(value.toPrecision(4));
   }
   return values;
+}
+
+/** Describes the results that miss their budgets. */
+export function missesIn(values: SavedVerdicts["values"]): string[] {
+  return Object.values(BUDGETS).flatMap(({ name, work, sense, must }) =>
+    Object.entries(values[name] ?? {}).filter(([, value]) => !keeps(value, sense, must))
+      .map(([label, value]) => `${work}${label && ` (${label})`} is ${value}, not ${sense} ${must}`)
+  );
 }
 
 function outputOf(program: string, ...args: string[]): string {

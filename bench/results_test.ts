@@ -2,8 +2,8 @@ import assert from "node:assert/strict";
 import { BUDGETS } from "./budgets.ts";
 import { gridUpTo } from "./published/chart.ts";
 import { cellOf, roundsOf } from "./published/figures.ts";
-import { missedBudgets } from "./published/missed_budgets.ts";
-import { problemOf, valuesOf, verdictValuesOf } from "./results.ts";
+import { standingOf } from "./published/standings.ts";
+import { missesIn, problemOf, readVerdicts, valuesOf, verdictValuesOf } from "./results.ts";
 import { medians, type Sample } from "./samples.ts";
 
 function sampleOf(times: number[], changes: Partial<Sample> = {}): Sample {
@@ -30,20 +30,30 @@ Deno.test("valuesOf() keeps every round in order, and figures from outside the r
   assert.deepEqual(valuesOf([sample]), { a: { ms: [0, 1.235, 1], kB: [7] } });
 });
 
-Deno.test("missedBudgets() lists the worst result of each missed budget, and wants all measured", () => {
-  const runOf = (values: ReturnType<typeof verdictValuesOf>, rounds = 1) => (
-    { date: "", commit: "", seconds: 1, rounds, values }
-  );
+Deno.test("missesIn() describes each result beyond its budget", () => {
   const atLimits = Object.values(BUDGETS).map((budget) => ({ budget, value: budget.must }));
-  const all = runOf(verdictValuesOf(atLimits));
-  const longer = runOf({ jobs: { a: 0.5, b: 0.25, c: 3 }, idleTraffic: { a: 51, b: 60 } }, 5);
-  assert.deepEqual(missedBudgets({ all, longer }), [
-    ["`longer`", "5", BUDGETS.jobs.work, "≥ 1", "2 of 3", "0.25"],
-    ["`longer`", "5", BUDGETS.idleTraffic.work, "≤ 50", "2 of 2", "60"],
+  assert.deepEqual(missesIn(verdictValuesOf(atLimits)), []);
+  assert.deepEqual(missesIn({ jobs: { a: 0.5, b: 3 }, idleTraffic: { "": 51 } }), [
+    `${BUDGETS.jobs.work} (a) is 0.5, not at least 1`,
+    `${BUDGETS.idleTraffic.work} is 51, not at most 50`,
   ]);
-  const unmeasured = [...atLimits.slice(1), { budget: BUDGETS.multiWrite, value: NaN }];
-  const some = runOf(verdictValuesOf(unmeasured));
-  assert.throws(() => missedBudgets({ some }), /multiWrite hasn't been measured/);
+});
+
+Deno.test("verdicts.json has every budget and every miss, and the page names its scenarios", () => {
+  const runs = Object.entries(readVerdicts());
+  const page = Deno.readTextFileSync(new URL("README.md", import.meta.url));
+  const measured = runs.flatMap(([, { values }]) => Object.keys(values));
+  assert.deepEqual(new Set(measured), new Set(Object.keys(BUDGETS)));
+  for (const [scenario, { missed, values }] of runs) {
+    assert.deepEqual(missed, missesIn(values));
+    assert.ok(page.includes(`\`${scenario}\``), scenario);
+  }
+});
+
+Deno.test("standingOf() only names a leader if the ranges don't overlap", () => {
+  assert.equal(standingOf([1, 2, 3], [4, 4, 5]), "0.5, **ahead**");
+  assert.equal(standingOf([4, 4, 5], [1, 2, 3]), "2, **behind**");
+  assert.equal(standingOf([1, 2, 4], [4, 4, 5]), "0.5");
 });
 
 Deno.test("cellOf() shows the median and the range", () => {

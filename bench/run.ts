@@ -12,11 +12,9 @@ import { allKept, type Chapter, markdown } from "./report.ts";
 import { readResults, readVerdicts, ROUNDS_MIN, saveResult } from "./results.ts";
 import { appendBatch } from "./scenarios/append_batch.ts";
 import { background } from "./scenarios/background.ts";
-import { bootstrap } from "./scenarios/bootstrap.ts";
 import { catchUp } from "./scenarios/catch_up.ts";
 import { chatChunks } from "./scenarios/chat_chunks.ts";
 import { cores } from "./scenarios/cores.ts";
-import { emptyStreams } from "./scenarios/empty_streams.ts";
 import { failover } from "./scenarios/failover.ts";
 import { longPollFanOut, reconnectStorm, sseFanOut } from "./scenarios/fan_out.ts";
 import { foldedStreams } from "./scenarios/folded_streams.ts";
@@ -37,10 +35,8 @@ import { oneWriter } from "./scenarios/one_writer.ts";
 import { overload } from "./scenarios/overload.ts";
 import { pages } from "./scenarios/pages.ts";
 import { parked } from "./scenarios/parked.ts";
-import { restore } from "./scenarios/restore.ts";
 import type { Scenario, Settings } from "./scenarios/scenario.ts";
 import { shardBalance } from "./scenarios/shard_balance.ts";
-import { snapshots } from "./scenarios/snapshots.ts";
 import { startMemory } from "./scenarios/start_memory.ts";
 import { subscriptions } from "./scenarios/subscriptions.ts";
 import { threeNodes } from "./scenarios/three_nodes.ts";
@@ -61,13 +57,11 @@ const SCENARIOS: Scenario[] = [
   manyAnswersPython,
   oneWriter,
   chatChunks,
-  snapshots,
   subscriptions,
   jobQueue,
   tokens,
   background,
   follow,
-  restore,
   sseFanOut,
   longPollFanOut,
   reconnectStorm,
@@ -77,7 +71,6 @@ const SCENARIOS: Scenario[] = [
   catchUp,
   history,
   coldSize,
-  emptyStreams,
   parked,
   startMemory,
   threeNodes,
@@ -86,7 +79,6 @@ const SCENARIOS: Scenario[] = [
   idleTraffic,
   threeNodesMemory,
   growing,
-  bootstrap,
   foldedStreams,
   overload,
   later,

@@ -154,17 +154,6 @@ export interface OverloadResult {
   afterBytes: number;
 }
 
-/** For `publish.ts`: snapshots of that many bytes, one after the other, for so many seconds. */
-export interface PublishPlan extends Place {
-  bytes: number;
-  seconds: number;
-}
-
-/** From `publish.ts`. */
-export interface PublishResult {
-  published: number;
-}
-
 /** For `wakes.ts`. */
 export interface WakesPlan extends Place {
   /** Of the subscription. */
@@ -290,25 +279,6 @@ export interface CatchUpResult {
   p99Ms: number;
   loadShare: number;
   othersShare: number;
-}
-
-/** For `bootstrap.ts`. */
-export interface BootstrapPlan extends Place {
-  /** Of the stream, on the bucketed form. */
-  path: string;
-  messages: number;
-  messageBytes: number;
-  /** Makes the stream, instead of reading it. */
-  fills: boolean;
-}
-
-/** From `bootstrap.ts`, where it reads. */
-export interface BootstrapResult {
-  /** What the server's resident memory grew by, at most. */
-  addedBytes: number;
-  /** Of the body. */
-  bytes: number;
-  seconds: number;
 }
 
 /** The plan that this program was started with. */

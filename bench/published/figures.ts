@@ -5,12 +5,39 @@ import { median } from "../samples.ts";
 
 const RESULTS = readResults();
 
+export const OFFICIAL = "Official Rust server";
+export const REDIS = "Redis Streams, appendfsync always";
+export const ON_NODE = "this server on Node, fsync", ON_DENO = "this server, fsync";
+
 /** The servers of `latency`: each label, and its subject in the results. */
 export const CLUSTERS = {
   "On Node": "this server, Node",
   "On Deno": "this server, Deno",
   "Ursula in Rust": "Ursula in Rust, three nodes, to leaders",
 } as const;
+
+/** Those of `fsync-append`. */
+export const SINGLE_NODES = {
+  "On Node": `${ON_NODE}, 64 connections`,
+  "On Deno": `${ON_DENO}, 64 connections`,
+  "Ursula in Rust": "Ursula in Rust, fsync, 64 connections",
+  [OFFICIAL]: "official Rust, WAL, 64 connections",
+};
+
+/** Those of `multi-write`. */
+export const MULTI_WRITERS = {
+  "On Node": `64 waiting: ${ON_NODE}; ursula client on Node`,
+  "On Deno": `64 waiting: ${ON_DENO}; ursula client on Deno`,
+  [OFFICIAL]: "64 waiting: official Rust, WAL; plain client on Node",
+  "Redis": `64 waiting: ${REDIS}; redis client on Node`,
+};
+
+/** Those of `live-saturated`. */
+export const SATURATED = {
+  "On Node": ON_NODE,
+  "On Deno": ON_DENO,
+  [OFFICIAL]: "official Rust, WAL",
+};
 
 /** The value of a figure in each round. @throws if the results don't have it */
 export function roundsOf(scenario: string, subject: string, figure: string): number[] {

@@ -1,11 +1,22 @@
 /** The tables of `bench/README.md` and of the project's README. @module */
 
 import { withTable } from "../../docs/generators/page_table.ts";
-import { readResults, readVerdicts } from "../results.ts";
+import { readResults } from "../results.ts";
 import { median } from "../samples.ts";
 import { BYSTANDER_P99, FAN_OUT_SERVERS, READER_P99, subjectOf } from "../scenarios/fan_out.ts";
-import { cellOf, CLUSTERS, format, roundsOf } from "./figures.ts";
-import { MISSED_HEAD, missedBudgets } from "./missed_budgets.ts";
+import {
+  cellOf,
+  CLUSTERS,
+  format,
+  MULTI_WRITERS,
+  OFFICIAL,
+  ON_NODE,
+  REDIS,
+  roundsOf,
+  SATURATED,
+  SINGLE_NODES,
+} from "./figures.ts";
+import { standings, STANDINGS_HEAD } from "./standings.ts";
 
 /** A table with a row for each subject of a scenario, and a column for each figure. */
 interface Table {
@@ -20,17 +31,7 @@ interface Table {
   readonly columns: Readonly<Record<string, string>>;
 }
 
-const OFFICIAL = "Official Rust server";
-const REDIS = "Redis Streams, appendfsync always";
-const ON_NODE = "this server on Node, fsync", ON_DENO = "this server, fsync";
 const PERCENTILES = { "Median, ms": "p50 ms", "p99, ms": "p99 ms" };
-
-const SINGLE_NODES = {
-  "On Node": `${ON_NODE}, 64 connections`,
-  "On Deno": `${ON_DENO}, 64 connections`,
-  "Ursula in Rust": "Ursula in Rust, fsync, 64 connections",
-  [OFFICIAL]: "official Rust, WAL, 64 connections",
-};
 
 const TABLES: readonly Table[] = [
   latencyAt(500),
@@ -66,12 +67,7 @@ const TABLES: readonly Table[] = [
     heading: "Throughput",
     scenario: "multi-write",
     corner: "64 streams",
-    rows: {
-      "On Node": `64 waiting: ${ON_NODE}; ursula client on Node`,
-      "On Deno": `64 waiting: ${ON_DENO}; ursula client on Deno`,
-      [OFFICIAL]: "64 waiting: official Rust, WAL; plain client on Node",
-      "Redis": `64 waiting: ${REDIS}; redis client on Node`,
-    },
+    rows: MULTI_WRITERS,
     columns: { "Server CPU per append, µs": "server µs", "Median, ms": "p50 ms" },
   },
   {
@@ -95,7 +91,7 @@ const TABLES: readonly Table[] = [
     heading: "Overload",
     scenario: "live-saturated",
     corner: "With live readers",
-    rows: { "On Node": ON_NODE, "On Deno": ON_DENO, [OFFICIAL]: "official Rust, WAL" },
+    rows: SATURATED,
     columns: { ...PERCENTILES, "CPU per delivery, µs": "CPU µs/delivery" },
   },
   {
@@ -195,7 +191,7 @@ export function benchmarksPage(): string {
     ]);
     page = withTable(page, heading, [corner, ...Object.keys(columns)], cells);
   }
-  page = withTable(page, "Missed budgets", MISSED_HEAD, missedBudgets(readVerdicts()));
+  page = withTable(page, "Summary", STANDINGS_HEAD, standings());
   return withTable(page, "Method", ["Machine", "Date", "Seconds a round", "Scenarios"], runs());
 }
 

@@ -2,7 +2,6 @@
 
 import { BUDGETS } from "../budgets.ts";
 import { runWrkOnNodes } from "../load/run.ts";
-import { bareNodes } from "../peers/bare_nodes.ts";
 import { createStreams, type RunningNodes } from "../peers/nodes.ts";
 import { ourNodes } from "../peers/our_nodes.ts";
 import type { Peer } from "../peers/peer.ts";
@@ -58,10 +57,10 @@ export const threeNodes: Scenario = {
   async run(settings) {
     const ours = ourNodes("three nodes, any node", { groups: GROUPS });
     const subjects = [CONNECTIONS, MANY].flatMap((connections) =>
-      [ours, ursulaNodes, bareNodes].map((peer) => appends(peer, settings, connections))
+      [ours, ursulaNodes].map((peer) => appends(peer, settings, connections))
     );
     const samples = await interleave(subjects, settings);
-    const [ours64, ursula64, , ours256, ursula256] = samples;
+    const [ours64, ursula64, ours256, ursula256] = samples;
     return {
       samples,
       verdicts: [

@@ -1,0 +1,76 @@
+/** The table that opens `bench/README.md`: where this server is ahead of its peers, and behind. @module */
+
+import { median } from "../samples.ts";
+import { BYSTANDER_P99, READER_P99, subjectOf } from "../scenarios/fan_out.ts";
+import {
+  CLUSTERS,
+  format,
+  MULTI_WRITERS,
+  OFFICIAL,
+  roundsOf,
+  SATURATED,
+  SINGLE_NODES,
+} from "./figures.ts";
+
+const RUST = "Ursula in Rust";
+const HOT = { "On Node": "Node, hot", "On Deno": "Deno, hot", [OFFICIAL]: "official Rust, memory" };
+
+/** Compares a time or a cost, so less is better. `subjects` has both runtimes and the peer. */
+type Comparison = readonly [
+  title: string,
+  peer: string,
+  scenario: string,
+  figure: string,
+  subjects: Readonly<Record<string, string>>,
+];
+
+const COMPARISONS: readonly Comparison[] = [
+  ["Three nodes, 2,000 appends a second: median", RUST, "latency", "2000/s p50 ms", CLUSTERS],
+  ["Three nodes, 2,000 appends a second: p99", RUST, "latency", "2000/s p99 ms", CLUSTERS],
+  ["Three nodes, 500 appends a second: median", RUST, "latency", "500/s p50 ms", CLUSTERS],
+  ["Three nodes, 500 appends a second: p99", RUST, "latency", "500/s p99 ms", CLUSTERS],
+  ["One node: CPU per append", RUST, "fsync-append", "CPU µs", SINGLE_NODES],
+  ["One node: CPU per append", OFFICIAL, "fsync-append", "CPU µs", SINGLE_NODES],
+  ["One node: CPU per batched token", "Redis", "multi-write", "server µs", MULTI_WRITERS],
+  [
+    "Two readers a stream: CPU per delivery",
+    OFFICIAL,
+    "live-saturated",
+    "CPU µs/delivery",
+    SATURATED,
+  ],
+  ["1,000 readers of one stream: p99", OFFICIAL, "sse-fan-out", READER_P99, readers(1_000)],
+  ["15,000 readers of one stream: p99", OFFICIAL, "sse-fan-out", READER_P99, readers(15_000)],
+  [
+    "10,000 readers reconnect: p99 of appends",
+    OFFICIAL,
+    "reconnect-storm",
+    BYSTANDER_P99,
+    readers(10_000),
+  ],
+  ["Reading history: CPU per MB", OFFICIAL, "history", "µs/MB identity", HOT],
+];
+
+export const STANDINGS_HEAD = ["Time or cost", "Peer", "On Node", "On Deno"];
+
+/** Returns a row for each comparison. */
+export function standings(): string[][] {
+  return COMPARISONS.map(([title, peer, scenario, figure, subjects]) => {
+    const rounds = (label: string) => roundsOf(scenario, subjects[label] ?? label, figure);
+    const cells = ["On Node", "On Deno"].map((label) => standingOf(rounds(label), rounds(peer)));
+    return [title, peer, ...cells];
+  });
+}
+
+/** Returns the ratio of the medians, and who leads. Overlapping ranges don't prove a lead. */
+export function standingOf(ours: number[], theirs: number[]): string {
+  const ratio = format(median(ours) / median(theirs));
+  if (Math.max(...ours) < Math.min(...theirs)) return `${ratio}, **ahead**`;
+  if (Math.min(...ours) > Math.max(...theirs)) return `${ratio}, **behind**`;
+  return ratio;
+}
+
+function readers(count: number): Record<string, string> {
+  const labels = ["On Node", "On Deno", OFFICIAL];
+  return Object.fromEntries(labels.map((label) => [label, subjectOf(label, count)]));
+}
