@@ -2,7 +2,7 @@
  * Runs the checks and all tests, and counts the results.
  *
  * ```sh
- * deno task test             # what finds most mistakes, within five minutes
+ * deno task test             # what finds most mistakes
  * deno task test:integration # all other stages
  * deno task test all         # both
  * deno task test unit sim    # these stages
@@ -11,16 +11,19 @@
  * ```
  *
  * Three stages run at a time. A line each minute says how far they are. The output of a stage is only
- * shown if it fails. The last line is `N passed, N failed`. The exit code is 0 if nothing has failed.
+ * shown if it fails. The slowest files follow, and the last line is `N passed, N failed`. The exit code
+ * is 0 if nothing has failed.
  *
  * @module
  */
 
+import { existsSync } from "node:fs";
 import { createInterface } from "node:readline";
 import { Readable } from "node:stream";
 import { isWindows } from "../io/runtime.ts";
 import { killTree } from "./platform.ts";
 import { type Counts, countsOf } from "./runner/counts.ts";
+import { durationsIn } from "./runner/durations.ts";
 import { folderStage, type Stage, stages, suiteOf, unsupported } from "./runner/stages.ts";
 import { paths } from "./conventions/source.ts";
 import { missing } from "./docs/programs.ts";
@@ -32,6 +35,7 @@ interface Result extends Counts {
 
 /** Tests that measure the heap or count steps. Other tests in their isolate would change the result. */
 const MEASURING = /^(tests\/scaling\/|io\/heap_test)/;
+const SLOWEST_FILES = 10;
 const MINUTE_MS = 60_000;
 /** How long a stage can take to exit after a signal. */
 const GRACE_MS = 5000;
@@ -49,6 +53,8 @@ const folder = await Deno.makeTempDir({ prefix: "ursula-tests-" });
 const running = new Set<Deno.ChildProcess>();
 /** Number of tests that each running stage has finished. */
 const progress = new Map<Stage, number>();
+/** Paths of the stages' JUnit reports. */
+const reports: string[] = [];
 let isInterrupted = false;
 for (const signal of ["SIGINT", "SIGTERM"] as const) {
   Deno.addSignalListener(signal, async () => {
@@ -80,6 +86,7 @@ const worker = async () => {
 await Promise.all(Array.from({ length: AT_A_TIME }, worker));
 for (const stage of chosen.filter(({ alone }) => alone)) results.push(await run(stage));
 clearInterval(ticker);
+printSlowestFiles();
 await Deno.remove(folder, { recursive: true });
 
 const passed = results.reduce((sum, result) => sum + result.passed, 0);
@@ -106,6 +113,16 @@ function choose(names: readonly string[]): readonly Stage[] {
     );
     Deno.exit(64);
   });
+}
+
+function printSlowestFiles(): void {
+  // A stage that was ended has no report.
+  const texts = reports.filter((path) => existsSync(path)).map((path) =>
+    Deno.readTextFileSync(path)
+  );
+  const lines = durationsIn(texts).slice(0, SLOWEST_FILES)
+    .map(([file, seconds]) => `${seconds.toFixed(1).padStart(8)} s  ${file}`);
+  if (lines.length > 0) console.log(`\nThe slowest files:\n${lines.join("\n")}`);
 }
 
 async function run(stage: Stage): Promise<Result> {
@@ -135,8 +152,11 @@ async function run(stage: Stage): Promise<Result> {
 async function outputOf(stage: Stage): Promise<{ output: string; success: boolean }> {
   const { args, folders = [], jobs = 1, modules, minutesMax } = stage;
   const files = modules === undefined ? folders : await importing(stage, modules);
+  const report = `${folder}/${reports.length}.xml`;
+  reports.push(report);
+  const flags = stage.tally === "deno test" ? [`--junit-path=${report}`] : [];
   const process = new Deno.Command(Deno.execPath(), {
-    args: [...args, ...files],
+    args: [...args, ...flags, ...files],
     cwd: ROOT,
     // For a process group. On Windows, each server would open a console window instead.
     detached: !isWindows,
