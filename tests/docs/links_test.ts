@@ -48,17 +48,7 @@ async function problemOf(link: string, page: URL): Promise<string | undefined> {
 
 Deno.test("all links in the documentation work", async () => {
   const problems: string[] = [];
-  for (
-    const path of await filesWith(
-      "docs/*.md",
-      "bench/*.md",
-      "ARCHITECTURE.md",
-      "CONTRIBUTING.md",
-      "README.md",
-      "SECURITY.md",
-      "llms.txt",
-    )
-  ) {
+  for (const path of await filesWith("*.md", "llms.txt")) {
     const page = new URL(path, ROOT);
     const text = (await Deno.readTextFile(page)).replaceAll(FENCE, "");
     for (const [, link = ""] of text.matchAll(LINK)) {
@@ -73,6 +63,13 @@ Deno.test("all links in the documentation work", async () => {
     }
   }
   assert.deepEqual(problems, []);
+});
+
+Deno.test("the index lists every page of the manual", async () => {
+  const index = await Deno.readTextFile(new URL("docs/README.md", ROOT));
+  const listed = Array.from(index.matchAll(LINK), ([, link]) => `docs/${link}`);
+  const unlisted = (await filesWith("docs/*.md")).filter((page) => !listed.includes(page));
+  assert.deepEqual(unlisted, ["docs/README.md"]);
 });
 
 Deno.test("mentions of reference pages are found and checked", async () => {

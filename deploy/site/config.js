@@ -1,0 +1,30 @@
+/** The configuration of VitePress. `build.js` writes `settings.json` beside a copy of it. @module */
+
+import { slug } from "github-slugger";
+import settings from "./settings.json";
+
+/** @type {import("vitepress").UserConfig} */
+export default {
+  title: "Ursula",
+  description: "A distributed, self-hosted server for the Durable Streams Protocol",
+  srcDir: "pages",
+  outDir: settings.outDir,
+  // The pages are written for GitHub: they link to its anchors, and braces are plain text.
+  markdown: {
+    anchor: { slugify: slug },
+    attrs: { disable: true },
+    config({ renderer: { rules } }) {
+      const render = rules.code_inline;
+      rules.code_inline = (...args) => render(...args).replace("<code", "<code v-pre");
+    },
+  },
+  themeConfig: {
+    nav: [{ text: "Manual", link: "/docs/" }, { text: "Benchmarks", link: "/bench/" }],
+    sidebar: settings.sidebar,
+    outline: [2, 3],
+    search: { provider: "local", options: { detailedView: true } },
+  },
+  // The search index is one large chunk, which only loads for the first search.
+  vite: { build: { chunkSizeWarningLimit: 2_000 } },
+  buildEnd: ({ outDir }) => console.log(`To view it: npx http-server -a 127.0.0.1 "${outDir}"`),
+};

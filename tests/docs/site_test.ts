@@ -1,0 +1,63 @@
+/** Builds the site of `npm run site`, and uses it in a browser. */
+
+import assert from "node:assert/strict";
+import { existsSync, globSync, readFileSync } from "node:fs";
+import { Hono } from "hono";
+import { serveStatic } from "hono/deno";
+import { sharedBrowser } from "../console/browser.ts";
+import { browserOptions } from "../http/browser.ts";
+
+Deno.test("npm run site builds the manual", { ...browserOptions, ignore: false }, async (t) => {
+  const root = await Deno.makeTempDir({ prefix: "ursula-site-" });
+  try {
+    const { success, stderr } = await new Deno.Command("npm", {
+      args: ["run", "site", "--", "--outDir", root],
+      cwd: new URL("../../", import.meta.url),
+    }).output();
+    assert.ok(success, new TextDecoder().decode(stderr));
+    await t.step("all links and anchors work", () => assert.deepEqual(deadLinksIn(root), []));
+    await t.step({
+      name: "the sidebar and search work",
+      ...browserOptions,
+      fn: () => browse(root),
+    });
+  } finally {
+    await Deno.remove(root, { recursive: true });
+  }
+});
+
+function deadLinksIn(root: string): string[] {
+  const pages = new Map(
+    globSync("**/*.html", { cwd: root })
+      .map((path) => [`/${path}`, readFileSync(`${root}/${path}`, "utf8")]),
+  );
+  assert.ok(pages.has("/docs/reference/jobs.html"));
+  return [...pages].flatMap(([page, html]) =>
+    Array.from(html.matchAll(/<(?:a|img) [^>]*?(?:href|src)="(.+?)"/g), ([, link = ""]) => link)
+      .filter((link) => {
+        const { protocol, pathname, hash } = new URL(link, `file://${page}`);
+        if (protocol !== "file:") return false;
+        const path = pathname.replace(/\/$/, "/index.html"), id = decodeURIComponent(hash.slice(1));
+        return id ? !pages.get(path)?.includes(` id="${id}"`) : !existsSync(root + path);
+      })
+      .map((link) => `${page}: ${link}`)
+  );
+}
+
+async function browse(root: string): Promise<void> {
+  const app = new Hono().use(serveStatic({ root }));
+  await using server = Deno.serve({ hostname: "127.0.0.1", port: 0, onListen() {} }, app.fetch);
+  await using page = await (await sharedBrowser()).newPage();
+  const errors: Error[] = [];
+  page.on("pageerror", (error) => errors.push(error)).setDefaultTimeout(120_000);
+  await page.goto(`http://127.0.0.1:${server.addr.port}/`);
+  await page.waitForFunction("document.querySelector('#app').__vue_app__ !== undefined");
+  await page.locator("aside").getByText("Run jobs").click();
+  await page.locator("aside").getByRole("link", { name: "Scheduled messages" }).click();
+  await page.waitForURL(/\/docs\/later\.html$/);
+  await page.getByRole("button", { name: "Search" }).click();
+  await page.getByPlaceholder("Search").fill("add cores");
+  await page.getByRole("option").first().click();
+  await page.waitForURL(/\/docs\/operations\.html#add-cores$/);
+  assert.deepEqual(errors, []);
+}
