@@ -65,7 +65,7 @@
  *
  * An object is removed in three steps: `condemn`, deletion from the store, and `forget`. If each
  * node has its own store, `pinsFlushed` keeps flushed data in memory until
- * {@linkcode ColdState.unpin}. See "Cold tier" in `ARCHITECTURE.md` for the design.
+ * {@linkcode ColdState.unpin}. See `shard/cold/README.md` for the design.
  *
  * ## RaftSnapshots
  *

@@ -55,6 +55,7 @@ export function llmsTxt(): string {
       "SECURITY.md",
       "CONTRIBUTING.md",
       "ARCHITECTURE.md",
+      "tests/README.md",
     ]),
     "",
     GENERATED,
