@@ -24,7 +24,7 @@ import { isWindows } from "../io/runtime.ts";
 import { killTree } from "./platform.ts";
 import { type Counts, countsOf } from "./runner/counts.ts";
 import { durationsIn } from "./runner/durations.ts";
-import { folderStage, type Stage, stages, suiteOf, unsupported } from "./runner/stages.ts";
+import { folderStage, hasFile, type Stage, stages, suiteOf, unsupported } from "./runner/stages.ts";
 import { paths } from "./conventions/source.ts";
 import { missing } from "./docs/programs.ts";
 import { isLong } from "./long.ts";
@@ -128,7 +128,7 @@ function printSlowestFiles(): void {
 async function run(stage: Stage): Promise<Result> {
   const skipped = unsupported(stage, Deno.build.os) ?? (stage.needs && missing(stage.needs));
   if (skipped) {
-    console.log(stage.name.padEnd(12) + skipped);
+    console.log(stage.name.padEnd(18) + skipped);
     return { stage, passed: 0, failed: 0 };
   }
   const startedMs = performance.now();
@@ -138,7 +138,7 @@ async function run(stage: Stage): Promise<Result> {
   const counts = countsOf(stage.tally, output, success);
   const seconds = Math.round((performance.now() - startedMs) / 1000);
   console.log(
-    `${stage.name.padEnd(12)} ${`${counts.passed} passed`.padStart(11)} ` +
+    `${stage.name.padEnd(18)} ${`${counts.passed} passed`.padStart(11)} ` +
       `${`${counts.failed} failed`.padStart(10)} ${`${seconds} s`.padStart(7)}`,
   );
   if (counts.failed > 0 && !isAlone) {
@@ -196,11 +196,11 @@ async function outputOf(stage: Stage): Promise<{ output: string; success: boolea
 }
 
 /** Writes modules that import the tests of a stage. Each module has a part of them. */
-async function importing({ folders = [], apart }: Stage, count: number): Promise<string[]> {
+async function importing(stage: Stage, count: number): Promise<string[]> {
+  const { apart } = stage;
   // Other stages that run at the same time have modules with the same names.
   const own = await Deno.makeTempDir({ dir: folder });
-  const all = (await paths("_test.ts"))
-    .filter((path) => folders.some((folder) => path.startsWith(`${folder}/`)));
+  const all = (await paths("_test.ts")).filter((path) => hasFile(stage, path));
   const shared = all.filter((path) => !MEASURING.test(path) && !apart?.test(path));
   const parts = Array.from(
     { length: count },

@@ -41,4 +41,4 @@ jobs:
           # The oldest version that the README allows.
           node-version: 20
       - run: npx --yes deno@2.9.6 task first-steps
-      - run: npm test
+      - run: npm test -- quick unit-slow http-slow

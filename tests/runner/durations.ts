@@ -5,8 +5,7 @@ const TEST_CASE = /<testcase [^>]*?classname="(?:\.\/)?([^"]*)" time="([\d.]+)"/
 const STEP = / name="[^"]* &gt; /;
 
 /**
- * Returns each file with the seconds that its tests took, the slowest first. A test counts for the
- * file that calls `Deno.test()`, which can be a helper.
+ * Returns each file with the seconds that its tests took, the slowest first.
  *
  * @param reports of `deno test`, in the JUnit format
  */

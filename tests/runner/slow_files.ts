@@ -1,1 +1,42 @@
-export {};
+/**
+ * The slowest files among the unit and HTTP tests. `npm test` leaves them to the integration stages
+ * `unit-slow` and `http-slow`.
+ */
+export const SLOW_FILES: readonly string[] = [
+  "client/signals/presence_test.ts",
+  "folds/executor_test.ts",
+  "http/limits/mod_test.ts",
+  "http/long_work_test.ts",
+  "http/proxy/copy_test.ts",
+  "http/slow_readers_test.ts",
+  "http/state_events/mod_test.ts",
+  "http/streams/bootstrap_test.ts",
+  "http/subscriptions/webhooks_test.ts",
+  "http/turns_test.ts",
+  "node/cold/cold_test.ts",
+  "raft/library/simulation_test.ts",
+  "server/embed_test.ts",
+  "shard/cold/own_copies_test.ts",
+  "shard/parking/mod_test.ts",
+  "shard/replication/moves_test.ts",
+  "storage/cold/contract_test.ts",
+  "stream/export/round_trip_test.ts",
+  "stream/parking/twin_test.ts",
+  "tests/http/admin_test.ts",
+  "tests/http/audit_log_test.ts",
+  "tests/http/auth_matrix_test.ts",
+  "tests/http/backups_test.ts",
+  "tests/http/bootstrap_test.ts",
+  "tests/http/browser_test.ts",
+  "tests/http/cold_garbage_test.ts",
+  "tests/http/cold_s3_test.ts",
+  "tests/http/folds_failures_test.ts",
+  "tests/http/folds_only_copy_test.ts",
+  "tests/http/fuzz_test.ts",
+  "tests/http/handles_test.ts",
+  "tests/http/large_replies_test.ts",
+  "tests/http/many_streams_test.ts",
+  "tests/http/retention_test.ts",
+  "tests/http/shared_store_test.ts",
+  "tests/http/tls_test.ts",
+];

@@ -5,6 +5,7 @@
  */
 
 import type { Program } from "../docs/programs.ts";
+import { SLOW_FILES } from "./slow_files.ts";
 
 /** How a stage reports its result. */
 export type Tally =
@@ -32,6 +33,8 @@ export interface Stage {
    * server again each time, which takes longer than most unit tests.
    */
   readonly modules?: number;
+  /** Whether it only has the `SLOW_FILES` of its folders, or only the others. Needs `modules`. */
+  readonly isSlow?: boolean | undefined;
   /** Test files that share one further module, because they would disturb the others. */
   readonly apart?: RegExp;
   /** Whether it measures time, so that no other stage can run. */
@@ -89,18 +92,8 @@ const LONG = ["tests/long", "tests/disasters"];
 /** Tests that also run on macOS and Windows. */
 const PORTABLE = [...UNITS, ...HTTP, ...SCALING, ...SIMULATED];
 
-/** The stages of `npm test`. They need only Node and npm, and five minutes on two cores. */
-const QUICK = [
-  "unit",
-  "http",
-  "conformance",
-  "types",
-  "seeds",
-  "docs",
-  "publish",
-  "format",
-  "lint",
-];
+/** The stages of `npm test`. They need only Node and npm. */
+const QUICK = ["unit", "http", "conformance", "seeds"];
 
 /** Ten minutes of load, and time for starting and for comparing all data. */
 const SOAK = { alone: true, minutesMax: 30 } as const;
@@ -114,7 +107,10 @@ const PLACED = ["--nodes", "6", "--replicas", "3"];
 const TESTS_CONFIG = "tests/deno.json";
 
 /** Another stage checks types. */
-const TEST = ["test", "--config", TESTS_CONFIG, "-A", "--no-check", "--parallel"];
+const TEST = [
+  ...["test", "--config", TESTS_CONFIG, "-A", "--no-check", "--parallel"],
+  ...["--preload", "./tests/runner/locate_tests.ts"],
+];
 const INVARIANTS = ["--preload", "./tests/invariants.ts"];
 /** All leak checks of the runner. */
 const LEAK_CHECKS = [
@@ -133,12 +129,16 @@ export function stages(isLong: boolean): Stage[] {
   const slow = isLong && { minutesMax: 120 };
   // In the long run, each file starts servers, and they would need too much memory together.
   const shared = (stage: Stage) => isLong ? stage : { ...stage, modules: stage.jobs };
+  const bySpeed = (stage: Stage): Stage[] =>
+    isLong
+      ? [stage]
+      : [{ ...stage, isSlow: false }, { ...stage, name: `${stage.name}-slow`, isSlow: true }];
   return [
     { ...shared(tests("servers", 2, SERVERS)), apart: SERVERS_APART },
     tests("apps", 2, APPS),
     { ...shared(tests("clusters", 1, CLUSTERS)), ...slow },
     // Without leak checks, because the nodes of one file keep running during the tests of others.
-    shared({ ...tests("http", 2, HTTP), args: [...TEST, ...INVARIANTS] }),
+    ...bySpeed(shared({ ...tests("http", 2, HTTP), args: [...TEST, ...INVARIANTS] })),
     { ...tests("client", 2, CLIENT), ...!isLong && { modules: 1, apart: CLIENT_APART } },
     tests("contract", 2, CONTRACT),
     // It only uses one core, so the other one would be idle if this were the last stage to end.
@@ -153,7 +153,7 @@ export function stages(isLong: boolean): Stage[] {
     program("conformance", "tests/conformance/run.ts", ...conformance),
     // The long run has this set-up among all others.
     ...isLong ? [] : [program("conformance-shards", "tests/conformance/run.ts", "--only", "2,5,8")],
-    { ...tests("unit", 2, UNITS), modules: 2 },
+    ...bySpeed({ ...tests("unit", 2, UNITS), modules: 2 }),
     check("types", "check", "--quiet", "--config", TESTS_CONFIG, "."),
     // Without invariants, whose steps would count.
     { ...tests("scaling", 2, SCALING), args: [...TEST, ...LEAK_CHECKS] },
@@ -199,7 +199,19 @@ export function folderStage(all: readonly Stage[], folder: string): Stage | unde
     folders.some((one) => `${path}/`.startsWith(`${one}/`))
   );
   return whole &&
-    { ...whole, name: `${path}/`, folders: [path], modules: whole.modules && whole.jobs };
+    {
+      ...whole,
+      name: `${path}/`,
+      folders: [path],
+      modules: whole.modules && whole.jobs,
+      isSlow: undefined,
+    };
+}
+
+/** Whether a stage runs a test file. */
+export function hasFile({ folders = [], isSlow }: Stage, path: string): boolean {
+  return folders.some((folder) => path.startsWith(`${folder}/`)) &&
+    (isSlow === undefined || isSlow === SLOW_FILES.includes(path));
 }
 
 function tests(name: string, jobs: number, folders: readonly string[]): Stage {

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { paths } from "../conventions/source.ts";
-import { folderStage, stages, suiteOf, unsupported } from "./stages.ts";
+import { SLOW_FILES } from "./slow_files.ts";
+import { folderStage, hasFile, stages, suiteOf, unsupported } from "./stages.ts";
 
 Deno.test("suiteOf() puts each stage into one suite, and the quick one needs no other programs", () => {
   const all = stages(false), quick = suiteOf(all, "quick"), rest = suiteOf(all, "integration");
@@ -17,6 +18,17 @@ Deno.test("stages() runs every test exactly once", async () => {
   }
 });
 
+Deno.test("CI runs every test once but those of the long run, and npm test no slow file", async () => {
+  const files = await paths("_test.ts"), all = stages(false);
+  for (const path of files.filter((path) => !/^tests\/(long|disasters)\//.test(path))) {
+    assert.equal(all.filter((stage) => hasFile(stage, path)).length, 1, path);
+  }
+  for (const path of SLOW_FILES) {
+    assert.ok(files.includes(path), path);
+    assert.ok(!suiteOf(all, "quick").some((stage) => hasFile(stage, path)), path);
+  }
+});
+
 Deno.test("folderStage() runs the tests of a folder like its stage", () => {
   const all = stages(false);
   const unit = all.find(({ name }) => name === "unit");
@@ -25,6 +37,7 @@ Deno.test("folderStage() runs the tests of a folder like its stage", () => {
     name: "raft/log/",
     folders: ["raft/log"],
     modules: 2,
+    isSlow: undefined,
   });
   assert.deepEqual(folderStage(all, "tests/ctl/")?.folders, ["tests/ctl"]);
   assert.equal(folderStage(all, "docs/"), undefined);
