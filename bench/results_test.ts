@@ -50,10 +50,10 @@ Deno.test("verdicts.json has every budget and every miss, and the page names its
   }
 });
 
-Deno.test("standingOf() only names a leader if the ranges don't overlap", () => {
-  assert.equal(standingOf([1, 2, 3], [4, 4, 5]), "0.5, **ahead**");
-  assert.equal(standingOf([4, 4, 5], [1, 2, 3]), "2, **behind**");
-  assert.equal(standingOf([1, 2, 4], [4, 4, 5]), "0.5");
+Deno.test("standingOf() only stresses a lead if the ranges don't overlap", () => {
+  assert.equal(standingOf([1, 2, 3], [4, 4, 5]), "0.5× **ahead**");
+  assert.equal(standingOf([4, 4, 5], [1, 2, 3]), "2× **behind**");
+  assert.equal(standingOf([1, 2, 4], [4, 4, 5]), "0.5× (ahead)");
 });
 
 Deno.test("cellOf() shows the median and the range", () => {

@@ -64,10 +64,10 @@ export function standings(): string[][] {
 
 /** Returns the ratio of the medians, and who leads. Overlapping ranges don't prove a lead. */
 export function standingOf(ours: number[], theirs: number[]): string {
-  const ratio = format(median(ours) / median(theirs));
-  if (Math.max(...ours) < Math.min(...theirs)) return `${ratio}, **ahead**`;
-  if (Math.min(...ours) > Math.max(...theirs)) return `${ratio}, **behind**`;
-  return ratio;
+  const ratio = median(ours) / median(theirs), standing = ratio < 1 ? "ahead" : "behind";
+  const isProven = Math.max(...ours) < Math.min(...theirs) ||
+    Math.min(...ours) > Math.max(...theirs);
+  return `${format(ratio)}× ${isProven ? `**${standing}**` : `(${standing})`}`;
 }
 
 function readers(count: number): Record<string, string> {
