@@ -7,6 +7,7 @@ import settings from "./settings.json";
 export default {
   title: "Ursula",
   description: "A distributed, self-hosted server for the Durable Streams Protocol",
+  head: [["link", { rel: "icon", href: "data:," }]],
   srcDir: "pages",
   outDir: settings.outDir,
   // The pages are written for GitHub: they link to its anchors, and braces are plain text.
@@ -22,9 +23,27 @@ export default {
     nav: [{ text: "Manual", link: "/docs/" }, { text: "Benchmarks", link: "/bench/" }],
     sidebar: settings.sidebar,
     outline: [2, 3],
-    search: { provider: "local", options: { detailedView: true } },
+    search: {
+      provider: "local",
+      options: { detailedView: true, miniSearch: { options: { tokenize } } },
+    },
   },
   // The search index is one large chunk, which only loads for the first search.
   vite: { build: { chunkSizeWarningLimit: 2_000 } },
   buildEnd: ({ outDir }) => console.log(`To view it: npx http-server -a 127.0.0.1 "${outDir}"`),
 };
+
+/**
+ * Keeps names such as `--auth-file` and `not_ready` whole. The index also gets their parts. This runs
+ * in the browser, too, so it can't refer to anything outside.
+ *
+ * @param {string} text
+ * @param {string} [field] undefined for a query
+ */
+function tokenize(text, field) {
+  const names = text.match(/(?:--)?[\p{L}\d]+(?:[_-][\p{L}\d]+)*/gu) ?? [];
+  if (field === undefined) return names;
+  return names.flatMap((
+    name,
+  ) => [...new Set([name, name.replace("--", ""), ...name.split(/[_-]/)])]);
+}

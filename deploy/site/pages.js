@@ -14,6 +14,7 @@ import { ROOT, write } from "../npm/convert.js";
 /** Matches code, in order to skip it, or captures the path of a relative link. */
 const LINK = /^ *```[^]*?^ *```$|`[^`]*`|(?<=\]\(|^\[\w+\]: )(?!\w+:)([^)#\s]+)/gm;
 const IMAGE = /\.(png|svg)$/;
+const UNLISTED = /^(\.|node_modules$|ursula-data$)|\.wasm$/;
 const HIGHLIGHTED = /\.(css|html|js|rs|ts|tsx|yaml)$/;
 
 /**
@@ -66,7 +67,7 @@ function pageOf(path) {
 async function markdownOf(path) {
   const head = `---\nsearch: false\naside: false\nnext: false\n---\n\n# \`${path}\`\n\n`;
   if (isFolder(path)) {
-    const names = (await readdir(join(ROOT, path))).filter((name) => name !== "node_modules");
+    const names = (await readdir(join(ROOT, path))).filter((name) => !UNLISTED.test(name));
     return head + names.map((name) => `- [\`${name}\`](${name})\n`).join("");
   }
   const text = await readFile(join(ROOT, path), "utf8");

@@ -56,8 +56,8 @@ async function browse(root: string): Promise<void> {
   await page.locator("aside").getByRole("link", { name: "Scheduled messages" }).click();
   await page.waitForURL(/\/docs\/later\.html$/);
   await page.getByRole("button", { name: "Search" }).click();
-  await page.getByPlaceholder("Search").fill("add cores");
+  await page.getByPlaceholder("Search").fill("jwks_file");
   await page.getByRole("option").first().click();
-  await page.waitForURL(/\/docs\/operations\.html#add-cores$/);
+  await page.waitForURL(/\/security\.html#/);
   assert.deepEqual(errors, []);
 }
