@@ -4,6 +4,7 @@ import {
   parseSince,
   parseSize,
   splitList,
+  withZuluZone,
 } from "../protocol/mod.ts";
 
 /** Parses `30s`, `500ms`, `5 min`, or seconds without a unit. Returns ms. */
@@ -37,8 +38,11 @@ export function parseBytes(text: string): Amount {
 
 /** Checks a time, such as `2030-01-31T14:05:00Z` or `10m`. */
 export function checkSince(text: string): string {
-  if (parseSince(text) !== undefined) return text;
-  throw new InvalidArgumentError("Expected a time such as 2030-01-31T14:05:00Z, or 10m.");
+  const time = withZuluZone(text);
+  if (parseSince(time) !== undefined) return time;
+  throw new InvalidArgumentError(
+    "Expected a time such as 2030-01-31T14:05:00Z, or 10m. A time needs its seconds and zone.",
+  );
 }
 
 /** A node's id. */

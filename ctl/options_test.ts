@@ -1,6 +1,7 @@
 import { InvalidArgumentError } from "commander";
 import assert from "node:assert/strict";
 import {
+  checkSince,
   parseCount,
   parseDuration,
   parseGroups,
@@ -68,4 +69,9 @@ Deno.test("translateOptions() accepts the options of the ursulactl written in Ru
     translated("wait-ready --timeout-secs 5 -- --only"),
     "wait-ready --timeout=5s -- --only",
   );
+});
+
+Deno.test("checkSince() accepts the times that ursulactl prints, and asks for a missing zone", () => {
+  assert.equal(checkSince("2030-01-31 14:05:00 UTC"), "2030-01-31 14:05:00Z");
+  assert.throws(() => checkSince("2030-01-31 14:05:00"), /zone/);
 });

@@ -47,3 +47,8 @@ export function parseTimestamp(text: string): number | undefined {
 function endsMonth(ms: number): boolean {
   return ms % DAY_MS === 0 && new Date(ms).getUTCDate() === 1;
 }
+
+/** Rewrites `2030-01-31 14:05:00 UTC`, as `ursulactl` prints a time, in the form of RFC 3339. */
+export function withZuluZone(text: string): string {
+  return text.replace(/ UTC$/, "Z");
+}

@@ -1,5 +1,5 @@
 import { type LaterOptions, type Stream, UrsulaError } from "../../client/mod.ts";
-import { parseTimestamp } from "../../protocol/mod.ts";
+import { parseTimestamp, withZuluZone } from "../../protocol/mod.ts";
 import type { Context } from "../context.ts";
 import { CliError, UsageError } from "../errors.ts";
 import { batchesOfLines, inUtf8, wholeOf } from "../lines.ts";
@@ -105,9 +105,11 @@ function laterOf({ delay, at, key, lines }: AppendOptions): LaterOptions | undef
     throw new UsageError("a scheduled message needs either --delay or --at");
   }
   if (at === undefined) return { delayMs: delay ?? 0, key };
-  const atMs = parseTimestamp(at);
+  const atMs = parseTimestamp(withZuluZone(at));
   if (atMs === undefined) {
-    throw new UsageError("--at: expected a time such as 2030-01-31T14:05:00Z");
+    throw new UsageError(
+      "--at: expected a time such as 2030-01-31T14:05:00Z, with seconds and a zone",
+    );
   }
   return { deliverAt: new Date(atMs), key };
 }

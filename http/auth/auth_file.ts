@@ -7,7 +7,7 @@
 import { Buffer } from "node:buffer";
 import { UrlPatterns, urlPatterns, urlPatternWarning } from "../../io/egress/mod.ts";
 import { duration } from "../../node/config/kinds.ts";
-import { DuplicateKey, parseJsonc, parseTimestamp } from "../../protocol/mod.ts";
+import { DuplicateKey, parseJsonc, parseTimestamp, withZuluZone } from "../../protocol/mod.ts";
 import { readRequiredClaims, type RequiredClaims } from "./claims.ts";
 import { AuthFileError, FieldReader } from "./field_reader.ts";
 import { readLimits, type TokenLimits } from "./limits.ts";
@@ -177,7 +177,7 @@ function readToken(where: string, value: unknown): TokenEntry {
   );
   const expiresAtMs = fields.optional(
     "expires_at",
-    "an RFC 3339 time such as 2030-01-31T12:00:00Z",
+    "an RFC 3339 time such as 2030-01-31T12:00:00Z, with seconds and a zone",
     readTime,
   );
   const bytes = Uint8Array.from({ length: 32 }, (_, at) => parseInt(sha256.substr(2 * at, 2), 16));
@@ -320,7 +320,8 @@ function isKeyUrl(text: string): boolean {
 }
 
 function readTime(raw: unknown): number | undefined {
-  return typeof raw === "string" ? parseTimestamp(raw) ?? readOverflowingTime(raw) : undefined;
+  if (typeof raw !== "string") return undefined;
+  return parseTimestamp(withZuluZone(raw)) ?? readOverflowingTime(raw);
 }
 
 /** Existing files can have times that RFC 3339 doesn't allow, such as 24:00:00 or June 31. */

@@ -41,7 +41,13 @@ Deno.test("parseAuthFile() reads tokens and issuers, with comments and trailing 
 
 Deno.test("parseAuthFile() reads expires_at with a space or a T, but not without a time zone", () => {
   const read = (expires_at: string) => parseAuthFile(token({ expires_at })).tokens[0]?.expiresAtMs;
-  const times = ["02-01 00:00:00Z", "02-01 01:00:00+01:00", "02-01t00:00:00z", "01-31T24:00:00Z"];
+  const times = [
+    "02-01 00:00:00Z",
+    "02-01 00:00:00 UTC",
+    "02-01 01:00:00+01:00",
+    "02-01t00:00:00z",
+    "01-31T24:00:00Z",
+  ];
   for (const time of times) assert.equal(read(`2030-${time}`), Date.UTC(2030, 1, 1), time);
   for (const time of ["2030-02-01 00:00:00", "2030-02-30 00:00:00Z"]) {
     assert.throws(() => read(time), /expected an RFC 3339/);
