@@ -56,7 +56,7 @@ export class Link implements DialledOwner {
   #current: DialledConnection | undefined;
   /** The connection to the counterpart, until it replaces the current one. */
   #next: DialledConnection | undefined;
-  /** The replaced connection, until its calls have ended. */
+  /** The replaced connection, until its calls have ended. Remote live readers keep it open. */
   #previous: DialledConnection | undefined;
   /** The new connection, while its handshake is in progress. */
   #dialling: Connection | undefined;

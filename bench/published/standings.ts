@@ -29,6 +29,7 @@ const COMPARISONS: readonly Comparison[] = [
   ["Three nodes, 2,000 appends a second: p99", RUST, "latency", "2000/s p99 ms", CLUSTERS],
   ["Three nodes, 500 appends a second: median", RUST, "latency", "500/s p50 ms", CLUSTERS],
   ["Three nodes, 500 appends a second: p99", RUST, "latency", "500/s p99 ms", CLUSTERS],
+  ["Three nodes, just started: p99", RUST, "latency", "cold p99 ms", CLUSTERS],
   ["One node: CPU per append", RUST, "fsync-append", "CPU µs", SINGLE_NODES],
   ["One node: CPU per append", OFFICIAL, "fsync-append", "CPU µs", SINGLE_NODES],
   ["One node: CPU per batched token", "Redis", "multi-write", "server µs", MULTI_WRITERS],
@@ -41,6 +42,7 @@ const COMPARISONS: readonly Comparison[] = [
   ],
   ["1,000 readers of one stream: p99", OFFICIAL, "sse-fan-out", READER_P99, readers(1_000)],
   ["15,000 readers of one stream: p99", OFFICIAL, "sse-fan-out", READER_P99, readers(15_000)],
+  ["15,000 readers: p99 of other appends", OFFICIAL, "sse-fan-out", BYSTANDER_P99, readers(15_000)],
   [
     "10,000 readers reconnect: p99 of appends",
     OFFICIAL,

@@ -43,7 +43,7 @@ Deno.test("each worker gets a stream of its own, and no more workers than `concu
   assert.equal(await claim(ID), "subscription_idle");
 });
 
-Deno.test("acknowledge() can return the next stream, which keeps the worker's place", async () => {
+Deno.test("finish() can return the next stream, which keeps the worker's place", async () => {
   const given = await givenSubscriptions();
   const { subscribe, write, claim } = given;
   await subscribe(ID, { parallel: { concurrency: 1 } });
@@ -110,7 +110,7 @@ Deno.test("a worker that asks for its next stream again, because no answer came,
   driver.stop();
 });
 
-Deno.test("acknowledge() of a part extends the lease, and keeps the stream", async () => {
+Deno.test("heartbeat() with acks extends the lease, and keeps the stream", async () => {
   const { clock, subscriptions, subscribe, write, claim } = await givenSubscriptions();
   await subscribe(ID, PARALLEL);
   await write("demo/a");
