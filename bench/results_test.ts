@@ -30,6 +30,10 @@ Deno.test("valuesOf() keeps every round in order, and figures from outside the r
   assert.deepEqual(valuesOf([sample]), { a: { ms: [0, 1.235, 1], kB: [7] } });
 });
 
+Deno.test("verdictValuesOf() leaves out a result that isn't a number", () => {
+  assert.deepEqual(verdictValuesOf([{ budget: BUDGETS.multiWrite, value: NaN }]), {});
+});
+
 Deno.test("missesIn() describes each result beyond its budget", () => {
   const atLimits = Object.values(BUDGETS).map((budget) => ({ budget, value: budget.must }));
   assert.deepEqual(missesIn(verdictValuesOf(atLimits)), []);
