@@ -17,8 +17,8 @@ browserTest("operators see the busiest streams and their live readers", async ()
   assert.ok(news && chat);
   for (const stream of [news, chat]) await stream.create();
   const stop = new AbortController();
-  const reading = Array.fromAsync(news.open({ signal: stop.signal }));
-  reading.catch(() => {});
+  // The client's long-polls can change shards, so two shards could each count the same reader.
+  const reading = await fetch(`${url}/busy/news?offset=-1&live=sse`);
   const writing = (async () => {
     for (let n = 0; !stop.signal.aborted; n++) {
       for (let times = 0; times < 5; times++) await chat.append(n);
@@ -26,6 +26,11 @@ browserTest("operators see the busiest streams and their live readers", async ()
       await pause(100);
     }
   })();
+  await using traffic = new AsyncDisposableStack();
+  traffic.defer(async () => {
+    stop.abort();
+    await Promise.all([writing, reading.body?.cancel()]);
+  });
 
   const stdin = JSON.stringify({ nodes: [{ id: 1, http_url: url, admin_url: adminUrl }] });
   let found: BusyStreamStatus[] = [];
@@ -54,6 +59,4 @@ browserTest("operators see the busiest streams and their live readers", async ()
   await page.getByRole("button", { name: "Requests/s" }).press("Enter");
   await page.locator("[aria-sort=descending]").getByText("Requests/s").waitFor();
   await page.getByRole("row").nth(1).getByText("address 127.0.0.1").waitFor();
-  stop.abort();
-  await writing;
 });

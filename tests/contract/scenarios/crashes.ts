@@ -62,16 +62,18 @@ class Supervisor implements AsyncDisposable {
     this.process = launch();
   }
 
-  /**
-   * The poison can come first in each new process, until its backoff outlasts a restart. On a busy
-   * machine, that takes several slow restarts, so each one gets its own time limit.
-   */
-  async untilHealthyDone(): Promise<void> {
-    while (!this.isHealthyDone) {
+  /** Each crash costs a restart, which is slow on a busy machine, so each has its own time limit. */
+  async until(what: string, check: () => boolean | Promise<boolean>): Promise<void> {
+    while (!await check()) {
       const { crashes } = this;
-      assert.ok(crashes <= CRASHES_MAX, "the healthy job never gets its turn");
-      await until("a job ends or crashes", () => this.isHealthyDone || this.crashes > crashes);
+      assert.ok(crashes <= CRASHES_MAX, `too many crashes until ${what}`);
+      await until(what, async () => this.crashes > crashes || await check());
     }
+  }
+
+  /** The poison can come first in each new process, until its backoff outlasts a restart. */
+  untilHealthyDone(): Promise<void> {
+    return this.until("the healthy job ends", () => this.isHealthyDone);
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
@@ -122,7 +124,7 @@ const NEIGHBORS: Scenario[] = [
       // A short lease could expire while the server stalls, which would count the first crash.
       await subscribe({ ...context, stream: `${bucket}/*` }, { webhook, leaseMs: 10_000 });
       await server.create(`${bucket}/a`, ["poison"]);
-      await until("the job is a suspect", async () => {
+      await supervisor.until("the job is a suspect", async () => {
         // The backoff doubles with each crash, and would take most of the time.
         await server.resetBackoff(bucket);
         return lostLeases >= 2;
