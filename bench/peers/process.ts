@@ -102,11 +102,16 @@ async function answers(port: number): Promise<boolean> {
   }
 }
 
+/** The ports that `freePort()` has returned. Their servers may not have bound them yet. */
+const givenPorts = new Set<number>();
+
 /** A port that nobody listened on a moment ago. */
 export function freePort(): number {
   const listener = Deno.listen({ hostname: "127.0.0.1", port: 0 });
   const { port } = listener.addr as Deno.NetAddr;
   listener.close();
+  if (givenPorts.has(port)) return freePort();
+  givenPorts.add(port);
   return port;
 }
 
