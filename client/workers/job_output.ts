@@ -12,7 +12,7 @@ import type { ClaimedStream } from "./claim.ts";
 import type { ClaimRun } from "./claim_run.ts";
 import { reportTo } from "./failures.ts";
 import type { Output } from "./handler.ts";
-import { originalOffset, presentOffset } from "./lineage.ts";
+import { originalOffset } from "./lineage.ts";
 import {
   checkPermission,
   NO_POSITION,
@@ -24,10 +24,11 @@ import {
 import { checkSkip, type Coverage, formatOwner, parseOwner } from "./output_owner.ts";
 import {
   finishedOffset,
-  hasCutAfter,
+  needsRecords,
   offsetToStore,
   readRecords,
   type Records,
+  sinceOffset,
 } from "./position.ts";
 import { Results } from "./results.ts";
 
@@ -45,7 +46,7 @@ export class JobOutput {
   #target: Target | undefined;
   /** Where in the input the output's results begin, once this worker has stored some. */
   #since = "";
-  /** Those of the input, if a recovery has cut it within the claimed events. */
+  /** Those of the input, if the claim's aren't enough. */
   #records: Records | undefined;
 
   constructor(
@@ -75,9 +76,7 @@ export class JobOutput {
   async open(offset: string): Promise<string | undefined> {
     const { held, stopping } = this.#claim, { acked_offset, last_error } = this.#pending;
     const target = await this.#find(stopping);
-    if (hasCutAfter(this.#pending, offset)) {
-      this.#records = await readRecords(this.#input, stopping);
-    }
+    this.#records = undefined;
     const coverage = await this.#coverageOf(target, offset), { since, end, otherOwner } = coverage;
     const skips = end > offset;
     if (skips) {
@@ -143,9 +142,13 @@ export class JobOutput {
 
   /** @param next the offset of the first waiting event */
   async #coverageOf(target: Target, next: string): Promise<Coverage> {
-    const stream = { ...this.#pending, incarnation: this.#job.incarnation };
-    const read = () => readRecords(this.#input, this.#claim.stopping);
-    const end = await finishedOffset(stream, target.position, next, read);
+    const claimed = { ...this.#pending, incarnation: this.#job.incarnation };
+    if (!this.#records && needsRecords(claimed, target.position, next)) {
+      const records = await readRecords(this.#input, this.#claim.stopping);
+      if (records?.incarnation === claimed.incarnation) this.#records = records;
+    }
+    const stream = { ...claimed, records: this.#records };
+    const end = finishedOffset(stream, target.position, next);
     if (end === undefined) {
       throw new UrsulaError(
         "output_in_use",
@@ -153,13 +156,12 @@ export class JobOutput {
           "unknown which events are finished; see docs/reference/jobs.md#output-positions",
       );
     }
-    const [, incarnation = ""] = target.position.split("~");
     const owner = target.owner ? parseOwner(target.owner) : undefined;
     const isOwn = owner?.bucket === "" && owner.id === this.#claim.held.subscription;
     return {
       input: this.#input.name,
       output: target.name,
-      since: presentOffset(stream, incarnation, owner?.since ?? ""),
+      since: sinceOffset(stream, target.position, owner?.since ?? ""),
       end,
       otherOwner: isOwn ? undefined : owner,
     };

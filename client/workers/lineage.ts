@@ -77,3 +77,10 @@ export function entryAt(lineage: Lineage, start: number): LineageEntry | undefin
 export function eraOf(offset: string | number): number {
   return Math.floor(Number(offset) / ERA_BYTES);
 }
+
+/** Whether one Raft log has created both incarnations, in this order. Each is `LOG.INDEX`. */
+export function isCreatedBefore(one: string, other: string): boolean {
+  const at = one.lastIndexOf(".") + 1;
+  return at > 0 && other.startsWith(one.slice(0, at)) &&
+    parseInt(one.slice(at), 36) < parseInt(other.slice(at), 36);
+}

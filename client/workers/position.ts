@@ -12,7 +12,14 @@ import { toOffset } from "../encoding/offsets.ts";
 import { findPathBelow } from "../encoding/path.ts";
 import { ignoreErrors } from "../errors.ts";
 import type { StreamRef } from "../resources/stream_ref.ts";
-import { entryAt, ERA_BYTES, eraOf, type Present, presentOffset } from "./lineage.ts";
+import {
+  entryAt,
+  ERA_BYTES,
+  eraOf,
+  isCreatedBefore,
+  type Present,
+  presentOffset,
+} from "./lineage.ts";
 
 /** Records that an incarnation had the first `to` bytes of a stream, in the era that begins at `shift`. */
 interface Segment {
@@ -29,6 +36,11 @@ export interface Records {
   readonly history: readonly Segment[];
   /** Its own eras. */
   readonly offsets: readonly Segment[];
+}
+
+/** A claimed stream, with its records if {@linkcode needsRecords} says so. */
+interface Input extends Present {
+  readonly records?: Records | undefined;
 }
 
 /** Returns undefined if the stream is deleted, or the server can't tell. */
@@ -52,47 +64,56 @@ export function offsetToStore(records: Records | undefined, end: string): string
   return cut ? toOffset(cut.shift + cut.to) : end;
 }
 
-/** Whether a recovery has cut a stream after `offset`. */
-export function hasCutAfter(
-  { tail_offset }: Pick<Present, "tail_offset">,
-  offset: string,
-): boolean {
-  return eraOf(offset) !== eraOf(tail_offset);
+/** Whether a claim lacks the records to place a position, or to store one at a cut. */
+export function needsRecords(stream: Present, position: string, next: string): boolean {
+  const [offset = "", incarnation] = position.split("~");
+  if (eraOf(next) !== eraOf(stream.tail_offset)) return true;
+  if (!incarnation || isInClaim(stream, incarnation, offset, next)) return false;
+  // If even its first event is new, a stream shares nothing with another incarnation.
+  return Number(next) % ERA_BYTES > 0 || !isNewTo(stream, incarnation, next);
 }
 
 /**
  * Returns up to where the events of a stream have results: "" if none have, and undefined if that is
  * unknown for the event at `next`.
  */
-export async function finishedOffset(
-  stream: Present,
-  position: string,
-  next: string,
-  read: () => Promise<Records | undefined>,
-): Promise<string | undefined> {
-  const [offset = "", incarnation] = position.split("~");
+export function finishedOffset(stream: Input, position: string, next: string): string | undefined {
+  const [offset = "", incarnation] = position.split("~"), { records } = stream;
   if (!incarnation) return "";
+  // Two recoveries have drawn the same era, or a disk was rolled back.
+  if (records && isBeyondTail(records, incarnation, offset)) return undefined;
+  const recorded = records && recordedOffset(records, incarnation, offset);
+  if (recorded) return recorded;
   const claimed = presentOffset(stream, incarnation, offset);
-  const isBehind = Number(offset) % ERA_BYTES <= Number(next) % ERA_BYTES;
-  const isListed = isInClaim(stream, incarnation, offset, next);
-  const hasCut = hasCutAfter(stream, next);
-  const isRecreated = incarnation !== stream.incarnation && !entryAt(stream.lineage, Number(next));
-  if (isRecreated || isListed && (!hasCut || isBehind && claimed <= next)) return claimed;
+  if (isInClaim(stream, incarnation, offset, next)) return claimed;
+  if (mayCover(stream, incarnation, offset, next)) return undefined;
+  return claimed < next ? claimed : next;
+}
 
-  const records = await read(), noFurther = claimed < next ? claimed : next;
-  if (records && records.incarnation === stream.incarnation) {
-    // Two recoveries have drawn the same era, or a disk was rolled back.
-    if (isBeyondTail(records, incarnation, offset)) return undefined;
-    const end = recordedOffset(records, incarnation, offset);
-    if (end) return end > next ? end : noFurther;
+/** Returns where an output's results begin, given that offset in the incarnation of its position. */
+export function sinceOffset(stream: Input, position: string, since: string): string {
+  const [, incarnation = ""] = position.split("~"), { records } = stream;
+  return presentOffset(stream, incarnation, since) ||
+    since && records && recordedOffset(records, incarnation, since) || "";
+}
+
+/** Whether a position of an unrecorded origin can stand for the event at `next`. */
+function mayCover(stream: Input, incarnation: string, offset: string, next: string): boolean {
+  if (isNewTo(stream, incarnation, next) || isOlder(stream, incarnation, offset, next)) {
+    return false;
   }
-  if (isListed) return claimed;
   // An unknown incarnation can be a recreated input, whose position has replaced a higher one.
-  const isRelated = [stream, ...stream.lineage ?? [], ...records?.history ?? []]
+  const isRelated = [stream, ...stream.lineage ?? [], ...stream.records?.history ?? []]
     .some((known) => known.incarnation === incarnation);
-  return isRelated && isBehind || isOlder(stream, incarnation, offset, next)
-    ? noFurther
-    : undefined;
+  return !isRelated || Number(offset) % ERA_BYTES > Number(next) % ERA_BYTES;
+}
+
+/**
+ * Whether another incarnation never had the event at `next`. `ursulactl` adds an event to the
+ * lineage before it brings results for it from a copy.
+ */
+function isNewTo(stream: Present, incarnation: string, next: string): boolean {
+  return incarnation !== stream.incarnation && !entryAt(stream.lineage, Number(next));
 }
 
 function isInClaim(stream: Present, incarnation: string, offset: string, next: string): boolean {
@@ -132,12 +153,5 @@ function isOlder(stream: Present, incarnation: string, offset: string, next: str
   const entry = entryAt(stream.lineage, Number(next));
   const first = entry?.incarnation ?? stream.incarnation ?? "";
   if (incarnation === first) return Number(offset) < Number(next) + (entry?.shift ?? 0);
-  const one = creationOf(incarnation), other = creationOf(first);
-  return one.log === other.log && one.index < other.index;
-}
-
-/** An incarnation is `CLUSTER.GROUP.INDEX`: the log entry that has created the stream. */
-function creationOf(incarnation: string): { log: string; index: number } {
-  const [cluster, group, index = ""] = incarnation.split(".");
-  return { log: `${cluster}.${group}`, index: parseInt(index, 36) };
+  return isCreatedBefore(incarnation, first);
 }

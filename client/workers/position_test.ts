@@ -20,9 +20,9 @@ const POSITIONS: Record<string, [offset: number, next: number, finished: number 
 };
 
 for (const [what, [offset, next, finished]] of Object.entries(POSITIONS)) {
-  Deno.test(`finishedOffset() handles a position ${what}`, async () => {
-    const read = () => Promise.resolve(STREAM);
-    const found = await finishedOffset(STREAM, `${toOffset(offset)}~a`, toOffset(next), read);
+  Deno.test(`finishedOffset() handles a position ${what}`, () => {
+    const stream = { ...STREAM, records: STREAM };
+    const found = finishedOffset(stream, `${toOffset(offset)}~a`, toOffset(next));
     assert.equal(found, finished && toOffset(finished));
   });
 }

@@ -1,7 +1,5 @@
 """Output positions in a stream that was recovered twice."""
 
-import asyncio
-
 import pytest
 
 from ursula._content import to_offset
@@ -25,11 +23,8 @@ POSITIONS = {
 
 @pytest.mark.parametrize(("offset", "start", "finished"), POSITIONS.values(), ids=list(POSITIONS))
 def test_finished_offset(offset: int, start: int, finished: int | None) -> None:
-    async def read() -> Records:
-        return RECORDS
-
     stream, position = Present("a", TAIL, []), f"{to_offset(offset)}~a"
-    found = asyncio.run(finished_offset(stream, position, to_offset(start), read))
+    found = finished_offset(stream, RECORDS, position, to_offset(start))
     assert found == (finished and to_offset(finished))
 
 

@@ -121,6 +121,11 @@ export class Server {
     return headers.get("stream-input");
   }
 
+  async owner(output: string, input: string): Promise<string | null> {
+    const { headers } = await this.#send("HEAD", `${output}?input=/v1/stream/${input}`);
+    return headers.get("stream-input-owner");
+  }
+
   /** Stores a position, without results, in an output that has none for this input. */
   async setFirstPosition(output: string, input: string, position: string): Promise<void> {
     await this.#send("POST", output, { "stream-input": `/v1/stream/${input} -1 ${position}` });

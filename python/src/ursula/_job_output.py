@@ -2,18 +2,24 @@
 
 from asyncio import CancelledError
 from collections.abc import Awaitable
-from functools import partial
 from typing import Any
 
 from ._cancellation import Cancellation
 from ._errors import StreamClosedError, UrsulaError, ignoring
 from ._exits import exits_as_errors
 from ._lease import Lease, Pending
-from ._lineage import Present, era_of, original_offset, present_offset
+from ._lineage import Present, original_offset
 from ._output import Output, Resolve, Results, Target
 from ._output_owner import Coverage, Owner, check_skip
 from ._paths import Paths
-from ._position import Records, finished_offset, offset_to_store, read_records
+from ._position import (
+    Records,
+    finished_offset,
+    needs_records,
+    offset_to_store,
+    read_records,
+    since_offset,
+)
 from ._reports import log
 from ._stream import AsyncStream
 
@@ -47,7 +53,7 @@ class JobOutput:
         self._since = ""
         """Where in the input the output's results begin, once this worker has stored some."""
         self._records: Records | None = None
-        """Those of the input, if a recovery has cut it within the claimed events."""
+        """Those of the input, if the claim's aren't enough."""
         self._target: Target | None = None
         """None before `open()`, and after somebody else has moved the position."""
 
@@ -68,8 +74,7 @@ class JobOutput:
             found = self._output(self._input.name) if callable(self._output) else self._output
             stream = await found if isinstance(found, Awaitable) else found
         target = await self._find(self._resolve(stream))
-        if era_of(offset) != era_of(self._pending.end):
-            self._records = await read_records(self._input._connection, self._input._paths)
+        self._records = None
         coverage = await self._coverage_of(target, offset)
         skips = coverage.end > offset
         if skips:
@@ -160,8 +165,11 @@ class JobOutput:
     async def _coverage_of(self, target: Target, start: str) -> Coverage:
         """`start` is the offset of the first waiting event."""
         stream = Present(self._job.incarnation, self._pending.end, self._pending.lineage)
-        read = partial(read_records, self._input._connection, self._input._paths)
-        end = await finished_offset(stream, target.position, start, read)
+        if not self._records and needs_records(stream, target.position, start):
+            records = await read_records(self._input._connection, self._input._paths)
+            if records and records["incarnation"] == stream.incarnation:
+                self._records = records
+        end = finished_offset(stream, self._records, target.position, start)
         if end is None:
             raise UrsulaError(
                 "output_in_use",
@@ -169,12 +177,11 @@ class JobOutput:
                 "it is unknown which events are finished; see "
                 "docs/reference/jobs.md#output-positions",
             )
-        _, _, incarnation = target.position.partition("~")
         owner = Owner.parse(target.owner) if target.owner else Owner(*self._lease.subscription)
         return Coverage(
             input=self._input.name,
             output=target.stream.name,
-            since=present_offset(stream, incarnation, owner.since),
+            since=since_offset(stream, self._records, target.position, owner.since),
             end=end,
             other_owner=None if owner[:2] == self._lease.subscription else owner,
         )

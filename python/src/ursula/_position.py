@@ -6,7 +6,6 @@ is older than they are.
 """
 
 import re
-from collections.abc import Awaitable, Callable
 from itertools import pairwise
 from typing import TypedDict
 
@@ -68,8 +67,19 @@ def offset_to_store(records: Records | None, end: str) -> str:
     return end
 
 
-async def finished_offset(
-    stream: Present, position: str, start: str, read: Callable[[], Awaitable[Records | None]]
+def needs_records(stream: Present, position: str, start: str) -> bool:
+    """Whether a claim lacks the records to place a position, or to store one at a cut."""
+    offset, _, incarnation = position.partition("~")
+    if era_of(start) != era_of(stream.tail):
+        return True
+    if not incarnation or _is_in_claim(stream, incarnation, offset, start):
+        return False
+    # If even its first event is new, a stream shares nothing with another incarnation.
+    return int(start) % RECOVERY_STEP > 0 or not _is_new_to(stream, incarnation, start)
+
+
+def finished_offset(
+    stream: Present, records: Records | None, position: str, start: str
 ) -> str | None:
     """Returns up to where the events of a stream have results.
 
@@ -78,29 +88,44 @@ async def finished_offset(
     offset, _, incarnation = position.partition("~")
     if not incarnation:
         return ""
+    # Two recoveries have drawn the same era, or a disk was rolled back.
+    if records and _is_beyond_tail(records, incarnation, offset):
+        return None
+    if records and (recorded := _recorded_offset(records, incarnation, offset)):
+        return recorded
     claimed = present_offset(stream, incarnation, offset)
-    is_behind = int(offset) % RECOVERY_STEP <= int(start) % RECOVERY_STEP
-    is_listed = _is_in_claim(stream, incarnation, offset, start)
-    has_cut = era_of(start) != era_of(stream.tail)
-    is_recreated = incarnation != stream.incarnation and not entry_at(stream.lineage, int(start))
-    if is_recreated or (is_listed and (not has_cut or (is_behind and claimed <= start))):
+    if _is_in_claim(stream, incarnation, offset, start):
         return claimed
+    return None if _may_cover(stream, records, incarnation, offset, start) else min(claimed, start)
 
-    records, no_further = await read(), min(claimed, start)
-    if records and records["incarnation"] == stream.incarnation:
-        # Two recoveries have drawn the same era, or a disk was rolled back.
-        if _is_beyond_tail(records, incarnation, offset):
-            return None
-        if end := _recorded_offset(records, incarnation, offset):
-            return end if end > start else no_further
-    if is_listed:
+
+def since_offset(stream: Present, records: Records | None, position: str, since: str) -> str:
+    """Returns where an output's results begin, given that offset in its position's incarnation."""
+    _, _, incarnation = position.partition("~")
+    claimed = present_offset(stream, incarnation, since)
+    if claimed or not since or not records:
         return claimed
+    return _recorded_offset(records, incarnation, since) or ""
+
+
+def _may_cover(
+    stream: Present, records: Records | None, incarnation: str, offset: str, start: str
+) -> bool:
+    """Whether a position of an unrecorded origin can stand for the event at `start`."""
+    if _is_new_to(stream, incarnation, start) or _is_older(stream, incarnation, offset, start):
+        return False
     # An unknown incarnation can be a recreated input, whose position has replaced a higher one.
     related = {stream.incarnation, *(entry["incarnation"] for entry in stream.lineage)}
     related.update(segment["incarnation"] for segment in (records["history"] if records else []))
-    if (incarnation in related and is_behind) or _is_older(stream, incarnation, offset, start):
-        return no_further
-    return None
+    return incarnation not in related or int(offset) % RECOVERY_STEP > int(start) % RECOVERY_STEP
+
+
+def _is_new_to(stream: Present, incarnation: str, start: str) -> bool:
+    """Whether another incarnation never had the event at `start`.
+
+    `ursulactl` adds an event to the lineage before it brings results for it from a copy.
+    """
+    return incarnation != stream.incarnation and not entry_at(stream.lineage, int(start))
 
 
 def _is_in_claim(stream: Present, incarnation: str, offset: str, start: str) -> bool:

@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { editBody } from "../faults.ts";
-import { allDone, createJobs, hasReported, startWorker } from "../jobs.ts";
+import { allDone, createJobs, hasReported, startWorker, subscribe } from "../jobs.ts";
 import { acknowledgements, claims } from "../network.ts";
 import { type Context, forEach, numbered, type Scenario } from "../scenario.ts";
 import { Payments, rejection } from "../services.ts";
@@ -35,6 +35,13 @@ function injectLineage({ network }: Context, own: string, entries: readonly Entr
       for (const stream of (body.next ?? body).streams ?? []) stream.lineage = lineage;
       return JSON.stringify(body);
     }),
+  );
+}
+
+function injectHistory({ network }: Context, history: readonly object[]): void {
+  network.inject(
+    ({ path }) => path.endsWith("/copy-state"),
+    editBody((text) => JSON.stringify({ stream: { ...JSON.parse(text).stream, history } })),
   );
 }
 
@@ -125,18 +132,30 @@ const AMBIGUOUS = forEach(UNKNOWN, (what, [offset, incarnation]) => ({
 const RECORDED: Scenario = {
   name: "an output's position is translated with a record that the claim leaves out",
   async run(context) {
-    const { client, server, network, bucket, stream } = context, output = `${bucket}/output`;
+    const { client, server, bucket, stream } = context, output = `${bucket}/output`;
     await createJobs(context, ORDERS);
     injectLineage(context, "", [["a", 0, 50, 0]]);
-    const history = [{ incarnation: "b", shift: ERA, to: 20 }];
-    network.inject(
-      ({ path }) => path.endsWith("/copy-state"),
-      editBody((text) => JSON.stringify({ stream: { ...JSON.parse(text).stream, history } })),
-    );
+    injectHistory(context, [{ incarnation: "b", shift: ERA, to: 20 }]);
     await server.create(output);
     await server.setFirstPosition(output, stream, `${offsetOf(ERA + 40)}~b`);
     await allDone(context, client.start({ op: "work", subscription: bucket, output }));
     assert.deepEqual(await server.messages(output), ORDERS.slice(2));
+  },
+};
+
+const CONTINUED: Scenario = {
+  name: "results that follow those of an earlier incarnation leave no gap",
+  async run(context) {
+    const { client, server, bucket, stream } = context, output = `${bucket}/output`;
+    await server.create(stream, ORDERS.slice(0, 2));
+    await subscribe(context);
+    await server.append(stream, ORDERS[2]);
+    injectHistory(context, [{ incarnation: "b", shift: 0, to: 20 }]);
+    await server.create(output);
+    await server.setFirstPosition(output, stream, `${offsetOf(20)}~b`);
+    await allDone(context, client.start({ op: "work", subscription: bucket, output }));
+    assert.deepEqual(await server.messages(output), [ORDERS[2]]);
+    assert.equal(await server.owner(output, stream), `/${bucket}`);
   },
 };
 
@@ -196,6 +215,7 @@ export const LINEAGE: Scenario[] = [
   ...OUTPUTS,
   ...AMBIGUOUS,
   RECORDED,
+  CONTINUED,
   ...RETRIES,
   STORED_LETTERS,
 ]
