@@ -10,6 +10,7 @@
 
 import {
   type BackupManifest,
+  bucketOf,
   type CopiedSubscription,
   type CopiedSubscriptions,
   subscribesIn,
@@ -19,8 +20,8 @@ import { captureSubscription } from "../../shard/copies/capture.ts";
 import { foldJsonOf } from "../../shard/copies/description.ts";
 import type { ColdStore } from "../../storage/cold/mod.ts";
 import { BackupGroupReader } from "./backup_group.ts";
-import type { StreamSelection } from "./stream_selection.ts";
-import type { Listed, Source, SourceBucket, SourcePath } from "./source.ts";
+import { StreamSelection } from "./stream_selection.ts";
+import type { Listed, Source, SourceBucket, SourcePath, SourceStream } from "./source.ts";
 
 /** A bucket's settings, as stored in its home group: the group that its name hashes to. */
 interface HomeBucket extends SourceBucket {
@@ -119,6 +120,22 @@ export class BackupSource implements Source, Disposable {
       isExact: true,
       stream: group.open(name),
     });
+  }
+
+  includes(name: string): boolean {
+    return this.#place.includes(name);
+  }
+
+  async withStream(name: string, use: (stream?: SourceStream) => Promise<void>): Promise<void> {
+    const place = new StreamSelection(name);
+    const other = new BackupSource(this.#store, this.#manifest, place, bucketOf(name));
+    try {
+      const [group] = await other.#groups();
+      await use(group === undefined ? undefined : (await other.#load(group)).open(name));
+    } finally {
+      this.usage.bytes += other.usage.bytes;
+      other[Symbol.dispose]();
+    }
   }
 
   [Symbol.dispose](): void {

@@ -8,6 +8,7 @@
  * | `visit.ts`, `plan.ts` | decide what to do with one stream |
  * | `history.ts` | proves that a side has had a stream that it lacks |
  * | `rollback.ts` | detects that a side has lost the end of its logs |
+ * | `inputs.ts`, `rewind.ts` | keep the jobs of an input in step with its copied output |
  * | `stream_copy.ts` | builds it as a draft and publishes it, or extends it |
  * | `progress.ts`, `transfers.ts` | store the state for resuming after an interruption |
  * | `subscriptions.ts` | copies subscriptions |
@@ -91,8 +92,8 @@ export class CopyJob {
    * replaced. See `rewind.ts`.
    */
   readonly lostInputs: Set<string> = new Set();
-  /** The first output that comes without its input. Its warning stands for all others. */
-  loneOutput: string | undefined;
+  /** The first output whose input can't be checked. Its warning stands for all others. */
+  uncheckedOutput: string | undefined;
   /**
    * The settings of each source bucket as JSON, by bucket id. Each promise resolves once the
    * corresponding bucket in the target is set up.

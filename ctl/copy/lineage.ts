@@ -1,5 +1,5 @@
 /**
- * Keeps the positions of outputs valid when their input is overwritten.
+ * Keeps the positions of outputs valid when two versions of their input meet.
  *
  * @module
  */
@@ -11,15 +11,15 @@ import { commonLength } from "./plan.ts";
 const REMEMBERED_MAX = 16;
 
 /**
- * Returns the source's history, plus empty segments that record how many of its messages each
- * incarnation and recovery of the overwritten stream had.
+ * Returns a stream's history, plus empty segments that record how many of its messages each
+ * incarnation and recovery of another version had.
  */
 export function lineageAfter(
   history: readonly LineageSegment[],
-  overwritten: readonly LineageSegment[],
+  other: readonly LineageSegment[],
 ): readonly LineageSegment[] {
-  const shared = commonLength(history, overwritten) ?? 0, lineage = [...history];
-  const unknown = overwritten
+  const shared = commonLength(history, other) ?? 0, lineage = [...history];
+  const unknown = other
     .map((segment) => ({ ...segment, to: Math.min(segment.to, shared) }))
     .filter(({ incarnation, shift, to }) =>
       to > 0 &&

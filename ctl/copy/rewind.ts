@@ -5,6 +5,7 @@
  * @module
  */
 
+import { streamsOf } from "./inputs.ts";
 import type { CopyJob } from "./job.ts";
 import type { StreamSelection } from "./stream_selection.ts";
 import { sharedLength } from "./plan.ts";
@@ -12,15 +13,7 @@ import { joinRemarks } from "./report.ts";
 import type { SourceDescription } from "./source.ts";
 import { hasWork } from "./state.ts";
 import type { Target } from "./target.ts";
-import { storeCursors } from "./target_stream.ts";
-
-/**
- * Matches the `/OFFSET` at the end of an input's name. A retried dead letter counts as an input of
- * its own, which is named after its stream with this suffix.
- */
-const RETRY = /\/\d{20}$/;
-/** Begins the name of an input that is in another cluster than its output. */
-const REMOTE = "_remote/";
+import { storeState } from "./target_stream.ts";
 
 /**
  * Returns the input streams whose results would be lost if the target's stream `name` were
@@ -35,9 +28,7 @@ export async function inputsLostWith(
   const lost = (await target.inputsOf(name)).filter(({ input, position }) =>
     kept.get(input) !== position
   );
-  // A real stream name can also end with an offset, so return both forms. Names that aren't
-  // streams are skipped later.
-  return [...new Set(lost.flatMap(({ input }) => [input.replace(RETRY, ""), input]))];
+  return [...new Set(lost.flatMap(({ input }) => streamsOf(input)))];
 }
 
 /**
@@ -58,8 +49,7 @@ export async function rewind(
   if (shared === undefined || !cursors.some((cursor) => hasWork(cursor, present))) {
     return;
   }
-  const isShared = present.copied_ms !== present.written_ms;
-  await storeCursors(target, name, present, { cursors, live: rules.isLive, shared: isShared });
+  await storeState(target, name, present, { cursors, live: rules.isLive });
   const remark =
     "its jobs that the source hasn't finished run again, because their output was replaced";
   const outcome = report.outcomeOf(name);
@@ -79,20 +69,4 @@ export function remarkOn(lost: readonly string[], place: StreamSelection): strin
   return outside === undefined
     ? "it loses results of jobs, so all subscriptions of their inputs go back to where they are in the source"
     : `it loses results of jobs that don't run again, because their input, such as /${outside}, isn't copied with it`;
-}
-
-/**
- * Returns a warning for an output that comes from another cluster without its input. Workers can't
- * always tell that its position refers to another version of that input.
- */
-export function warningOnInputs(
-  { work }: SourceDescription,
-  place: StreamSelection,
-): string | undefined {
-  const outside = work?.inputs.find(({ input }) =>
-    !input.startsWith(REMOTE) && !place.includes(input) && !place.includes(input.replace(RETRY, ""))
-  );
-  return outside &&
-    `take its input /${outside.input}, and those of other outputs, from the same source before ` +
-      "workers run, or they can skip or repeat jobs";
 }

@@ -207,6 +207,12 @@ export class ServerSource implements Source {
     return { cluster: remote.url + paths.at(-1), isExact: false, stream };
   }
 
+  async withStream(name: string, use: (stream?: SourceStream) => Promise<void>): Promise<void> {
+    const { remote } = this.#options;
+    const { stream } = await capturePath(remote, name, {}).catch(unless(403)) ?? {};
+    await use(stream ? ursulaStream(remote, name, stream) : undefined);
+  }
+
   async #openOlder(name: string): Promise<SourceStream | undefined> {
     const { remote } = this.#options;
     const paths = pathsOf(name);

@@ -92,6 +92,10 @@ export interface Source {
    *   inputs that have changed since then
    */
   open(name: string, since?: string): Promise<SourcePath>;
+  /** Whether a stream is among those that are copied. */
+  includes(name: string): boolean;
+  /** Calls `use` with any stream, selected or not. It is undefined if missing or forbidden. */
+  withStream(name: string, use: (stream?: SourceStream) => Promise<void>): Promise<void>;
   /** Returns the streams' subscriptions, or undefined if the source doesn't provide them. */
   subscriptions(): Promise<CopiedSubscriptions | undefined>;
   /** Whether a running server confirms that it has no subscription with this id. */

@@ -216,17 +216,18 @@ function asChange(error: unknown): never {
   throw new Changed(message, { cause: error });
 }
 
-/** Stores the cursors (positions) of subscriptions in a stream, and changes nothing else. */
-export async function storeCursors(
+/** Stores the cursors of subscriptions or the lineage in a stream, and changes nothing else. */
+export async function storeState(
   target: Target,
   name: string,
   present: CapturedStream,
-  step: Pick<CopyStep, "cursors" | "live" | "shared">,
+  step: Pick<CopyStep, "cursors" | "lineage" | "live" | "shared">,
 ): Promise<void> {
   const { progress = "none", note = "" } = present;
   await new TargetStream(target, name, present, false).step(NO_MESSAGES, {
     progress,
     note,
+    shared: present.copied_ms !== present.written_ms,
     ...step,
   });
 }

@@ -9,6 +9,7 @@ import { CallError } from "../client.ts";
 import { CliError } from "../errors.ts";
 import { compareCopy } from "./compare.ts";
 import type { Names } from "./history.ts";
+import { checkOffsets, prepareInputs, recordShared } from "./inputs.ts";
 import type { CopyJob } from "./job.ts";
 import { isCopyOf, type Plan, planFor, sharedLength } from "./plan.ts";
 import {
@@ -20,7 +21,7 @@ import {
   progressOf,
 } from "./progress.ts";
 import { joinRemarks, type Outcome } from "./report.ts";
-import { inputsLostWith, remarkOn, rewind, warningOnInputs } from "./rewind.ts";
+import { inputsLostWith, remarkOn, rewind } from "./rewind.ts";
 import { lossIn, lossOfOriginal } from "./rollback.ts";
 import {
   Changed,
@@ -32,7 +33,7 @@ import {
 } from "./source.ts";
 import { hasWork } from "./state.ts";
 import { StreamCopy, type StreamCopyOptions } from "./stream_copy.ts";
-import { deleteIfUnchanged, storeCursors } from "./target_stream.ts";
+import { deleteIfUnchanged, storeState } from "./target_stream.ts";
 
 type Opened = StreamCopyOptions["source"];
 
@@ -49,6 +50,8 @@ export class Visit {
    * no such stream. `CopyHistory` is told at the end.
    */
   #isCovered = false;
+  /** The source's cluster, if it isn't the target, and jobs keep their identity between them. */
+  #otherCluster: string | undefined;
 
   constructor(job: CopyJob, listed: Listed, overwrites: boolean, onProgress: () => void) {
     this.#job = job;
@@ -79,6 +82,7 @@ export class Visit {
         `/${this.#to} is among the streams that are copied; choose another target`,
       );
     }
+    if (renaming.keepsNames && from.cluster !== there.cluster) this.#otherCluster = from.cluster;
     const opened = this.#opened(from);
     if (opened === undefined) {
       this.#isCovered = true;
@@ -109,7 +113,15 @@ export class Visit {
       : this.#checkRevival(from.cluster, description, hadIt);
     try {
       if (present && isLive) await this.#checkLosses(description, present);
-      const outcome = await this.#carryOut(await this.#plan(opened, there), opened, there);
+      const plan = await this.#plan(opened, there).catch(async (error) => {
+        // The conflict is the failure to report, even if the stream is too busy for this.
+        if (error instanceof Conflict && !this.#overwrites) {
+          await this.#recordShared(description, present).catch(() => {});
+        }
+        throw error;
+      });
+      const outcome = await this.#carryOut(plan, opened, there);
+      if (plan.is === "leave") await this.#recordShared(description, present);
       return { ...outcome, remark: joinRemarks(outcome.remark, remark) };
     } catch (error) {
       if (!(error instanceof Conflict)) throw error;
@@ -221,6 +233,7 @@ export class Visit {
     if (plan.is === "keep") return await this.#keep(opened, present);
     const isBuilt = plan.is === "create" || plan.is === "replace";
     if (isBuilt) checkReplaceable(there);
+    if (present && this.#otherCluster) checkOffsets(opened.description, present);
     const { description, omission = isBuilt ? omissionOf(description) : undefined } = opened;
     const { first_position, tail_position = first_position, tail_offset } = description;
     const isComplete = plan.is === "leave" ||
@@ -230,10 +243,9 @@ export class Visit {
     const isFailback = isLive && present !== null && isCopyOf(description, present);
     const isAhead = plan.is === "leave" && (isFailback || this.#overwrites);
     const lost = plan.is === "replace" ? await this.#lostInputs() : [];
-    const warning = isComplete ? undefined : this.#warningOnInputs(opened, there);
-    const remark = isAhead
+    let remark = isAhead
       ? "it has messages that the source lacks, which stay"
-      : [remarkOn(lost, renaming.from), warning, omission].reduce(joinRemarks);
+      : joinRemarks(remarkOn(lost, renaming.from), omission);
     if (isDry) {
       const from = plan.is === "continue" ? plan.from.tail : first_position;
       if (!isComplete) report.add(0, Math.max(0, tail_position - from));
@@ -242,6 +254,9 @@ export class Visit {
     }
     if (plan.is === "create") await this.#job.prepareBucket(this.#listed.name);
     const options = await this.#optionsFor(plan, opened, present), copy = new StreamCopy(options);
+    if (plan.is !== "leave") {
+      remark = joinRemarks(remark, await this.#prepareInputs(options.source));
+    }
     for (const input of lost.filter((name) => renaming.from.includes(name))) {
       this.#job.lostInputs.add(input);
       // Rewind now, so that an interruption can't lose it. A backup is read group by group, so a
@@ -275,12 +290,21 @@ export class Visit {
     return { ...outcome, remark: joinRemarks(remark, compared) };
   }
 
-  #warningOnInputs({ origin, description }: Opened, { cluster }: CapturedPath): string | undefined {
-    const { renaming } = this.#job.options;
-    if (!renaming.keepsNames || origin === originOf(cluster, this.#to)) return undefined;
-    const warning = warningOnInputs(description, renaming.from);
-    if (warning !== undefined) this.#job.loneOutput ??= this.#to;
-    return this.#job.loneOutput === this.#to ? warning : undefined;
+  /** Returns a warning if an input can't be checked. */
+  async #prepareInputs({ description }: Opened): Promise<string | undefined> {
+    const job = this.#job, cluster = this.#otherCluster;
+    const input = cluster && await prepareInputs(job.options, cluster, description);
+    if (!input || (job.uncheckedOutput ??= this.#to) !== this.#to) return undefined;
+    return `the target's token may not manage its input /${input}: take all inputs from the same ` +
+      "source before workers run, or they can skip or repeat jobs";
+  }
+
+  /** The target keeps this stream, but can still get the results of the source's workers. */
+  async #recordShared(source: SourceDescription, present: CapturedStream | null): Promise<void> {
+    const { target, isDry } = this.#job.options;
+    if (present && this.#otherCluster && source.work?.cursors.length && !isDry) {
+      await recordShared(target, this.#to, present, source);
+    }
   }
 
   async #lostInputs(): Promise<string[]> {
@@ -307,7 +331,7 @@ export class Visit {
         "to run them, delete it once it is idle, and restore again"
       : undefined;
     if (present === null || cursors.length === 0) return { is: "kept", remark };
-    await storeCursors(this.#job.options.target, this.#to, present, { cursors, shared: true });
+    await storeState(this.#job.options.target, this.#to, present, { cursors, shared: true });
     return { is: "kept", hasHeldJobs: true, remark };
   }
 

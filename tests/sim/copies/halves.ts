@@ -1,5 +1,5 @@
 /**
- * Stories that restore only the input or only the output of a worker. Acknowledgements get lost, so
+ * Stories that restore or copy only the input or only the output of a worker. Acknowledgements get lost, so
  * only the output knows which jobs are finished.
  *
  * @module
@@ -7,13 +7,14 @@
 
 import assert from "node:assert/strict";
 import { hasCode } from "../../../client/errors.ts";
+import { Recoveries } from "../../../stream/export/recoveries.ts";
 import { Violation } from "../violation.ts";
 import { INPUT, OUTPUT, SUBSCRIPTION, work } from "./repairs.ts";
 import type { Recovered, Scene } from "./scene.ts";
 
 /** Restores each half across a recovery. @throws Violation */
 export async function halvesStory(scene: Scene): Promise<void> {
-  const { add, backUp, recover, restore, expectResults, expectConflict } = await begin(scene);
+  const { add, backUp, recover, restore, expectResults } = await begin(scene);
   await add("first");
   await backUp("early");
   await add("lost");
@@ -34,16 +35,16 @@ export async function halvesStory(scene: Scene): Promise<void> {
   await restore(INPUT, "late");
   await expectResults("first,diverged,open,next,lost");
 
-  // Nothing here says whether the other recovery had the job "lost".
+  // Only the input in the backup says that the other recovery never had the job "lost".
   await recover("late");
   await restore(OUTPUT, "diverged");
   await add("waiting");
-  await expectConflict("first,diverged");
+  await expectResults("first,diverged,lost,waiting");
 }
 
 /** The output's position is at the exact byte where the input was recovered. @throws Violation */
 export async function cutsStory(scene: Scene): Promise<void> {
-  const { add, backUp, recover, restore, tail, expectResults, expectConflict } = await begin(scene);
+  const { add, backUp, recover, restore, tail, expectResults } = await begin(scene);
   await add("first");
   await backUp("early");
   await add("ours");
@@ -64,8 +65,8 @@ export async function cutsStory(scene: Scene): Promise<void> {
   } while (await tail() <= diverged);
   await expectResults("first,ours");
 
-  assert.match(await restore(OUTPUT, "diverged"), /input \/jobs\/a, .*skip or repeat/);
-  await expectConflict("first,them");
+  await restore(OUTPUT, "diverged");
+  await expectResults("first,them,ours");
 }
 
 /** The output's position is that of a deleted input. @throws Violation */
@@ -107,6 +108,90 @@ export async function deletionsStory(scene: Scene): Promise<void> {
   await expectResults("first,second,third,open,n,last");
 }
 
+/** A standby's results return to a primary that keeps its own input. @throws Violation */
+export async function returnsStory(scene: Scene): Promise<void> {
+  const { primary, add, restore, expectRefusal, expectResults } = await begin(scene);
+  const standby = await scene.addCluster("standby"), jobs: string[] = [];
+  const copyBack = (path = "") => `copy ${standby.urls[0]}${path} ${primary.urls[0]}${path}`;
+  const addNext = () => add(jobs[jobs.push(scene.label("job")) - 1] as string);
+  const runOnStandby = async () => {
+    await addNext();
+    await scene.succeed({ urls: [] }, `copy ${primary.urls[0]} ${standby.urls[0]}`);
+    await work(scene, standby, Infinity);
+    await addNext();
+  };
+  const ways = [
+    () => scene.succeed({ urls: [] }, copyBack("/results")),
+    () => scene.succeed({ urls: [] }, copyBack()),
+    async () => {
+      await scene.succeed(standby, "backup --to standby");
+      await restore(OUTPUT, "standby");
+    },
+  ];
+  while (ways.length > 0) {
+    await runOnStandby();
+    await ways.splice(scene.random.below(ways.length), 1)[0]?.();
+    await expectResults(`${jobs}`);
+  }
+
+  await runOnStandby();
+  if (scene.random.chance(0.5)) {
+    await standby.ursula.stream(INPUT).append("diverged");
+    await expectRefusal({ urls: [] }, copyBack(), /both sides have got messages/);
+  } else {
+    await standby.ursula.stream(INPUT).delete();
+    await expectRefusal({ urls: [] }, copyBack("/results"), /open jobs could run twice/);
+  }
+  await expectResults(`${jobs}`);
+}
+
+/** An input goes back to open jobs, after an earlier restore without any. @throws Violation */
+export async function rewindsStory(scene: Scene): Promise<void> {
+  const { input, add, acknowledge, backUp, restore, expectResults } = await begin(scene);
+  await add("first");
+  await backUp("open");
+  await acknowledge();
+  await backUp("done");
+  await input().delete();
+  await restore(INPUT, "done");
+  await add("second");
+  await acknowledge();
+  await restore(INPUT, "open");
+  await add("third");
+  await expectResults("first,second,third");
+}
+
+/** Two recoveries of one backup draw the same offsets. @throws Violation */
+export async function twinsStory(scene: Scene): Promise<void> {
+  const { add, backUp, recover, restore, expectRefusal, expectResults } = await begin(scene);
+  const { prototype } = Recoveries, { begin: draw } = prototype;
+  using patch = new DisposableStack();
+  patch.defer(() => prototype.begin = draw);
+  prototype.begin = function (formation, index) {
+    draw.call(this, formation, index, { numbers: new Map(), chance: 0 });
+  };
+  await add("first");
+  await backUp("early");
+  await recover("early");
+  await add("them");
+  await expectResults("first,them");
+  await backUp("twin");
+
+  const server = await recover("early");
+  const refuse = (name: string) =>
+    expectRefusal(server, `restore /${name} --from twin --overwrite --yes`, /same offsets/);
+  await refuse(OUTPUT);
+  await add("ours");
+  await refuse(OUTPUT);
+  await expectResults("first,ours");
+  await refuse(INPUT);
+
+  for (const name of [INPUT, OUTPUT]) await server.ursula.stream(name).delete();
+  for (const name of [INPUT, OUTPUT]) await restore(name, "twin");
+  await add("last");
+  await expectResults("first,them,last");
+}
+
 /** Creates a cluster with both streams, and returns the steps of a story. */
 async function begin(scene: Scene) {
   let server: Recovered = await scene.addCluster("primary");
@@ -132,7 +217,19 @@ async function begin(scene: Scene) {
     assert.equal((await fetch(url, { method: "POST", headers })).status, 204);
   }
 
+  async function expectRefusal(
+    cluster: Pick<Recovered, "urls">,
+    line: string,
+    reason: RegExp,
+  ): Promise<void> {
+    const { code, stdout, stderr } = await scene.start(cluster, line).result;
+    assert.match(stdout + stderr, reason);
+    assert.notEqual(code, 0);
+  }
+
   return {
+    primary: server,
+    expectRefusal,
     input,
     add: (job: string) => input().append(job),
     acknowledge: () => work(scene, server, Infinity, fetch),

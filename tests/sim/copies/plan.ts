@@ -25,7 +25,10 @@ export interface CopiesPlan extends OperatorPlan {
     | "repairs"
     | "halves"
     | "cuts"
-    | "deletions";
+    | "deletions"
+    | "returns"
+    | "rewinds"
+    | "twins";
   readonly standby: { readonly nodes: number; readonly groups: number };
   /** Whether a stream takes several requests, or nodes have so little memory that it gets full. */
   readonly strain: "large" | "full" | "none";

@@ -12,7 +12,14 @@ import type { Outcome } from "../simulation.ts";
 import { Violation } from "../violation.ts";
 import { createsStory } from "./creates.ts";
 import { forksStory } from "./forks.ts";
-import { cutsStory, deletionsStory, halvesStory } from "./halves.ts";
+import {
+  cutsStory,
+  deletionsStory,
+  halvesStory,
+  returnsStory,
+  rewindsStory,
+  twinsStory,
+} from "./halves.ts";
 import { outputsStory } from "./outputs.ts";
 import { type CopiesPlan, drawCopiesPlan } from "./plan.ts";
 import { recoveriesStory } from "./recoveries.ts";
@@ -32,6 +39,9 @@ const STORIES = {
   halves: halvesStory,
   cuts: cutsStory,
   deletions: deletionsStory,
+  returns: returnsStory,
+  rewinds: rewindsStory,
+  twins: twinsStory,
 };
 const RUN_MS_MAX = 300_000;
 

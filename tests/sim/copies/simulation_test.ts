@@ -7,13 +7,13 @@ for (const seed of [1, 2, 12, 24, 27, 34, 49, 7005, 7075]) {
   });
 }
 
-for (const story of ["creates", "outputs", "recoveries", "repairs", "halves"] as const) {
+for (const story of ["creates", "outputs", "recoveries", "repairs", "halves", "returns"] as const) {
   Deno.test(`the story "${story}" keeps its promises`, async () => {
     for (const seed of [1, 2, 3]) assert.ifError((await simulateCopies(seed, { story })).failure);
   });
 }
 
-for (const story of ["cuts", "deletions"] as const) {
+for (const story of ["cuts", "deletions", "rewinds", "twins"] as const) {
   Deno.test(`the story "${story}" keeps its promises`, async () => {
     assert.ifError((await simulateCopies(1, { story })).failure);
   });
