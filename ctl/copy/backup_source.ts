@@ -21,7 +21,7 @@ import { foldJsonOf } from "../../shard/copies/description.ts";
 import type { ColdStore } from "../../storage/cold/mod.ts";
 import { BackupGroupReader } from "./backup_group.ts";
 import { StreamSelection } from "./stream_selection.ts";
-import type { Listed, Source, SourceBucket, SourcePath, SourceStream } from "./source.ts";
+import type { Listed, Source, SourceBucket, SourceDescription, SourcePath } from "./source.ts";
 
 /** A bucket's settings, as stored in its home group: the group that its name hashes to. */
 interface HomeBucket extends SourceBucket {
@@ -126,12 +126,12 @@ export class BackupSource implements Source, Disposable {
     return this.#place.includes(name);
   }
 
-  async withStream(name: string, use: (stream?: SourceStream) => Promise<void>): Promise<void> {
+  async describe(name: string): Promise<SourceDescription | undefined> {
     const place = new StreamSelection(name);
     const other = new BackupSource(this.#store, this.#manifest, place, bucketOf(name));
     try {
       const [group] = await other.#groups();
-      await use(group === undefined ? undefined : (await other.#load(group)).open(name));
+      return group === undefined ? undefined : (await other.#load(group)).open(name)?.description;
     } finally {
       this.usage.bytes += other.usage.bytes;
       other[Symbol.dispose]();

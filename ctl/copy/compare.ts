@@ -50,7 +50,7 @@ export async function compareCopy(
  *
  * @param withEnds whether the messages must also end at the same positions
  */
-export async function hasSameMessages(
+async function hasSameMessages(
   one: SourceStream,
   other: SourceStream,
   to: number,

@@ -92,7 +92,7 @@ export class CopyJob {
    * replaced. See `rewind.ts`.
    */
   readonly lostInputs: Set<string> = new Set();
-  /** The first output whose input can't be checked. Its warning stands for all others. */
+  /** The incarnation of the first output whose input can't be checked. Only it gets a warning. */
   uncheckedOutput: string | undefined;
   /**
    * The settings of each source bucket as JSON, by bucket id. Each promise resolves once the

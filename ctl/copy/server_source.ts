@@ -207,10 +207,10 @@ export class ServerSource implements Source {
     return { cluster: remote.url + paths.at(-1), isExact: false, stream };
   }
 
-  async withStream(name: string, use: (stream?: SourceStream) => Promise<void>): Promise<void> {
-    const { remote } = this.#options;
-    const { stream } = await capturePath(remote, name, {}).catch(unless(403)) ?? {};
-    await use(stream ? ursulaStream(remote, name, stream) : undefined);
+  async describe(name: string): Promise<SourceDescription | undefined> {
+    const found = await capturePath(this.#options.remote, name, {}).catch(unless(403));
+    if (found === undefined) throw new CliError(`the source's token must be able to read /${name}`);
+    return found.stream ?? undefined;
   }
 
   async #openOlder(name: string): Promise<SourceStream | undefined> {

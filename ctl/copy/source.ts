@@ -94,8 +94,8 @@ export interface Source {
   open(name: string, since?: string): Promise<SourcePath>;
   /** Whether a stream is among those that are copied. */
   includes(name: string): boolean;
-  /** Calls `use` with any stream, selected or not. It is undefined if missing or forbidden. */
-  withStream(name: string, use: (stream?: SourceStream) => Promise<void>): Promise<void>;
+  /** Describes any stream, selected or not. Returns undefined if there is none. */
+  describe(name: string): Promise<SourceDescription | undefined>;
   /** Returns the streams' subscriptions, or undefined if the source doesn't provide them. */
   subscriptions(): Promise<CopiedSubscriptions | undefined>;
   /** Whether a running server confirms that it has no subscription with this id. */

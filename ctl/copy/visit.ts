@@ -9,7 +9,7 @@ import { CallError } from "../client.ts";
 import { CliError } from "../errors.ts";
 import { compareCopy } from "./compare.ts";
 import type { Names } from "./history.ts";
-import { checkOffsets, prepareInputs, recordShared } from "./inputs.ts";
+import { checkReplacedInput, Inputs } from "./inputs.ts";
 import type { CopyJob } from "./job.ts";
 import { isCopyOf, type Plan, planFor, sharedLength } from "./plan.ts";
 import {
@@ -113,15 +113,7 @@ export class Visit {
       : this.#checkRevival(from.cluster, description, hadIt);
     try {
       if (present && isLive) await this.#checkLosses(description, present);
-      const plan = await this.#plan(opened, there).catch(async (error) => {
-        // The conflict is the failure to report, even if the stream is too busy for this.
-        if (error instanceof Conflict && !this.#overwrites) {
-          await this.#recordShared(description, present).catch(() => {});
-        }
-        throw error;
-      });
-      const outcome = await this.#carryOut(plan, opened, there);
-      if (plan.is === "leave") await this.#recordShared(description, present);
+      const outcome = await this.#carryOut(await this.#plan(opened, there), opened, there);
       return { ...outcome, remark: joinRemarks(outcome.remark, remark) };
     } catch (error) {
       if (!(error instanceof Conflict)) throw error;
@@ -233,7 +225,7 @@ export class Visit {
     if (plan.is === "keep") return await this.#keep(opened, present);
     const isBuilt = plan.is === "create" || plan.is === "replace";
     if (isBuilt) checkReplaceable(there);
-    if (present && this.#otherCluster) checkOffsets(opened.description, present);
+    if (present && this.#otherCluster) checkReplacedInput(present, opened.description);
     const { description, omission = isBuilt ? omissionOf(description) : undefined } = opened;
     const { first_position, tail_position = first_position, tail_offset } = description;
     const isComplete = plan.is === "leave" ||
@@ -247,6 +239,7 @@ export class Visit {
       ? "it has messages that the source lacks, which stay"
       : joinRemarks(remarkOn(lost, renaming.from), omission);
     if (isDry) {
+      remark = joinRemarks(remark, await this.#prepareInputs(plan, opened));
       const from = plan.is === "continue" ? plan.from.tail : first_position;
       if (!isComplete) report.add(0, Math.max(0, tail_position - from));
       const loss = plan.is === "replace" && present ? lossOf(present, description) : undefined;
@@ -254,9 +247,7 @@ export class Visit {
     }
     if (plan.is === "create") await this.#job.prepareBucket(this.#listed.name);
     const options = await this.#optionsFor(plan, opened, present), copy = new StreamCopy(options);
-    if (plan.is !== "leave") {
-      remark = joinRemarks(remark, await this.#prepareInputs(options.source));
-    }
+    remark = joinRemarks(remark, await this.#prepareInputs(plan, options.source));
     for (const input of lost.filter((name) => renaming.from.includes(name))) {
       this.#job.lostInputs.add(input);
       // Rewind now, so that an interruption can't lose it. A backup is read group by group, so a
@@ -290,21 +281,9 @@ export class Visit {
     return { ...outcome, remark: joinRemarks(remark, compared) };
   }
 
-  /** Returns a warning if an input can't be checked. */
-  async #prepareInputs({ description }: Opened): Promise<string | undefined> {
-    const job = this.#job, cluster = this.#otherCluster;
-    const input = cluster && await prepareInputs(job.options, cluster, description);
-    if (!input || (job.uncheckedOutput ??= this.#to) !== this.#to) return undefined;
-    return `the target's token may not manage its input /${input}: take all inputs from the same ` +
-      "source before workers run, or they can skip or repeat jobs";
-  }
-
-  /** The target keeps this stream, but can still get the results of the source's workers. */
-  async #recordShared(source: SourceDescription, present: CapturedStream | null): Promise<void> {
-    const { target, isDry } = this.#job.options;
-    if (present && this.#otherCluster && source.work?.cursors.length && !isDry) {
-      await recordShared(target, this.#to, present, source);
-    }
+  async #prepareInputs(plan: Plan, { description }: Opened): Promise<string | undefined> {
+    if (plan.is === "leave" || this.#otherCluster === undefined) return undefined;
+    return await new Inputs(this.#job, this.#otherCluster, description, this.#overwrites).prepare();
   }
 
   async #lostInputs(): Promise<string[]> {

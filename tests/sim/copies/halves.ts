@@ -8,9 +8,13 @@
 import assert from "node:assert/strict";
 import { hasCode } from "../../../client/errors.ts";
 import { Recoveries } from "../../../stream/export/recoveries.ts";
+import { oneOf } from "../plan.ts";
 import { Violation } from "../violation.ts";
 import { INPUT, OUTPUT, SUBSCRIPTION, work } from "./repairs.ts";
 import type { Recovered, Scene } from "./scene.ts";
+
+/** More than the clocks of two machines differ. */
+const FAILOVER_MS = 10_000;
 
 /** Restores each half across a recovery. @throws Violation */
 export async function halvesStory(scene: Scene): Promise<void> {
@@ -140,14 +144,41 @@ export async function returnsStory(scene: Scene): Promise<void> {
     await expectRefusal({ urls: [] }, copyBack(), /both sides have got messages/);
   } else {
     await standby.ursula.stream(INPUT).delete();
-    await expectRefusal({ urls: [] }, copyBack("/results"), /open jobs could run twice/);
+    const line = copyBack(oneOf(scene.random, ["", "/results"]));
+    await expectRefusal({ urls: [] }, `${line} --dry-run`, /open jobs could run twice/);
+    await expectRefusal({ urls: [] }, line, /open jobs could run twice/);
   }
   await expectResults(`${jobs}`);
 }
 
+/** A standby deletes or recreates an input whose jobs are open on the primary. @throws Violation */
+export async function orphansStory(scene: Scene): Promise<void> {
+  const { primary, add, moveToTail, expectConflict, expectResults } = await begin(scene);
+  const standby = await scene.addCluster("standby"), { random } = scene, jobs = ["first"];
+  const input = standby.ursula.stream(INPUT);
+  await add("first");
+  await scene.succeed({ urls: [] }, `copy ${primary.urls[0]} ${standby.urls[0]}`);
+  await scene.site.pause(FAILOVER_MS);
+  await work(scene, standby, Infinity);
+  await input.delete();
+  if (random.chance(0.5)) {
+    await input.create();
+    await input.append("other");
+    await work(scene, standby, Infinity);
+    jobs.push("other");
+  }
+  const path = oneOf(random, ["", "/results"]);
+  const line = `copy ${standby.urls[0]}${path} ${primary.urls[0]}${path}`;
+  assert.match((await scene.start({ urls: [] }, line).result).stdout, /jobs of \/jobs\/a .* wait/);
+  await expectConflict(`${jobs}`);
+  await moveToTail();
+  await add("last");
+  await expectResults(`${jobs},last`);
+}
+
 /** An input goes back to open jobs, after an earlier restore without any. @throws Violation */
 export async function rewindsStory(scene: Scene): Promise<void> {
-  const { input, add, acknowledge, backUp, restore, expectResults } = await begin(scene);
+  const { input, add, acknowledge, backUp, recover, restore, expectResults } = await begin(scene);
   await add("first");
   await backUp("open");
   await acknowledge();
@@ -159,6 +190,16 @@ export async function rewindsStory(scene: Scene): Promise<void> {
   await restore(INPUT, "open");
   await add("third");
   await expectResults("first,second,third");
+
+  // An input that is newer than all results needs no record of the deleted one.
+  await input().delete();
+  await backUp("deleted");
+  await scene.site.pause(FAILOVER_MS);
+  await (await recover("deleted")).ursula.stream(OUTPUT).delete();
+  await input().create();
+  await add("new");
+  await restore(OUTPUT, "deleted");
+  await expectResults("first,second,third,new");
 }
 
 /** Two recoveries of one backup draw the same offsets. @throws Violation */
@@ -179,7 +220,11 @@ export async function twinsStory(scene: Scene): Promise<void> {
 
   const server = await recover("early");
   const refuse = (name: string) =>
-    expectRefusal(server, `restore /${name} --from twin --overwrite --yes`, /same offsets/);
+    expectRefusal(
+      server,
+      `restore /${name} --from twin --overwrite --yes`,
+      /(same|reuses its) offsets/,
+    );
   await refuse(OUTPUT);
   await add("ours");
   await refuse(OUTPUT);

@@ -26,6 +26,7 @@ export interface CopiesPlan extends OperatorPlan {
     | "halves"
     | "cuts"
     | "deletions"
+    | "orphans"
     | "returns"
     | "rewinds"
     | "twins";

@@ -7,7 +7,17 @@ for (const seed of [1, 2, 12, 24, 27, 34, 49, 7005, 7075]) {
   });
 }
 
-for (const story of ["creates", "outputs", "recoveries", "repairs", "halves", "returns"] as const) {
+for (
+  const story of [
+    "creates",
+    "outputs",
+    "recoveries",
+    "repairs",
+    "halves",
+    "orphans",
+    "returns",
+  ] as const
+) {
   Deno.test(`the story "${story}" keeps its promises`, async () => {
     for (const seed of [1, 2, 3]) assert.ifError((await simulateCopies(seed, { story })).failure);
   });

@@ -1,0 +1,67 @@
+/**
+ * Decides what an input of the target needs for the positions of an output from another cluster.
+ * This only looks at descriptions.
+ *
+ * @module
+ */
+
+import { ERA_BYTES, eraOf, isCreatedBefore } from "../../client/workers/lineage.ts";
+import type { CapturedStream, LineageSegment } from "../../protocol/mod.ts";
+import { commonLength } from "./plan.ts";
+import type { SourceDescription } from "./source.ts";
+
+/** Up to where an output has results for an input. */
+export interface Position {
+  readonly incarnation: string;
+  readonly offset: number;
+}
+
+/**
+ * - `known`: the two histories say which of the input's events have results
+ * - `unknown`: they don't, and workers can see that
+ * - `outdated`: they don't, but workers would trust a record from an earlier copy
+ */
+export type Standing = "known" | "unknown" | "outdated";
+
+/** @param other the history of the source's input; empty if that is deleted */
+export function standingOf(
+  input: CapturedStream,
+  other: readonly LineageSegment[],
+  position: Position,
+): Standing {
+  const isNamed = ({ incarnation }: { incarnation: string }): boolean =>
+    incarnation === position.incarnation;
+  // An unrelated stream that is newer can have replaced a copy of this one, and its position.
+  const isOtherComplete = commonLength(other, input.history) !== undefined ||
+    predates(other[0]?.incarnation ?? "", input);
+  if (isNamed(input) || isRecorded(input, position) || isOtherComplete && other.some(isNamed)) {
+    return "known";
+  }
+  return input.history.some(isNamed) ? "outdated" : "unknown";
+}
+
+/** Whether an input's own history says which of its events a position stands for. */
+export function isRecorded(input: CapturedStream, { incarnation, offset }: Position): boolean {
+  const reach = Math.min(offset % ERA_BYTES, input.tail_position);
+  return predates(incarnation, input) ||
+    input.history.some((one) =>
+      one.incarnation === incarnation && eraOf(one.shift) === eraOf(offset) && one.to >= reach
+    );
+}
+
+function predates(incarnation: string, { history }: CapturedStream): boolean {
+  return isCreatedBefore(incarnation, history[0]?.incarnation ?? "");
+}
+
+/** Whether a position has one of the offsets that the last recovery has drawn for an input. */
+export function isInLastEra(input: CapturedStream, { incarnation, offset }: Position): boolean {
+  return incarnation === input.incarnation && eraOf(offset) > 0 &&
+    eraOf(offset) === eraOf(input.tail_offset);
+}
+
+/** Whether streams of two clusters were recovered from one, and have drawn the same offsets. */
+export function areTwins(input: CapturedStream, other: SourceDescription): boolean {
+  const end = { incarnation: other.incarnation, offset: Number(other.tail_offset) };
+  // A recovery leaves the offsets of a closed stream as they are.
+  return isInLastEra(input, end) && !input.closed && !other.closed;
+}
