@@ -39,6 +39,7 @@ export class BackupSource implements Source, Disposable {
   readonly #bucket: string;
   #group: BackupGroupReader | undefined;
   #subscriptions: CopiedSubscriptions | undefined;
+  #describing: Promise<unknown> = Promise.resolve();
   /**
    * The cached result of `bucket()`: null before the first call, and undefined if the backup has no
    * such bucket.
@@ -126,7 +127,14 @@ export class BackupSource implements Source, Disposable {
     return this.#place.includes(name);
   }
 
-  async describe(name: string): Promise<SourceDescription | undefined> {
+  /** Looks up one stream at a time, because each needs another group in memory. */
+  describe(name: string): Promise<SourceDescription | undefined> {
+    const found = this.#describing.then(() => this.#describe(name));
+    this.#describing = found.catch(() => {});
+    return found;
+  }
+
+  async #describe(name: string): Promise<SourceDescription | undefined> {
     const place = new StreamSelection(name);
     const other = new BackupSource(this.#store, this.#manifest, place, bucketOf(name));
     try {

@@ -17,6 +17,7 @@ import { lineageAfter } from "./lineage.ts";
 import { areTwins, isInLastEra, isRecorded, type Position, standingOf } from "./positions.ts";
 import { isUntouched, originOf, progressOf } from "./progress.ts";
 import { unless } from "./remote.ts";
+import { joinRemarks } from "./report.ts";
 import { lossIn } from "./rollback.ts";
 import { Changed, type SourceDescription } from "./source.ts";
 import { hasWork } from "./state.ts";
@@ -73,26 +74,31 @@ export class Inputs {
         .filter((name) => isLocalStream(name) && !isMirrored(name))
         .map((name) => ({ name, incarnation, offset: Number(offset) }));
     });
-    let remark: string | undefined;
+    let warning: string | undefined;
+    const waiting: string[] = [];
     const byName = Map.groupBy(all, ({ name }) => name);
     await inParallel(byName, INPUTS_AT_A_TIME, async ([name, positions]) => {
       const found = await capturePath(target.remote, name, { since: "0" }).catch(unless(403));
       const input = found?.stream;
       if (input === null) return;
-      if (!input?.work) remark ??= this.#warnOnce(name);
-      else if (this.#isAtRisk(name, input, positions)) {
-        remark = await this.#prepareOne(name, input, positions) ?? remark;
+      if (!input?.work) {
+        warning ??= this.#warnOnce(`the target's token may not manage its input /${name}`);
+      } else if (this.#isAtRisk(name, input, positions)) {
+        if (await this.#prepareOne(name, input, positions)) waiting.push(name);
+        if (!source.includes(name) && positions.some((one) => isInLastEra(input, one))) {
+          warning ??= this.#warnOnce(`another recovery may have used the offsets of /${name}`);
+        }
       }
     });
-    return remark;
+    return joinRemarks(warning, remarkOnWaiting(waiting));
   }
 
-  #warnOnce(name: string): string | undefined {
+  #warnOnce(why: string): string | undefined {
     if ((this.#job.uncheckedOutput ??= this.#output.incarnation) !== this.#output.incarnation) {
       return undefined;
     }
-    return `the target's token may not manage its input /${name}: take all inputs from the same ` +
-      "source before workers run, or they can skip or repeat jobs";
+    return `${why}: take the inputs of all outputs from the same source before workers run, or ` +
+      "they can skip or repeat jobs";
   }
 
   #isAtRisk(name: string, input: CapturedStream, positions: readonly Position[]): boolean {
@@ -109,14 +115,15 @@ export class Inputs {
     return hasJobs(input) || positions.some(isUnwritten);
   }
 
+  /** Returns whether the input's open jobs have to wait. */
   async #prepareOne(
     name: string,
     input: CapturedStream,
     positions: readonly Position[],
-  ): Promise<string | undefined> {
+  ): Promise<boolean> {
     const { source } = this.#job.options, isReplaced = this.#overwrites && source.includes(name);
-    const refuse = (why: string): undefined => {
-      if (isReplaced) return;
+    const refuse = (why: string): false => {
+      if (isReplaced) return false;
       throw new CliError(`its results are for another version of /${name}, ${why}; ${MANUAL}`);
     };
     const other = await source.describe(name), history = other?.history ?? [];
@@ -124,14 +131,12 @@ export class Inputs {
     const standings = hasJobs(input) && !this.#isNewerThanResults(input)
       ? positions.map((position) => standingOf(input, history, position))
       : [];
-    if (standings.includes("outdated")) refuse("which is deleted, so open jobs could run twice");
+    if (standings.includes("outdated")) refuse("which is gone, so open jobs could run twice");
     const waits = standings.includes("unknown");
     if (waits || lineageAfter(input.history, history).length > input.history.length) {
       await this.#storeLineage(name, input, history);
     }
-    return waits && !isReplaced
-      ? `it is unknown which open jobs of /${name} have results, so they wait; ${MANUAL}`
-      : undefined;
+    return waits && !isReplaced;
   }
 
   /** Whether the two versions of an input can have different jobs at the same offsets. */
@@ -166,6 +171,12 @@ export class Inputs {
     }
     throw new CliError(`its input /${name} keeps changing in the target; pause its writers`);
   }
+}
+
+function remarkOnWaiting([first, ...others]: readonly string[]): string | undefined {
+  const inputs = others.length > 0 ? `/${first} and ${others.length} more` : `/${first}`;
+  return first &&
+    `it is unknown which open jobs of ${inputs} have results, so they wait; ${MANUAL}`;
 }
 
 function hasJobs(input: CapturedStream): boolean {

@@ -204,7 +204,7 @@ export async function rewindsStory(scene: Scene): Promise<void> {
 
 /** Two recoveries of one backup draw the same offsets. @throws Violation */
 export async function twinsStory(scene: Scene): Promise<void> {
-  const { add, backUp, recover, restore, expectRefusal, expectResults } = await begin(scene);
+  const { input, add, backUp, recover, restore, expectRefusal, expectResults } = await begin(scene);
   const { prototype } = Recoveries, { begin: draw } = prototype;
   using patch = new DisposableStack();
   patch.defer(() => prototype.begin = draw);
@@ -217,6 +217,8 @@ export async function twinsStory(scene: Scene): Promise<void> {
   await add("them");
   await expectResults("first,them");
   await backUp("twin");
+  await input().delete();
+  await backUp("alone");
 
   const server = await recover("early");
   const refuse = (name: string) =>
@@ -225,6 +227,8 @@ export async function twinsStory(scene: Scene): Promise<void> {
       `restore /${name} --from twin --overwrite --yes`,
       /(same|reuses its) offsets/,
     );
+  const preview = await scene.succeed(server, `restore /${OUTPUT} --from alone --overwrite`);
+  assert.match(preview, /another recovery may have used the offsets/);
   await refuse(OUTPUT);
   await add("ours");
   await refuse(OUTPUT);
