@@ -31,6 +31,7 @@ jobs:
         # add up to less than that of the job. tests/conventions/workflows_test.ts checks both.
         stages:
           - clusters network servers http conformance
+          - shards
           - simulated seeds sim sim-replicas
           - apps client contract manual python rust
           - sim-impaired unit scaling install node types docs publish format lint

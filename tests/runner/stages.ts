@@ -37,7 +37,7 @@ export interface Stage {
   readonly isSlow?: boolean | undefined;
   /** Test files that share one further module, because they would disturb the others. */
   readonly apart?: RegExp;
-  /** Whether it measures time, so that no other stage can run. */
+  /** Whether it measures time or needs all cores, so that no other stage can run. */
   readonly alone?: true;
   /** Without this program, the stage says so and is skipped. */
   readonly needs?: Program;
@@ -76,6 +76,8 @@ const CONTRACT = ["tests/contract"];
 const HTTP = ["tests/http"];
 /** Most of these run in the simulator, and in the long run also with processes. */
 const CLUSTERS = ["tests/cluster"];
+/** Nodes with many threads. Beside other stages, two cores let them miss their heartbeats. */
+const SHARDS = ["tests/shards"];
 /** Clusters in Linux network namespaces, whose packets are dropped. */
 const NETWORK = ["tests/network/scenarios"];
 const INSTALL = ["tests/install"];
@@ -167,6 +169,7 @@ export function stages(isLong: boolean): Stage[] {
     check("publish", "publish", "--dry-run", "--allow-dirty", "--no-check"),
     check("format", "fmt", "--check"),
     check("lint", "lint"),
+    { ...tests("shards", 1, SHARDS), alone: true },
     ...(isLong
       ? [
         { ...tests("long", 1, LONG), alone: true, minutesMax: 120 } as const,

@@ -1,12 +1,12 @@
 /** Nodes with different numbers of shards, and the steps of `docs/operations.md#add-cores`. */
 
 import assert from "node:assert/strict";
+import { Load } from "../cluster/load.ts";
+import { send } from "../cluster/send.ts";
 import { ctl, ctlJson } from "../ctl/ctl.ts";
 import { withOperatedCluster } from "../ctl/ctl_case.ts";
 import { eventually } from "../http/expect.ts";
 import { startServer } from "../server.ts";
-import { Load } from "./load.ts";
-import { send } from "./send.ts";
 
 const TOO_FEW = /Raft groups run on only 1 of this node's 5 cores instead of 2/;
 
