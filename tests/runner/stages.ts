@@ -128,6 +128,7 @@ export function stages(isLong: boolean): Stage[] {
   const seeds = isLong ? ["--seeds", "300", "--jobs", "2"] : ["--seeds", "7"];
   const placed = isLong ? ["--seeds", "100", "--jobs", "2"] : ["--seeds", "2"];
   const conformance = isLong ? [] : ["--quick"];
+  const withShards = program("conformance-shards", "tests/conformance/run.ts", "--only", "2,5,8");
   const slow = isLong && { minutesMax: 120 };
   // In the long run, each file starts servers, and they would need too much memory together.
   const shared = (stage: Stage) => isLong ? stage : { ...stage, modules: stage.jobs };
@@ -154,7 +155,7 @@ export function stages(isLong: boolean): Stage[] {
     { ...shared(tests("rust", 1, RUST)), needs: "Rust 1.88" },
     program("conformance", "tests/conformance/run.ts", ...conformance),
     // The long run has this set-up among all others.
-    ...isLong ? [] : [program("conformance-shards", "tests/conformance/run.ts", "--only", "2,5,8")],
+    ...isLong ? [] : [{ ...withShards, alone: true } as const],
     ...bySpeed({ ...tests("unit", 2, UNITS), modules: 2 }),
     check("types", "check", "--quiet", "--config", TESTS_CONFIG, "."),
     // Without invariants, whose steps would count.
