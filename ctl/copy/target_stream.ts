@@ -216,12 +216,12 @@ function asChange(error: unknown): never {
   throw new Changed(message, { cause: error });
 }
 
-/** Stores the cursors of subscriptions or the lineage in a stream, and changes nothing else. */
+/** Changes the given parts of a stream's state, and nothing else. */
 export async function storeState(
   target: Target,
   name: string,
   present: CapturedStream,
-  step: Pick<CopyStep, "cursors" | "lineage" | "live" | "shared">,
+  step: Pick<Partial<CopyStep>, "closed" | "cursors" | "lineage" | "live" | "progress" | "shared">,
 ): Promise<void> {
   const { progress = "none", note = "" } = present;
   await new TargetStream(target, name, present, false).step(NO_MESSAGES, {
@@ -244,10 +244,9 @@ export async function deleteIfUnchanged(
   if (!present.closed) {
     // Also mark the stream as closed in its stored progress. Otherwise, a retry would conclude that
     // somebody else has closed it.
-    const known = progressOf(present), { note = "" } = present;
+    const known = progressOf(present);
     const progress = known ? formatProgress({ ...known, closed: true }) : "none";
-    const step = { progress, note, closed: true, shared: present.copied_ms !== present.written_ms };
-    await new TargetStream(target, name, present, false).step(NO_MESSAGES, step).catch((error) => {
+    await storeState(target, name, present, { progress, closed: true }).catch((error) => {
       // A full target rejects the step, so fall back to `If-Match`. That misses a newly scheduled
       // message, but a full target accepts none.
       unless("memory_full", "bucket_full", "overloaded")(error);
