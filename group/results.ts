@@ -153,8 +153,13 @@ export function readState(
     return { ok: "moved", target: found.moved, token: found.token, linked: found.linked };
   }
   if (input !== undefined) {
-    const { position, owner } = state.positionIn(key, input) ?? {};
-    const facts = { ...found.facts, input: position, ...owner && { inputOwner: owner } };
+    const { position, owner, recovery } = state.positionIn(key, input) ?? {};
+    const facts = {
+      ...found.facts,
+      input: position,
+      ...owner && { inputOwner: owner },
+      ...recovery && { inputRecovery: recovery },
+    };
     return { plan: { ...withoutBytes(found), facts } };
   }
   return { plan: omitBytes && found.cold === undefined ? withoutBytes(found) : found };

@@ -46,6 +46,8 @@ export interface LineageSegment {
   readonly incarnation: string;
   readonly shift: number;
   readonly to: number;
+  /** The id of the recovery that has drawn `shift`. Older releases leave it out. */
+  readonly recovery?: string | undefined;
 }
 
 /** The last accepted request of a producer. */
@@ -114,6 +116,7 @@ export interface WorkState {
     readonly input: string;
     readonly position: string;
     readonly owner?: string | undefined;
+    readonly recovery?: string | undefined;
   }[];
   readonly cursors: readonly CopiedCursor[];
 }

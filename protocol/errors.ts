@@ -128,7 +128,8 @@ const TABLE = {
   invalid_input: refused(
     400,
     "Stream-Input is not valid: send the path of the other stream, the position that this stream " +
-      "has for it (-1 for none), and the new one as OFFSET~INCARNATION; an owner is /ID or BUCKET/ID",
+      "has for it (-1 for none), and the new one as OFFSET~INCARNATION; an owner is /ID or BUCKET/ID, " +
+      "and Stream-Input-Recovery has an id or - for each position",
   ),
   invalid_fork: refused(400, "a fork header is missing or not valid"),
   empty_body: refused(

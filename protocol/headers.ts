@@ -104,6 +104,8 @@ export const STREAM_TRUNCATED_OFFSET = "stream-truncated-offset";
 export const STREAM_INPUT = "stream-input";
 /** The subscription that the position in `Stream-Input` belongs to. In responses, `-` for none. */
 export const STREAM_INPUT_OWNER = "stream-input-owner";
+/** For each position in `Stream-Input`, the id of the recovery that it is from, or `-`. */
+export const STREAM_INPUT_RECOVERY = "stream-input-recovery";
 
 /** When an append should appear in its stream, as an RFC 3339 time. The response confirms it. */
 export const STREAM_DELIVER_AT = "stream-deliver-at";
@@ -155,6 +157,7 @@ export const EXPOSED_HEADERS: readonly string[] = [
   STREAM_TRUNCATED_OFFSET,
   STREAM_INPUT,
   STREAM_INPUT_OWNER,
+  STREAM_INPUT_RECOVERY,
   STREAM_DELIVER_AT,
   STREAM_MESSAGE_ID,
   STREAM_FOLD_ERROR,
@@ -201,6 +204,7 @@ export const ALLOWED_REQUEST_HEADERS: readonly string[] = [
   STREAM_INCARNATION,
   STREAM_INPUT,
   STREAM_INPUT_OWNER,
+  STREAM_INPUT_RECOVERY,
   STREAM_DELIVER_AT,
   STREAM_DELAY,
   STREAM_MESSAGE_KEY,

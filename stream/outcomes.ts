@@ -42,6 +42,8 @@ export interface StreamFacts {
   readonly input?: string;
   /** The subscription that last advanced the position in the field `input`, if known. */
   readonly inputOwner?: string;
+  /** The id of the recovery that this position is from, if known. */
+  readonly inputRecovery?: string;
   /** The retention limits of the stream, or else of its bucket. */
   readonly retention?: Retention;
   /** Only for a fork: the key of its source, and the position where it branches off. */
@@ -223,6 +225,8 @@ export interface OfferedStream {
   readonly replay?: boolean | undefined;
   /** If some of the offered events were copied: the streams they were first appended to. */
   readonly lineage?: readonly Ancestor[] | undefined;
+  /** The id of the recovery that `tail` is from, if the stream is older than that. */
+  readonly recovery?: string | undefined;
   /** The error of the last failed attempt at the stream's next event. */
   readonly error?: string | undefined;
 }

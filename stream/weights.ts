@@ -47,7 +47,9 @@ function weighRare(rare: RareParts): number {
   if (rare.beforeDeliveries !== undefined) bytes += ENTRY_BYTES;
   if (rare.copy !== undefined) {
     bytes += PART_BYTES + textBytes(rare.copy.note);
-    for (const { incarnation } of rare.copy.lineage) bytes += ENTRY_BYTES + textBytes(incarnation);
+    for (const { incarnation, recovery } of rare.copy.lineage) {
+      bytes += ENTRY_BYTES + textBytes(incarnation) + textBytes(recovery);
+    }
   }
   if (fork !== undefined) bytes += FORK_BYTES;
   if (retention !== undefined) bytes += PART_BYTES;

@@ -21,6 +21,8 @@ export interface ClaimedStream {
   readonly incarnation?: string;
   /** Where the events of a restored or copied stream come from. */
   readonly lineage?: Lineage;
+  /** The id of the recovery that `tail_offset` is from, if the stream is older than that. */
+  readonly recovery?: string;
   /** 2 if the first event has failed once. Only with `concurrency`. */
   readonly attempt?: number;
   /** How often the first event has lost its worker. Older servers leave it out. */

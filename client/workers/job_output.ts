@@ -15,7 +15,7 @@ import type { Output } from "./handler.ts";
 import { originalOffset } from "./lineage.ts";
 import {
   checkPermission,
-  NO_POSITION,
+  hasPosition,
   removeIfUnused,
   storeResults,
   type Target,
@@ -24,8 +24,9 @@ import {
 import { checkSkip, type Coverage, formatOwner, parseOwner } from "./output_owner.ts";
 import {
   finishedOffset,
+  type Input,
   needsRecords,
-  offsetToStore,
+  positionToStore,
   readRecords,
   type Records,
   sinceOffset,
@@ -116,7 +117,7 @@ export class JobOutput {
     if (!this.#target) {
       // If the output was deleted during the call, this saves its results even in a shutdown.
       const reopened = await this.#find(cutoff ?? lost);
-      if (reopened.position === NO_POSITION) {
+      if (!hasPosition(reopened)) {
         this.#target = await this.#storeIn(reopened, results, end);
       }
     }
@@ -132,22 +133,22 @@ export class JobOutput {
   async #storeIn(target: Target, results: Results, end: string): Promise<Target | undefined> {
     const { held, worker } = this.#claim;
     const owner = formatOwner({ bucket: "", id: held.subscription, since: this.#since });
-    const step = {
-      position: `${offsetToStore(this.#records, end)}~${this.#job.incarnation}`,
-      owner,
-    };
+    const step = { position: positionToStore(this.#claimed, end), owner };
     const storing = storeResults(target, step, bodyFor(target, results), worker?.cutoff);
     return await ignoreErrors(["input_mismatch", "stream_not_found"], storing);
   }
 
+  get #claimed(): Input {
+    return { ...this.#pending, incarnation: this.#job.incarnation, records: this.#records };
+  }
+
   /** @param next the offset of the first waiting event */
   async #coverageOf(target: Target, next: string): Promise<Coverage> {
-    const claimed = { ...this.#pending, incarnation: this.#job.incarnation };
-    if (!this.#records && needsRecords(claimed, target.position, next)) {
+    if (!this.#records && needsRecords(this.#claimed, target.position, next)) {
       const records = await readRecords(this.#input, this.#claim.stopping);
-      if (records?.incarnation === claimed.incarnation) this.#records = records;
+      if (records?.incarnation === this.#job.incarnation) this.#records = records;
     }
-    const stream = { ...claimed, records: this.#records };
+    const stream = this.#claimed;
     const end = finishedOffset(stream, target.position, next);
     if (end === undefined) {
       throw new UrsulaError(
@@ -172,7 +173,7 @@ export class JobOutput {
     const { retry, attempt, last_error } = this.#pending;
     const isFirstAttempt = attempt === 1 && !retry && !last_error;
     // The copy of an output can be newer than that of the subscription.
-    const isCopied = !position.endsWith(`~${this.#job.incarnation}`);
+    const isCopied = position.incarnation !== this.#job.incarnation;
     if (!otherOwner && (isCopied || !isFirstAttempt)) return;
     const why = otherOwner
       ? "a deleted subscription has stored them"
@@ -199,10 +200,10 @@ export class JobOutput {
   async #findRetry(offset: string, signal: AbortSignal): Promise<Target> {
     const original = originalOffset(this.#pending.lineage, offset);
     const target = await this.#findUnder(`/${original}`, signal);
-    if (original === offset || target.position !== NO_POSITION) return target;
+    if (original === offset || hasPosition(target)) return target;
     // Workers up to 0.7.0 use the present offset.
     const older = await this.#findUnder(`/${offset}`, signal);
-    return older.position === NO_POSITION ? target : older;
+    return hasPosition(older) ? older : target;
   }
 
   #findUnder(suffix: string, signal: AbortSignal): Promise<Target> {

@@ -44,6 +44,7 @@ export interface Present {
   readonly incarnation: string | undefined;
   readonly tail_offset: string;
   readonly lineage?: Lineage;
+  readonly recovery?: string | undefined;
 }
 
 /**
@@ -76,6 +77,14 @@ export function entryAt(lineage: Lineage, start: number): LineageEntry | undefin
 /** Returns the number of the recovery that an offset belongs to, or 0. */
 export function eraOf(offset: string | number): number {
   return Math.floor(Number(offset) / ERA_BYTES);
+}
+
+/** Whether two records are known to be from different recoveries. Older releases store no ids. */
+export function areRecoveriesDistinct(
+  one: { readonly recovery?: string | undefined },
+  other: { readonly recovery?: string | undefined },
+): boolean {
+  return !!one.recovery && !!other.recovery && one.recovery !== other.recovery;
 }
 
 /** Whether one Raft log has created both incarnations, in this order. Each is `LOG.INDEX`. */

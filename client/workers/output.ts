@@ -15,9 +15,7 @@ import type { ServerRequest } from "../transport/request.ts";
 import type { Cancellation } from "./cancellation.ts";
 import { destinationOf } from "./destination.ts";
 import type { Output } from "./handler.ts";
-
-/** The position of an input that has no answers in an output. */
-export const NO_POSITION = "-1";
+import type { Position } from "./position.ts";
 
 /** The stream with the answers to the events of another one. */
 export interface Target {
@@ -28,8 +26,10 @@ export interface Target {
   readonly key: string;
   readonly json: Stream["json"];
   readonly contentType: string;
-  /** The position after the last event with an answer: `OFFSET~INCARNATION`, or `-1`. */
-  readonly position: string;
+  /** The position after the last event with an answer. */
+  readonly position: Position;
+  /** Whether the server knows `Stream-Input-Recovery`. */
+  readonly storesRecoveries: boolean;
   /** The subscription of the position; "" if it has none, undefined if the server stores no owners. */
   readonly owner: string | undefined;
   readonly isClosed: boolean;
@@ -83,8 +83,8 @@ export async function targetOf(
     key = pathsOf(`_remote/${origin}${suffix}`).flat;
     response = await head();
   }
-  const position = response.header("stream-input");
-  if (!position) {
+  const [offset, incarnation = ""] = response.header("stream-input")?.split("~") ?? [];
+  if (!offset) {
     throw new UrsulaError(
       "upgrade_unfinished",
       "an older server can't remember what has an answer",
@@ -92,7 +92,12 @@ export async function targetOf(
   }
   const { contentType } = response, isClosed = response.has("stream-closed");
   const owner = response.header("stream-input-owner")?.replace(/^-$/, "");
-  return { connection, name, path, key, json, contentType, position, owner, isClosed, created };
+  const recovery = response.header("stream-input-recovery")?.replace(/^-$/, "");
+  return {
+    ...{ connection, name, path, key, json, contentType, owner, isClosed, created },
+    position: { offset, incarnation, recovery },
+    storesRecoveries: recovery !== undefined,
+  };
 }
 
 /** Sends an append that stores nothing. The server checks permissions and room before its incarnation. */
@@ -155,21 +160,34 @@ export async function deleteIncarnation(
  */
 export async function storeResults(
   target: Target,
-  { position, owner }: { readonly position: string; readonly owner: string },
+  { position, owner }: { readonly position: Position; readonly owner: string },
   body: Body | undefined,
   signal: AbortSignal | undefined,
 ): Promise<Target> {
-  const { connection, path, key, contentType } = target;
+  const { connection, path, key, contentType } = target, ends = [target.position, position];
+  const hasRecovery = target.storesRecoveries && ends.some(({ recovery }) => recovery);
   await connection.send(path, {
     method: "POST",
     headers: {
       [CONTENT_TYPE]: contentType,
-      "stream-input": `${key} ${target.position} ${position}`,
-      // An older server would refuse the header in a browser.
+      "stream-input": [key, ...ends.map(formatPosition)].join(" "),
+      // An older server would refuse these headers in a browser.
       "stream-input-owner": target.owner === undefined ? undefined : owner,
+      "stream-input-recovery": hasRecovery
+        ? ends.map(({ recovery }) => recovery || "-").join(" ")
+        : undefined,
     },
     body,
     signal,
   });
   return { ...target, position, created: undefined };
+}
+
+/** Whether an output has a position for its input. */
+export function hasPosition({ position }: Target): boolean {
+  return position.incarnation !== "";
+}
+
+function formatPosition({ offset, incarnation }: Position): string {
+  return incarnation ? `${offset}~${incarnation}` : offset;
 }

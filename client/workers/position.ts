@@ -5,6 +5,8 @@
  * record says how many events they share. Without one, the waiting events may only run if the origin
  * is older than they are.
  *
+ * _Twins_ are recoveries that have drawn the same era. Only their ids tell their origins apart.
+ *
  * @module
  */
 
@@ -13,6 +15,7 @@ import { findPathBelow } from "../encoding/path.ts";
 import { ignoreErrors } from "../errors.ts";
 import type { StreamRef } from "../resources/stream_ref.ts";
 import {
+  areRecoveriesDistinct,
   entryAt,
   ERA_BYTES,
   eraOf,
@@ -26,6 +29,14 @@ interface Segment {
   readonly incarnation: string;
   readonly shift: number;
   readonly to: number;
+  readonly recovery?: string | undefined;
+}
+
+/** Up to where an output has results. The incarnation is empty if it has none. */
+export interface Position {
+  readonly offset: string;
+  readonly incarnation: string;
+  readonly recovery?: string | undefined;
 }
 
 /** All records of a stream. A claim only has those of copied events that are still waiting. */
@@ -39,7 +50,7 @@ export interface Records {
 }
 
 /** A claimed stream, with its records if {@linkcode needsRecords} says so. */
-interface Input extends Present {
+export interface Input extends Present {
   readonly records?: Records | undefined;
 }
 
@@ -55,20 +66,26 @@ export async function readRecords(
 }
 
 /**
- * Returns the offset to store for the end of an event. At a cut, that is the one in the earlier era,
- * because a stream keeps no record of an era in which it got no events.
+ * Returns the position to store for the end of an event. At a cut, that is the one in the earlier
+ * era, because a stream keeps no record of an era in which it got no events.
  */
-export function offsetToStore(records: Records | undefined, end: string): string {
-  const eras = records?.offsets ?? [];
+export function positionToStore(stream: Input, end: string): Position {
+  const { incarnation = "", tail_offset, records } = stream, eras = records?.offsets ?? [];
   const cut = eras.find(({ to }, i) => Number(end) - to === eras[i + 1]?.shift);
-  return cut ? toOffset(cut.shift + cut.to) : end;
+  const offset = cut ? toOffset(cut.shift + cut.to) : end;
+  const era = eraOf(offset) === eraOf(tail_offset)
+    ? stream
+    : eras.find(({ shift }) => eraOf(shift) === eraOf(offset));
+  return { offset, incarnation, recovery: era?.recovery };
 }
 
 /** Whether a claim lacks the records to place a position, or to store one at a cut. */
-export function needsRecords(stream: Present, position: string, next: string): boolean {
-  const [offset = "", incarnation] = position.split("~");
+export function needsRecords(stream: Present, position: Position, next: string): boolean {
+  const { incarnation, recovery } = position;
   if (eraOf(next) !== eraOf(stream.tail_offset)) return true;
-  if (!incarnation || isInClaim(stream, incarnation, offset, next)) return false;
+  // The lineage in a claim has no ids of recoveries.
+  if (recovery && (recovery !== stream.recovery || stream.lineage)) return true;
+  if (!incarnation || isInClaim(stream, position, next)) return false;
   // If even its first event is new, a stream shares nothing with another incarnation.
   return Number(next) % ERA_BYTES > 0 || !isNewTo(stream, incarnation, next);
 }
@@ -77,31 +94,34 @@ export function needsRecords(stream: Present, position: string, next: string): b
  * Returns up to where the events of a stream have results: "" if none have, and undefined if that is
  * unknown for the event at `next`.
  */
-export function finishedOffset(stream: Input, position: string, next: string): string | undefined {
-  const [offset = "", incarnation] = position.split("~"), { records } = stream;
-  if (!incarnation) return "";
-  // Two recoveries have drawn the same era, or a disk was rolled back.
-  if (records && isBeyondTail(records, incarnation, offset)) return undefined;
-  const recorded = records && recordedOffset(records, incarnation, offset);
+export function finishedOffset(
+  stream: Input,
+  position: Position,
+  next: string,
+): string | undefined {
+  if (!position.incarnation) return "";
+  if (isBeyondTail(stream, position)) return undefined;
+  const recorded = recordedOffset(stream, position);
   if (recorded) return recorded;
-  const claimed = presentOffset(stream, incarnation, offset);
-  if (isInClaim(stream, incarnation, offset, next)) return claimed;
-  if (mayCover(stream, incarnation, offset, next)) return undefined;
+  const claimed = presentOffset(stream, position.incarnation, position.offset);
+  if (isInClaim(stream, position, next) && !hasTwin(stream, position)) return claimed;
+  if (mayCover(stream, position, next)) return undefined;
   return claimed < next ? claimed : next;
 }
 
 /** Returns where an output's results begin, given that offset in the incarnation of its position. */
-export function sinceOffset(stream: Input, position: string, since: string): string {
-  const [, incarnation = ""] = position.split("~"), { records } = stream;
-  return presentOffset(stream, incarnation, since) ||
-    since && records && recordedOffset(records, incarnation, since) || "";
+export function sinceOffset(stream: Input, position: Position, since: string): string {
+  if (!since) return "";
+  const recovery = eraOf(since) === eraOf(position.offset) ? position.recovery : undefined;
+  const start = { ...position, offset: since, recovery };
+  const claimed = hasTwin(stream, start) ? "" : presentOffset(stream, start.incarnation, since);
+  return claimed || recordedOffset(stream, start) || "";
 }
 
 /** Whether a position of an unrecorded origin can stand for the event at `next`. */
-function mayCover(stream: Input, incarnation: string, offset: string, next: string): boolean {
-  if (isNewTo(stream, incarnation, next) || isOlder(stream, incarnation, offset, next)) {
-    return false;
-  }
+function mayCover(stream: Input, position: Position, next: string): boolean {
+  const { incarnation, offset } = position;
+  if (isNewTo(stream, incarnation, next) || isOlder(stream, position, next)) return false;
   // An unknown incarnation can be a recreated input, whose position has replaced a higher one.
   const isRelated = [stream, ...stream.lineage ?? [], ...stream.records?.history ?? []]
     .some((known) => known.incarnation === incarnation);
@@ -116,7 +136,7 @@ function isNewTo(stream: Present, incarnation: string, next: string): boolean {
   return incarnation !== stream.incarnation && !entryAt(stream.lineage, Number(next));
 }
 
-function isInClaim(stream: Present, incarnation: string, offset: string, next: string): boolean {
+function isInClaim(stream: Present, { incarnation, offset }: Position, next: string): boolean {
   const { lineage = [], tail_offset } = stream;
   const isOwn = incarnation === stream.incarnation && offset <= tail_offset &&
     [next, tail_offset].map(eraOf).includes(eraOf(offset));
@@ -126,30 +146,38 @@ function isInClaim(stream: Present, incarnation: string, offset: string, next: s
   );
 }
 
-function isBeyondTail(records: Records, incarnation: string, offset: string): boolean {
-  const tail = records.tail_offset;
-  return incarnation === records.incarnation && eraOf(offset) === eraOf(tail) && offset > tail;
+/** A disk was rolled back, or the position is from a twin and has no id. */
+function isBeyondTail({ records }: Input, position: Position): boolean {
+  const { incarnation, offset } = position;
+  return incarnation === records?.incarnation && eraOf(offset) === eraOf(records.tail_offset) &&
+    offset > records.tail_offset && !areRecoveriesDistinct(position, records.offsets.at(-1) ?? {});
 }
 
-/** Translates an offset of `incarnation`. Returns undefined without a record of its era. */
-function recordedOffset(
-  { history, offsets }: Records,
-  incarnation: string,
-  offset: string,
-): string | undefined {
-  const lengths = [...history, ...offsets].flatMap((segment) => {
+/** Returns the records of a position's incarnation and era, including those of twins. */
+function segmentsOf({ records }: Input, { incarnation, offset }: Position): Segment[] {
+  return [...records?.history ?? [], ...records?.offsets ?? []].filter((segment) => {
     const bytes = Number(offset) - segment.shift;
-    const isInEra = bytes >= 0 && eraOf(bytes) <= eraOf(segment.to);
-    return segment.incarnation === incarnation && isInEra ? Math.min(bytes, segment.to) : [];
+    return segment.incarnation === incarnation && bytes >= 0 && eraOf(bytes) <= eraOf(segment.to);
   });
+}
+
+function hasTwin(stream: Input, position: Position): boolean {
+  return segmentsOf(stream, position).some((segment) => areRecoveriesDistinct(segment, position));
+}
+
+/** Translates a position. Returns undefined without a record of its origin. */
+function recordedOffset(stream: Input, position: Position): string | undefined {
+  const lengths = segmentsOf(stream, position)
+    .filter((segment) => !areRecoveriesDistinct(segment, position))
+    .map(({ shift, to }) => Math.min(Number(position.offset) - shift, to));
   if (lengths.length === 0) return undefined;
-  const shared = Math.max(...lengths);
+  const shared = Math.max(...lengths), offsets = stream.records?.offsets ?? [];
   const era = offsets.find(({ to }) => shared < to) ?? offsets.at(-1);
   return toOffset(shared + (era?.shift ?? 0));
 }
 
 /** Whether an origin is known to be older than the event at `next`, so that it never had it. */
-function isOlder(stream: Present, incarnation: string, offset: string, next: string): boolean {
+function isOlder(stream: Present, { incarnation, offset }: Position, next: string): boolean {
   const entry = entryAt(stream.lineage, Number(next));
   const first = entry?.incarnation ?? stream.incarnation ?? "";
   if (incarnation === first) return Number(offset) < Number(next) + (entry?.shift ?? 0);

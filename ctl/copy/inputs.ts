@@ -14,7 +14,7 @@ import { type CapturedStream, type LineageSegment, parseEventId } from "../../pr
 import { CliError } from "../errors.ts";
 import type { CopyJob } from "./job.ts";
 import { lineageAfter } from "./lineage.ts";
-import { areTwins, isInLastEra, isRecorded, type Position, standingOf } from "./positions.ts";
+import { isRecorded, type Position, standingOf } from "./positions.ts";
 import { isUntouched, originOf, progressOf } from "./progress.ts";
 import { unless } from "./remote.ts";
 import { joinRemarks } from "./report.ts";
@@ -36,13 +36,6 @@ const MANUAL = "see docs/reference/jobs.md#output-positions";
 /** Returns the streams that an input can stand for. A real name can end with an offset, too. */
 export function streamsOf(input: string): string[] {
   return [...new Set([input.replace(RETRY, ""), input])];
-}
-
-/** @throws {CliError} if the target's outputs would mistake the source's jobs for their own */
-export function checkReplacedInput(present: CapturedStream, source: SourceDescription): void {
-  if (source.work?.cursors.length && areTwins(present, source)) {
-    throw new CliError(`two recoveries have given it the same offsets; ${MANUAL}`);
-  }
 }
 
 /** The target's inputs of one output. */
@@ -68,11 +61,11 @@ export class Inputs {
   async prepare(): Promise<string | undefined> {
     const { options: { source, target }, rules: { mirrors, visitsTarget } } = this.#job;
     const isMirrored = (name: string): boolean => mirrors && !visitsTarget && source.includes(name);
-    const all = (this.#output.work?.inputs ?? []).flatMap(({ input, position }) => {
+    const all = (this.#output.work?.inputs ?? []).flatMap(({ input, position, recovery }) => {
       const { offset, incarnation = "" } = parseEventId(position);
       return streamsOf(input)
         .filter((name) => isLocalStream(name) && !isMirrored(name))
-        .map((name) => ({ name, incarnation, offset: Number(offset) }));
+        .map((name) => ({ name, incarnation, offset: Number(offset), recovery }));
     });
     let warning: string | undefined;
     const waiting: string[] = [];
@@ -85,9 +78,6 @@ export class Inputs {
         warning ??= this.#warnOnce(`the target's token may not manage its input /${name}`);
       } else if (this.#isAtRisk(name, input, positions)) {
         if (await this.#prepareOne(name, input, positions)) waiting.push(name);
-        if (!source.includes(name) && positions.some((one) => isInLastEra(input, one))) {
-          warning ??= this.#warnOnce(`another recovery may have used the offsets of /${name}`);
-        }
       }
     });
     return joinRemarks(warning, remarkOnWaiting(waiting));
@@ -107,9 +97,7 @@ export class Inputs {
       return false;
     }
     // Looking up a stream in a backup is expensive.
-    const isSettled = (one: Position): boolean =>
-      isRecorded(input, one) && !isInLastEra(input, one);
-    if (!this.#job.rules.isLive && positions.every(isSettled)) return false;
+    if (!this.#job.rules.isLive && positions.every((one) => isRecorded(input, one))) return false;
     const isUnwritten = (one: Position): boolean =>
       one.incarnation === input.incarnation && one.offset > Number(input.tail_offset);
     return hasJobs(input) || positions.some(isUnwritten);
@@ -127,7 +115,9 @@ export class Inputs {
       throw new CliError(`its results are for another version of /${name}, ${why}; ${MANUAL}`);
     };
     const other = await source.describe(name), history = other?.history ?? [];
-    if (other && await this.#collide(input, other)) return refuse("which reuses its offsets");
+    if (other && await this.#collide(input, other)) {
+      return refuse("which has diverged after lost writes");
+    }
     const standings = hasJobs(input) && !this.#isNewerThanResults(input)
       ? positions.map((position) => standingOf(input, history, position))
       : [];
@@ -139,11 +129,10 @@ export class Inputs {
     return waits && !isReplaced;
   }
 
-  /** Whether the two versions of an input can have different jobs at the same offsets. */
+  /** Whether two versions of an input can have different jobs at the same offsets. */
   async #collide(input: CapturedStream, other: SourceDescription): Promise<boolean> {
     const { options: { source }, targetFeed } = this.#job;
-    return areTwins(input, other) ||
-      await lossIn(input, other, () => targetFeed.logs()) === "diverged" ||
+    return await lossIn(input, other, () => targetFeed.logs()) === "diverged" ||
       await lossIn(other, input, async () => await source.logs?.()) === "diverged";
   }
 

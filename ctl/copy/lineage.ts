@@ -5,7 +5,7 @@
  */
 
 import type { LineageSegment } from "../../protocol/mod.ts";
-import { commonLength } from "./plan.ts";
+import { commonLength, haveSameOrigin } from "./plan.ts";
 
 /** Keeps repeated restores from filling a lineage, whose length the server limits. */
 const REMEMBERED_MAX = 16;
@@ -21,9 +21,8 @@ export function lineageAfter(
   const shared = commonLength(history, other) ?? 0, lineage = [...history];
   const unknown = other
     .map((segment) => ({ ...segment, to: Math.min(segment.to, shared) }))
-    .filter(({ incarnation, shift, to }) =>
-      to > 0 &&
-      !history.some((one) => one.incarnation === incarnation && one.shift === shift && one.to >= to)
+    .filter((segment) =>
+      segment.to > 0 && !history.some((one) => haveSameOrigin(one, segment) && one.to >= segment.to)
     );
   for (const segment of unknown.slice(-REMEMBERED_MAX)) {
     const { to } = segment, around = lineage.find((one) => one.to >= to);

@@ -4,6 +4,7 @@
  * @module
  */
 
+import { areRecoveriesDistinct } from "../../client/workers/lineage.ts";
 import { type CapturedStream, formatOffset, type LineageSegment } from "../../protocol/mod.ts";
 import {
   acceptedMsOf,
@@ -56,6 +57,7 @@ export function planFor(
   const progress = progressOf(present), isOwn = progress?.origin === origin;
   const isCopy = progress?.incarnation === source.incarnation && (isOwn || isExact);
   if (isCopy && isUntouched(present, progress)) {
+    if (isFromOtherRecovery(present, source, progress)) throw lostMessages();
     return continuing(source, present, relocated(source, present, progress));
   }
 
@@ -168,9 +170,28 @@ export function commonLength(
   if (one[0] === undefined || one[0].incarnation !== other[0]?.incarnation) return undefined;
   for (let length = 0;;) {
     const [a, b] = [one, other].map((history) => history.find(({ to }) => to > length));
-    if (!a || !b || a.incarnation !== b.incarnation || a.shift !== b.shift) return length;
+    if (!a || !b || !haveSameOrigin(a, b)) return length;
     length = Math.min(a.to, b.to);
   }
+}
+
+/** Whether two segments are of one incarnation, in the same recovery. */
+export function haveSameOrigin(one: LineageSegment, other: LineageSegment): boolean {
+  return one.incarnation === other.incarnation && one.shift === other.shift &&
+    !areRecoveriesDistinct(one, other);
+}
+
+/**
+ * Whether a copy has got messages from a recovery of its original that this version of it lacks.
+ * The offset in the copy's progress then says nothing about this version.
+ */
+function isFromOtherRecovery(
+  { history = [] }: SourceDescription,
+  original: SourceDescription,
+  { incarnation, tail }: Progress,
+): boolean {
+  return history.some((segment) => segment.incarnation === incarnation && segment.recovery) &&
+    (commonLength(history, original.history ?? []) ?? tail) < tail;
 }
 
 /**
@@ -180,6 +201,7 @@ export function commonLength(
 function copiedLength(copy: SourceDescription, original: SourceDescription): number | undefined {
   const progress = progressOf(copy);
   if (progress?.incarnation !== original.incarnation) return undefined;
+  if (isFromOtherRecovery(copy, original, progress)) return undefined;
   const shift = Number(progress.offset) + progress.skip - progress.tail;
   const kept = original.offsets?.findLast((segment) => segment.shift <= shift);
   return original.offsets && Math.min(progress.tail, kept?.to ?? 0);

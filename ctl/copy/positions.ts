@@ -5,15 +5,20 @@
  * @module
  */
 
-import { ERA_BYTES, eraOf, isCreatedBefore } from "../../client/workers/lineage.ts";
+import {
+  areRecoveriesDistinct,
+  ERA_BYTES,
+  eraOf,
+  isCreatedBefore,
+} from "../../client/workers/lineage.ts";
 import type { CapturedStream, LineageSegment } from "../../protocol/mod.ts";
 import { commonLength } from "./plan.ts";
-import type { SourceDescription } from "./source.ts";
 
 /** Up to where an output has results for an input. */
 export interface Position {
   readonly incarnation: string;
   readonly offset: number;
+  readonly recovery?: string | undefined;
 }
 
 /**
@@ -41,27 +46,16 @@ export function standingOf(
 }
 
 /** Whether an input's own history says which of its events a position stands for. */
-export function isRecorded(input: CapturedStream, { incarnation, offset }: Position): boolean {
+export function isRecorded(input: CapturedStream, position: Position): boolean {
+  const { incarnation, offset } = position;
   const reach = Math.min(offset % ERA_BYTES, input.tail_position);
   return predates(incarnation, input) ||
     input.history.some((one) =>
-      one.incarnation === incarnation && eraOf(one.shift) === eraOf(offset) && one.to >= reach
+      one.incarnation === incarnation && eraOf(one.shift) === eraOf(offset) && one.to >= reach &&
+      !areRecoveriesDistinct(one, position)
     );
 }
 
 function predates(incarnation: string, { history }: CapturedStream): boolean {
   return isCreatedBefore(incarnation, history[0]?.incarnation ?? "");
-}
-
-/** Whether a position has one of the offsets that the last recovery has drawn for an input. */
-export function isInLastEra(input: CapturedStream, { incarnation, offset }: Position): boolean {
-  return incarnation === input.incarnation && eraOf(offset) > 0 &&
-    eraOf(offset) === eraOf(input.tail_offset);
-}
-
-/** Whether streams of two clusters were recovered from one, and have drawn the same offsets. */
-export function areTwins(input: CapturedStream, other: SourceDescription): boolean {
-  const end = { incarnation: other.incarnation, offset: Number(other.tail_offset) };
-  // A recovery leaves the offsets of a closed stream as they are.
-  return isInLastEra(input, end) && !input.closed && !other.closed;
 }

@@ -5,6 +5,7 @@
  * @module
  */
 
+import { areRecoveriesDistinct } from "../../client/workers/lineage.ts";
 import { streamsOf } from "./inputs.ts";
 import type { CopyJob } from "./job.ts";
 import type { StreamSelection } from "./stream_selection.ts";
@@ -24,10 +25,11 @@ export async function inputsLostWith(
   name: string,
   { work }: SourceDescription,
 ): Promise<string[]> {
-  const kept = new Map(work?.inputs.map(({ input, position }) => [input, position]));
-  const lost = (await target.inputsOf(name)).filter(({ input, position }) =>
-    kept.get(input) !== position
-  );
+  const kept = new Map(work?.inputs.map((one) => [one.input, one]));
+  const lost = (await target.inputsOf(name)).filter((one) => {
+    const other = kept.get(one.input);
+    return other?.position !== one.position || areRecoveriesDistinct(one, other);
+  });
   return [...new Set(lost.flatMap(({ input }) => streamsOf(input)))];
 }
 

@@ -32,6 +32,7 @@ import {
   respondFailure,
   respondJson,
 } from "../reply.ts";
+import { isRecoveryId } from "../streams/stream_input.ts";
 import { contentTypeProblem, isMediaType } from "../streams/write_request.ts";
 import { refusalFor } from "../subscriptions/rights.ts";
 import type { CopiesContext } from "./context.ts";
@@ -52,7 +53,7 @@ const TIME_MS_MAX = 8.64e15;
 const LINE_FEED = 0x0a;
 /** The characters that are valid in a header value. */
 const HEADER_TEXT = /^[\t -~\x80-\xff]*$/;
-const SHOWN_IN_HEADERS = new Set(["seq", "position", "incarnation"]);
+const SHOWN_IN_HEADERS = new Set(["seq", "position", "owner", "incarnation"]);
 
 /** `GET …/copy-state`: returns the state of a stream that is copied along with its messages. */
 export async function readState(
@@ -166,7 +167,7 @@ function checkValue(name: string, value: unknown): unknown {
     ? name === "body" || value.length <= lengthMax && value.isWellFormed() &&
         (!SHOWN_IN_HEADERS.has(name) || HEADER_TEXT.test(value))
     : !(name.endsWith("_ms") || name === "index") || Math.abs(Number(value)) <= TIME_MS_MAX;
-  if (!isValid) throw new RangeError(name);
+  if (!isValid || name === "recovery" && !isRecoveryId(`${value}`)) throw new RangeError(name);
   return value;
 }
 

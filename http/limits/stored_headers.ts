@@ -14,6 +14,7 @@ import {
   STREAM_DELIVER_AT,
   STREAM_INPUT,
   STREAM_INPUT_OWNER,
+  STREAM_INPUT_RECOVERY,
   STREAM_MESSAGE_KEY,
   STREAM_SEQ,
 } from "../../protocol/mod.ts";
@@ -38,7 +39,8 @@ export function canOnlyClose(exchange: Exchange): boolean {
 export function inputBytesOf({ request: { headers } }: Exchange): number {
   const input = headers.get(STREAM_INPUT);
   if (input === null) return 0;
-  return INPUT_OVERHEAD_BYTES + input.length + (headers.get(STREAM_INPUT_OWNER)?.length ?? 0);
+  return INPUT_OVERHEAD_BYTES + input.length + (headers.get(STREAM_INPUT_OWNER)?.length ?? 0) +
+    (headers.get(STREAM_INPUT_RECOVERY)?.length ?? 0);
 }
 
 /**

@@ -149,6 +149,7 @@ function commandOf(
     input,
     later,
     inputOwner,
+    inputRecovery: params.inputRecovery,
   };
 }
 

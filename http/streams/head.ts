@@ -11,6 +11,7 @@ import {
   STREAM_FIRST_OFFSET,
   STREAM_INPUT,
   STREAM_INPUT_OWNER,
+  STREAM_INPUT_RECOVERY,
   STREAM_SEQ,
   STREAM_SNAPSHOT_OFFSET,
   STREAM_TRUNCATED_OFFSET,
@@ -163,6 +164,7 @@ function headHeaders({ facts, snapshot }: ReadPlan): HeaderMap {
   if (facts.input !== undefined) {
     headers[STREAM_INPUT] = facts.input;
     headers[STREAM_INPUT_OWNER] = facts.inputOwner ?? "-";
+    headers[STREAM_INPUT_RECOVERY] = facts.inputRecovery ?? "-";
   }
   return headers;
 }

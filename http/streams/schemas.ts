@@ -206,6 +206,7 @@ const METADATA: readonly Parameter[] = [
   header("Stream-Seq", text("The last value that was accepted.")),
   header("Stream-Input", text("With `input`: how far that stream has been processed.")),
   header("Stream-Input-Owner", text("With `input`: the subscription that has done that, or `-`.")),
+  header("Stream-Input-Recovery", text("With `input`: the recovery that this is from, or `-`.")),
   ETAG,
 ];
 
@@ -287,6 +288,10 @@ export const APPEND_TO_STREAM: Description = {
       text(
         "With `Stream-Input`: the worker's subscription, as `/ID` or `BUCKET/ID`, and optionally `/OFFSET`.",
       ),
+    ),
+    header(
+      "Stream-Input-Recovery",
+      text("With `Stream-Input`: for each of its two positions, the id of its recovery, or `-`."),
     ),
     ...WRITE,
   ],

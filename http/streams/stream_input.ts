@@ -18,6 +18,18 @@ export function isInputOwner(text: string): boolean {
   return OWNER.test(text);
 }
 
+/** Whether a text can be the id of a recovery. */
+export function isRecoveryId(text: string): boolean {
+  return /^[0-9a-z]{1,16}$/.test(text);
+}
+
+/** Parses the `Stream-Input-Recovery` header. Returns undefined if it is missing or isn't valid. */
+export function parseInputRecovery(text: string | undefined): AppendStream["inputRecovery"] {
+  const ids = text?.split(" ").map((id) => id === "-" ? undefined : id);
+  const isValid = ids?.length === 2 && ids.every((id) => id === undefined || isRecoveryId(id));
+  return isValid ? { from: ids[0], to: ids[1] } : undefined;
+}
+
 /** Parses a position, and returns it in canonical form so that it can be compared as text. */
 function parsePosition(text: string): string | undefined {
   const { offset, incarnation } = parseEventId(text);
@@ -38,13 +50,17 @@ export function parseInputPath(text: string): StreamKey | undefined {
  * Parses the `Stream-Input` header: the path of an input stream, followed by the writer's old and
  * new position in that stream. Returns undefined if it isn't valid.
  */
-export function parseInput(text: string): AppendStream["input"] {
+export function parseInput(
+  text: string,
+  recovery?: AppendStream["inputRecovery"],
+): AppendStream["input"] {
   const [path = "", old = "", next = "", ...others] = text.split(" ");
   const input = parseInputPath(path);
   const from = old === NONE ? old : parsePosition(old);
   const to = parsePosition(next);
   if (input === undefined || from === undefined || to === undefined) return undefined;
-  return others.length > 0 || isBack(from, to) ? undefined : { input, from, to };
+  const leavesRecovery = recovery?.from !== undefined && recovery.from !== recovery.to;
+  return others.length > 0 || !leavesRecovery && isBack(from, to) ? undefined : { input, from, to };
 }
 
 /**

@@ -20,6 +20,7 @@ import {
   STREAM_INCARNATION,
   STREAM_INPUT,
   STREAM_INPUT_OWNER,
+  STREAM_INPUT_RECOVERY,
   STREAM_MESSAGE_KEY,
   STREAM_SEQ,
 } from "../../protocol/mod.ts";
@@ -41,7 +42,7 @@ import {
 import { type Reply, type RequestProblem, respondError } from "../reply.ts";
 import type { HttpHeaders } from "../request.ts";
 import { explainJson, markLength } from "./json_cause.ts";
-import { isInputOwner, parseInput } from "./stream_input.ts";
+import { isInputOwner, parseInput, parseInputRecovery } from "./stream_input.ts";
 
 /** Maximum length of `Content-Type` in bytes. It is stored and sent with every response. */
 export const CONTENT_TYPE_BYTES_MAX = 512;
@@ -74,6 +75,8 @@ export interface WriteFields {
   input: string | undefined;
   /** The `Stream-Input-Owner` header. It is only read if the request also has `Stream-Input`. */
   inputOwner: string | undefined;
+  /** Likewise, `Stream-Input-Recovery`. */
+  inputRecovery: string | undefined;
   delivery: DeliveryFields | undefined;
   /** Origin of the web page that has sent the request. */
   origin: string | undefined;
@@ -105,6 +108,7 @@ export function readFields(headers: HttpHeaders): WriteFields {
     incarnation: parseIncarnation(headers.get(STREAM_INCARNATION)),
     input,
     inputOwner: input && (headers.get(STREAM_INPUT_OWNER) ?? undefined),
+    inputRecovery: input && (headers.get(STREAM_INPUT_RECOVERY) ?? undefined),
     delivery: readDelivery(headers),
     origin: headers.get("origin") ?? undefined,
     unsupported,
@@ -162,6 +166,7 @@ export interface AppendParams {
   readonly incarnation: string | undefined;
   readonly input: AppendStream["input"];
   readonly inputOwner: string | undefined;
+  readonly inputRecovery: AppendStream["inputRecovery"];
   readonly later?: AppendStream["later"];
 }
 
@@ -174,7 +179,9 @@ export function parseAppend(fields: WriteFields, limits: WriteLimits): AppendPar
   }
   const producer = parseProducer(fields, limits);
   if (typeof producer === "string") return producer;
-  const input = fields.input === undefined ? undefined : parseInput(fields.input);
+  const inputRecovery = parseInputRecovery(fields.inputRecovery);
+  if (fields.inputRecovery !== undefined && !inputRecovery) return "invalid_input";
+  const input = fields.input === undefined ? undefined : parseInput(fields.input, inputRecovery);
   // Reject an invalid `Stream-Input`, and one combined with producer headers. The input position in
   // `Stream-Input` already makes retries safe, so a producer isn't needed.
   if (fields.input !== undefined && (!input || producer)) return "invalid_input";
@@ -190,6 +197,7 @@ export function parseAppend(fields: WriteFields, limits: WriteLimits): AppendPar
       incarnation,
       input,
       inputOwner,
+      inputRecovery,
     };
   }
   const end = parseEventId(fields.ifMatch.replace(/^"(.*)"$/, "$1"));
@@ -205,6 +213,7 @@ export function parseAppend(fields: WriteFields, limits: WriteLimits): AppendPar
     incarnation: agreed,
     input,
     inputOwner,
+    inputRecovery,
   };
 }
 

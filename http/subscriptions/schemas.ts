@@ -55,6 +55,9 @@ export const STREAMS = {
         }),
         "After a restore or a copy, an event has its id from the first entry that ends after its start.",
       )),
+      recovery: optional(text(
+        "If the stream was recovered from a backup: the id of the recovery that `tail_offset` is from.",
+      )),
       lost_bytes: optional(
         integer("The size of events that were deleted before they were processed."),
       ),

@@ -215,9 +215,12 @@ export class LargeBodies {
 
 /** Returns the fields that identify an append, without its body. */
 function idOf(
-  { key, closed, producer, incarnation, input, inputOwner }: Extract<Command, { type: "append" }>,
+  { key, closed, producer, incarnation, input, inputOwner, inputRecovery }: Extract<
+    Command,
+    { type: "append" }
+  >,
 ) {
-  return { key, closed, producer, incarnation, input, inputOwner };
+  return { key, closed, producer, incarnation, input, inputOwner, inputRecovery };
 }
 
 /** Returns a key that all appends of one producer to one stream share. */

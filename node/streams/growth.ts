@@ -89,14 +89,15 @@ function ofNewStream(
 }
 
 function ofAppend(stream: Stream, command: Append, bytes: number): Growth | undefined {
-  const { closed, input, inputOwner = "", later, streamSeq = "" } = command,
+  const { closed, input, inputOwner = "", inputRecovery, later, streamSeq = "" } = command,
     { inputs, lastStreamSeq = "" } = stream.rare ?? {};
   const isNewInput = input !== undefined && !inputs?.has(input.input);
-  const previousOwner = input === undefined ? "" : positionIn(stream, input.input).owner ?? "";
+  const { owner = "", recovery = "" } = input ? positionIn(stream, input.input) : {};
   let overhead = producerBytes(command, stream) +
     Math.max(0, streamSeq.length - lastStreamSeq.length) +
     (isNewInput ? input.input.length + input.to.length : 0) +
-    Math.max(0, inputOwner.length - previousOwner.length);
+    Math.max(0, inputOwner.length - owner.length) +
+    Math.max(0, (inputRecovery?.to?.length ?? 0) - recovery.length);
   if (closed && bytes === 0 && overhead <= FREE_TEXT_BYTES) return undefined;
   if (isNewInput) overhead += INPUT_OVERHEAD_BYTES;
   if (later !== undefined) overhead += WAITING_OVERHEAD_BYTES + (later.messageKey?.length ?? 0);

@@ -190,6 +190,7 @@ export function describeStream(bucket: string, stream: OfferedStream) {
     ...(retry && { retry }),
     ...(stream.replay && { replay: true }),
     ...(error && { last_error: error }),
+    ...(stream.recovery && { recovery: stream.recovery }),
     ...(stream.lineage && {
       lineage: stream.lineage.map(({ incarnation, shift, minOffset, endOffset }) => (
         {

@@ -61,8 +61,7 @@ export function captureStream(
   return {
     ...description,
     omitted_fold: based === undefined || based === spare ? undefined : spare,
-    as_of: [state.index, state.stampMs, stream.index, state.recoveries.number]
-      .map((number) => number.toString(36)).join("-"),
+    as_of: `${state.index.toString(36)}-${state.stampMs.toString(36)}-${versionOf(state, stream)}`,
     term_ms: state.termStarts.at(-1)?.stampMs,
     created_ms: stream.createdAtMs,
     written_ms: stream.lastWriteAtMs,
@@ -75,8 +74,8 @@ export function captureStream(
     has_own_max_bytes: rare?.retention?.maxBytes !== undefined,
     is_fork: rare?.fork !== undefined,
     has_wakes: state.cursorSets.naming(key).some(({ wakeStream }) => wakeStream === key),
-    history: historyOf(stream),
-    offsets: ownSegments(stream),
+    history: historyOf(stream, state.recoveries),
+    offsets: ownSegments(stream, state.recoveries),
     revision: rare?.copy?.revision ?? 0,
     note: rare?.copy?.note,
     scheduled: pageOf(scheduledOf(state, stream, options)),
@@ -115,10 +114,15 @@ function pageOf(messages: Iterable<CopiedMessage>): CopiedMessage[] {
   return page;
 }
 
+/** Tells a stream from its predecessors, and from itself in another recovery. */
+function versionOf({ recoveries: { number }, formation }: GroupState, { index }: Stream): string {
+  return [index.toString(36), number.toString(36), ...number > 0 ? [formation] : []].join("-");
+}
+
 function workOf(state: GroupState, stream: Stream, since: string): WorkState {
   const { producers, inputs = new Map<string, string>(), closedBy } = stream.rare ?? {};
-  const [index = 0, stampMs = 0, created, recovery] = since.split("-").map((n) => parseInt(n, 36));
-  const isSame = created === stream.index && recovery === state.recoveries.number;
+  const [index = 0, stampMs = 0] = since.split("-").map((n) => parseInt(n, 36));
+  const isSame = since.endsWith(`-${versionOf(state, stream)}`);
   const prefix = `${stream.index} `;
   const changed = isSame && inputs.size > 1 ? state.changes.inputs.after(index, prefix) : undefined;
   return {

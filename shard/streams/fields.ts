@@ -29,6 +29,7 @@ export const streamFacts: Field<StreamFacts> = record({
   streamSeq: optional(text),
   input: optional(text),
   inputOwner: optional(text),
+  inputRecovery: optional(text),
   retention: optional(retention),
   origin: optional(record({ key: text, anchor: uint })),
 });

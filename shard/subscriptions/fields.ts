@@ -83,6 +83,7 @@ export const offeredStream: Field<OfferedStream> = record({
   ),
   error: optional(text),
   lostLeases: optional(uint),
+  recovery: optional(text),
 });
 
 /** A subscription's progress in one group. Older releases omit the last three fields. */

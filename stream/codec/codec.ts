@@ -38,6 +38,7 @@
  * | 19 | A fold that runs out of memory records how much it had. |
  * | 20 | A group remembers where its last terms begin. |
  * | 21 | The pause after a lost lease has jitter. A webhook that is cut off counts as a lost lease if its worker has begun, and so does a retry. The position of an input has an owner. |
+ * | 22 | The position of an input and each segment of a lineage name the recovery that their offsets are from. |
  *
  * @module
  */
@@ -51,7 +52,7 @@ import { CborWriter } from "./cbor.ts";
 import { HeaderReader, malformed } from "./fields.ts";
 
 /** Newest command version that this release supports. */
-export const COMMAND_VERSION = 21;
+export const COMMAND_VERSION = 22;
 
 /** Oldest supported command version. All commands except `use_version` are encoded with it. */
 export const COMMAND_VERSION_FIRST = 1;
@@ -100,6 +101,7 @@ export const SINCE = {
   termStarts: 20,
   crashHandling: 21,
   inputOwners: 21,
+  recoveryIds: 22,
 } as const;
 
 /** Commands whose behavior changed in command version 6. */
@@ -158,7 +160,7 @@ export function versionFor(command: Command): number {
   if (command.type === "create") return SINCE.inputOwners;
   if (command.type === "ack" && command.end?.as === "expired") return SINCE.crashHandling;
   if (isNewIn19(command)) return SINCE.foldMemory;
-  if (command.type === "copy_step") return SINCE.extensions;
+  if (command.type === "copy_step") return SINCE.recoveryIds;
   if (isNewIn16(command)) return SINCE.drafts;
   if (command.type === "deliver" || command.type === "cancel_message") return SINCE.drafts;
   if (command.type === "subscribe") return SINCE.subscriptionReserve;
@@ -178,6 +180,7 @@ export function versionFor(command: Command): number {
   if (changedIn8(command)) return 8;
   if (isNewIn7(command)) return 7;
   if (command.type === "append") {
+    if (command.inputRecovery !== undefined) return SINCE.recoveryIds;
     if (command.inputOwner !== undefined) return SINCE.inputOwners;
     if (command.later !== undefined) return SINCE.waitingMessages;
     if (command.isQuiet !== undefined) return SINCE.copies;
@@ -226,7 +229,7 @@ const SHORT_TEXTS = 16 * 1024;
 const CLOSED = 1;
 const INPUT_FIELDS = 3;
 /**
- * Maximum number of header items of an append without `later`, `inputOwner` or `isQuiet`. Such
+ * Maximum number of header items of an append without `later` and the fields after it. Such
  * appends are encoded and decoded on a fast path.
  */
 const USUAL_APPEND_FIELDS = 14;
@@ -414,5 +417,5 @@ function isUsual(command: AppendStream): boolean {
     (streamSeq?.length ?? 0) + (incarnation?.length ?? 0) +
     (input === undefined ? 0 : input.input.length + input.from.length + input.to.length);
   return texts < SHORT_TEXTS &&
-    (command.later ?? command.isQuiet ?? command.inputOwner) === undefined;
+    (command.later ?? command.isQuiet ?? command.inputOwner ?? command.inputRecovery) === undefined;
 }

@@ -4,9 +4,13 @@
  * A copy has a new incarnation, but event ids, dead letters and the inputs of other streams name the old
  * one. The _lineage_ translates them, only up to the copied tail: later positions are reused.
  *
+ * Two recoveries of one backup share their incarnations, and can draw the same offsets for different
+ * messages. So a segment also has the id of its recovery.
+ *
  * @module
  */
 
+import type { Recoveries } from "../export/recoveries.ts";
 import { GAP_BYTES, type Gaps, offsetAt } from "../gaps.ts";
 
 /**
@@ -18,6 +22,8 @@ export interface LineageSegment {
   /** Add this to a message's position to get the offset that it had in `incarnation`. */
   readonly shift: number;
   readonly to: number;
+  /** The id of the recovery that has drawn `shift`. Since command version 22. */
+  readonly recovery?: string | undefined;
 }
 
 /** What a copied stream records about the copying, apart from how far it has got. */
@@ -36,6 +42,7 @@ export interface CopyMetadata {
 
 /** The fields of a stream that are needed to tell where its messages were first appended. */
 interface Descendant {
+  readonly index: number;
   readonly incarnation: string;
   readonly gaps: Gaps;
   readonly tail: number;
@@ -61,22 +68,25 @@ export interface Ancestor {
  * Describes a stream's messages as segments of its own incarnation, ignoring any copying. Each
  * recovery from a backup shifts the offsets, and so starts another segment.
  */
-export function ownSegments({ incarnation, gaps = [], tail }: Descendant): LineageSegment[] {
+export function ownSegments(
+  { index, incarnation, gaps = [], tail }: Descendant,
+  recoveries: Recoveries,
+): LineageSegment[] {
   const segments: LineageSegment[] = [];
-  let shift = 0;
+  let origin: Omit<LineageSegment, "to"> = { incarnation, shift: 0 };
   for (let i = 0; i < gaps.length; i += 2) {
-    const [at = 0, recovery = 0] = gaps.slice(i, i + 2);
+    const [at = 0, number = 0] = gaps.slice(i, i + 2);
     if (at > tail) break;
-    if (at > 0) segments.push({ incarnation, shift, to: Math.ceil(at) });
-    shift = recovery * GAP_BYTES;
+    if (at > 0) segments.push({ ...origin, to: Math.ceil(at) });
+    origin = { incarnation, shift: number * GAP_BYTES, recovery: recoveries.idFor(index, number) };
   }
-  return [...segments, { incarnation, shift, to: tail }];
+  return [...segments, { ...origin, to: tail }];
 }
 
 /** Returns the lineage for a copy of this stream: where each message was first appended. */
-export function historyOf(stream: Descendant): LineageSegment[] {
+export function historyOf(stream: Descendant, recoveries: Recoveries): LineageSegment[] {
   const lineage = stream.rare?.copy?.lineage ?? [], copiedTo = lineage.at(-1)?.to ?? 0;
-  const all = [...lineage, ...ownSegments(stream).filter(({ to }) => to >= copiedTo)];
+  const all = [...lineage, ...ownSegments(stream, recoveries).filter(({ to }) => to >= copiedTo)];
   // An empty segment only records that its incarnation contained all earlier messages. So drop it
   // if a later segment records the same.
   const needed = all.filter((one, i) =>
@@ -86,7 +96,8 @@ export function historyOf(stream: Descendant): LineageSegment[] {
 }
 
 function isAlike(one: LineageSegment, other: LineageSegment | undefined): boolean {
-  return one.incarnation === other?.incarnation && one.shift === other.shift;
+  return one.incarnation === other?.incarnation && one.shift === other.shift &&
+    one.recovery === other.recovery;
 }
 
 /**
@@ -113,18 +124,28 @@ export function inheritedId({ rare }: Descendant, position: number): string | un
   return found && `${found.incarnation}.${(position + found.shift).toString(36)}`;
 }
 
-/**
- * Returns the original streams and offsets of the copied events from a position on, for a worker.
- * Returns nothing if none of these events were copied.
- */
-export function lineageFrom(
+/** Tells a worker where the events between two positions are from. */
+export function originsOf(
   stream: Descendant,
-  position: number,
-): { readonly lineage: Ancestor[] } | undefined {
-  const lineage = stream.rare?.copy?.lineage.filter(({ to }) => to > position);
-  if (!lineage?.length) return undefined;
-  const own = ownSegments(stream);
-  const ancestors = lineage.flatMap(({ incarnation, shift, to }) =>
+  recoveries: Recoveries,
+  from: number,
+  to: number = stream.tail,
+): { readonly lineage?: Ancestor[]; readonly recovery?: string } {
+  const copied = stream.rare?.copy?.lineage.filter((segment) => segment.to > from) ?? [];
+  const recovery = recoveries.idFor(stream.index, (offsetAt(stream.gaps, to) - to) / GAP_BYTES);
+  return {
+    ...copied.length > 0 && { lineage: ancestorsOf(stream, recoveries, copied) },
+    ...recovery && { recovery },
+  };
+}
+
+function ancestorsOf(
+  stream: Descendant,
+  recoveries: Recoveries,
+  copied: readonly LineageSegment[],
+): Ancestor[] {
+  const own = ownSegments(stream, recoveries);
+  return copied.flatMap(({ incarnation, shift, to }) =>
     own.flatMap((run, i) => {
       const from = own[i - 1]?.to ?? 0;
       if (from >= to) return [];
@@ -132,5 +153,4 @@ export function lineageFrom(
       return { incarnation, shift: shift - run.shift, minOffset: from + run.shift, endOffset };
     })
   );
-  return { lineage: ancestors };
 }

@@ -32,6 +32,13 @@ const SEGMENTS_MAX = 1_024;
 const ROWS_MAX = 10_000;
 
 const producer = record({ id: text, epoch: uint, seq: uint });
+const segment = record({ incarnation: text, shift: uint, to: uint, recovery: optional(text) });
+const input = record({
+  input: key,
+  position: text,
+  owner: optional(text),
+  recovery: optional(text),
+});
 const messageId = { at_ms: uint, index: uint };
 const letter = {
   from: uint,
@@ -70,12 +77,12 @@ const manifest = {
   progress: text,
   note: text,
   times: optional(list(uint)),
-  lineage: optional(list(record({ incarnation: text, shift: uint, to: uint }), SEGMENTS_MAX)),
+  lineage: optional(list(segment, SEGMENTS_MAX)),
   seq: optional(text),
   closed: optional(flag),
   closed_by: optional(producer),
   producers: optional(list(producer, ROWS_MAX)),
-  inputs: optional(list(record({ input: key, position: text, owner: optional(text) }), ROWS_MAX)),
+  inputs: optional(list(input, ROWS_MAX)),
   cancelled: optional(list(record(messageId))),
   scheduled: optional(list(
     record({

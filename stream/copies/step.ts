@@ -4,6 +4,7 @@
  * @module
  */
 
+import { SINCE } from "../codec/codec.ts";
 import type { CommandOf } from "../commands.ts";
 import type { GroupData } from "../group_data.ts";
 import { messageEnds } from "../hot/message_ends.ts";
@@ -164,10 +165,11 @@ function installScheduled(
 
 function markCopy(state: GroupData, stream: Stream, manifest: Manifest): void {
   const rare = rareOf(stream), { revision, note, tail, producers, inputs, scheduled } = manifest;
+  const keepsIds = state.commandVersion >= SINCE.recoveryIds;
   let end = 0;
-  const lineage = manifest.lineage?.map(({ incarnation, shift, to }) => {
+  const lineage = manifest.lineage?.map(({ incarnation, shift, to, recovery }) => {
     end = Math.max(end, Math.min(to, stream.tail));
-    return { incarnation, shift, to: end };
+    return { incarnation, shift, to: end, ...keepsIds && recovery && { recovery } };
   });
   state.setInput(stream, COPY_INPUT, manifest.progress);
   if (rare.ttlSeconds !== undefined) rare.touchedMs = state.stampMs;

@@ -321,7 +321,7 @@ Deno.test("no log has drafts, steps or copied subscriptions before command versi
     { type: "record_transfer", id: "" },
   ];
   for (const command of commands) {
-    const wanted = command.type === "create" ? 21 : command.type === "copy_step" ? 17 : 16;
+    const wanted = command.type === "create" ? 21 : command.type === "copy_step" ? 22 : 16;
     assert.deepEqual([sinceOf(command), versionFor(command)], [16, wanted]);
   }
 });
@@ -490,4 +490,18 @@ Deno.test("a step gives workers none of the messages that earlier steps have cop
   step(KEY, { cursors: cursorAt(0) }, "c");
   resume();
   assert.equal(offer(), "2..3");
+});
+
+Deno.test("copy_step only stores the ids of recoveries since command version 22", () => {
+  const { script, state, step, stream } = given(), recovery = "one";
+  const lineage = [{ incarnation: "s", shift: 0, to: 0, recovery }];
+  const inputs = [{ input: "demo/in", position: "1~x", recovery }];
+  step(DRAFT, { publish: {} });
+  for (const [version, id] of [[21, undefined], [22, recovery]] as const) {
+    script.apply({ type: "use_version", version });
+    const { key, rare } = stream();
+    step(key, { lineage, inputs });
+    const found = [rare?.copy?.lineage[0], state.positionIn(key, "demo/in")];
+    assert.deepEqual(found.map((one) => one?.recovery), [id, id]);
+  }
 });

@@ -97,6 +97,15 @@ export class Recoveries {
     return this.#prefixes[i] + index.toString(36);
   }
 
+  /**
+   * Returns the id of the recovery with this number, which is the formation that it began. A stream
+   * that was created after it, at `index`, needs none: no other recovery has its incarnation.
+   */
+  idFor(index: number, number: number): string | undefined {
+    const i = this.all.findIndex((one) => one.number === number && index <= one.index);
+    return i < 0 ? undefined : this.all[i + 1]?.formation ?? this.formation;
+  }
+
   #prefixIn(formation: string): string {
     return `${formation}.${this.group.toString(36)}.`;
   }

@@ -11,7 +11,7 @@
  */
 
 import type { ObjectName } from "../commands.ts";
-import type { CopyMetadata } from "../copies/lineage.ts";
+import type { CopyMetadata, LineageSegment } from "../copies/lineage.ts";
 import { type Gaps, gapsAfter } from "../gaps.ts";
 import type { GroupData } from "../group_data.ts";
 import type { StreamSnapshot } from "../outcomes.ts";
@@ -47,6 +47,7 @@ import {
   optional,
   since,
   text,
+  type Type,
   type TypesOf,
   type ValuesOf,
 } from "./layout.ts";
@@ -92,11 +93,17 @@ const storedState = { number, length: number, position: number, digest: text } s
   WithoutTerm<StoredState>
 >;
 const spareState = { ...storedState, fold: text } satisfies TypesOf<WithoutTerm<SpareState>>;
+const segment: Type<LineageSegment> = group({
+  incarnation: text,
+  shift: number,
+  to: number,
+  recovery: since(22, optional(text)),
+});
 const copyMark = {
   revision: number,
   writtenMs: number,
   note: text,
-  lineage: list(group({ incarnation: text, shift: number, to: number })),
+  lineage: list(segment),
 } satisfies TypesOf<CopyMetadata>;
 const failure = {
   position: number,

@@ -6,7 +6,7 @@
 
 import { SINCE } from "../codec/codec.ts";
 import type { CommandOf } from "../commands.ts";
-import { lineageFrom } from "../copies/lineage.ts";
+import { originsOf } from "../copies/lineage.ts";
 import { positionAt } from "../gaps.ts";
 import type { GroupData } from "../group_data.ts";
 import type { Outcome } from "../outcomes.ts";
@@ -193,7 +193,7 @@ export function applyOfferStreams(state: GroupData, command: CommandOf<"offer_st
     const streams = given.map((one) => ({
       ...offered(cursorSet, one),
       incarnation: one[0].incarnation,
-      ...lineageFrom(one[0], one[1].position),
+      ...originsOf(one[0], state.recoveries, one[1].position),
     }));
     return { ok: "offered", streams, more, over: 0 };
   }

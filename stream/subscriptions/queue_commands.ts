@@ -7,7 +7,7 @@
 
 import { SINCE } from "../codec/codec.ts";
 import type { CommandOf, StreamReturn } from "../commands.ts";
-import { lineageFrom } from "../copies/lineage.ts";
+import { originsOf } from "../copies/lineage.ts";
 import { offsetAt, positionAt } from "../gaps.ts";
 import type { GroupData } from "../group_data.ts";
 import type { OfferedStream, Outcome } from "../outcomes.ts";
@@ -33,7 +33,9 @@ export function offerOne(
     cursorSet.generation = generation;
     stream = give(state, cursorSet, queue, generation, folder);
   } else if (generation === 0) [stream] = queue.free;
-  const streams = stream === undefined ? [] : [offeredOne(cursorSet, queue, stream, generation)];
+  const streams = stream === undefined
+    ? []
+    : [offeredOne(state, cursorSet, queue, stream, generation)];
   const more = queue.free.size > 0;
   if (!more) cursorSet.isOver = true;
   const turn = commandVersion < SINCE.leaseTurns ? undefined : queue.turns.get(generation) ?? 0;
@@ -62,6 +64,7 @@ function give(
 }
 
 function offeredOne(
+  { recoveries }: GroupData,
   cursorSet: CursorSet,
   queue: Queue,
   stream: Stream,
@@ -84,7 +87,7 @@ function offeredOne(
       ...retry.expiries > 0 && { lostLeases: retry.expiries },
       retry: true,
       ...replay,
-      ...lineageFrom(stream, retry.from),
+      ...originsOf(stream, recoveries, retry.from, retry.to),
     };
   }
   // Pass on the last error. If that failure didn't count as an attempt, `error` is the worker's
@@ -93,7 +96,7 @@ function offeredOne(
   return {
     ...(error && { error }),
     ...expiries > 0 && { lostLeases: expiries },
-    ...lineageFrom(stream, cursorSet.cursors.get(stream)?.position ?? tail),
+    ...originsOf(stream, recoveries, cursorSet.cursors.get(stream)?.position ?? tail),
     key,
     explicit,
     acked: offsetAt(gaps, cursorSet.cursors.get(stream)?.position ?? tail),
@@ -125,7 +128,7 @@ export function ackOne(
   if (turn !== undefined && turn !== present && queue.claims.has(generation)) {
     const again = queue.claims.get(generation);
     const isRepeated = next && turn + 1 === present && again !== undefined;
-    const stream = isRepeated ? offeredOne(cursorSet, queue, again, generation) : undefined;
+    const stream = isRepeated ? offeredOne(state, cursorSet, queue, again, generation) : undefined;
     return { ok: "acked", missing: [], next: stream, isLate: true };
   }
   const hasBegun = cursorSet.begun?.has(generation) ?? true;
@@ -174,7 +177,7 @@ export function ackOne(
   const yields = state.commandVersion >= SINCE.folderTurns && cursor.position < cursor.offered;
   const following = next && !yields ? give(state, cursorSet, queue, generation, folder) : undefined;
   if (following !== undefined) queue.turns.set(generation, present + 1);
-  const rest = following && { next: offeredOne(cursorSet, queue, following, generation) };
+  const rest = following && { next: offeredOne(state, cursorSet, queue, following, generation) };
   if (queue.free.size > 0) {
     state.cursorSets.begin(cursorSet, state.index);
     return { ...acked, ...rest, run: cursorSet.since };

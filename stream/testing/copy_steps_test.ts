@@ -80,14 +80,20 @@ const step: Maker = (state, one) => {
   const id = () => ({ at_ms: one(5, 5, stampMs + 500), index: one(1, 2, index + 2) });
   const message = () => ({ ...id(), key: one(undefined, "a"), sender: "ada", body: "78," });
   const closed = one(true, ...Array.from({ length: 11 }, () => undefined));
+  const recovery = index % 2 ? "r" : undefined;
   return stepOf(state, key, {
     times: one(undefined, [1, 0, 1, 700], [2, stampMs + 9, 1, 5], [0, 900], [9]),
-    lineage: one(undefined, [{ incarnation: "s.0.1", shift: one(0, 1e6), to: one(3, tail, 999) }]),
+    lineage: one(undefined, [{
+      incarnation: "s.0.1",
+      shift: one(0, 1e6),
+      to: one(3, tail, 999),
+      recovery,
+    }]),
     seq: one(undefined, "b", ""),
     closed,
     closed_by: one(undefined, closed && producer(), producer()),
     producers: Array.from({ length: one(0, 1, 2) }, producer),
-    inputs: one(undefined, [{ input: "work/in", position: one(`${index}~x`, "-1", "") }]),
+    inputs: one(undefined, [{ input: "work/in", position: one(`${index}~x`, "-1", ""), recovery }]),
     cancelled: one(undefined, [id()]),
     scheduled: Array.from({ length: one(0, 1, 2) }, message),
     cursors: cursorSets.matching(finalKeyOf(key)).filter(() => one(true, true, false))

@@ -88,6 +88,7 @@ const append: Maker = (state, one) => {
     closed: false,
     body: bodyOf("12,"),
     input: inputs,
+    ...inputs && state.index % 2 === 1 && { inputRecovery: { from: "r", to: "r" } },
   };
 };
 

@@ -47,7 +47,7 @@ export function applyAppend(state: GroupData, command: AppendStream): Outcome {
   ) {
     return { refused: "stream_seq_conflict", facts: factsOf(stream), lastStreamSeq: last };
   }
-  const refusal = (input && refuseInput(stream, input)) ??
+  const refusal = refuseInput(stream, command) ??
     (later && refuseDelivery(state, stream, later));
   if (refusal !== undefined) return refusal;
 
@@ -57,7 +57,11 @@ export function applyAppend(state: GroupData, command: AppendStream): Outcome {
     (producer !== undefined && (command.closed || producer.seq === 0));
   state.noteChange(stream);
   if (input !== undefined) {
-    const moved = { position: input.to, owner: command.inputOwner };
+    const moved = {
+      position: input.to,
+      owner: command.inputOwner,
+      recovery: command.inputRecovery?.to,
+    };
     const stored = formatInputPosition(state, stream, input.input, moved);
     state.setInput(stream, copyText(input.input), copyText(stored));
   }

@@ -51,6 +51,9 @@ const inputStep = {
   to: text,
 };
 
+/** The ids of the recoveries that the two positions of an {@linkcode InputStep} are from. */
+const inputRecovery = optional(record({ from: optional(text), to: optional(text) }));
+
 /** The fields that identify an append, without its body. */
 export type AppendId = ObjectOf<typeof appendId>;
 export const appendId = {
@@ -60,6 +63,7 @@ export const appendId = {
   incarnation: optional(text),
   input: optional(record(inputStep)),
   inputOwner: optional(text),
+  inputRecovery,
 };
 
 /**
@@ -186,6 +190,8 @@ export const WRITE_COMMANDS = {
     isQuiet: optional(flag),
     /** The subscription that `input` belongs to. It is ignored before command version 21. */
     inputOwner: optional(text),
+    /** It is ignored before command version 22. */
+    inputRecovery,
   }),
 
   /** DELETE (protocol §5.4). */

@@ -3,13 +3,14 @@
  * stores its position in each input, so that no result is stored twice.
  *
  * A position can have an _owner_: the subscription that last moved it. Without that, a worker of
- * another subscription would mistake these results for its own. Both are stored as one string.
+ * another subscription would mistake these results for its own. It can also name the recovery that
+ * its offset is from (see `copies/lineage.ts`). All three are stored as one string.
  *
  * @module
  */
 
 import { SINCE } from "../codec/codec.ts";
-import type { AppendId, InputStep } from "../commands.ts";
+import type { AppendId } from "../commands.ts";
 import type { GroupData } from "../group_data.ts";
 import type { Outcome } from "../outcomes.ts";
 import { factsOf, rareOf, type Stream } from "../stream.ts";
@@ -27,20 +28,22 @@ export const NO_POSITION = "-1";
 export const INPUT_OVERHEAD_BYTES = 100;
 
 /**
- * Separates the position from its owner in the stored string. No HTTP header can contain a newline.
+ * Separates the parts of the stored string. No HTTP header can contain a newline.
  * A space wouldn't work, because the progress of older copies contains spaces.
  */
-const BEFORE_OWNER = "\n";
+const SEPARATOR = "\n";
 
-/** The position up to which an input is processed, and the subscription that owns it, if known. */
+/** The position up to which an input is processed, and what is known about it. */
 export interface InputPosition {
   readonly position: string;
   readonly owner?: string | undefined;
+  readonly recovery?: string | undefined;
 }
 
-/** Splits a stored input position into the position and the subscription that owns it. */
+/** Splits a stored input position into its parts. */
 export function parseInputPosition(stored: string = NO_POSITION): InputPosition {
-  const [position = "", owner] = stored.split(BEFORE_OWNER);
+  const [position = "", owner, recovery] = stored.split(SEPARATOR);
+  if (recovery) return { position, owner: owner || undefined, recovery };
   return owner === undefined ? { position } : { position, owner };
 }
 
@@ -49,11 +52,14 @@ export function formatInputPosition(
   { commandVersion }: GroupData,
   stream: Stream,
   input: string,
-  { position, owner = positionIn(stream, input).owner }: InputPosition,
+  { position, owner = positionIn(stream, input).owner, recovery }: InputPosition,
 ): string {
+  if (recovery && commandVersion >= SINCE.recoveryIds) {
+    return [position, owner, recovery].join(SEPARATOR);
+  }
   return owner === undefined || commandVersion < SINCE.inputOwners
     ? position
-    : position + BEFORE_OWNER + owner;
+    : position + SEPARATOR + owner;
 }
 
 /** Returns a stream's position in one of its inputs. */
@@ -62,16 +68,28 @@ export function positionIn(stream: Stream, input: string): InputPosition {
 }
 
 /** Whether an append's input position is already stored, so that the append is a duplicate. */
-export function isInputProcessed(stream: Stream, { input, inputOwner }: AppendId): boolean {
+export function isInputProcessed(stream: Stream, append: AppendId): boolean {
+  const { input, inputOwner } = append;
   if (input === undefined) return false;
-  const { position, owner = inputOwner } = positionIn(stream, input.input);
-  return position === input.to && owner === (inputOwner ?? owner);
+  const stored = positionIn(stream, input.input), { owner = inputOwner } = stored;
+  return isAt(stored, append, "to") && owner === (inputOwner ?? owner);
+}
+
+/** Whether the stored position is one end of an append's step. Older workers send no recoveries. */
+function isAt(
+  { position, recovery }: InputPosition,
+  { input, inputRecovery }: AppendId,
+  end: "from" | "to",
+): boolean {
+  return position === input?.[end] &&
+    (recovery === undefined || inputRecovery === undefined || recovery === inputRecovery[end]);
 }
 
 /** Returns a refusal if `from` isn't the stored position, or the stream has too many inputs. */
-export function refuseInput(stream: Stream, { input, from }: InputStep): Outcome | undefined {
-  const { position } = positionIn(stream, input);
-  if (position !== from) {
+export function refuseInput(stream: Stream, append: AppendId): Outcome | undefined {
+  if (append.input === undefined) return undefined;
+  const { input } = append.input, stored = positionIn(stream, input), { position } = stored;
+  if (!isAt(stored, append, "from")) {
     return { refused: "input_mismatch", facts: { ...factsOf(stream), input: position } };
   }
   const inputs = stream.rare?.inputs;

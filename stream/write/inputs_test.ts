@@ -122,3 +122,22 @@ Deno.test("a position belongs to the subscription that has last moved it, since 
   answer("d", step("3~x", "4~x"), { inputOwner: "/bills" });
   assert.equal(owner(), "/bills");
 });
+
+Deno.test("positions of two recoveries differ at the same offset, since command version 22", () => {
+  const { state, apply, answer, step } = given();
+  const ids = (from: string, to: string) => ({ inputRecovery: { from, to } });
+  const stored = () => state.positionIn(OUTPUT, "demo/in")?.recovery;
+  apply({ type: "use_version", version: 21 });
+  answer("a", step("-1", "1~x"), ids("one", "one"));
+  assert.equal(stored(), undefined);
+  apply({ type: "use_version", version: 22 });
+  assert.equal(answer("a", step("-1", "1~x"), ids("one", "one")), "repeated 1");
+  assert.equal(answer("b", step("1~x", "2~x"), ids("one", "one")), "appended 2");
+  assert.equal(answer("B", step("2~x", "2~x"), ids("one", "two")), "appended 3");
+  assert.equal(answer("B", step("2~x", "2~x"), ids("one", "two")), "repeated 3");
+  assert.equal(answer("BC", step("2~x", "3~x"), ids("one", "two")), "input_mismatch 3 2~x");
+  assert.equal(stored(), "two");
+  // An older worker sends no ids.
+  assert.equal(answer("C", step("2~x", "3~x")), "appended 4");
+  assert.equal(stored(), undefined);
+});

@@ -42,7 +42,9 @@ function writerBytes({ producers, lastStreamSeq, closedBy, copy }: RareParts): n
   let bytes = (lastStreamSeq?.length ?? 0) + (closedBy?.id.length ?? 0);
   if (producers !== undefined) bytes += producers.size * ROW_BYTES + producers.idBytes();
   if (copy === undefined) return bytes;
-  for (const { incarnation } of copy.lineage) bytes += ROW_BYTES + incarnation.length;
+  for (const { incarnation, recovery = "" } of copy.lineage) {
+    bytes += ROW_BYTES + incarnation.length + recovery.length;
+  }
   return bytes + copy.note.length;
 }
 

@@ -126,9 +126,22 @@ export class Server {
     return headers.get("stream-input-owner");
   }
 
+  async recovery(output: string, input: string): Promise<string | null> {
+    const { headers } = await this.#send("HEAD", `${output}?input=/v1/stream/${input}`);
+    return headers.get("stream-input-recovery");
+  }
+
   /** Stores a position, without results, in an output that has none for this input. */
-  async setFirstPosition(output: string, input: string, position: string): Promise<void> {
-    await this.#send("POST", output, { "stream-input": `/v1/stream/${input} -1 ${position}` });
+  async setFirstPosition(
+    output: string,
+    input: string,
+    position: string,
+    recovery = "-",
+  ): Promise<void> {
+    await this.#send("POST", output, {
+      "stream-input": `/v1/stream/${input} -1 ${position}`,
+      "stream-input-recovery": `- ${recovery}`,
+    });
   }
 
   /** Moves a position without results, and without an owner, as a worker of 0.6.0 does. */

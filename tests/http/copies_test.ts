@@ -232,6 +232,8 @@ Deno.test("a draft is invisible, but counts for the quota until it is discarded"
 Deno.test("a step is refused if it has what no stream can have", async () => {
   await using site = await given();
   const rows = {
+    "a long id of a recovery": { lineage: [{ ...SEGMENT, recovery: "a".repeat(17) }] },
+    "an owner that fits no header": { inputs: [{ input: "a/b", position: "1~a", owner: "/a\nb" }] },
     "a lineage that fits no record": {
       lineage: Array(1_024).fill({ ...SEGMENT, incarnation: "é".repeat(2_048) }),
     },

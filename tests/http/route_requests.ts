@@ -204,6 +204,12 @@ const EXAMPLES: Readonly<Record<string, Readonly<Record<string, Example>>>> = {
       body: '[{"a":[1,"b"]},2]',
     },
     "with only an input": { headers: { "stream-input": "orders/2 -1 00000000000000000001~1" } },
+    "with a recovered input": {
+      headers: {
+        "stream-input": "orders/3 -1 00000000000000000001~1",
+        "stream-input-recovery": "- a1",
+      },
+    },
     "for later": { headers: { ...TEXT, "stream-delay": "3600" }, body: "x" },
     "to close": { headers: CLOSE },
     "to close with a message": { headers: CLOSE, body: "x" },
@@ -266,7 +272,7 @@ const EXAMPLES: Readonly<Record<string, Readonly<Record<string, Example>>>> = {
   "POST /{bucket}/{stream}/copy-state": {
     "": stepping({ times: [1, 5], producers: [{ id: "p", epoch: 1, seq: 2 }] }),
     "to replace": stepping({
-      lineage: [{ incarnation: "a.0.1", shift: 0, to: 4 }],
+      lineage: [{ incarnation: "a.0.1", shift: 0, to: 4, recovery: "a1" }],
       scheduled: [{ at_ms: 5, index: 1, body: btoa("[3]") }],
       publish: { ttl: 3_600 },
     }),

@@ -69,3 +69,21 @@ Deno.test("Stream-Input returns 400 if it isn't valid, or not possible", async (
   assertError(batch, "batch_header_not_allowed");
   assert.equal((await api.get(path)).text, "");
 });
+
+Deno.test("a position can only go back if it leaves its recovery", async () => {
+  const path = await api.create("text/plain"), back = `chats/1 ${SECOND} ${FIRST}`;
+  const move = (step: string, ids: string) =>
+    answer(path, step, "a", { "stream-input-recovery": ids });
+  for (const ids of ["", "a", "a b c", "a  b", "- A", "- a~b", `- ${"a".repeat(17)}`]) {
+    assertError(await move(`chats/1 -1 ${SECOND}`, ids), "invalid_input", ids);
+  }
+  assertStatus(await move(`chats/1 -1 ${SECOND}`, "- a"), 204);
+  for (const ids of ["a a", "- b", "- -"]) assertError(await move(back, ids), "invalid_input", ids);
+  assertError(await move(back, "c b"), "input_mismatch");
+  assertStatus(await move(back, "a b"), 204);
+  const { headers } = await api.head(`${path}?input=chats/1`);
+  assert.deepEqual([headers.get("stream-input"), headers.get("stream-input-recovery")], [
+    FIRST,
+    "b",
+  ]);
+});

@@ -306,6 +306,7 @@ const KINDS: Record<string, Kind> = {
         incarnation: nameOf(3 * n + to, 24),
         shift: 0,
         to,
+        recovery: nameOf(3 * n + to, 8),
       }));
       return [stepOf(state, keyOf(n), { progress: nameOf(n, 80), note: nameOf(n, 80), lineage })];
     },

@@ -16,7 +16,7 @@ from ._position import (
     Records,
     finished_offset,
     needs_records,
-    offset_to_store,
+    position_to_store,
     read_records,
     since_offset,
 )
@@ -108,7 +108,8 @@ class JobOutput:
             return True
         # If the output was deleted during the call, this saves its results even in a shutdown.
         self._target = await self._find(self._target.stream)
-        if self._target.position == "-1" and await self._store_in(self._target, results, end):
+        is_new = not self._target.position.incarnation
+        if is_new and await self._store_in(self._target, results, end):
             return True
         self._target = None
         return False
@@ -137,11 +138,11 @@ class JobOutput:
         """A retry has its own position, under its original offset, which no copy changes."""
         original = original_offset(self._pending.lineage, offset)
         target = await self._find_under(stream, f"/{original}")
-        if original == offset or target.position != "-1":
+        if original == offset or target.position.incarnation:
             return target
         # Workers up to 0.7.0 use the present offset.
         older = await self._find_under(stream, f"/{offset}")
-        return target if older.position == "-1" else older
+        return older if older.position.incarnation else target
 
     async def _find_under(self, stream: AsyncStream[Any], suffix: str) -> Target:
         path = Paths.of(self._input.name + suffix).flat
@@ -156,15 +157,20 @@ class JobOutput:
         except Exception as error:
             raise UnfitResultsError(error) from None
         owner = Owner(*self._lease.subscription, self._since)
-        position = f"{offset_to_store(self._records, end)}~{self._job.incarnation}"
+        position = position_to_store(self._claimed, self._records, end)
         with ignoring("input_mismatch", "stream_not_found"):
             await target.store(body, position, owner.format())
             return True
         return False
 
+    @property
+    def _claimed(self) -> Present:
+        pending = self._pending
+        return Present(self._job.incarnation, pending.end, pending.lineage, pending.recovery)
+
     async def _coverage_of(self, target: Target, start: str) -> Coverage:
         """`start` is the offset of the first waiting event."""
-        stream = Present(self._job.incarnation, self._pending.end, self._pending.lineage)
+        stream = self._claimed
         if not self._records and needs_records(stream, target.position, start):
             records = await read_records(self._input._connection, self._input._paths)
             if records and records["incarnation"] == stream.incarnation:
@@ -191,7 +197,7 @@ class JobOutput:
         pending = self._pending
         is_first = pending.attempt == 1 and not pending.is_retry and not pending.last_error
         # The copy of an output can be newer than that of the subscription.
-        is_copied = not target.position.endswith(f"~{self._job.incarnation}")
+        is_copied = target.position.incarnation != self._job.incarnation
         if not coverage.other_owner and (is_copied or not is_first):
             return
         why = (

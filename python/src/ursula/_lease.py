@@ -31,6 +31,8 @@ class Pending:
     end: str
     incarnation: str | None
     lineage: Lineage
+    recovery: str | None
+    """The id of the recovery that `end` is from, if the stream is older than that."""
     attempt: int | None
     """None if the subscription has no `concurrency`, so that events can't fail one by one."""
     lost_leases: int
@@ -86,6 +88,7 @@ class Lease:
                 end=stream["tail_offset"],
                 incarnation=stream.get("incarnation"),
                 lineage=stream.get("lineage") or (),
+                recovery=stream.get("recovery"),
                 attempt=stream.get("attempt"),
                 lost_leases=stream.get("lost_leases", 0),
                 is_retry=stream.get("retry", False),

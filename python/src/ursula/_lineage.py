@@ -61,6 +61,7 @@ class Present(NamedTuple):
     incarnation: str | None
     tail: str
     lineage: Lineage
+    recovery: str | None = None
 
 
 def present_offset(stream: Present, incarnation: str, offset: str) -> str:

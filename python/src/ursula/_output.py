@@ -10,6 +10,7 @@ from ._content import BYTES_TYPE, JSON_TYPE, Message, is_json, is_record, json_a
 from ._errors import GONE, UrsulaError, ignoring
 from ._http import Response
 from ._paths import Paths
+from ._position import Position
 from ._responses import offset_of
 from ._stream import AsyncStream
 
@@ -68,8 +69,7 @@ class Target:
     stream: AsyncStream[Any]
     input_path: str
     content_type: str
-    position: str
-    """`OFFSET~INCARNATION`, or `-1`."""
+    position: Position
     created: str | None
     """Its incarnation, if this worker has created it and stored nothing yet."""
     owner: str | None
@@ -119,18 +119,23 @@ class Target:
             message = "an older server can't remember what has an answer"
             raise UrsulaError("upgrade_unfinished", message)
         content_type = head.headers.get("content-type", JSON_TYPE)
-        position, owner = head.headers["stream-input"], head.headers.get("stream-input-owner")
+        offset, _, incarnation = head.headers["stream-input"].partition("~")
+        recovery = head.headers.get("stream-input-recovery")
+        position = Position(offset, incarnation, None if recovery == "-" else recovery)
+        owner = head.headers.get("stream-input-owner")
         owner = None if owner == "-" else owner
         is_closed = "stream-closed" in head.headers
         return Target(stream, input_path, content_type, position, created, owner, is_closed)
 
-    async def store(self, body: bytes | None, position: str, owner: str) -> None:
+    async def store(self, body: bytes | None, position: Position, owner: str) -> None:
         """Stores what a handler has returned. The server recognizes a repetition."""
         headers = {
             "content-type": self.content_type,
-            "stream-input": f"{self.input_path} {self.position} {position}",
+            "stream-input": f"{self.input_path} {self.position.format()} {position.format()}",
             "stream-input-owner": owner,
         }
+        if any(ids := (self.position.recovery, position.recovery)):
+            headers["stream-input-recovery"] = " ".join(one or "-" for one in ids)
         await self.stream._connection.send(
             "POST", self.stream._paths.flat, headers=headers, body=body
         )

@@ -20,28 +20,34 @@ function offsetOf(position: number): string {
   return String(position).padStart(20, "0");
 }
 
-/** Adds a lineage to each claim, also within an acknowledgement. */
-function injectLineage({ network }: Context, own: string, entries: readonly Entry[]): void {
+function injectLineage(context: Context, own: string, entries: readonly Entry[]): void {
   const lineage = entries.map(([incarnation, min, end, shift]) => ({
     incarnation: incarnation.replace(OWN, own),
     min_offset: offsetOf(min),
     end_offset: offsetOf(end),
     shift,
   }));
+  addToClaims(context, { lineage });
+}
+
+/** Adds fields to each claimed stream, also within an acknowledgement. */
+function addToClaims({ network }: Context, fields: object): void {
   network.inject(
     (request) => claims(request) || acknowledgements(request),
     editBody((text) => {
       const body = JSON.parse(text);
-      for (const stream of (body.next ?? body).streams ?? []) stream.lineage = lineage;
+      for (const stream of (body.next ?? body).streams ?? []) Object.assign(stream, fields);
       return JSON.stringify(body);
     }),
   );
 }
 
-function injectHistory({ network }: Context, history: readonly object[]): void {
+function injectHistory({ network }: Context, history: readonly object[], more?: object): void {
   network.inject(
     ({ path }) => path.endsWith("/copy-state"),
-    editBody((text) => JSON.stringify({ stream: { ...JSON.parse(text).stream, history } })),
+    editBody((text) =>
+      JSON.stringify({ stream: { ...JSON.parse(text).stream, history, ...more } })
+    ),
   );
 }
 
@@ -159,6 +165,35 @@ const CONTINUED: Scenario = {
   },
 };
 
+/** The position's offset and recovery, and how many events have results, if that is known. */
+const RECOVERIES: Record<string, readonly [number, string, number?]> = {
+  "of the input's recovery skips its events": [40, "ours", 4],
+  "without the id of its recovery skips its events": [40, "-", 4],
+  "of a twin recovery only skips the shared events": [40, "twin", 2],
+  "of a twin recovery can be at the end of the next event": [30, "twin", 2],
+  "of a twin recovery can be beyond the input": [90, "twin", 2],
+  "of an unknown twin recovery leaves the events waiting": [40, "other"],
+};
+
+const TWINS = forEach(RECOVERIES, (what, [offset, recovery, answered]) => ({
+  name: `an output's position ${what}`,
+  async run(context) {
+    const { client, server, bucket, stream } = context, output = `${bucket}/output`;
+    await createJobs(context, ORDERS);
+    const incarnation = await server.incarnation(stream);
+    const ours = { incarnation, shift: 0, to: 60, recovery: "ours" };
+    addToClaims(context, { recovery: "ours" });
+    injectHistory(context, [{ ...ours, to: 20, recovery: "twin" }, ours], { offsets: [ours] });
+    await server.create(output);
+    await server.setFirstPosition(output, stream, `${offsetOf(offset)}~${incarnation}`, recovery);
+    const worker = client.start({ op: "work", subscription: bucket, output });
+    if (answered) await allDone(context, worker);
+    else await worker.runsUntil("it reports that", () => hasReported(worker, "output_in_use"));
+    assert.deepEqual(await server.messages(output), answered ? ORDERS.slice(answered) : []);
+    assert.equal(await server.recovery(output, stream), answered ? "ours" : recovery);
+  },
+}));
+
 const RETRIES = forEach({ original: ERA, present: 0 }, (which, start) => ({
   name: `a retry's position under its ${which} offset keeps it from running again`,
   async run(context) {
@@ -216,6 +251,7 @@ export const LINEAGE: Scenario[] = [
   ...AMBIGUOUS,
   RECORDED,
   CONTINUED,
+  ...TWINS,
   ...RETRIES,
   STORED_LETTERS,
 ]

@@ -6,12 +6,10 @@
  */
 
 import assert from "node:assert/strict";
-import { hasCode } from "../../../client/errors.ts";
-import { Recoveries } from "../../../stream/export/recoveries.ts";
 import { oneOf } from "../plan.ts";
-import { Violation } from "../violation.ts";
-import { INPUT, OUTPUT, SUBSCRIPTION, work } from "./repairs.ts";
-import type { Recovered, Scene } from "./scene.ts";
+import { begin } from "./job_steps.ts";
+import { INPUT, OUTPUT, work } from "./repairs.ts";
+import type { Scene } from "./scene.ts";
 
 /** More than the clocks of two machines differ. */
 const FAILOVER_MS = 10_000;
@@ -200,95 +198,4 @@ export async function rewindsStory(scene: Scene): Promise<void> {
   await add("new");
   await restore(OUTPUT, "deleted");
   await expectResults("first,second,third,new");
-}
-
-/** Two recoveries of one backup draw the same offsets. @throws Violation */
-export async function twinsStory(scene: Scene): Promise<void> {
-  const { input, add, backUp, recover, restore, expectRefusal, expectResults } = await begin(scene);
-  const { prototype } = Recoveries, { begin: draw } = prototype;
-  using patch = new DisposableStack();
-  patch.defer(() => prototype.begin = draw);
-  prototype.begin = function (formation, index) {
-    draw.call(this, formation, index, { numbers: new Map(), chance: 0 });
-  };
-  await add("first");
-  await backUp("early");
-  await recover("early");
-  await add("them");
-  await expectResults("first,them");
-  await backUp("twin");
-  await input().delete();
-  await backUp("alone");
-
-  const server = await recover("early");
-  const refuse = (name: string) =>
-    expectRefusal(
-      server,
-      `restore /${name} --from twin --overwrite --yes`,
-      /(same|reuses its) offsets/,
-    );
-  const preview = await scene.succeed(server, `restore /${OUTPUT} --from alone --overwrite`);
-  assert.match(preview, /another recovery may have used the offsets/);
-  await refuse(OUTPUT);
-  await add("ours");
-  await refuse(OUTPUT);
-  await expectResults("first,ours");
-  await refuse(INPUT);
-
-  for (const name of [INPUT, OUTPUT]) await server.ursula.stream(name).delete();
-  for (const name of [INPUT, OUTPUT]) await restore(name, "twin");
-  await add("last");
-  await expectResults("first,them,last");
-}
-
-/** Creates a cluster with both streams, and returns the steps of a story. */
-async function begin(scene: Scene) {
-  let server: Recovered = await scene.addCluster("primary");
-  await server.ursula.subscription(SUBSCRIPTION).create({ pattern: "jobs/*" });
-  for (const name of [INPUT, OUTPUT]) await server.ursula.stream(name).create();
-  const input = () => server.ursula.stream(INPUT);
-
-  async function expect(expected: string, hasConflict: boolean): Promise<void> {
-    const errors = await work(scene, server, Infinity);
-    const results = await Array.fromAsync(server.ursula.stream(OUTPUT).open({ live: false }));
-    if (`${results}` !== expected) throw new Violation("jobs", `${results} isn't ${expected}`);
-    if (errors.some((error) => hasCode(error, "output_in_use")) !== hasConflict) {
-      throw new Violation("jobs", `after ${results}, the worker reports [${errors}]`);
-    }
-  }
-
-  /** Sets the output's position by hand, as `docs/reference/jobs.md#output-positions` says. */
-  async function moveToTail(): Promise<void> {
-    const url = `${server.urls[0]}/v1/stream/${OUTPUT}`, info = await input().info();
-    const stored = await fetch(`${url}?input=${INPUT}`, { method: "HEAD" });
-    const step = `${stored.headers.get("stream-input")} ${info?.offset}~${info?.incarnation}`;
-    const headers = { "stream-input": `${INPUT} ${step}` };
-    assert.equal((await fetch(url, { method: "POST", headers })).status, 204);
-  }
-
-  async function expectRefusal(
-    cluster: Pick<Recovered, "urls">,
-    line: string,
-    reason: RegExp,
-  ): Promise<void> {
-    const { code, stdout, stderr } = await scene.start(cluster, line).result;
-    assert.match(stdout + stderr, reason);
-    assert.notEqual(code, 0);
-  }
-
-  return {
-    primary: server,
-    expectRefusal,
-    input,
-    add: (job: string) => input().append(job),
-    acknowledge: () => work(scene, server, Infinity, fetch),
-    moveToTail,
-    tail: async () => Number((await input().info())?.offset),
-    backUp: (folder: string) => scene.succeed(server, `backup --to ${folder}`),
-    recover: async (folder: string) => server = await scene.recover(folder),
-    restore: (name: string, folder: string) =>
-      scene.succeed(server, `restore /${name} --from ${folder} --overwrite --yes`),
-    expectResults: (results: string) => expect(results, false),
-    expectConflict: (results: string) => expect(results, true),
-  };
 }

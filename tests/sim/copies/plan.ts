@@ -29,7 +29,8 @@ export interface CopiesPlan extends OperatorPlan {
     | "orphans"
     | "returns"
     | "rewinds"
-    | "twins";
+    | "twins"
+    | "siblings";
   readonly standby: { readonly nodes: number; readonly groups: number };
   /** Whether a stream takes several requests, or nodes have so little memory that it gets full. */
   readonly strain: "large" | "full" | "none";

@@ -1,0 +1,114 @@
+/**
+ * Stories about recoveries of one backup that know nothing of each other. _Twins_ have drawn the
+ * same offsets.
+ *
+ * @module
+ */
+
+import assert from "node:assert/strict";
+import { Recoveries } from "../../../stream/export/recoveries.ts";
+import { begin } from "./job_steps.ts";
+import { INPUT, OUTPUT } from "./repairs.ts";
+import type { Scene } from "./scene.ts";
+
+const NO_CLUSTER = { urls: [] };
+
+/** The input or the output comes from a twin, by every route. @throws Violation */
+export async function twinsStory(scene: Scene): Promise<void> {
+  const { input, add, backUp, recover, restore, moveToTail, ...checks } = await begin(scene);
+  const { expectConflict, expectRefusal, expectResults } = checks;
+  using _ = drawing(() => 0);
+  await add("first");
+  await backUp("early");
+  const twin = await recover("early"), third = await scene.addCluster("standby");
+  await add("them");
+  await expectResults("first,them");
+  await backUp("twin");
+  await scene.succeed(NO_CLUSTER, `copy ${twin.urls[0]} ${third.urls[0]}`);
+  await scene.succeed(third, "backup --to third");
+  await input().close();
+  await backUp("closed");
+  await input().delete();
+  await backUp("alone");
+  await recover("twin");
+  await backUp("later");
+  const divergeWith = async (job: string) => {
+    const server = await recover("early");
+    await add(job);
+    await expectResults(`first,${job}`);
+    return server;
+  };
+
+  // The jobs end before, at and after the offset where the twin's job ends.
+  const routes = { closed: "longer", later: "us", twin: "ours" };
+  for (const [folder, job] of Object.entries(routes)) {
+    await divergeWith(job);
+    await restore(INPUT, folder);
+    await expectResults(`first,${job},them`);
+
+    await divergeWith(job);
+    await restore(OUTPUT, folder);
+    await expectResults(`first,them,${job}`);
+    await add("last");
+    await expectResults(`first,them,${job},last`);
+  }
+
+  const server = await divergeWith("ours");
+  await expectRefusal(server, `restore /${OUTPUT} --from third --overwrite --yes`, /has diverged/);
+  await restore(INPUT, "third");
+  await expectResults("first,ours,them");
+
+  // Without the other input, nothing says what the two have in common.
+  await divergeWith("ours");
+  await input().delete();
+  await restore(INPUT, "twin");
+  await expectConflict("first,ours");
+  await divergeWith("us");
+  await restore(OUTPUT, "alone");
+  await expectConflict("first,them");
+  await moveToTail();
+  await add("last");
+  await expectResults("first,them,last");
+}
+
+/** The standby of one recovery meets another, with lower, equal or higher offsets. @throws Violation */
+export async function siblingsStory(scene: Scene): Promise<void> {
+  const { input, add, backUp, recover, expectRefusal, expectResults } = await begin(scene);
+  let chance = 0.5;
+  using _ = drawing(() => chance);
+  await add("first");
+  await backUp("early");
+  const sibling = await recover("early"), standby = await scene.addCluster("standby");
+  const copied = standby.ursula.stream(INPUT), [there] = standby.urls;
+  const jobsIn = async (stream: typeof copied) =>
+    `${await Array.fromAsync(stream.open({ live: false }))}`;
+  for (const job of ["them", "more"]) await add(job);
+  await expectResults("first,them,more");
+  await scene.succeed(NO_CLUSTER, `copy ${sibling.urls[0]} ${there}`);
+  await scene.succeed(standby, "backup --to standby");
+
+  for (chance of [0, 0.5, 0.9]) {
+    const { urls: [repaired] } = await recover("early", standby);
+    await scene.succeed(NO_CLUSTER, `copy ${there} ${repaired}`);
+    await add("last");
+    await expectResults("first,them,more,last");
+
+    const server = await recover("early", standby), [here] = server.urls;
+    await add("ours");
+    await expectRefusal(NO_CLUSTER, `copy ${there}/jobs ${here}/jobs`, /both sides have got/);
+    await expectRefusal(server, "restore /jobs --from standby --yes", /both sides have got/);
+    assert.equal(await jobsIn(input()), "first,ours");
+    for (const job of ["next", "last"]) await add(job);
+    await expectRefusal(NO_CLUSTER, `copy ${here}/jobs ${there}/jobs`, /doesn't have|has lost/);
+    assert.equal(await jobsIn(copied), "first,them,more");
+  }
+}
+
+/** Hides recoveries from each other, and chooses their random step. */
+function drawing(chance: () => number): Disposable {
+  const { prototype } = Recoveries, { begin: draw } = prototype;
+  prototype.begin = function (formation, index) {
+    draw.call(this, formation, index, { numbers: new Map(), chance: chance() });
+  };
+  return { [Symbol.dispose]: () => void (prototype.begin = draw) };
+}
