@@ -335,6 +335,11 @@ export interface CopiedSubscriptions {
   readonly cluster: string;
   /** Whether the token may also read the subscriptions' cursors. */
   readonly with_cursors: boolean;
+  /**
+   * Whether the cluster has any subscription that is or was in use there, and not just a held copy.
+   * Older releases omit it.
+   */
+  readonly has_own?: boolean | undefined;
   readonly subscriptions: readonly CopiedSubscription[];
 }
 

@@ -61,41 +61,38 @@ export class Inputs {
   async prepare(): Promise<string | undefined> {
     const { options: { source, target }, rules: { mirrors, visitsTarget } } = this.#job;
     const isMirrored = (name: string): boolean => mirrors && !visitsTarget && source.includes(name);
-    const all = (this.#output.work?.inputs ?? []).flatMap(({ input, position, recovery }) => {
+    const stored = this.#output.work?.inputs ?? [];
+    const all = stored.flatMap(({ input, position, recovery }) => {
       const { offset, incarnation = "" } = parseEventId(position);
-      return streamsOf(input)
-        .filter((name) => isLocalStream(name) && !isMirrored(name))
+      return localStreamsOf(input)
+        .filter((name) => !isMirrored(name))
         .map((name) => ({ name, incarnation, offset: Number(offset), recovery }));
     });
-    let warning: string | undefined;
-    const waiting: string[] = [];
+    const waiting: string[] = [], denied = new Set<string>();
     const byName = Map.groupBy(all, ({ name }) => name);
     await inParallel(byName, INPUTS_AT_A_TIME, async ([name, positions]) => {
       const found = await capturePath(target.remote, name, { since: "0" }).catch(unless(403));
       const input = found?.stream;
-      if (input === null) return;
-      if (!input?.work) {
-        warning ??= this.#warnOnce(`the target's token may not manage its input /${name}`);
-      } else if (this.#isAtRisk(name, input, positions)) {
+      if (input === null || input && this.#isPlainCopy(name, input)) return;
+      if (!input?.work) denied.add(name);
+      else if (this.#isAtRisk(input, positions)) {
         if (await this.#prepareOne(name, input, positions)) waiting.push(name);
       }
     });
+    const hidden = stored.filter(({ input }) =>
+      denied.has(input) && localStreamsOf(input).every((name) => denied.has(name))
+    );
+    const warning = await this.#job.hiddenInputs.check(this.#output.incarnation, hidden);
     return joinRemarks(warning, remarkOnWaiting(waiting));
   }
 
-  #warnOnce(why: string): string | undefined {
-    if ((this.#job.uncheckedOutput ??= this.#output.incarnation) !== this.#output.incarnation) {
-      return undefined;
-    }
-    return `${why}: take the inputs of all outputs from the same source before workers run, or ` +
-      "they can skip or repeat jobs";
+  /** Whether an input has only got messages from the output's cluster. */
+  #isPlainCopy(name: string, input: CapturedStream): boolean {
+    const progress = progressOf(input);
+    return progress?.origin === originOf(this.#cluster, name) && isUntouched(input, progress);
   }
 
-  #isAtRisk(name: string, input: CapturedStream, positions: readonly Position[]): boolean {
-    const progress = progressOf(input);
-    if (progress?.origin === originOf(this.#cluster, name) && isUntouched(input, progress)) {
-      return false;
-    }
+  #isAtRisk(input: CapturedStream, positions: readonly Position[]): boolean {
     // Looking up a stream in a backup is expensive.
     if (!this.#job.rules.isLive && positions.every((one) => isRecorded(input, one))) return false;
     const isUnwritten = (one: Position): boolean =>
@@ -172,8 +169,10 @@ function hasJobs(input: CapturedStream): boolean {
   return input.work?.cursors.some((cursor) => hasWork(cursor, input)) ?? false;
 }
 
-/** Whether a name can be that of a stream whose state the output's cluster shows. */
-function isLocalStream(name: string): boolean {
-  return !name.startsWith(REMOTE) && isStreamName(name) &&
-    findPathBelow(pathsOf(name), "copy-state") !== undefined;
+/** Returns those streams of an input whose state the output's cluster can show. */
+function localStreamsOf(input: string): string[] {
+  return streamsOf(input).filter((name) =>
+    !name.startsWith(REMOTE) && isStreamName(name) &&
+    findPathBelow(pathsOf(name), "copy-state") !== undefined
+  );
 }

@@ -27,6 +27,7 @@ import { retrying } from "../retry.ts";
 import { ChangeFeed } from "./changes.ts";
 import { compareCopy } from "./compare.ts";
 import { CursorDelay } from "./cursor_delay.ts";
+import { HiddenInputs } from "./hidden_inputs.ts";
 import type { CopyHistory } from "./history.ts";
 import { streamsIn } from "./listing.ts";
 import { type Mode, type Rules, rulesOf } from "./mode.ts";
@@ -92,8 +93,7 @@ export class CopyJob {
    * replaced. See `rewind.ts`.
    */
   readonly lostInputs: Set<string> = new Set();
-  /** The incarnation of the first output whose input can't be checked. Only it gets a warning. */
-  uncheckedOutput: string | undefined;
+  readonly hiddenInputs: HiddenInputs = new HiddenInputs(this);
   /**
    * The settings of each source bucket as JSON, by bucket id. Each promise resolves once the
    * corresponding bucket in the target is set up.

@@ -12,7 +12,7 @@ import { CliError } from "../errors.ts";
 import { ChangeFeed } from "./changes.ts";
 import { bucketsIn, streamsIn } from "./listing.ts";
 import type { StreamSelection } from "./stream_selection.ts";
-import { openProtocolStream, uncached } from "./protocol_reader.ts";
+import { openProtocolStream } from "./protocol_reader.ts";
 import { isOutage, type Remote, unless } from "./remote.ts";
 import {
   FatalCopyError,
@@ -31,8 +31,8 @@ import {
   describePath,
   foldSourceOf,
   jsonFor,
+  lacksSubscription,
   listScheduled,
-  pathOfSubscription,
   scheduleChanged,
   subscriptionsIn,
   ursulaBucket,
@@ -127,16 +127,8 @@ export class ServerSource implements Source {
     return await this.#ifSupported(() => subscriptionsIn(remote, place.text));
   }
 
-  async lacksSubscription(id: string): Promise<boolean> {
-    try {
-      await this.#options.remote.send(uncached(pathOfSubscription(id))).catch(unless(403));
-      return false;
-    } catch (error) {
-      // Only a 404 with an error code proves that the subscription doesn't exist. A 404 without a
-      // code can come from a proxy.
-      if (error instanceof CallError && error.status === 404) return error.code !== undefined;
-      throw error;
-    }
+  lacksSubscription(id: string): Promise<boolean> {
+    return lacksSubscription(this.#options.remote, id);
   }
 
   /**

@@ -209,3 +209,16 @@ export async function ursulaBucket(
 export function pathOfSubscription(id: string): string {
   return subscriptionPath(streamIdOf(id), bucketOf(id) || undefined);
 }
+
+/** Whether a server confirms that it has no subscription with this id. */
+export async function lacksSubscription(remote: Remote, id: string): Promise<boolean> {
+  try {
+    await remote.send(uncached(pathOfSubscription(id))).catch(unless(403));
+    return false;
+  } catch (error) {
+    // Only a 404 with an error code proves that the subscription doesn't exist. A 404 without a
+    // code can come from a proxy.
+    if (error instanceof CallError && error.status === 404) return error.code !== undefined;
+    throw error;
+  }
+}

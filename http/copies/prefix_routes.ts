@@ -101,6 +101,7 @@ export const COPY_PREFIX_ROUTES: Routes<CopiesContext> = {
           objectFor<CopiedSubscriptions>({
             cluster: CLUSTER,
             with_cursors: flag("The token also gets their cursors."),
+            has_own: optional(flag("The cluster has a subscription that is or was in use there.")),
             subscriptions: list(anyJson(), "Their settings and streams."),
           }),
         ),

@@ -12,6 +12,7 @@ import {
   type CopiedSubscription,
   type CopiedSubscriptions,
   type CopyChanges,
+  DEMOTED,
   isInPrefix,
   type Query,
   type Route,
@@ -113,23 +114,24 @@ function mayRead(credentials: Credentials | undefined, prefix: string): boolean 
 
 /** `GET …/subscriptions`: describes the subscriptions of a prefix, so they can be copied. */
 export const listSubscriptions: Handler<string> = async (context, { credentials }, prefix) => {
-  const subscriptions = await subscriptionsIn(context, credentials, prefix);
-  if ("unavailable" in subscriptions) return respondFailure(subscriptions);
+  const listed = await subscriptionsIn(context, credentials, prefix);
+  if ("unavailable" in listed) return respondFailure(listed);
   const found = await context.copies.transfers();
   if ("unavailable" in found) return respondFailure(found);
   const { cluster } = found, with_cursors = mayManage(credentials, prefix);
-  return respondJson(200, { cluster, with_cursors, subscriptions } satisfies CopiedSubscriptions);
+  return respondJson(200, { cluster, with_cursors, ...listed } satisfies CopiedSubscriptions);
 };
 
 async function subscriptionsIn(
   { access, clock, subscriptions }: CopiesContext,
   credentials: Credentials | undefined,
   prefix: string,
-): Promise<CopiedSubscription[] | Unavailable> {
+): Promise<Pick<CopiedSubscriptions, "has_own" | "subscriptions"> | Unavailable> {
   const homes = await askAll(access, "subscriptions", {});
   if (!Array.isArray(homes)) return homes;
   const covered: CopiedSubscription[] = [], slices = new TimeSlices(clock);
-  for (const { id } of homes.flatMap(({ subscriptions }) => subscriptions)) {
+  const all = homes.flatMap(({ subscriptions }) => subscriptions);
+  for (const { id } of all) {
     if (slices.isOver) await slices.yieldToEventLoop();
     const bucket = bucketOf(id);
     const isElsewhere = !coversPrefix(credentials, id) ||
@@ -141,7 +143,10 @@ async function subscriptionsIn(
     if (!view || missingPermissionToUse(credentials, bucket, view.settings, links)) continue;
     covered.push(captureSubscription(view, links));
   }
-  return covered.filter((one) => subscribesIn(prefix, one));
+  return {
+    has_own: all.some(({ copyOf }) => copyOf === undefined || copyOf.endsWith(DEMOTED)),
+    subscriptions: covered.filter((one) => subscribesIn(prefix, one)),
+  };
 }
 
 /**
@@ -149,13 +154,15 @@ async function subscriptionsIn(
  * they were copied. `GET` only counts them.
  */
 export const resume: Handler<string> = async (context, { credentials, method }, prefix) => {
-  const subscriptions = await subscriptionsIn(context, credentials, prefix);
-  if ("unavailable" in subscriptions) return respondFailure(subscriptions);
+  const listed = await subscriptionsIn(context, credentials, prefix);
+  if ("unavailable" in listed) return respondFailure(listed);
   // Require a folder, because a stream name would also match longer names that begin with it.
   if (!/(^|\/)$/.test(prefix)) {
     return respondError("invalid_query", {}, { message: "prefix must end with a slash" });
   }
-  const ids = subscriptions.filter(({ copy_of }) => copy_of !== undefined).map(({ id }) => id);
+  const ids = listed.subscriptions.filter(({ copy_of }) => copy_of !== undefined).map(({ id }) =>
+    id
+  );
   const holds = await context.copies.resume(prefix, ids, method !== "POST");
   return "unavailable" in holds ? respondFailure(holds) : respondJson(200, holds);
 };

@@ -1,0 +1,91 @@
+/** Copies of an output with tokens that don't cover its input. */
+
+import assert from "node:assert/strict";
+import { Ursula } from "../../client/mod.ts";
+import { COPY_PATHS } from "../../protocol/mod.ts";
+import { authFileOf, bearer, tokenOf } from "../fixtures/tokens.ts";
+import { eventually } from "../http/expect.ts";
+import { must, startSmall } from "./copies.ts";
+import { ctl } from "./ctl.ts";
+
+Deno.test.sanitizer({ ops: false, resources: false });
+
+const TOKENS = authFileOf({
+  all: { scopes: ["read", "write", "admin"], buckets: ["*"] },
+  results: { scopes: ["read", "write"], buckets: ["results"] },
+});
+
+type Site = Awaited<ReturnType<typeof start>>;
+
+async function start() {
+  const file = await Deno.makeTempFile();
+  await Deno.writeTextFile(file, TOKENS);
+  const node = await startSmall(1, ["--auth-file", file]), { url } = node;
+  const ursula = new Ursula(url, { token: tokenOf("all") });
+  return {
+    url,
+    ursula,
+    async addJob(job: string) {
+      await ursula.subscription("mails").create({ pattern: "jobs/*" });
+      await ursula.stream("jobs/a").create();
+      await ursula.stream("jobs/a").append(job);
+    },
+    /** Runs the open jobs, and returns all results. */
+    async work() {
+      await must(node, "POST", COPY_PATHS.resume, bearer("all"));
+      await eventually(async () => {
+        const wake = await ursula.subscription("mails").claim();
+        await wake?.consume(({ message }) => message, { output: "results/a" });
+        return Boolean(wake);
+      }, "there is a claim");
+      return await Array.fromAsync(ursula.stream("results/a").open({ live: false }));
+    },
+    async [Symbol.asyncDispose]() {
+      await node[Symbol.asyncDispose]();
+      await Deno.remove(file);
+    },
+  };
+}
+
+function copy(from: Site, to: Site, path: string, fromToken = "all", toToken = "all") {
+  const env = { URSULA_FROM_TOKEN: tokenOf(fromToken), URSULA_TOKEN: tokenOf(toToken) };
+  return ctl(["copy", from.url + path, to.url + path], { env });
+}
+
+for (const path of ["/", "/jobs"]) {
+  Deno.test(`after a copy of ${path}, results only return with tokens for their input`, async () => {
+    await using primary = await start();
+    await using standby = await start();
+    await primary.addJob("first");
+    await copy(primary, standby, path);
+    assert.deepEqual(await standby.work(), ["first"]);
+    const refusals = [
+      ["results", "results", /target's token must be able to manage its input \/jobs\/a/],
+      ["all", "results", /target's token must be able to manage its input \/jobs\/a/],
+      ["results", "all", /source's token must be able to read \/jobs\/a/],
+    ] as const;
+    for (const [fromToken, toToken, reason] of refusals) {
+      const { code, stdout } = await copy(standby, primary, "/results", fromToken, toToken);
+      assert.match(stdout, reason);
+      assert.equal(code, 1);
+    }
+    assert.equal((await copy(standby, primary, "/results")).code, 0);
+    await primary.addJob("second");
+    assert.deepEqual(await primary.work(), ["first", "second"]);
+  });
+}
+
+Deno.test("a token for the output is enough if the target doesn't run its subscription", async () => {
+  await using primary = await start();
+  await using standby = await start();
+  await using archive = await start();
+  await archive.ursula.subscription("audit").create({ pattern: "results/*" });
+  await primary.addJob("first");
+  await copy(primary, standby, "/jobs");
+  await primary.work();
+  for (const target of [standby, archive]) {
+    const { code, stdout } = await copy(primary, target, "/results", "results", "results");
+    assert.equal(code, 0, stdout);
+  }
+  assert.deepEqual(await standby.work(), ["first"]);
+});
