@@ -169,7 +169,7 @@ function markCopy(state: GroupData, stream: Stream, manifest: Manifest): void {
   let end = 0;
   const lineage = manifest.lineage?.map(({ incarnation, shift, to, recovery }) => {
     end = Math.max(end, Math.min(to, stream.tail));
-    return { incarnation, shift, to: end, ...keepsIds && recovery && { recovery } };
+    return { incarnation, shift, to: end, recovery: keepsIds ? recovery : undefined };
   });
   state.setInput(stream, COPY_INPUT, manifest.progress);
   if (rare.ttlSeconds !== undefined) rare.touchedMs = state.stampMs;

@@ -459,7 +459,8 @@ Deno.test("a copied scheduled message replaces the one with its key, and no othe
 
 Deno.test("copy_step clamps the lineage to the tail, and only publishes a draft that extends nothing", () => {
   const { script, state, step, stream } = given("use 17");
-  const lineageOf = (ends: number[]) => ends.map((to, shift) => ({ incarnation: "s", shift, to }));
+  const lineageOf = (ends: number[]) =>
+    ends.map((to, shift) => ({ incarnation: "s", shift, to, recovery: undefined }));
   step(DRAFT, { lineage: lineageOf([2, 1, 9]), publish: {} }, "abc");
   const publish = { replaces: replacing(state, KEY) };
   assert.equal(step(KEY, { publish }), "appended tail=3");

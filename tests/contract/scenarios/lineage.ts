@@ -183,10 +183,15 @@ const TWINS = forEach(RECOVERIES, (what, [offset, recovery, answered]) => ({
     const incarnation = await server.incarnation(stream);
     const ours = { incarnation, shift: 0, to: 60, recovery: "ours" };
     addToClaims(context, { recovery: "ours" });
-    injectHistory(context, [{ ...ours, to: 20, recovery: "twin" }, ours], { offsets: [ours] });
+    // The claim is enough for the other positions.
+    if (!["ours", "-"].includes(recovery)) {
+      injectHistory(context, [{ ...ours, to: 20, recovery: "twin" }, ours], { offsets: [ours] });
+    }
     await server.create(output);
     await server.setFirstPosition(output, stream, `${offsetOf(offset)}~${incarnation}`, recovery);
-    const worker = client.start({ op: "work", subscription: bucket, output });
+    const worker = answered
+      ? client.start({ op: "work", subscription: bucket, output })
+      : startWorker(context, new Payments(context.resources), { output });
     if (answered) await allDone(context, worker);
     else await worker.runsUntil("it reports that", () => hasReported(worker, "output_in_use"));
     assert.deepEqual(await server.messages(output), answered ? ORDERS.slice(answered) : []);
