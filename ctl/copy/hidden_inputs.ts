@@ -1,8 +1,8 @@
 /**
  * Decides whether an output may arrive although the target's token can't manage its input.
  *
- * `inputs.ts` can't prepare such an input. That is only harmless if the target doesn't have the same
- * jobs open, so this looks for the subscription that has stored the results.
+ * `inputs.ts` can't prepare such an input. That repeats jobs if the source has run a copy of the
+ * target's input, and the target runs the same subscription. One of the two must be ruled out.
  *
  * @module
  */
@@ -11,13 +11,14 @@ import { parseOwner } from "../../client/workers/output_owner.ts";
 import type { WorkState } from "../../protocol/mod.ts";
 import { CliError } from "../errors.ts";
 import type { CopyJob } from "./job.ts";
+import type { SourceDescription } from "./source.ts";
 import { lacksSubscription, subscriptionsIn } from "./ursula_reader.ts";
 
 /** The hidden inputs of one copy or restore. */
 export class HiddenInputs {
   readonly #job: CopyJob;
-  /** The owners of positions whose subscriptions the target doesn't run, by `bucket/id`. */
-  readonly #idle = new Set<string | undefined>();
+  /** Whether the target may run a subscription, by its `bucket/id`. */
+  readonly #running = new Map<string | undefined, boolean>();
   /** The incarnation of the first output with a hidden input. Only it gets a warning. */
   #warned: string | undefined;
 
@@ -28,23 +29,32 @@ export class HiddenInputs {
   /**
    * Returns a warning for the operator, if there is one.
    *
-   * @param output the incarnation of the source's output
    * @throws {CliError} if the target's workers could repeat jobs
    */
-  async check(output: string, hidden: WorkState["inputs"]): Promise<string | undefined> {
+  async check(output: SourceDescription, hidden: WorkState["inputs"]): Promise<string | undefined> {
     for (const { input, owner } of hidden) {
       const parsed = owner ? parseOwner(owner) : undefined;
       const id = parsed && `${parsed.bucket}/${parsed.id}`;
-      if (!this.#idle.has(id) && await this.#mayRun(id)) {
+      if (!this.#running.has(id)) this.#running.set(id, await this.#mayRun(id));
+      if (this.#running.get(id) && await this.#mayHaveRunCopy(output, input)) {
         throw new CliError(
           `the target's token must be able to manage its input /${input}, or jobs could run twice`,
         );
       }
-      this.#idle.add(id);
     }
-    if (!hidden[0] || (this.#warned ??= output) !== output) return undefined;
+    if (!hidden[0] || (this.#warned ??= output.incarnation) !== output.incarnation) {
+      return undefined;
+    }
     return `the target's token may not manage its input /${hidden[0].input}: take the inputs of ` +
       "all outputs from the same source before workers run";
+  }
+
+  /** An input that is newer than its output can have replaced a copy. */
+  async #mayHaveRunCopy(output: SourceDescription, name: string): Promise<boolean> {
+    if (!isOriginal(output)) return true;
+    const input = await this.#job.options.source.describe(name);
+    return !input || !isOriginal(input) ||
+      (input.created_ms ?? Infinity) > (output.created_ms ?? 0);
   }
 
   /** @param id undefined if an older worker has stored the position */
@@ -53,4 +63,8 @@ export class HiddenInputs {
     const isInUse = rules.visitsTarget || (await subscriptionsIn(remote, renaming.to.text)).has_own;
     return isInUse === true && !(id && await lacksSubscription(remote, id));
   }
+}
+
+function isOriginal({ incarnation, history }: SourceDescription): boolean {
+  return history?.every((segment) => segment.incarnation === incarnation) === true;
 }

@@ -14,7 +14,7 @@ import { type CapturedStream, type LineageSegment, parseEventId } from "../../pr
 import { CliError } from "../errors.ts";
 import type { CopyJob } from "./job.ts";
 import { lineageAfter } from "./lineage.ts";
-import { isRecorded, type Position, standingOf } from "./positions.ts";
+import { isSettled, type Position, standingOf } from "./positions.ts";
 import { isUntouched, originOf, progressOf } from "./progress.ts";
 import { unless } from "./remote.ts";
 import { joinRemarks } from "./report.ts";
@@ -56,9 +56,10 @@ export class Inputs {
   /**
    * Call this before writing the output. Returns a remark for the operator, if there is one.
    *
+   * @param isCurrent whether the target has all of its results already
    * @throws {CliError} if workers would skip or repeat jobs
    */
-  async prepare(): Promise<string | undefined> {
+  async prepare(isCurrent: boolean): Promise<string | undefined> {
     const { options: { source, target }, rules: { mirrors, visitsTarget } } = this.#job;
     const isMirrored = (name: string): boolean => mirrors && !visitsTarget && source.includes(name);
     const stored = this.#output.work?.inputs ?? [];
@@ -80,9 +81,9 @@ export class Inputs {
       }
     });
     const hidden = stored.filter(({ input }) =>
-      denied.has(input) && localStreamsOf(input).every((name) => denied.has(name))
-    );
-    const warning = await this.#job.hiddenInputs.check(this.#output.incarnation, hidden);
+      !isCurrent && denied.has(input) && localStreamsOf(input).every((name) => denied.has(name))
+    ).map((one) => ({ ...one, input: one.input.replace(RETRY, "") }));
+    const warning = await this.#job.hiddenInputs.check(this.#output, hidden);
     return joinRemarks(warning, remarkOnWaiting(waiting));
   }
 
@@ -94,7 +95,7 @@ export class Inputs {
 
   #isAtRisk(input: CapturedStream, positions: readonly Position[]): boolean {
     // Looking up a stream in a backup is expensive.
-    if (!this.#job.rules.isLive && positions.every((one) => isRecorded(input, one))) return false;
+    if (!this.#job.rules.isLive && positions.every((one) => isSettled(input, one))) return false;
     const isUnwritten = (one: Position): boolean =>
       one.incarnation === input.incarnation && one.offset > Number(input.tail_offset);
     return hasJobs(input) || positions.some(isUnwritten);

@@ -46,7 +46,7 @@ export function standingOf(
 }
 
 /** Whether an input's own history says which of its events a position stands for. */
-export function isRecorded(input: CapturedStream, position: Position): boolean {
+function isRecorded(input: CapturedStream, position: Position): boolean {
   const { incarnation, offset } = position;
   const reach = Math.min(offset % ERA_BYTES, input.tail_position);
   return predates(incarnation, input) ||
@@ -54,6 +54,14 @@ export function isRecorded(input: CapturedStream, position: Position): boolean {
       one.incarnation === incarnation && eraOf(one.shift) === eraOf(offset) && one.to >= reach &&
       !areRecoveriesDistinct(one, position)
     );
+}
+
+/** Whether a position is recorded, and can't be from another recovery with the same offsets. */
+export function isSettled(input: CapturedStream, position: Position): boolean {
+  const needsId = input.history.some(({ shift, recovery }) =>
+    recovery && eraOf(shift) === eraOf(position.offset)
+  );
+  return isRecorded(input, position) && (!needsId || position.recovery !== undefined);
 }
 
 function predates(incarnation: string, { history }: CapturedStream): boolean {

@@ -11,7 +11,7 @@ import { compareCopy } from "./compare.ts";
 import type { Names } from "./history.ts";
 import { Inputs } from "./inputs.ts";
 import type { CopyJob } from "./job.ts";
-import { isCopyOf, type Plan, planFor, sharedLength } from "./plan.ts";
+import { hasSeen, isCopyOf, type Plan, planFor, sharedLength } from "./plan.ts";
 import {
   acceptedMsOf,
   hasOwnSchedule,
@@ -238,7 +238,7 @@ export class Visit {
       ? "it has messages that the source lacks, which stay"
       : joinRemarks(remarkOn(lost, renaming.from), omission);
     if (isDry) {
-      remark = joinRemarks(remark, await this.#prepareInputs(plan, opened));
+      remark = joinRemarks(remark, await this.#prepareInputs(plan, opened, present));
       const from = plan.is === "continue" ? plan.from.tail : first_position;
       if (!isComplete) report.add(0, Math.max(0, tail_position - from));
       const loss = plan.is === "replace" && present ? lossOf(present, description) : undefined;
@@ -246,7 +246,7 @@ export class Visit {
     }
     if (plan.is === "create") await this.#job.prepareBucket(this.#listed.name);
     const options = await this.#optionsFor(plan, opened, present), copy = new StreamCopy(options);
-    remark = joinRemarks(remark, await this.#prepareInputs(plan, options.source));
+    remark = joinRemarks(remark, await this.#prepareInputs(plan, options.source, present));
     for (const input of lost.filter((name) => renaming.from.includes(name))) {
       this.#job.lostInputs.add(input);
       // Rewind now, so that an interruption can't lose it. A backup is read group by group, so a
@@ -280,9 +280,16 @@ export class Visit {
     return { ...outcome, remark: joinRemarks(remark, compared) };
   }
 
-  async #prepareInputs(plan: Plan, { description }: Opened): Promise<string | undefined> {
+  async #prepareInputs(
+    plan: Plan,
+    { description }: Opened,
+    present: CapturedStream | null,
+  ): Promise<string | undefined> {
     if (plan.is === "leave" || this.#otherCluster === undefined) return undefined;
-    return await new Inputs(this.#job, this.#otherCluster, description, this.#overwrites).prepare();
+    const inputs = new Inputs(this.#job, this.#otherCluster, description, this.#overwrites);
+    return await inputs.prepare(
+      plan.is === "continue" && !!present && hasSeen(present, description),
+    );
   }
 
   async #lostInputs(): Promise<string[]> {

@@ -60,7 +60,7 @@ for (const path of ["/", "/jobs"]) {
     await copy(primary, standby, path);
     assert.deepEqual(await standby.work(), ["first"]);
     const refusals = [
-      ["results", "results", /target's token must be able to manage its input \/jobs\/a/],
+      ["results", "results", /source's token must be able to read \/jobs\/a/],
       ["all", "results", /target's token must be able to manage its input \/jobs\/a/],
       ["results", "all", /source's token must be able to read \/jobs\/a/],
     ] as const;
@@ -88,4 +88,18 @@ Deno.test("a token for the output is enough if the target doesn't run its subscr
     assert.equal(code, 0, stdout);
   }
   assert.deepEqual(await standby.work(), ["first"]);
+});
+
+Deno.test("a token for the output is enough if the source shows that no results return", async () => {
+  await using primary = await start();
+  await using staging = await start();
+  await primary.addJob("first");
+  await primary.work();
+  await staging.addJob("other");
+  // The first token shows that the input is no copy. With the second, there is nothing to write.
+  for (const fromToken of ["all", "results"]) {
+    const { code, stdout } = await copy(primary, staging, "/results", fromToken, "results");
+    assert.equal(code, 0, stdout);
+  }
+  assert.deepEqual(await staging.work(), ["first", "other"]);
 });
