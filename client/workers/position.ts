@@ -81,11 +81,12 @@ export function positionToStore(stream: Input, end: string): Position {
 
 /** Whether a claim lacks the records to place a position, or to store one at a cut. */
 export function needsRecords(stream: Present, position: Position, next: string): boolean {
-  const { incarnation, recovery } = position;
+  const { offset, incarnation, recovery = "" } = position;
   if (eraOf(next) !== eraOf(stream.tail_offset)) return true;
+  if (!incarnation) return false;
   // The lineage in a claim has no ids of recoveries.
-  if (recovery && (recovery !== stream.recovery || stream.lineage)) return true;
-  if (!incarnation || isInClaim(stream, position, next)) return false;
+  if (recovery !== (stream.recovery ?? "") || stream.lineage && eraOf(offset) > 0) return true;
+  if (isInClaim(stream, position, next)) return false;
   // If even its first event is new, a stream shares nothing with another incarnation.
   return Number(next) % ERA_BYTES > 0 || !isNewTo(stream, incarnation, next);
 }
@@ -102,7 +103,7 @@ export function finishedOffset(
   if (!position.incarnation) return "";
   if (isBeyondTail(stream, position)) return undefined;
   const recorded = recordedOffset(stream, position);
-  if (recorded) return recorded;
+  if (recorded) return recorded > next && fitsTwins(stream, position) ? undefined : recorded;
   const claimed = presentOffset(stream, position.incarnation, position.offset);
   if (isInClaim(stream, position, next) && !hasTwin(stream, position)) return claimed;
   if (mayCover(stream, position, next)) return undefined;
@@ -163,6 +164,12 @@ function segmentsOf({ records }: Input, { incarnation, offset }: Position): Segm
 
 function hasTwin(stream: Input, position: Position): boolean {
   return segmentsOf(stream, position).some((segment) => areRecoveriesDistinct(segment, position));
+}
+
+/** Whether a position has no id, and can be of several recorded recoveries. */
+function fitsTwins(stream: Input, position: Position): boolean {
+  return !position.recovery &&
+    segmentsOf(stream, position).some(({ recovery }) => hasTwin(stream, { ...position, recovery }));
 }
 
 /** Translates a position. Returns undefined without a record of its origin. */

@@ -18,11 +18,14 @@ export function lineageAfter(
   history: readonly LineageSegment[],
   other: readonly LineageSegment[],
 ): readonly LineageSegment[] {
-  const shared = commonLength(history, other) ?? 0, lineage = [...history];
+  const shared = commonLength(history, other), lineage = [...history];
+  if (shared === undefined) return lineage;
   const unknown = other
     .map((segment) => ({ ...segment, to: Math.min(segment.to, shared) }))
+    // A recovery that shares no message can still have the same offsets.
+    .filter(({ to, recovery }) => to > 0 || recovery)
     .filter((segment) =>
-      segment.to > 0 && !history.some((one) => haveSameOrigin(one, segment) && one.to >= segment.to)
+      !history.some((one) => haveSameOrigin(one, segment) && one.to >= segment.to)
     );
   for (const segment of unknown.slice(-REMEMBERED_MAX)) {
     const { to } = segment, around = lineage.find((one) => one.to >= to);

@@ -59,7 +59,7 @@ export function parseInput(
   const from = old === NONE ? old : parsePosition(old);
   const to = parsePosition(next);
   if (input === undefined || from === undefined || to === undefined) return undefined;
-  const leavesRecovery = recovery?.from !== undefined && recovery.from !== recovery.to;
+  const leavesRecovery = recovery?.from !== recovery?.to;
   return others.length > 0 || !leavesRecovery && isBack(from, to) ? undefined : { input, from, to };
 }
 

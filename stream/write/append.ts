@@ -28,7 +28,7 @@ export function applyAppend(state: GroupData, command: AppendStream): Outcome {
   }
   const body = bodyOf(command);
   const { producer, input, later } = command;
-  if (isInputProcessed(stream, command)) return { ok: "repeated", facts: factsOf(stream) };
+  if (isInputProcessed(state, stream, command)) return { ok: "repeated", facts: factsOf(stream) };
   if (stream.closed) return onClosed(stream, command, body);
   if (producer !== undefined) {
     const outcome = producerOutcome(stream, producer, state.stampMs, state.commandVersion);
@@ -109,7 +109,7 @@ export function storedAppend(state: GroupData, command: AppendId): AppendOutcome
   if (stream === undefined || stream.softDeleted || incarnation !== stream.incarnation) {
     return undefined;
   }
-  if (isInputProcessed(stream, command)) return { ok: "repeated", facts: factsOf(stream) };
+  if (isInputProcessed(state, stream, command)) return { ok: "repeated", facts: factsOf(stream) };
   if (producer === undefined) return undefined;
   const outcome = stream.closed
     ? onClosed(stream, command, undefined)

@@ -68,11 +68,13 @@ export function positionIn(stream: Stream, input: string): InputPosition {
 }
 
 /** Whether an append's input position is already stored, so that the append is a duplicate. */
-export function isInputProcessed(stream: Stream, append: AppendId): boolean {
-  const { input, inputOwner } = append;
+export function isInputProcessed(state: GroupData, stream: Stream, append: AppendId): boolean {
+  const { input, inputOwner, inputRecovery } = append;
   if (input === undefined) return false;
   const stored = positionIn(stream, input.input), { owner = inputOwner } = stored;
-  return isAt(stored, append, "to") && owner === (inputOwner ?? owner);
+  const onlyAddsId = state.commandVersion >= SINCE.recoveryIds && input.from === input.to &&
+    stored.recovery !== inputRecovery?.to;
+  return !onlyAddsId && isAt(stored, append, "to") && owner === (inputOwner ?? owner);
 }
 
 /** Whether the stored position is one end of an append's step. Older workers send no recoveries. */

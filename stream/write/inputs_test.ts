@@ -129,6 +129,7 @@ Deno.test("positions of two recoveries differ at the same offset, since command 
   const stored = () => state.positionIn(OUTPUT, "demo/in")?.recovery;
   apply({ type: "use_version", version: 21 });
   answer("a", step("-1", "1~x"), ids("one", "one"));
+  assert.equal(answer("", step("1~x", "1~x"), ids("one", "two")), "repeated 1");
   assert.equal(stored(), undefined);
   apply({ type: "use_version", version: 22 });
   assert.equal(answer("a", step("-1", "1~x"), ids("one", "one")), "repeated 1");
@@ -140,4 +141,8 @@ Deno.test("positions of two recoveries differ at the same offset, since command 
   // An older worker sends no ids.
   assert.equal(answer("C", step("2~x", "3~x")), "appended 4");
   assert.equal(stored(), undefined);
+  for (const outcome of ["appended 4", "repeated 4"]) {
+    assert.equal(answer("", step("3~x", "3~x"), { inputRecovery: { to: "two" } }), outcome);
+  }
+  assert.equal(stored(), "two");
 });

@@ -78,7 +78,7 @@ Deno.test("a position can only go back if it leaves its recovery", async () => {
     assertError(await move(`chats/1 -1 ${SECOND}`, ids), "invalid_input", ids);
   }
   assertStatus(await move(`chats/1 -1 ${SECOND}`, "- a"), 204);
-  for (const ids of ["a a", "- b", "- -"]) assertError(await move(back, ids), "invalid_input", ids);
+  for (const ids of ["a a", "- -"]) assertError(await move(back, ids), "invalid_input", ids);
   assertError(await move(back, "c b"), "input_mismatch");
   assertStatus(await move(back, "a b"), 204);
   const { headers } = await api.head(`${path}?input=chats/1`);

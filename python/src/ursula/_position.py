@@ -86,13 +86,15 @@ def position_to_store(stream: Present, records: Records | None, end: str) -> Pos
 
 def needs_records(stream: Present, position: Position, start: str) -> bool:
     """Whether a claim lacks the records to place a position, or to store one at a cut."""
-    _, incarnation, recovery = position
+    offset, incarnation, recovery = position
     if era_of(start) != era_of(stream.tail):
         return True
+    if not incarnation:
+        return False
     # The lineage in a claim has no ids of recoveries.
-    if recovery and (recovery != stream.recovery or stream.lineage):
+    if recovery != stream.recovery or (stream.lineage and era_of(offset) > 0):
         return True
-    if not incarnation or _is_in_claim(stream, position, start):
+    if _is_in_claim(stream, position, start):
         return False
     # If even its first event is new, a stream shares nothing with another incarnation.
     return int(start) % RECOVERY_STEP > 0 or not _is_new_to(stream, incarnation, start)
@@ -110,7 +112,7 @@ def finished_offset(
     if records and _is_beyond_tail(records, position):
         return None
     if recorded := _recorded_offset(records, position):
-        return recorded
+        return None if recorded > start and _fits_twins(records, position) else recorded
     claimed = present_offset(stream, position.incarnation, position.offset)
     if _is_in_claim(stream, position, start) and not _has_twin(records, position):
         return claimed
@@ -188,6 +190,12 @@ def _segments_of(records: Records | None, position: Position) -> list[Segment]:
 
 def _has_twin(records: Records | None, position: Position) -> bool:
     return any(_is_of_other_recovery(one, position) for one in _segments_of(records, position))
+
+
+def _fits_twins(records: Records | None, position: Position) -> bool:
+    """Whether a position has no id, and can be of several recorded recoveries."""
+    ids = {segment.get("recovery") for segment in _segments_of(records, position)}
+    return not position.recovery and len(ids - {None}) > 1
 
 
 def _recorded_offset(records: Records | None, position: Position) -> str | None:

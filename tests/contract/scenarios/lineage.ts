@@ -168,7 +168,7 @@ const CONTINUED: Scenario = {
 /** The position's offset and recovery, and how many events have results, if that is known. */
 const RECOVERIES: Record<string, readonly [number, string, number?]> = {
   "of the input's recovery skips its events": [40, "ours", 4],
-  "without the id of its recovery skips its events": [40, "-", 4],
+  "that can be of either twin recovery leaves the events waiting": [40, "-"],
   "of a twin recovery only skips the shared events": [40, "twin", 2],
   "of a twin recovery can be at the end of the next event": [30, "twin", 2],
   "of a twin recovery can be beyond the input": [90, "twin", 2],
@@ -183,8 +183,8 @@ const TWINS = forEach(RECOVERIES, (what, [offset, recovery, answered]) => ({
     const incarnation = await server.incarnation(stream);
     const ours = { incarnation, shift: 0, to: 60, recovery: "ours" };
     addToClaims(context, { recovery: "ours" });
-    // The claim is enough for the other positions.
-    if (!["ours", "-"].includes(recovery)) {
+    // The claim is enough for a position of its own recovery.
+    if (recovery !== "ours") {
       injectHistory(context, [{ ...ours, to: 20, recovery: "twin" }, ours], { offsets: [ours] });
     }
     await server.create(output);

@@ -30,6 +30,7 @@ export interface CopiesPlan extends OperatorPlan {
     | "returns"
     | "rewinds"
     | "twins"
+    | "unnamed"
     | "siblings";
   readonly standby: { readonly nodes: number; readonly groups: number };
   /** Whether a stream takes several requests, or nodes have so little memory that it gets full. */

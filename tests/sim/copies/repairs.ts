@@ -77,7 +77,7 @@ export async function work(
   return errors;
 }
 
-function withoutAcks(url: RequestInfo | URL, init?: RequestInit): Promise<Response> {
+export function withoutAcks(url: RequestInfo | URL, init?: RequestInit): Promise<Response> {
   if (!`${url}`.endsWith("/ack")) return fetch(url, init);
   return fetch(url, {
     ...init,

@@ -27,7 +27,7 @@ import { repairsStory } from "./repairs.ts";
 import { restoreStory } from "./restore.ts";
 import { Scene } from "./scene.ts";
 import { standbyStory } from "./standby.ts";
-import { siblingsStory, twinsStory } from "./twins.ts";
+import { siblingsStory, twinsStory, unnamedStory } from "./twins.ts";
 
 const STORIES = {
   restore: restoreStory,
@@ -44,6 +44,7 @@ const STORIES = {
   returns: returnsStory,
   rewinds: rewindsStory,
   twins: twinsStory,
+  unnamed: unnamedStory,
   siblings: siblingsStory,
 };
 const RUN_MS_MAX = 300_000;

@@ -23,7 +23,7 @@ for (
   });
 }
 
-for (const story of ["cuts", "deletions", "rewinds", "twins", "siblings"] as const) {
+for (const story of ["cuts", "deletions", "rewinds", "twins", "unnamed", "siblings"] as const) {
   Deno.test(`the story "${story}" keeps its promises`, async () => {
     assert.ifError((await simulateCopies(1, { story })).failure);
   });

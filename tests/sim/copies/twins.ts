@@ -8,7 +8,7 @@
 import assert from "node:assert/strict";
 import { Recoveries } from "../../../stream/export/recoveries.ts";
 import { begin } from "./job_steps.ts";
-import { INPUT, OUTPUT } from "./repairs.ts";
+import { INPUT, OUTPUT, withoutAcks, work } from "./repairs.ts";
 import type { Scene } from "./scene.ts";
 
 const NO_CLUSTER = { urls: [] };
@@ -69,6 +69,34 @@ export async function twinsStory(scene: Scene): Promise<void> {
   await moveToTail();
   await add("last");
   await expectResults("first,them,last");
+}
+
+/** Older workers have stored the positions of twins, which share no job. @throws Violation */
+export async function unnamedStory(scene: Scene): Promise<void> {
+  const { add, backUp, recover, restore, moveToTail, expectConflict, expectResults } = await begin(
+    scene,
+  );
+  using _ = drawing(() => 0);
+  const divergeWith = async (job: string) => {
+    const server = await recover("empty");
+    await add(job);
+    await work(scene, server, Infinity, (url, init) => {
+      const headers = new Headers(init?.headers);
+      headers.delete("stream-input-recovery");
+      return withoutAcks(url, { ...init, headers });
+    });
+  };
+  await backUp("empty");
+  await divergeWith("them");
+  await backUp("twin");
+  for (const [name, result] of [[INPUT, "ours"], [OUTPUT, "them"]] as const) {
+    await divergeWith("ours");
+    await restore(name, "twin");
+    await expectConflict(result);
+    await moveToTail();
+    await add("last");
+    await expectResults(`${result},last`);
+  }
 }
 
 /** The standby of one recovery meets another, with lower, equal or higher offsets. @throws Violation */
