@@ -46,7 +46,7 @@ export class HiddenInputs {
       return undefined;
     }
     return `the target's token may not manage its input /${hidden[0].input}: take the inputs of ` +
-      "all outputs from the same source before workers run";
+      "all outputs from the same source before workers run, or they can skip or repeat jobs";
   }
 
   /** An input that is newer than its output can have replaced a copy. */
@@ -60,11 +60,15 @@ export class HiddenInputs {
   /** @param id undefined if an older worker has stored the position */
   async #mayRun(id: string | undefined): Promise<boolean> {
     const { options: { target: { remote }, renaming }, rules } = this.#job;
-    const isInUse = rules.visitsTarget || (await subscriptionsIn(remote, renaming.to.text)).has_own;
-    return isInUse === true && !(id && await lacksSubscription(remote, id));
+    if (rules.visitsTarget) return true;
+    const { has_own = true } = await subscriptionsIn(remote, renaming.to.text);
+    // A backup can be from a standby that has replaced the subscription.
+    return has_own && !(rules.isLive && id && await lacksSubscription(remote, id));
   }
 }
 
+/** Whether a stream has nothing from a copy, and no offsets that another recovery can have. */
 function isOriginal({ incarnation, history }: SourceDescription): boolean {
-  return history?.every((segment) => segment.incarnation === incarnation) === true;
+  return history?.every((segment) => segment.incarnation === incarnation && segment.shift === 0) ===
+    true;
 }

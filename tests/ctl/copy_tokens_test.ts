@@ -5,7 +5,7 @@ import { Ursula } from "../../client/mod.ts";
 import { COPY_PATHS } from "../../protocol/mod.ts";
 import { authFileOf, bearer, tokenOf } from "../fixtures/tokens.ts";
 import { eventually } from "../http/expect.ts";
-import { must, startSmall } from "./copies.ts";
+import { must, Relay, startSmall } from "./copies.ts";
 import { ctl } from "./ctl.ts";
 
 Deno.test.sanitizer({ ops: false, resources: false });
@@ -15,7 +15,7 @@ const TOKENS = authFileOf({
   results: { scopes: ["read", "write"], buckets: ["results"] },
 });
 
-type Site = Awaited<ReturnType<typeof start>>;
+type Site = { readonly url: string };
 
 async function start() {
   const file = await Deno.makeTempFile();
@@ -31,10 +31,10 @@ async function start() {
       await ursula.stream("jobs/a").append(job);
     },
     /** Runs the open jobs, and returns all results. */
-    async work() {
+    async work(id = "mails") {
       await must(node, "POST", COPY_PATHS.resume, bearer("all"));
       await eventually(async () => {
-        const wake = await ursula.subscription("mails").claim();
+        const wake = await ursula.subscription(id).claim();
         await wake?.consume(({ message }) => message, { output: "results/a" });
         return Boolean(wake);
       }, "there is a claim");
@@ -102,4 +102,34 @@ Deno.test("a token for the output is enough if the source shows that no results 
     assert.equal(code, 0, stdout);
   }
   assert.deepEqual(await staging.work(), ["first", "other"]);
+});
+
+Deno.test("a failback needs a token for the input, even after its subscription was replaced", async () => {
+  await using primary = await start();
+  await using standby = await start();
+  await primary.addJob("first");
+  await copy(primary, standby, "/");
+  await standby.work();
+  await standby.ursula.subscription("mails").delete();
+  await standby.ursula.subscription("next").create({ pattern: "jobs/*" });
+  await standby.ursula.stream("jobs/a").append("second");
+  await standby.work("next");
+  const { stdout } = await copy(standby, primary, "/results", "all", "results");
+  assert.match(stdout, /target's token must be able to manage/);
+  assert.deepEqual(await primary.work(), ["first"]);
+});
+
+Deno.test("a target of 0.7.0 that has the subscription needs a token for the input", async () => {
+  await using primary = await start();
+  await using standby = await start();
+  await using older = new Relay(primary);
+  older.intercept = async ({ url }, pass) =>
+    url.includes(COPY_PATHS.subscriptions)
+      ? Response.json({ ...await (await pass()).json(), has_own: undefined })
+      : await pass();
+  await primary.addJob("first");
+  await copy(primary, standby, "/jobs");
+  await standby.work();
+  const { stdout } = await copy(standby, older, "/results", "all", "results");
+  assert.match(stdout, /target's token must be able to manage/);
 });
