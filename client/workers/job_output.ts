@@ -151,11 +151,10 @@ export class JobOutput {
     const stream = this.#claimed;
     const end = finishedOffset(stream, target.position, next);
     if (end === undefined) {
-      const recovery = stream.recovery ? `, recovery ${stream.recovery}` : "";
       throw new UrsulaError(
         "output_in_use",
         `${target.name} has results from another version of ${this.#input.name}, so it is ` +
-          `unknown which events are finished (input ${target.key}${recovery}); ` +
+          `unknown which events are finished (input ${target.key}); ` +
           "see docs/reference/jobs.md#output-positions",
       );
     }

@@ -14,7 +14,7 @@ import { type CapturedStream, type LineageSegment, parseEventId } from "../../pr
 import { CliError } from "../errors.ts";
 import type { CopyJob } from "./job.ts";
 import { lineageAfter } from "./lineage.ts";
-import { isSettled, type Position, standingOf } from "./positions.ts";
+import { areTwins, isSettled, type Position, standingOf } from "./positions.ts";
 import { isUntouched, originOf, progressOf } from "./progress.ts";
 import { unless } from "./remote.ts";
 import { joinRemarks } from "./report.ts";
@@ -36,6 +36,13 @@ const MANUAL = "see docs/reference/jobs.md#output-positions";
 /** Returns the streams that an input can stand for. A real name can end with an offset, too. */
 export function streamsOf(input: string): string[] {
   return [...new Set([input.replace(RETRY, ""), input])];
+}
+
+/** @throws {CliError} if the target's outputs could mistake the source's jobs for their own */
+export function checkReplacedInput(present: CapturedStream, source: SourceDescription): void {
+  if (source.work?.cursors.length && areTwins(present, source)) {
+    throw new CliError(`two recoveries have given it the same offsets; ${MANUAL}`);
+  }
 }
 
 /** The target's inputs of one output. */
@@ -130,7 +137,8 @@ export class Inputs {
   /** Whether two versions of an input can have different jobs at the same offsets. */
   async #collide(input: CapturedStream, other: SourceDescription): Promise<boolean> {
     const { options: { source }, targetFeed } = this.#job;
-    return await lossIn(input, other, () => targetFeed.logs()) === "diverged" ||
+    return areTwins(input, other) ||
+      await lossIn(input, other, () => targetFeed.logs()) === "diverged" ||
       await lossIn(other, input, async () => await source.logs?.()) === "diverged";
   }
 

@@ -13,6 +13,7 @@ import {
 } from "../../client/workers/lineage.ts";
 import type { CapturedStream, LineageSegment } from "../../protocol/mod.ts";
 import { commonLength } from "./plan.ts";
+import type { SourceDescription } from "./source.ts";
 
 /** Up to where an output has results for an input. */
 export interface Position {
@@ -58,12 +59,22 @@ function isRecorded(input: CapturedStream, position: Position): boolean {
 
 /** Whether a position is recorded, and can't be from another recovery with the same offsets. */
 export function isSettled(input: CapturedStream, position: Position): boolean {
-  const needsId = input.history.some(({ shift, recovery }) =>
-    recovery && eraOf(shift) === eraOf(position.offset)
-  );
-  return isRecorded(input, position) && (!needsId || position.recovery !== undefined);
+  const isIdentified = position.recovery !== undefined &&
+    input.history.some(({ recovery }) => recovery === position.recovery);
+  return isRecorded(input, position) && (eraOf(position.offset) === 0 || isIdentified);
 }
 
 function predates(incarnation: string, { history }: CapturedStream): boolean {
   return isCreatedBefore(incarnation, history[0]?.incarnation ?? "");
+}
+
+/**
+ * Whether streams of two clusters were recovered from one, and have drawn the same offsets. Servers
+ * and workers up to 0.7.0 can't tell their positions apart.
+ */
+export function areTwins(one: CapturedStream, other: SourceDescription): boolean {
+  const era = eraOf(one.tail_offset);
+  // A recovery leaves the offsets of a closed stream as they are.
+  return one.incarnation === other.incarnation && era > 0 && era === eraOf(other.tail_offset) &&
+    !one.closed && !other.closed;
 }

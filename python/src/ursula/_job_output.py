@@ -177,11 +177,10 @@ class JobOutput:
                 self._records = records
         end = finished_offset(stream, self._records, target.position, start)
         if end is None:
-            recovery = f", recovery {stream.recovery}" if stream.recovery else ""
             raise UrsulaError(
                 "output_in_use",
                 f"{target.stream.name} has results from another version of {self._input.name}, so "
-                f"it is unknown which events are finished (input {target.input_path}{recovery}); "
+                f"it is unknown which events are finished (input {target.input_path}); "
                 "see docs/reference/jobs.md#output-positions",
             )
         owner = Owner.parse(target.owner) if target.owner else Owner(*self._lease.subscription)

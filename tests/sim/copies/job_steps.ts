@@ -16,10 +16,9 @@ export async function begin(scene: Scene) {
   await server.ursula.subscription(SUBSCRIPTION).create({ pattern: "jobs/*" });
   for (const name of [INPUT, OUTPUT]) await server.ursula.stream(name).create();
   const input = () => server.ursula.stream(INPUT);
-  let errors: unknown[] = [];
 
   async function expect(expected: string, hasConflict: boolean): Promise<void> {
-    errors = await work(scene, server, Infinity);
+    const errors = await work(scene, server, Infinity);
     const results = await Array.fromAsync(server.ursula.stream(OUTPUT).open({ live: false }));
     if (`${results}` !== expected) throw new Violation("jobs", `${results} isn't ${expected}`);
     if (errors.some((error) => hasCode(error, "output_in_use")) !== hasConflict) {
@@ -32,7 +31,8 @@ export async function begin(scene: Scene) {
     const url = `${server.urls[0]}/v1/stream/${OUTPUT}`, info = await input().info();
     const stored = await fetch(`${url}?input=${INPUT}`, { method: "HEAD" });
     const step = `${stored.headers.get("stream-input")} ${info?.offset}~${info?.incarnation}`;
-    const [, recovery = "-"] = /recovery (\w+)\)/.exec(`${errors}`) ?? [];
+    const state = await fetch(`${server.urls[0]}/${INPUT}/copy-state`);
+    const { recovery = "-" } = (await state.json()).stream.offsets.at(-1);
     const headers = {
       "stream-input": `${INPUT} ${step}`,
       "stream-input-recovery": `${stored.headers.get("stream-input-recovery")} ${recovery}`,

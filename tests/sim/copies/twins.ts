@@ -40,8 +40,8 @@ export async function twinsStory(scene: Scene): Promise<void> {
   };
 
   // The jobs end before, at and after the offset where the twin's job ends.
-  const routes = { closed: "longer", later: "us", twin: "ours" };
-  for (const [folder, job] of Object.entries(routes)) {
+  const routes = [["later", "us"], ["later", "ours"], ["closed", "longer"]] as const;
+  for (const [folder, job] of routes) {
     await divergeWith(job);
     await restore(INPUT, folder);
     await expectResults(`first,${job},them`);
@@ -53,8 +53,15 @@ export async function twinsStory(scene: Scene): Promise<void> {
     await expectResults(`first,them,${job},last`);
   }
 
-  const server = await divergeWith("ours");
-  await expectRefusal(server, `restore /${OUTPUT} --from third --overwrite --yes`, /has diverged/);
+  const refusals = [
+    [INPUT, "twin", /same offsets/],
+    [OUTPUT, "twin", /has diverged/],
+    [OUTPUT, "third", /has diverged/],
+  ] as const;
+  for (const [name, folder, reason] of refusals) {
+    const line = `restore /${name} --from ${folder} --overwrite --yes`;
+    await expectRefusal(await divergeWith("ours"), line, reason);
+  }
   await restore(INPUT, "third");
   await expectResults("first,ours,them");
 
@@ -89,9 +96,11 @@ export async function unnamedStory(scene: Scene): Promise<void> {
   await backUp("empty");
   await divergeWith("them");
   await backUp("twin");
+  await recover("twin");
+  await backUp("later");
   for (const [name, result] of [[INPUT, "ours"], [OUTPUT, "them"]] as const) {
     await divergeWith("ours");
-    await restore(name, "twin");
+    await restore(name, "later");
     await expectConflict(result);
     await moveToTail();
     await add("last");
