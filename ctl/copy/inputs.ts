@@ -38,13 +38,6 @@ export function streamsOf(input: string): string[] {
   return [...new Set([input.replace(RETRY, ""), input])];
 }
 
-/** @throws {CliError} if the target's outputs could mistake the source's jobs for their own */
-export function checkReplacedInput(present: CapturedStream, source: SourceDescription): void {
-  if (source.work?.cursors.length && areTwins(present, source)) {
-    throw new CliError(`two recoveries have given it the same offsets; ${MANUAL}`);
-  }
-}
-
 /** The target's inputs of one output. */
 export class Inputs {
   readonly #job: CopyJob;
@@ -121,7 +114,7 @@ export class Inputs {
     };
     const other = await source.describe(name), history = other?.history ?? [];
     if (other && await this.#collide(input, other)) {
-      return refuse("which has diverged after lost writes");
+      return refuse("whose jobs can have the same offsets");
     }
     const standings = hasJobs(input) && !this.#isNewerThanResults(input)
       ? positions.map((position) => standingOf(input, history, position))

@@ -9,7 +9,7 @@ import { CallError } from "../client.ts";
 import { CliError } from "../errors.ts";
 import { compareCopy } from "./compare.ts";
 import type { Names } from "./history.ts";
-import { checkReplacedInput, Inputs } from "./inputs.ts";
+import { Inputs } from "./inputs.ts";
 import type { CopyJob } from "./job.ts";
 import { hasSeen, isCopyOf, type Plan, planFor, sharedLength } from "./plan.ts";
 import {
@@ -225,7 +225,6 @@ export class Visit {
     if (plan.is === "keep") return await this.#keep(opened, present);
     const isBuilt = plan.is === "create" || plan.is === "replace";
     if (isBuilt) checkReplaceable(there);
-    if (present && this.#otherCluster) checkReplacedInput(present, opened.description);
     const { description, omission = isBuilt ? omissionOf(description) : undefined } = opened;
     const { first_position, tail_position = first_position, tail_offset } = description;
     const isComplete = plan.is === "leave" ||

@@ -53,17 +53,17 @@ export async function twinsStory(scene: Scene): Promise<void> {
     await expectResults(`first,them,${job},last`);
   }
 
-  const refusals = [
-    [INPUT, "twin", /same offsets/],
-    [OUTPUT, "twin", /has diverged/],
-    [OUTPUT, "third", /has diverged/],
-  ] as const;
-  for (const [name, folder, reason] of refusals) {
-    const line = `restore /${name} --from ${folder} --overwrite --yes`;
-    await expectRefusal(await divergeWith("ours"), line, reason);
+  for (const folder of ["twin", "third"]) {
+    const line = `restore /${OUTPUT} --from ${folder} --overwrite --yes`;
+    await expectRefusal(await divergeWith("ours"), line, /can have the same offsets/);
   }
   await restore(INPUT, "third");
   await expectResults("first,ours,them");
+
+  await divergeWith("ours");
+  for (const name of [INPUT, OUTPUT]) await restore(name, "twin");
+  await add("last");
+  await expectResults("first,them,last");
 
   // Without the other input, nothing says what the two have in common.
   await divergeWith("ours");
