@@ -2,7 +2,8 @@
  * Decides whether an output may arrive although the target's token can't manage its input.
  *
  * `inputs.ts` can't prepare such an input. That repeats jobs if the source has run a copy of the
- * target's input, and the target runs the same subscription. One of the two must be ruled out.
+ * target's input, and the target has them open. Without any sign of one or the other, this only
+ * warns, because such tokens are also used for archives and standbys.
  *
  * @module
  */
@@ -59,8 +60,8 @@ export class HiddenInputs {
 
   /** @param id undefined if an older worker has stored the position */
   async #mayRun(id: string | undefined): Promise<boolean> {
-    const { options: { target: { remote }, renaming }, rules } = this.#job;
-    if (rules.visitsTarget) return true;
+    const { options: { target: { remote }, renaming }, rules, history } = this.#job;
+    if (history?.isMutual) return true;
     const { has_own = true } = await subscriptionsIn(remote, renaming.to.text);
     // A backup can be from a standby that has replaced the subscription.
     return has_own && !(rules.isLive && id && await lacksSubscription(remote, id));

@@ -42,6 +42,8 @@ type Mark = Pick<Transfer, "position" | "position_ms">;
 
 /** The records of earlier copies between two clusters, and the progress of this one. */
 export class CopyHistory {
+  /** Whether any streams, selected or not, were copied from the target to the source. */
+  readonly isMutual: boolean;
   readonly #remote: Remote;
   readonly #target: string;
   /** The target's records of earlier copies from the source to the target. */
@@ -68,6 +70,7 @@ export class CopyHistory {
     this.#target = target.cluster;
     this.#forward = copies(target, source);
     this.#backward = copies(source, target);
+    this.isMutual = source?.sources?.includes(target.cluster) ?? this.#backward.length > 0;
     const known = this.#forward.find((one) => one.to === to.text && one.from === from.text);
     const turn = Math.max(known?.turn ?? 0, ...this.#backward.map(({ turn = 0 }) => turn + 1));
     const names = { from: from.text, to: to.text, source: source?.cluster ?? "" };

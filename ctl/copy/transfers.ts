@@ -13,6 +13,8 @@ import { jsonFor } from "./ursula_reader.ts";
 export interface Transfers {
   readonly cluster: string;
   readonly transfers: readonly Transfer[];
+  /** The clusters that any streams were copied from. Older releases omit it. */
+  readonly sources?: readonly string[];
 }
 
 /** Fetches the records of the copies and restores that overlap the selected streams. */

@@ -161,7 +161,11 @@ export const COPY_PREFIX_ROUTES: Routes<CopiesContext> = {
       responses: {
         200: json(
           "The records that overlap the prefix.",
-          object({ cluster: CLUSTER, transfers: list(TRANSFER, "The latest first.") }),
+          object({
+            cluster: CLUSTER,
+            transfers: list(TRANSFER, "The latest first."),
+            sources: optional(list(CLUSTER, "The clusters that any streams were copied from.")),
+          }),
         ),
       },
     },

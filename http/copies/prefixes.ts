@@ -189,7 +189,10 @@ export const listTransfers: Handler<string> = async ({ copies }, { credentials }
       ? mayRead(credentials, prefix)
       : isInPrefix(prefix, to) && mayRead(credentials, to)
   );
-  return respondJson(200, { cluster: found.cluster, transfers });
+  // Every token sees these, so leave out any text that can't be the id of a cluster.
+  const { cluster } = found, all = new Set(found.transfers.map(({ source }) => source));
+  const sources = [...all].filter(({ length }) => length === cluster.length);
+  return respondJson(200, { cluster, transfers, sources });
 };
 
 /**

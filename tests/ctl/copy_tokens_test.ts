@@ -104,11 +104,11 @@ Deno.test("a token for the output is enough if the source shows that no results 
   assert.deepEqual(await staging.work(), ["first", "other"]);
 });
 
-Deno.test("a failback needs a token for the input, even after its subscription was replaced", async () => {
+Deno.test("returning results need a token for the input, even after their subscription was replaced", async () => {
   await using primary = await start();
   await using standby = await start();
   await primary.addJob("first");
-  await copy(primary, standby, "/");
+  await copy(primary, standby, "/jobs");
   await standby.work();
   await standby.ursula.subscription("mails").delete();
   await standby.ursula.subscription("next").create({ pattern: "jobs/*" });
@@ -116,6 +116,7 @@ Deno.test("a failback needs a token for the input, even after its subscription w
   await standby.work("next");
   const { stdout } = await copy(standby, primary, "/results", "all", "results");
   assert.match(stdout, /target's token must be able to manage/);
+  assert.equal((await copy(standby, primary, "/results", "results", "results")).code, 1);
   assert.deepEqual(await primary.work(), ["first"]);
 });
 
@@ -128,7 +129,10 @@ Deno.test("a target of 0.7.0 that has the subscription needs a token for the inp
       ? Response.json({ ...await (await pass()).json(), has_own: undefined })
       : await pass();
   await primary.addJob("first");
-  await copy(primary, standby, "/jobs");
+  // The standby has no record of the primary then.
+  await using between = await start();
+  await copy(primary, between, "/jobs");
+  await copy(between, standby, "/jobs");
   await standby.work();
   const { stdout } = await copy(standby, older, "/results", "all", "results");
   assert.match(stdout, /target's token must be able to manage/);
