@@ -156,8 +156,8 @@ const CHANGED_IN_10 = new Set<Command["type"]>([
 export function versionFor(command: Command): number {
   // A `create` asks for a recent version for two reasons: a group must record where its Raft terms
   // start before it has any stream, and the new stream may be an unfinished copy whose input
-  // positions get owners (see `write/inputs.ts`).
-  if (command.type === "create") return SINCE.inputOwners;
+  // positions get owners and recovery ids (see `write/inputs.ts`).
+  if (command.type === "create") return SINCE.recoveryIds;
   if (command.type === "ack" && command.end?.as === "expired") return SINCE.crashHandling;
   if (isNewIn19(command)) return SINCE.foldMemory;
   if (command.type === "copy_step") return SINCE.recoveryIds;

@@ -321,7 +321,7 @@ Deno.test("no log has drafts, steps or copied subscriptions before command versi
     { type: "record_transfer", id: "" },
   ];
   for (const command of commands) {
-    const wanted = command.type === "create" ? 21 : command.type === "copy_step" ? 22 : 16;
+    const wanted = command.type === "create" || command.type === "copy_step" ? 22 : 16;
     assert.deepEqual([sinceOf(command), versionFor(command)], [16, wanted]);
   }
 });
