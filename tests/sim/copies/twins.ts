@@ -9,7 +9,7 @@ import assert from "node:assert/strict";
 import { Recoveries } from "../../../stream/export/recoveries.ts";
 import { begin } from "./job_steps.ts";
 import { INPUT, OUTPUT, withoutAcks, work } from "./repairs.ts";
-import type { Scene } from "./scene.ts";
+import type { Recovered, Scene } from "./scene.ts";
 
 const NO_CLUSTER = { urls: [] };
 
@@ -53,10 +53,23 @@ export async function twinsStory(scene: Scene): Promise<void> {
     await expectResults(`first,them,${job},last`);
   }
 
-  for (const folder of ["twin", "third"]) {
-    const line = `restore /${OUTPUT} --from ${folder} --overwrite --yes`;
-    await expectRefusal(await divergeWith("ours"), line, /can have the same offsets/);
-  }
+  const refuseOutput = (server: Recovered, folder: string) =>
+    expectRefusal(
+      server,
+      `restore /${OUTPUT} --from ${folder} --overwrite --yes`,
+      /can have the same offsets/,
+    );
+  const server = await recover("early");
+  await refuseOutput(server, "twin");
+  await add("ours");
+  await refuseOutput(server, "twin");
+  await expectResults("first,ours");
+  for (const name of [INPUT, OUTPUT]) await server.ursula.stream(name).delete();
+  for (const name of [INPUT, OUTPUT]) await restore(name, "twin");
+  await add("last");
+  await expectResults("first,them,last");
+
+  for (const folder of ["twin", "third"]) await refuseOutput(await divergeWith("ours"), folder);
   await restore(INPUT, "third");
   await expectResults("first,ours,them");
 
