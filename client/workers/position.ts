@@ -168,8 +168,8 @@ function hasTwin(stream: Input, position: Position): boolean {
 
 /** Whether a position has no id, and can be of several recorded recoveries. */
 function fitsTwins(stream: Input, position: Position): boolean {
-  return !position.recovery &&
-    segmentsOf(stream, position).some(({ recovery }) => hasTwin(stream, { ...position, recovery }));
+  const ids = segmentsOf(stream, position).flatMap(({ recovery }) => recovery || []);
+  return !position.recovery && new Set(ids).size > 1;
 }
 
 /** Translates a position. Returns undefined without a record of its origin. */

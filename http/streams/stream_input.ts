@@ -59,18 +59,17 @@ export function parseInput(
   const from = old === NONE ? old : parsePosition(old);
   const to = parsePosition(next);
   if (input === undefined || from === undefined || to === undefined) return undefined;
-  const leavesRecovery = recovery?.from !== recovery?.to;
-  return others.length > 0 || !leavesRecovery && isBack(from, to) ? undefined : { input, from, to };
+  return others.length > 0 || isBack(from, to, recovery) ? undefined : { input, from, to };
 }
 
 /**
  * Whether `to` fails to advance. Offsets of different incarnations or recoveries have no order: a
  * second recovery from one backup can get lower offsets than the first.
  */
-function isBack(from: string, to: string): boolean {
+function isBack(from: string, to: string, recovery: AppendStream["inputRecovery"]): boolean {
   const originOf = (position: string): string => {
     const { offset, incarnation } = parseEventId(position);
     return `${incarnation} ${Math.floor(Number(offset) / GAP_BYTES)}`;
   };
-  return to <= from && originOf(from) === originOf(to);
+  return to <= from && originOf(from) === originOf(to) && recovery?.from === recovery?.to;
 }
