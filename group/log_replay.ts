@@ -1,7 +1,16 @@
-import { decode } from "cbor-x";
-import { isSoleVoter, type MemberId, type Membership, type SnapshotMark } from "../raft/mod.ts";
+import {
+  isSoleVoter,
+  type MemberId,
+  type Membership,
+  type SnapshotMark,
+} from "../raft/mod.ts";
 import type { EntrySink, StoredEntry } from "../storage/types.ts";
-import { type Command, decode as decodeCommand, type GroupState } from "../stream/mod.ts";
+import {
+  type Command,
+  decode as decodeCommand,
+  decodeCbor,
+  type GroupState,
+} from "../stream/mod.ts";
 import { RAFT_TIMING, type Replayed } from "./options.ts";
 
 /** Options of a {@linkcode LogReplay}. */
@@ -17,7 +26,11 @@ export interface LogReplayOptions {
   readonly alone: MemberId | undefined;
   /** Called after each command, with its encoded size. The replay waits for the promise, if any. */
   readonly onApplied?:
-    | ((state: GroupState, command: Command, bytes: number) => Promise<void> | undefined)
+    | ((
+      state: GroupState,
+      command: Command,
+      bytes: number,
+    ) => Promise<void> | undefined)
     | undefined;
 }
 
@@ -37,7 +50,10 @@ export class LogReplay implements EntrySink, Replayed {
   index: number;
   bytes = 0;
   readonly terms: { readonly index: number; readonly term: number }[] = [];
-  readonly memberships: { readonly index: number; readonly membership: Membership }[] = [];
+  readonly memberships: {
+    readonly index: number;
+    readonly membership: Membership;
+  }[] = [];
   readonly #options: LogReplayOptions;
   #state: GroupState | undefined;
   #term: number;
@@ -59,13 +75,21 @@ export class LogReplay implements EntrySink, Replayed {
     return this.#state ??= await this.#options.loadState();
   }
 
-  isFinal(entry: StoredEntry, entries: number, bytes: number, committed: number): boolean {
-    const { uncommittedEntriesMax, uncommittedBytesMax } = RAFT_TIMING, { alone } = this.#options;
+  isFinal(
+    entry: StoredEntry,
+    entries: number,
+    bytes: number,
+    committed: number,
+  ): boolean {
+    const { uncommittedEntriesMax, uncommittedBytesMax } = RAFT_TIMING,
+      { alone } = this.#options;
     // A gap before this entry means that a RaftSnapshot is missing. Don't apply the entry; the
     // error is reported once the journal is open.
     if (entry.index > this.index + 1) return false;
     if (entry.index <= committed) return true;
-    if (entries >= uncommittedEntriesMax || bytes > uncommittedBytesMax) return true;
+    if (entries >= uncommittedEntriesMax || bytes > uncommittedBytesMax) {
+      return true;
+    }
     return alone !== undefined && isSoleVoter(this.#membership, alone) &&
       (entry.kind !== "membership" || isSoleVoter(membershipOf(entry), alone));
   }
@@ -85,7 +109,10 @@ export class LogReplay implements EntrySink, Replayed {
     return this.state().then((state) => this.#apply(state, entry));
   }
 
-  #apply(state: GroupState, { index, term, payload }: StoredEntry): Promise<void> | undefined {
+  #apply(
+    state: GroupState,
+    { index, term, payload }: StoredEntry,
+  ): Promise<void> | undefined {
     const { slab, start, end } = payload;
     const { command, stampMs } = decodeCommand(slab, start, end);
     this.bytes += end - start;
@@ -94,6 +121,8 @@ export class LogReplay implements EntrySink, Replayed {
   }
 }
 
-function membershipOf({ payload: { slab, start, end } }: StoredEntry): Membership {
-  return decode(slab.bytes.subarray(start, end)) as Membership;
+function membershipOf(
+  { payload: { slab, start, end } }: StoredEntry,
+): Membership {
+  return decodeCbor(slab.bytes.subarray(start, end)) as Membership;
 }

@@ -10,10 +10,21 @@
  * @module
  */
 
-import { decode, encode } from "cbor-x";
-import type { Entry, MemberId, Membership, Message, SnapshotMark } from "../raft/mod.ts";
-import { type Slab, type Slice, sliceOf } from "../stream/mod.ts";
-import { type CommandPayload, type EarlyBody, encodedPayload, joinBody } from "./log_entries.ts";
+import { encode } from "cbor-x/encode";
+import type {
+  Entry,
+  MemberId,
+  Membership,
+  Message,
+  SnapshotMark,
+} from "../raft/mod.ts";
+import { decodeCbor, type Slab, type Slice, sliceOf } from "../stream/mod.ts";
+import {
+  type CommandPayload,
+  type EarlyBody,
+  encodedPayload,
+  joinBody,
+} from "./log_entries.ts";
 
 /** A message of a group's Raft core. */
 export type RaftMessage = Message<CommandPayload>;
@@ -38,7 +49,9 @@ const MESSAGE_TYPES = [
   "membership_response",
   "snapshot_request",
 ] as const satisfies readonly RaftMessage["type"][];
-const TYPE_NUMBERS = new Map(MESSAGE_TYPES.map((type, number) => [type, number]));
+const TYPE_NUMBERS = new Map(
+  MESSAGE_TYPES.map((type, number) => [type, number]),
+);
 
 /** Kinds of entries by number. They are part of the format. */
 const ENTRY_KINDS = {
@@ -100,7 +113,9 @@ export class WireWriter {
     this.#at = 0;
     this.#inserts = [];
     this.#insertedBytes = 0;
-    if (this.#bytes.length > KEPT_BYTES_MAX) this.#bytes = new Uint8Array(FIRST_BYTES);
+    if (this.#bytes.length > KEPT_BYTES_MAX) {
+      this.#bytes = new Uint8Array(FIRST_BYTES);
+    }
     return parts;
   }
 
@@ -165,7 +180,9 @@ export class WireWriter {
     this.#number(index);
     this.#number(term);
     // `terms` is added to the membership object, where older releases ignore it.
-    this.#blob(encode(terms === undefined ? membership : { ...membership, terms }));
+    this.#blob(
+      encode(terms === undefined ? membership : { ...membership, terms }),
+    );
     this.#reserve(1);
   }
 
@@ -182,9 +199,13 @@ export class WireWriter {
         const { space: { slab, start, end }, sharedBody } = entry.payload;
         // Omit the body if the receiver already has it, but only once: if this message is lost, the
         // retry carries the whole entry.
-        const early = sharedBody?.receivedBy.delete(message.to) ? sharedBody : undefined;
+        const early = sharedBody?.receivedBy.delete(message.to)
+          ? sharedBody
+          : undefined;
         const to = early === undefined ? end : end - (early.end - early.start);
-        this.#byte(early === undefined ? ENTRY_KINDS.COMMAND : ENTRY_KINDS.EARLY_BODY);
+        this.#byte(
+          early === undefined ? ENTRY_KINDS.COMMAND : ENTRY_KINDS.EARLY_BODY,
+        );
         this.#number(to - start);
         this.#payload(slab.bytes.subarray(start, to));
         if (early === undefined) continue;
@@ -266,10 +287,25 @@ function readFields(
 ): RaftMessage | undefined {
   switch (type) {
     case "pre_vote":
-      return { type, from, to, term, lastIndex: reader.number(), lastTerm: reader.number() };
+      return {
+        type,
+        from,
+        to,
+        term,
+        lastIndex: reader.number(),
+        lastTerm: reader.number(),
+      };
     case "vote": {
       const [lastIndex, lastTerm] = [reader.number(), reader.number()];
-      return { type, from, to, term, lastIndex, lastTerm, transfer: reader.byte() === 1 };
+      return {
+        type,
+        from,
+        to,
+        term,
+        lastIndex,
+        lastTerm,
+        transfer: reader.byte() === 1,
+      };
     }
     case "pre_vote_response":
     case "vote_response":
@@ -280,7 +316,15 @@ function readFields(
       return { type, from, to, term, match: reader.number() };
     case "append_reject": {
       const [rejected, hintIndex] = [reader.number(), reader.number()];
-      return { type, from, to, term, rejected, hintIndex, hintTerm: reader.number() };
+      return {
+        type,
+        from,
+        to,
+        term,
+        rejected,
+        hintIndex,
+        hintTerm: reader.number(),
+      };
     }
     case "commit":
       return { type, from, to, term, commit: reader.number() };
@@ -295,7 +339,14 @@ function readFields(
     case "snapshot":
       return { type, from, to, term, mark: reader.mark() };
     case "membership_response":
-      return { type, from, to, term, mark: reader.mark(), complete: reader.byte() === 1 };
+      return {
+        type,
+        from,
+        to,
+        term,
+        mark: reader.mark(),
+        complete: reader.byte() === 1,
+      };
     case "snapshot_request":
       return { type, from, to, term, index: reader.number() };
     case "membership_request":
@@ -304,7 +355,14 @@ function readFields(
     case "read_index":
       return { type, from, to, term, id: reader.number() };
     case "read_index_response":
-      return { type, from, to, term, id: reader.number(), index: reader.number() };
+      return {
+        type,
+        from,
+        to,
+        term,
+        id: reader.number(),
+        index: reader.number(),
+      };
     case undefined:
       return undefined;
   }
@@ -331,7 +389,16 @@ function readAppend(
     }
     entries.push(entry);
   }
-  return { type: "append", from, to, term, prevIndex, prevTerm, entries, commit };
+  return {
+    type: "append",
+    from,
+    to,
+    term,
+    prevIndex,
+    prevTerm,
+    entries,
+    commit,
+  };
 }
 
 /**
@@ -418,7 +485,8 @@ class WireReader {
 
   /** Reads a length of four bytes. */
   fixed(): number {
-    return ((this.byte() << 24) | (this.byte() << 16) | (this.byte() << 8) | this.byte()) >>> 0;
+    return ((this.byte() << 24) | (this.byte() << 16) | (this.byte() << 8) |
+      this.byte()) >>> 0;
   }
 
   /** Skips bytes. Returns where they begin. */
@@ -450,7 +518,7 @@ class WireReader {
   #blob(): unknown {
     const length = this.number();
     const start = this.skip(length);
-    return decode(this.#bytes.subarray(start, start + length));
+    return decodeCbor(this.#bytes.subarray(start, start + length));
   }
 
   /**
@@ -464,23 +532,42 @@ class WireReader {
         const length = this.number();
         const start = this.skip(length);
         const space = { slab: this.#slab, start, end: start + length };
-        return { index, term, kind: "command", payload: encodedPayload(space, false) };
+        return {
+          index,
+          term,
+          kind: "command",
+          payload: encodedPayload(space, false),
+        };
       }
       case ENTRY_KINDS.EARLY_BODY: {
         const length = this.number();
         const start = this.skip(length);
-        const [node, id, bodyLength] = [this.number(), this.number(), this.number()];
+        const [node, id, bodyLength] = [
+          this.number(),
+          this.number(),
+          this.number(),
+        ];
         const body = this.#bodies?.use(node, id);
         if (body === undefined) return undefined;
         if (body.end - body.start !== bodyLength) throw malformed();
         const head = this.#bytes.subarray(start, start + length);
         const { space, isOwn } = joinBody(head, body);
-        return { index, term, kind: "command", payload: encodedPayload(space, false, isOwn) };
+        return {
+          index,
+          term,
+          kind: "command",
+          payload: encodedPayload(space, false, isOwn),
+        };
       }
       case ENTRY_KINDS.NOOP:
         return { index, term, kind: "noop" };
       case ENTRY_KINDS.MEMBERSHIP:
-        return { index, term, kind: "membership", membership: this.membership() };
+        return {
+          index,
+          term,
+          kind: "membership",
+          membership: this.membership(),
+        };
       default:
         throw malformed();
     }
@@ -489,13 +576,19 @@ class WireReader {
 
 /** Checks a membership from another node. */
 function membershipOf(value: unknown): Membership {
-  const { voters, outgoing, learners } = (value ?? {}) as Record<string, unknown>;
-  if (!isMembers(voters) || !isMembers(outgoing) || !isMembers(learners)) throw malformed();
+  const { voters, outgoing, learners } = (value ?? {}) as Record<
+    string,
+    unknown
+  >;
+  if (!isMembers(voters) || !isMembers(outgoing) || !isMembers(learners)) {
+    throw malformed();
+  }
   return { voters, outgoing, learners };
 }
 
 function isTerm(value: { index?: unknown; term?: unknown } | null): boolean {
-  return Number.isSafeInteger(value?.index) && Number.isSafeInteger(value?.term);
+  return Number.isSafeInteger(value?.index) &&
+    Number.isSafeInteger(value?.term);
 }
 
 function isMembers(value: unknown): value is MemberId[] {

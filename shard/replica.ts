@@ -1,9 +1,17 @@
-import { decode, encode } from "cbor-x";
+import { encode } from "cbor-x/encode";
 import type { Membership, SnapshotMark } from "../raft/mod.ts";
-import type { RaftSnapshotMark, RaftSnapshots } from "../storage/raft_snapshots/mod.ts";
+import type {
+  RaftSnapshotMark,
+  RaftSnapshots,
+} from "../storage/raft_snapshots/mod.ts";
 import type { TableStore } from "../storage/tables/mod.ts";
 import type { StoredGroup } from "../storage/types.ts";
-import { GroupState, newSlab, TableDamaged } from "../stream/mod.ts";
+import {
+  decodeCbor,
+  GroupState,
+  newSlab,
+  TableDamaged,
+} from "../stream/mod.ts";
 import type { ShardSetup } from "./setup.ts";
 
 /** The last entry that a RaftSnapshot covers. */
@@ -29,7 +37,11 @@ export function newReplica(id: number, setup: ShardSetup): Replica {
 
 function firstMark(id: number, setup: ShardSetup): SnapshotMark {
   const voters = setup.only?.get(id) ?? setup.voters;
-  return { index: 0, term: 0, membership: { voters, outgoing: [], learners: [] } };
+  return {
+    index: 0,
+    term: 0,
+    membership: { voters, outgoing: [], learners: [] },
+  };
 }
 
 /** The state of a group without any entries, and of a replica that was removed. */
@@ -37,7 +49,11 @@ export function emptyState(
   group: number,
   setup: Pick<ShardSetup, "formation" | "cold">,
 ): GroupState {
-  return new GroupState({ group, formation: setup.formation, pinsFlushed: keepsOwn(setup) });
+  return new GroupState({
+    group,
+    formation: setup.formation,
+    pinsFlushed: keepsOwn(setup),
+  });
 }
 
 /** Checks that a group has the RaftSnapshot that its journal needs. @throws Error if it is missing */
@@ -65,9 +81,14 @@ export async function findReplica(
   snapshots: RaftSnapshots,
 ): Promise<StoredReplica> {
   const found = await snapshots.load(id);
-  const loadEmpty = (): Promise<GroupState> => Promise.resolve(emptyState(id, setup));
-  if (found === undefined) return { id, mark: firstMark(id, setup), loadState: loadEmpty };
-  const { dropped, terms, ...membership } = decode(found.meta) as StoredMeta;
+  const loadEmpty = (): Promise<GroupState> =>
+    Promise.resolve(emptyState(id, setup));
+  if (found === undefined) {
+    return { id, mark: firstMark(id, setup), loadState: loadEmpty };
+  }
+  const { dropped, terms, ...membership } = decodeCbor(
+    found.meta,
+  ) as StoredMeta;
   const mark = { index: found.index, term: found.term, membership, terms };
   if (dropped) return { id, mark: { ...mark, dropped }, loadState: loadEmpty };
   const loadState = (): Promise<GroupState> =>
@@ -118,13 +139,15 @@ type StoredMeta = Membership & Pick<SnapshotMark, "dropped" | "terms">;
 
 /** Whether a RaftSnapshot has no state, because the replica was removed. */
 export function hasNoState({ meta }: RaftSnapshotMark): boolean {
-  return (decode(meta) as StoredMeta).dropped === true;
+  return (decodeCbor(meta) as StoredMeta).dropped === true;
 }
 
 /** Converts the description of where a RaftSnapshot ends to the form stored in its file. */
 export function storedMark(mark: SnapshotMark): RaftSnapshotMark {
   const { index, term, membership, dropped, terms } = mark;
-  const meta: StoredMeta = dropped ? { ...membership, dropped } : { ...membership, terms };
+  const meta: StoredMeta = dropped
+    ? { ...membership, dropped }
+    : { ...membership, terms };
   return { index, term, meta: encode(meta) };
 }
 
@@ -153,7 +176,10 @@ export function storedMark(mark: SnapshotMark): RaftSnapshotMark {
  * Without its state, the log of a removed replica is useless in any case. Votes and the term always
  * stay.
  */
-export function logContains(mark: LogMark, stored: StoredGroup | undefined): boolean {
+export function logContains(
+  mark: LogMark,
+  stored: StoredGroup | undefined,
+): boolean {
   if (mark.dropped) return false;
   if (stored === undefined) return mark.index === 0;
   const { snapshotIndex, snapshotTerm, taken, entries } = stored;
@@ -175,5 +201,8 @@ export function afterSnapshot(
 ): StoredGroup | undefined {
   if (stored === undefined) return undefined;
   if (!logContains(mark, stored)) return { ...stored, entries: [] };
-  return { ...stored, entries: stored.entries.filter(({ index }) => index > mark.index) };
+  return {
+    ...stored,
+    entries: stored.entries.filter(({ index }) => index > mark.index),
+  };
 }

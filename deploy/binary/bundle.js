@@ -30,11 +30,18 @@ export async function bundle(esbuild, entry, folder) {
   const load = async ({ path }) => {
     const sourcefile = relative(ROOT, path);
     const define = {
-      "import.meta": JSON.stringify({ url: embeddedUrl(sourcefile), main: sourcefile === entry }),
+      "import.meta": JSON.stringify({
+        url: embeddedUrl(sourcefile),
+        main: sourcefile === entry,
+      }),
     };
     const source = await readFile(path, "utf8");
     if (!source.includes("import.meta")) return undefined;
-    const { code } = await esbuild.transform(source, { loader: "ts", sourcefile, define });
+    const { code } = await esbuild.transform(source, {
+      loader: "ts",
+      sourcefile,
+      define,
+    });
     return { contents: code };
   };
   const { dependencies } = await readJson(join(folder, "package.json"));
@@ -50,15 +57,16 @@ export async function bundle(esbuild, entry, folder) {
     // Every thread keeps its script in memory. Names stay, for stack traces and profiles.
     minifyWhitespace: true,
     lineLimit: 200,
-    alias: {
-      // Aliases are resolved in `folder` instead of the checkout.
-      ...Object.fromEntries(Object.keys(dependencies).map((name) => [name, name])),
-      "cbor-extract": join(ROOT, "deploy/binary/cbor_extract.js"),
-    },
+    // Aliases are resolved in `folder` instead of the checkout.
+    alias: Object.fromEntries(
+      Object.keys(dependencies).map((name) => [name, name]),
+    ),
     // The function keeps a thread's variables out of the global scope. It gets the regular
     // `require`, because the executable's own bypasses the hooks of OpenTelemetry.
     banner: { js: '(function (require) { "use strict";' },
-    footer: { js: '})(require("node:module").createRequire(process.execPath));' },
+    footer: {
+      js: '})(require("node:module").createRequire(process.execPath));',
+    },
     plugins: [{
       name: "import-meta",
       /** @param {{ onLoad(options: { filter: RegExp }, callback: typeof load): void }} build */

@@ -1,8 +1,14 @@
-import { decode, encode } from "cbor-x";
+import { encode } from "cbor-x/encode";
 import { type Group, RAFT_TIMING } from "../../group/mod.ts";
 import type { MemberId } from "../../raft/mod.ts";
 import { nodeOf } from "../../storage/member.ts";
-import { connectedMember, PEER_KINDS, type Peers, REPLICA_PROTOCOL } from "../rpc/peers.ts";
+import { decodeCbor } from "../../stream/mod.ts";
+import {
+  connectedMember,
+  PEER_KINDS,
+  type Peers,
+  REPLICA_PROTOCOL,
+} from "../rpc/peers.ts";
 
 /** How many numbers encode one group in a combined heartbeat message, and how many in the reply. */
 const HEARTBEAT_NUMBERS = 3, CONFIRMED_NUMBERS = 2;
@@ -46,13 +52,17 @@ export class Heartbeats {
       const receivers = core.coalesced.begin(nowMs, accepts);
       // If no follower gets the combined heartbeat, the group sends its own heartbeats, so it may
       // need an earlier tick.
-      if (receivers.length === 0) group.tickDueMs = Math.min(group.tickDueMs, core.nextTickMs);
+      if (receivers.length === 0) {
+        group.tickDueMs = Math.min(group.tickDueMs, core.nextTickMs);
+      }
       const { term, commitIndex } = core;
       for (const { id, match } of receivers) {
         listOf(id).add(group.id, term, Math.min(commitIndex, match));
       }
     }
-    for (const [member, list] of lists) this.#send(member, PEER_KINDS.HEARTBEATS, list);
+    for (const [member, list] of lists) {
+      this.#send(member, PEER_KINDS.HEARTBEATS, list);
+    }
   }
 
   /**
@@ -60,9 +70,16 @@ export class Heartbeats {
    *
    * @throws Error if it is malformed
    */
-  receive(kind: number, from: MemberId, bytes: Uint8Array, nowMs: number): boolean {
+  receive(
+    kind: number,
+    from: MemberId,
+    bytes: Uint8Array,
+    nowMs: number,
+  ): boolean {
     if (kind === PEER_KINDS.HEARTBEATS) return this.#hear(from, bytes, nowMs);
-    if (kind === PEER_KINDS.HEARTBEATS_CONFIRMED) return this.#confirmed(from, bytes, nowMs);
+    if (kind === PEER_KINDS.HEARTBEATS_CONFIRMED) {
+      return this.#confirmed(from, bytes, nowMs);
+    }
     throw new Error(`invariant: unexpected message of kind ${kind}`);
   }
 
@@ -72,13 +89,25 @@ export class Heartbeats {
     const confirmed = new GroupList(numbers[0] as number);
     for (let at = 1, id = 0; at < numbers.length; at += HEARTBEAT_NUMBERS) {
       id += numbers[at] as number;
-      const [term, commit] = [numbers[at + 1] as number, numbers[at + 2] as number];
+      const [term, commit] = [
+        numbers[at + 1] as number,
+        numbers[at + 2] as number,
+      ];
       const group = this.#groups.get(id);
       if (group === undefined) ownsAll = false;
-      else if (group.core.coalesced.hear(from, term, commit, nowMs)) confirmed.add(id, term);
-      else {
+      else if (group.core.coalesced.hear(from, term, commit, nowMs)) {
+        confirmed.add(id, term);
+      } else {
         const to = group.member;
-        group.step({ type: "heartbeat", from, to, term, round: 0, sentMs: 0, commit }, nowMs);
+        group.step({
+          type: "heartbeat",
+          from,
+          to,
+          term,
+          round: 0,
+          sentMs: 0,
+          commit,
+        }, nowMs);
       }
     }
     this.#send(from, PEER_KINDS.HEARTBEATS_CONFIRMED, confirmed);
@@ -138,7 +167,7 @@ class GroupList {
 
 /** Decodes and validates a message. @param count how many numbers each group has */
 function numbersOf(bytes: Uint8Array, count: number): number[] {
-  const numbers: unknown = decode(bytes);
+  const numbers: unknown = decodeCbor(bytes);
   if (
     !Array.isArray(numbers) || numbers.length % count !== 1 ||
     !numbers.every((one) => Number.isSafeInteger(one) && one >= 0)

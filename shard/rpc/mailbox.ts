@@ -1,4 +1,4 @@
-import { Encoder } from "cbor-x";
+import { Encoder } from "cbor-x/encode";
 import {
   type CommandResult,
   cutSlices,
@@ -15,6 +15,7 @@ import {
   bodyOf,
   type Command,
   decode,
+  decodeCbor,
   encodeHeader,
   type Slice,
   sliceOf,
@@ -26,7 +27,12 @@ import type { OwnReplicas } from "../remote/watches.ts";
 import type { Shard } from "../shard.ts";
 import { decodeResult, encodeResult } from "./call_codec.ts";
 import type { Line } from "./line.ts";
-import { type FieldsOf, type QuestionName, questionOf, type ResultOf } from "./questions.ts";
+import {
+  type FieldsOf,
+  type QuestionName,
+  questionOf,
+  type ResultOf,
+} from "./questions.ts";
 
 /**
  * Maximum bytes of read results in one parcel, because both shards copy them. Beyond this, reads
@@ -122,11 +128,23 @@ export class Mailbox {
   }
 
   /** Proposes a command to a group of the other shard. Calls `done` once. */
-  propose(group: number, command: Command, done: (result: CommandResult) => void): void {
+  propose(
+    group: number,
+    command: Command,
+    done: (result: CommandResult) => void,
+  ): void {
     if (this.#closed) return done(STOPPING);
     const data = bodyOf(command)?.data;
-    const id = this.#send(SUBMIT, group, encodeHeader(command, 0), data && [data]);
-    this.#pending.set(id, { resolve: done as Pending["resolve"], atClose: UNKNOWN });
+    const id = this.#send(
+      SUBMIT,
+      group,
+      encodeHeader(command, 0),
+      data && [data],
+    );
+    this.#pending.set(id, {
+      resolve: done as Pending["resolve"],
+      atClose: UNKNOWN,
+    });
   }
 
   /** Reads one stream of a group of the other shard. */
@@ -153,7 +171,11 @@ export class Mailbox {
     watcher: Watcher,
     touch = true,
   ): Promise<StreamFacts | undefined> {
-    return this.#watch(group, { key, incarnation, here: false, touch }, watcher);
+    return this.#watch(
+      group,
+      { key, incarnation, here: false, touch },
+      watcher,
+    );
   }
 
   /** Starts to watch a stream in the other shard's own replica, never on another node. */
@@ -194,12 +216,16 @@ export class Mailbox {
 
   /** Forwards a Raft message from another node to the group's shard. */
   passRaft(from: MemberId, item: WireItem): void {
-    if (!this.#closed) this.#send(RAFT, item.group, values.encode(from), [item]);
+    if (!this.#closed) {
+      this.#send(RAFT, item.group, values.encode(from), [item]);
+    }
   }
 
   /** Forwards heartbeats of many groups, or the reply to them, from another node. */
   passHeartbeats(kind: number, from: MemberId, bytes: Uint8Array): void {
-    if (!this.#closed) this.#send(HEARTBEATS, kind, values.encode(from), [sliceOf(bytes)]);
+    if (!this.#closed) {
+      this.#send(HEARTBEATS, kind, values.encode(from), [sliceOf(bytes)]);
+    }
   }
 
   /** Closes the connection. Replies that are ready are still sent, calls are not. */
@@ -215,13 +241,25 @@ export class Mailbox {
     }
   }
 
-  #call(kind: number, group: number, value: unknown, atClose = STOPPING): Promise<unknown> {
+  #call(
+    kind: number,
+    group: number,
+    value: unknown,
+    atClose = STOPPING,
+  ): Promise<unknown> {
     if (this.#closed) return Promise.resolve(STOPPING);
     const id = this.#send(kind, group, values.encode(value));
-    return new Promise((resolve, reject) => this.#pending.set(id, { resolve, reject, atClose }));
+    return new Promise((resolve, reject) =>
+      this.#pending.set(id, { resolve, reject, atClose })
+    );
   }
 
-  #send(kind: number, group: number, head: Uint8Array, body?: readonly Slice[]): number {
+  #send(
+    kind: number,
+    group: number,
+    head: Uint8Array,
+    body?: readonly Slice[],
+  ): number {
     const id = this.#nextId++;
     this.#calls.add(kind, id, group, head, body);
     this.#schedule();
@@ -272,38 +310,63 @@ export class Mailbox {
     switch (kind) {
       case SUBMIT: {
         const { command } = decode({ bytes: parcel }, headAt, end);
-        const done = (result: CommandResult) => this.#reply(SUBMITTED, id, encodeResult(result));
+        const done = (result: CommandResult) =>
+          this.#reply(SUBMITTED, id, encodeResult(result));
         return groups.propose(group, command, done);
       }
       case SUBMITTED:
-        return this.#settle(id)?.resolve(decodeResult(parcel.subarray(headAt, bodyAt)));
+        return this.#settle(id)?.resolve(
+          decodeResult(parcel.subarray(headAt, bodyAt)),
+        );
       case READ: {
         const request = valueOf(item) as ReadRequest;
         const result = groups.read(group, request);
-        if (!(result instanceof Promise)) return this.#replyToRead(id, result, request);
-        return this.#catch(id, result.then((value) => this.#replyToRead(id, value, request)));
+        if (!(result instanceof Promise)) {
+          return this.#replyToRead(id, result, request);
+        }
+        return this.#catch(
+          id,
+          result.then((value) => this.#replyToRead(id, value, request)),
+        );
       }
       case ASK: {
-        const { question, fields } = valueOf(item) as { question: QuestionName; fields: unknown };
-        const result = groups.handle(group, question, fields as FieldsOf<QuestionName>);
+        const { question, fields } = valueOf(item) as {
+          question: QuestionName;
+          fields: unknown;
+        };
+        const result = groups.handle(
+          group,
+          question,
+          fields as FieldsOf<QuestionName>,
+        );
         if (!(result instanceof Promise)) return this.#sendResult(id, result);
-        return this.#catch(id, result.then((value) => this.#sendResult(id, value)));
+        return this.#catch(
+          id,
+          result.then((value) => this.#sendResult(id, value)),
+        );
       }
       case DONE: {
         const value = valueOf(item);
         // A view of the body would keep the whole received batch ("parcel") in memory. So copy the
         // body, unless it makes up most of the parcel anyway.
         const isMost = 2 * (end - bodyAt) > parcel.length;
-        const bytes = isMost ? parcel.subarray(bodyAt, end) : parcel.slice(bodyAt, end);
+        const bytes = isMost
+          ? parcel.subarray(bodyAt, end)
+          : parcel.slice(bodyAt, end);
         const slices = item.hasBody ? slicesOf(bytes) : undefined;
-        return this.#settle(id)?.resolve(slices ? { plan: { ...value as object, slices } } : value);
+        return this.#settle(id)?.resolve(
+          slices ? { plan: { ...value as object, slices } } : value,
+        );
       }
       case FAILED:
         return this.#settle(id)?.reject?.(valueOf(item));
       case WATCH:
         return this.#serveWatch(id, group, valueOf(item) as WatchRequest);
       case UNWATCH: {
-        const { key, watch } = valueOf(item) as { key: StreamKey; watch: number };
+        const { key, watch } = valueOf(item) as {
+          key: StreamKey;
+          watch: number;
+        };
         const watcher = this.#servedWatches.get(watch);
         this.#servedWatches.delete(watch);
         if (watcher !== undefined) groups.unwatch(group, key, watcher);
@@ -313,11 +376,16 @@ export class Mailbox {
         const event = valueOf(item) as Omit<LiveEvent, "slices">;
         const watcher = this.#watchers.get(id);
         if (event.ended) this.#watchers.delete(id);
-        const slices = item.hasBody ? slicesOf(parcel.slice(bodyAt, end)) : undefined;
+        const slices = item.hasBody
+          ? slicesOf(parcel.slice(bodyAt, end))
+          : undefined;
         return watcher?.({ ...event, slices });
       }
       case RAFT:
-        return shard.step(wholeItem(group, parcel.slice(bodyAt, end)), valueOf(item) as MemberId);
+        return shard.step(
+          wholeItem(group, parcel.slice(bodyAt, end)),
+          valueOf(item) as MemberId,
+        );
       case HEARTBEATS:
         return void shard.receiveHeartbeats(
           group,
@@ -333,30 +401,55 @@ export class Mailbox {
     return pending;
   }
 
-  #replyToRead(id: number, result: ReadResult, { allowPartial }: ReadRequest): void {
+  #replyToRead(
+    id: number,
+    result: ReadResult,
+    { allowPartial }: ReadRequest,
+  ): void {
     if (!("plan" in result)) return this.#sendResult(id, result);
     // Copy the fields one by one: some plans inherit them from a prototype, and the encoder skips
     // inherited fields.
-    const { slices, facts, from, next, messageEnd, upToDate, snapshot } = result.plan;
+    const { slices, facts, from, next, messageEnd, upToDate, snapshot } =
+      result.plan;
     const isCut = allowPartial === true && this.#readBytes >= READ_BYTES_MAX;
     const body = isCut ? cutSlices(slices, PARTIAL_READ_BYTES) : slices;
     this.#readBytes += bytesOf(body);
-    this.#sendResult(id, { facts, from, next, messageEnd, upToDate, snapshot }, body);
+    this.#sendResult(
+      id,
+      { facts, from, next, messageEnd, upToDate, snapshot },
+      body,
+    );
   }
 
   /** Sends the result of a read or a question. Later replies and events can overtake a large one. */
   #sendResult(id: number, result: unknown, body?: readonly Slice[]): void {
     const head = values.encode(result), bodyBytes = body && bytesOf(body);
-    if (head.length + (bodyBytes ?? 0) < BULK_BYTES_MIN) return this.#reply(DONE, id, head, body);
+    if (head.length + (bodyBytes ?? 0) < BULK_BYTES_MIN) {
+      return this.#reply(DONE, id, head, body);
+    }
     const header = new Uint8Array(ITEM_BYTES);
-    writeHeader(new DataView(header.buffer), 0, DONE, id, 0, head.length, bodyBytes ?? NO_BODY);
-    const parts = body?.map(({ slab, start, end }) => slab.bytes.subarray(start, end)) ?? [];
+    writeHeader(
+      new DataView(header.buffer),
+      0,
+      DONE,
+      id,
+      0,
+      head.length,
+      bodyBytes ?? NO_BODY,
+    );
+    const parts =
+      body?.map(({ slab, start, end }) => slab.bytes.subarray(start, end)) ??
+        [];
     // Copy `head`, because the encoder reuses its buffer, and a bulk message is sent later.
     this.#line.sendBulk([header, new Uint8Array(head), ...parts]);
     this.#schedule();
   }
 
-  #serveWatch(id: number, group: number, { key, incarnation, here, touch }: WatchRequest): void {
+  #serveWatch(
+    id: number,
+    group: number,
+    { key, incarnation, here, touch }: WatchRequest,
+  ): void {
     const watcher: Watcher = ({ slices, ...event }) => {
       if (event.ended) this.#servedWatches.delete(id);
       this.#reply(EVENT, id, values.encode(event), slices);
@@ -380,7 +473,12 @@ export class Mailbox {
     result.catch((reason) => this.#reply(FAILED, id, values.encode(reason)));
   }
 
-  #reply(kind: number, id: number, head: Uint8Array, body?: readonly Slice[]): void {
+  #reply(
+    kind: number,
+    id: number,
+    head: Uint8Array,
+    body?: readonly Slice[],
+  ): void {
     if (this.#closed) return;
     this.#replies.add(kind, id, 0, head, body);
     this.#schedule();
@@ -424,7 +522,7 @@ interface Item {
 }
 
 function valueOf({ parcel, headAt, bodyAt }: Item): unknown {
-  return values.decode(parcel.subarray(headAt, bodyAt));
+  return decodeCbor(parcel.subarray(headAt, bodyAt));
 }
 
 const PARCEL_BYTES_MIN = 16 * 1024;
@@ -466,7 +564,9 @@ class Parcel {
   take(): Uint8Array {
     const taken = this.#bytes.subarray(0, this.length);
     this.length = 0;
-    if (this.#bytes.length > PARCEL_BYTES_KEPT) this.#allocate(PARCEL_BYTES_MIN);
+    if (this.#bytes.length > PARCEL_BYTES_KEPT) {
+      this.#allocate(PARCEL_BYTES_MIN);
+    }
     return taken;
   }
 

@@ -1,5 +1,5 @@
-import { decode as decodeCbor, Encoder } from "cbor-x";
-import { isOneItem } from "../../stream/codec/cbor.ts";
+import { Encoder } from "cbor-x/encode";
+import { decodeCbor, isOneItem } from "../../stream/codec/cbor.ts";
 import type { Field } from "../../stream/codec/fields.ts";
 
 /** A malformed message from another node. */
@@ -20,14 +20,22 @@ export function encodeValue(value: unknown): Uint8Array {
 }
 
 /** Decodes a value and checks it. @param what what it should be @throws MalformedCall */
-export function decodeValue<T>(field: Field<T>, bytes: Uint8Array, what: string): T {
+export function decodeValue<T>(
+  field: Field<T>,
+  bytes: Uint8Array,
+  what: string,
+): T {
   const value = readValue(bytes, 0, what);
   if (!field.accepts(value)) throw new MalformedCall(what);
   return value as T;
 }
 
 /** Decodes a value that the caller checks. @param what what it should be @throws MalformedCall */
-export function readValue(bytes: Uint8Array, from: number, what: string): unknown {
+export function readValue(
+  bytes: Uint8Array,
+  from: number,
+  what: string,
+): unknown {
   if (!isOneItem(bytes, from, bytes.length)) throw new MalformedCall(what);
   try {
     return decodeCbor(bytes.subarray(from));

@@ -5,9 +5,15 @@
  * @module
  */
 
-import { Decoder } from "cbor-x";
+// Only this entry point lets us decode the texts, and it doesn't load the library's native addon.
+import * as library from "cbor-x/decode-no-eval";
 
-const UNSIGNED = 0x00, NEGATIVE = 0x20, TEXT = 0x60, ARRAY = 0x80, NULL = 0xf6, FLOAT64 = 0xfb;
+const UNSIGNED = 0x00,
+  NEGATIVE = 0x20,
+  TEXT = 0x60,
+  ARRAY = 0x80,
+  NULL = 0xf6,
+  FLOAT64 = 0xfb;
 const FALSE = 0xf4, TRUE = 0xf5;
 /** The two bytes of the CBOR tag that marks a byte string as a `Uint8Array`. */
 const TAG = 0xd8, TAG_BYTES = 0x40;
@@ -47,7 +53,9 @@ export class CborWriter {
   /** Makes sure that there is space for this many bytes. */
   reserve(bytes: number): void {
     const end = this.at + bytes;
-    if (end > this.bytes.length) this.#resize(Math.max(end, 2 * this.bytes.length));
+    if (end > this.bytes.length) {
+      this.#resize(Math.max(end, 2 * this.bytes.length));
+    }
   }
 
   #resize(length: number): void {
@@ -240,12 +248,13 @@ export class CborReader {
     const from = this.at;
     this.at += length;
     if (this.#joinedAt >= 0 && isAscii(bytes, from, this.at)) {
-      return this.#joined.slice(from - this.#joinedAt, this.at - this.#joinedAt);
+      return this.#joined.slice(
+        from - this.#joinedAt,
+        this.at - this.#joinedAt,
+      );
     }
     // A damaged item can claim to extend past the end of the data, so check the bounds, too.
-    const isShort = length <= SHORT_TEXT_BYTES_MAX && this.at <= bytes.length;
-    const short = isShort ? shortText(bytes, from, this.at) : undefined;
-    return short ?? decoder.decode(bytes.subarray(from, this.at));
+    return this.at <= bytes.length ? textAt(bytes, from, this.at) : "";
   }
 
   /** Copies a byte string. If the item has another type, skips one byte and returns no bytes. */
@@ -268,27 +277,31 @@ export class CborReader {
     if (low < 24) return low;
     const width = low === 24 ? 1 : low === 25 ? 2 : low === 26 ? 4 : 0;
     let value = 0;
-    for (let i = 0; i < width; i++) value = value * 256 + (bytes[this.at++] ?? 0);
+    for (let i = 0; i < width; i++) {
+      value = value * 256 + (bytes[this.at++] ?? 0);
+    }
     return width === 0 ? NaN : value;
   }
 
   #float(): number {
     const view = floatView;
-    for (let i = 0; i < 8; i++) view.setUint8(i, this.#bytes[this.at + 1 + i] ?? 0);
+    for (let i = 0; i < 8; i++) {
+      view.setUint8(i, this.#bytes[this.at + 1 + i] ?? 0);
+    }
     this.at += 9;
     return view.getFloat64(0);
   }
 }
 
 function isAscii(bytes: Uint8Array, from: number, to: number): boolean {
-  for (let i = from; i < to; i++) if (!((bytes[i] ?? 0xff) < 0x80)) return false;
+  for (let i = from; i < to; i++) {
+    if (!((bytes[i] ?? 0xff) < 0x80)) return false;
+  }
   return true;
 }
 
 const floatView = new DataView(new ArrayBuffer(8));
 
-/** The decoder of the CBOR library, with the library's non-standard extensions turned off. */
-const library = new Decoder({ useRecords: false, mapsAsObjects: true });
 const out = new CborWriter(64 * 1024);
 
 /** Encodes an array. The result is valid until the next call. */
@@ -298,9 +311,37 @@ export function encodeCbor(values: readonly unknown[]): Uint8Array {
   return out.bytes.subarray(0, out.at);
 }
 
-/** Decodes a value. @throws Error if `bytes` isn't valid CBOR */
+/** The library's types lack the function that replaces its decoding of texts. */
+interface Extractable {
+  setExtractor(extract: typeof extractText): void;
+}
+
+// Without its optional addon, the library would drop a byte order mark from long texts.
+(library as unknown as Extractable).setExtractor(extractText);
+
+function extractText(
+  start: number,
+  inputEnd: number,
+  length: number,
+  bytes: Uint8Array,
+): string {
+  if (start + length > inputEnd) {
+    throw new Error("a text exceeds the end of the data");
+  }
+  return textAt(bytes, start, start + length);
+}
+
+/** Decodes a value, alike on all platforms. @throws Error if `bytes` isn't valid CBOR */
 export function decodeCbor(bytes: Uint8Array): unknown {
   return library.decode(bytes);
+}
+
+/** Decodes the UTF-8 from `start` to `end`, which must be in bounds. Keeps a byte order mark. */
+function textAt(bytes: Uint8Array, start: number, end: number): string {
+  const short = end - start <= SHORT_TEXT_BYTES_MAX
+    ? shortText(bytes, start, end)
+    : undefined;
+  return short ?? decoder.decode(bytes.subarray(start, end));
 }
 
 /**
@@ -325,7 +366,11 @@ const kept: (string | undefined)[] = new Array(SLOTS).fill(undefined);
  * was decoded before, this returns the same string again. This needs no memory, and the string
  * already has a hash for lookups.
  */
-export function shortText(bytes: Uint8Array, start: number, end: number): string | undefined {
+export function shortText(
+  bytes: Uint8Array,
+  start: number,
+  end: number,
+): string | undefined {
   let hash = HASH_BASIS;
   for (let i = start; i < end; i++) {
     const byte = bytes[i] as number; // in bounds by contract
@@ -340,7 +385,12 @@ export function shortText(bytes: Uint8Array, start: number, end: number): string
   return kept[slot] = String.fromCharCode.apply(null, units);
 }
 
-function isThere(text: string, bytes: Uint8Array, start: number, end: number): boolean {
+function isThere(
+  text: string,
+  bytes: Uint8Array,
+  start: number,
+  end: number,
+): boolean {
   if (text.length !== end - start) return false;
   for (let i = 0; i < text.length; i++) {
     if (text.charCodeAt(i) !== bytes[start + i]) return false;
@@ -359,23 +409,42 @@ const MAJOR = 0xe0, BYTES = 0x40, MAP = 0xa0, OTHER = 0xe0;
  * byte strings, arrays, and maps with texts as keys. The library trusts all lengths in its input.
  * This check makes it safe, because it ensures that all announced items exist.
  */
-export function isOneItem(bytes: Uint8Array, from: number, to: number): boolean {
+export function isOneItem(
+  bytes: Uint8Array,
+  from: number,
+  to: number,
+): boolean {
   return to <= bytes.length && skip(bytes, from, to, 0) === to;
 }
 
 /** Returns where the item at `at` ends, or -1 if it isn't valid. */
-function skip(bytes: Uint8Array, at: number, to: number, depth: number): number {
+function skip(
+  bytes: Uint8Array,
+  at: number,
+  to: number,
+  depth: number,
+): number {
   if (at < 0 || at >= to || depth > DEPTH_MAX) return -1;
   const initial = bytes[at] as number; // at < to <= length
   const major = initial & MAJOR;
   const low = initial & 0x1f;
   if (major === OTHER) return skipOther(low, at, to);
-  const width = low < 24 ? 0 : low === 24 ? 1 : low === 25 ? 2 : low === 26 ? 4 : -1;
+  const width = low < 24
+    ? 0
+    : low === 24
+    ? 1
+    : low === 25
+    ? 2
+    : low === 26
+    ? 4
+    : -1;
   const next = at + 1 + width;
   if (width < 0 || next > to) return -1;
   if (major === UNSIGNED || major === NEGATIVE) return next;
   let argument = width === 0 ? low : 0;
-  for (let i = at + 1; i < next; i++) argument = argument * 256 + (bytes[i] as number); // next <= to
+  for (let i = at + 1; i < next; i++) {
+    argument = argument * 256 + (bytes[i] as number); // next <= to
+  }
   if (argument > to - next) return -1;
   if (major === BYTES || major === TEXT) return next + argument;
   if (major !== ARRAY && major !== MAP) return -1;
@@ -392,7 +461,13 @@ function skip(bytes: Uint8Array, at: number, to: number, depth: number): number 
 
 /** Returns where a false, true, null, undefined or float item ends, or -1 if it is invalid. */
 function skipOther(low: number, at: number, to: number): number {
-  const width = low >= 20 && low <= 23 ? 0 : low === 26 ? 4 : low === 27 ? 8 : -1;
+  const width = low >= 20 && low <= 23
+    ? 0
+    : low === 26
+    ? 4
+    : low === 27
+    ? 8
+    : -1;
   const next = at + 1 + width;
   return width < 0 || next > to ? -1 : next;
 }

@@ -24,9 +24,19 @@ const HEIGHT: Readonly<Record<string, number>> = {
 };
 
 /** Folders that import no other folder, and only packages without I/O. */
-export const PURE_FOLDERS: ReadonlySet<string> = new Set(["raft", "stream", "protocol"]);
-const PURE_PACKAGES: ReadonlySet<string> = new Set(["cbor-x"]);
-const TEST_PACKAGES: ReadonlySet<string> = new Set(["node:assert/strict", "fast-check"]);
+export const PURE_FOLDERS: ReadonlySet<string> = new Set([
+  "raft",
+  "stream",
+  "protocol",
+]);
+const PURE_PACKAGES: ReadonlySet<string> = new Set([
+  "cbor-x/decode-no-eval",
+  "cbor-x/encode",
+]);
+const TEST_PACKAGES: ReadonlySet<string> = new Set([
+  "node:assert/strict",
+  "fast-check",
+]);
 
 /**
  * Packages that take long to load. Except for tests, examples and adapters, files load them with `import()` when
@@ -54,7 +64,9 @@ export function importsOf(file: SourceFile): Import[] {
     const specifier = match[1] ?? "";
     const isUrl = match[0].startsWith("new");
     if (isUrl && !/^\..*\.ts$/.test(specifier)) continue;
-    const path = specifier.startsWith(".") ? resolvePath(file.path, specifier) : undefined;
+    const path = specifier.startsWith(".")
+      ? resolvePath(file.path, specifier)
+      : undefined;
     imports.push({ specifier, path, line: lineAt(file.code, match.index) });
   }
   return imports;
@@ -67,7 +79,9 @@ export function wrongImports(files: readonly SourceFile[]): string[] {
       const complaint = path === undefined
         ? packageComplaint(file.path, specifier)
         : pathComplaint(file.path, path);
-      return complaint === undefined ? [] : [`${file.path}:${line}: ${complaint}`];
+      return complaint === undefined
+        ? []
+        : [`${file.path}:${line}: ${complaint}`];
     })
   );
 }
@@ -80,15 +94,22 @@ export function eagerImports(files: readonly SourceFile[]): string[] {
   return checked.flatMap(({ path, code }) =>
     LAZY_PACKAGES.flatMap((name) =>
       Array.from(
-        code.matchAll(new RegExp(`\\b(?:import|export)(?! type\\b)\\s[^"';(]*"${name}"`, "g")),
-        (match) => `${path}:${lineAt(code, match.index)}: import ${name} by import()`,
+        code.matchAll(
+          new RegExp(
+            `\\b(?:import|export)(?! type\\b)\\s[^"';(]*"${name}"`,
+            "g",
+          ),
+        ),
+        (match) =>
+          `${path}:${lineAt(code, match.index)}: import ${name} by import()`,
       )
     )
   );
 }
 
 /** Imports that load a file before the importing one runs. Only `import type` is erased. */
-const VALUE_IMPORT = /^(?:(?:import|export)(?! type\b)\s[^"';]*?\bfrom|import)\s*"(\.[^"]+)"/gm;
+const VALUE_IMPORT =
+  /^(?:(?:import|export)(?! type\b)\s[^"';]*?\bfrom|import)\s*"(\.[^"]+)"/gm;
 
 /**
  * Cycles of value imports outside of tests, each as `a.ts → b.ts → a.ts`. In a cycle, the file that
@@ -98,7 +119,10 @@ export function importCycles(files: readonly SourceFile[]): string[] {
   const imported = new Map(
     files.filter(({ path }) => !isTestFile(path)).map(({ path, code }) => [
       path,
-      Array.from(code.matchAll(VALUE_IMPORT), (match) => resolvePath(path, match[1] ?? "")),
+      Array.from(
+        code.matchAll(VALUE_IMPORT),
+        (match) => resolvePath(path, match[1] ?? ""),
+      ),
     ]),
   );
   const cycles: string[] = [];
@@ -108,7 +132,9 @@ export function importCycles(files: readonly SourceFile[]): string[] {
     if (start >= 0) cycles.push([...trail.slice(start), path].join(" → "));
     if (visited.has(path)) return;
     visited.add(path);
-    for (const next of new Set(imported.get(path))) visit(next, [...trail, path]);
+    for (const next of new Set(imported.get(path))) {
+      visit(next, [...trail, path]);
+    }
   };
   for (const path of imported.keys()) visit(path, []);
   return cycles;
@@ -118,7 +144,8 @@ function pathComplaint(from: string, to: string): string | undefined {
   const fromFolder = folderOf(from);
   const toFolder = folderOf(to);
   if (to === "mod.ts") {
-    return fromFolder === "tests" || fromFolder === "bench" || from.endsWith("_test.ts")
+    return fromFolder === "tests" || fromFolder === "bench" ||
+        from.endsWith("_test.ts")
       ? undefined
       : "nothing imports mod.ts";
   }
@@ -128,30 +155,49 @@ function pathComplaint(from: string, to: string): string | undefined {
   // The local cluster and its demo are programs on top of the server and the client.
   if (from.startsWith("deploy/local/") && !isTestFile(to)) return undefined;
   if (
-    isTestFile(from) && (toFolder === "tests" || fromFolder === "tests" || fromFolder === "bench")
+    isTestFile(from) &&
+    (toFolder === "tests" || fromFolder === "tests" || fromFolder === "bench")
   ) {
     return undefined;
   }
-  if (toFolder === "tests" || toFolder === "bench") return `only tests import ${toFolder}/`;
+  if (toFolder === "tests" || toFolder === "bench") {
+    return `only tests import ${toFolder}/`;
+  }
   if (fromFolder === "") return undefined;
   // Apps are compiled with this old name of the worker. The file only has this import.
   if (from === "shard/worker.ts" && to === "server/worker.ts") return undefined;
   // The version is in the package's own manifest.
   if (to === "deno.json") return undefined;
   // They read backups, and check tokens and the runtime, as the server does.
-  if (/^ctl\/(backup_store|mod|own_machine|token_check)\.ts$/.test(from)) return undefined;
-  if (/^ctl\/copy\/(backup_source|backup_group|cluster_store)\.ts$/.test(from)) return undefined;
+  if (/^ctl\/(backup_store|mod|own_machine|token_check)\.ts$/.test(from)) {
+    return undefined;
+  }
+  if (
+    /^ctl\/copy\/(backup_source|backup_group|cluster_store)\.ts$/.test(from)
+  ) return undefined;
   if (fromFolder === "console" || fromFolder === "ctl") {
     const isBelow = toFolder === "client" || toFolder === "protocol";
-    return isBelow ? undefined : `${fromFolder}/ imports client/ and protocol/ alone`;
+    return isBelow
+      ? undefined
+      : `${fromFolder}/ imports client/ and protocol/ alone`;
   }
-  if (fromFolder === "client") return "client/ is a package of its own and imports no other folder";
-  if (PURE_FOLDERS.has(fromFolder)) return `${fromFolder}/ is pure and imports no other folder`;
+  if (fromFolder === "client") {
+    return "client/ is a package of its own and imports no other folder";
+  }
+  if (PURE_FOLDERS.has(fromFolder)) {
+    return `${fromFolder}/ is pure and imports no other folder`;
+  }
   const fromHeight = HEIGHT[fromFolder];
   const toHeight = HEIGHT[toFolder];
-  if (fromHeight === undefined) return `${fromFolder}/ is not in the list of folders`;
-  if (toHeight === undefined) return `${toFolder || to} is not in the list of folders`;
-  return fromHeight > toHeight ? undefined : `${fromFolder}/ must not import ${toFolder}/`;
+  if (fromHeight === undefined) {
+    return `${fromFolder}/ is not in the list of folders`;
+  }
+  if (toHeight === undefined) {
+    return `${toFolder || to} is not in the list of folders`;
+  }
+  return fromHeight > toHeight
+    ? undefined
+    : `${fromFolder}/ must not import ${toFolder}/`;
 }
 
 function packageComplaint(from: string, specifier: string): string | undefined {

@@ -1,10 +1,17 @@
 import assert from "node:assert/strict";
-import { eagerImports, importCycles, importsOf, wrongImports } from "./imports.ts";
+import {
+  eagerImports,
+  importCycles,
+  importsOf,
+  wrongImports,
+} from "./imports.ts";
 import { sourceFile, sourceFiles } from "./source.ts";
 
 /** Complaints about a file that imports one thing. */
 function importing(path: string, specifier: string): string[] {
-  return wrongImports([sourceFile(path, `import { a } from "${specifier}";\n`)]);
+  return wrongImports([
+    sourceFile(path, `import { a } from "${specifier}";\n`),
+  ]);
 }
 
 Deno.test("imports go from higher to lower folders", async () => {
@@ -62,7 +69,7 @@ Deno.test("wrongImports() is silent when imports go down", () => {
     ["group/a.ts", "../raft/types.ts"],
     ["storage/a.ts", "../io/mod.ts"],
     ["storage/a.ts", "../stream/types.ts"],
-    ["stream/a.ts", "cbor-x"],
+    ["stream/a.ts", "cbor-x/encode"],
     ["stream/a_test.ts", "fast-check"],
     ["storage/a_test.ts", "../tests/sim/disk.ts"],
     ["ctl/a.ts", "../protocol/mod.ts"],
@@ -84,18 +91,32 @@ Deno.test("no files import values from each other in a cycle", async () => {
 Deno.test("importCycles() finds cycles, except through types and import()", () => {
   const cyclesWith = (text: string) =>
     importCycles([
-      sourceFile("x/a.ts", 'import { b } from "./b.ts";\nimport { c } from "../y/c.ts";\n'),
+      sourceFile(
+        "x/a.ts",
+        'import { b } from "./b.ts";\nimport { c } from "../y/c.ts";\n',
+      ),
       sourceFile("x/b.ts", 'import { c } from "../y/c.ts";\n'),
       sourceFile("y/c.ts", text),
     ]);
   const a = '"../x/a.ts"';
   for (
-    const start of ["import {\n  a,\n} from", "import { type A } from", "export * from", "import"]
+    const start of [
+      "import {\n  a,\n} from",
+      "import { type A } from",
+      "export * from",
+      "import",
+    ]
   ) {
-    assert.deepEqual(cyclesWith(`${start} ${a};`), ["x/a.ts → x/b.ts → y/c.ts → x/a.ts"], start);
+    assert.deepEqual(cyclesWith(`${start} ${a};`), [
+      "x/a.ts → x/b.ts → y/c.ts → x/a.ts",
+    ], start);
   }
   for (
-    const text of [`import type { A } from ${a};`, `export type { A } from ${a};`, `import(${a});`]
+    const text of [
+      `import type { A } from ${a};`,
+      `export type { A } from ${a};`,
+      `import(${a});`,
+    ]
   ) {
     assert.deepEqual(cyclesWith(text), [], text);
   }
@@ -106,14 +127,26 @@ Deno.test("slow packages are loaded when they are asked for", async () => {
 });
 
 Deno.test("eagerImports() complains when a slow package is loaded with the program", () => {
-  const complaints = (path: string, text: string) => eagerImports([sourceFile(path, text)]).length;
+  const complaints = (path: string, text: string) =>
+    eagerImports([sourceFile(path, text)]).length;
   const slow = '"@aws-sdk/client-s3"';
-  for (const text of [`import { S3 } from ${slow};`, `import ${slow};`, `export * from ${slow};`]) {
+  for (
+    const text of [
+      `import { S3 } from ${slow};`,
+      `import ${slow};`,
+      `export * from ${slow};`,
+    ]
+  ) {
     assert.equal(complaints("storage/a.ts", text), 1, text);
     assert.equal(complaints("storage/a_test.ts", text), 0, text);
     assert.equal(complaints("docs/examples/a.ts", text), 0, text);
   }
-  for (const text of [`import type { S3 } from ${slow};`, `const a = await import(${slow});`]) {
+  for (
+    const text of [
+      `import type { S3 } from ${slow};`,
+      `const a = await import(${slow});`,
+    ]
+  ) {
     assert.equal(complaints("storage/a.ts", text), 0, text);
   }
 });

@@ -15,25 +15,36 @@ const manifestOf = async (path: string): Promise<Manifest> =>
 Deno.test("deno.json has exactly the packages that the server imports", async () => {
   const { imports } = await manifestOf("deno.json");
   const imported = new Set(
-    (await productFiles()).filter(({ path }) => !path.startsWith("adapters/")).flatMap(importsOf)
-      .filter(({ path, specifier }) => path === undefined && !specifier.startsWith("node:"))
-      .map(({ specifier }) => specifier),
+    (await productFiles()).filter(({ path }) => !path.startsWith("adapters/"))
+      .flatMap(importsOf)
+      .filter(({ path, specifier }) =>
+        path === undefined && !specifier.startsWith("node:")
+      )
+      .map(({ specifier }) => specifier.replace(/^cbor-x\/.*/, "cbor-x")),
   );
   assert.deepEqual(Object.keys(imports).sort(), Array.from(imported).sort());
+});
+
+Deno.test("only decodeCbor() decodes CBOR, so that no result depends on a native addon", async () => {
+  const users = (await productFiles())
+    .filter(({ code }) =>
+      /"cbor-x(?!\/encode")|\bdecode\w*\b[^;]* from "cbor-x/i.test(code)
+    );
+  assert.deepEqual(users.map(({ path }) => path), ["stream/codec/cbor.ts"]);
 });
 
 Deno.test("tests/deno.json has the same versions of the server's packages", async () => {
   const { imports } = await manifestOf("deno.json");
   const tests = (await manifestOf("tests/deno.json")).imports;
   for (const [name, version] of Object.entries(imports)) {
-    // Without its native part, which the server uses, it loads much faster.
-    const expected = name === "cbor-x" ? `${version}/encode` : version;
-    assert.equal(tests[name], expected);
+    assert.equal(tests[name], version);
   }
   const locked = async (path: string): Promise<Record<string, string>> =>
     JSON.parse(await readProjectFile(path)).specifiers;
   const tested = await locked("tests/deno.lock");
-  for (const [specifier, version] of Object.entries(await locked("deno.lock"))) {
+  for (
+    const [specifier, version] of Object.entries(await locked("deno.lock"))
+  ) {
     assert.equal(tested[specifier], version, specifier);
   }
 });
@@ -42,7 +53,10 @@ Deno.test("tests/deno.json has the same versions of the server's packages", asyn
 // start would replace each other's.
 Deno.test("tests/deno.json has the same compiler options", async () => {
   const { compilerOptions } = await manifestOf("deno.json");
-  assert.deepEqual((await manifestOf("tests/deno.json")).compilerOptions, compilerOptions);
+  assert.deepEqual(
+    (await manifestOf("tests/deno.json")).compilerOptions,
+    compilerOptions,
+  );
 });
 
 Deno.test("npm installs the same versions of the server's packages, from any registry", async () => {
