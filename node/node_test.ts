@@ -1,4 +1,6 @@
 import assert from "node:assert/strict";
+import { EventEmitter } from "node:events";
+import type { Worker } from "node:worker_threads";
 import { appendOf, createOf } from "../tests/fixtures/commands.ts";
 import { SimClock } from "../tests/sim/clock.ts";
 import { SimDisk } from "../tests/sim/disk.ts";
@@ -10,7 +12,7 @@ import { Node } from "./node.ts";
 
 const CONFIG = configFromInput({ dataDir: "/data", cores: 1, raftGroupCount: 2 }, { cores: 1 });
 
-function machine() {
+function machine(spawn: () => Worker = () => assert.fail("one core needs no worker")) {
   const clock = new SimClock();
   const random = new SimRandom(5);
   const disk = new SimDisk({ random });
@@ -23,14 +25,14 @@ function machine() {
       memory: memoryBudgetOf(config, 1 << 30),
       bootId: "boot",
       sharesPorts: false,
-      spawn: () => assert.fail("one core needs no worker"),
+      spawn,
       extra: undefined,
       onFatal: (reason: Error) => fatal.push(reason),
     });
     return Object.assign(node, { shard: await node.begin() });
   };
   const start = (config = CONFIG) => clock.until(open(config));
-  return { clock, disk, fatal, start };
+  return { clock, disk, fatal, open, start };
 }
 
 Deno.test("a node that can't sync says so once, and gives the directory back", async () => {
@@ -78,4 +80,45 @@ Deno.test("a start that fails at any sync gives the directory back, and may be r
     await clock.until(again.stop());
     assert.ok(fatal.length <= 1);
   }
+});
+
+/** A second shard that only says what the test makes it say. */
+function silentWorker(onOrder: (worker: EventEmitter) => void = () => {}): Worker {
+  const worker = new EventEmitter();
+  const methods = { postMessage: () => onOrder(worker), terminate() {} };
+  return Object.assign(worker, methods) as unknown as Worker;
+}
+
+Deno.test("the first shard opens its journal while the others start, and then waits for them", async () => {
+  const worker = silentWorker();
+  const { clock, disk, open } = machine(() => worker);
+  let isStarted = false;
+  const starting = open({ ...CONFIG, cores: 2 }).finally(() => isStarted = true);
+  await clock.run(5_000);
+  assert.equal(isStarted, false);
+  assert.ok(disk.paths().some((path) => path.includes("journal")), disk.paths().join());
+  worker.emit("message", { type: "started" });
+  (await clock.until(starting)).abandon();
+});
+
+Deno.test("a shard that can't start is reported once the first has closed its files", async () => {
+  const failure = { type: "failed", reason: "a journal is damaged" };
+  const { clock, fatal, start } = machine(() =>
+    silentWorker((worker) => worker.emit("message", failure))
+  );
+  const first = await start();
+  await clock.until(first.shard.streams.create(createOf("demo/a"), "make"));
+  await clock.until(first.shard.streams.append(appendOf("demo/a", "kept")));
+  await clock.until(first.stop());
+  await assert.rejects(start({ ...CONFIG, cores: 2 }), /damaged/);
+  assert.deepEqual(fatal, [], "an earlier report would unlock the directory while files are open");
+  const next = await start();
+  const result = await next.shard.streams.read({
+    key: "demo/a",
+    from: "now",
+    maxBytes: 0,
+    touch: false,
+  });
+  assert.ok("plan" in result && result.plan.facts.tail === 4);
+  await clock.until(next.stop());
 });

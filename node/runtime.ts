@@ -75,6 +75,7 @@ export interface Io {
   readonly foldExecutor?: FoldEngine | undefined;
 }
 
+type Lines = readonly (LineEnd | undefined)[];
 type FoldEngine = Pick<FoldExecutor, "fold" | "check" | "close">;
 
 const NO_WEBHOOKS: Webhooks = {
@@ -134,7 +135,7 @@ export class ShardRuntime implements PeerReceiver, RunningShard {
     connections: PeerConnections,
     setup: ShardSetup,
     io: Io,
-    lines: readonly (LineEnd | undefined)[],
+    lines: Lines,
     hooks: ShardHooks,
   ) {
     const { shard, tier } = open;
@@ -220,13 +221,14 @@ export class ShardRuntime implements PeerReceiver, RunningShard {
    * Opens a shard: reads its journals and RaftSnapshots, and leads its groups or follows their
    * leaders.
    *
-   * @param lines connections to the other shards, by index; undefined for this shard
+   * @param lines connections to the other shards, by index; undefined for this shard. If they are a
+   * promise, the shard reads its journals meanwhile.
    * @param connections connections to the other nodes, which the caller closes
    */
   static async start(
     setup: ShardSetup,
     io: Io,
-    lines: readonly (LineEnd | undefined)[],
+    lines: Lines | Promise<Lines>,
     hooks: ShardHooks,
     connections: PeerConnections,
   ): Promise<ShardRuntime> {
@@ -242,7 +244,11 @@ export class ShardRuntime implements PeerReceiver, RunningShard {
     const own = { ...hooks, submitTouch, forNode, votersOf };
     let started: ShardRuntime | undefined = undefined;
     const open = await openShard(setup, io, own, connections.plane);
-    started = new ShardRuntime(open, connections, setup, io, lines, hooks);
+    const ends = await Promise.resolve(lines).catch(async (reason) => {
+      await open.stop();
+      throw reason;
+    });
+    started = new ShardRuntime(open, connections, setup, io, ends, hooks);
     return started;
   }
 
