@@ -50,7 +50,7 @@ export type { S3AddressingStyle, S3Encryption } from "./storage/cold/mod.ts";
 export async function createNode(input: ConfigInput = {}): Promise<UrsulaNode> {
   // Versions that are too old can't load the other modules.
   requireRuntime();
-  const node = await import("./server/embed.ts");
+  const node = await import("./server/launch.ts");
   return await node.createNode(input);
 }
 

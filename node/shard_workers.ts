@@ -26,6 +26,8 @@ export type ToWorker =
 
 /** Messages from a worker. */
 export type FromWorker =
+  /** The first message, which nobody has asked for. */
+  | { readonly type: "loaded" }
   | { readonly type: "started" | "listening" | "renewed" | "handed_over" | "quiet" | "stopped" }
   | {
     readonly type: "failed";
@@ -68,7 +70,7 @@ export class ShardWorkers {
    * Starts all shards except the first one. Each is connected to all others.
    *
    * @param setupOf returns the setup of a shard, by index from 1
-   * @returns the first shard's connections, by index
+   * @returns the first shard's connections, by index, once the others have started
    */
   async start(
     setupOf: (index: number) => ShardSetup,
@@ -141,6 +143,7 @@ export class ShardWorkers {
 
   #listenTo(worker: Worker, shard: number): void {
     worker.on("message", (data: FromWorker) => {
+      if (data.type === "loaded") return;
       if (data.type === "log") return this.#log(data.level, data.message, data.fields);
       if (data.type === "failed") return this.#lose(worker, data.reason, data.name);
       this.#waiting.get(worker)?.(data);

@@ -1,4 +1,3 @@
-import process from "node:process";
 import config from "../deno.json" with { type: "json" };
 import { type AdminOptions, createAdminHandler } from "../http/admin/mod.ts";
 import { type AuditLog, auditLogOf } from "../http/audit_log.ts";
@@ -18,9 +17,6 @@ import {
   type ListenOptions,
 } from "../http/transport/mod.ts";
 import { absolutePath } from "../io/absolute_path.ts";
-import { trustAuthorities } from "../io/authorities.ts";
-import { proxyWarning } from "../io/fetch.ts";
-import { availableResources } from "../io/machine.ts";
 import {
   BackgroundTask,
   formatHostPort,
@@ -33,10 +29,6 @@ import {
   adminProblem,
   asksForTokens,
   type Config,
-  configFromInput,
-  type ConfigInput,
-  createLog,
-  hasClusterOption,
   type Io,
   isAlone,
   isInStore,
@@ -44,7 +36,6 @@ import {
   type MemoryBudget,
   memoryBudgetOf,
   memoryWarning,
-  narrowPatternWarnings,
   Node,
   peersOf,
   type ShardRuntime,
@@ -57,6 +48,8 @@ import { type PlaneSetup, settingsOf } from "./settings.ts";
 import { handleUnformed, JoiningPorts, type Unformed } from "./unformed.ts";
 import type { ListenAddress, UrsulaNode } from "./ursula_node.ts";
 
+export { systemMachine };
+
 /** The version of this package. */
 export const VERSION: string = config.version;
 
@@ -67,25 +60,6 @@ const LEADERS_MS_MAX = 500;
  * because the groups must first elect leaders, or add the node as a member.
  */
 const FIRST_LEADERS_MS_MAX = 5_000;
-
-/** Starts a node in this program, with defaults for missing options. It logs to standard error. */
-export async function createNode(input: ConfigInput = {}): Promise<UrsulaNode> {
-  const config = configFromInput(input, availableResources());
-  const log = createLog(
-    { level: config.logLevel, format: config.logFormat },
-    (line) => console.error(line.trimEnd()),
-    Date.now,
-  );
-  const ofRuntime = [trustAuthorities(), proxyWarning(process.env)];
-  for (const warning of [...narrowPatternWarnings(config), ...ofRuntime]) {
-    if (warning !== undefined) log("warn", warning);
-  }
-  const machine = systemMachine();
-  // The embedding program owns this thread's heap, so don't force garbage collection here.
-  const heap = machine.heap && { ...machine.heap, limitGarbage: undefined };
-  const options = { ownsPorts: false, expectsPeers: hasClusterOption(input) };
-  return await startNode(config, log, { ...machine, heap }, options);
-}
 
 /** Which ports a node may open before anybody calls `listen()`. */
 interface PortOptions {

@@ -11,8 +11,7 @@ import manifest from "../deno.json" with { type: "json" };
 import { trustAuthorities } from "../io/authorities.ts";
 import { ignoreDebugSignal } from "../io/debug_signal.ts";
 import { proxyWarning } from "../io/fetch.ts";
-import { heapLimitBytes, tuneGarbageCollector } from "../io/heap.ts";
-import { availableCores, availableMemoryBytes, availableResources } from "../io/machine.ts";
+import { availableResources } from "../io/machine.ts";
 import { messageOf, noProxyOf } from "../io/mod.ts";
 import { endWithNpm } from "../io/npm.js";
 import { isDeno, isWindows } from "../io/runtime.ts";
@@ -20,9 +19,10 @@ import { telemetryWarning } from "../io/telemetry.ts";
 import { EXIT_USAGE, readCommandLine } from "../node/config/cli.ts";
 import { asksForTokens, type Config } from "../node/config/mod.ts";
 import { createLog, type Log } from "../node/log.ts";
-import { memoryBudgetOf, needsLargerHeap, needsSmallerHeap } from "../node/memory_budget.ts";
+import { needsLargerHeap, needsSmallerHeap } from "../node/memory_budget.ts";
 import { decodeText } from "../protocol/mod.ts";
 import { exit, EXIT_FATAL, exitWithin } from "./exit.ts";
+import { launchProgram, memoryOf } from "./launch.ts";
 import { type ProgramNode, startNodeInThread } from "./node_thread.ts";
 import { StandardError } from "./standard_error.ts";
 import type { ListenAddress } from "./ursula_node.ts";
@@ -121,14 +121,10 @@ export async function main(): Promise<void> {
 
 /** Starts the node in this thread, or in a new one if this thread's heap limit is too low. */
 async function start(config: Config, log: Log): Promise<ProgramNode> {
-  const available = availableMemoryBytes();
-  const memory = memoryBudgetOf(config, available, heapLimitBytes(available));
-  tuneGarbageCollector(availableCores(), memory.totalBytes);
+  const memory = memoryOf(config);
   // Deno's young generation is half as large, so a further thread would cost what it saves.
   const needsThread = needsLargerHeap(memory) || (!isDeno && needsSmallerHeap(memory));
-  if (needsThread) return await startNodeInThread(config, log, memory);
-  const { startNode } = await import("./embed.ts");
-  return await startNode(config, log);
+  return await (needsThread ? startNodeInThread(config, log, memory) : launchProgram(config, log));
 }
 
 function exitCodeOf(reason: unknown): number {

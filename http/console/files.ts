@@ -14,7 +14,6 @@ import { type HeaderMap, type Reply, respond, respondError } from "../reply.ts";
 import type { HttpHeaders, HttpRequest } from "../request.ts";
 import { compressed } from "../transport/compress.ts";
 import { SharedBody } from "../transport/shared_body.ts";
-import files from "./page.json" with { type: "json" };
 
 /** The path prefix of all console files. */
 const PREFIX = `${ADMIN_PREFIX}/console/`;
@@ -44,35 +43,39 @@ const WORKER_POLICY = "default-src 'none'; script-src 'unsafe-eval'";
 class ConsoleFile {
   readonly contentType: string;
   readonly policy: string;
-  readonly #text: string;
+  readonly text: string;
   #body: SharedBody | undefined;
   #etag: string | undefined;
 
   constructor(contentType: string, text: string, policy: string = POLICY) {
     this.contentType = contentType;
     this.policy = policy;
-    this.#text = text;
+    this.text = text;
   }
 
   /** The file's content. Created lazily, as most nodes never serve it, and compressed once. */
   get body(): SharedBody {
-    return this.#body ??= new SharedBody(new TextEncoder().encode(this.#text), true);
+    return this.#body ??= new SharedBody(new TextEncoder().encode(this.text), true);
   }
 
   get etag(): string {
-    return this.#etag ??= `"${hash("sha256", this.#text).slice(0, 32)}"`;
+    return this.#etag ??= `"${hash("sha256", this.text).slice(0, 32)}"`;
   }
 }
 
-const FILES: ReadonlyMap<string, ConsoleFile> = new Map([
-  [PAGE, new ConsoleFile("text/html; charset=utf-8", files[PAGE])],
-  ["app.js", new ConsoleFile("text/javascript; charset=utf-8", files["app.js"])],
-  [
-    "search.js",
-    new ConsoleFile("text/javascript; charset=utf-8", files["search.js"], WORKER_POLICY),
-  ],
-  ["style.css", new ConsoleFile("text/css; charset=utf-8", files["style.css"])],
-]);
+let files: ReadonlyMap<string, ConsoleFile> | undefined;
+
+/** Loads the files at the first request, because most threads never get one. */
+async function loadFiles(): Promise<ReadonlyMap<string, ConsoleFile>> {
+  const { default: texts } = await import("./page.json", { with: { type: "json" } });
+  const script = "text/javascript; charset=utf-8";
+  return files ??= new Map([
+    [PAGE, new ConsoleFile("text/html; charset=utf-8", texts[PAGE])],
+    ["app.js", new ConsoleFile(script, texts["app.js"])],
+    ["search.js", new ConsoleFile(script, texts["search.js"], WORKER_POLICY)],
+    ["style.css", new ConsoleFile("text/css; charset=utf-8", texts["style.css"])],
+  ]);
+}
 
 /**
  * Caches the console page that the admin address serves. The page embeds the address for
@@ -81,14 +84,14 @@ const FILES: ReadonlyMap<string, ConsoleFile> = new Map([
 let operatorsPage: { readonly clients: string; readonly file: ConsoleFile } | undefined;
 
 /** @param clients the client address: a port on this host, a full URL, or an empty string */
-function pageForOperators(clients: string): ConsoleFile {
+function pageForOperators(page: ConsoleFile, clients: string): ConsoleFile {
   if (operatorsPage?.clients !== clients) {
     const safe = clients.replace(/[&"<]/g, (character) => `&#${character.charCodeAt(0)};`);
-    const text = files[PAGE].replace(
+    const text = page.text.replace(
       "<title>",
       `<meta name="clients" content="${safe}">\n    <title>`,
     );
-    operatorsPage = { clients, file: new ConsoleFile("text/html; charset=utf-8", text) };
+    operatorsPage = { clients, file: new ConsoleFile(page.contentType, text) };
   }
   return operatorsPage.file;
 }
@@ -134,9 +137,10 @@ export async function consoleFile(
   request: HttpRequest,
   clients?: () => string,
 ): Promise<Reply> {
+  const found = (files ?? await loadFiles()).get(name);
+  if (found === undefined) return respondError("not_found");
   const isForOperators = name === PAGE && clients !== undefined;
-  const file = isForOperators ? pageForOperators(clients()) : FILES.get(name);
-  if (file === undefined) return respondError("not_found");
+  const file = isForOperators ? pageForOperators(found, clients()) : found;
   const headers: HeaderMap = {
     [CONTENT_TYPE]: file.contentType,
     [CONTENT_SECURITY_POLICY]: file.policy,

@@ -91,7 +91,7 @@ export interface WriteFields {
 const RECORD_MATCH = "stream-record-match";
 
 /** Reads the headers that writes can have. */
-export function readFields(headers: HttpHeaders): WriteFields {
+export function readFields(headers: Pick<HttpHeaders, "get">): WriteFields {
   let unsupported: string | undefined;
   if (headers.get(IF_UNMODIFIED_SINCE) !== null) unsupported = IF_UNMODIFIED_SINCE;
   if (headers.get(RECORD_MATCH) !== null) unsupported = RECORD_MATCH;
@@ -115,7 +115,7 @@ export function readFields(headers: HttpHeaders): WriteFields {
   };
 }
 
-function readDelivery(headers: HttpHeaders): DeliveryFields | undefined {
+function readDelivery(headers: Pick<HttpHeaders, "get">): DeliveryFields | undefined {
   const deliverAt = headers.get(STREAM_DELIVER_AT) ?? undefined;
   const delay = headers.get(STREAM_DELAY) ?? undefined;
   const messageKey = headers.get(STREAM_MESSAGE_KEY) ?? undefined;
@@ -123,8 +123,8 @@ function readDelivery(headers: HttpHeaders): DeliveryFields | undefined {
   return { deliverAt, delay, messageKey, held: headers.get(STREAM_HELD) ?? undefined };
 }
 
-/** The fields of a request without any write headers. */
-export const NO_FIELDS: Readonly<WriteFields> = readFields(new Headers());
+/** The fields of a request without any write headers. `new Headers()` would load Node's `fetch`. */
+export const NO_FIELDS: Readonly<WriteFields> = readFields({ get: () => null });
 
 /** Maximum length of a header name quoted in an error message. */
 const NAME_LENGTH_MAX = 64;

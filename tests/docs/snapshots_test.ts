@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { Ursula } from "../../client/mod.ts";
 import { type Edit, SharedDocument } from "../../docs/examples/shared_document.ts";
-import { createNode } from "../../server/embed.ts";
+import { createNode } from "../../server/launch.ts";
 
 const NAME = "documents/minutes";
 
