@@ -146,7 +146,7 @@ function spawnWorker(heapBytes: number): Worker {
     maxOldGenerationSizeMb: heapMib,
     maxYoungGenerationSizeMb: Math.min(Math.ceil(heapMib / 8), 48),
   };
-  const url = new URL("./worker.ts", import.meta.url);
+  const url = new URL("../folds/worker.ts", import.meta.url);
   return startThread(url, { resourceLimits, workerData: heapBytes });
 }
 

@@ -1,6 +1,6 @@
 /**
  * The files inside a single executable application (SEA) of Node, which `deploy/binary/` builds.
- * There, each module has a URL such as `sea:/io/embedded.ts`.
+ * There, each script has a URL such as `sea:/server/worker.js`.
  *
  * @module
  */
@@ -9,6 +9,11 @@ import process from "node:process";
 
 /** Whether this is an executable from `npm run binary`. */
 export const isEmbedded: boolean = import.meta.url.startsWith("sea:");
+
+/** Returns code that runs a module of the executable, with the code cache that the build made. */
+export function embeddedScript({ href }: URL): string {
+  return `${embeddedText(new URL("sea:/load"))}(${JSON.stringify(href)})`;
+}
 
 /** Returns a file of the executable. @throws if it has no such file */
 export function embeddedText({ href }: URL): string {

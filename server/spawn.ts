@@ -25,7 +25,10 @@ export function spawnWorker({ heapBytes, youngBytes }: HeapLimits, workerData?: 
     maxOldGenerationSizeMb: Math.ceil(heapBytes / 2 ** 20),
     ...(youngBytes && { maxYoungGenerationSizeMb: Math.ceil(youngBytes / 2 ** 20) }),
   };
-  return startThread(new URL("./worker.ts", import.meta.url), { resourceLimits, workerData });
+  return startThread(new URL("../server/worker.ts", import.meta.url), {
+    resourceLimits,
+    workerData,
+  });
 }
 
 /** Starts the thread of another shard. */
@@ -39,7 +42,7 @@ export function spawnShard(limits: HeapLimits): Worker {
 
 /** Starts the thread for a shard's S3 requests. */
 export function spawnStoreWorker(): Worker {
-  const module = new URL("./store_worker.ts", import.meta.url);
+  const module = new URL("../server/store_worker.ts", import.meta.url);
   const resourceLimits = { maxYoungGenerationSizeMb: STORE_YOUNG_MIB };
   if (isDeno) return startThread(module, { resourceLimits });
   const lookups = lookupsPort();

@@ -9,21 +9,17 @@
 
 import { execFileSync } from "node:child_process";
 import { cp, mkdtemp, rm } from "node:fs/promises";
-import { createRequire } from "node:module";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import process from "node:process";
+import { THREADS } from "../npm/bundle.js";
 import { readJson, ROOT, write, writeJson } from "../npm/convert.js";
-import { bundle, embeddedUrl } from "./bundle.js";
 import { licenses } from "./licenses.js";
+import { embeddedUrl, writeScripts } from "./scripts.js";
 
 /** Each program's main module, and the modules that it passes to `startThread()`. */
 const PROGRAMS = [
-  {
-    name: "ursula",
-    main: "mod.ts",
-    threads: ["server/worker.ts", "server/store_worker.ts", "folds/worker.ts"],
-  },
+  { name: "ursula", main: "mod.ts", threads: THREADS },
   { name: "ursulactl", main: "ctl/mod.ts", threads: [] },
 ];
 /** The marker in Node's executable that says whether it contains an application. */
@@ -78,22 +74,21 @@ async function install(from, to, flag) {
 /**
  * Packs a program's scripts and the commit into one file, and returns its path.
  *
- * @param {{ main: string, threads: readonly string[] }} program
+ * @param {{ name: string, main: string, threads: readonly string[] }} program
  */
-async function prepareBlob({ main, threads }) {
-  const esbuild = createRequire(join(tools, "package.json"))("esbuild");
-  const assets = { [embeddedUrl("dist/commit")]: "commit" };
-  await write(join(server, "commit"), commit());
-  for (const path of threads) assets[embeddedUrl(path)] = await bundle(esbuild, path, server);
-  await writeJson(join(server, "sea.json"), {
-    main: await bundle(esbuild, main, server),
-    assets,
+async function prepareBlob(program) {
+  const to = join(work, program.name);
+  const packages = join(server, "node_modules");
+  const { main, assets } = await writeScripts(program, { packages, to, node });
+  await write(join(to, "commit"), commit());
+  await writeJson(join(to, "sea.json"), {
+    main,
+    assets: { ...assets, [embeddedUrl("dist/commit")]: "commit" },
     output: "sea.blob",
-    useCodeCache: true,
     disableExperimentalSEAWarning: true,
   });
-  execFileSync(node, ["--experimental-sea-config", "sea.json"], { cwd: server, stdio: "pipe" });
-  return join(server, "sea.blob");
+  execFileSync(node, ["--experimental-sea-config", "sea.json"], { cwd: to, stdio: "pipe" });
+  return join(to, "sea.blob");
 }
 
 /** The checkout's commit, or an empty string. The Node of this script may not run TypeScript. */

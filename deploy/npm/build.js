@@ -9,18 +9,25 @@
  * @module
  */
 
-import { rm } from "node:fs/promises";
-import { join } from "node:path";
+import { chmod, rm } from "node:fs/promises";
+import { isAbsolute, join } from "node:path";
 import process from "node:process";
 import { pathToFileURL } from "node:url";
+import { bundle, THREADS } from "./bundle.js";
 import { convert, entriesOf, readJson, ROOT, write } from "./convert.js";
 import { buildLibrary, LIBRARIES } from "./libraries.js";
 
 const OUT = join(ROOT, "dist/npm");
 /** The commands of the package. */
-const PROGRAMS = ["mod.ts", "ctl/mod.ts"];
+const PROGRAMS = ["mod.js", "ctl/mod.js"];
 /** Nothing imports it, but `deno compile` of an app can include it. */
 const OLD_WORKER = "shard/worker.ts";
+/** This script finds the commit with it. */
+const COMMIT = "io/commit.ts";
+/** An import of one of Node's modules, as the bundler writes it. */
+const BUILT_IN = /^import (?:(?:\* as )?([\w$]+))?(?:, )?(\{.*\})?(?: from )?("node:.*");$/gm;
+const REQUIRE = 'import { createRequire as requireFrom } from "node:module"; ' +
+  "const requireBuiltIn = requireFrom(import.meta.url); ";
 
 if (!isPlainInstallation()) await build();
 
@@ -33,10 +40,38 @@ function isPlainInstallation() {
 async function build() {
   await rm(OUT, { recursive: true, force: true });
   const entries = entriesOf(await readJson(join(ROOT, "deno.json")));
-  await convert(ROOT, OUT, [...entries, OLD_WORKER], "js", PROGRAMS);
+  await bundle([...entries, ...THREADS, OLD_WORKER, COMMIT], OUT, {
+    input: { external: (/** @type {string} */ id) => !id.startsWith(".") && !isAbsolute(id) },
+    output: { sourcemap: true, sourcemapExcludeSources: true, banner: bannerOf },
+    edit: withRequire,
+  });
+  for (const path of PROGRAMS) await chmod(join(OUT, path), 0o755);
   await convert(ROOT, OUT, entries, "d.ts");
   for (const folder of LIBRARIES) await buildLibrary(folder, join(OUT, folder));
   const { findCommit } = await import(pathToFileURL(join(OUT, "io/commit.js")).href);
   const commit = findCommit(ROOT);
   if (commit !== null) await write(join(OUT, "dist/commit"), commit);
+}
+
+/** @param {{ fileName: string }} file */
+function bannerOf({ fileName }) {
+  return PROGRAMS.includes(fileName) ? "#!/usr/bin/env node" : "";
+}
+
+/**
+ * Loads Node's modules with `require()`. An `import` reads all their exports, and some of these load
+ * much more, as `WebSocket` of `node:http` does. Unlike `getBuiltinModule()`, `require()` also runs
+ * the hooks of OpenTelemetry.
+ *
+ * @param {string} code
+ */
+function withRequire(code) {
+  let isFirst = true;
+  return code.replace(BUILT_IN, (_, whole, names, module) => {
+    const patterns = [whole, names?.replaceAll(" as ", ": ")].filter((pattern) => pattern);
+    const start = isFirst ? REQUIRE : "";
+    isFirst = false;
+    return start +
+      patterns.map((pattern) => `const ${pattern} = requireBuiltIn(${module});`).join(" ");
+  });
 }

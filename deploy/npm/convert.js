@@ -27,11 +27,10 @@ const REFERENCE = /"(\.\.?\/[^"\n]+\.)(ts|js|json)"(?: with \{ type: "json" \})?
  * @param {string} to the folder for the results
  * @param {readonly string[]} entries paths in `from`
  * @param {"js" | "d.ts"} type of the written files
- * @param {readonly string[]} programs the entries that are commands
  * @returns {Promise<string[]>} the written files
  */
-export async function convert(from, to, entries, type, programs = []) {
-  const { isolatedDeclarationSync, transformSync } = await loadCompiler();
+export async function convert(from, to, entries, type) {
+  const { isolatedDeclarationSync, transformSync } = await loadTool("oxc-transform/index.js");
   const transform = type === "js" ? transformSync : isolatedDeclarationSync;
   const paths = new Set(entries);
   /** @param {string} path */
@@ -49,9 +48,7 @@ export async function convert(from, to, entries, type, programs = []) {
       paths.add(posix.join(posix.dirname(path), name + suffix));
       return `"${name}${suffix === "json" ? "json.js" : "js"}"`;
     });
-    const isProgram = programs.includes(path);
-    const start = isProgram ? "#!/usr/bin/env node\n" : "";
-    await write(fileOf(path), start + converted, isProgram ? 0o755 : 0o644);
+    await write(fileOf(path), converted);
   }
   return Array.from(paths, fileOf);
 }
@@ -65,7 +62,7 @@ export async function convert(from, to, entries, type, programs = []) {
  */
 export async function convertToCommonJs(from, to, entries) {
   const files = await convert(from, to, entries, "js");
-  const { transform } = await import(new URL("sucrase/dist/index.js", PACKAGES).href);
+  const { transform } = await loadTool("sucrase/dist/index.js");
   for (const file of files) {
     await write(file, transform(await readFile(file, "utf8"), { transforms: ["imports"] }).code);
   }
@@ -107,8 +104,12 @@ export async function write(file, text, mode = 0o644) {
   await writeFile(file, text, { mode });
 }
 
-/** The compilers aren't packages of the server, because Deno would include them in executables. */
-async function loadCompiler() {
+/**
+ * The compilers aren't packages of the server, because Deno would include them in executables.
+ *
+ * @param {string} path in `node_modules`
+ */
+export async function loadTool(path) {
   const { dependencies } = await readJson(join(ROOT, "deploy/npm/package.json"));
   if (Object.keys(dependencies).some((name) => !existsSync(new URL(name, PACKAGES)))) {
     // npm runs scripts with its own options, such as `--global` or `--dry-run`.
@@ -117,5 +118,5 @@ async function loadCompiler() {
       stdio: ["ignore", 2, 2],
     });
   }
-  return import(new URL("oxc-transform/index.js", PACKAGES).href);
+  return import(new URL(path, PACKAGES).href);
 }

@@ -5,19 +5,13 @@
 
 import assert from "node:assert/strict";
 import manifest from "../../deno.json" with { type: "json" };
-import { installSuite } from "../conformance/suite.ts";
-import { judge } from "../conformance/verdict.ts";
-import { runSuite } from "../conformance/vitest.ts";
 import { dependencies } from "../conventions/licenses.ts";
+import { conformanceTest, SDK, telemetryTest } from "../install/bundled.ts";
 import { OFFLINE, ROOT, run } from "../install/commands.ts";
+import { productionTest } from "../install/production.ts";
 import { smokeTest } from "../install/smoke.ts";
-import { startServer } from "../server.ts";
-import { productionTest } from "./production.ts";
 
 const GIVEN = Deno.env.get("URSULA_TEST_BINARIES");
-const LONG_POLL_MS = 500;
-/** As in `tests/conformance/run.ts`. */
-const RETRIES = 2;
 /** The native addon of cbor-x and its loader, which the executables leave out. */
 const NATIVE = /cbor-extract|node-gyp-build|detect-libc/;
 
@@ -50,12 +44,13 @@ Deno.test("the executables pass the smoke test", () => smokeTest(installed, ["ur
 Deno.test("the executables work with TLS, JWTs, folds and S3, and after a kill", () =>
   productionTest(cwd, env));
 
-Deno.test("the server's executable passes the official suite", async () => {
-  const args = ["--core-count", "2", "--long-poll-timeout", `${LONG_POLL_MS}ms`];
-  await using server = await startServer({ ...installed, args });
-  const report = await runSuite(await installSuite(), "node", server.url, LONG_POLL_MS, RETRIES);
-  assert.deepEqual(judge("binary", report).problems, []);
-});
+Deno.test("the server's executable passes the official suite", () => conformanceTest(env));
+
+Deno.test(
+  "the server's executable exports telemetry",
+  { ignore: GIVEN !== undefined },
+  () => telemetryTest(env, `--require=${SDK}/register`),
+);
 
 Deno.test("npm run binary writes the licenses of all bundled code", {
   ignore: GIVEN !== undefined,

@@ -13,7 +13,9 @@ import { readProjectFile } from "../conventions/source.ts";
 import { browserOptions, launchBrowser } from "../http/browser.ts";
 import { start } from "../http/client.ts";
 import { isLong, variants } from "../long.ts";
+import { conformanceTest, SDK, telemetryTest } from "./bundled.ts";
 import { documentedCommands, OFFLINE, ROOT, run } from "./commands.ts";
+import { productionTest } from "./production.ts";
 import { testKeyValueStore } from "./raft_example.ts";
 import { smokeTest } from "./smoke.ts";
 import { moveOut } from "./starter_move.ts";
@@ -73,6 +75,61 @@ Deno.test("the installation has the three packages, and the commands", async () 
   const names = Array.from(Deno.readDirSync(`${project}/node_modules/@ursula`), ({ name }) => name);
   assert.deepEqual(names.map((name) => `@ursula/${name}`).sort(), INSTALLED);
   await smokeTest({ command: ["ursula"], cwd: project, env: alone() }, ["ursulactl"]);
+});
+
+Deno.test("the commands work with TLS, JWTs, folds and S3, and after a kill", async () => {
+  await productionTest(await Deno.makeTempDir({ dir: folder }), alone());
+});
+
+Deno.test("the server passes the official suite", () => conformanceTest(alone()));
+
+Deno.test("the server exports telemetry", () =>
+  telemetryTest(
+    alone(),
+    `--import=${SDK}/register --experimental-loader=@opentelemetry/instrumentation/hook.mjs`,
+  ));
+
+Deno.test("the bundles keep all exports and their names", async () => {
+  const { exports } = JSON.parse(await readProjectFile("deno.json"));
+  const list =
+    `(module) => Object.entries(module).map(([key, value]) => [key, value?.name]).sort()`;
+  for (const [entry, path] of Object.entries<string>(exports)) {
+    const namesIn = (specifier: string) =>
+      `import(${JSON.stringify(specifier)}).then(${list}).then(JSON.stringify).then(console.log)`;
+    const bundled = await run(
+      project,
+      ["node", "-e", namesIn(`@ursula/server${entry.slice(1)}`)],
+      alone(),
+    );
+    assert.equal(bundled, await run(ROOT, [Deno.execPath(), "eval", namesIn(path)]), entry);
+  }
+});
+
+Deno.test("a stack trace has the names of the source, and its lines with source maps", async () => {
+  const program = `import("@ursula/server/client").then(({ Ursula }) => new Ursula("no URL"))
+    .catch(({ stack }) => console.log(stack))`;
+  const stackWith = (...flags: string[]) =>
+    run(project, ["node", ...flags, "-e", program], alone());
+  assert.match(await stackWith(), /at new Ursula \(.*\.js:/);
+  const [, path = "", line] =
+    /at .*@ursula\/server\/(client\/.*\.ts):(\d+)/.exec(await stackWith("--enable-source-maps")) ??
+      [];
+  assert.match((await readProjectFile(path)).split("\n")[Number(line) - 1] ?? "", /\bthrow\b/);
+});
+
+Deno.test("a node with default options loads nothing that it doesn't use", async () => {
+  const program = `const files = [];
+    require("node:module").registerHooks({ load: (url, _, next) => (files.push(url), next(url, _)) });
+    require("@ursula/server").createNode({ raftMemory: true, cores: 1 }).then(async (node) => {
+      await node.listen({ port: 0 });
+      await node.close();
+      console.log([...files, ...process.moduleLoadList].join("\\n"));
+    })`;
+  const loaded = (await run(project, ["node", "-e", program], alone())).split("\n");
+  const unused = /undici|aws-sdk|\/jose|\/yjs|opentelemetry|commander|cbor-extract|\/page-/;
+  assert.deepEqual(loaded.filter((name) => unused.test(name)), []);
+  const files = loaded.filter((name) => name.startsWith("file:"));
+  assert.ok(files.length > 5 && files.length < 60, files.join("\n"));
 });
 
 Deno.test("@ursula/server works as a library", async (test) => {

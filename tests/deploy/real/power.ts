@@ -12,13 +12,17 @@ const CUTS = 10;
 const BUSY_STREAMS = 6;
 const PROGRAM = "/usr/local/lib/node_modules/@ursula/server/dist/npm";
 
-/** Makes journals roll and streams park within seconds. The server has no options for that. */
+/**
+ * Makes journals roll, groups take RaftSnapshots and streams park within seconds. The server has no
+ * options for that.
+ */
 const HURRY = `
   cd ${PROGRAM}
-  change() { grep -q "$2" $1; sed -i "s/$2/$3/" $1; }
-  change storage/journal/format.js ' SEGMENT_BYTES = .*' ' SEGMENT_BYTES = 1 << 20;'
-  change shard/parking/parts.js 'idleMs: .*' 'idleMs: 2000,'
-  change shard/parking/parts.js 'rowsMin: .*' 'rowsMin: 1,'`;
+  change() { [ "$(cat server/*.js | grep -c "$1")" = 1 ]; sed -i "s/$1/$2/" server/*.js; }
+  change ' SEGMENT_BYTES = .*' ' SEGMENT_BYTES = 1 << 20;'
+  change ' REPLAY_ENTRIES_MAX = .*' ' REPLAY_ENTRIES_MAX = 200;'
+  change 'idleMs: 3e5,' 'idleMs: 2000,'
+  change 'rowsMin: 32,' 'rowsMin: 1,'`;
 
 class LostAppends extends Error {}
 

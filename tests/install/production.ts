@@ -1,5 +1,5 @@
 /**
- * Uses the threads and packages that a server only loads on demand, which an executable could lack.
+ * Uses the threads and packages that a server only loads on demand, which a bundle could lack.
  *
  * @module
  */
@@ -10,16 +10,12 @@ import * as Y from "yjs";
 import { framed } from "../../adapters/yjs_frames.ts";
 import { findCommit } from "../../io/commit.ts";
 import { s3Flags, startS3 } from "../cold/s3_servers.ts";
-import {
-  certify,
-  makeAuthority,
-  writeCertified,
-} from "../fixtures/certificates.ts";
+import { certify, makeAuthority, writeCertified } from "../fixtures/certificates.ts";
 import { authFileOf } from "../fixtures/tokens.ts";
 import { exampleModule } from "../folds/modules.ts";
 import { type Answer, send } from "../http/client.ts";
 import { assertStatus, eventually } from "../http/expect.ts";
-import { run } from "../install/commands.ts";
+import { run } from "./commands.ts";
 import { startServer } from "../server.ts";
 
 /** A long name that begins with a byte order mark, which decoders like to drop. */
