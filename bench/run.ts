@@ -37,6 +37,7 @@ import { pages } from "./scenarios/pages.ts";
 import { parked } from "./scenarios/parked.ts";
 import type { Scenario, Settings } from "./scenarios/scenario.ts";
 import { shardBalance } from "./scenarios/shard_balance.ts";
+import { restart, start } from "./scenarios/start.ts";
 import { startMemory } from "./scenarios/start_memory.ts";
 import { subscriptions } from "./scenarios/subscriptions.ts";
 import { threeNodes } from "./scenarios/three_nodes.ts";
@@ -72,6 +73,8 @@ const SCENARIOS: Scenario[] = [
   history,
   coldSize,
   parked,
+  start,
+  restart,
   startMemory,
   threeNodes,
   latency,

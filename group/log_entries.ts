@@ -1,11 +1,7 @@
 import { encode as encodeCbor } from "cbor-x/encode";
 import type { Entry, MemberId, Membership } from "../raft/mod.ts";
 import type { EntryCopier } from "../storage/journal/entry_copier.ts";
-import {
-  type RecordLog,
-  ROOM_BEFORE,
-  type StoredEntry,
-} from "../storage/types.ts";
+import { type RecordLog, ROOM_BEFORE, type StoredEntry } from "../storage/types.ts";
 import {
   bodyOf,
   type Command,
@@ -174,9 +170,7 @@ export function placeEntry(
   entry: Entry<CommandPayload>,
 ): void {
   const bytes = bytesOf(entry);
-  const own = entry.kind === "command" && entry.payload.isOwn
-    ? entry.payload.space
-    : undefined;
+  const own = entry.kind === "command" && entry.payload.isOwn ? entry.payload.space : undefined;
   const space = log.reserve(bytes.length, own);
   if (own === undefined) space.slab.bytes.set(bytes, space.start);
   log.sealEntry(space, group, entry.index, entry.term, entry.kind);

@@ -1,9 +1,4 @@
-import {
-  isSoleVoter,
-  type MemberId,
-  type Membership,
-  type SnapshotMark,
-} from "../raft/mod.ts";
+import { isSoleVoter, type MemberId, type Membership, type SnapshotMark } from "../raft/mod.ts";
 import type { EntrySink, StoredEntry } from "../storage/types.ts";
 import {
   type Command,

@@ -2,12 +2,7 @@ import assert from "node:assert/strict";
 import { encode } from "cbor-x/encode";
 import type { Membership } from "../raft/mod.ts";
 import type { StoredEntry } from "../storage/types.ts";
-import {
-  type Command,
-  encodeHeader,
-  GroupState,
-  sliceOf,
-} from "../stream/mod.ts";
+import { type Command, encodeHeader, GroupState, sliceOf } from "../stream/mod.ts";
 import { LogReplay } from "./log_replay.ts";
 import { RAFT_TIMING } from "./options.ts";
 
@@ -55,8 +50,7 @@ const BUCKET: Command = {
 
 Deno.test("LogReplay.isFinal() tells what a leader must have committed", () => {
   const { replay } = replayOf(TWO);
-  const { uncommittedEntriesMax: entries, uncommittedBytesMax: bytes } =
-    RAFT_TIMING;
+  const { uncommittedEntriesMax: entries, uncommittedBytesMax: bytes } = RAFT_TIMING;
   const entry = command(3, BUCKET);
   assert.equal(replay.isFinal(entry, entries - 1, bytes, 0), false);
   assert.equal(replay.isFinal(entry, entries, 0, 0), true);

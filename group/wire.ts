@@ -11,20 +11,9 @@
  */
 
 import { encode } from "cbor-x/encode";
-import type {
-  Entry,
-  MemberId,
-  Membership,
-  Message,
-  SnapshotMark,
-} from "../raft/mod.ts";
+import type { Entry, MemberId, Membership, Message, SnapshotMark } from "../raft/mod.ts";
 import { decodeCbor, type Slab, type Slice, sliceOf } from "../stream/mod.ts";
-import {
-  type CommandPayload,
-  type EarlyBody,
-  encodedPayload,
-  joinBody,
-} from "./log_entries.ts";
+import { type CommandPayload, type EarlyBody, encodedPayload, joinBody } from "./log_entries.ts";
 
 /** A message of a group's Raft core. */
 export type RaftMessage = Message<CommandPayload>;
@@ -199,9 +188,7 @@ export class WireWriter {
         const { space: { slab, start, end }, sharedBody } = entry.payload;
         // Omit the body if the receiver already has it, but only once: if this message is lost, the
         // retry carries the whole entry.
-        const early = sharedBody?.receivedBy.delete(message.to)
-          ? sharedBody
-          : undefined;
+        const early = sharedBody?.receivedBy.delete(message.to) ? sharedBody : undefined;
         const to = early === undefined ? end : end - (early.end - early.start);
         this.#byte(
           early === undefined ? ENTRY_KINDS.COMMAND : ENTRY_KINDS.EARLY_BODY,

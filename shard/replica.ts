@@ -1,17 +1,9 @@
 import { encode } from "cbor-x/encode";
 import type { Membership, SnapshotMark } from "../raft/mod.ts";
-import type {
-  RaftSnapshotMark,
-  RaftSnapshots,
-} from "../storage/raft_snapshots/mod.ts";
+import type { RaftSnapshotMark, RaftSnapshots } from "../storage/raft_snapshots/mod.ts";
 import type { TableStore } from "../storage/tables/mod.ts";
 import type { StoredGroup } from "../storage/types.ts";
-import {
-  decodeCbor,
-  GroupState,
-  newSlab,
-  TableDamaged,
-} from "../stream/mod.ts";
+import { decodeCbor, GroupState, newSlab, TableDamaged } from "../stream/mod.ts";
 import type { ShardSetup } from "./setup.ts";
 
 /** The last entry that a RaftSnapshot covers. */
@@ -81,8 +73,7 @@ export async function findReplica(
   snapshots: RaftSnapshots,
 ): Promise<StoredReplica> {
   const found = await snapshots.load(id);
-  const loadEmpty = (): Promise<GroupState> =>
-    Promise.resolve(emptyState(id, setup));
+  const loadEmpty = (): Promise<GroupState> => Promise.resolve(emptyState(id, setup));
   if (found === undefined) {
     return { id, mark: firstMark(id, setup), loadState: loadEmpty };
   }
@@ -145,9 +136,7 @@ export function hasNoState({ meta }: RaftSnapshotMark): boolean {
 /** Converts the description of where a RaftSnapshot ends to the form stored in its file. */
 export function storedMark(mark: SnapshotMark): RaftSnapshotMark {
   const { index, term, membership, dropped, terms } = mark;
-  const meta: StoredMeta = dropped
-    ? { ...membership, dropped }
-    : { ...membership, terms };
+  const meta: StoredMeta = dropped ? { ...membership, dropped } : { ...membership, terms };
   return { index, term, meta: encode(meta) };
 }
 

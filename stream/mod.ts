@@ -107,16 +107,8 @@ export type * from "./commands.ts";
 export type * from "./outcomes.ts";
 export type * from "./read/read_plan.ts";
 export type { ColdState, StreamRange } from "./cold/state.ts";
-export {
-  isPattern,
-  Pattern,
-  PATTERN_LENGTH_MAX,
-} from "./subscriptions/pattern.ts";
-export {
-  DELIVERIES,
-  DELIVERY_KINDS,
-  type DeliveryKind,
-} from "./subscriptions/deliveries.ts";
+export { isPattern, Pattern, PATTERN_LENGTH_MAX } from "./subscriptions/pattern.ts";
+export { DELIVERIES, DELIVERY_KINDS, type DeliveryKind } from "./subscriptions/deliveries.ts";
 export { type Leftover, leftovers } from "./subscriptions/leftovers.ts";
 export {
   isWakeDue,
@@ -139,21 +131,11 @@ export {
   type LetterAction,
   letterStates,
 } from "./subscriptions/letter_commands.ts";
-export {
-  LETTER_STATES,
-  type LetterState,
-} from "./subscriptions/letter_states.ts";
-export {
-  LETTER_RETENTION_MS,
-  type OpenLetter,
-} from "./subscriptions/letters.ts";
+export { LETTER_STATES, type LetterState } from "./subscriptions/letter_states.ts";
+export { LETTER_RETENTION_MS, type OpenLetter } from "./subscriptions/letters.ts";
 export type { Queue } from "./subscriptions/queue.ts";
 export { type CursorSet, pathIn } from "./subscriptions/cursor_set.ts";
-export {
-  type FlushOptions,
-  type FlushPlan,
-  RANGE_BYTES_MAX,
-} from "./cold/flush_plan.ts";
+export { type FlushOptions, type FlushPlan, RANGE_BYTES_MAX } from "./cold/flush_plan.ts";
 export type { ColdRange } from "./cold/ranges.ts";
 export { type ReadRefusal, settleRead, type Settling } from "./read/read.ts";
 export { seekIn, type Since } from "./read/times.ts";
@@ -204,18 +186,8 @@ export {
 export { needsSpare, SPARE_VERSION } from "./folds/spare_states.ts";
 export { SUBSCRIPTIONS_CHANGE } from "./copies/change_log.ts";
 export { cursorsOf } from "./copies/cursors.ts";
-export {
-  DRAFT_TTL_SECONDS,
-  draftKeyOf,
-  finalKeyOf,
-  isDraft,
-} from "./copies/drafts.ts";
-export {
-  historyOf,
-  inheritedId,
-  inheritedPosition,
-  ownSegments,
-} from "./copies/lineage.ts";
+export { DRAFT_TTL_SECONDS, draftKeyOf, finalKeyOf, isDraft } from "./copies/drafts.ts";
+export { historyOf, inheritedId, inheritedPosition, ownSegments } from "./copies/lineage.ts";
 export { isManifest, type Manifest, packStep } from "./copies/manifest.ts";
 export { replacedBy } from "./later/apply.ts";
 export { messageId } from "./later/commands.ts";
@@ -232,14 +204,7 @@ export {
   takesLessThan,
 } from "./footprint.ts";
 export { POSITION_BYTES } from "./weights.ts";
-export {
-  cutBefore,
-  GAP_BYTES,
-  type Gaps,
-  lastCut,
-  offsetAt,
-  positionAt,
-} from "./gaps.ts";
+export { cutBefore, GAP_BYTES, type Gaps, lastCut, offsetAt, positionAt } from "./gaps.ts";
 export type { ImportOptions } from "./export/import.ts";
 export {
   JSON_DEPTH_MAX,
@@ -285,39 +250,16 @@ export { PRODUCERS_PER_STREAM_MAX } from "./write/producers.ts";
 export type { Recovery } from "./export/recoveries.ts";
 export { CursorSavepoint } from "./subscriptions/savepoint.ts";
 export type { PackedRanges } from "./cold/packed_ranges.ts";
-export {
-  copySlices,
-  newSlab,
-  SLAB_BYTES,
-  type SlabAllocator,
-  sliceOf,
-} from "./hot/log.ts";
+export { copySlices, newSlab, SLAB_BYTES, type SlabAllocator, sliceOf } from "./hot/log.ts";
 export { SlabFiller } from "./hot/slab_filler.ts";
 export { GroupState, type ListedStream, type MovedPath } from "./state.ts";
 export { compareUtf8 } from "./text.ts";
 export { COMPACTING_FOLD } from "./folds/folds.ts";
 export type { GroupSize } from "./group_size.ts";
-export {
-  folderOf,
-  SERVER_JSON,
-  servesSubscription,
-} from "./write/bucket_policy.ts";
-export {
-  type BucketPolicy,
-  bucketPolicy,
-  type PolicyChange,
-} from "./write/commands.ts";
-export {
-  FREE_OVERHEAD_BYTES,
-  FREE_TEXT_BYTES,
-  RECORD_BYTES,
-  ROW_BYTES,
-} from "./write/overhead.ts";
-export {
-  sizeOfSettings,
-  sizeOfSubscription,
-  sizeOfTexts,
-} from "./subscriptions/sizes.ts";
+export { folderOf, SERVER_JSON, servesSubscription } from "./write/bucket_policy.ts";
+export { type BucketPolicy, bucketPolicy, type PolicyChange } from "./write/commands.ts";
+export { FREE_OVERHEAD_BYTES, FREE_TEXT_BYTES, RECORD_BYTES, ROW_BYTES } from "./write/overhead.ts";
+export { sizeOfSettings, sizeOfSubscription, sizeOfTexts } from "./subscriptions/sizes.ts";
 export { ParkingBatch } from "./parking/batch.ts";
 export { dueInMs, DueScan, LOOKAHEAD_MS } from "./parking/due_scan.ts";
 export { prefetch } from "./parking/prefetch.ts";

@@ -4,37 +4,38 @@
  * @module
  */
 
-import type { Peer } from "./peer.ts";
+import type { RestartablePeer } from "./peer.ts";
 import { freePort, peerProgram, programIsAbsent, scratchFolder, startProcess } from "./process.ts";
 
 const PROGRAM = "durable-streams-server";
 const CRATE = "durable-streams --version 0.1.5 --locked";
 
-function official(name: string, settings: string[]): Peer {
+function official(name: string, settings: string[]): RestartablePeer {
   return {
     name: `official Rust, ${name}`,
     absent: () => programIsAbsent(PROGRAM, CRATE),
-    async start() {
-      const port = freePort();
+    async start({ directory, port = freePort(), isStarted } = {}) {
       const scratch = await scratchFolder();
+      const data = directory ?? scratch;
       return startProcess({
         command: peerProgram(PROGRAM),
-        args: ["--host", "127.0.0.1", "--port", String(port), "--data-dir", scratch, ...settings],
+        args: ["--host", "127.0.0.1", "--port", String(port), "--data-dir", data, ...settings],
         port,
         prefix: "/v1/stream/",
         scratch,
+        isStarted,
       });
     },
   };
 }
 
 /** It acknowledges what is in the page cache. */
-export const officialMemory: Peer = official("memory", ["--durability", "memory"]);
+export const officialMemory: RestartablePeer = official("memory", ["--durability", "memory"]);
 
 /** It acknowledges what one `fdatasync` for all appends of a shard made durable. */
-export function officialOnShards(shards: number): Peer {
+export function officialOnShards(shards: number): RestartablePeer {
   return official("WAL", ["--durability", "wal", "--wal-shards", String(shards)]);
 }
 
 /** On one shard. */
-export const officialWal: Peer = officialOnShards(1);
+export const officialWal: RestartablePeer = officialOnShards(1);

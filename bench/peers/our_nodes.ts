@@ -4,7 +4,7 @@
  * @module
  */
 
-import { onNode } from "../../tests/nodejs/program.ts";
+import { fromNpmPackage } from "../../tests/nodejs/program.ts";
 import { CORES } from "./cores.ts";
 import { NODES, type RunningNodes } from "./nodes.ts";
 import type { Peer, Running } from "./peer.ts";
@@ -117,7 +117,7 @@ export class OurNodes implements RunningNodes {
       `${other + 1}=http://127.0.0.1:${port},cluster=127.0.0.1:${this.#peerPorts[other]}`,
     ]);
     const [command = "", ...first] = this.#runtime === "Node"
-      ? await onNode()
+      ? await fromNpmPackage()
       : [START.program, ...START.args];
     this.#nodes[at] = await startProcess({
       command,

@@ -4,8 +4,8 @@
  * @module
  */
 
-import { onNode } from "../../tests/nodejs/program.ts";
-import type { Peer } from "./peer.ts";
+import { fromNpmPackage } from "../../tests/nodejs/program.ts";
+import type { Peer, RestartablePeer } from "./peer.ts";
 import { freePort, scratchFolder, startProcess } from "./process.ts";
 import { START } from "./start_task.ts";
 
@@ -25,15 +25,13 @@ interface Place {
   readonly cores?: readonly number[];
   /** Port for operators; a free one when it is left out. */
   readonly adminPort?: number;
-  /** A data directory that outlasts the server. */
-  readonly directory?: string;
   /** More flags, and their secrets. */
   readonly flags?: readonly string[];
   readonly env?: Readonly<Record<string, string>>;
 }
 
 /** With nothing on disk, or with every append synced before it is acknowledged. */
-export function ours(storage: "memory" | "fsync", place: Place = {}): Peer {
+export function ours(storage: "memory" | "fsync", place: Place = {}): RestartablePeer {
   const { shards = 1, runtime = "Deno", cores, adminPort = 0, flags = [], env } = place;
   const name = runtime === "Deno" ? "this server" : `this server on ${runtime}`;
   return {
@@ -46,12 +44,11 @@ export function ours(storage: "memory" | "fsync", place: Place = {}): Peer {
         return "mod.ts does not exist";
       }
     },
-    async start() {
-      const port = freePort();
+    async start({ directory, port = freePort(), isStarted } = {}) {
       const scratch = await scratchFolder();
       const [command = "", ...first] = runtime === "Deno"
         ? [START.program, ...START.args]
-        : await onNode();
+        : await fromNpmPackage();
       return startProcess({
         command,
         args: [
@@ -64,7 +61,7 @@ export function ours(storage: "memory" | "fsync", place: Place = {}): Peer {
           String(shards),
           ...(storage === "memory"
             ? ["--raft-memory"]
-            : ["--data-dir", place.directory ?? scratch, "--fsync", "always"]),
+            : ["--data-dir", directory ?? scratch, "--fsync", "always"]),
           ...flags,
         ],
         cwd: ROOT,
@@ -73,8 +70,9 @@ export function ours(storage: "memory" | "fsync", place: Place = {}): Peer {
         port,
         prefix: "/v1/stream/",
         scratch,
+        isStarted,
         // Existing data can have a long journal.
-        patienceMs: place.directory === undefined ? undefined : 120_000,
+        patienceMs: directory === undefined ? undefined : 120_000,
       });
     },
   };

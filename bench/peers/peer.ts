@@ -14,6 +14,21 @@ export interface Peer<S extends Running = Running> {
   start(): Promise<S>;
 }
 
+/** A server whose start can be measured. */
+export interface RestartablePeer extends Peer {
+  start(options?: StartOptions): Promise<Running>;
+}
+
+/** What differs from an ordinary start. */
+export interface StartOptions {
+  /** A data directory that outlasts the server. */
+  readonly directory?: string;
+  /** The same port for each start, because a server may store its address. */
+  readonly port?: number;
+  /** Whether the start is over. It gets the URL that a stream's name is appended to. */
+  readonly isStarted?: (streams: string) => Promise<boolean>;
+}
+
 /** A server that runs and answers. */
 export interface Running {
   pid: number;

@@ -5,7 +5,7 @@
  */
 
 import { SERVER_CORE } from "./cores.ts";
-import type { Running } from "./peer.ts";
+import type { Running, StartOptions } from "./peer.ts";
 
 /** How long a server may take to answer its first request. */
 const START_PATIENCE_MS = 30_000;
@@ -37,6 +37,8 @@ export interface ServerProcess {
   endSignal?: Deno.Signal;
   /** Whether it is ready; by default, whether it answers HTTP requests. */
   answers?: (port: number) => Promise<boolean>;
+  /** Replaces `answers`, and is called more often. */
+  isStarted?: StartOptions["isStarted"];
   /** For a program without a port: what it prints when it is ready. */
   readyText?: string;
   /** How long it may take to get ready. @default 30_000 */
@@ -73,14 +75,14 @@ export async function startProcess(server: ServerProcess): Promise<Running> {
   const started: Running = { pid: child.pid, port: server.port, prefix: server.prefix, stop };
   running.add(started);
   const deadline = performance.now() + (server.patienceMs ?? START_PATIENCE_MS);
-  const { readyText } = server;
+  const { readyText, isStarted, port, prefix } = server;
   const isReady = readyText ? () => said.text.includes(readyText) : server.answers ?? answers;
-  while (!(await isReady(server.port))) {
+  while (!await (isStarted?.(`http://127.0.0.1:${port}${prefix}`) ?? isReady(port))) {
     if (ended.value || performance.now() > deadline) {
       await stop();
       throw new Error(`${server.command} did not start: ${said.text.slice(-2000)}`);
     }
-    await new Promise((resolve) => setTimeout(resolve, 50));
+    await new Promise((resolve) => setTimeout(resolve, isStarted ? 2 : 50));
   }
   return started;
 }

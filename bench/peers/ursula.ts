@@ -4,7 +4,7 @@
  * @module
  */
 
-import type { Peer, Running } from "./peer.ts";
+import type { RestartablePeer, Running } from "./peer.ts";
 import { freePort, peerProgram, programIsAbsent, scratchFolder, startProcess } from "./process.ts";
 
 const PROGRAM = "ursula";
@@ -12,7 +12,7 @@ const CRATE = "ursula --version 0.11.5 --locked";
 const BUCKET = "bench";
 
 /** The settings that the three-node comparison uses too, with one voter. */
-function configuration(port: number, scratch: string, fsync: string, shards: number): string {
+function configuration(port: number, data: string, fsync: string, shards: number): string {
   return `[server]
 listen = "127.0.0.1:${port}"
 admin_listen = "127.0.0.1:${freePort()}"
@@ -24,7 +24,7 @@ cpu_affinity = false
 node_id = 1
 group_count = 16
 [raft.wal]
-path = "${scratch}/wal"
+path = "${data}/wal"
 fsync = "${fsync}"
 [[raft.peers]]
 node_id = 1
@@ -56,35 +56,35 @@ async function everyGroupLeads(base: string): Promise<boolean> {
   return true;
 }
 
-function ursula(name: string, fsync: "always" | "never", shards = 1): Peer {
+function ursula(name: string, fsync: "always" | "never", shards = 1): RestartablePeer {
   return {
     name,
     absent: () => programIsAbsent(PROGRAM, CRATE),
-    async start() {
-      const port = freePort();
+    async start({ directory, port = freePort(), isStarted } = {}) {
       const scratch = await scratchFolder();
       const file = `${scratch}/ursula.toml`;
-      await Deno.writeTextFile(file, configuration(port, scratch, fsync, shards));
-      return makeBucket(
-        await startProcess({
-          command: peerProgram(PROGRAM),
-          args: ["server", "-c", file],
-          port,
-          prefix: `/${BUCKET}/`,
-          scratch,
-        }),
-      );
+      await Deno.writeTextFile(file, configuration(port, directory ?? scratch, fsync, shards));
+      const running = await startProcess({
+        command: peerProgram(PROGRAM),
+        args: ["server", "-c", file],
+        port,
+        prefix: `/${BUCKET}/`,
+        scratch,
+        isStarted,
+        patienceMs: directory === undefined ? undefined : 120_000,
+      });
+      return isStarted === undefined ? makeBucket(running) : running;
     },
   };
 }
 
 /** It acknowledges what is synced. */
-export function ursulaOnShards(shards: number): Peer {
+export function ursulaOnShards(shards: number): RestartablePeer {
   return ursula("Ursula in Rust, fsync", "always", shards);
 }
 
 /** On one shard. */
-export const ursulaFsync: Peer = ursulaOnShards(1);
+export const ursulaFsync: RestartablePeer = ursulaOnShards(1);
 
 /** Its nearest to a memory mode that takes a configuration: a journal that is never synced. */
-export const ursulaUnsynced: Peer = ursula("Ursula in Rust, no fsync", "never");
+export const ursulaUnsynced: RestartablePeer = ursula("Ursula in Rust, no fsync", "never");

@@ -155,6 +155,8 @@ const TABLES: readonly Table[] = [
       "Backup, kB": "backup kB",
     },
   },
+  startOf("start", "Empty"),
+  startOf("restart", "After a million tokens"),
   {
     heading: "Clients",
     scenario: "many-answers-python",
@@ -237,6 +239,17 @@ function latencyAt(rate: number, more: Table["columns"] = {}): Table {
   };
   const corner = `${format(rate)} a second`;
   return { heading: "Latency", scenario: "latency", corner, rows: CLUSTERS, columns };
+}
+
+function startOf(scenario: string, corner: string): Table {
+  const columns = { "First append, ms": "ms", "CPU, ms": "CPU ms", "Memory, MiB": "MiB" };
+  return {
+    heading: "Starts",
+    scenario,
+    corner,
+    rows: asNamed(...Object.keys(SINGLE_NODES)),
+    columns,
+  };
 }
 
 function audienceOf(

@@ -4,7 +4,7 @@ import { pause } from "../../ctl/time.ts";
 import { Cluster } from "../../tests/cluster/cluster.ts";
 import { runOn } from "../../tests/cluster/cluster_case.ts";
 import { Load } from "../../tests/cluster/load.ts";
-import { ON_DENO, onNode } from "../../tests/nodejs/program.ts";
+import { fromNpmPackage, ON_DENO } from "../../tests/nodejs/program.ts";
 import { BUDGETS } from "../budgets.ts";
 import { GROUPS } from "../peers/our_nodes.ts";
 import { type Runtime, RUNTIMES } from "../peers/ours.ts";
@@ -44,7 +44,7 @@ export const failover: Scenario = {
 };
 
 async function measure(runtime: Runtime, round: number): Promise<Figures> {
-  const command = runtime === "Node" ? await onNode() : ON_DENO;
+  const command = runtime === "Node" ? await fromNpmPackage() : ON_DENO;
   const cluster = await Cluster.prepare({ cores: 1, groups: GROUPS });
   for (const node of cluster.nodes) node.command = command;
   let figures: Figures = {};

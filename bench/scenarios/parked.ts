@@ -116,10 +116,9 @@ export class History implements AsyncDisposable {
       ours("fsync", {
         runtime: "Node",
         adminPort: this.#adminPort,
-        directory,
         env,
         flags: [...flags, ...own, ...more],
-      }).start();
+      }).start({ directory });
   }
 
   [Symbol.asyncDispose](): Promise<void> {

@@ -97,16 +97,15 @@ async function measureSingle(load: Load, { flags, env }: NodeSetup): Promise<Fig
   const peer = ours("fsync", {
     runtime,
     shards,
-    directory,
     cores: CORES,
     env,
     flags: ["--raft-group-count", `${GROUPS}`, ...flags],
   });
-  let node = await peer.start();
+  let node = await peer.start({ directory });
   resources.defer(() => node.stop());
   return await measure(load, node, async () => {
     if (load.losesObjects) await Deno.remove(`${directory}/cold`, { recursive: true });
-    return node = await peer.start();
+    return node = await peer.start({ directory });
   });
 }
 

@@ -3,12 +3,7 @@ import { type Group, RAFT_TIMING } from "../../group/mod.ts";
 import type { MemberId } from "../../raft/mod.ts";
 import { nodeOf } from "../../storage/member.ts";
 import { decodeCbor } from "../../stream/mod.ts";
-import {
-  connectedMember,
-  PEER_KINDS,
-  type Peers,
-  REPLICA_PROTOCOL,
-} from "../rpc/peers.ts";
+import { connectedMember, PEER_KINDS, type Peers, REPLICA_PROTOCOL } from "../rpc/peers.ts";
 
 /** How many numbers encode one group in a combined heartbeat message, and how many in the reply. */
 const HEARTBEAT_NUMBERS = 3, CONFIRMED_NUMBERS = 2;

@@ -27,12 +27,7 @@ import type { OwnReplicas } from "../remote/watches.ts";
 import type { Shard } from "../shard.ts";
 import { decodeResult, encodeResult } from "./call_codec.ts";
 import type { Line } from "./line.ts";
-import {
-  type FieldsOf,
-  type QuestionName,
-  questionOf,
-  type ResultOf,
-} from "./questions.ts";
+import { type FieldsOf, type QuestionName, questionOf, type ResultOf } from "./questions.ts";
 
 /**
  * Maximum bytes of read results in one parcel, because both shards copy them. Beyond this, reads
@@ -249,9 +244,7 @@ export class Mailbox {
   ): Promise<unknown> {
     if (this.#closed) return Promise.resolve(STOPPING);
     const id = this.#send(kind, group, values.encode(value));
-    return new Promise((resolve, reject) =>
-      this.#pending.set(id, { resolve, reject, atClose })
-    );
+    return new Promise((resolve, reject) => this.#pending.set(id, { resolve, reject, atClose }));
   }
 
   #send(
@@ -310,8 +303,7 @@ export class Mailbox {
     switch (kind) {
       case SUBMIT: {
         const { command } = decode({ bytes: parcel }, headAt, end);
-        const done = (result: CommandResult) =>
-          this.#reply(SUBMITTED, id, encodeResult(result));
+        const done = (result: CommandResult) => this.#reply(SUBMITTED, id, encodeResult(result));
         return groups.propose(group, command, done);
       }
       case SUBMITTED:
@@ -350,9 +342,7 @@ export class Mailbox {
         // A view of the body would keep the whole received batch ("parcel") in memory. So copy the
         // body, unless it makes up most of the parcel anyway.
         const isMost = 2 * (end - bodyAt) > parcel.length;
-        const bytes = isMost
-          ? parcel.subarray(bodyAt, end)
-          : parcel.slice(bodyAt, end);
+        const bytes = isMost ? parcel.subarray(bodyAt, end) : parcel.slice(bodyAt, end);
         const slices = item.hasBody ? slicesOf(bytes) : undefined;
         return this.#settle(id)?.resolve(
           slices ? { plan: { ...value as object, slices } } : value,
@@ -376,9 +366,7 @@ export class Mailbox {
         const event = valueOf(item) as Omit<LiveEvent, "slices">;
         const watcher = this.#watchers.get(id);
         if (event.ended) this.#watchers.delete(id);
-        const slices = item.hasBody
-          ? slicesOf(parcel.slice(bodyAt, end))
-          : undefined;
+        const slices = item.hasBody ? slicesOf(parcel.slice(bodyAt, end)) : undefined;
         return watcher?.({ ...event, slices });
       }
       case RAFT:
@@ -409,8 +397,7 @@ export class Mailbox {
     if (!("plan" in result)) return this.#sendResult(id, result);
     // Copy the fields one by one: some plans inherit them from a prototype, and the encoder skips
     // inherited fields.
-    const { slices, facts, from, next, messageEnd, upToDate, snapshot } =
-      result.plan;
+    const { slices, facts, from, next, messageEnd, upToDate, snapshot } = result.plan;
     const isCut = allowPartial === true && this.#readBytes >= READ_BYTES_MAX;
     const body = isCut ? cutSlices(slices, PARTIAL_READ_BYTES) : slices;
     this.#readBytes += bytesOf(body);
@@ -437,9 +424,8 @@ export class Mailbox {
       head.length,
       bodyBytes ?? NO_BODY,
     );
-    const parts =
-      body?.map(({ slab, start, end }) => slab.bytes.subarray(start, end)) ??
-        [];
+    const parts = body?.map(({ slab, start, end }) => slab.bytes.subarray(start, end)) ??
+      [];
     // Copy `head`, because the encoder reuses its buffer, and a bulk message is sent later.
     this.#line.sendBulk([header, new Uint8Array(head), ...parts]);
     this.#schedule();

@@ -338,9 +338,7 @@ export function decodeCbor(bytes: Uint8Array): unknown {
 
 /** Decodes the UTF-8 from `start` to `end`, which must be in bounds. Keeps a byte order mark. */
 function textAt(bytes: Uint8Array, start: number, end: number): string {
-  const short = end - start <= SHORT_TEXT_BYTES_MAX
-    ? shortText(bytes, start, end)
-    : undefined;
+  const short = end - start <= SHORT_TEXT_BYTES_MAX ? shortText(bytes, start, end) : undefined;
   return short ?? decoder.decode(bytes.subarray(start, end));
 }
 
@@ -429,15 +427,7 @@ function skip(
   const major = initial & MAJOR;
   const low = initial & 0x1f;
   if (major === OTHER) return skipOther(low, at, to);
-  const width = low < 24
-    ? 0
-    : low === 24
-    ? 1
-    : low === 25
-    ? 2
-    : low === 26
-    ? 4
-    : -1;
+  const width = low < 24 ? 0 : low === 24 ? 1 : low === 25 ? 2 : low === 26 ? 4 : -1;
   const next = at + 1 + width;
   if (width < 0 || next > to) return -1;
   if (major === UNSIGNED || major === NEGATIVE) return next;
@@ -461,13 +451,7 @@ function skip(
 
 /** Returns where a false, true, null, undefined or float item ends, or -1 if it is invalid. */
 function skipOther(low: number, at: number, to: number): number {
-  const width = low >= 20 && low <= 23
-    ? 0
-    : low === 26
-    ? 4
-    : low === 27
-    ? 8
-    : -1;
+  const width = low >= 20 && low <= 23 ? 0 : low === 26 ? 4 : low === 27 ? 8 : -1;
   const next = at + 1 + width;
   return width < 0 || next > to ? -1 : next;
 }

@@ -1,10 +1,5 @@
 import assert from "node:assert/strict";
-import {
-  decodeCbor,
-  encodeCbor,
-  SHORT_TEXT_BYTES_MAX,
-  shortText,
-} from "./cbor.ts";
+import { decodeCbor, encodeCbor, SHORT_TEXT_BYTES_MAX, shortText } from "./cbor.ts";
 
 const encoder = new TextEncoder();
 
@@ -60,8 +55,6 @@ Deno.test("decodeCbor() keeps a leading byte order mark, at every length and pla
 
 Deno.test("decodeCbor() rejects a text that exceeds the data", () => {
   for (const length of [5, 40, 300]) {
-    assert.throws(() =>
-      decodeCbor(encodeCbor(["a".repeat(length)]).slice(0, -1))
-    );
+    assert.throws(() => decodeCbor(encodeCbor(["a".repeat(length)]).slice(0, -1)));
   }
 });

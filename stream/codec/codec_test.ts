@@ -8,8 +8,7 @@ import { copySlices, newSlab, sliceOf } from "../hot/log.ts";
 import { anyCommand } from "../testing/arbitrary_test.ts";
 
 const bytesOf = (text: string) => new TextEncoder().encode(text);
-const hex = (bytes: Uint8Array) =>
-  [...bytes].map((b) => b.toString(16).padStart(2, "0")).join("");
+const hex = (bytes: Uint8Array) => [...bytes].map((b) => b.toString(16).padStart(2, "0")).join("");
 
 /** Returns the header and the body, like in a log entry. */
 function payloadOf(command: Command, stampMs: number): Uint8Array {

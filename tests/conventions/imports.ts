@@ -64,9 +64,7 @@ export function importsOf(file: SourceFile): Import[] {
     const specifier = match[1] ?? "";
     const isUrl = match[0].startsWith("new");
     if (isUrl && !/^\..*\.ts$/.test(specifier)) continue;
-    const path = specifier.startsWith(".")
-      ? resolvePath(file.path, specifier)
-      : undefined;
+    const path = specifier.startsWith(".") ? resolvePath(file.path, specifier) : undefined;
     imports.push({ specifier, path, line: lineAt(file.code, match.index) });
   }
   return imports;
@@ -79,9 +77,7 @@ export function wrongImports(files: readonly SourceFile[]): string[] {
       const complaint = path === undefined
         ? packageComplaint(file.path, specifier)
         : pathComplaint(file.path, path);
-      return complaint === undefined
-        ? []
-        : [`${file.path}:${line}: ${complaint}`];
+      return complaint === undefined ? [] : [`${file.path}:${line}: ${complaint}`];
     })
   );
 }
@@ -100,16 +96,14 @@ export function eagerImports(files: readonly SourceFile[]): string[] {
             "g",
           ),
         ),
-        (match) =>
-          `${path}:${lineAt(code, match.index)}: import ${name} by import()`,
+        (match) => `${path}:${lineAt(code, match.index)}: import ${name} by import()`,
       )
     )
   );
 }
 
 /** Imports that load a file before the importing one runs. Only `import type` is erased. */
-const VALUE_IMPORT =
-  /^(?:(?:import|export)(?! type\b)\s[^"';]*?\bfrom|import)\s*"(\.[^"]+)"/gm;
+const VALUE_IMPORT = /^(?:(?:import|export)(?! type\b)\s[^"';]*?\bfrom|import)\s*"(\.[^"]+)"/gm;
 
 /**
  * Cycles of value imports outside of tests, each as `a.ts → b.ts → a.ts`. In a cycle, the file that
@@ -177,9 +171,7 @@ function pathComplaint(from: string, to: string): string | undefined {
   ) return undefined;
   if (fromFolder === "console" || fromFolder === "ctl") {
     const isBelow = toFolder === "client" || toFolder === "protocol";
-    return isBelow
-      ? undefined
-      : `${fromFolder}/ imports client/ and protocol/ alone`;
+    return isBelow ? undefined : `${fromFolder}/ imports client/ and protocol/ alone`;
   }
   if (fromFolder === "client") {
     return "client/ is a package of its own and imports no other folder";
@@ -195,9 +187,7 @@ function pathComplaint(from: string, to: string): string | undefined {
   if (toHeight === undefined) {
     return `${toFolder || to} is not in the list of folders`;
   }
-  return fromHeight > toHeight
-    ? undefined
-    : `${fromFolder}/ must not import ${toFolder}/`;
+  return fromHeight > toHeight ? undefined : `${fromFolder}/ must not import ${toFolder}/`;
 }
 
 function packageComplaint(from: string, specifier: string): string | undefined {

@@ -1,10 +1,5 @@
 import assert from "node:assert/strict";
-import {
-  eagerImports,
-  importCycles,
-  importsOf,
-  wrongImports,
-} from "./imports.ts";
+import { eagerImports, importCycles, importsOf, wrongImports } from "./imports.ts";
 import { sourceFile, sourceFiles } from "./source.ts";
 
 /** Complaints about a file that imports one thing. */
@@ -127,8 +122,7 @@ Deno.test("slow packages are loaded when they are asked for", async () => {
 });
 
 Deno.test("eagerImports() complains when a slow package is loaded with the program", () => {
-  const complaints = (path: string, text: string) =>
-    eagerImports([sourceFile(path, text)]).length;
+  const complaints = (path: string, text: string) => eagerImports([sourceFile(path, text)]).length;
   const slow = '"@aws-sdk/client-s3"';
   for (
     const text of [

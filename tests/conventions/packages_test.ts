@@ -17,9 +17,7 @@ Deno.test("deno.json has exactly the packages that the server imports", async ()
   const imported = new Set(
     (await productFiles()).filter(({ path }) => !path.startsWith("adapters/"))
       .flatMap(importsOf)
-      .filter(({ path, specifier }) =>
-        path === undefined && !specifier.startsWith("node:")
-      )
+      .filter(({ path, specifier }) => path === undefined && !specifier.startsWith("node:"))
       .map(({ specifier }) => specifier.replace(/^cbor-x\/.*/, "cbor-x")),
   );
   assert.deepEqual(Object.keys(imports).sort(), Array.from(imported).sort());
@@ -27,9 +25,7 @@ Deno.test("deno.json has exactly the packages that the server imports", async ()
 
 Deno.test("only decodeCbor() decodes CBOR, so that no result depends on a native addon", async () => {
   const users = (await productFiles())
-    .filter(({ code }) =>
-      /"cbor-x(?!\/encode")|\bdecode\w*\b[^;]* from "cbor-x/i.test(code)
-    );
+    .filter(({ code }) => /"cbor-x(?!\/encode")|\bdecode\w*\b[^;]* from "cbor-x/i.test(code));
   assert.deepEqual(users.map(({ path }) => path), ["stream/codec/cbor.ts"]);
 });
 

@@ -8,6 +8,7 @@ import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
 import { fileURLToPath } from "node:url";
 import { cached } from "../cached.ts";
+import { run } from "../install/commands.ts";
 import { node24 } from "./install.ts";
 
 const ROOT = fileURLToPath(new URL("../../", import.meta.url));
@@ -19,16 +20,33 @@ export const ON_DENO: readonly string[] = [
   `${ROOT}mod.ts`,
 ];
 
-/**
- * Returns the program and first arguments for the server on Node. Its packages are those of
- * `deno.lock`. They are in a cache folder with a link to the source, so the checkout needs no
- * `node_modules`.
- */
+const KEEP_LINKS = ["--preserve-symlinks", "--preserve-symlinks-main"];
+
+/** Returns the program and first arguments for the server on Node. */
 export async function onNode(): Promise<readonly string[]> {
+  const folder = await installPackages();
+  // Starts of the server take half the time with it.
+  Deno.env.set("NODE_COMPILE_CACHE", `${folder}/compiled`);
+  return [await node24(), ...KEEP_LINKS, `${folder}/source/mod.ts`];
+}
+
+let built: Promise<unknown> | undefined;
+
+/** Like {@linkcode onNode}, for the npm package. The first call builds it in `dist/npm`. */
+export async function fromNpmPackage(): Promise<readonly string[]> {
   const node = await node24();
+  await (built ??= run(ROOT, ["node", "deploy/npm/build.js"]));
+  return [node, ...KEEP_LINKS, `${await installPackages()}/source/dist/npm/mod.js`];
+}
+
+/**
+ * Returns a cache folder with the packages of `deno.lock` and a link to the source, so the checkout
+ * needs no `node_modules`.
+ */
+async function installPackages(): Promise<string> {
   const hash = createHash("sha256").update(ROOT);
   for (const name of PACKAGES) hash.update(await Deno.readTextFile(ROOT + name));
-  const folder = await cached(`server-${hash.digest("hex").slice(0, 12)}`, async (building) => {
+  return await cached(`server-${hash.digest("hex").slice(0, 12)}`, async (building) => {
     for (const name of PACKAGES) await Deno.copyFile(ROOT + name, `${building}/${name}`);
     const { success, stderr } = await new Deno.Command(Deno.execPath(), {
       args: ["install", "--node-modules-dir=manual", "--node-modules-linker=hoisted"],
@@ -37,10 +55,6 @@ export async function onNode(): Promise<readonly string[]> {
     if (!success) throw new Error(new TextDecoder().decode(stderr));
     await Deno.symlink(ROOT, `${building}/source`);
   });
-  // Starts of the server take half the time with it.
-  Deno.env.set("NODE_COMPILE_CACHE", `${folder}/compiled`);
-  const links = ["--preserve-symlinks", "--preserve-symlinks-main"];
-  return [node, ...links, `${folder}/source/mod.ts`];
 }
 
 /** Runs a script of this folder on Node. Fails with its output unless it succeeds. */
