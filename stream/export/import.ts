@@ -72,6 +72,13 @@ export async function importState(
   await builder.finish();
 }
 
+/** The part of a buffer that still has to be filled. */
+interface Target {
+  readonly bytes: Uint8Array;
+  at: number;
+  end: number;
+}
+
 /** Applies the items of an export to a state, one after the other. */
 class Builder {
   readonly #filler: SlabFiller;
@@ -83,10 +90,9 @@ class Builder {
   readonly #parked: ParkedReader;
   #stream: StreamReader | undefined;
   #pinned: PinnedRange | undefined;
-  /** The destination buffers for the export's next raw bytes, in order. */
-  #targets: Uint8Array[] = [];
+  /** The destinations for the export's next raw bytes, in order. */
+  #targets: Target[] = [];
   #target = 0;
-  #filled = 0;
   #items = 0;
   #ended = false;
 
@@ -173,14 +179,11 @@ class Builder {
     while (at < bytes.length) {
       const target = this.#targets[this.#target];
       if (target === undefined) throw damaged("more bytes than announced");
-      const part = Math.min(target.length - this.#filled, bytes.length - at);
-      target.set(bytes.subarray(at, at + part), this.#filled);
+      const part = Math.min(target.end - target.at, bytes.length - at);
+      target.bytes.set(bytes.subarray(at, at + part), target.at);
       at += part;
-      this.#filled += part;
-      if (this.#filled === target.length) {
-        this.#target++;
-        this.#filled = 0;
-      }
+      target.at += part;
+      if (target.at === target.end) this.#target++;
     }
   }
 
@@ -274,14 +277,17 @@ class Builder {
     if (this.#pinned === undefined) {
       this.#state.addBytes(this.#current().stream, data, ends, timeMs);
     } else this.#pinned.log.push(data.slab, data.start, length, ends, timeMs);
-    this.#targets.push(data.slab.bytes.subarray(data.start, data.end));
+    // Neighbors are filled with one copy, because a chunk is often a single token.
+    const last = this.#targets.at(-1);
+    if (last?.bytes === data.slab.bytes && last.end === data.start) last.end = data.end;
+    else this.#targets.push({ bytes: data.slab.bytes, at: data.start, end: data.end });
   }
 
   #addBatch(length: number, count: number, timeMs: number): void {
     if (!(count > 1 && count <= length)) throw damaged(`${count} messages in ${length} bytes`);
     if (length > CHUNK_BYTES_MAX) throw damaged(`an append of ${length} bytes`);
     const ends = new Uint32Array(count);
-    this.#targets.push(new Uint8Array(ends.buffer));
+    this.#targets.push({ bytes: new Uint8Array(ends.buffer), at: 0, end: ends.byteLength });
     this.#addChunk(length, ends, timeMs);
   }
 }
