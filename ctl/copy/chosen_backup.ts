@@ -37,6 +37,11 @@ export interface BackupChoice extends BucketOptions {
   readonly before?: string;
 }
 
+/** Whether the options name no source, which selects the cluster's own backups. */
+export function isOwnStore({ from, coldS3Bucket }: BackupChoice): boolean {
+  return from === undefined && coldS3Bucket === undefined;
+}
+
 /** The backup that a restore reads. It is protected from deletion until this is disposed. */
 export class ChosenBackup implements AsyncDisposable {
   readonly #context: Context;
@@ -50,9 +55,13 @@ export class ChosenBackup implements AsyncDisposable {
     this.#context = context;
   }
 
-  /** @throws {CliError} if there is no such backup */
+  /**
+   * @param narrow returns what to choose among the backups that the source has
+   * @throws {CliError} if there is no such backup
+   */
   async open(
     choice: BackupChoice,
+    narrow: (backups: readonly BackupSummary[]) => Promise<BackupChoice>,
   ): Promise<{ summary: BackupSummary; manifest: BackupManifest; store: BackupStore }> {
     const context = this.#context, { machine, screen } = context;
     const stores = await machine.backupStores();
@@ -62,10 +71,10 @@ export class ChosenBackup implements AsyncDisposable {
     );
     const admin = new Remote(ranked.map(({ address }) => address.adminUrl), token);
     const { from } = choice;
-    if (from === undefined && choice.coldS3Bucket === undefined) {
+    if (isOwnStore(choice)) {
       const { nodes } = await context.clusterToInspect();
       const { backups } = await askInTurn(nodes, (node) => node.backups());
-      const summary = choose(backups, choice, OWN_STORE);
+      const summary = choose(backups, await narrow(backups), OWN_STORE);
       const { manifest } = await this.#hold(admin, summary.id);
       return { summary, manifest, store: this.#disposeLater(stores.inCluster(admin)) };
     }
@@ -79,7 +88,7 @@ export class ChosenBackup implements AsyncDisposable {
     const { backups, problems } = await (folder ?? store).list();
     for (const problem of problems) await screen.note(problem);
     const summaries = backups.map(backupSummary);
-    const summary = choose(summaries, choice, from ?? "the bucket");
+    const summary = choose(summaries, await narrow(summaries), from ?? "the bucket");
     const { manifest } = backups[summaries.indexOf(summary)] as typeof backups[0]; // always found
     if (!isFolder && !await this.#holdIfOwn(admin, summary) && !summary.kept) {
       await screen.note(

@@ -70,11 +70,11 @@ export async function restore(
   const unfinished = transfers.find(({ kind, from, to }) =>
     kind === names.kind && from === names.from && to === names.to
   );
-  const choice = choiceAfter(unfinished, options);
-  if (choice !== options) {
-    await screen.line("continuing an unfinished restore; for another backup, add --backup");
-  }
-  const { summary: { id, at }, manifest, store } = await chosen.open(choice);
+  const { summary: { id, at }, manifest, store } = await chosen.open(options, async (backups) => {
+    const { choice, line } = choiceAfter(unfinished, options, backups);
+    if (line !== undefined) await screen.line(line);
+    return choice;
+  });
   if (options.backup === undefined) {
     nextStep = repeatAdvice(`${CONTINUE} with --backup ${id}`, report);
   }

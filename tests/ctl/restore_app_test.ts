@@ -94,6 +94,25 @@ Deno.test("an unfinished restore shows in status, and continues from its backup 
   assert.equal(await textAt(node, "/users/a"), "[1]");
 });
 
+Deno.test("an unfinished restore doesn't continue from a source that lacks its backup", async () => {
+  await using site = await given();
+  const { node, relay, run, json, backUp, restore } = site, other = `${node.dataDir}/../other`;
+  await must(node, "PUT", "/v1/stream/users/a", JSON_TYPE, "1");
+  await json("backup", "--to", other);
+  await must(node, "POST", "/users/a", JSON_TYPE, "2");
+  const { id } = await backUp();
+  await json("rm", "/users", "--yes");
+  relay.intercept = ({ url }, pass) =>
+    url.includes("/users/a/") ? Promise.resolve(new Response("", { status: 400 })) : pass();
+  assert.equal((await restore("/users")).code, 1);
+  relay.intercept = (_, pass) => pass();
+  const { code, stdout, stderr } = await run("restore", "/users", "--from", other, "--yes");
+  assert.equal(code, 0, stderr);
+  assert.match(stdout, new RegExp(`from backup ${id} is unfinished, but this source lacks`));
+  assert.equal(await textAt(node, "/users/a"), "[1]");
+  assert.doesNotMatch((await run("status")).stdout, /unfinished/);
+});
+
 for (const stillExists of [false, true]) {
   Deno.test(`restored jobs wait for the operator, in a subscription that ${stillExists ? "exists" : "was deleted"}`, async () => {
     await using site = await given();
