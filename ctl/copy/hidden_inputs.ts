@@ -1,9 +1,9 @@
 /**
- * Decides whether an output may arrive although the target's token can't manage its input.
+ * Decides whether an output may arrive although a token has no access to its input.
  *
  * `inputs.ts` can't prepare such an input. That repeats jobs if the source has run a copy of the
- * target's input, and the target has them open. Without any sign of one or the other, this only
- * warns, because such tokens are also used for archives and standbys.
+ * target's input, and the target has them open. Without a sign of such a copy, this only warns,
+ * because such tokens are also used for archives, standbys and staging.
  *
  * @module
  */
@@ -12,7 +12,7 @@ import { parseOwner } from "../../client/workers/output_owner.ts";
 import type { WorkState } from "../../protocol/mod.ts";
 import { CliError } from "../errors.ts";
 import type { CopyJob } from "./job.ts";
-import type { SourceDescription } from "./source.ts";
+import { type SourceDescription, Unreadable } from "./source.ts";
 import { lacksSubscription, subscriptionsIn } from "./ursula_reader.ts";
 
 /** The hidden inputs of one copy or restore. */
@@ -43,17 +43,29 @@ export class HiddenInputs {
         );
       }
     }
-    if (!hidden[0] || (this.#warned ??= output.incarnation) !== output.incarnation) {
-      return undefined;
-    }
-    return `the target's token may not manage its input /${hidden[0].input}: take the inputs of ` +
-      "all outputs from the same source before workers run, or they can skip or repeat jobs";
+    return hidden[0] && this.warn(output, "the target's token may not manage", hidden[0].input);
   }
 
-  /** An input that is newer than its output can have replaced a copy. */
+  /** Returns the warning that begins with `lack`, unless another output has got one. */
+  warn({ incarnation }: SourceDescription, lack: string, input: string): string | undefined {
+    if ((this.#warned ??= incarnation) !== incarnation) return undefined;
+    return `${lack} its input /${input}: take the inputs of all outputs from the same source ` +
+      "before workers run, or they can skip or repeat jobs";
+  }
+
+  /** Whether there is a sign that the source has run a copy of the target's input. */
   async #mayHaveRunCopy(output: SourceDescription, name: string): Promise<boolean> {
+    const { options: { source }, history } = this.#job;
+    if (!history?.isMutual) {
+      // The input can have left the target in a backup, or through a third cluster.
+      const input = await source.describe(name).catch((error) => {
+        if (!(error instanceof Unreadable)) throw error;
+      });
+      return input?.history?.some(({ incarnation }) => incarnation !== input.incarnation) === true;
+    }
     if (!isOriginal(output)) return true;
-    const input = await this.#job.options.source.describe(name);
+    const input = await source.describe(name);
+    // An input that is newer than its output can have replaced a copy.
     return !input || !isOriginal(input) ||
       (input.created_ms ?? Infinity) > (output.created_ms ?? 0);
   }

@@ -19,7 +19,7 @@ import { isUntouched, originOf, progressOf } from "./progress.ts";
 import { unless } from "./remote.ts";
 import { joinRemarks } from "./report.ts";
 import { lossIn } from "./rollback.ts";
-import { Changed, type SourceDescription } from "./source.ts";
+import { Changed, type SourceDescription, Unreadable } from "./source.ts";
 import { hasWork } from "./state.ts";
 import { storeState } from "./target_stream.ts";
 import { capturePath } from "./ursula_reader.ts";
@@ -69,7 +69,7 @@ export class Inputs {
         .filter((name) => !isMirrored(name))
         .map((name) => ({ name, incarnation, offset: Number(offset), recovery }));
     });
-    const waiting: string[] = [], denied = new Set<string>();
+    const waiting: string[] = [], unread: string[] = [], denied = new Set<string>();
     const byName = Map.groupBy(all, ({ name }) => name);
     await inParallel(byName, INPUTS_AT_A_TIME, async ([name, positions]) => {
       const found = await capturePath(target.remote, name, { since: "0" }).catch(unless(403));
@@ -77,14 +77,27 @@ export class Inputs {
       if (input === null || input && this.#isPlainCopy(name, input)) return;
       if (!input?.work) denied.add(name);
       else if (this.#isAtRisk(input, positions)) {
-        if (await this.#prepareOne(name, input, positions)) waiting.push(name);
+        try {
+          if (await this.#prepareOne(name, input, positions)) waiting.push(name);
+        } catch (error) {
+          if (!(error instanceof Unreadable) || this.#mayReturn(input, positions)) throw error;
+          unread.push(name);
+        }
       }
     });
     const hidden = stored.filter(({ input }) =>
       !isCurrent && denied.has(input) && localStreamsOf(input).every((name) => denied.has(name))
     ).map((one) => ({ ...one, input: one.input.replace(RETRY, "") }));
-    const warning = await this.#job.hiddenInputs.check(this.#output, hidden);
+    const { hiddenInputs } = this.#job;
+    const warning = await hiddenInputs.check(this.#output, hidden) ??
+      (unread[0] && hiddenInputs.warn(this.#output, "the source's token may not read", unread[0]));
     return joinRemarks(warning, remarkOnWaiting(waiting));
+  }
+
+  /** Whether there is a sign that the results are for jobs of the target's input. */
+  #mayReturn({ history }: CapturedStream, positions: readonly Position[]): boolean {
+    return this.#job.history?.isMutual === true ||
+      positions.some((one) => history.some(({ incarnation }) => incarnation === one.incarnation));
   }
 
   /** Whether an input has only got messages from the output's cluster. */

@@ -22,6 +22,7 @@ import {
   type SourceDescription,
   type SourcePath,
   type SourceStream,
+  Unreadable,
 } from "./source.ts";
 import type { Logs } from "./rollback.ts";
 import { without } from "./state.ts";
@@ -201,7 +202,9 @@ export class ServerSource implements Source {
 
   async describe(name: string): Promise<SourceDescription | undefined> {
     const found = await capturePath(this.#options.remote, name, {}).catch(unless(403));
-    if (found === undefined) throw new CliError(`the source's token must be able to read /${name}`);
+    if (found === undefined) {
+      throw new Unreadable(`the source's token must be able to read /${name}`);
+    }
     return found.stream ?? undefined;
   }
 

@@ -94,7 +94,11 @@ export interface Source {
   open(name: string, since?: string): Promise<SourcePath>;
   /** Whether a stream is among those that are copied. */
   includes(name: string): boolean;
-  /** Describes any stream, selected or not. Returns undefined if there is none. */
+  /**
+   * Describes any stream, selected or not. Returns undefined if there is none.
+   *
+   * @throws {Unreadable}
+   */
   describe(name: string): Promise<SourceDescription | undefined>;
   /** Returns the streams' subscriptions, or undefined if the source doesn't provide them. */
   subscriptions(): Promise<CopiedSubscriptions | undefined>;
@@ -109,6 +113,9 @@ export interface Source {
 
 /** A stream has changed since it was described, so the work has to be planned again. */
 export class Changed extends CliError {}
+
+/** The source's token may not read a stream. */
+export class Unreadable extends CliError {}
 
 /** The target has data that only `--overwrite` may delete. The message describes it. */
 export class Conflict extends CliError {

@@ -104,6 +104,28 @@ Deno.test("a token for the output is enough if the source shows that no results 
   assert.deepEqual(await staging.work(), ["first", "other"]);
 });
 
+const STAGINGS = [
+  { source: "production", toToken: "results", warning: /target's token may not manage its input/ },
+  { source: "production", toToken: "all", warning: /source's token may not read its input/ },
+  { source: "a migrated cluster", toToken: "results", warning: /may not manage its input/ },
+];
+for (const { source, toToken, warning } of STAGINGS) {
+  Deno.test(`a bucket token copies results from ${source} to staging (token: ${toToken})`, async () => {
+    await using first = await start();
+    await using second = await start();
+    await using staging = await start();
+    await first.addJob("first");
+    await first.work();
+    const primary = source === "production" ? first : second;
+    if (primary === second) await copy(first, second, "/");
+    await staging.addJob("other");
+    const { code, stdout } = await copy(primary, staging, "/results", "results", toToken);
+    assert.equal(code, 0, stdout);
+    assert.match(stdout, warning);
+    assert.deepEqual(await staging.work(), ["first", "other"]);
+  });
+}
+
 Deno.test("returning results need a token for the input, even after their subscription was replaced", async () => {
   await using primary = await start();
   await using standby = await start();
