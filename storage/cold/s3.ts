@@ -12,6 +12,7 @@ import process from "node:process";
 import { isSlowName, socketLookup } from "../../io/dns.ts";
 import { type Clock, proxyFor, type Random } from "../../io/mod.ts";
 import { type Credentials, S3Credentials } from "./s3_credentials.ts";
+import { reportProgress } from "./s3_progress.ts";
 import { S3Requests, Sha256 } from "./s3_requests.ts";
 import { S3ColdStore } from "./s3_store.ts";
 import type { ColdStore } from "./store.ts";
@@ -46,7 +47,7 @@ export interface S3ColdStoreOptions {
   readonly sessionToken?: string;
   readonly clock: Clock;
   readonly random: Random;
-  /** Timeout of a request, including its body. @default 30000 */
+  /** For how long a request may make no progress. @default 30000 */
   readonly requestMsMax?: number;
   /** Timeout for connecting. @default 5000 */
   readonly connectMsMax?: number;
@@ -114,7 +115,7 @@ export async function openS3ColdStore(options: S3ColdStoreOptions): Promise<Cold
     responseChecksumValidation: "WHEN_REQUIRED",
     requestHandler: {
       connectionTimeout: options.connectMsMax ?? CONNECT_MS_MAX,
-      // For the SDK's own requests, such as those to STS. `S3Requests` ends the others earlier.
+      // For the SDK's own requests, such as those to STS. `S3Requests` times out the others.
       requestTimeout: requestMsMax + CONNECT_MS_MAX,
       throwOnRequestTimeout: true,
       httpAgent: agent,
@@ -132,6 +133,7 @@ export async function openS3ColdStore(options: S3ColdStoreOptions): Promise<Cold
     renew: () => credentials.renew(),
     slowName: () => isSlowName(host) ? host : undefined,
   });
+  reportProgress(client, (signal) => requests.timeoutOf(signal));
   const { encryption, encryptionKey } = options;
   const uploads = {
     ...encryption !== undefined && { ServerSideEncryption: encryption },

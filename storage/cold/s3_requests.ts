@@ -17,6 +17,7 @@ import { Buffer } from "node:buffer";
 import { createHash, createHmac, type Hash, type Hmac } from "node:crypto";
 import { FairSemaphore } from "../../io/fair_semaphore.ts";
 import { type Backoff, backoffMs, type Clock, pause, type Random } from "../../io/mod.ts";
+import { AttemptTimeout, UploadSilence } from "./s3_timeouts.ts";
 import { ColdError, type ColdErrorKind, unlessAborted } from "./store.ts";
 
 export interface S3RequestsOptions {
@@ -24,7 +25,7 @@ export interface S3RequestsOptions {
   readonly name: string;
   readonly clock: Clock;
   readonly random: Random;
-  /** Timeout of a request, including its body. */
+  /** For how long a request may make no progress; see `s3_timeouts.ts`. */
   readonly requestMsMax: number;
   /**
    * How long to retry a request after its first failure. Retries also stop once all requests to the
@@ -65,6 +66,8 @@ export class S3Requests {
   #version = 0;
   #renewing: Promise<boolean> | undefined;
   readonly #connections = new FairSemaphore([CONNECTIONS_MAX]);
+  readonly #silence = new UploadSilence();
+  readonly #timeouts = new WeakMap<AbortSignal, AttemptTimeout>();
 
   constructor(options: S3RequestsOptions) {
     this.#options = options;
@@ -102,6 +105,11 @@ export class S3Requests {
       }
       await pause(clock, backoffMs(BACKOFF, failures, this.#options.random), signal);
     }
+  }
+
+  /** Returns the timeout of the attempt whose `work` has got this signal, to report progress. */
+  timeoutOf(abortSignal: AbortSignal): AttemptTimeout | undefined {
+    return this.#timeouts.get(abortSignal);
   }
 
   /** Notes a failure. Returns whether the store has an outage. */
@@ -155,11 +163,8 @@ export class S3Requests {
     const ending = new AbortController();
     const abort = () => ending.abort(signal?.reason);
     signal?.addEventListener("abort", abort, { once: true });
-    let isLate = false;
-    const timer = clock.setTimer(msMax, () => {
-      isLate = true;
-      ending.abort();
-    });
+    const timeout = new AttemptTimeout(clock, msMax, this.#silence, () => ending.abort());
+    this.#timeouts.set(ending.signal, timeout);
     const release = await this.#connections.acquire([], ending.signal);
     try {
       ending.signal.throwIfAborted();
@@ -167,15 +172,16 @@ export class S3Requests {
       return await unlessAborted(work(ending.signal), ending.signal);
     } catch (error) {
       if (signal?.aborted) throw signal.reason;
+      const isLate = timeout.passedMs !== undefined;
       const host = isLate || factsOf(error).name === "TimeoutError" ? slowName?.() : undefined;
       if (!isLate && host === undefined) throw s3Error(error, name, key);
       const detail = host === undefined
-        ? `no response within ${msMax} ms`
+        ? `no response within ${timeout.passedMs} ms`
         : `no response, and DNS is slow to resolve ${host}`;
       throw new ColdError("unavailable", name, key, detail, { cause: error });
     } finally {
       release?.();
-      timer.cancel();
+      timeout.end();
       signal?.removeEventListener("abort", abort);
     }
   }

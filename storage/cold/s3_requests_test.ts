@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { createHash, createHmac } from "node:crypto";
 import { pause } from "../../io/mod.ts";
 import { failsWith, patterned } from "../../tests/cold/expectations.ts";
+import { SlowLink } from "../../tests/cold/slow_link.ts";
 import { SimClock } from "../../tests/sim/clock.ts";
 import { SimRandom } from "../../tests/sim/random.ts";
 import { ColdError, unlessAborted } from "./mod.ts";
@@ -196,4 +197,43 @@ Deno.test("S3Requests.ask() sends 64 requests at a time, and skips those that we
   aborting.abort();
   await clock.until(asked);
   assert.deepEqual(sent, { 0: 64, 8_000: 64, 16_000: 6 });
+});
+
+/** Uploads whose progress shows every 100 ms, or only at first, as behind a proxy that buffers. */
+function givenUploads(bytesPerSecond: number, isBuffered: boolean) {
+  const { clock, requests } = given(), link = new SlowLink(clock, bytesPerSecond);
+  const startsMs: number[] = [];
+  const upload = () =>
+    requests.ask("a", {}, (signal) => {
+      const note = () => requests.timeoutOf(signal)?.noteUpload();
+      startsMs.push(clock.monotonicMs());
+      note();
+      return link.carry(8e6, signal, isBuffered ? undefined : note);
+    });
+  return { clock, link, startsMs, upload };
+}
+
+Deno.test("S3Requests.ask() only starts an upload again once it has stopped moving", async () => {
+  const { clock, link, startsMs, upload } = givenUploads(40_000, false);
+  await clock.until(upload(), 300_000);
+  assert.deepEqual([startsMs, clock.monotonicMs()], [[0], 200_000]);
+  const second = upload();
+  await clock.run(50_050);
+  link.bytesPerSecond = 0;
+  await clock.run(31_000);
+  link.bytesPerSecond = 8e6;
+  await clock.until(second);
+  assert.deepEqual(startsMs.map((ms) => Math.floor(ms / 1_000)), [0, 200, 280]);
+});
+
+Deno.test("S3Requests.ask() learns how long buffers hide an upload, up to a limit and for a while", async () => {
+  const { clock, link, startsMs, upload } = givenUploads(160_000, true);
+  for (let count = 0; count < 20; count++) await clock.until(upload(), 300_000);
+  assert.equal(startsMs.length, 21, "only the first one is repeated");
+  link.bytesPerSecond = 0;
+  const failure = async () =>
+    (await clock.until(failsWith("unavailable", upload(), "a"), 300_000)).message;
+  assert.match(await failure(), /within 120000 ms/);
+  await clock.run(600_000);
+  assert.match(await failure(), /within 60000 ms/, "after 30 s for the first attempt");
 });

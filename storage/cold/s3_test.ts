@@ -2,6 +2,9 @@
 
 import assert from "node:assert/strict";
 import { Buffer } from "node:buffer";
+import { once } from "node:events";
+import { type AddressInfo, createServer, type Socket } from "node:net";
+import { setTimeout as sleep } from "node:timers/promises";
 import { SystemClock } from "../../io/clock.ts";
 import { systemRandom } from "../../io/random.ts";
 import { hasRealS3, realS3, type S3Server, startS3 } from "../../tests/cold/s3_servers.ts";
@@ -277,6 +280,58 @@ Deno.test("S3 store sends a large body to a server that never responds with 100 
   });
   await taking;
   listener.close();
+});
+
+Deno.test("S3 store doesn't time out a download that makes progress, unless it trickles", async () => {
+  const PIECES = 30;
+  const slowly = (pieceBytes: number) => () => {
+    const pieces = async function* () {
+      for (let count = 0; count < PIECES; count++) {
+        await sleep(100);
+        yield new Uint8Array(pieceBytes);
+      }
+    };
+    const headers = { "content-range": `bytes 0-${PIECES * pieceBytes - 1}/*` };
+    return new Response(ReadableStream.from(pieces()), { status: 206, headers });
+  };
+  await withAnswers(slowly(32 << 10), async (store) => {
+    assert.equal((await store.get(KEY, 0, PIECES << 15)).length, PIECES << 15);
+  }, { requestMsMax: 1_500 });
+  await withAnswers(slowly(1), async (store) => {
+    await failsWith("unavailable", store.get(KEY, 0, PIECES), KEY);
+  }, { requestMsMax: 1_500 });
+});
+
+Deno.test("S3 store doesn't time out an upload that makes progress, but one that hangs", async () => {
+  const size = 9 << 20, sockets: Socket[] = [];
+  let isHung = false;
+  // This takes 4.5 s for the body. Socket buffers hide less than half of that.
+  const server = createServer((socket) => {
+    let bytes = 0;
+    sockets.push(socket.on("error", () => {}));
+    if (isHung) return;
+    socket.on("data", ({ length }) => {
+      bytes += length;
+      if (bytes > size) return void socket.end("HTTP/1.1 200 OK\r\netag: e\r\n\r\n");
+      socket.pause();
+      setTimeout(() => socket.resume(), length / 2_048);
+    });
+  });
+  await once(server.listen(0, "127.0.0.1"), "listening");
+  const endpoint = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+  const keys = { accessKeyId: "a", secretAccessKey: "b" };
+  const options = { bucket: "objects", endpoint, ...keys, requestMsMax: 4_000 };
+  const put = (store: ColdStore) => store.put(KEY, size, [new Uint8Array(size)]);
+  try {
+    await withStore(options, put);
+    isHung = true;
+    await withStore({ ...options, requestMsMax: 200 }, async (store) => {
+      assert.match((await failsWith("unavailable", put(store), KEY)).message, /within 200 ms/);
+    });
+  } finally {
+    for (const socket of sockets) socket.destroy();
+    await once(server.close(), "close");
+  }
 });
 
 Deno.test("the error for an untrusted certificate says what to do", async () => {
