@@ -16,10 +16,19 @@ const SUSPECT_MS = 2_000;
 const BUSY_REQUESTS = 32;
 /** Requests up to this size say nothing about throughput, although they fill whole packets. */
 export const SMALL_BYTES: number = 16 << 10;
-/** A larger request has stalled if neither it nor a similar one succeeds within this time. */
+/** A larger request has stalled if it takes no part for this long, and no similar one succeeds. */
 const STALL_MS = 10_000;
 /** For how long a failed one counts. This outlasts the longest pause between two flush attempts. */
 const FAILED_MS = 45_000;
+/** Larger objects are uploaded in parts of this size. A store takes each when it has the last. */
+export const PART_BYTES: number = 8 << 20;
+
+/** The requests of one direction that are larger than {@linkcode SMALL_BYTES}. */
+export interface Transfers {
+  pending: number;
+  /** The total that has reached its destination. */
+  movedBytes: number;
+}
 
 /** Whether a request uploads or downloads. */
 export type Direction = "put" | "get";
@@ -28,11 +37,19 @@ interface StoreRequest {
   readonly method: Direction | "other";
   readonly bytes: number;
   readonly sinceMs: number;
+  /** When the store last took a part of the upload. */
+  takenMs?: number;
+  /** How many of its bytes are counted as moved. */
+  movedBytes: number;
   failedMs?: number;
 }
 
 /** Notices when requests to a store fail or hang, so that health probes only have to run then. */
 export class MonitoredStore extends ColdStoreWrapper {
+  readonly transfers: Readonly<Record<Direction, Transfers>> = {
+    put: { pending: 0, movedBytes: 0 },
+    get: { pending: 0, movedBytes: 0 },
+  };
   readonly #clock: Pick<Clock, "monotonicMs">;
   /** Requests in progress, oldest first. */
   readonly #pending = new Set<StoreRequest>();
@@ -60,9 +77,10 @@ export class MonitoredStore extends ColdStoreWrapper {
   /** Whether large requests don't get through, even if small ones do. */
   get isStalled(): boolean {
     for (const request of this.#unproven) {
-      const nowMs = this.#clock.monotonicMs(), { sinceMs, failedMs = nowMs } = request;
-      if (nowMs - failedMs < FAILED_MS) return nowMs - sinceMs >= STALL_MS;
-      this.#unproven.delete(request);
+      const nowMs = this.#clock.monotonicMs(),
+        { sinceMs, takenMs = sinceMs, failedMs = nowMs } = request;
+      if (nowMs - failedMs >= FAILED_MS) this.#unproven.delete(request);
+      else if (nowMs - takenMs >= STALL_MS) return true;
     }
     return false;
   }
@@ -73,7 +91,9 @@ export class MonitoredStore extends ColdStoreWrapper {
   }
 
   override put(key: string, size: number, parts: ByteParts, signal?: AbortSignal): Promise<void> {
-    return this.#watch("put", size, super.put(key, size, parts, signal));
+    const request = this.#request("put", size);
+    const taken = this.isShared && size > SMALL_BYTES ? this.#watchParts(request, parts) : parts;
+    return this.#watch(request, super.put(key, size, taken, signal));
   }
 
   override get(
@@ -82,15 +102,15 @@ export class MonitoredStore extends ColdStoreWrapper {
     length: number,
     signal?: AbortSignal,
   ): Promise<Uint8Array> {
-    return this.#watch("get", length, super.get(key, start, length, signal));
+    return this.#watch(this.#request("get", length), super.get(key, start, length, signal));
   }
 
   override stat(key: string, signal?: AbortSignal): Promise<ObjectStat | undefined> {
-    return this.#watch("other", 0, super.stat(key, signal));
+    return this.#watch(this.#request("other", 0), super.stat(key, signal));
   }
 
   override delete(key: string, signal?: AbortSignal): Promise<void> {
-    return this.#watch("other", 0, super.delete(key, signal));
+    return this.#watch(this.#request("other", 0), super.delete(key, signal));
   }
 
   override list(prefix: string, signal?: AbortSignal): AsyncIterable<string> {
@@ -110,7 +130,7 @@ export class MonitoredStore extends ColdStoreWrapper {
     const iterator = items[Symbol.asyncIterator]();
     try {
       for (;;) {
-        const next = await this.#watch("other", 0, iterator.next());
+        const next = await this.#watch(this.#request("other", 0), iterator.next());
         if (next.done) return;
         yield next.value;
       }
@@ -119,13 +139,42 @@ export class MonitoredStore extends ColdStoreWrapper {
     }
   }
 
-  async #watch<T>(method: StoreRequest["method"], bytes: number, result: Promise<T>): Promise<T> {
-    const request: StoreRequest = { method, bytes, sinceMs: this.#clock.monotonicMs() };
+  /** Notes the progress of an upload that has several parts, or whose source is slow. */
+  async *#watchParts(request: StoreRequest, parts: ByteParts): AsyncGenerator<Uint8Array> {
+    let takenBytes = 0;
+    for await (const part of parts) {
+      for (let at = 0; at < part.length; at += PART_BYTES / 8) {
+        const piece = part.subarray(at, at + PART_BYTES / 8);
+        takenBytes += piece.length;
+        request.takenMs = this.#clock.monotonicMs();
+        this.#noteMoved(request, takenBytes - PART_BYTES);
+        yield piece;
+      }
+    }
+  }
+
+  #noteMoved(request: StoreRequest, bytes: number): void {
+    if (request.method === "other" || bytes <= request.movedBytes) return;
+    this.transfers[request.method].movedBytes += bytes - request.movedBytes;
+    request.movedBytes = bytes;
+  }
+
+  #request(method: StoreRequest["method"], bytes: number): StoreRequest {
+    return { method, bytes, sinceMs: this.#clock.monotonicMs(), movedBytes: 0 };
+  }
+
+  async #watch<T>(request: StoreRequest, result: Promise<T>): Promise<T> {
+    const { method, bytes } = request;
+    const large = method !== "other" && bytes > SMALL_BYTES ? this.transfers[method] : undefined;
     this.#pending.add(request);
-    if (bytes > SMALL_BYTES) this.#unproven.add(request);
+    if (large) {
+      large.pending++;
+      this.#unproven.add(request);
+    }
     try {
       const value = await result;
       this.#succeededMs[method] = this.#clock.monotonicMs();
+      if (large) this.#noteMoved(request, bytes);
       for (const other of this.#unproven) {
         if (other.method === method && other.bytes <= 2 * bytes) this.#unproven.delete(other);
       }
@@ -140,6 +189,7 @@ export class MonitoredStore extends ColdStoreWrapper {
       throw reason;
     } finally {
       this.#pending.delete(request);
+      if (large) large.pending--;
     }
   }
 }

@@ -24,9 +24,11 @@ import type { Peers } from "../rpc/peers.ts";
 import type { ShardSetup } from "../setup.ts";
 import { isIsolated } from "./isolation.ts";
 import { NodeFitness, sharedFitness } from "./node_fitness.ts";
+import { NodeTransfers } from "./node_transfers.ts";
 import { Probation } from "./probation.ts";
 import { largeProbe, smallProbe } from "./probe_kinds.ts";
 import { StoreProbe } from "./store_probe.ts";
+import { YieldingStore } from "./yielding_store.ts";
 
 export { sharedFitness };
 
@@ -56,7 +58,8 @@ export class FitnessMonitor {
   readonly #options: FitnessMonitorOptions;
   readonly #self: number;
   readonly #node: NodeFitness;
-  readonly #probes: readonly StoreProbe[] = [];
+  readonly #transfers: NodeTransfers;
+  readonly #probes: StoreProbe[] = [];
   readonly #probation = new Probation();
   /** The groups that were led here at the last check, with their terms. */
   #led = new Map<Group, number>();
@@ -67,19 +70,18 @@ export class FitnessMonitor {
     const { setup: { index, member, fitness: cells }, peers, tier, io: { clock }, log } = options;
     this.#options = options;
     this.#self = nodeOf(member);
-    const fitness = this.#node = new NodeFitness(
-      cells ?? sharedFitness(index + 1),
-      index,
-      peers,
-      log,
-    );
+    const shared = cells ?? sharedFitness(index + 1);
+    const fitness = this.#node = new NodeFitness(shared, index, peers, log);
+    this.#transfers = new NodeTransfers(shared);
     if (tier === undefined || index > 0) return;
     const { probed: store, monitored, setup: { formation, flushMaxBytes } } = tier;
-    const kinds = [smallProbe(probeKey(formation, this.#self), monitored)];
-    if (store.isShared) {
-      kinds.push(largeProbe(probeKey(formation, this.#self, "-large"), flushMaxBytes));
-    }
-    this.#probes = kinds.map((kind) => new StoreProbe({ kind, store, fitness, peers, clock, log }));
+    const parts = { fitness, peers, clock, log };
+    const small = smallProbe(probeKey(formation, this.#self), monitored);
+    this.#probes.push(new StoreProbe({ ...parts, kind: small, store }));
+    if (!store.isShared) return;
+    const large = largeProbe(probeKey(formation, this.#self, "-large"), flushMaxBytes);
+    const yielding = new YieldingStore(store, this.#transfers, clock);
+    this.#probes.push(new StoreProbe({ ...parts, kind: large, store: yielding }));
   }
 
   /** The flags that say how this node is impaired, combined over all its shards. */
@@ -109,6 +111,7 @@ export class FitnessMonitor {
   /** Call this on each tick. */
   tick(): void {
     const store = this.#options.tier?.monitored;
+    if (store?.isShared) this.#transfers.publish(store.transfers);
     this.#node.set(FITNESS.storeIsSuspect, store?.isSuspect ?? false);
     this.#node.set(FITNESS.transfersStall, store?.isStalled ?? false);
     this.#node.set(FITNESS.coldStore, this.#probes.some(({ isImpaired }) => isImpaired));

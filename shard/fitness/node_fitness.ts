@@ -1,6 +1,7 @@
 import type { LogLine } from "../../io/mod.ts";
 import { FITNESS, type Fitness } from "../../peer/mod.ts";
 import type { Peers } from "../rpc/peers.ts";
+import { TRANSFER_CELLS } from "./node_transfers.ts";
 
 /**
  * The log messages for when a fitness flag is set or cleared. The flags for disks and tables are
@@ -29,9 +30,10 @@ const LINES: readonly (readonly [Fitness, set: string, cleared: string])[] = [
   ],
 ];
 
-/** Allocates the shared memory in which each shard of a node publishes its flags. */
+/** Allocates a node's shared memory: the cells of `NodeTransfers`, and then each shard's flags. */
 export function sharedFitness(shards: number): Int32Array {
-  return new Int32Array(new SharedArrayBuffer(shards * Int32Array.BYTES_PER_ELEMENT));
+  const cells = TRANSFER_CELLS + shards;
+  return new Int32Array(new SharedArrayBuffer(cells * Int32Array.BYTES_PER_ELEMENT));
 }
 
 /**
@@ -48,7 +50,7 @@ export class NodeFitness {
 
   /** @param index of this shard; only the first one logs */
   constructor(cells: Int32Array, index: number, peers: Pick<Peers, "fitness">, log: LogLine) {
-    this.#cells = cells;
+    this.#cells = cells.subarray(TRANSFER_CELLS);
     this.#index = index;
     this.#peers = peers;
     this.#log = log;

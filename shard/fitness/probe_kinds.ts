@@ -6,10 +6,12 @@
  */
 
 import { FITNESS, type Fitness } from "../../peer/mod.ts";
-import { type Direction, type MonitoredStore, SMALL_BYTES } from "../cold/monitored_store.ts";
-
-/** Larger objects are uploaded in parts of this size, each with its own timeout. */
-const LARGE_BYTES_MAX = 8 << 20;
+import {
+  type Direction,
+  type MonitoredStore,
+  PART_BYTES,
+  SMALL_BYTES,
+} from "../cold/monitored_store.ts";
 
 /** What a probe sends, when it runs, and how it reports to other nodes. */
 export interface ProbeKind {
@@ -60,7 +62,7 @@ export function smallProbe(key: string, real: MonitoredStore): ProbeKind {
 
 /**
  * Runs while this node's large requests stall, or another node needs a witness. It is expensive, so
- * it doesn't run if even the small probe fails.
+ * it doesn't run if even the small probe fails, and its store must be a `YieldingStore`.
  *
  * @param objectBytes size of the largest flush
  */
@@ -69,9 +71,10 @@ export function largeProbe(key: string, objectBytes: number): ProbeKind {
   const needsWitness = (flags: Fitness) => (flags & (transfersFail | coldStore)) === transfersFail;
   return {
     key,
-    bytes: Math.min(Math.ceil(objectBytes), LARGE_BYTES_MAX),
+    bytes: Math.min(Math.ceil(objectBytes), PART_BYTES),
     timeoutMs: 30_000,
-    attempts: 3,
+    // Further attempts would take bandwidth from the first.
+    attempts: 1,
     pauseMs: 10_000,
     idleMs: 1_000,
     successMs: 25_000,

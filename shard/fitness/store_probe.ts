@@ -3,8 +3,8 @@
  * holds:
  *
  * - Its real requests don't get through.
- * - Neither does any attempt of a probe. The attempts overlap (hedged requests), so a store that is
- *   only slow now and then passes, and so does one whose outage has just ended.
+ * - Neither does any attempt of a probe. Those of the small probe overlap (hedged requests), so a
+ *   store that is only slow now and then passes, and so does one whose outage has just ended.
  * - Meanwhile, the same probe is fast on another node, the witness.
  *
  * @module
@@ -12,11 +12,12 @@
 
 import { BackgroundTask, type Clock, logFailure, type LogLine, type Timer } from "../../io/mod.ts";
 import { FITNESS, type Fitness } from "../../peer/mod.ts";
-import { ColdError, type ColdStore, unlessAborted } from "../../storage/cold/mod.ts";
+import { ColdError, unlessAborted } from "../../storage/cold/mod.ts";
 import type { Direction } from "../cold/monitored_store.ts";
 import type { Peers } from "../rpc/peers.ts";
 import type { NodeFitness } from "./node_fitness.ts";
 import type { ProbeKind } from "./probe_kinds.ts";
+import type { ProbedStore } from "./yielding_store.ts";
 
 /** How often a single node checks whether it has got peers. */
 const ALONE_MS = 5_000;
@@ -40,7 +41,7 @@ const FRACTIONS = {
 /** Options of {@linkcode StoreProbe}. */
 export interface StoreProbeOptions {
   readonly kind: ProbeKind;
-  readonly store: Pick<ColdStore, "put" | "get">;
+  readonly store: ProbedStore;
   readonly fitness: Pick<NodeFitness, "flags" | "set">;
   readonly peers: Pick<Peers, "nodes" | "peer">;
   readonly clock: Clock;

@@ -6,8 +6,10 @@ import { SimClock } from "../../tests/sim/clock.ts";
 import { SimRandom } from "../../tests/sim/random.ts";
 import { MonitoredStore } from "../cold/monitored_store.ts";
 import { NodeFitness, sharedFitness } from "./node_fitness.ts";
+import { NodeTransfers } from "./node_transfers.ts";
 import { largeProbe, smallProbe } from "./probe_kinds.ts";
 import { StoreProbe } from "./store_probe.ts";
+import { YieldingStore } from "./yielding_store.ts";
 
 const IDS = [1, 2, 3];
 const OBJECT_BYTES = 64 << 10;
@@ -34,12 +36,19 @@ function given() {
     store.get = (key, _at, length, signal) =>
       send(key, length, signal).then(() => new Uint8Array());
     const real = new MonitoredStore(store, clock);
-    const fitness = new NodeFitness(sharedFitness(1), 0, info, () => {});
+    const cells = sharedFitness(1), transfers = new NodeTransfers(cells);
+    const fitness = new NodeFitness(cells, 0, info, () => {});
     // Only the flags of a peer are used.
     const peer = (id: number) => infos[id - 1] as PeerInfo;
     const peers = { nodes: IDS.filter((id) => id !== node), peer };
-    const probes = [smallProbe("small", real), largeProbe("large", OBJECT_BYTES)].map((kind) =>
-      new StoreProbe({ kind, store, fitness, peers, clock, log: (line) => assert.fail(line) })
+    const probes = [
+      { kind: smallProbe("small", real), store },
+      {
+        kind: largeProbe("large", OBJECT_BYTES),
+        store: new YieldingStore(store, transfers, clock),
+      },
+    ].map((own) =>
+      new StoreProbe({ ...own, fitness, peers, clock, log: (line) => assert.fail(line) })
     );
     let upload: AbortController | undefined;
     return () => {
@@ -49,6 +58,7 @@ function given() {
         const { signal } = upload = new AbortController(), end = () => upload = undefined;
         real.put("object", OBJECT_BYTES, [], signal).then(end, end);
       }
+      transfers.publish(real.transfers);
       fitness.set(FITNESS.storeIsSuspect, real.isSuspect);
       fitness.set(FITNESS.transfersStall, real.isStalled);
       fitness.set(FITNESS.coldStore, isImpaired);
