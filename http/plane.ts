@@ -12,7 +12,7 @@ import type { Gate, TokenDays } from "./auth/mod.ts";
 import { Traffic } from "./exchange.ts";
 import { createHandler, type Handler } from "./handler.ts";
 import { Limiter } from "./limits/mod.ts";
-import { WriteQueue } from "./limits/write_queue.ts";
+import { waitMsMaxOf, WriteQueue } from "./limits/write_queue.ts";
 import { LiveReaders } from "./live/mod.ts";
 import type { NodeFacts, NodeIdentity } from "./metrics/context.ts";
 import { Erasures } from "./metrics/erasure.ts";
@@ -90,7 +90,6 @@ export class ClientPlane {
   readonly context: HttpContext;
   readonly #options: PlaneOptions;
   readonly #limiter: Limiter;
-  readonly #room: MemoryRoom;
   readonly #health: HealthMonitor | undefined;
   #handleAdmin: Handler | undefined;
 
@@ -99,7 +98,6 @@ export class ClientPlane {
     this.#options = options;
     const context = this.context = createContext(options);
     this.#limiter = context.limiter;
-    this.#room = context.room;
     if (gate !== undefined) {
       gate.onRenew = () => context.liveReaders.checkAll();
       gate.hasDefaultLimits = Object.values(options.settings.limits ?? {}).some(Boolean);
@@ -189,7 +187,7 @@ export class ClientPlane {
 
   #facts(): PlaneFacts {
     const { traffic, liveReaders: readers, bodies, outgoing, gate, clock } = this.context;
-    const { refused } = this.#room;
+    const refused = bodies.refusedForRoom;
     return {
       traffic: { responses: traffic.responses, durations: traffic.durations },
       failures: traffic.failures.list(clock.monotonicMs()),
@@ -219,7 +217,7 @@ export class ClientPlane {
  */
 function createContext(
   options: PlaneOptions,
-): HttpContext & { readonly limiter: Limiter; readonly room: MemoryRoom } {
+): HttpContext & { readonly limiter: Limiter } {
   const { runtime, io, settings, onError } = options;
   const { clock } = io;
   const startedMs = clock.monotonicMs();
@@ -233,7 +231,12 @@ function createContext(
     freeBytes: processMemory &&
       (() => (processMemory.bytesMax - room.residentBytes) / processMemory.shards),
   });
-  const bodies = new BodyReader(clock, budget, (bytes) => room.admits(bytes));
+  const bodies = new BodyReader(
+    clock,
+    budget,
+    (bytes) => room.admits(bytes),
+    waitMsMaxOf(runtime.admission),
+  );
   const readerPart = () => runtime.shard.memory.readerPart;
   const { fanOut } = runtime;
   const { liveReadersMax } = settings;
@@ -245,6 +248,7 @@ function createContext(
     bytesMax: settings.waitingBytesMax,
     groupOf: (key) => runtime.streams.homeOf(key),
     callerOf: (exchange) => limiter.callerOf(exchange),
+    waitedMsOf: ({ request }) => bodies.waitedMs(request),
   });
   const limiter = createLimiter(options, bodies, writes);
   const stalled = new StalledClients(clock, options.connections);
@@ -264,7 +268,6 @@ function createContext(
     clock,
     random: io.random,
     tracer: io.tracer,
-    room,
     bodies,
     fanOut,
     liveReaders,

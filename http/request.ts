@@ -16,6 +16,11 @@ export interface HttpRequest extends Pick<Request, "method" | "url" | "body" | "
    * part of the multi-write's body.
    */
   readonly arrived?: Uint8Array;
+  /**
+   * Whether unread bytes of the body block the other requests of its connection, as with HTTP/2 on
+   * Deno. Such a body must not wait.
+   */
+  readonly sharesWindow?: boolean;
 }
 
 /**

@@ -88,8 +88,6 @@ function visibleFlags(): string {
  * about 100 MiB of dead buffers pile up, so a failed check also triggers a collection.
  */
 export class MemoryRoom {
-  /** The number of allocations that were rejected. */
-  refused = 0;
   readonly #clock: Clock;
   readonly #bytesMax: number;
   #collectedMs = -Infinity;
@@ -113,7 +111,6 @@ export class MemoryRoom {
   admits(bytes: number): boolean {
     const { total_heap_size, external_memory } = v8.getHeapStatistics();
     if (total_heap_size + external_memory + bytes <= this.#bytesMax) return true;
-    this.refused++;
     const nowMs = this.#clock.monotonicMs();
     if (nowMs - this.#collectedMs >= COLLECT_MS) {
       this.#collectedMs = nowMs;

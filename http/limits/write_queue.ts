@@ -36,6 +36,11 @@ const CHECK_MS = 50;
 /** The most waiting time that counts between two checks, as the process may have been suspended. */
 const CHECK_MS_MAX = 1_000;
 
+/** How long a write may wait in total: for memory for its body, and then in the queue. */
+export function waitMsMaxOf(admission: Admission): number {
+  return admission.waitMsMax + WAIT_MS_MAX;
+}
+
 /** Options of {@linkcode WriteQueue}. */
 export interface WriteQueueOptions {
   readonly clock: Clock;
@@ -45,12 +50,14 @@ export interface WriteQueueOptions {
   readonly bytesMax: number;
   readonly groupOf: (key: string) => number;
   readonly callerOf: (exchange: Exchange) => string;
+  /** For how long a write has already waited for memory. */
+  readonly waitedMsOf: (exchange: Exchange) => number;
 }
 
 /** A write that has to ask for room. */
 interface Waiter extends Write, Queued {
   readonly exchange: Exchange;
-  /** When it arrived, by the queue's own clock. */
+  /** When it began to wait, by the queue's own clock. */
   readonly sinceMs: number;
   propose(): Promise<unknown>;
   resolve(result: unknown): void;
@@ -114,7 +121,7 @@ export class WriteQueue {
     bytes: number,
     propose: () => Promise<Result>,
   ): Promise<Result | Reply> {
-    const { admission, clock, groupOf } = this.#options;
+    const { admission, clock, groupOf, waitedMsOf } = this.#options;
     const { promise, resolve } = Promise.withResolvers<Result | Reply>();
     const nowMs = clock.monotonicMs();
     if (this.#timer === undefined) this.#checkLater(nowMs);
@@ -125,7 +132,7 @@ export class WriteQueue {
       cost: 1 + bytes / BYTES_PER_COST,
       memoryBytes: REQUEST_BYTES + Math.min(bytes, SMALL_BYTES_MAX),
       exchange,
-      sinceMs: this.#ownMs(nowMs),
+      sinceMs: this.#ownMs(nowMs) - waitedMsOf(exchange),
       propose,
       resolve,
     };
@@ -222,7 +229,7 @@ export class WriteQueue {
       return;
     }
     this.#checkLater(clock.monotonicMs());
-    const waitMsMax = admission.waitMsMax + WAIT_MS_MAX, dueMs = this.#checked.ownMs - waitMsMax;
+    const waitMsMax = waitMsMaxOf(admission), dueMs = this.#checked.ownMs - waitMsMax;
     for (const write of this.#waiting.take(({ sinceMs }) => sinceMs <= dueMs)) {
       this.#reject(write, `writes have waited for ${waitMsMax} ms`);
     }

@@ -224,3 +224,19 @@ Deno.test("a node that stops serves its queue, and rejects what is left at the v
   node.plane.close();
   assert.equal((await left).status, 503);
 });
+
+Deno.test("a write's wait for memory counts toward its deadline in the queue", async () => {
+  await using node = await occupied();
+  const { budget } = node.plane.context.bodies, sinceMs = node.clock.monotonicMs();
+  const { promise: isFreed, resolve: free } = Promise.withResolvers<void>();
+  for (let count = 0; count < 4; count++) void budget.hold(budget.bytesMax / 4, () => isFreed);
+  const response = node.send("POST", A, "x".repeat(100_000));
+  await node.clock.run(3_000);
+  assert.equal(node.plane.context.writes.size, 0);
+  free();
+  await node.clock.run(100);
+  assert.equal(node.plane.context.writes.size, 1);
+  assert.equal((await node.clock.until(response)).status, 503);
+  const tookMs = node.clock.monotonicMs() - sinceMs;
+  assert.ok(tookMs >= DEADLINE_MS && tookMs <= DEADLINE_MS + 100, `${tookMs}`);
+});

@@ -3,6 +3,7 @@ import { type ErrorCode, parseDecimal } from "../../protocol/mod.ts";
 import type { HttpRequest } from "../request.ts";
 import type { BodyBudget } from "./body_budget.ts";
 import { Blocks, copiedPieces, type Gathered, Joined, type PieceReader } from "./body_pieces.ts";
+import { BodyWaits, type Need, type WaitingBody } from "./body_waits.ts";
 
 /** Bodies with a `Content-Length` up to this are read in one call instead of in chunks. */
 const WHOLE_BODY_BYTES_MAX = 64 * 1024;
@@ -18,7 +19,7 @@ const CHECKS_PER_STALL = 10;
  * because its next data has always arrived already.
  */
 const BLOCK_PAUSE_MS = 12;
-/** The longest that an upload waits for memory. It then goes on, as it may well fit. */
+/** The longest that a large upload pauses for flushes. It then goes on, as it may well fit. */
 export const PAUSED_MS_MAX = 4_000;
 
 /**
@@ -56,23 +57,45 @@ interface Arriving {
   readonly giveUp: () => void;
 }
 
+/** A body that is read in pieces, or has to wait for memory. */
+interface Upload extends Arriving, WaitingBody {
+  readonly request: HttpRequest;
+  heldBytes: number;
+  waitedMs: number;
+  isGivenUp: boolean;
+  reader?: PieceReader;
+}
+
 /** Reads request bodies, with limits for their length, time and total size. */
 export class BodyReader {
   /** Counts a body while it arrives in pieces. Callers count it from then until their response. */
   readonly budget: BodyBudget;
   /** Number of bodies that were refused because of the total size. */
   refused = 0;
+  /** How many of those were refused because the thread had no room for them. */
+  refusedForRoom = 0;
   readonly #clock: Clock;
   readonly #hasRoom: (bytes: number) => boolean;
   readonly #arriving = new Set<Arriving>();
   readonly #counters = new WeakMap<HttpRequest, BodyCounter>();
   readonly #guarded = new WeakMap<HttpRequest, GuardedRequest>();
+  readonly #waits: BodyWaits;
+  readonly #waitedMs = new WeakMap<HttpRequest, number>();
   #checks = 0;
   #breaksOffUntilMs = -Infinity;
   #sweep: Timer | undefined;
 
-  /** @param hasRoom whether the thread can allocate more bytes without getting killed */
-  constructor(clock: Clock, budget: BodyBudget, hasRoom = (_bytes: number) => true) {
+  /**
+   * @param hasRoom whether the thread can allocate more bytes without getting killed
+   * @param waitMsMax how long a body may wait for memory
+   */
+  constructor(
+    clock: Clock,
+    budget: BodyBudget,
+    hasRoom = (_bytes: number) => true,
+    waitMsMax: number = 0,
+  ) {
+    this.#waits = new BodyWaits(clock, budget, waitMsMax);
     this.#clock = clock;
     this.budget = budget;
     this.#hasRoom = hasRoom;
@@ -83,6 +106,12 @@ export class BodyReader {
     this.#sweep?.cancel();
     for (const body of this.#arriving) body.giveUp();
     this.#arriving.clear();
+    this.#waits.close();
+  }
+
+  /** For how long a request's body has waited for memory. */
+  waitedMs(request: HttpRequest): number {
+    return this.#waitedMs.get(request) ?? 0;
   }
 
   /**
@@ -136,16 +165,17 @@ export class BodyReader {
     if (length === undefined) {
       if (request.body === null) return done(EMPTY);
       if (isEncoded(request)) return done("body_encoded");
-      return this.#readPieces(request, request.body, limit, 0, done);
+      return void this.#gather(request, request.body, limit, 0, new Joined(0)).then(done);
     }
     if (length === 0) return done(EMPTY);
     if (isEncoded(request)) return done("body_encoded");
     if (length > limit) return done("payload_too_large");
-    if (!this.budget.fits(length)) return done(this.#refuse());
     if (length > WHOLE_BODY_BYTES_MAX && request.body !== null) {
-      return this.#readPieces(request, request.body, limit, length, done);
+      const into = new Joined(length);
+      return void this.#gather(request, request.body, limit, length, into, 2 * length).then(done);
     }
-    this.#readWhole(request, limit, done);
+    if (this.budget.fits(length)) return this.#readWhole(request, limit, done);
+    void this.#whenFits(request, length, done, () => this.#readWhole(request, limit, done));
   }
 
   /**
@@ -164,11 +194,11 @@ export class BodyReader {
     if (request.body === null) return Promise.resolve([]);
     if (isEncoded(request)) return Promise.resolve("body_encoded");
     if (length !== undefined && length > limit) return Promise.resolve("payload_too_large");
-    if (!this.budget.fits(length ?? 0)) return Promise.resolve(this.#refuse());
     return this.#gather(
       request,
-      copiedPieces(request.body),
+      request.body,
       limit,
+      length ?? 0,
       new Blocks(length, onBlock, () => pause(this.#clock, BLOCK_PAUSE_MS)),
     );
   }
@@ -178,68 +208,76 @@ export class BodyReader {
     return byServer ? "shutting_down" : "body_broken_off";
   }
 
-  #refuse(): ErrorCode {
-    this.refused++;
-    return "overloaded";
-  }
-
   #readWhole(request: HttpRequest, limit: number, done: OnBody): void {
     const end = (result: Uint8Array | ErrorCode) => {
       if (this.#arriving.delete(body)) done(result);
     };
-    const body = this.#trackProgress(() => end("request_timeout"));
+    const body = this.#track({
+      progressAtCheck: this.#checks,
+      giveUp: () => end("request_timeout"),
+    });
     request.bytes().then(
       (bytes) => {
         // The announced length may be wrong if the request didn't arrive over HTTP.
         if (bytes.length > limit) end("payload_too_large");
         else if (this.#guarded.get(request)?.hasOutlastedToken) end("unauthorized");
-        else if (!this.budget.fits(bytes.length)) end(this.#refuse());
-        else end(bytes);
+        else if (this.budget.fits(bytes.length)) end(bytes);
+        else if (this.#arriving.delete(body)) {
+          void this.#whenFits(request, bytes.length, done, () => done(bytes));
+        }
       },
       () => end(this.#brokenOff()),
     );
   }
 
-  #readPieces(
+  /** Calls `goOn` once a body that is read as a whole fits, or else `fail`. */
+  async #whenFits(
+    request: HttpRequest,
+    bytes: number,
+    fail: (code: ErrorCode) => void,
+    goOn: () => void,
+  ): Promise<void> {
+    const upload = this.#begin(request);
+    const code = await this.#take(upload, { bytes, hasRoom: () => true }, bytes, bytes);
+    this.#end(upload);
+    if (code === undefined) goOn();
+    else fail(code);
+  }
+
+  /**
+   * @param announced the body's length, or 0 if it is unknown
+   * @param roomBytes what the thread must be able to allocate before anything is read
+   */
+  async #gather<T>(
     request: HttpRequest,
     stream: ReadableStream<Uint8Array>,
     limit: number,
     announced: number,
-    done: OnBody,
-  ): void {
-    if (!this.#hasRoom(2 * announced)) return done(this.#refuse());
-    this.#gather(request, copiedPieces(stream), limit, new Joined(announced)).then(done);
-  }
-
-  async #gather<T>(
-    request: HttpRequest,
-    reader: PieceReader,
-    limit: number,
     into: Gathered<T>,
+    roomBytes: number = 0,
   ): Promise<T | ErrorCode> {
-    let isStalled = false;
-    const body = this.#trackProgress(() => {
-      isStalled = true;
-      reader.cancel().catch(() => {});
-    });
-    const counter = this.#counters.get(request);
-    let length = 0, pausedMs = 0;
+    const upload = this.#begin(request), counter = this.#counters.get(request);
+    let pausedMs = 0;
     try {
+      const hasRoom = () => roomBytes === 0 || this.#hasRoom(roomBytes);
+      const refusal = this.#take(upload, { bytes: announced, hasRoom }, 0, announced);
+      const code = refusal && await refusal;
+      if (code !== undefined) return code;
+      const reader = upload.reader = copiedPieces(stream);
       for (;;) {
         const { done, value } = await reader.read();
-        if (isStalled) return "request_timeout";
+        if (upload.isGivenUp) return "request_timeout";
         if (this.#guarded.get(request)?.hasOutlastedToken) return "unauthorized";
-        if (done) return (counter && await counter.onEnd(length)) ?? into.end();
-        body.progressAtCheck = this.#checks;
-        this.budget.remove(length);
-        length += value.length;
-        const fits = this.budget.fits(length);
-        this.budget.add(length);
+        if (done) return (counter && await counter.onEnd(upload.heldBytes)) ?? into.end();
+        upload.progressAtCheck = this.#checks;
         counter?.onBytes(value.length);
+        const length = upload.heldBytes + value.length;
         if (length > limit) return "payload_too_large";
-        // Refuse the body if all bodies together are too large, or if there is no memory for the
-        // copy of it that the Raft log will make.
-        if (!fits || !this.#hasRoom(length)) return this.#refuse();
+        // The Raft log will make a copy of the body.
+        const need = { bytes: Math.max(length, announced), hasRoom: () => this.#hasRoom(length) };
+        const refusal = this.#take(upload, need, length, length);
+        const code = refusal && await refusal;
+        if (code !== undefined) return code;
         const added = into.add(value);
         if (added !== undefined) await added;
         while (pausedMs < PAUSED_MS_MAX && this.budget.shouldPause(length)) {
@@ -249,16 +287,88 @@ export class BodyReader {
         }
       }
     } catch {
-      return isStalled ? "request_timeout" : this.#brokenOff();
+      return upload.isGivenUp ? "request_timeout" : this.#brokenOff();
     } finally {
-      this.budget.remove(length);
-      this.#arriving.delete(body);
-      reader.cancel().catch(() => {});
+      this.#end(upload);
     }
   }
 
-  #trackProgress(giveUp: () => void): Arriving {
-    const body = { progressAtCheck: this.#checks, giveUp };
+  /**
+   * Counts `length` bytes of a body once it has what it needs. Returns undefined if that is now.
+   *
+   * @param leastBytes what has to fit if the body can't wait any longer
+   */
+  #take(
+    upload: Upload,
+    need: Need,
+    length: number,
+    leastBytes: number,
+  ): Promise<ErrorCode | undefined> | undefined {
+    if (this.#waits.admits(upload, need)) return void this.#count(upload, length);
+    return this.#wait(upload, need).then((mayRetry) => {
+      const failure = this.#failureOf(upload);
+      if (failure !== undefined) return failure;
+      if (mayRetry) return this.#take(upload, need, length, leastBytes);
+      return this.#refusalOf(upload, need, leastBytes) ?? void this.#count(upload, length);
+    });
+  }
+
+  #wait(upload: Upload, need: Need): Promise<boolean> {
+    return upload.request.sharesWindow ? Promise.resolve(false) : this.#waits.wait(upload, need);
+  }
+
+  #count(upload: Upload, length: number): void {
+    this.budget.resize(upload.heldBytes, length);
+    upload.heldBytes = length;
+  }
+
+  /** Why a body that has waited isn't needed any more, if that is so. */
+  #failureOf({ request, isGivenUp, waitedMs }: Upload): ErrorCode | undefined {
+    if (isGivenUp) return "request_timeout";
+    if (this.#guarded.get(request)?.hasOutlastedToken) return "unauthorized";
+    if (waitedMs === 0) return undefined;
+    const isStopping = this.#clock.monotonicMs() < this.#breaksOffUntilMs;
+    return isStopping || request.signal.aborted ? this.#brokenOff() : undefined;
+  }
+
+  /** Refuses a body that can't wait, unless `bytes` of it fit. */
+  #refusalOf({ heldBytes }: Upload, need: Need, bytes: number): ErrorCode | undefined {
+    if (this.budget.fits(bytes, heldBytes)) {
+      if (need.hasRoom()) return undefined;
+      this.refusedForRoom++;
+    }
+    this.refused++;
+    return "overloaded";
+  }
+
+  #begin(request: HttpRequest): Upload {
+    const upload: Upload = {
+      request,
+      heldBytes: 0,
+      waitedMs: this.waitedMs(request),
+      isGivenUp: false,
+      progressAtCheck: this.#checks,
+      giveUp: () => {
+        upload.isGivenUp = true;
+        upload.reader?.cancel().catch(() => {});
+      },
+      onWait: (ms) => {
+        upload.progressAtCheck = this.#checks;
+        this.#waitedMs.set(request, upload.waitedMs += ms);
+        return this.#failureOf(upload) === undefined;
+      },
+    };
+    return this.#track(upload);
+  }
+
+  #end(upload: Upload): void {
+    this.#count(upload, 0);
+    this.#waits.forget(upload);
+    this.#arriving.delete(upload);
+    upload.reader?.cancel().catch(() => {});
+  }
+
+  #track<Body extends Arriving>(body: Body): Body {
     this.#arriving.add(body);
     if (this.#sweep === undefined) this.#schedule();
     return body;

@@ -7,6 +7,11 @@ const SHORT_RESERVE = 1 / 64;
 const ASSURED_PART = 1 / 8;
 /** A body is in memory several times: as received, joined, in its stored form, and in the log. */
 const COPIES = 4;
+/**
+ * The cells of the shared count: the KiB of all large bodies, of those that are still arriving, and
+ * the current turn to exceed the limit, which is odd while a body has it.
+ */
+const ALL = 0, ARRIVING = 1, TURN = 2, CELLS = 3;
 
 /** Options of {@linkcode BodyBudget}. */
 export interface BodyBudgetOptions {
@@ -22,7 +27,7 @@ export interface BodyBudgetOptions {
 
 /** Creates a count that all threads can read and write. */
 export function sharedBodyCount(): Int32Array {
-  return new Int32Array(new SharedArrayBuffer(Int32Array.BYTES_PER_ELEMENT));
+  return new Int32Array(new SharedArrayBuffer(CELLS * Int32Array.BYTES_PER_ELEMENT));
 }
 
 /**
@@ -40,28 +45,66 @@ export class BodyBudget {
   readonly #shared: Int32Array;
   readonly #freeBytes: () => number;
   readonly #hasBacklog: () => boolean;
-  /** The sizes of the shard's large bodies. */
+  /** The sizes of the shard's large bodies, except those that wait. */
   readonly #large: number[] = [];
+  /** The total size of the shard's large bodies. */
+  #largeBytes = 0;
+  /** The part of `bytes` that belongs to waiting bodies. */
+  #waitingBytes = 0;
 
   constructor({ bytesMax, shared, freeBytes, hasBacklog }: BodyBudgetOptions) {
     this.bytesMax = bytesMax;
-    this.#shared = shared ?? new Int32Array(1);
+    this.#shared = shared ?? new Int32Array(CELLS);
     this.#freeBytes = freeBytes ?? (() => Infinity);
     this.#hasBacklog = hasBacklog ?? (() => false);
   }
 
-  /** Whether there is room for another body. */
-  fits(length: number): boolean {
-    const { bytesMax } = this, total = this.bytes + length, assured = bytesMax * ASSURED_PART;
+  /** Whether there is room for a body. @param held how many of its bytes are counted already */
+  fits(length: number, held: number = 0): boolean {
+    const { bytesMax } = this, assured = bytesMax * ASSURED_PART;
+    const total = this.bytes - held + length;
     const isSmall = length <= SMALL_BYTES_MAX;
     if (total <= assured || (isSmall && total === length)) return true;
     const isShort = length <= SHORT_BYTES_MAX, reserve = isShort ? bytesMax * SHORT_RESERVE : 0;
     const limit = isShort ? bytesMax + reserve : Math.min(bytesMax, this.#freeBytes() / COPIES);
     if (total <= limit) return true;
-    const largest = this.#large.reduce((one, other) => Math.max(one, other), 0);
-    if (isSmall || length <= largest) return total - largest <= assured + reserve;
+    const own = this.#large.indexOf(held);
+    const largest = this.#large.reduce(
+      (most, one, at) => at === own ? most : Math.max(most, one),
+      0,
+    );
+    // Small bodies don't wait behind those that wait.
+    if (isSmall) return total - largest - this.#waitingBytes <= assured + reserve;
+    if (length <= largest) return total - largest <= assured;
     // This body would be the one that exceeds the limit.
-    return 1024 * Atomics.load(this.#shared, 0) <= assured;
+    return 1024 * (Atomics.load(this.#shared, ALL) - sharedKiB(held)) <= assured;
+  }
+
+  /**
+   * Whether an arriving body, of which `held` bytes are counted, may exceed the limit in its turn.
+   * That is so if the limit is taken by other arriving bodies, which are only in memory once.
+   */
+  mayExceed(held: number): boolean {
+    const complete = Atomics.load(this.#shared, ALL) - Atomics.load(this.#shared, ARRIVING);
+    return 1024 * complete <= this.bytesMax * ASSURED_PART &&
+      this.#largeBytes - held <= this.bytesMax;
+  }
+
+  /** Identifies the node's current turn to exceed the limit; undefined if no body has one. */
+  get turn(): number | undefined {
+    const turn = Atomics.load(this.#shared, TURN);
+    return turn & 1 ? turn : undefined;
+  }
+
+  /** Ends the current turn, and returns a new one. */
+  beginTurn(): number {
+    Atomics.or(this.#shared, TURN, 1);
+    return (Atomics.add(this.#shared, TURN, 2) + 2) | 0;
+  }
+
+  /** Ends a turn, unless another has begun. */
+  endTurn(turn: number): void {
+    Atomics.compareExchange(this.#shared, TURN, turn, turn + 1);
   }
 
   /** Whether an upload of this size should pause until flushes have made room for its copies. */
@@ -76,7 +119,8 @@ export class BodyBudget {
     this.bytes += length;
     if (length <= SMALL_BYTES_MAX) return;
     this.#large.push(length);
-    Atomics.add(this.#shared, 0, Math.ceil(length / 1024));
+    this.#largeBytes += length;
+    Atomics.add(this.#shared, ALL, sharedKiB(length));
   }
 
   /** Stops counting a body that was added with this length. */
@@ -84,7 +128,27 @@ export class BodyBudget {
     this.bytes -= length;
     if (length <= SMALL_BYTES_MAX) return;
     this.#large.splice(this.#large.indexOf(length), 1);
-    Atomics.sub(this.#shared, 0, Math.ceil(length / 1024));
+    this.#largeBytes -= length;
+    Atomics.sub(this.#shared, ALL, sharedKiB(length));
+  }
+
+  /** Changes how many bytes of an arriving body are counted. At its end, change them to 0. */
+  resize(held: number, length: number): void {
+    this.remove(held);
+    this.add(length);
+    Atomics.add(this.#shared, ARRIVING, sharedKiB(length) - sharedKiB(held));
+  }
+
+  /** Notes that a body that was added with this length waits, until `resume()`. */
+  suspend(length: number): void {
+    this.#waitingBytes += length;
+    if (length > SMALL_BYTES_MAX) this.#large.splice(this.#large.indexOf(length), 1);
+  }
+
+  /** Undoes `suspend()`. */
+  resume(length: number): void {
+    this.#waitingBytes -= length;
+    if (length > SMALL_BYTES_MAX) this.#large.push(length);
   }
 
   /** Counts a body while `work` runs. */
@@ -96,4 +160,9 @@ export class BodyBudget {
       this.remove(length);
     }
   }
+}
+
+/** What a body adds to the shared count. */
+function sharedKiB(length: number): number {
+  return length <= SMALL_BYTES_MAX ? 0 : Math.ceil(length / 1024);
 }

@@ -19,6 +19,10 @@ export function serveOnDeno(handle: Handler, options: ServerOptions): HttpServer
       // the call below haven't inherited them from the listening socket.
       if (isFirstRequest) setSocketOptions(own);
       isFirstRequest = false;
+      // Deno doesn't tell the version, but requests of HTTP/2 have no `Host`.
+      if (request.method !== "GET" && !request.headers.has("host")) {
+        Object.assign(request, { sharesWindow: true });
+      }
       return handle(request, arrival).then(responseOf);
     });
   const first = listen(options.port), servers = [first];

@@ -384,7 +384,8 @@ export const OPTIONS: { readonly [K in OptionKey]: Option<OptionValues[K]> } = {
     kind: kinds.size(KiB, 64 * GiB),
     fallback: 256 * MiB,
     help: "Memory for request bodies",
-    details: "If it is full, requests get 503. The default is at most an eighth of the memory. " +
+    details: "If it is full, bodies wait as long as writes may, and then get 503. " +
+      "The default is at most an eighth of the memory. " +
       "Within that eighth, each core has room for a largest snapshot and a largest append.",
   },
   maxAppendWaitMs: {
@@ -393,7 +394,7 @@ export const OPTIONS: { readonly [K in OptionKey]: Option<OptionValues[K]> } = {
     kind: kinds.duration(10, MINUTE_MS),
     fallback: 300,
     help: "Queue writes above this delay",
-    details: "A write gets 503 once it has been queued for this time plus 4 seconds. With slow " +
+    details: "A write gets 503 once it has waited for this time plus 4 seconds. With slow " +
       "disks or distant nodes, allow several times the append latency.",
   },
   maxLiveReaders: {
