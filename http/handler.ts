@@ -47,8 +47,8 @@ export function createHandler(
     addresses: limiter?.addresses,
     retryMs,
     onError,
-    serveItem(outer, item, done) {
-      const exchange = begin(item, item.method, done, outer.arrival);
+    serveItem(outer, item, done, arrival) {
+      const exchange = begin(item, item.method, done, arrival);
       exchange.isItem = true;
       try {
         dispatch(context, routes, exchange, item.path, 0, outer.credentials);

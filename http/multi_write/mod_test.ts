@@ -269,3 +269,22 @@ Deno.test("results don't queue behind large responses", async () => {
   assert.equal(resultsOf(await clock.until(new Response(body).text())).length, 2);
   assert.equal(clock.monotonicMs(), sinceMs);
 });
+
+Deno.test("items keep their client's address after the runtime has closed the request", async () => {
+  await using node = await given({ limits: { requests: { amount: 100, periodMs: 1_000 } } });
+  await node.outcomes([put(A)]);
+  let lookups = 0;
+  // Deno's getter throws once the response has begun, and its client has left.
+  const arrival = {
+    get remoteAddr() {
+      if (lookups++ > 0) throw new TypeError("Request closed");
+      return FROM.remoteAddr;
+    },
+  };
+  const body = multiWriteOf([post(A), post(A), post(A)]);
+  const headers = { "content-length": `${body.length}` };
+  const request = new Request(`http://node${WRITES}`, { method: "POST", headers, body });
+  const response = await node.clock.until(node.plane.fetch(request, arrival));
+  const results = resultsOf(await node.clock.until(response.text()));
+  assert.deepEqual(results.map(outcomeOf), [204, 204, 204]);
+});
