@@ -86,7 +86,7 @@ export class BodyBudget {
    */
   mayExceed(held: number): boolean {
     const complete = Atomics.load(this.#shared, ALL) - Atomics.load(this.#shared, ARRIVING);
-    return 1024 * complete <= this.bytesMax * ASSURED_PART &&
+    return !this.#needsFlushes && 1024 * complete <= this.bytesMax * ASSURED_PART &&
       this.#largeBytes - held <= this.bytesMax;
   }
 
@@ -109,9 +109,11 @@ export class BodyBudget {
 
   /** Whether an upload of this size should pause until flushes have made room for its copies. */
   shouldPause(length: number): boolean {
-    const { bytesMax } = this;
-    return length > bytesMax * ASSURED_PART && this.#hasBacklog() &&
-      this.#freeBytes() / COPIES < bytesMax;
+    return length > this.bytesMax * ASSURED_PART && this.#needsFlushes;
+  }
+
+  get #needsFlushes(): boolean {
+    return this.#hasBacklog() && this.#freeBytes() / COPIES < this.bytesMax;
   }
 
   /** Counts a body. */

@@ -138,3 +138,19 @@ Deno.test("a body is refused at once if too many wait, or if it would block its 
   assert.equal(reader.refused, 1 + 2);
   await clock.until(results);
 });
+
+Deno.test("no body exceeds the limit while flushes have to make room", async () => {
+  let hasBacklog = true, freeBytes = Infinity;
+  const { clock, budget, burst } = given({
+    freeBytes: () => freeBytes,
+    hasBacklog: () => hasBacklog,
+  });
+  const results = burst(8, MiB, { isChunked: true });
+  await clock.run(8);
+  freeBytes = 0;
+  const { bytes } = budget;
+  await clock.run(2_000);
+  assert.deepEqual([budget.bytes, bytes > BYTES_MAX / 8], [bytes, true]);
+  hasBacklog = false;
+  assert.deepEqual(new Set(await clock.until(results)), new Set(["stored"]));
+});
