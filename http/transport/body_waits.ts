@@ -18,8 +18,9 @@ import type { BodyBudget } from "./body_budget.ts";
 const CHECK_MS = 10;
 /** The most waiting time that counts between two checks, as the process may have been suspended. */
 const CHECK_MS_MAX = 1_000;
-/** After this time, the turn to exceed the limit can pass to another body, as it may be slow. */
-const TURN_MS = 250;
+/** The turn to exceed the limit passes on if fewer than `TURN_BYTES` arrive in this time. */
+const TURN_MS = 500;
+const TURN_BYTES = 512 * 1024;
 /** About what the runtime and the reader buffer for a waiting body. This limits their number. */
 const WAITER_BYTES = 128 * 1024;
 /** This many bodies may wait however low the limit is. */
@@ -57,7 +58,9 @@ export class BodyWaits {
   readonly #budget: BodyBudget;
   readonly #waitMsMax: number;
   readonly #waiters = new Set<Waiter>();
-  #exceeding: { readonly body: WaitingBody; readonly turn: number } | undefined;
+  #exceeding:
+    | { readonly body: WaitingBody; readonly turn: number; readonly heldBytes: number }
+    | undefined;
   /** The node's turn at the last check, and since when this shard has seen it. */
   #seen: { readonly turn: number | undefined; readonly sinceMs: number } | undefined;
   #timer: Timer | undefined;
@@ -72,7 +75,9 @@ export class BodyWaits {
   /** Whether a body that isn't waiting has what it needs. */
   admits(body: WaitingBody, need: Need): boolean {
     const budget = this.#budget, { heldBytes } = body;
-    const hasTurn = this.#exceeding?.body === body && this.#exceeding.turn === budget.turn;
+    const exceeding = this.#exceeding;
+    const hasTurn = exceeding?.body === body && exceeding.turn === budget.turn;
+    if (hasTurn && heldBytes - exceeding.heldBytes >= TURN_BYTES) this.#beginTurn(body);
     const fits = budget.fits(need.bytes, heldBytes) || (hasTurn && budget.mayExceed(heldBytes));
     return fits && need.hasRoom();
   }
@@ -137,7 +142,11 @@ export class BodyWaits {
     const budget = this.#budget, { turn } = budget;
     if (this.#seen === undefined || this.#seen.turn !== turn) this.#seen = { turn, sinceMs: nowMs };
     if (turn !== undefined && nowMs - this.#seen.sinceMs < TURN_MS) return;
-    if (budget.mayExceed(body.heldBytes)) this.#exceeding = { body, turn: budget.beginTurn() };
+    if (budget.mayExceed(body.heldBytes)) this.#beginTurn(body);
+  }
+
+  #beginTurn(body: WaitingBody): void {
+    this.#exceeding = { body, turn: this.#budget.beginTurn(), heldBytes: body.heldBytes };
   }
 
   #end(waiter: Waiter, mayRetry: boolean): void {

@@ -154,3 +154,10 @@ Deno.test("no body exceeds the limit while flushes have to make room", async () 
   hasBacklog = false;
   assert.deepEqual(new Set(await clock.until(results)), new Set(["stored"]));
 });
+
+Deno.test("a body that arrives quickly keeps its turn to exceed the limit", async () => {
+  const { clock, seen, burst } = given({ bytesMax: 64 * MiB, freeBytes: () => 64 * MiB });
+  const results = await clock.until(burst(4, 30 * MiB, { isChunked: true }));
+  assert.deepEqual(new Set(results), new Set(["stored"]));
+  assert.ok(seen.peakBytes <= (16 + 30) * MiB, `${seen.peakBytes} bytes`);
+});
