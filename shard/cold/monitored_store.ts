@@ -14,8 +14,8 @@ import {
 const SUSPECT_MS = 2_000;
 /** With this many requests in progress, a new one may wait for a connection. */
 const BUSY_REQUESTS = 32;
-/** Requests up to this size say nothing about throughput, although they fill whole packets. */
-export const SMALL_BYTES: number = 16 << 10;
+/** Requests up to this size say nothing about throughput. */
+const SMALL_BYTES = 16 << 10;
 /** A larger request has stalled if it takes no part for this long, and no similar one succeeds. */
 const STALL_MS = 10_000;
 /** For how long a failed one counts. This outlasts the longest pause between two flush attempts. */
@@ -23,7 +23,7 @@ const FAILED_MS = 45_000;
 /** Larger objects are uploaded in parts of this size. A store takes each when it has the last. */
 export const PART_BYTES: number = 8 << 20;
 
-/** The requests of one direction that are larger than {@linkcode SMALL_BYTES}. */
+/** The requests of one direction that are larger than `SMALL_BYTES`. */
 export interface Transfers {
   pending: number;
   /** The total that has reached its destination. */

@@ -6,12 +6,10 @@
  */
 
 import { FITNESS, type Fitness } from "../../peer/mod.ts";
-import {
-  type Direction,
-  type MonitoredStore,
-  PART_BYTES,
-  SMALL_BYTES,
-} from "../cold/monitored_store.ts";
+import { type Direction, type MonitoredStore, PART_BYTES } from "../cold/monitored_store.ts";
+
+/** This fills whole packets, but takes little from the real transfers on a slow link. */
+const SMALL_PROBE_BYTES = 2 << 10;
 
 /** What a probe sends, when it runs, and how it reports to other nodes. */
 export interface ProbeKind {
@@ -45,7 +43,7 @@ export function smallProbe(key: string, real: MonitoredStore): ProbeKind {
   const { storeIsSuspect, storeWorks: works, storeFails: fails } = FITNESS;
   return {
     key,
-    bytes: SMALL_BYTES,
+    bytes: SMALL_PROBE_BYTES,
     timeoutMs: 8_000,
     // Requests to a hung disk can't be aborted, so they would pile up.
     attempts: real.isShared ? 16 : 3,
