@@ -7,6 +7,8 @@ const STEP_MS = 100;
 /** One direction of one node's link. */
 export class SlowLink {
   bytesPerSecond: number;
+  /** The bytes of transfers that were aborted. */
+  wastedBytes = 0;
   readonly #clock: Clock;
   #transfers = 0;
 
@@ -22,8 +24,9 @@ export class SlowLink {
     onBytes?: (bytes: number) => void,
   ): Promise<void> {
     this.#transfers++;
+    let left = bytes;
     try {
-      for (let left = bytes; left > 0;) {
+      while (left > 0) {
         await pause(this.#clock, STEP_MS, signal);
         signal?.throwIfAborted();
         const moved = Math.min(left, this.bytesPerSecond * STEP_MS / 1_000 / this.#transfers);
@@ -31,6 +34,7 @@ export class SlowLink {
         if (moved > 0) onBytes?.(moved);
       }
     } finally {
+      if (left > 0) this.wastedBytes += bytes - left;
       this.#transfers--;
     }
   }

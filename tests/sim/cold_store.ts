@@ -15,6 +15,7 @@ import {
 import { checkedKey, checkedPrefix } from "../../storage/cold/keys.ts";
 import { S3Requests } from "../../storage/cold/s3_requests.ts";
 import { exactly, foldersOf } from "../../storage/cold/store.ts";
+import type { SlowLink } from "../cold/slow_link.ts";
 import { ObjectSum } from "./check/cold_objects.ts";
 import type { ColdPlan } from "./plan.ts";
 import type { SimRandom } from "./random.ts";
@@ -62,6 +63,8 @@ export interface BucketFaults {
   readonly silent: Set<number>;
   /** Nodes that may only read. */
   readonly readOnly: Set<number>;
+  /** The links of nodes whose uploads have little bandwidth. */
+  readonly slowLinks: Map<number, SlowLink>;
 }
 
 /** Options of a {@linkcode SimBucket}. */
@@ -116,6 +119,7 @@ export class SimBucket {
     cutOff: new Set(),
     silent: new Set(),
     readOnly: new Set(),
+    slowLinks: new Map(),
   };
   /** Unlike faults, this outlasts {@linkcode SimBucket.heal}. */
   noise: BucketNoise | undefined;
@@ -160,6 +164,7 @@ export class SimBucket {
     faults.isDown = faults.isFull = false;
     faults.fails = faults.failsLate = faults.drags = 0;
     for (const nodes of [faults.cutOff, faults.silent, faults.readOnly]) nodes.clear();
+    faults.slowLinks.clear();
   }
 
   /** Stores an object. Only for {@linkcode SimBucketStore}. */
@@ -275,7 +280,7 @@ class SimBucketStore implements ColdStore {
         throw new ColdError("denied", this.name, key, "access denied");
       }
       this.bucket.put(key, bytes);
-    });
+    }, size);
   }
 
   async get(
@@ -330,9 +335,15 @@ class SimBucketStore implements ColdStore {
     key: string,
     signal: AbortSignal | undefined,
     work: () => T,
+    uploadBytes = 0,
   ): Promise<T> {
     const { bucket, node, process } = this;
-    const attempt = (signal?: AbortSignal) => bucket.request({ node, process, key }, signal, work);
+    const attempt = (signal?: AbortSignal) => {
+      const send = () => bucket.request({ node, process, key }, signal, work);
+      const note = () => signal && this.#requests?.timeoutOf(signal)?.noteUpload();
+      return bucket.faults.slowLinks.get(node)?.carry(uploadBytes, signal, note).then(send) ??
+        send();
+    };
     return this.#requests?.ask(key, { signal }, attempt) ?? attempt(signal);
   }
 }

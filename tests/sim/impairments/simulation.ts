@@ -41,6 +41,8 @@ export interface ImpairmentOptions {
   readonly plan?: Partial<OperatorPlan>;
   /** Replicas of each group. By default, three, or one on each node. */
   readonly replicas?: number | undefined;
+  /** Options of all nodes, which replace the usual ones. */
+  readonly options?: Partial<Site["options"]> | undefined;
   readonly print?: ((line: string) => void) | undefined;
   /** What happens instead of random faults. */
   readonly story?: (scene: Scene) => Promise<void>;
@@ -49,7 +51,7 @@ export interface ImpairmentOptions {
 /** Runs the simulation of impaired nodes for a seed. */
 export async function simulateImpairments(
   seed: number,
-  { plan: given, replicas, print, story = impairInTurn }: ImpairmentOptions = {},
+  { plan: given, replicas, options, print, story = impairInTurn }: ImpairmentOptions = {},
 ): Promise<Outcome> {
   const random = new SimRandom(seed);
   const plan: OperatorPlan = {
@@ -71,6 +73,7 @@ export async function simulateImpairments(
     ...plan.coldBackend !== "none" &&
       { coldFlushMinHotBytes: 8 << 10, coldFlushMaxBytes: 16 << 10 },
     ...plan.coldBackend === "s3" && { coldMaxHotBytesPerGroup: 64 << 10 },
+    ...options,
   };
   using _globals = simulateGlobals({ clock, random: random.fork(), fetch: http.fetch });
   const scene = { site, traffic: new Traffic(site, random.fork()), random: random.fork() };

@@ -2,6 +2,7 @@
 
 import assert from "node:assert/strict";
 import { ADMIN_PATHS, type NodeMetrics } from "../../../protocol/mod.ts";
+import { SlowLink } from "../../cold/slow_link.ts";
 import { clientUrl, peerAddress, type Site } from "../operator/site.ts";
 import type { SimNode } from "../sim_node.ts";
 import { BUCKET } from "./faults.ts";
@@ -19,13 +20,14 @@ const MIB = 2 ** 20;
 
 function storyTest(
   name: string,
-  { plan, replicas }: ImpairmentOptions,
+  { plan, replicas, options }: ImpairmentOptions,
   story: (scene: Scene, first: SimNode) => Promise<void>,
 ): void {
   Deno.test(name, async () => {
     const { failure, tail } = await simulateImpairments(1, {
       plan: { nodes: 3, groups: 3, coldBackend: "s3", zones: 0, ...plan },
       replicas,
+      options,
       story: (scene) => story(scene, scene.site.machines[0] ?? assert.fail()),
     });
     assert.equal(failure, undefined, tail.join("\n"));
@@ -86,6 +88,49 @@ storyTest(
     const terms = termsOf(site);
     await site.pause(60_000);
     assert.deepEqual(termsOf(site), terms);
+  },
+);
+
+const LARGE_FLUSHES: ImpairmentOptions = {
+  options: {
+    coldFlushMinHotBytes: MIB,
+    coldFlushMaxBytes: MIB,
+    coldMaxHotBytesPerGroup: 64 * MIB,
+  },
+};
+
+/** Gives all groups objects to upload over links of these speeds, in bytes per second. */
+async function backlogBehind({ site, random }: Scene, speeds: number[]): Promise<SlowLink[]> {
+  const links = site.machines.map(({ id }, at) => {
+    const link = new SlowLink(site.clock, speeds[at] ?? assert.fail());
+    site.buckets.at(BUCKET).faults.slowLinks.set(id, link);
+    return link;
+  });
+  const url = clientUrl(site.machines[1] ?? assert.fail());
+  for (let count = 0; count < 24; count++) {
+    const body = Uint8Array.from({ length: MIB / 2 }, () => random.below(256));
+    const response = await fetch(`${url}/v1/stream/files/${count}`, { method: "PUT", body });
+    assert.equal(response.status, 201, await response.text());
+  }
+  return links;
+}
+
+storyTest("slow links to S3 waste no upload, and move no leader", LARGE_FLUSHES, async (scene) => {
+  const { site } = scene, terms = termsOf(site);
+  const links = await backlogBehind(scene, [30_000, 30_000, 30_000]);
+  await site.pause(100_000);
+  assert.deepEqual(termsOf(site), terms);
+  assert.deepEqual(site.buckets.at(BUCKET).keys().filter((key) => key.includes("-large")), []);
+  for (const { wastedBytes } of links) assert.ok(wastedBytes < MIB / 8, `${wastedBytes} bytes`);
+});
+
+storyTest(
+  "a node whose link to S3 only carries small objects hands over its groups",
+  LARGE_FLUSHES,
+  async (scene, first) => {
+    await backlogBehind(scene, [8_000, 1e7, 1e7]);
+    assert.ok(first.groups.some(({ leads }) => leads));
+    assert.ok(await scene.site.until(() => !first.groups.some(({ leads }) => leads), 60_000));
   },
 );
 
