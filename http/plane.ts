@@ -227,6 +227,7 @@ function createContext(
   const budget = new BodyBudget({
     bytesMax: settings.bodyBytesInFlightMax,
     shared: settings.sharedBodyCount,
+    reservedFor: settings.appendBytesMax,
     hasBacklog: () => runtime.shard.memory.hasBacklog,
     freeBytes: processMemory &&
       (() => (processMemory.bytesMax - room.residentBytes) / processMemory.shards),

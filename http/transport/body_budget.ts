@@ -21,6 +21,8 @@ export interface BodyBudgetOptions {
   readonly shared?: Int32Array | undefined;
   /** Returns the shard's part of the memory that the process has left. */
   readonly freeBytes?: () => number;
+  /** The size of a body for whose copies the process keeps memory beyond `freeBytes`. */
+  readonly reservedFor?: number;
   /** Returns whether the node has so much hot data that it hurries to flush it. */
   readonly hasBacklog?: () => boolean;
 }
@@ -44,6 +46,7 @@ export class BodyBudget {
   readonly bytesMax: number;
   readonly #shared: Int32Array;
   readonly #freeBytes: () => number;
+  readonly #reservedFor: number;
   readonly #hasBacklog: () => boolean;
   /** The sizes of the shard's large bodies, except those that wait. */
   readonly #large: number[] = [];
@@ -52,10 +55,11 @@ export class BodyBudget {
   /** The part of `bytes` that belongs to waiting bodies. */
   #waitingBytes = 0;
 
-  constructor({ bytesMax, shared, freeBytes, hasBacklog }: BodyBudgetOptions) {
+  constructor({ bytesMax, shared, freeBytes, reservedFor, hasBacklog }: BodyBudgetOptions) {
     this.bytesMax = bytesMax;
     this.#shared = shared ?? new Int32Array(CELLS);
     this.#freeBytes = freeBytes ?? (() => Infinity);
+    this.#reservedFor = reservedFor ?? 0;
     this.#hasBacklog = hasBacklog ?? (() => false);
   }
 
@@ -88,6 +92,15 @@ export class BodyBudget {
     const complete = Atomics.load(this.#shared, ALL) - Atomics.load(this.#shared, ARRIVING);
     return !this.#needsFlushes && 1024 * complete <= this.bytesMax * ASSURED_PART &&
       this.#largeBytes - held <= this.bytesMax;
+  }
+
+  /**
+   * Whether the process has memory for the copies of a body that has waited. Very large ones that
+   * follow each other without a gap would otherwise pile up garbage.
+   */
+  hasHeadroom(length: number, held: number): boolean {
+    if (length <= this.bytesMax * ASSURED_PART) return true;
+    return this.#freeBytes() + held + COPIES * Math.max(0, this.#reservedFor - length) >= 0;
   }
 
   /** Identifies the node's current turn to exceed the limit; undefined if no body has one. */

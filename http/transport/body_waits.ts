@@ -79,7 +79,8 @@ export class BodyWaits {
     const hasTurn = exceeding?.body === body && exceeding.turn === budget.turn;
     if (hasTurn && heldBytes - exceeding.heldBytes >= TURN_BYTES) this.#beginTurn(body);
     const fits = budget.fits(need.bytes, heldBytes) || (hasTurn && budget.mayExceed(heldBytes));
-    return fits && need.hasRoom();
+    const hasHeadroom = body.waitedMs === 0 || budget.hasHeadroom(need.bytes, heldBytes);
+    return fits && hasHeadroom && need.hasRoom();
   }
 
   /**

@@ -161,3 +161,15 @@ Deno.test("a body that arrives quickly keeps its turn to exceed the limit", asyn
   assert.deepEqual(new Set(results), new Set(["stored"]));
   assert.ok(seen.peakBytes <= (16 + 30) * MiB, `${seen.peakBytes} bytes`);
 });
+
+Deno.test("a very large body that has waited only goes on if the process has memory for it", async () => {
+  let freeBytes = -20 * MiB;
+  const { clock, burst, seen } = given({ freeBytes: () => freeBytes, reservedFor: 10 * MiB });
+  assert.deepEqual(await clock.until(burst(3, 4 * MiB)), ["stored", "stored", "stored"]);
+  seen.sentBytes = 0;
+  const results = burst(3, 10 * MiB);
+  await clock.run(2_000);
+  assert.ok(seen.sentBytes < 15 * MiB, `${seen.sentBytes} bytes`);
+  freeBytes = 0;
+  assert.deepEqual(await clock.until(results), ["stored", "stored", "stored"]);
+});
