@@ -1,4 +1,7 @@
 import assert from "node:assert/strict";
+import { once } from "node:events";
+import { connect } from "node:http2";
+import { text } from "node:stream/consumers";
 import { canSharePort } from "../../io/socket.ts";
 import { certify, makeAuthority } from "../../tests/fixtures/certificates.ts";
 import { needing } from "../../tests/platform.ts";
@@ -139,5 +142,19 @@ Deno.test("renew() uses the new certificate, with or without a shared port", asy
       new TextDecoder().decode(stdout).trim(),
       `${flags.length > 0 && canSharePort()} yes refused refused yes at last refused`,
     );
+  }
+});
+
+Deno.test("listen() marks the requests whose unread bodies would block an HTTP/2 connection", async () => {
+  const tell: Handler = ({ sharesWindow }) => Promise.resolve(respond(200, {}, `${sharesWindow}`));
+  const listener = await listen(tell, LOCAL), url = `http://127.0.0.1:${listener.port}`;
+  const session = connect(url);
+  try {
+    assert.equal(await (await fetch(url, { method: "POST", body: "x" })).text(), "undefined");
+    assert.equal(await text(session.request({ ":method": "POST" }).end("x")), "true");
+  } finally {
+    session.destroy();
+    await once(session, "close");
+    await listener.stop();
   }
 });
