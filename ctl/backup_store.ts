@@ -15,7 +15,7 @@ import { resolveConfig } from "../node/config/mod.ts";
 import { type BackupManifest, type NamedBackup, S3_URL } from "../protocol/mod.ts";
 import {
   clustersIn,
-  listBackups,
+  listedBackups,
   readListedManifest,
   verifyBackup,
 } from "../storage/backups/mod.ts";
@@ -126,7 +126,9 @@ export class BackupStore implements Disposable {
     const backups: NamedBackup[] = [];
     const problems: string[] = [];
     for (const { formation } of await clustersIn(store, undefined)) {
-      for (const id of await listBackups(store, formation)) {
+      const { ids, gap } = await listedBackups(store, formation);
+      if (gap !== undefined) problems.push(gap.message);
+      for (const id of ids) {
         try {
           const manifest = await readListedManifest(store, formation, id);
           if (manifest !== undefined) backups.push({ id, manifest });

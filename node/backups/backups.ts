@@ -14,14 +14,16 @@ import {
   BackupPruner,
   heldBackups,
   holdBackup,
+  holdKey,
   listBackups,
   manifestKey,
   readManifest,
   releaseBackup,
   timeOfBackup,
   verifyBackup,
+  writeEndMarks,
 } from "../../storage/backups/mod.ts";
-import { ColdError, type Life } from "../../storage/cold/mod.ts";
+import { ColdError, isIncomplete, type Life } from "../../storage/cold/mod.ts";
 import { Operations } from "../operations.ts";
 import { withDeadline } from "../routing/retry.ts";
 import { type BackupKind, type BackupParts, makeBackup, type NewBackup } from "./make_backup.ts";
@@ -48,6 +50,9 @@ export interface BackupUsers {
   readonly backupMs: number;
   readonly retentionMs?: number;
 }
+
+/** Maximum number of holds that a node remembers. A reader that is killed never releases its own. */
+const KNOWN_HOLDS_MAX = 16;
 
 /** How far this node's clock may be ahead of the cold store's clock. */
 const SKEW_MS_MAX = 15 * 60_000;
@@ -92,6 +97,13 @@ export class Backups {
   #lastMs: number | undefined;
   /** Errors of the last automatic backup (`made`) and of the last pruning (`pruned`). */
   #problems: { made?: string | undefined; pruned?: string | undefined } = {};
+  /** Whether the last pruning found that the store's listing is incomplete. */
+  #hasGap = false;
+  #hasEndMarks = false;
+  /** Ids of the backups that this node has made since it last pruned. Listings must have them. */
+  readonly #made = new Set<string>();
+  /** Keys of the latest holds that this node has written. Listings must have them, too. */
+  readonly #holds = new Set<string>();
   #completed = 0;
   #failed = 0;
   #hasLoggedOlder = false;
@@ -151,7 +163,7 @@ export class Backups {
       lastMs: this.#leads ? this.#lastMs : undefined,
       dueMs: this.#leads ? clock.wallMs() + this.#dueMs - clock.monotonicMs() : undefined,
       problem: this.#problems.made ?? this.#problems.pruned,
-      isFailing: this.#leads && this.#problems.made !== undefined,
+      isFailing: this.#leads && (this.#problems.made !== undefined || this.#hasGap),
       completed: this.#completed,
       failed: this.#failed,
     };
@@ -184,7 +196,7 @@ export class Backups {
     const { signal } = this.#task;
     if (store === undefined) return [];
     const found: BackupSummary[] = [];
-    for (const id of await listBackups(store, formation, signal)) {
+    for (const id of await listBackups(store, formation, signal, this.#made)) {
       const manifest = await this.#read(id);
       if (manifest !== undefined) found.push(backupSummary({ id, manifest }));
     }
@@ -201,6 +213,9 @@ export class Backups {
     const { store, setup: { formation } } = this.#options;
     if (store === undefined || !isBackupId(id)) return undefined;
     await holdBackup(store, { formation, id, reader }, this.#task.signal);
+    this.#holds.add(holdKey({ formation, id, reader }));
+    const [oldest = ""] = this.#holds;
+    if (this.#holds.size > KNOWN_HOLDS_MAX) this.#holds.delete(oldest);
     const manifest = await this.#read(id);
     if (manifest === undefined) await this.release(id, reader);
     return manifest;
@@ -216,6 +231,7 @@ export class Backups {
     const { store, setup: { formation } } = this.#options;
     if (store === undefined || !isBackupId(id)) return;
     await releaseBackup(store, { formation, id, reader }, this.#task.signal);
+    this.#holds.delete(holdKey({ formation, id, reader }));
   }
 
   /** Whether any reader has a hold that protects the backup from deletion. @throws ColdError */
@@ -223,7 +239,7 @@ export class Backups {
     const { store, setup: { formation }, clock } = this.#options;
     const nowMs = clock.wallMs() - SKEW_MS_MAX;
     return store !== undefined &&
-      (await heldBackups(store, formation, nowMs, this.#task.signal, false)).has(id);
+      (await heldBackups(store, formation, nowMs, this.#task.signal, false, this.#holds)).has(id);
   }
 
   /**
@@ -288,7 +304,8 @@ export class Backups {
     const isDue = () => this.#leads && nowMs >= Math.max(this.#dueMs, this.#tryMs);
     try {
       // After a failure, check whether an operator has made a backup through another node.
-      if (isDue() || nowMs >= this.#readMs || this.facts().isFailing) await this.#readLast();
+      const hasFailed = this.#leads && this.#problems.made !== undefined;
+      if (isDue() || nowMs >= this.#readMs || hasFailed) await this.#readLast();
       if (!isDue()) return;
       this.#tryMs = nowMs + intervalMs;
       if (await this.#isFirstUser()) await this.#make("automatic");
@@ -369,6 +386,7 @@ export class Backups {
       this.#completed++;
       this.#madeAt(timeOfBackup(made.id));
       const { store, setup: { formation } } = this.#options;
+      if (store !== undefined) this.#made.add(made.id);
       const stat = await store?.stat(manifestKey(formation, made.id), signal);
       await this.#prune(stat?.modifiedMs ?? 0, signal);
       return made;
@@ -387,11 +405,18 @@ export class Backups {
 
   /** Removes old backups. Never throws, because the next backup triggers another attempt. */
   async #prune(nowMs: number, signal: AbortSignal): Promise<void> {
+    const { store, setup: { formation } } = this.#options;
     try {
-      await this.#pruner?.prune(nowMs, signal);
+      if (store !== undefined && !this.#hasEndMarks) await writeEndMarks(store, formation, signal);
+      this.#hasEndMarks = true;
+      const made = Array.from(this.#made, (id) => manifestKey(formation, id));
+      await this.#pruner?.prune(nowMs, signal, [...made, ...this.#holds]);
+      this.#made.clear();
       this.#problems.pruned = undefined;
+      this.#hasGap = false;
     } catch (reason) {
       if (signal.aborted) return;
+      this.#hasGap ||= isIncomplete(reason);
       this.#problems.pruned = `cannot remove old backups: ${messageOf(reason)}`;
       this.#options.log(`${this.#problems.pruned}; will try again after the next backup`, "warn");
     }

@@ -4,13 +4,13 @@ import type { BackupSetup, GroupAccess } from "../../shard/mod.ts";
 import {
   backupIdAt,
   backupsPrefix,
-  listBackups,
+  listedBackups,
   manifestKey,
   readManifest,
   timeOfBackup,
   writeManifest,
 } from "../../storage/backups/mod.ts";
-import { type ColdStore, isLoss, olderFormations } from "../../storage/cold/mod.ts";
+import { type ColdStore, collected, isLoss, olderFormations } from "../../storage/cold/mod.ts";
 import { Round } from "./round.ts";
 import { SavepointLost } from "./savepoints.ts";
 import { SharedFiles, type VerificationTurns } from "./shared_files.ts";
@@ -66,7 +66,8 @@ export async function makeBackup(
   const { clock, setup, store, access: { groupCount } } = parts;
   const { formation, clusterId, version } = setup;
   const beganAt = isoTime(clock.wallMs());
-  const [newest] = store === undefined ? [] : await listBackups(store, formation, signal);
+  // If the listing has a gap, an older backup does as well: it only shares fewer files.
+  const [newest] = store === undefined ? [] : (await listedBackups(store, formation, signal)).ids;
   const last = store === undefined || newest === undefined
     ? undefined
     : await readable(store, formation, newest, signal);
@@ -118,12 +119,13 @@ async function saveGroups(runRound: () => Promise<BackupGroup[]>): Promise<Backu
   }
 }
 
+/** The keys of backups, as far as the store lists them. */
 async function keysIn(
   store: ColdStore,
   formation: string,
   signal: AbortSignal,
 ): Promise<Set<string>> {
-  return new Set(await Array.fromAsync(store.list(backupsPrefix(formation), signal)));
+  return (await collected(store.list(backupsPrefix(formation), signal))).keys;
 }
 
 /** The manifest of the last backup; undefined if it can't be read. */

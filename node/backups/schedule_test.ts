@@ -103,3 +103,16 @@ Deno.test("an operator's request ends once the store is found to fail on this no
   await assert.rejects(clock.until(hanging), /only fails on this node; ask another/);
   await assert.rejects(first.unlessImpaired(() => assert.fail("it has run")), /ask another/);
 });
+
+Deno.test("backups go on while listings end early, but count as failing and none is removed", async () => {
+  using nodes = givenNodes();
+  nodes.bucket.faults.listedMax = 1;
+  await nodes.clock.run(22 * MINUTE);
+  assert.equal(nodes.facts()?.isFailing, true);
+  assert.match(nodes.facts()?.problem ?? "", /^cannot remove old backups: .*listing is incomplete/);
+  nodes.bucket.heal();
+  assert.equal((await nodes.ids()).length, 5);
+  await nodes.clock.run(5 * MINUTE);
+  assert.deepEqual([nodes.facts()?.isFailing, nodes.facts()?.problem], [false, undefined]);
+  assert.equal((await nodes.ids()).length, 3);
+});

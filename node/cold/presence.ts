@@ -1,10 +1,12 @@
 import { BackgroundTask, backoffMs, type Clock, logFailure, type LogLine } from "../../io/mod.ts";
+import { writeEndMarks } from "../../storage/backups/mod.ts";
 import {
   beginLife,
   type ColdStore,
   continueLife,
   deleteHeartbeat,
   forgetLife,
+  isIncomplete,
   type Life,
   LIVES_TIMING,
   type LivesTiming,
@@ -76,6 +78,10 @@ export class Presence {
   #past: readonly string[];
   /** Ids of the cluster lives that this process belonged to before it switched to another. */
   readonly #left = new Set<string>();
+  /** The lives as they were last read. */
+  #lives: readonly Life[] = [];
+  /** The life in which this process last wrote its heartbeat. */
+  #life: string | undefined;
 
   constructor(options: PresenceOptions, past: readonly string[]) {
     this.#options = options;
@@ -91,7 +97,7 @@ export class Presence {
    */
   async announce(signal?: AbortSignal, mayBegin = true): Promise<boolean> {
     const { store, formation, process } = this.#options;
-    const lives = await readLives(store, formation, signal);
+    const lives = await this.#readLives(signal);
     const peers = this.#options.peers();
     const isIn = ({ processes }: Life, ids: readonly string[]) =>
       ids.some((id) => processes.has(id));
@@ -99,9 +105,12 @@ export class Presence {
     const found = lives.find((life) => isIn(life, [process, ...peers]));
     if (found === undefined && !mayBegin) return false;
     const life = found?.id ?? process;
+    // Garbage collection begins once it finds the heartbeat, and relies on these marks.
+    if (this.#life === undefined) await writeEndMarks(store, formation, signal);
     await this.#join(life, lives, signal);
     if (found === undefined) await beginLife(store, formation, life, signal);
     await writeHeartbeat(store, formation, life, process, signal);
+    this.#life = life;
     if (mine !== undefined && mine !== found) {
       // This process has switched to another life. If it began the old life, remove that entirely,
       // because the processes that joined it will switch, too.
@@ -138,6 +147,19 @@ export class Presence {
     const lives = await readLives(store, formation);
     const mine = lives.find(({ processes }) => processes.has(process));
     if (mine !== undefined) await deleteHeartbeat(store, formation, mine.id, process);
+  }
+
+  /** Reads the lives. If their listing is incomplete, still shows clones that this process runs. */
+  async #readLives(signal: AbortSignal | undefined): Promise<readonly Life[]> {
+    const { store, formation, process } = this.#options;
+    try {
+      return this.#lives = await readLives(store, formation, signal, this.#lives);
+    } catch (reason) {
+      if (isIncomplete(reason) && this.#life !== undefined) {
+        await writeHeartbeat(store, formation, this.#life, process, signal);
+      }
+      throw reason;
+    }
   }
 
   /** @param shown called once the node's startup no longer has to wait for an announcement */

@@ -94,7 +94,7 @@ export const HEALTH_CODES = {
   },
   backups_failing: {
     severity: "ticket",
-    meaning: "The latest automatic backup failed.",
+    meaning: "The latest automatic backup failed, or the store's listing is incomplete.",
   },
   unknown: {
     severity: "page",

@@ -51,12 +51,12 @@ export function failingRequests(nodes: readonly NodeState[]): Health | undefined
   return say("requests_failing", sentence, ids);
 }
 
-/** Reports that the latest automatic backup has failed. Returns undefined otherwise. */
+/** Reports that the latest automatic backup has failed, or has found a listing incomplete. */
 export function failingBackups(nodes: readonly NodeState[]): Health | undefined {
   const ids = nodes.filter(({ metrics }) => metrics?.backups?.failing).map(({ id }) => id);
   if (ids.length === 0) return undefined;
-  const sentence = `The latest backup failed on ${named(ids)}. Check cold storage and that ` +
-    "node's log. This clears with the next successful backup.";
+  const sentence = `The latest backup failed on ${named(ids)}, or the store's listing is ` +
+    "incomplete. Check cold storage and that node's log. This clears with the next successful backup.";
   return say("backups_failing", sentence, ids);
 }
 

@@ -9,6 +9,7 @@ import type { Group } from "../../group/mod.ts";
 import {
   type ColdMove,
   type ColdStore,
+  collected,
   endRecovering,
   groupPrefix,
   objectKey,
@@ -156,9 +157,9 @@ async function copyMissing(
 ): Promise<void> {
   const { store, setup: { formation } } = tier;
   const needed = [...group.state.cold.objects.all()].map((object) => ({ ...object }));
-  const keys = new Set<string>();
   const prefix = groupPrefix({ formation, group: group.id });
-  for await (const key of present.list(prefix, signal)) keys.add(key);
+  // An object that an incomplete listing lacks is only copied again.
+  const { keys } = await collected(present.list(prefix, signal));
   let failure: unknown;
   for (const { number, term, length } of needed) {
     const object = tier.object(group.id, { number, term, length });

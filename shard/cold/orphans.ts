@@ -23,9 +23,12 @@ import type { Group } from "../../group/mod.ts";
 import {
   type ColdObjectName,
   groupPrefix,
+  incompleteListing,
+  objectKey,
   objectNameOf,
   unlessAborted,
 } from "../../storage/cold/mod.ts";
+import type { ObjectView } from "../../stream/mod.ts";
 import { TimeSlices } from "../time_slices.ts";
 import { GroupJob } from "./jobs.ts";
 import { leadsNow, proposed } from "./new_object.ts";
@@ -80,7 +83,9 @@ export class Orphans extends GroupJob {
     const unknown: ColdObjectName[] = [];
     let names: ColdObjectName[] = [];
     const prefix = groupPrefix({ formation: setup.formation, group: group.id });
+    let unlisted = store.isShared ? await this.#lastKey(group, signal) : undefined;
     for await (const key of store.list(prefix, signal)) {
+      if (key === unlisted) unlisted = undefined;
       const name = this.#nameOf(key, group);
       if (name !== undefined) names.push(name);
       if (slices.isOver) await slices.yieldToEventLoop();
@@ -88,8 +93,28 @@ export class Orphans extends GroupJob {
       await this.#deleteOrphans(group, names, unknown, signal);
       names = [];
     }
+    // No deletion here relies on the listing being complete. But orphans that it lacks stay for
+    // ever, perhaps with data that has to be erased, so the operator must know.
+    if (unlisted !== undefined && await this.#exists(unlisted, signal)) {
+      throw incompleteListing(store.name, prefix, `it lacks ${unlisted}`);
+    }
     await this.#deleteOrphans(group, names, unknown, signal);
     await this.#condemn(group, this.#remember(group, unknown), signal);
+  }
+
+  /** Returns the last key among a group's referenced objects, if it is in the store now. */
+  async #lastKey(group: Group, signal: AbortSignal): Promise<string | undefined> {
+    let last: ObjectView | undefined;
+    for (const object of group.state.cold.objects.all()) {
+      if (object.references > 0 && object.number > (last?.number ?? 0)) last = object;
+    }
+    const key = last && objectKey(this.#parts.tier.object(group.id, last));
+    return key !== undefined && await this.#exists(key, signal) ? key : undefined;
+  }
+
+  /** Whether the cluster's own folder has an object. A recovered one may still be in an older one. */
+  async #exists(key: string, signal: AbortSignal): Promise<boolean> {
+    return await this.#parts.tier.probed.stat(key, signal) !== undefined;
   }
 
   /** Parses a store key into an object name. Undefined if it isn't an object of this group. */

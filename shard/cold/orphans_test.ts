@@ -116,3 +116,16 @@ Deno.test("Orphans of a follower deletes condemned ones from its own store, and 
     assert.deepEqual(await keysOf(all), isShared ? ["4-1", "5-1"] : ["5-1"]);
   }
 });
+
+Deno.test("Orphans reports a listing that lacks an object of the group", async () => {
+  const all = await ColdGroup.open({ isShared: true });
+  await all.append("demo/a", "bytes");
+  await all.flush();
+  all.store.list = async function* () {};
+  const orphans = new Orphans(all.parts);
+  await all.poll(orphans);
+  await all.wait(MINUTE);
+  await all.poll(orphans);
+  assert.match(orphans.problem ?? "", /listing is incomplete: it lacks .*\.object/);
+  await orphans.stop();
+});

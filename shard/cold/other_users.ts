@@ -8,6 +8,7 @@ import {
   ColdStoreWrapper,
   forgetLife,
   hasObjectsOf,
+  isIncomplete,
   type Life,
   LIVES_TIMING,
   type LivesTiming,
@@ -43,6 +44,9 @@ export class OtherUsers {
   readonly #clock: Clock;
   readonly #timing: LivesTiming;
   #users: ObjectUsers | undefined;
+  #lives: readonly Life[] = [];
+  /** Set while a listing is incomplete, so that clones or backups may be unknown. */
+  #gap: ColdError | undefined;
   #backups: ReadonlyMap<string, StoredBackup> = new Map();
   /**
    * When `#users` were read, by both clocks, because one of them can stop while a machine sleeps.
@@ -83,7 +87,8 @@ export class OtherUsers {
   }
 
   /**
-   * Reads which clusters and backups use the store, unless the cached list is still fresh.
+   * Reads which clusters and backups use the store, unless the cached list is still fresh. An
+   * incomplete listing of backups only stops deletions, so that new backups can still be made.
    *
    * @param anew whether to read the list even if it is fresh
    */
@@ -92,10 +97,18 @@ export class OtherUsers {
     // Refresh much more often while the store doesn't show this process's life yet. Also refresh
     // more often while it shows other lives, which may be processes of this same cluster.
     const refreshes = this.life === undefined ? 100 : this.others.length > 0 ? 10 : 1;
-    if (!anew && this.#isFresh(showMs / refreshes)) return;
+    if (!anew && this.#isFresh(showMs / (this.#gap === undefined ? refreshes : 10))) return;
     const asked = { monotonicMs: this.#clock.monotonicMs(), wallMs: this.#clock.wallMs() };
-    const lives = await readLives(this.#store, this.#formation, signal);
-    this.#backups = await storedBackups(this.#store, this.#formation, this.#backups, signal);
+    let lives: readonly Life[] | undefined;
+    try {
+      lives = this.#lives = await readLives(this.#store, this.#formation, signal, this.#lives);
+      this.#backups = await storedBackups(this.#store, this.#formation, this.#backups, signal);
+      this.#gap = undefined;
+    } catch (reason) {
+      if (!isIncomplete(reason)) throw reason;
+      this.#gap = reason;
+      if (lives === undefined) throw reason;
+    }
     const { process, past } = this.#own;
     this.#users = new ObjectUsers(lives, process, past, this.#timing, [...this.#backups.values()]);
     this.#asked = asked;
@@ -166,6 +179,7 @@ export class OtherUsers {
       if (found === undefined) return true;
       this.#modifiedMs.set(key, found.modifiedMs ?? Infinity);
     }
+    if (this.#gap !== undefined) throw this.#gap;
     if (!this.#isFresh(2 * this.#timing.showMs) || this.mustStay(object)) return false;
     this.#modifiedMs.delete(key);
     return true;

@@ -1,7 +1,7 @@
 import { createHash } from "node:crypto";
 import { type Clock, pause } from "../../io/mod.ts";
 import type { BackupFile, BackupGroup, BackupManifest } from "../../protocol/mod.ts";
-import { ColdError, type ColdStore, isLoss } from "../cold/mod.ts";
+import { checkedListing, ColdError, type ColdStore, isLoss } from "../cold/mod.ts";
 import { backupIdOf, backupsPrefix, filesOf, manifestKey } from "./keys.ts";
 import { decodeManifest, encodeManifest } from "./manifest.ts";
 
@@ -17,18 +17,44 @@ export interface ReadFileOptions {
   readonly clock?: Clock;
 }
 
-/** Ids of a formation's backups, the newest first. @throws ColdError */
+/** The backups that a store has listed. */
+export interface ListedBackups {
+  /** The newest first. */
+  readonly ids: string[];
+  /** An error of the kind `incomplete`, if there may be more backups. */
+  readonly gap: ColdError | undefined;
+}
+
+/**
+ * Lists a formation's backups as far as the store allows.
+ *
+ * @param known ids of backups that may still exist, against which the listing is checked
+ * @throws ColdError
+ */
+export async function listedBackups(
+  store: ColdStore,
+  formation: string,
+  signal?: AbortSignal,
+  known: Iterable<string> = [],
+): Promise<ListedBackups> {
+  const { keys, gap } = await checkedListing(store, backupsPrefix(formation), {
+    known: Array.from(known, (id) => manifestKey(formation, id)),
+    isShallow: true,
+    signal,
+  });
+  return { ids: [...keys].flatMap((key) => backupIdOf(key) ?? []).sort().reverse(), gap };
+}
+
+/** Ids of all of a formation's backups, the newest first. @throws ColdError, also `incomplete` */
 export async function listBackups(
   store: ColdStore,
   formation: string,
   signal?: AbortSignal,
+  known?: Iterable<string>,
 ): Promise<string[]> {
-  const ids: string[] = [];
-  for await (const key of store.list(backupsPrefix(formation), signal)) {
-    const id = backupIdOf(key);
-    if (id !== undefined) ids.push(id);
-  }
-  return ids.sort().reverse();
+  const { ids, gap } = await listedBackups(store, formation, signal, known);
+  if (gap !== undefined) throw gap;
+  return ids;
 }
 
 /**

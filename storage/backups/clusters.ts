@@ -1,5 +1,5 @@
 import { type ColdStore, formationsOf, isLoss } from "../cold/mod.ts";
-import { listBackups, readManifest } from "./backups.ts";
+import { listedBackups, readManifest } from "./backups.ts";
 
 /** Number of formations that are checked at the same time. */
 const FORMATIONS_AT_ONCE = 8;
@@ -32,7 +32,8 @@ export async function clustersIn(
   const found: StoredCluster[] = [];
   const worker = async () => {
     for (const formation of left) {
-      const [newest] = await listBackups(store, formation, signal);
+      // A gap only affects the order, and mustn't prevent the recovery from a named backup.
+      const { ids: [newest] } = await listedBackups(store, formation, signal);
       const isWanted = known.has(formation) || newest !== undefined &&
           (clusterId === undefined ||
             await nameIn(store, formation, newest, signal) === clusterId);

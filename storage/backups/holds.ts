@@ -11,8 +11,8 @@
 
 import { BACKUP_HOLD_MS, RESTORE_HOLD_MS } from "../../protocol/mod.ts";
 import { checkedKey } from "../cold/keys.ts";
-import type { ColdStore } from "../cold/mod.ts";
-import { backupsPrefix } from "./keys.ts";
+import { type ColdStore, completeListing } from "../cold/mod.ts";
+import { holdsPrefix } from "./keys.ts";
 
 const HOLD = /\/([^/]+)-(restore)?[0-9a-f]+\.hold$/;
 
@@ -39,6 +39,7 @@ export function releaseBackup(store: ColdStore, hold: Hold, signal?: AbortSignal
  * Returns the ids of the backups that have a hold. Deletes expired holds.
  *
  * @param nowMs the time by the store's clock, or earlier
+ * @param known keys of holds that may still exist, against which the store's listing is checked
  * @throws ColdError
  */
 export async function heldBackups(
@@ -47,9 +48,10 @@ export async function heldBackups(
   nowMs: number,
   signal?: AbortSignal,
   withRestores: boolean = true,
+  known: Iterable<string> = [],
 ): Promise<Set<string>> {
   const held = new Set<string>();
-  for await (const key of store.list(holdsPrefix(formation), signal)) {
+  for (const key of await completeListing(store, holdsPrefix(formation), { known, signal })) {
     const [, id, isRestore] = HOLD.exec(key) ?? [];
     const stat = await store.stat(key, signal);
     if (id === undefined || stat === undefined) continue;
@@ -60,10 +62,7 @@ export async function heldBackups(
   return held;
 }
 
-function holdsPrefix(formation: string): string {
-  return `${backupsPrefix(formation)}holds/`;
-}
-
-function holdKey({ formation, id, reader }: Hold): string {
+/** Key of a hold. */
+export function holdKey({ formation, id, reader }: Hold): string {
   return checkedKey(`${holdsPrefix(formation)}${id}-${reader}.hold`);
 }

@@ -48,6 +48,11 @@ export function backupsPrefix(formation: string): string {
   return `${formationPrefix(formation)}backups/`;
 }
 
+/** Prefix of the holds on a formation's backups. */
+export function holdsPrefix(formation: string): string {
+  return `${backupsPrefix(formation)}holds/`;
+}
+
 /** Id of a backup that is written at this time, in ms since the Unix epoch. */
 export function backupIdAt(ms: number): string {
   return new Date(ms).toISOString().toLowerCase().replace(/[:.]/g, "-");

@@ -22,6 +22,7 @@ export { clustersIn, dateOfBackup, type StoredCluster, timeOfBackup } from "./cl
 export {
   damageIn,
   listBackups,
+  listedBackups,
   readFile,
   readListedManifest,
   readManifest,
@@ -39,7 +40,8 @@ export {
   statePartKey,
   statePartOf,
 } from "./keys.ts";
-export { heldBackups, holdBackup, releaseBackup } from "./holds.ts";
+export { writeEndMarks } from "./end_marks.ts";
+export { heldBackups, holdBackup, holdKey, releaseBackup } from "./holds.ts";
 export { intactBackups } from "./intact.ts";
 export { decodeManifest, encodeManifest } from "./manifest.ts";
 export { BackupPruner } from "./prune.ts";

@@ -1,8 +1,15 @@
 import { BACKUP_HOLD_MS, type BackupManifest } from "../../protocol/mod.ts";
-import type { ColdStore } from "../cold/mod.ts";
-import { readListedManifest } from "./backups.ts";
+import { type ColdStore, completeListing } from "../cold/mod.ts";
+import { listBackups, readListedManifest } from "./backups.ts";
 import { heldBackups } from "./holds.ts";
-import { backupIdOf, backupsPrefix, manifestKey, statePartOf, tablePartOf } from "./keys.ts";
+import {
+  backupIdOf,
+  backupsPrefix,
+  holdsPrefix,
+  manifestKey,
+  statePartOf,
+  tablePartOf,
+} from "./keys.ts";
 import { type AutomaticBackup, replacedOf } from "./retention.ts";
 
 /** Maximum number of requests to the store at the same time. */
@@ -38,13 +45,21 @@ export class BackupPruner {
    * Removes old backups.
    *
    * @param nowMs the time by the store's clock, or earlier
-   * @throws ColdError, also if a manifest is unreadable, because its files are then unknown
+   * @param known keys of manifests and holds that may still exist, against which listings are checked
+   * @throws ColdError, also if a manifest is unreadable or a listing is incomplete, because the
+   * files that backups need are then unknown
    */
-  async prune(nowMs: number, signal?: AbortSignal): Promise<void> {
-    const store = this.#store;
+  async prune(nowMs: number, signal?: AbortSignal, known: readonly string[] = []): Promise<void> {
+    const store = this.#store, formation = this.#formation;
+    // The shallow listing is short, and so shows manifests that a store drops between two pages.
+    const expected = [...this.#manifests.keys(), ...await listBackups(store, formation, signal)];
+    const keys = await completeListing(store, backupsPrefix(formation), {
+      known: [...known, ...expected.map((id) => manifestKey(formation, id))],
+      signal,
+    });
     const ids: string[] = [];
     const states: string[] = [];
-    for await (const key of store.list(backupsPrefix(this.#formation), signal)) {
+    for (const key of keys) {
       const id = backupIdOf(key);
       if (id !== undefined) ids.push(id);
       else if (statePartOf(key) ?? tablePartOf(key)) states.push(key);
@@ -59,7 +74,8 @@ export class BackupPruner {
     const abandoned = await this.#abandoned(manifests, nowMs, signal);
     // A reader can protect a backup from deletion (hold it) at any time, so check for that as late
     // as possible.
-    const held = await heldBackups(store, this.#formation, nowMs, signal);
+    const holds = keys.filter((key) => key.startsWith(holdsPrefix(formation)));
+    const held = await heldBackups(store, formation, nowMs, signal, true, holds);
     for (const id of [...replaced, ...abandoned]) {
       if (held.has(id)) continue;
       // mark: an old backup is deleted

@@ -17,7 +17,7 @@ export async function storedBackups(
   signal?: AbortSignal,
 ): Promise<Map<string, StoredBackup>> {
   const found = new Map<string, StoredBackup>();
-  for (const id of await listBackups(store, formation, signal)) {
+  for (const id of await listBackups(store, formation, signal, known.keys())) {
     const backup = known.get(id) ?? await storedBackup(store, formation, id, signal);
     if (backup !== undefined) found.set(id, backup);
   }

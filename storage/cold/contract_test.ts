@@ -17,8 +17,10 @@ import {
   type ColdObject,
   ColdReader,
   type ColdStore,
+  completeListing,
   FsColdStore,
   groupPrefix,
+  markEnd,
   MemoryColdStore,
   objectKey,
   plainBytes,
@@ -273,6 +275,14 @@ storeTest(
     }
   },
 );
+
+storeTest("a shallow listing has the keys of a folder, and its end mark", async (store) => {
+  const prefix = `${FORMATION}/`, keys = [`${prefix}a.json`, `${prefix}z.json`];
+  for (const key of [KEY, ...keys]) await store.put(key, 0, []);
+  await markEnd(store, prefix);
+  const listed = await completeListing(store, prefix, { isShallow: true });
+  assert.deepEqual(listed.sort(), store.listShallow ? keys : [KEY, ...keys]);
+});
 
 storeTest("ranges of objects are read at the borders of blocks", async (store) => {
   const P = BLOCK_PAYLOAD_BYTES;

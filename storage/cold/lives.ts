@@ -22,6 +22,7 @@
  */
 
 import { checkedKey, formationPrefix } from "./keys.ts";
+import { completeListing } from "./listing.ts";
 import type { ColdStore } from "./store.ts";
 
 /** Intervals and timeouts for tracking lives. */
@@ -106,18 +107,27 @@ export interface Unused {
   readonly lost?: { readonly group: number; readonly stampMs: number } | undefined;
 }
 
-/** Reads all lives in the store, oldest first. @throws ColdError */
+/**
+ * Reads all lives in the store, oldest first.
+ *
+ * @param earlier an earlier result, against which the store's listing is checked
+ * @throws ColdError
+ */
 export async function readLives(
   store: ColdStore,
   formation: string,
   signal?: AbortSignal,
+  earlier: readonly Life[] = [],
 ): Promise<Life[]> {
   const found = new Map<string, {
     beganMs: number;
     readonly processes: Map<string, number>;
     readonly next: Map<string, number>;
   }>();
-  const keys = await Array.fromAsync(store.list(livesPrefix(formation), signal));
+  const known = earlier.flatMap(({ id, processes }) =>
+    Array.from(processes.keys(), (process) => seenKey(formation, id, process))
+  );
+  const keys = await completeListing(store, livesPrefix(formation), { known, signal });
   const stats = await Promise.all(keys.map((key) => store.stat(key, signal)));
   for (const [at, key] of keys.entries()) {
     const [, id = "", process] = SEEN.exec(key) ?? BEGAN.exec(key) ?? [];
@@ -194,7 +204,7 @@ export async function forgetLife(
   life: string,
   signal?: AbortSignal,
 ): Promise<void> {
-  for await (const key of store.list(livesPrefix(formation), signal)) {
+  for (const key of await completeListing(store, livesPrefix(formation), { signal })) {
     const [, id] = SEEN.exec(key) ?? BEGAN.exec(key) ?? NEXT.exec(key) ?? [];
     if (id === life) await store.delete(key, signal);
   }
@@ -329,7 +339,8 @@ export class ObjectUsers {
   }
 }
 
-function livesPrefix(formation: string): string {
+/** Prefix of the keys of a formation's lives. */
+export function livesPrefix(formation: string): string {
   return `${formationPrefix(formation)}lives/`;
 }
 

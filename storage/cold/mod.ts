@@ -48,6 +48,13 @@ export {
 } from "./keys.ts";
 export { type ColdObject, decodeHeader, HEADER_BYTES, ObjectLayout, plainBytes } from "./layout.ts";
 export {
+  checkedListing,
+  collected,
+  completeListing,
+  incompleteListing,
+  markEnd,
+} from "./listing.ts";
+export {
   beginLife,
   continueLife,
   deleteHeartbeat,
@@ -88,6 +95,7 @@ export {
   type ColdErrorOptions,
   type ColdStore,
   ColdStoreWrapper,
+  isIncomplete,
   isLoss,
   type ObjectStat,
   sizesOf,

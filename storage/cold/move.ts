@@ -17,6 +17,7 @@
  */
 
 import { formationPrefix } from "./keys.ts";
+import { completeListing } from "./listing.ts";
 import { markKey } from "./marker.ts";
 import { type ByteParts, ColdError, type ColdStore, ColdStoreWrapper } from "./store.ts";
 
@@ -60,7 +61,10 @@ export class ColdMove {
   /** The groups that have all their objects in the target. */
   async groupsDone(signal: AbortSignal): Promise<Set<number>> {
     const groups = new Set<number>();
-    for await (const key of this.target.list(`${formationPrefix(this.#formation)}move/`, signal)) {
+    const prefix = `${formationPrefix(this.#formation)}move/`;
+    // `begun.json` sorts last. A group that isn't listed couldn't be forgotten, and would stay done.
+    const known = [this.#key("begun")];
+    for (const key of await completeListing(this.target, prefix, { known, signal })) {
       const [, group] = GROUP_FILE.exec(key) ?? [];
       if (group !== undefined) groups.add(Number(group));
     }

@@ -15,6 +15,7 @@ import { createHash } from "node:crypto";
 import { type Clock, pause } from "../../io/mod.ts";
 import { isFolderName, isStoreKey } from "../../protocol/mod.ts";
 import { checkedKey, checkedPrefix } from "./keys.ts";
+import { incompleteListing } from "./listing.ts";
 import {
   type AskOptions,
   isBare,
@@ -147,9 +148,21 @@ export class S3ColdStore implements ColdStore {
     for await (const [key] of this.listSizes(prefix, signal)) yield key;
   }
 
-  async *listSizes(prefix: string, signal?: AbortSignal): AsyncGenerator<[string, number]> {
+  listSizes(prefix: string, signal?: AbortSignal): AsyncGenerator<[string, number]> {
+    return this.#objects(prefix, undefined, signal);
+  }
+
+  async *listShallow(prefix: string, signal?: AbortSignal): AsyncGenerator<string> {
+    for await (const [key] of this.#objects(prefix, "/", signal)) yield key;
+  }
+
+  async *#objects(
+    prefix: string,
+    Delimiter: string | undefined,
+    signal: AbortSignal | undefined,
+  ): AsyncGenerator<[string, number]> {
     const Prefix = this.options.root + checkedPrefix(prefix);
-    for await (const page of this.#pages(prefix, { Prefix }, signal)) {
+    for await (const page of this.#pages(prefix, { Prefix, Delimiter }, signal)) {
       for (const { Key = "", Size = 0 } of page.Contents ?? []) {
         signal?.throwIfAborted();
         const key = Key.slice(this.options.root.length);
@@ -179,7 +192,7 @@ export class S3ColdStore implements ColdStore {
     signal: AbortSignal | undefined,
   ): AsyncGenerator<ListObjectsV2CommandOutput> {
     let ContinuationToken: string | undefined;
-    do {
+    for (;;) {
       const input = { ...asked, ContinuationToken };
       const page = await this.options.requests.ask(
         key,
@@ -187,8 +200,13 @@ export class S3ColdStore implements ColdStore {
         (abortSignal) => this.#page(key, input, abortSignal),
       );
       yield page;
-      ContinuationToken = page.IsTruncated ? page.NextContinuationToken : undefined;
-    } while (ContinuationToken !== undefined);
+      if (!page.IsTruncated) return;
+      const next = page.NextContinuationToken;
+      if (!next || next === ContinuationToken) {
+        throw incompleteListing(this.name, key, "a truncated page has no new continuation token");
+      }
+      ContinuationToken = next;
+    }
   }
 
   async #page(

@@ -636,3 +636,18 @@ Deno.test({
     await server.stop();
   },
 });
+
+Deno.test("S3 store fails a listing that is truncated without a new token", async () => {
+  const tokens = [
+    "",
+    "<NextContinuationToken/>",
+    "<NextContinuationToken>a</NextContinuationToken>",
+  ];
+  for (const token of tokens) {
+    const page = `<ListBucketResult><IsTruncated>true</IsTruncated>${token}</ListBucketResult>`;
+    await withAnswers(() => new Response(page), async (store) => {
+      await failsWith("incomplete", Array.fromAsync(store.list("f/")));
+      await failsWith("incomplete", Array.fromAsync(store.folders()));
+    });
+  }
+});

@@ -62,9 +62,10 @@ export interface ColdStore {
   delete(key: string, signal?: AbortSignal): Promise<void>;
   /**
    * Returns all keys that begin with `prefix`, in any order. An object that exists throughout the
-   * listing is returned exactly once.
+   * listing is returned exactly once. Not all stores keep this promise, so use `listing.ts` before
+   * you act on a key not being listed.
    *
-   * @throws ColdError `denied`, `no_bucket`, `unavailable`
+   * @throws ColdError `denied`, `no_bucket`, `unavailable`, `incomplete`
    */
   list(prefix: string, signal?: AbortSignal): AsyncIterable<string>;
   /**
@@ -72,6 +73,10 @@ export interface ColdStore {
    * than a `stat` for each. Use {@linkcode sizesOf}.
    */
   listSizes?(prefix: string, signal?: AbortSignal): AsyncIterable<[string, number]> | undefined;
+  /**
+   * Like {@linkcode ColdStore.list}, without the keys in subfolders. Undefined unless that is cheaper.
+   */
+  listShallow?(prefix: string, signal?: AbortSignal): AsyncIterable<string> | undefined;
   /**
    * Returns the first segments of all keys, without duplicates, in any order.
    *
@@ -128,9 +133,14 @@ export async function sizesOf(
 ): Promise<Map<string, number>> {
   const sizes = new Map<string, number>();
   const listing = keys.size > STATS_PER_PAGE ? store.listSizes?.(prefix, signal) : undefined;
-  for await (const [key, size] of listing ?? []) if (keys.has(key)) sizes.set(key, size);
-  if (listing !== undefined) return sizes;
+  try {
+    for await (const [key, size] of listing ?? []) if (keys.has(key)) sizes.set(key, size);
+    if (listing !== undefined) return sizes;
+  } catch (reason) {
+    if (!isIncomplete(reason)) throw reason;
+  }
   for (const key of keys) {
+    if (sizes.has(key)) continue;
     const stat = await store.stat(key, signal);
     if (stat !== undefined) sizes.set(key, stat.size);
   }
@@ -173,6 +183,7 @@ export async function within<T>(
  * | `unavailable` | the store is unreachable, too slow or overloaded, or the connection broke | yes |
  * | `full` | there is no room | yes, when there is some |
  * | `corrupt` | the object is damaged, too short, or another one | on another node |
+ * | `incomplete` | a listing lacks keys | after the store was repaired |
  */
 export type ColdErrorKind =
   | "not_found"
@@ -181,7 +192,8 @@ export type ColdErrorKind =
   | "foreign"
   | "unavailable"
   | "full"
-  | "corrupt";
+  | "corrupt"
+  | "incomplete";
 
 export interface ColdErrorOptions {
   /** The original error. */
@@ -228,6 +240,11 @@ export class ColdError extends Error {
 /** Whether an error says that an object is missing or damaged, and not just out of reach. */
 export function isLoss(reason: unknown): reason is ColdError {
   return reason instanceof ColdError && (reason.kind === "not_found" || reason.kind === "corrupt");
+}
+
+/** Whether an error says that a listing lacks keys. */
+export function isIncomplete(reason: unknown): reason is ColdError {
+  return reason instanceof ColdError && reason.kind === "incomplete";
 }
 
 /** Returns the first segments of keys, without duplicates. */
@@ -294,6 +311,10 @@ export class ColdStoreWrapper implements ColdStore {
 
   listSizes(prefix: string, signal?: AbortSignal): AsyncIterable<[string, number]> | undefined {
     return this.inner.listSizes?.(prefix, signal);
+  }
+
+  listShallow(prefix: string, signal?: AbortSignal): AsyncIterable<string> | undefined {
+    return this.inner.listShallow?.(prefix, signal);
   }
 
   folders(signal?: AbortSignal): AsyncIterable<string> {

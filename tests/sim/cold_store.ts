@@ -26,6 +26,9 @@ const TIMEOUT_MS = 30_000;
 const REPEAT_MS_MAX = 10_000;
 /** Keys per page of a listing. There are few, so that a lot happens between two pages. */
 const PAGE_KEYS_MAX = 4;
+/** Maximum length of a period with short listings, and the most keys that they have. */
+const CUT_MS_MAX = 3_000;
+const CUT_KEYS_MAX = 12;
 
 /** The name of the bucket that a plan with a shared store uses. */
 export const BUCKET_NAME = "simulated";
@@ -37,16 +40,18 @@ export interface ColdLook {
   deleted(key: string): void;
 }
 
-/** What S3 does even while it is healthy. */
+/** What stores do even while they seem healthy. */
 export interface BucketNoise {
   /** Probability that a request gets `503 SlowDown`. */
   readonly throttles: number;
   /** Probability that a request is slow, and also that its response is. */
   readonly drags: number;
+  /** Probability that a listing begins a period in which all silently end after a few keys. */
+  readonly cuts?: number;
 }
 
 /** The noise of ordinary seeds. */
-export const USUAL_NOISE: BucketNoise = { throttles: 0.05, drags: 0.005 };
+export const USUAL_NOISE: BucketNoise = { throttles: 0.05, drags: 0.005, cuts: 0.01 };
 
 /** The current problems of a {@linkcode SimBucket}. */
 export interface BucketFaults {
@@ -57,6 +62,8 @@ export interface BucketFaults {
   fails: number;
   failsLate: number;
   drags: number;
+  /** After how many keys and folders a listing ends, without an error. */
+  listedMax: number;
   /** Nodes that can't reach the store. */
   readonly cutOff: Set<number>;
   /** Nodes whose requests get no response until they time out. */
@@ -116,6 +123,7 @@ export class SimBucket {
     fails: 0,
     failsLate: 0,
     drags: 0,
+    listedMax: Infinity,
     cutOff: new Set(),
     silent: new Set(),
     readOnly: new Set(),
@@ -127,6 +135,8 @@ export class SimBucket {
   requests = 0;
   /** Number of uploads that `readOnly` has denied. */
   denied = 0;
+  /** The latest period with short listings that the noise has caused. */
+  #cut = { untilMs: -Infinity, listedMax: Infinity };
   readonly #objects = new Map<
     string,
     { readonly bytes: Uint8Array; readonly modifiedMs: number }
@@ -163,8 +173,21 @@ export class SimBucket {
     const { faults } = this;
     faults.isDown = faults.isFull = false;
     faults.fails = faults.failsLate = faults.drags = 0;
+    faults.listedMax = Infinity;
     for (const nodes of [faults.cutOff, faults.silent, faults.readOnly]) nodes.clear();
     faults.slowLinks.clear();
+  }
+
+  /** Returns after how many entries a new listing ends. Only for {@linkcode SimBucketStore}. */
+  listedMax(): number {
+    const { clock, random } = this.options, nowMs = clock.monotonicMs(), cuts = this.noise?.cuts;
+    if (!cuts) return this.faults.listedMax;
+    if (nowMs >= this.#cut.untilMs && random.chance(cuts)) {
+      const untilMs = nowMs + random.next() * CUT_MS_MAX;
+      this.#cut = { untilMs, listedMax: 1 + random.below(CUT_KEYS_MAX) };
+    }
+    const listedMax = nowMs < this.#cut.untilMs ? this.#cut.listedMax : Infinity;
+    return Math.min(listedMax, this.faults.listedMax);
   }
 
   /** Stores an object. Only for {@linkcode SimBucketStore}. */
@@ -311,13 +334,32 @@ class SimBucketStore implements ColdStore {
     await this.#request(key, signal, () => this.bucket.delete(key));
   }
 
-  async *list(prefix: string, signal?: AbortSignal): AsyncGenerator<string> {
+  list(prefix: string, signal?: AbortSignal): AsyncGenerator<string> {
+    return this.#entries(prefix, signal, (key) => key);
+  }
+
+  async *listShallow(prefix: string, signal?: AbortSignal): AsyncGenerator<string> {
+    const entryOf = (key: string) => key.slice(0, key.indexOf("/", prefix.length) + 1 || undefined);
+    for await (const entry of this.#entries(prefix, signal, entryOf)) {
+      if (!entry.endsWith("/")) yield entry;
+    }
+  }
+
+  /** @param entryOf returns what a listing has for a key: the key itself, or its folder */
+  async *#entries(
+    prefix: string,
+    signal: AbortSignal | undefined,
+    entryOf: (key: string) => string,
+  ): AsyncGenerator<string> {
     checkedPrefix(prefix);
+    let left = this.bucket.listedMax();
     for (let after = "";;) {
       const page = await this.#request(prefix, signal, () => {
-        const behind = this.bucket.keys().filter((key) => key.startsWith(prefix) && key > after);
-        return behind.slice(0, PAGE_KEYS_MAX);
+        const entries = this.bucket.keys().filter((key) => key.startsWith(prefix)).map(entryOf);
+        const behind = [...new Set(entries)].filter((entry) => entry > after);
+        return behind.slice(0, Math.min(left, PAGE_KEYS_MAX));
       });
+      left -= page.length;
       yield* page;
       const last = page.at(-1);
       if (last === undefined || page.length < PAGE_KEYS_MAX) return;

@@ -206,9 +206,10 @@ class Simulation implements ClusterWorld {
     for (const node of this.serving) await this.#drive(audit(this, node, this.#replicas));
     await this.#auditPublished(publishers);
     await this.#drive(auditObjects(this), TROUBLE_MS_MAX);
-    await this.#drive(auditBackups(this), TROUBLE_MS_MAX);
-    // The time limits of backups are scaled down, so one slow request would keep old objects alive.
+    // The audits need whole listings. And the time limits of backups are scaled down, so one slow
+    // request would keep old objects alive.
     if (this.#cold?.bucket) this.#cold.bucket.noise = undefined;
+    await this.#drive(auditBackups(this), TROUBLE_MS_MAX);
     if (this.plan.cold?.sweepsOut) await this.#drive(auditOrphans(this));
     if (features !== undefined) await this.#drive(features.endCalm());
     await this.#turnOver(publishers);

@@ -21,7 +21,7 @@ export type Operation =
     readonly length: number;
   }
   | { readonly method: "stat" | "delete"; readonly key: string }
-  | { readonly method: "list" | "listSizes"; readonly prefix: string }
+  | { readonly method: "list" | "listSizes" | "listShallow"; readonly prefix: string }
   | { readonly method: "folders" };
 
 /** A message to the store's thread. */

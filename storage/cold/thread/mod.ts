@@ -123,6 +123,10 @@ class ThreadedStore implements ColdStore {
     return this.#list({ method: "listSizes", prefix }, signal);
   }
 
+  listShallow(prefix: string, signal?: AbortSignal): AsyncIterable<string> {
+    return this.#list({ method: "listShallow", prefix }, signal);
+  }
+
   folders(signal?: AbortSignal): AsyncIterable<string> {
     return this.#list({ method: "folders" }, signal);
   }

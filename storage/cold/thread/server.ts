@@ -82,6 +82,10 @@ export class StoreServer {
         if (sizes === undefined) throw new Error(`${store.name} can't list sizes`);
         return this.#sendBatches(call, sizes);
       }
+      case "listShallow": {
+        const keys = store.listShallow?.(operation.prefix, signal);
+        return this.#sendBatches(call, keys ?? store.list(operation.prefix, signal));
+      }
       case "folders":
         return this.#sendBatches(call, store.folders(signal));
     }
