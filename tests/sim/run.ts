@@ -7,7 +7,7 @@
 import { USUAL_NOISE } from "./cold_store.ts";
 import { simulateCopies } from "./copies/simulation.ts";
 import { FEATURES } from "./features/mod.ts";
-import { drawFeatures, FOCUSED, onlyFeatures, withFeatures } from "./features/plan.ts";
+import { drawFeatures, FOCUSED, isCalm, onlyFeatures, withFeatures } from "./features/plan.ts";
 import { simulateFlood } from "./floods/simulation.ts";
 import { simulateImpairments } from "./impairments/simulation.ts";
 import { BATCH_SEEDS_MAX, runJobs } from "./jobs.ts";
@@ -72,7 +72,10 @@ async function main(options: Options): Promise<number> {
       (!isChosen && (extra === "features" || (hasOperator && seed % 3 === 0)));
     const plan = (drawn: Plan, random: SimRandom) => {
       const change = hasFeatures ? withFeatures : only ? onlyFeatures(only) : PLANS[extra];
-      const whole = { ...change?.(drawn, random) ?? drawn, storeNoise: USUAL_NOISE };
+      const changed = change?.(drawn, random) ?? drawn;
+      // A run without faults must log no warning, and a short listing causes one.
+      const storeNoise = isCalm(changed) ? { ...USUAL_NOISE, cuts: 0 } : USUAL_NOISE;
+      const whole = { ...changed, storeNoise };
       return replicas === undefined ? whole : withReplicas(replicas)(whole);
     };
     const operated = hasOperator && hasFeatures ? featuresOf(seed) : [];
