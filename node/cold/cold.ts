@@ -188,6 +188,7 @@ export async function prepareMove(
   const move = new ColdMove(await openColdStore(target, io), record.id);
   try {
     await within(move.target, io.clock, MOVE_MS_MAX, (signal) => move.begin(signal));
+    if (move.target.warning !== undefined) log("warn", move.target.warning);
   } catch (reason) {
     if (reason instanceof ColdError) reason.message = aboutTarget(reason.message);
     throw reason;

@@ -37,6 +37,7 @@ export class SharedStore {
   readonly #clock: Clock;
   readonly #log: LogLine;
   #presence: Presence | undefined;
+  #hasWarned = false;
   /**
    * For each older formation whose objects this cluster still needs: the `Presence` that tells
    * other users of the store that this process uses those objects.
@@ -88,6 +89,7 @@ export class SharedStore {
     const { process, past, timing } = presence;
     const belongsTo = (lives: readonly string[]) => this.#store.livedIn(lives);
     const onShown = async () => {
+      this.#warnOnce();
       await this.claim.adopt();
       await this.showIn(await olderFormations(this.cold, formation), process, peers);
     };
@@ -103,6 +105,14 @@ export class SharedStore {
     };
     this.#presence = new Presence(options, past);
     await this.#presence.start(this.#clock, this.#log, RESPONSE_MS_MAX);
+  }
+
+  /** Logs what the first heartbeat has revealed about the store, so that shards don't have to. */
+  #warnOnce(): void {
+    const { warning } = this.cold;
+    if (warning === undefined || this.#hasWarned) return;
+    this.#hasWarned = true;
+    this.#log(warning, "warn");
   }
 
   /**

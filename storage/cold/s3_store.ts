@@ -65,6 +65,7 @@ export class S3ColdStore implements ColdStore {
   readonly options: S3ColdStoreParts;
   readonly name: string;
   readonly isShared = true;
+  warning: string | undefined;
   /** Whether the bucket requires a checksum for each upload. */
   #wantsSums = false;
 
@@ -87,8 +88,9 @@ export class S3ColdStore implements ColdStore {
       const input = { ...to, ...this.options.uploads, Body, ContentLength: size };
       await this.#upload(key, { signal }, Body, async (sum, abortSignal) => {
         const command = new this.sdk.PutObjectCommand({ ...input, ...sum });
-        const { ETag } = await this.client.send(command, { abortSignal });
+        const { ETag, ServerSideEncryption } = await this.client.send(command, { abortSignal });
         if (ETag === undefined) throw this.#noStore(key);
+        this.#checkEncryption(ServerSideEncryption);
       });
     }
   }
@@ -218,6 +220,14 @@ export class S3ColdStore implements ColdStore {
     const page = await this.client.send(command, { abortSignal });
     if (page.IsTruncated === undefined) throw this.#noStore(key);
     return page;
+  }
+
+  /** Only warns, because a refusal would stop clusters that have always used such a store. */
+  #checkEncryption(confirmed: string | undefined): void {
+    const asked = this.options.uploads.ServerSideEncryption;
+    if (asked === undefined || confirmed === asked) return;
+    this.warning = `${this.name} ignores the encryption ${asked} that this node asks for, and ` +
+      `confirms ${confirmed ?? "none"}; set up encryption in the store, or encrypt its disks`;
   }
 
   /** Returns the error for a 200 that isn't from S3, such as one from a proxy or login page. */

@@ -651,3 +651,20 @@ Deno.test("S3 store fails a listing that is truncated without a new token", asyn
     });
   }
 });
+
+Deno.test("S3 store has a warning if the store doesn't confirm the encryption, and goes on", async () => {
+  const cases = [
+    ["AES256", undefined, true],
+    ["aws:kms", "AES256", true],
+    ["aws:kms", "aws:kms", false],
+    [undefined, "AES256", false],
+    [undefined, undefined, false],
+  ] as const;
+  for (const [encryption, confirmed, warns] of cases) {
+    const headers = { etag: '"e"', ...confirmed && { "x-amz-server-side-encryption": confirmed } };
+    await withAnswers(() => new Response(null, { headers }), async (store) => {
+      await store.put(KEY, 3, [patterned(3)]);
+      assert.match(store.warning ?? "none", warns ? /ignores the encryption/ : /^none$/);
+    }, { encryption });
+  }
+});

@@ -31,6 +31,8 @@ export interface ColdStore {
   readonly name: string;
   /** Whether all nodes use the same objects. Otherwise, each node has its own copies. */
   readonly isShared: boolean;
+  /** A message for the operator, once an upload has shown that the store ignores its encryption. */
+  readonly warning?: string | undefined;
   /**
    * Stores an object of `size` bytes. When this resolves, it is complete and durable. When it
    * rejects, the object is complete or doesn't exist, and an older one with this key may still be
@@ -287,6 +289,10 @@ export class ColdStoreWrapper implements ColdStore {
 
   get isShared(): boolean {
     return this.inner.isShared;
+  }
+
+  get warning(): string | undefined {
+    return this.inner.warning;
   }
 
   put(key: string, size: number, parts: ByteParts, signal?: AbortSignal): Promise<void> {

@@ -2,7 +2,8 @@
  * The messages between a {@linkcode StoreThread} and the thread that runs its stores.
  *
  * Each call has an id, and ends with a `result` or an `error`. Uploads and listings are streamed, with
- * one part or batch in flight: the receiver asks for each with `next`.
+ * one part or batch in flight: the receiver asks for each with `next`. The result of an upload is the
+ * store's `warning`.
  *
  * @module
  */

@@ -69,6 +69,7 @@ class ThreadedStore implements ColdStore {
   readonly id: number;
   name = "S3";
   readonly isShared = true;
+  warning: string | undefined;
   readonly #backend: ColdBackend;
   readonly #connect: () => Connection;
   /** The thread in which the store was last opened. */
@@ -91,12 +92,11 @@ class ThreadedStore implements ColdStore {
   async put(key: string, size: number, parts: ByteParts, signal?: AbortSignal): Promise<void> {
     const connection = this.#current(), source = copiesOf(exactly(size, parts, signal));
     try {
-      for await (
-        const { type, id } of connection.call(this, { method: "put", key, size }, signal)
-      ) {
-        if (type !== "next") continue;
+      for await (const message of connection.call(this, { method: "put", key, size }, signal)) {
+        if (message.type === "result") this.warning = message.value as string | undefined;
+        if (message.type !== "next") continue;
         const { value: bytes } = await source.next();
-        connection.post({ type: "part", id, bytes }, bytes && [bytes]);
+        connection.post({ type: "part", id: message.id, bytes }, bytes && [bytes]);
       }
     } finally {
       await source.return(undefined);

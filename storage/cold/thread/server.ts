@@ -68,7 +68,9 @@ export class StoreServer {
       case "open":
         return Promise.resolve(store.name);
       case "put":
-        return store.put(operation.key, operation.size, this.#parts(call), signal);
+        return store.put(operation.key, operation.size, this.#parts(call), signal).then(() =>
+          store.warning
+        );
       case "get":
         return store.get(operation.key, operation.start, operation.length, signal);
       case "stat":
