@@ -1,4 +1,5 @@
-# Alert rules for Prometheus. They expect the scrape job `ursula` of docs/metrics.md.
+# Alert rules for Prometheus. They work with any job name. With the job `ursula` of docs/metrics.md,
+# they also name the target that is down.
 #
 # `page` needs someone at once, `ticket` can wait until the morning. The runbook of each alert is the
 # heading with its name in docs/alerts.md.
@@ -16,12 +17,47 @@ groups:
           summary: Some or all streams have no quorum and reject writes, because too many nodes are down or have lost their data. Run `ursulactl status`.
           runbook: docs/alerts.md#ursulamajoritylost
       - alert: UrsulaNodeDown
-        expr: up{job="ursula"} == 0
+        # If all members respond and miss nobody, the target is a node that has been removed.
+        expr: >-
+          up{job="ursula"} == 0 unless on (job)
+          count by (job) (sum by (job, instance) (ursula_health{code=~"node_down|spare_down"}) == 0)
+          > max by (job) (ursula_peers)
         for: 2m
         labels: { severity: page }
         annotations:
           summary: "{{ $labels.instance }} is down. The cluster may not survive losing another node."
           runbook: docs/alerts.md#ursulanodedown
+      - alert: UrsulaNodeMissing
+        # A pod that is gone is no target, so only the other nodes can tell. The wait outlasts a
+        # rolling restart, in which one node after the other is down.
+        expr: >-
+          max by (job, namespace) (ursula_health{code="node_down"}) > 0
+          unless on (job) up{job="ursula"} == 0
+        for: 5m
+        labels: { severity: page }
+        annotations:
+          summary: A node is down or cut off. The cluster may not survive losing another node. Run `ursulactl status`.
+          runbook: docs/alerts.md#ursulanodemissing
+      - alert: UrsulaClusterMissing
+        # The first part finds one cluster among several, and the second one never expires.
+        expr: >-
+          (count by (job, namespace, cluster_id) (max_over_time(ursula_node_info[6h]))
+          unless count by (job, namespace, cluster_id) (ursula_node_info))
+          or on () absent(ursula_health)
+        for: 2m
+        labels: { severity: page }
+        annotations:
+          summary: No node of a cluster reports metrics.
+          runbook: docs/alerts.md#ursulaclustermissing
+      - alert: UrsulaUnhealthy
+        # The codes of the severity `page` that no other rule selects.
+        expr: >-
+          max by (job, namespace, code) (ursula_health{code=~"confirmed_lost|not_formed|no_leader|disks_full|disk_full|stalled|memory_full|unknown"}) > 0
+        for: 5m
+        labels: { severity: page }
+        annotations:
+          summary: "The health of the cluster is {{ $labels.code }}. Run `ursulactl status`."
+          runbook: docs/alerts.md#ursulaunhealthy
       - alert: UrsulaNodeNotReady
         expr: ursula_ready == 0
         for: 10m
@@ -216,7 +252,7 @@ groups:
           summary: "The memory of {{ $labels.instance }} is 80 % full, or will be full within three days."
           runbook: docs/alerts.md#ursulastatefills
       - alert: UrsulaHandlesScarce
-        expr: process_open_fds{job="ursula"} / process_max_fds{job="ursula"} > 0.85
+        expr: process_open_fds / process_max_fds > 0.85 and on (job, instance) ursula_node_info
         for: 1m
         labels: { severity: ticket }
         annotations:

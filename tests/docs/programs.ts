@@ -8,6 +8,8 @@ import { spawnSync } from "node:child_process";
 
 /** Commands that are successful if the program exists and can do what its tests need. */
 const CHECKS = {
+  garage: "command -v garage",
+  promtool: "command -v promtool",
   nginx: "command -v nginx",
   "Python 3.11 with venv":
     "python3 -c 'import ensurepip, sys; sys.exit(sys.version_info < (3, 11))'",
