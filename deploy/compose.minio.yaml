@@ -1,4 +1,4 @@
-# Three nodes and MinIO on one machine, for development with S3. For production, see docs/deploy.md.
+# Three nodes and MinIO on one machine, for volumes that already use it. Otherwise, use compose.garage.yaml.
 # MinIO isn't on Docker Hub, so name an image that you have. It needs the programs minio and mc.
 #
 #   export MINIO_IMAGE=registry.example.com/minio:latest

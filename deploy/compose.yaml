@@ -5,7 +5,7 @@
 #   docker compose up --detach --wait
 #   curl http://127.0.0.1:4437/readyz
 #
-# Each node keeps all data in its volume. compose.minio.yaml has the same nodes with S3.
+# Each node keeps all data in its volume. compose.garage.yaml has the same nodes with S3.
 x-environment: &environment
   URSULA_RAFT_PEER: 1=http://ursula-1:4437,2=http://ursula-2:4437,3=http://ursula-3:4437
   URSULA_RAFT_INIT_MEMBERSHIP: "on"

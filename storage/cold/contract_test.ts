@@ -6,6 +6,8 @@ import { SystemClock } from "../../io/clock.ts";
 import { systemDisk } from "../../io/disk.ts";
 import { systemRandom } from "../../io/random.ts";
 import { hasRealS3, realS3, type S3Server, startS3 } from "../../tests/cold/s3_servers.ts";
+import { startGarage } from "../../tests/cold/garage.ts";
+import { missing } from "../../tests/docs/programs.ts";
 import { realStoreThread } from "../../tests/cold/store_thread.ts";
 import { isLong } from "../../tests/long.ts";
 import { SimClock } from "../../tests/sim/clock.ts";
@@ -92,8 +94,15 @@ const STORES = [
   ...(hasRealS3() ? [["s3, real", onS3(realS3)] as const] : []),
 ] as const;
 
+const NO_GARAGE = missing("garage");
+
 function storeTest(name: string, work: (store: ColdStore) => Promise<void>): void {
   for (const [store, on] of STORES) Deno.test(`${store}: ${name}`, () => on(work));
+  Deno.test({
+    name: `garage: ${name}${NO_GARAGE}`,
+    ignore: NO_GARAGE !== "",
+    fn: () => onS3(startGarage)(work),
+  });
 }
 
 async function keysOf(store: ColdStore, prefix: string): Promise<string[]> {

@@ -21,6 +21,7 @@ export const COPIES: Readonly<Record<string, RegExp>> = {
   "python/src/ursula/_connection.py": /(?<="ursula-python\/)[^"]+/g,
   "rust/Cargo.toml": /(?<=^version = ")[^"]+/gm,
   "rust/Cargo.lock": /(?<=name = "ursula-client"\nversion = ")[^"]+/g,
+  "deploy/compose.garage.yaml": OF_IMAGE,
   "deploy/compose.minio.yaml": OF_IMAGE,
   "deploy/Dockerfile": OF_IMAGE,
   "deploy/compose.yaml": OF_IMAGE,

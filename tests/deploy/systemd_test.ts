@@ -22,7 +22,15 @@ Deno.test("deploy/ursula.service gives a node time to stop, and doesn't restart 
 Deno.test("the files of deploy/ only use existing options", async () => {
   const known = new Set([...OPTION_KEYS.map((key) => envName(OPTIONS[key].flag)), "URSULA_CONFIG"]);
   const flags = new Set(OPTION_KEYS.map((key) => OPTIONS[key].flag));
-  for (const name of ["ursula.service", "Dockerfile", "compose.yaml", "compose.minio.yaml"]) {
+  for (
+    const name of [
+      "ursula.service",
+      "Dockerfile",
+      "compose.yaml",
+      "compose.garage.yaml",
+      "compose.minio.yaml",
+    ]
+  ) {
     const text = await deployFile(name);
     for (const [variable] of text.matchAll(/\bURSULA_[A-Z0-9_]+/g)) {
       assert.ok(known.has(variable), `${name}: ${variable}`);
