@@ -24,7 +24,7 @@ import { BackupSource } from "./copy/backup_source.ts";
 import { ClusterStore } from "./copy/cluster_store.ts";
 import type { StreamSelection } from "./copy/stream_selection.ts";
 import type { Remote } from "./copy/remote.ts";
-import { messageOf, UsageError } from "./errors.ts";
+import { CliError, messageOf, UsageError } from "./errors.ts";
 import type { Machine } from "./machine.ts";
 
 /** The server's options for an S3 bucket, named as the `commander` package parses them. */
@@ -120,13 +120,22 @@ export class BackupStore implements Disposable {
     this.#store = open(this.#clock);
   }
 
-  /** Returns all backups, newest first, and an error message for each unreadable one. */
-  async list(): Promise<{ readonly backups: NamedBackup[]; readonly problems: string[] }> {
+  /**
+   * Returns all backups, newest first, and an error message for each unreadable one.
+   *
+   * @param mustBeComplete whether an incomplete listing throws, instead of adding a message
+   */
+  async list(
+    mustBeComplete: boolean = false,
+  ): Promise<{ readonly backups: NamedBackup[]; readonly problems: string[] }> {
     const store = await this.#store;
     const backups: NamedBackup[] = [];
     const problems: string[] = [];
     for (const { formation } of await clustersIn(store, undefined)) {
       const { ids, gap } = await listedBackups(store, formation);
+      if (gap !== undefined && mustBeComplete) {
+        throw new CliError(`${gap.message}, or name a backup with --backup`);
+      }
       if (gap !== undefined) problems.push(gap.message);
       for (const id of ids) {
         try {

@@ -85,7 +85,8 @@ export class ChosenBackup implements AsyncDisposable {
     const store = this.#disposeLater(
       folder ? stores.inFolder(folder.path) : await stores.inBucket(machine, from, choice),
     );
-    const { backups, problems } = await (folder ?? store).list();
+    // An incomplete listing could make an older backup look like the latest.
+    const { backups, problems } = await (folder?.list() ?? store.list(choice.backup === undefined));
     for (const problem of problems) await screen.note(problem);
     const summaries = backups.map(backupSummary);
     const summary = choose(summaries, await narrow(summaries), from ?? "the bucket");

@@ -7,6 +7,7 @@ import {
   SUBSCRIPTION_FACTS,
 } from "../../tests/fixtures/node_facts.ts";
 import type { ShardFacts } from "../../shard/mod.ts";
+import { backupsReport } from "./features/backups.ts";
 import { warningsOf } from "./warnings.ts";
 
 /** Warnings of a node with this shard. */
@@ -192,4 +193,16 @@ Deno.test("warningsOf() names the readers if they take the memory that large bod
     "memory_room: rejected large requests within the last minute, because its memory is short " +
     "(40 MiB for slow and live readers, 3 MiB for recent data)",
   ]);
+});
+
+Deno.test("backups count as failing while garbage collection finds a listing incomplete", () => {
+  const rounds = { intervalMs: 0, retentionMs: 0, completed: 0, failed: 0 };
+  const backups = {
+    storedBytes: 0,
+    rounds: { ...rounds, lastMs: undefined, dueMs: undefined, problem: undefined },
+  };
+  const fine = shardFacts({ backups });
+  const short = shardFacts({ backups, coldTrouble: { ...fine.coldTrouble, hasGap: true } });
+  const failing = [fine, short].map((shard) => backupsReport([shard], String)?.failing);
+  assert.deepEqual(failing, [false, true]);
 });

@@ -56,7 +56,7 @@ export function failingBackups(nodes: readonly NodeState[]): Health | undefined 
   const ids = nodes.filter(({ metrics }) => metrics?.backups?.failing).map(({ id }) => id);
   if (ids.length === 0) return undefined;
   const sentence = `The latest backup failed on ${named(ids)}, or the store's listing is ` +
-    "incomplete. Check cold storage and that node's log. This clears with the next successful backup.";
+    "incomplete. Check cold storage and that node's log. This clears with the next successful backup or listing.";
   return say("backups_failing", sentence, ids);
 }
 

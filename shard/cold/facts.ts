@@ -30,6 +30,8 @@ export interface ColdTrouble {
   readonly failedReads?: readonly (readonly [code: string, age: number])[];
   /** Why a background task, such as deleting objects, failed. Tasks are retried. */
   readonly work?: string;
+  /** Set if such a task has found a listing of the store incomplete. */
+  readonly hasGap?: true;
   /** Other clusters that use the store. While there are any, no old objects are deleted. */
   readonly otherUsers?: readonly { readonly id: string; readonly seenMs: number }[];
   /** Clusters that this one was recovered from, and whose objects aren't all copied yet. */

@@ -6,6 +6,7 @@
 
 import type { Group } from "../../group/mod.ts";
 import { BackgroundTask, type Clock, logFailure, type LogLine } from "../../io/mod.ts";
+import { isIncomplete } from "../../storage/cold/mod.ts";
 import type { HotBytes } from "../load/hot_bytes.ts";
 import { TimeSlices } from "../time_slices.ts";
 
@@ -17,6 +18,8 @@ export interface ColdJob {
   tick?(nowMs: number): void;
   /** The logged error of the last round; undefined if that round succeeded. */
   readonly problem?: string | undefined;
+  /** Whether that error is an incomplete listing. */
+  readonly hasGap?: boolean;
   /** Starts nothing new, aborts what is in progress, and resolves when that has ended. */
   stop(): Promise<void>;
 }
@@ -55,6 +58,10 @@ export abstract class GroupJob implements ColdJob {
   get problem(): string | undefined {
     const { failure } = this.#task;
     return failure && `${this.#options.name} failed: ${failure.message}`;
+  }
+
+  get hasGap(): boolean {
+    return isIncomplete(this.#task.failure);
   }
 
   poll(nowMs: number): void {

@@ -127,5 +127,6 @@ Deno.test("Orphans reports a listing that lacks an object of the group", async (
   await all.wait(MINUTE);
   await all.poll(orphans);
   assert.match(orphans.problem ?? "", /listing is incomplete: it lacks .*\.object/);
+  assert.equal(orphans.hasGap, true);
   await orphans.stop();
 });

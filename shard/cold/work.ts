@@ -175,6 +175,7 @@ export class ColdWork {
       reads: this.reads.recentFailure,
       ...(failedReads.length > 0 && { failedReads }),
       ...(work !== undefined && { work }),
+      ...(this.#jobs.some(({ hasGap }) => hasGap) && { hasGap: true }),
       ...(others !== undefined && others.length > 0 && { otherUsers: others }),
       ...(recoveredFrom.length > 0 && { recoveredFrom }),
       ...(this.#moved !== undefined && { move: this.#moved.progress }),

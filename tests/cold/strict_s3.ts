@@ -30,6 +30,8 @@ export interface S3Rules {
   encryption?: { readonly kind: string; readonly key?: string };
   /** Whether nothing can be deleted. */
   keepsAll?: boolean;
+  /** A key that listings leave out. */
+  unlisted?: string;
 }
 
 /** The server with one bucket. */
@@ -97,7 +99,7 @@ export function startStrictS3(rules: S3Rules = {}): StrictS3 {
       if (upload === undefined) objects.delete(key);
       return new Response(null, { status: 204 });
     }
-    return key === "" ? listing(objects, searchParams) : found(objects.get(key), headers);
+    return key === "" ? listing(objects, searchParams, rules) : found(objects.get(key), headers);
   };
 
   const server = Deno.serve({ hostname: "127.0.0.1", port: 0, onListen() {} }, answer);
@@ -132,10 +134,15 @@ function sumRefusal(headers: Headers, body: Uint8Array, isNeeded: boolean): Resp
   return refusal(400, "BadDigest");
 }
 
-function listing(objects: ReadonlyMap<string, Uint8Array>, query: URLSearchParams): Response {
+function listing(
+  objects: ReadonlyMap<string, Uint8Array>,
+  query: URLSearchParams,
+  { unlisted }: S3Rules,
+): Response {
   const prefix = query.get("prefix") ?? "";
   const delimiter = query.get("delimiter");
-  const keys = [...objects.keys()].filter((key) => key.startsWith(prefix)).sort();
+  const keys = [...objects.keys()].filter((key) => key.startsWith(prefix) && key !== unlisted)
+    .sort();
   const folders = new Set<string>();
   const contents = keys.map((key) => {
     const end = delimiter === null ? -1 : key.indexOf(delimiter, prefix.length);

@@ -4,10 +4,11 @@ import assert from "node:assert/strict";
 import { SystemClock } from "../../io/clock.ts";
 import { systemDisk } from "../../io/disk.ts";
 import { systemRandom } from "../../io/random.ts";
-import { backupIdAt } from "../../storage/backups/mod.ts";
+import { backupIdAt, writeEndMarks } from "../../storage/backups/mod.ts";
 import { openColdStore } from "../../storage/cold/mod.ts";
 import { startStrictS3 } from "../cold/strict_s3.ts";
 import { storeBackup } from "../fixtures/stored_backup.ts";
+import { startServer } from "../server.ts";
 import { ctl } from "./ctl.ts";
 
 const OLD = "aa0000000000000002", NEW = "bb0000000000000002";
@@ -77,6 +78,20 @@ Deno.test("backup ls explains what is wrong with a bucket, and what to do withou
   assert.match(nameless.stderr, /s3:\/\/ doesn't name a bucket/);
   const gone = await ctl(["backup", "ls", ...NODES]);
   assert.match(gone.stderr, /without a cluster, name their folder, or their bucket/);
+});
+
+Deno.test("with an incomplete listing, backup ls warns, and restore doesn't guess the latest", async () => {
+  await using given = await givenBucket();
+  const { env, store, server } = given, url = `s3://${server.bucket}/prod`;
+  await writeEndMarks(store, NEW);
+  server.rules.unlisted = `prod/${NEW}/backups/zz.end`;
+  const listed = await ctl(["backup", "ls", url], { env });
+  assert.ok(listed.stdout.includes(LATEST), listed.stdout);
+  assert.match(listed.stderr, /listing is incomplete/);
+  await using node = await startServer({ memory: true, args: ["--core-count", "1"] });
+  const restored = await ctl(["restore", "--from", url, "demo", "--url", node.url], { env });
+  assert.equal(restored.code, 1);
+  assert.match(restored.stderr, /listing is incomplete.*name a backup with --backup/);
 });
 
 Deno.test("backup verify reads everything in a copy of a bucket", async () => {

@@ -48,7 +48,7 @@ export function backupsReport(
     last_ms: rounds.lastMs ?? null,
     due_ms: rounds.dueMs ?? null,
     problem: rounds.problem === undefined ? null : shown(rounds.problem),
-    failing: rounds.isFailing === true,
+    failing: rounds.isFailing === true || shards.some(({ coldTrouble }) => coldTrouble.hasGap),
     completed: rounds.completed,
     failed: rounds.failed,
     stored_bytes: sum(all, ({ storedBytes }) => storedBytes),
