@@ -117,6 +117,11 @@ export class MonitoredStore extends ColdStoreWrapper {
     return this.#watchEach(super.list(prefix, signal));
   }
 
+  override listShallow(prefix: string, signal?: AbortSignal): AsyncIterable<string> | undefined {
+    const keys = super.listShallow(prefix, signal);
+    return keys && this.#watchEach(keys);
+  }
+
   override listSizes(
     prefix: string,
     signal?: AbortSignal,
