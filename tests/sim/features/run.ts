@@ -36,6 +36,8 @@ const FULL_MEMORY =
   /^memory (full|is getting full)|^New streams and subscriptions are rejected|can't be given up: .* no memory left/;
 /** The warning while the owner has deleted a dead-letter stream. */
 const NO_LETTERS = /can't be given up: .* the stream does not exist/;
+/** The warning when the feature `tokens` asks for more than a token may do. */
+const REFUSED = /^refused a request/;
 
 /** The features of a plan in a simulation, and the rules that hold for all of them. */
 export class FeatureRun implements FeatureWorld {
@@ -148,8 +150,9 @@ export class FeatureRun implements FeatureWorld {
 
   /** Call this for each line that a node logs. */
   onLine(node: SimNode, level: LogLevel, line: string): void {
+    const isExplained = [FULL_MEMORY, NO_LETTERS, REFUSED].some((warning) => warning.test(line));
     const isWrong = this.#isCalm
-      ? (level === "warn" && !FULL_MEMORY.test(line) && !NO_LETTERS.test(line)) || level === "error"
+      ? (level === "warn" && !isExplained) || level === "error"
       : level === "error" && !EXPECTED_ERRORS.test(line);
     if (isWrong) this.fail(new Violation("log", `node ${node.id} says: ${line}`));
   }
