@@ -10,7 +10,7 @@
  */
 
 import { chmod, rm } from "node:fs/promises";
-import { isAbsolute, join } from "node:path";
+import { dirname, isAbsolute, join, relative, resolve } from "node:path";
 import process from "node:process";
 import { pathToFileURL } from "node:url";
 import { bundle, THREADS } from "./bundle.js";
@@ -42,7 +42,7 @@ async function build() {
   const entries = entriesOf(await readJson(join(ROOT, "deno.json")));
   await bundle([...entries, ...THREADS, OLD_WORKER, COMMIT], OUT, {
     input: { external: (/** @type {string} */ id) => !id.startsWith(".") && !isAbsolute(id) },
-    output: { sourcemap: true, sourcemapExcludeSources: true, banner: bannerOf },
+    output: { sourcemap: true, sourcemapPathTransform: inPackage, banner: bannerOf },
     edit: withRequire,
   });
   for (const path of PROGRAMS) await chmod(join(OUT, path), 0o755);
@@ -51,6 +51,18 @@ async function build() {
   const { findCommit } = await import(pathToFileURL(join(OUT, "io/commit.js")).href);
   const commit = findCommit(ROOT);
   if (commit !== null) await write(join(OUT, "dist/commit"), commit);
+}
+
+/**
+ * Names a source by the path that it would have in the package, because its path in the checkout
+ * would lead into the user's project. The map has its text.
+ *
+ * @param {string} source relative to the map
+ * @param {string} map
+ */
+function inPackage(source, map) {
+  const path = relative(ROOT, resolve(dirname(map), source));
+  return relative(dirname(map), join(OUT, path)).replaceAll("\\", "/");
 }
 
 /** @param {{ fileName: string }} file */

@@ -42,7 +42,7 @@ export async function bundle(entries, to, { input, output, edit = (code) => code
     output: {
       dir: to,
       chunkFileNames: pathOfChunk,
-      comments: { legal: true, annotation: false, jsdoc: false },
+      comments: { legal: true, annotation: true, jsdoc: false },
       minifyInternalExports: false,
       minify: false,
       ...output,
@@ -53,13 +53,17 @@ export async function bundle(entries, to, { input, output, edit = (code) => code
 
 /**
  * Files are one folder deep, so a module finds an entry as `../folder/file`. The client is a package
- * of its own, so its files are in its folder.
+ * of its own, so its files are in its folder. What is loaded on demand has no hash in its name, so
+ * that a running node still finds it after the next release has been installed.
  *
- * @param {{ moduleIds: readonly string[] }} chunk
+ * @param {{ moduleIds: readonly string[], isDynamicEntry: boolean }} chunk
  */
-function pathOfChunk({ moduleIds }) {
+function pathOfChunk({ moduleIds, isDynamicEntry }) {
   // Ids with a NUL are helpers of the bundler.
   const paths = moduleIds.filter((id) => !id.startsWith("\0")).map((id) => relative(ROOT, id));
   const isClient = paths.every((path) => /^client[\\/]/.test(path));
-  return posix.join(isClient ? "client" : "server", "[name]-[hash].js");
+  return posix.join(
+    isClient ? "client" : "server",
+    isDynamicEntry ? "[name].js" : "[name]-[hash].js",
+  );
 }

@@ -111,10 +111,24 @@ Deno.test("a stack trace has the names of the source, and its lines with source 
   const stackWith = (...flags: string[]) =>
     run(project, ["node", ...flags, "-e", program], alone());
   assert.match(await stackWith(), /at new Ursula \(.*\.js:/);
-  const [, path = "", line] =
-    /at .*@ursula\/server\/(client\/.*\.ts):(\d+)/.exec(await stackWith("--enable-source-maps")) ??
-      [];
+  const [, path = "", line] = /at .*@ursula\/server\/dist\/npm\/(client\/.*\.ts):(\d+)/.exec(
+    await stackWith("--enable-source-maps"),
+  ) ??
+    [];
   assert.match((await readProjectFile(path)).split("\n")[Number(line) - 1] ?? "", /\bthrow\b/);
+});
+
+Deno.test("the client's source maps stay within its package, and contain the source", async () => {
+  const client = `${project}/node_modules/@ursula/client`;
+  const maps = Array.from(Deno.readDirSync(client)).filter(({ name }) => name.endsWith(".js.map"));
+  assert.notEqual(maps.length, 0);
+  for (const { name } of maps) {
+    const { sources, sourcesContent } = JSON.parse(await Deno.readTextFile(`${client}/${name}`));
+    for (const [at, path] of sources.entries()) {
+      assert.equal(sourcesContent[at], await readProjectFile(`client/${path}`));
+      assert.doesNotMatch(path, /^\.\./);
+    }
+  }
 });
 
 Deno.test("a node with default options loads nothing that it doesn't use", async () => {
@@ -126,7 +140,7 @@ Deno.test("a node with default options loads nothing that it doesn't use", async
       console.log([...files, ...process.moduleLoadList].join("\\n"));
     })`;
   const loaded = (await run(project, ["node", "-e", program], alone())).split("\n");
-  const unused = /undici|aws-sdk|\/jose|\/yjs|opentelemetry|commander|cbor-extract|\/page-/;
+  const unused = /undici|aws-sdk|\/jose|\/yjs|opentelemetry|commander|cbor-extract|\/page\b/;
   assert.deepEqual(loaded.filter((name) => unused.test(name)), []);
   const files = loaded.filter((name) => name.startsWith("file:"));
   assert.ok(files.length > 5 && files.length < 60, files.join("\n"));
