@@ -123,18 +123,18 @@ export class BackupStore implements Disposable {
   /**
    * Returns all backups, newest first, and an error message for each unreadable one.
    *
-   * @param mustBeComplete whether an incomplete listing throws, instead of adding a message
+   * @param advice makes an incomplete listing throw, with these words, instead of adding a message
    */
   async list(
-    mustBeComplete: boolean = false,
+    advice?: string,
   ): Promise<{ readonly backups: NamedBackup[]; readonly problems: string[] }> {
     const store = await this.#store;
     const backups: NamedBackup[] = [];
     const problems: string[] = [];
     for (const { formation } of await clustersIn(store, undefined)) {
       const { ids, gap } = await listedBackups(store, formation);
-      if (gap !== undefined && mustBeComplete) {
-        throw new CliError(`${gap.message}, or name a backup with --backup`);
+      if (gap !== undefined && advice !== undefined) {
+        throw new CliError(`${gap.message}, ${advice}`);
       }
       if (gap !== undefined) problems.push(gap.message);
       for (const id of ids) {

@@ -86,7 +86,8 @@ export class ChosenBackup implements AsyncDisposable {
       folder ? stores.inFolder(folder.path) : await stores.inBucket(machine, from, choice),
     );
     // An incomplete listing could make an older backup look like the latest.
-    const { backups, problems } = await (folder?.list() ?? store.list(choice.backup === undefined));
+    const advice = choice.backup === undefined ? "or name a backup with --backup" : undefined;
+    const { backups, problems } = await (folder?.list() ?? store.list(advice));
     for (const problem of problems) await screen.note(problem);
     const summaries = backups.map(backupSummary);
     const summary = choose(summaries, await narrow(summaries), from ?? "the bucket");

@@ -25,6 +25,8 @@ import { askInTurn } from "../turns.ts";
 const FILES_AT_A_TIME = 4;
 /** Matches a backup's id, with an optional `FORMATION/` prefix. */
 const BACKUP_NAME = /^(?:([0-9a-f]{1,64})\/)?(\d{4}-\d\d-\d\dt[\dtz-]+)$/;
+/** Ends the error about an incomplete listing, in which an old backup could pass for the latest. */
+const BY_HAND = "or find the manifests, backups/NAME.json, with the store's own tools";
 
 /** Lists backups, the newest first. */
 export async function list(
@@ -143,7 +145,7 @@ async function backupsInBucket(
 ): Promise<BackupSummary[]> {
   const stores = await context.machine.backupStores();
   using store = await stores.inBucket(context.machine, place, options);
-  const { backups, problems } = await store.list();
+  const { backups, problems } = await store.list(BY_HAND);
   for (const problem of problems) await context.screen.note(problem);
   if (backups.length === 0) throw noBackups(place ?? "the bucket");
   return backups.map(backupSummary);
@@ -158,7 +160,7 @@ async function verifyInBucket(
   const stores = await machine.backupStores();
   const [, formation, id] = BACKUP_NAME.exec(place ?? "") ?? [];
   using store = await stores.inBucket(machine, id === undefined ? place : undefined, options);
-  const { backups, problems } = await store.list();
+  const { backups, problems } = await store.list(id === undefined ? BY_HAND : undefined);
   const chosen = backups.find((backup) =>
     (id === undefined || backup.id === id) &&
     (formation === undefined || backup.manifest.formation === formation)

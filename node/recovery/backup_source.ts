@@ -1,7 +1,7 @@
 import type { BackupManifest } from "../../protocol/mod.ts";
 import {
   intactBackups,
-  listBackups,
+  listedBackups,
   manifestKey,
   readManifest,
   readState,
@@ -53,7 +53,7 @@ export class BackupSource implements RecoverySource {
     signal?: AbortSignal,
   ): Promise<BackupSource | undefined> {
     const { store, formation } = place;
-    const id = place.id ?? (await listBackups(store, formation, signal))[0];
+    const id = place.id ?? await latestOf(place, signal);
     if (id === undefined) return undefined;
     const manifest = await readManifest(store, formation, id, signal);
     const older = await olderFormations(store, formation, signal);
@@ -97,4 +97,16 @@ export async function alternativesIn(
   return names.length === 0
     ? `no backup in ${store.name}/${formation} is intact`
     : `these backups are intact, the newest first: ${names.join(", ")}`;
+}
+
+/** @throws ColdError if the listing is incomplete, so that the latest backup is unknown */
+async function latestOf(
+  { store, formation }: BackupLocation,
+  signal: AbortSignal | undefined,
+): Promise<string | undefined> {
+  const { ids, gap } = await listedBackups(store, formation, signal);
+  if (gap === undefined) return ids[0];
+  gap.message += ", or find the newest manifest, backups/NAME.json, with the store's own tools, " +
+    "and pass its NAME to --recover";
+  throw gap;
 }

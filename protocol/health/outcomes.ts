@@ -55,8 +55,8 @@ export function failingRequests(nodes: readonly NodeState[]): Health | undefined
 export function failingBackups(nodes: readonly NodeState[]): Health | undefined {
   const ids = nodes.filter(({ metrics }) => metrics?.backups?.failing).map(({ id }) => id);
   if (ids.length === 0) return undefined;
-  const sentence = `The latest backup failed on ${named(ids)}, or the store's listing is ` +
-    "incomplete. Check cold storage and that node's log. This clears with the next successful backup or listing.";
+  const sentence = `On ${named(ids)}, the latest backup failed or the store's listing is ` +
+    "incomplete. That node's log says which. This clears with the next successful backup or listing.";
   return say("backups_failing", sentence, ids);
 }
 

@@ -80,14 +80,16 @@ Deno.test("backup ls explains what is wrong with a bucket, and what to do withou
   assert.match(gone.stderr, /without a cluster, name their folder, or their bucket/);
 });
 
-Deno.test("with an incomplete listing, backup ls warns, and restore doesn't guess the latest", async () => {
+Deno.test("with an incomplete listing, no command passes off a backup as the latest", async () => {
   await using given = await givenBucket();
   const { env, store, server } = given, url = `s3://${server.bucket}/prod`;
   await writeEndMarks(store, NEW);
   server.rules.unlisted = `prod/${NEW}/backups/zz.end`;
-  const listed = await ctl(["backup", "ls", url], { env });
-  assert.ok(listed.stdout.includes(LATEST), listed.stdout);
-  assert.match(listed.stderr, /listing is incomplete/);
+  for (const verb of ["ls", "verify"]) {
+    const { code, stdout, stderr } = await ctl(["backup", verb, url], { env });
+    assert.deepEqual([code, stdout], [1, ""]);
+    assert.match(stderr, /listing is incomplete.*the store's own tools/);
+  }
   await using node = await startServer({ memory: true, args: ["--core-count", "1"] });
   const restored = await ctl(["restore", "--from", url, "demo", "--url", node.url], { env });
   assert.equal(restored.code, 1);
