@@ -9,6 +9,11 @@ export class LruCache<Value> {
     this.#most = most;
   }
 
+  /** The sum of the entries' sizes. */
+  get size(): number {
+    return this.#size;
+  }
+
   /** Returns a value, and marks it as the most recently used. */
   get(key: string): Value | undefined {
     const entry = this.#entries.get(key);

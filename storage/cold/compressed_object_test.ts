@@ -129,6 +129,46 @@ Deno.test("a reader goes on if the object is replaced with a copy that is compre
   }
 });
 
+Deno.test("the cache holds far more data than its size, and stays within that", async () => {
+  const payload = text(160 * P), cacheBytesMax = 16 * P;
+  const { made, store } = await encoded(payload);
+  const reader = new ColdReader({ store, cacheBytesMax });
+  const readAll = async () => {
+    for (let at = 0; at < payload.length; at += P) {
+      assertSame(await read(reader, made, at, P), payload.subarray(at, at + P));
+      assert.ok(reader.usage().bytes <= cacheBytesMax);
+    }
+  };
+  await readAll();
+  const requests = store.asked.length;
+  await readAll();
+  assert.equal(store.asked.length, requests);
+  reader.forget(made);
+  assert.equal(reader.usage().bytes, 0);
+});
+
+Deno.test("a crowd decompresses each block once", async () => {
+  const { made, store } = await encoded(text(3 * P));
+  const reader = new ColdReader({ store });
+  const reads = Array.from({ length: 20 }, () => Array.fromAsync(reader.read(made, 0, made.bytes)));
+  const buffers = (await Promise.all(reads)).flat().map(({ buffer }) => buffer);
+  assert.equal(new Set(buffers).size, 3);
+});
+
+Deno.test("a block that doesn't decompress isn't cached, and its repair is found", async () => {
+  const payload = text(P), made = objectOf(payload), frame = text(9);
+  const layout = ObjectLayout.compressed(made, [frame.length]);
+  const store = await new CountingStore().set(
+    made,
+    storedRange(layout, [frame].values(), 0, layout.size),
+  );
+  const reader = new ColdReader({ store });
+  await failsWith("corrupt", read(reader, made), objectKey(made));
+  assert.equal(reader.usage().bytes, 0);
+  await store.set(made, (await encoded(payload)).bytes);
+  assertSame(await read(reader, made), payload);
+});
+
 Deno.test("checkedParts() refuses an object that is pieced together from two copies", async () => {
   const [one, other] = [await encoded(text(4 * P)), await encoded(text(4 * P), -5)];
   for (const cut of [100, one.layout.start(0), one.layout.start(2)]) {

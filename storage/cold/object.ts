@@ -59,8 +59,7 @@ export function payloadOf(
 ): Uint8Array {
   if (!layout.isCompressed) return content;
   const length = payloadBytes(layout.object, block);
-  // Copy an uncompressed block, because a view would keep the whole response in memory.
-  if (content.length === length) return new Uint8Array(content);
+  if (content.length === length) return content;
   const payload = decompressBlock(content, length);
   if (payload !== undefined) return payload;
   throw layout.damage(

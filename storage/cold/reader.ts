@@ -4,8 +4,9 @@
  * - Each request fetches several blocks, a _run_. Their checksums are checked when they arrive.
  *   Readers that need the same block share one request. Blocks stay in the cache until there is no
  *   room; the least recently used are removed first.
- * - Blocks are cached decompressed. The first read of a compressed object also fetches its index,
- *   which has a separate cache.
+ * - Blocks are cached as they are stored. A part of the cache keeps the latest ones decompressed, too,
+ *   so that a crowd decompresses each once. The first read of a compressed object also fetches its
+ *   index, which has a separate cache.
  * - The next runs are prefetched while the reader handles the current one, up to the end of its
  *   range, or further if it passes `until`.
  * - Aborting one reader doesn't affect the others. A request is aborted when no reader waits for it
@@ -17,7 +18,7 @@
  */
 
 import { Buffer } from "node:buffer";
-import { type Clock, pause } from "../../io/mod.ts";
+import { type Clock, LruCache, pause } from "../../io/mod.ts";
 import { mayBeCompressed, objectKey } from "./keys.ts";
 import {
   BLOCK_BYTES,
@@ -36,6 +37,10 @@ import { ColdError, type ColdStore, unlessAborted } from "./store.ts";
  * 3.5 GiB of data.
  */
 const LAYOUTS_SHARE = 1 / 8;
+/** The fraction of the block cache that decompressed blocks may take. */
+const DECOMPRESSED_SHARE = 1 / 4;
+/** The memory of a cached run of compressed blocks besides them, and that for each block. */
+const RUN_BYTES = 2048, BLOCK_OVERHEAD_BYTES = 192;
 /** Time spent decompressing after which the reader yields to the event loop. */
 const BUSY_MS_MAX = 2;
 
@@ -91,8 +96,11 @@ export class ColdReader {
   #blocks = new Map<string, Map<number, BlockRun>>();
   /** All runs (ranges of blocks) that are cached or being fetched, least recently used first. */
   #kept = new Set<BlockRun>();
+  /** Decompressed blocks of the runs in `#kept`. */
+  readonly #decompressed: LruCache<Uint8Array>;
   #queue: BlockRun[] = [];
   #underWay = new Set<BlockRun>();
+  /** Size of the runs that take memory. */
   #bytes = 0;
   #fetches = 0;
   #blocksFound = 0;
@@ -108,6 +116,7 @@ export class ColdReader {
   constructor(options: ColdReaderOptions) {
     this.#store = options.store;
     this.#cacheBytesMax = options.cacheBytesMax ?? 64 << 20;
+    this.#decompressed = new LruCache(this.#cacheBytesMax * DECOMPRESSED_SHARE);
     this.#clock = options.clock;
     this.layouts = new Layouts(options.store, this.#cacheBytesMax * LAYOUTS_SHARE);
     this.#runBlocksMax = Math.max(1, Math.floor((options.runBytesMax ?? 1 << 20) / BLOCK_BYTES));
@@ -138,11 +147,20 @@ export class ColdReader {
     for (let block = blockAt(offset); block <= last;) {
       const run = this.#demand(object, block, last);
       this.#readAhead(object, run.last + 1, aheadTo);
-      const payloads = await this.#wait(run, signal);
-      for (; block <= Math.min(run.last, last); block++) {
-        const start = block * BLOCK_PAYLOAD_BYTES;
-        const from = Math.max(0, offset - start);
-        yield payloads[block - run.first]?.subarray(from, end - start) ?? NOTHING;
+      const stored = await this.#wait(run, signal);
+      const decompress = () => this.#payloadsOf(run, stored, block, Math.min(run.last, last));
+      let payloads: Uint8Array[];
+      try {
+        const clock = stored.layout.isCompressed ? this.#clock : undefined;
+        payloads = clock === undefined ? decompress() : await this.#inTurn(clock, decompress);
+      } catch (reason) {
+        this.#drop(run);
+        await this.#newLayout(stored.layout, reason, signal);
+        continue;
+      }
+      for (const payload of payloads) {
+        const start = block++ * BLOCK_PAYLOAD_BYTES;
+        yield payload.subarray(Math.max(0, offset - start), end - start);
       }
     }
   }
@@ -156,7 +174,7 @@ export class ColdReader {
 
   usage(): ColdReaderUsage {
     return {
-      bytes: this.#bytes,
+      bytes: this.#bytes + this.#decompressed.size,
       fetches: this.#fetches,
       blocksFound: this.#blocksFound,
       blocksMissed: this.#blocksMissed,
@@ -220,15 +238,15 @@ export class ColdReader {
     return run;
   }
 
-  async #wait(run: BlockRun, signal: AbortSignal | undefined): Promise<readonly Uint8Array[]> {
+  async #wait(run: BlockRun, signal: AbortSignal | undefined): Promise<StoredBlocks> {
     signal?.throwIfAborted();
-    if (run.payloads !== undefined) return run.payloads;
+    if (run.stored !== undefined) return run.stored;
     run.waiting++;
     try {
       return await unlessAborted(run.settled, signal);
     } finally {
       run.waiting--;
-      if (run.waiting === 0 && run.payloads === undefined && !run.isAhead) this.#giveUp(run);
+      if (run.waiting === 0 && run.stored === undefined && !run.isAhead) this.#giveUp(run);
     }
   }
 
@@ -255,7 +273,9 @@ export class ColdReader {
     this.#bytes += run.bytes;
     this.#makeRoom();
     try {
-      run.resolve(await this.#payloadsOf(run));
+      const stored = await this.#fetchBlocks(run), reservedBytes = run.bytes;
+      run.resolve(stored);
+      if (this.#kept.has(run)) this.#bytes += run.bytes - reservedBytes;
     } catch (error) {
       this.#drop(run);
       run.reject(error);
@@ -266,29 +286,59 @@ export class ColdReader {
     }
   }
 
-  async #payloadsOf(run: BlockRun): Promise<Uint8Array[]> {
-    const { object, signal } = run;
+  async #fetchBlocks({ object, first, last, signal }: BlockRun): Promise<StoredBlocks> {
+    const fetch = async (layout: ObjectLayout): Promise<StoredBlocks> => {
+      return {
+        layout,
+        blocks: await readBlocks(this.#store, layout, first, last - first + 1, signal),
+      };
+    };
     const found = this.layouts.of(object);
     const layout = found instanceof Promise ? await unlessAborted(found, signal) : found;
     try {
-      return await this.#read(run, layout);
+      return await fetch(layout);
     } catch (reason) {
-      const isCorrupt = reason instanceof ColdError && reason.kind === "corrupt";
-      if (!isCorrupt || !mayBeCompressed(object)) throw reason;
-      // A repair or a move may have replaced the object with a copy that has another layout.
-      this.layouts.forget(object);
-      const current = await unlessAborted(Promise.resolve(this.layouts.of(object)), signal);
-      if (Buffer.compare(current.head, layout.head) === 0) throw reason;
-      return await this.#read(run, current);
+      return await fetch(await this.#newLayout(layout, reason, signal));
     }
   }
 
-  async #read({ first, last, signal }: BlockRun, layout: ObjectLayout): Promise<Uint8Array[]> {
-    const contents = await readBlocks(this.#store, layout, first, last - first + 1, signal);
+  /**
+   * A repair or a move may have replaced an object with a copy that has another layout.
+   *
+   * @throws `reason`, unless that explains it
+   */
+  async #newLayout(
+    { object, head }: ObjectLayout,
+    reason: unknown,
+    signal: AbortSignal | undefined,
+  ): Promise<ObjectLayout> {
+    const isCorrupt = reason instanceof ColdError && reason.kind === "corrupt";
+    if (!isCorrupt || !mayBeCompressed(object)) throw reason;
+    this.layouts.forget(object);
+    const current = await unlessAborted(Promise.resolve(this.layouts.of(object)), signal);
+    if (Buffer.compare(current.head, head) === 0) throw reason;
+    return current;
+  }
+
+  /** Returns the data of a run's blocks `from` to `to`. @throws ColdError `corrupt` */
+  #payloadsOf(
+    run: BlockRun,
+    { layout, blocks }: StoredBlocks,
+    from: number,
+    to: number,
+  ): Uint8Array[] {
+    const contents = blocks.slice(from - run.first, to - run.first + 1);
     if (!layout.isCompressed) return contents;
-    const decompress = () =>
-      contents.map((content, at) => payloadOf(this.#store.name, layout, first + at, content));
-    return this.#clock === undefined ? decompress() : await this.#inTurn(this.#clock, decompress);
+    const payloads = contents.map((content, at) => {
+      const name = run.nameOf(from + at), known = this.#decompressed.get(name);
+      if (known !== undefined) return known;
+      const payload = payloadOf(this.#store.name, layout, from + at, content);
+      const isKept = payload !== content && this.#kept.has(run);
+      if (isKept) this.#decompressed.set(name, payload, payload.length + BLOCK_OVERHEAD_BYTES);
+      return payload;
+    });
+    this.#makeRoom();
+    return payloads;
   }
 
   /** Runs `work`, first yielding to the event loop if decompression has used up its time slice. */
@@ -320,8 +370,8 @@ export class ColdReader {
   /** Evicts cached ranges of blocks, least recently used first, until the cache fits its limit. */
   #makeRoom(): void {
     for (const run of this.#kept) {
-      if (this.#bytes <= this.#cacheBytesMax) return;
-      if (run.payloads !== undefined) this.#drop(run);
+      if (this.#bytes + this.#decompressed.size <= this.#cacheBytesMax) return;
+      if (run.stored !== undefined) this.#drop(run);
     }
   }
 
@@ -329,12 +379,19 @@ export class ColdReader {
     if (!this.#kept.delete(run)) return;
     if (run.takesMemory) this.#bytes -= run.bytes;
     const blocks = this.#blocks.get(run.key);
-    for (let block = run.first; block <= run.last; block++) blocks?.delete(block);
+    for (let block = run.first; block <= run.last; block++) {
+      blocks?.delete(block);
+      this.#decompressed.delete(run.nameOf(block));
+    }
     if (blocks?.size === 0) this.#blocks.delete(run.key);
   }
 }
 
-const NOTHING = new Uint8Array(0);
+/** Blocks as they are stored. Their checksums are right. */
+interface StoredBlocks {
+  readonly layout: ObjectLayout;
+  readonly blocks: readonly Uint8Array[];
+}
 
 /**
  * Blocks `first` to `last` of an object. They are fetched with one request, and cached and removed
@@ -345,8 +402,8 @@ class BlockRun {
   readonly key: string;
   readonly first: number;
   readonly last: number;
-  /** Data of the blocks; undefined until it has arrived. */
-  payloads: readonly Uint8Array[] | undefined = undefined;
+  /** Undefined until the blocks have arrived. */
+  stored: StoredBlocks | undefined = undefined;
   /** Whether the request has begun, so that the run counts toward the cache size. */
   takesMemory = false;
   /** Number of readers that wait for this run. */
@@ -354,7 +411,7 @@ class BlockRun {
   /** Whether this is a prefetch, which continues even if no reader waits for it. */
   readonly isAhead: boolean;
   readonly #aborting = new AbortController();
-  readonly #settled = Promise.withResolvers<readonly Uint8Array[]>();
+  readonly #settled = Promise.withResolvers<StoredBlocks>();
 
   constructor(
     object: ColdObject,
@@ -372,9 +429,16 @@ class BlockRun {
     this.#settled.promise.catch(() => {});
   }
 
-  /** Upper bound on the memory that this run needs. */
+  /** The memory that this run needs; an upper bound until its blocks have arrived. */
   get bytes(): number {
-    return (this.last - this.first + 1) * BLOCK_BYTES;
+    const { first, last } = this, count = last - first + 1, layout = this.stored?.layout;
+    if (!layout?.isCompressed) return count * BLOCK_BYTES;
+    return layout.start(last + 1) - layout.start(first) + RUN_BYTES + count * BLOCK_OVERHEAD_BYTES;
+  }
+
+  /** Identifies a block among those of all objects. */
+  nameOf(block: number): string {
+    return `${this.key}#${block}`;
   }
 
   /** Aborted when the run's request is canceled. */
@@ -383,13 +447,13 @@ class BlockRun {
   }
 
   /** Resolves when the blocks have arrived. Rejects if they can't be fetched. */
-  get settled(): Promise<readonly Uint8Array[]> {
+  get settled(): Promise<StoredBlocks> {
     return this.#settled.promise;
   }
 
-  resolve(payloads: readonly Uint8Array[]): void {
-    this.payloads = payloads;
-    this.#settled.resolve(payloads);
+  resolve(stored: StoredBlocks): void {
+    this.stored = stored;
+    this.#settled.resolve(stored);
   }
 
   reject(error: unknown): void {
