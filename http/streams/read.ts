@@ -29,9 +29,9 @@ import {
 import type { HttpRequest } from "../request.ts";
 import { eventsBody, rowsBody } from "../state_events/mod.ts";
 import { bodyBytes, clientBytes, clientSlices } from "../transport/client_bytes.ts";
-import { encodeBody, mayCompress, negotiate } from "../transport/compress.ts";
+import { acceptsEncoding, encodeBody, mayCompress, negotiate } from "../transport/compress.ts";
 import { encode, type Encoding } from "../transport/encoders.ts";
-import { REPLY_BYTES_MIN } from "../transport/outgoing.ts";
+import { copiedBytes, REPLY_BYTES_MIN } from "../transport/outgoing.ts";
 import { SharedBody } from "../transport/shared_body.ts";
 import { type Found, useInTurn } from "../turns.ts";
 import { respondParts } from "./bootstrap.ts";
@@ -50,6 +50,14 @@ import { addsOffsets, paramsAt, parseRead, type ReadParams } from "./read_reques
 
 /** Matches the entity tag of a response that ends before the stream's tail. */
 const PART_TAG = /:p"/;
+
+/** How a read was made. */
+interface Asked {
+  /** Whether it has left out the data, to compare the entity tag first. */
+  readonly compares: boolean;
+  /** The length up to which its page is compressed however busy the shard is; 0 if none is. */
+  readonly encodedBytesMax: number;
+}
 
 /** `GET`: catch-up read, long-poll or SSE (protocol §5.6 to §5.8). */
 export function read(
@@ -82,25 +90,33 @@ function find(
   compares = false,
 ): void {
   const { from, incarnation } = params;
-  const maxBytes = Math.min(params.maxBytes, context.outgoing.replyBytesMax);
-  const found = context.streams.read({
+  const { outgoing } = context;
+  const maxBytes = Math.min(params.maxBytes, outgoing.replyBytesMax);
+  const omitBytes = compares || wantsParts(params, exchange.request.headers);
+  // Only a whole page can be compressed. So under pressure, it ends early instead of being streamed.
+  const mayEncode = params.live === undefined && !omitBytes && acceptsEncoding(exchange.request);
+  const reading = context.streams.read({
     key: route.key,
     from,
     isOffset: true,
     last: lastOf(params, maxBytes),
     since: params.since,
-    maxBytes: params.live === "sse" ? Math.min(maxBytes, context.outgoing.shareBytes) : maxBytes,
+    maxBytes: params.live === "sse" ? Math.min(maxBytes, outgoing.shareBytes) : maxBytes,
     incarnation,
-    allowPartial: params.live === undefined,
+    allowPartial: params.live === undefined && !mayEncode,
     refuseIfCompacted: isCompactable(params) || undefined,
-    omitBytes: compares || wantsParts(params, exchange.request.headers),
+    omitBytes,
     touch: true,
   });
+  // Count a page that is on its way, so that the next ones get shorter.
+  const isCounted = mayEncode && maxBytes > REPLY_BYTES_MIN && reading instanceof Promise;
+  const found = isCounted ? outgoing.reserveDuring(maxBytes, reading) : reading;
+  const asked = { compares, encodedBytesMax: mayEncode ? maxBytes : 0 };
   useInTurn(
     context,
     route.key,
     found,
-    (result) => respondRead(context, exchange, route, params, result, compares),
+    (result) => respondRead(context, exchange, route, params, result, asked),
     (reason) => exchange.fail(reason),
   );
 }
@@ -149,7 +165,7 @@ function respondRead(
   route: Route,
   params: ReadParams,
   result: Found,
-  compares: boolean,
+  { compares, encodedBytesMax }: Asked,
 ): void {
   if (!("plan" in result)) {
     const facts = compactedFacts(result);
@@ -181,7 +197,7 @@ function respondRead(
     if (compares && !matchesEtag(request.headers.get(IF_NONE_MATCH), etagOf(replyPlan, params))) {
       return find(context, exchange, route, params);
     }
-    return exchange.replyWith(catchUp(context, key, plan, params, request));
+    return exchange.replyWith(catchUp(context, key, plan, params, request, encodedBytesMax));
   }
   respondParts(context, key, replyPlan, planHeaders(replyPlan, params, request)).then((reply) => {
     if (reply !== undefined) exchange.reply(reply);
@@ -195,6 +211,7 @@ function catchUp(
   plan: ReadPlan,
   params: ReadParams,
   request: HttpRequest,
+  encodedBytesMax: number,
 ): MaybePromise<Reply> {
   const replyPlan = replyPlanOf(plan, params);
   const headers = planHeaders(replyPlan, params, request);
@@ -227,7 +244,8 @@ function catchUp(
   if (isLong) return respondLong(context, key, plan, replyPlan.next, headers);
   const { incarnation } = plan.facts;
   const name = `${incarnation}:${plan.from}:${plan.next}`;
-  if (context.recentReads.get(name) === undefined && !canBufferWhole(context, plan)) {
+  const isEncoded = mayCompress(contentType, length) && plan.next - plan.from <= encodedBytesMax;
+  if (!isEncoded && context.recentReads.get(name) === undefined && !canBufferWhole(context, plan)) {
     if (mayCompress(contentType, length)) varyBy(headers, "accept-encoding");
     return respondLong(context, key, beginningOf(plan), replyPlan.next, headers);
   }
@@ -244,7 +262,7 @@ function catchUp(
     return respond(200, headers, joinSlices(slices));
   }
   headers["content-length"] = String(length);
-  return respond(200, headers, context.outgoing.copiedBody(slices));
+  return respond(200, headers, context.outgoing.slicesBody(slices));
 }
 
 /** Sends data that is in memory, compressed if the client accepts that. */
@@ -281,7 +299,8 @@ async function respondEncoded(
 function canBufferWhole({ fanOut, outgoing }: ReadContext, plan: ReadPlan): boolean {
   const length = plan.next - plan.from;
   if (length <= REPLY_BYTES_MIN) return true;
-  if (fanOut.waiting > 0 || length > outgoing.replyBytesMax) return false;
+  if (length > outgoing.replyBytesMax) return false;
+  if (fanOut.waiting > 0 && copiedBytes(plan.slices) > REPLY_BYTES_MIN) return false;
   return plan.slices.reduce((bytes, { start, end }) => bytes + end - start, 0) === length;
 }
 

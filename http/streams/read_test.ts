@@ -1,4 +1,5 @@
 import assert from "node:assert/strict";
+import { gunzipSync } from "node:zlib";
 import { givenPlane } from "../../tests/fixtures/plane.ts";
 
 const MIB = 1024 * 1024;
@@ -45,9 +46,12 @@ Deno.test("a message is always returned completely", async () => {
 Deno.test("many long responses at the same time are all complete", async () => {
   const { begin, ask, clock, plane, close } = await givenPlane();
   const urls = Array.from({ length: 24 }, (_, n) => `/v1/stream/s${n}`);
+  const parts = (n: number) =>
+    Array.from({ length: 128 }, (_, at) => `${n} ${at}`.padEnd(MIB / 128, "."));
   for (const [n, url] of urls.entries()) {
     await ask("PUT", url);
-    for (const part of "abcd") await ask("POST", url, `${n}${part}`.padEnd(MIB / 4, "."));
+    // Short appends, which a response has to copy.
+    for (const part of parts(n)) await ask("POST", url, part);
   }
   const responses = await clock.until(Promise.all(urls.map((url) => begin("GET", url))));
   const held = plane.context.outgoing.bytes;
@@ -56,7 +60,7 @@ Deno.test("many long responses at the same time are all complete", async () => {
     assert.equal(response.headers.get("stream-up-to-date"), "true");
     assert.equal(response.headers.get("content-length"), String(MIB));
     const text = await clock.until(response.text());
-    assert.ok(text === [..."abcd"].map((part) => `${n}${part}`.padEnd(MIB / 4, ".")).join(""));
+    assert.ok(text === parts(n).join(""));
   }
   assert.equal(plane.context.outgoing.bytes, 0);
   await close();
@@ -105,3 +109,54 @@ Deno.test("a cached response doesn't stay valid when the stream is closed", asyn
   }
   await close();
 });
+
+Deno.test("long and short appends arrive whole, however many responses wait", async () => {
+  const { begin, ask, clock, plane, close } = await givenPlane();
+  const json = { "content-type": "application/json" };
+  const messages = [300_000, 5, 40_000, 700_000, 9, 9, 20_000].map((length) => "x".repeat(length));
+  const urls = Array.from({ length: 12 }, (_, n) => `/v1/stream/s${n}`);
+  for (const url of urls) {
+    await ask("PUT", url, undefined, json);
+    for (const message of messages) await ask("POST", url, JSON.stringify(message), json);
+  }
+  for (const response of await clock.until(Promise.all(urls.map((url) => begin("GET", url))))) {
+    assert.ok(await clock.until(response.text()) === JSON.stringify(messages));
+  }
+  assert.equal(plane.context.outgoing.bytes, 0);
+  await close();
+});
+
+for (const outgoingBytesMax of [256 * MIB, 2 * MIB]) {
+  Deno.test(`a crowd gets compressed pages, with ${outgoingBytesMax / MIB} MiB for responses`, async () => {
+    const { begin, ask, clock, plane, close } = await givenPlane({ outgoingBytesMax });
+    const eventsOf = (n: number) =>
+      Array.from({ length: 4_000 }, (_, at) => `${n} ${at}`.padEnd(100));
+    const urls = Array.from({ length: 24 }, (_, n) => `/v1/stream/s${n}`);
+    for (const [n, url] of urls.entries()) {
+      await ask("PUT", url, JSON.stringify(eventsOf(n)), { "content-type": "application/json" });
+    }
+    let pages = 0;
+    const replay = async (url: string): Promise<string[]> => {
+      const events: string[] = [];
+      for (let offset = "-1";; pages++) {
+        const response = await begin("GET", `${url}?offset=${offset}`, {
+          headers: { "accept-encoding": "gzip" },
+        });
+        assert.equal(response.headers.get("content-encoding"), "gzip");
+        events.push(...JSON.parse(gunzipSync(await response.bytes()).toString()));
+        if (response.headers.has("stream-up-to-date")) return events;
+        offset = response.headers.get("stream-next-offset") ?? "";
+      }
+    };
+    // The encoders need real time.
+    const replays = Promise.all(urls.map(replay));
+    const ticking = setInterval(() => void clock.run(1));
+    assert.deepEqual(
+      await replays.finally(() => clearInterval(ticking)),
+      urls.map((_, n) => eventsOf(n)),
+    );
+    assert.equal(pages > 0, outgoingBytesMax < 24 * MIB, "pages only end early without memory");
+    assert.equal(plane.context.outgoing.bytes, 0);
+    await close();
+  });
+}

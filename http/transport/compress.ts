@@ -44,6 +44,11 @@ export function negotiate(
   return encoding;
 }
 
+/** Whether the client accepts compressed responses. */
+export function acceptsEncoding(request: HttpRequest): boolean {
+  return preferredIn(request.headers.get("accept-encoding")) !== undefined;
+}
+
 /** Compresses a body. A shared one is only compressed once for each encoding. */
 export function encodeBody(
   encoding: Encoding,

@@ -17,6 +17,8 @@ export const SHARE_BYTES_MIN: number = 8 * 1024;
 const SHARE_PART = 1 / 64;
 /** The fraction of the memory for responses that unused buffers may take up in the pool. */
 const POOL_PART = 1 / 8;
+/** Shorter slices of a response are joined, which is cheaper than a write for each. */
+const SENDABLE_BYTES_MIN = 16 * 1024;
 /** How often to check whether the pool is still needed. */
 const POOL_CHECK_MS = 12_000;
 
@@ -113,16 +115,29 @@ export class Outgoing {
   }
 
   /**
-   * Creates a response body from a copy of the slices' bytes, which counts as used memory until the
-   * body ends. The slices must not be empty.
+   * Creates a response body from the slices' bytes, which count as used memory until the body ends.
+   * Long slices are sent as they are, and the others are joined. The slices must not be empty.
    */
-  copiedBody(slices: readonly Slice[]): ReadableStream<Uint8Array> {
-    const pieces = this.#pool.copy(slices);
-    const reservedBytes = pieces.reduce((sum, { buffer }) => sum + buffer.byteLength, 0);
+  slicesBody(slices: readonly Slice[]): ReadableStream<Uint8Array> {
+    const pieces: Uint8Array[] = [];
+    let from = 0;
+    for (const [at, slice] of slices.entries()) {
+      if (!isSendable(slice)) continue;
+      pieces.push(...this.#pool.copy(slices.slice(from, at)));
+      const { slab, start, end } = slice;
+      for (let next = start; next < end; next += PIECE_BYTES) {
+        pieces.push(slab.bytes.subarray(next, Math.min(end, next + PIECE_BYTES)));
+      }
+      from = at + 1;
+    }
+    pieces.push(...this.#pool.copy(slices.slice(from)));
+    const buffers = new Set(pieces.map(({ buffer }) => buffer));
+    const reservedBytes = buffers.values().reduce((sum, { byteLength }) => sum + byteLength, 0);
     // The stream ends with the last piece, so `shift()` never returns undefined.
     return this.stream(
       reservedBytes,
       () => ({ piece: pieces.shift() as Uint8Array, isLast: pieces.length === 0 }),
+      Math.max(LARGE_BYTES_MIN, reservedBytes / pieces.length),
     );
   }
 
@@ -181,6 +196,16 @@ export class Outgoing {
       else this.#pool.clear();
     });
   }
+}
+
+/** Returns how many bytes {@linkcode Outgoing.slicesBody} would copy. */
+export function copiedBytes(slices: readonly Slice[]): number {
+  return slices.reduce((sum, slice) => isSendable(slice) ? sum : sum + slice.end - slice.start, 0);
+}
+
+/** Whether a slice is worth a write of its own, and keeps little else in memory. */
+function isSendable({ slab, start, end }: Slice): boolean {
+  return end - start >= SENDABLE_BYTES_MIN && slab.bytes.buffer.byteLength <= 2 * (end - start);
 }
 
 /** A part of a body. */

@@ -16,6 +16,7 @@ import {
   type ReadPlan,
   seekIn,
   settleRead,
+  type Slice,
   sliceOf,
   type TimeRuns,
 } from "../../stream/mod.ts";
@@ -369,42 +370,36 @@ export class ColdReads {
     const settled = settleRead(plan, { startEnds, endEnds });
     if ("refused" in settled) return settled;
     const { facts, from, next, messageEnd, upToDate, snapshot } = settled;
-    const slices = omitBytes ? [] : [sliceOf(await this.#join(group, settled, signal))];
+    const slices = omitBytes ? [] : await this.#slicesOf(group, settled, signal);
     return { plan: { facts, from, next, messageEnd, upToDate, snapshot, slices } };
   }
 
-  /** Reads all bytes of a plan whose bounds are final into one buffer. */
-  async #join(
+  /** Reads all bytes of a plan whose bounds are final. Whole blocks of the cache aren't copied. */
+  async #slicesOf(
     group: PlanningGroup,
-    { cold, from, next, facts }: ReadPlan,
+    { cold, next, facts }: ReadPlan,
     signal: AbortSignal,
-  ): Promise<Uint8Array> {
-    const bytes = new Uint8Array(next - from);
-    const wanted: { readonly piece: ColdPiece; readonly at: number; readonly until?: number }[] =
-      [];
-    let at = 0;
-    for (const piece of cold?.pieces ?? []) {
-      if ("slab" in piece) {
-        bytes.set(piece.slab.bytes.subarray(piece.start, piece.end), at);
-        at += piece.end - piece.start;
-      } else {
-        const goesOn = piece.to === next && next < (cold?.end ?? facts.tail);
-        wanted.push({ piece, at, until: goesOn ? aheadOf(piece) : undefined });
-        at += piece.to - piece.from;
-      }
-    }
-    const queue = wanted.values();
+  ): Promise<Slice[]> {
+    const pieces = cold?.pieces ?? [];
+    const found = pieces.map((piece): Slice[] => "slab" in piece ? [piece] : []);
+    const queue = pieces.entries();
     const worker = async () => {
-      for (const { piece, at, until } of queue) {
-        const { rangeFrom, rowBytes, from, to } = piece;
-        const offset = piece.at + rowBytes + from - rangeFrom;
-        const into = bytes.subarray(at, at + to - from);
-        await this.#fill(this.#tier.objectOf(group.id, piece), offset, into, { signal, until });
+      for (const [index, piece] of queue) {
+        if ("slab" in piece) continue;
+        const { at, rangeFrom, rowBytes, from, to } = piece;
+        const goesOn = to === next && next < (cold?.end ?? facts.tail);
+        const options = { signal, until: goesOn ? aheadOf(piece) : undefined };
+        const object = this.#tier.objectOf(group.id, piece);
+        const offset = at + rowBytes + from - rangeFrom;
+        for await (const part of this.#tier.reader.read(object, offset, to - from, options)) {
+          // A short view would keep much more than itself in memory.
+          const isShort = part.buffer.byteLength > 2 * part.length;
+          found[index]?.push(sliceOf(isShort ? new Uint8Array(part) : part));
+        }
       }
     };
-    const workers = Math.min(PIECES_AT_A_TIME, wanted.length);
-    await Promise.all(Array.from({ length: workers }, worker));
-    return bytes;
+    await Promise.all(Array.from({ length: Math.min(PIECES_AT_A_TIME, pieces.length) }, worker));
+    return found.flat();
   }
 
   async #ends(group: number, piece: ColdPiece, signal?: AbortSignal): Promise<Uint32Array> {
