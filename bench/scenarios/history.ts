@@ -1,12 +1,13 @@
 /** What it costs to read and to store the answers of models. @module */
 
 import { get, type IncomingMessage } from "node:http";
+import { s3Flags, type S3Server, startS3 } from "../../tests/cold/s3_servers.ts";
 import { BUDGETS } from "../budgets.ts";
 import { answers, FORMATS } from "../load/answers.ts";
 import { sendAll } from "../load/seed.ts";
 import { cpuMs } from "../load/window.ts";
 import { officialMemory } from "../peers/official.ts";
-import { ours } from "../peers/ours.ts";
+import { ours, type Runtime, RUNTIMES } from "../peers/ours.ts";
 import type { Peer, Running } from "../peers/peer.ts";
 import { type Figures, interleave, type Subject } from "../samples.ts";
 import { ratio, type Scenario } from "./scenario.ts";
@@ -16,6 +17,9 @@ const MB = 1e6;
 const STREAMS = 48;
 const ANSWERS_EACH = 8;
 const READERS = 4;
+const CROWD = 32;
+/** The answers of a chat in S3. */
+const TURNS = 10;
 const FLUSH_MS_MAX = 60_000;
 
 /** Flags with which all data stays hot, and with which all of it becomes cold. */
@@ -23,6 +27,11 @@ export const HOT: readonly string[] = ["--cold-backend", "none"];
 export const COLD: readonly string[] = [
   ...["--cold-flush-min-hot-bytes", "1", "--cold-flush-interval-ms", "1000"],
   ...["--cold-cache-bytes", "16MiB"],
+];
+/** Objects of this size count as full, so they aren't merged, like those of a busy node. */
+const SMALL_OBJECTS: readonly string[] = [
+  ...["--cold-flush-min-hot-bytes", "1", "--cold-flush-interval-ms", "200"],
+  ...["--cold-flush-max-bytes", "256KiB", "--cold-cache-bytes", "8MiB"],
 ];
 
 function jsonRequest(method: string, path: string, body: string): string {
@@ -35,44 +44,69 @@ function createStreams({ port, prefix }: Running, count: number): void {
 }
 
 /** Waits until all data is cold, and returns the metrics of cold storage. */
-async function flushed({ port }: Running): Promise<Record<string, number>> {
+async function flushed(
+  { port }: Running,
+  pauseMs: number = 1_200,
+): Promise<Record<string, number>> {
   for (const untilMs = performance.now() + FLUSH_MS_MAX; performance.now() < untilMs;) {
-    await new Promise((resolve) => setTimeout(resolve, 1_200));
+    await new Promise((resolve) => setTimeout(resolve, pauseMs));
     const { cold } = await (await fetch(`http://127.0.0.1:${port}/__ursula/metrics`)).json();
     if (cold.backlog_bytes === 0) return cold;
   }
   throw new Error("the data has not become cold");
 }
 
-/** Reads a stream, and returns the size of the responses as they were sent. */
-async function read({ port, prefix }: Running, stream: number, encoding: string): Promise<number> {
-  let bytes = 0;
+/** What was sent. */
+interface Sent {
+  bytes: number;
+  responses: number;
+  /** Responses that weren't compressed. */
+  plain: number;
+}
+
+/** Reads a stream, and adds its responses to `sent`. */
+async function read(
+  { port, prefix }: Running,
+  stream: number,
+  encoding: string,
+  sent: Sent,
+): Promise<void> {
   for (let offset = "-1";;) {
     const url = `http://127.0.0.1:${port}${prefix}s${stream}?offset=${offset}`;
     const response = await new Promise<IncomingMessage>((resolve, reject) =>
       get(url, { headers: { "accept-encoding": encoding } }, resolve).on("error", reject)
     );
     if (response.statusCode !== 200) throw new Error(`a read got ${response.statusCode}`);
-    for await (const piece of response) bytes += piece.length;
-    if (response.headers["stream-up-to-date"] === "true") return bytes;
+    for await (const piece of response) sent.bytes += piece.length;
+    sent.responses++;
+    if (response.headers["content-encoding"] === undefined) sent.plain++;
+    if (response.headers["stream-up-to-date"] === "true") return;
     offset = String(response.headers["stream-next-offset"]);
   }
 }
 
 /** Reads all streams, again and again for some time. Returns the CPU time and bytes of one pass. */
-async function passes(server: Running, encoding: string, seconds: number) {
+async function passes(
+  server: Running,
+  encoding: string,
+  seconds: number,
+  readers: number = READERS,
+) {
   const [beganMs, cpuBeforeMs] = [performance.now(), cpuMs(server.pid)];
-  let [count, bytes] = [0, 0];
+  const sent: Sent = { bytes: 0, responses: 0, plain: 0 };
+  let count = 0;
   for (; performance.now() - beganMs < seconds * 1000; count++) {
     const left = Array(STREAMS).keys();
-    await Promise.all(Array.from({ length: READERS }, async () => {
-      for (const stream of left) {
-        const size = await read(server, stream, encoding);
-        bytes += size;
-      }
+    await Promise.all(Array.from({ length: readers }, async () => {
+      for (const stream of left) await read(server, stream, encoding, sent);
     }));
   }
-  return { cpuMs: (cpuMs(server.pid) - cpuBeforeMs) / count, bytes: bytes / count };
+  return {
+    cpuMs: (cpuMs(server.pid) - cpuBeforeMs) / count,
+    bytes: sent.bytes / count,
+    plainShare: sent.plain / sent.responses,
+    count,
+  };
 }
 
 /** Options of {@linkcode reads}. */
@@ -106,7 +140,46 @@ export function reads(name: string, peer: Peer, seconds: number, shape: ReadShap
         figures[`µs/MB ${encoding}`] = cpuMs * 1000 / (plain.bytes / MB);
         if (encoding !== "identity") figures[`times smaller ${encoding}`] = plain.bytes / bytes;
       }
+      if (encodings.includes("zstd")) {
+        const { bytes, plainShare } = await passes(server, "zstd", 1, CROWD);
+        figures["crowd: plain %"] = 100 * plainShare;
+        figures["crowd: kB/MB"] = 1000 * bytes / plain.bytes;
+      }
       return figures;
+    },
+  };
+}
+
+/** Replays chats whose answers are each in another object, with a cache that is smaller than they. */
+function chatsInS3(runtime: Runtime, s3: S3Server, seconds: number): Subject {
+  const { args, env } = s3Flags(s3);
+  const flags = [...args, ...SMALL_OBJECTS, "--backup-interval", "0", "--raft-group-count", "4"];
+  const peer: Peer = {
+    ...ours("fsync"),
+    start: () =>
+      ours("fsync", { runtime, env, flags: [...flags, "--cold-root", crypto.randomUUID()] })
+        .start(),
+  };
+  return {
+    name: `${runtime}, chats in S3`,
+    peer,
+    async measure(server) {
+      createStreams(server, STREAMS);
+      const all = answers("AI SDK");
+      for (let turn = 0; turn < TURNS; turn++) {
+        const bodies = Array.from({ length: STREAMS }, () => `[${all.next().value}]`);
+        sendAll(
+          server.port,
+          STREAMS,
+          (n) => jsonRequest("POST", `${server.prefix}s${n}`, bodies[n] ?? ""),
+        );
+        await flushed(server, 300);
+      }
+      await passes(server, "zstd", 1, CROWD);
+      const before = await flushed(server, 0);
+      const { cpuMs, count } = await passes(server, "zstd", seconds, CROWD);
+      const fetches = ((await flushed(server, 0)).fetches ?? NaN) - (before.fetches ?? NaN);
+      return { "CPU ms/chat": cpuMs / STREAMS, "GETs/chat": fetches / count / STREAMS };
     },
   };
 }
@@ -117,6 +190,8 @@ export const history: Scenario = {
   about: "4 clients read 48 streams with 1 MB of OpenAI's events each: hot, cold, compressed",
   async run(settings) {
     const { seconds } = settings;
+    await using resources = new AsyncDisposableStack();
+    const s3 = resources.adopt(await startS3(), (s3) => s3.stop());
     const samples = await interleave([
       reads(officialMemory.name, officialMemory, seconds, { encodings: [] }),
       ...(["Deno", "Node"] as const).flatMap((runtime) => {
@@ -128,6 +203,7 @@ export const history: Scenario = {
           reads(`${runtime}, cold`, cold, seconds, { isCold: true }),
         ];
       }),
+      ...RUNTIMES.map((runtime) => chatsInS3(runtime, s3, seconds)),
     ], settings);
     const [official, deno, , , node] = samples;
     return {
