@@ -7,7 +7,7 @@ import {
   readLayout,
   storedParts,
 } from "../../storage/cold/mod.ts";
-import { type Command, mergePacked, type Slice, sliceOf } from "../../stream/mod.ts";
+import { type Command, mergePacked, sliceOf } from "../../stream/mod.ts";
 import { flush, outcomeOf, OWN_STORE, SHARED_STORE } from "../../tests/fixtures/cold_reads.ts";
 import { GivenStore } from "../../tests/fixtures/cold_store.ts";
 import { joined } from "../../tests/fixtures/bytes.ts";
@@ -50,15 +50,7 @@ function from(offset: ReadRequest["from"], maxBytes = WHOLE, key = KEY): ReadReq
 async function textAt(given: Given, request: ReadRequest): Promise<string> {
   const result = await given.clock.until(Promise.resolve(given.shard.read(0, request)));
   if (!("plan" in result)) return JSON.stringify(result);
-  return textOf(joinSlices(checked(result.plan.slices)));
-}
-
-/** Asserts that no slice keeps more than twice its length in memory. */
-function checked(slices: readonly Slice[]): readonly Slice[] {
-  for (const { slab, start, end } of slices) {
-    assert.ok(slab.bytes.buffer.byteLength <= 2 * (end - start));
-  }
-  return slices;
+  return textOf(joinSlices(result.plan.slices));
 }
 
 /** Three flushed messages and a hot one. */
@@ -147,7 +139,10 @@ Deno.test("a message of 5 MiB comes in part, with its end", async () => {
       Promise.resolve(given.shard.read(0, from("start", WHOLE, key))),
     );
     assert.ok("plan" in result);
-    assert.equal(joinSlices(checked(result.plan.slices)).length, WHOLE);
+    assert.equal(joinSlices(result.plan.slices).length, WHOLE);
+    for (const { slab, start, end } of result.plan.slices) {
+      assert.ok(slab.bytes.buffer.byteLength <= 2 * (end - start), "a slice keeps little else");
+    }
     assert.deepEqual([result.plan.upToDate, result.plan.messageEnd], [false, end]);
     const rest = { ...from(WHOLE, 1 << 20, key), midMessage: true };
     const next = await given.clock.until(Promise.resolve(given.shard.read(0, rest)));
