@@ -156,7 +156,6 @@ const TABLES: readonly Table[] = [
     },
   },
   startOf("start", "Empty"),
-  startOf("restart", "After a million tokens"),
   {
     heading: "Clients",
     scenario: "many-answers-python",

@@ -19,7 +19,7 @@ const SERVERS: Readonly<Record<string, RestartablePeer>> = {
   "Official Rust server": officialWal,
 };
 const STREAMS = 500;
-const TOKENS = 1_000_000;
+const TOKENS = 300_000;
 const TOKEN = '{"type":"text-delta","id":"0","delta":" word"}';
 const headers = { "content-type": "application/json" };
 /** Memory is measured this long after the start. */
@@ -40,7 +40,7 @@ export const start: Scenario = {
 /** Each round starts from a copy of the data that one killed server has left. */
 export const restart: Scenario = {
   name: "restart",
-  about: "the same after a kill, with a million tokens that were appended one by one",
+  about: "the same after a kill, with 300,000 tokens that were appended one by one",
   async run(settings) {
     const folder = await scratchFolder();
     await using resources = new AsyncDisposableStack();
