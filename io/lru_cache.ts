@@ -28,8 +28,13 @@ export class LruCache<Value> {
     this.delete(key);
     this.#entries.set(key, { value, size });
     this.#size += size;
+    this.shrink(this.#most);
+  }
+
+  /** Evicts entries until their total size is at most `most`. */
+  shrink(most: number): void {
     for (const oldest of this.#entries.keys()) {
-      if (this.#size <= this.#most) break;
+      if (this.#size <= most) break;
       this.delete(oldest);
     }
   }

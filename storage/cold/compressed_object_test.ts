@@ -155,6 +155,22 @@ Deno.test("a crowd decompresses each block once", async () => {
   assert.equal(new Set(buffers).size, 3);
 });
 
+Deno.test("decompressed blocks use the room that stored ones leave", async () => {
+  const { made, store } = await encoded(text(12 * P));
+  const reader = new ColdReader({ store, cacheBytesMax: 16 * P });
+  const blocks = () => Array.fromAsync(reader.read(made, 0, made.bytes), ({ buffer }) => buffer);
+  assert.equal(new Set([...await blocks(), ...await blocks()]).size, 12);
+});
+
+Deno.test("an object that is forgotten while its read is queued leaves nothing behind", async () => {
+  const { made, store } = await encoded(text(2 * P));
+  const reader = new ColdReader({ store, fetchesMax: 1 });
+  const reads = [0, P].map((offset) => read(reader, made, offset, 9));
+  reader.forget(made);
+  await Promise.all(reads);
+  assert.equal(reader.usage().bytes, 0);
+});
+
 Deno.test("a block that doesn't decompress isn't cached, and its repair is found", async () => {
   const payload = text(P), made = objectOf(payload), frame = text(9);
   const layout = ObjectLayout.compressed(made, [frame.length]);

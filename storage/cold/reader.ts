@@ -37,7 +37,7 @@ import { ColdError, type ColdStore, unlessAborted } from "./store.ts";
  * 3.5 GiB of data.
  */
 const LAYOUTS_SHARE = 1 / 8;
-/** The fraction of the block cache that decompressed blocks may take. */
+/** The fraction of the block cache that decompressed blocks keep if it is full. */
 const DECOMPRESSED_SHARE = 1 / 4;
 /** The memory of a cached run of compressed blocks besides them, and that for each block. */
 const RUN_BYTES = 2048, BLOCK_OVERHEAD_BYTES = 192;
@@ -116,7 +116,7 @@ export class ColdReader {
   constructor(options: ColdReaderOptions) {
     this.#store = options.store;
     this.#cacheBytesMax = options.cacheBytesMax ?? 64 << 20;
-    this.#decompressed = new LruCache(this.#cacheBytesMax * DECOMPRESSED_SHARE);
+    this.#decompressed = new LruCache(this.#cacheBytesMax);
     this.#clock = options.clock;
     this.layouts = new Layouts(options.store, this.#cacheBytesMax * LAYOUTS_SHARE);
     this.#runBlocksMax = Math.max(1, Math.floor((options.runBytesMax ?? 1 << 20) / BLOCK_BYTES));
@@ -269,8 +269,9 @@ export class ColdReader {
   async #fetch(run: BlockRun): Promise<void> {
     this.#underWay.add(run);
     this.#fetches++;
-    run.takesMemory = true;
-    this.#bytes += run.bytes;
+    // `forget()` may have dropped the run while it was queued.
+    run.takesMemory = this.#kept.has(run);
+    if (run.takesMemory) this.#bytes += run.bytes;
     this.#makeRoom();
     try {
       const stored = await this.#fetchBlocks(run), reservedBytes = run.bytes;
@@ -369,8 +370,10 @@ export class ColdReader {
 
   /** Evicts cached ranges of blocks, least recently used first, until the cache fits its limit. */
   #makeRoom(): void {
+    const most = this.#cacheBytesMax;
+    this.#decompressed.shrink(Math.max(most * DECOMPRESSED_SHARE, most - this.#bytes));
     for (const run of this.#kept) {
-      if (this.#bytes + this.#decompressed.size <= this.#cacheBytesMax) return;
+      if (this.#bytes + this.#decompressed.size <= most) return;
       if (run.stored !== undefined) this.#drop(run);
     }
   }
