@@ -72,7 +72,7 @@ export function tuneGarbageCollector(cores: number, memoryBytes: number): void {
     v8.setFlagsFromString(`--${NO_BUFFER_LIMIT}`);
   }
   // Limit the GC's marking threads. By default, there are four even on a single core, and they
-  // starve the event loop.
+  // starve the event loop. This only affects threads that start later, such as those of folds.
   v8.setFlagsFromString(`--concurrent-marking-max-worker-num=${cores}`);
 }
 

@@ -91,10 +91,14 @@ function find(
 ): void {
   const { from, incarnation } = params;
   const { outgoing } = context;
-  const maxBytes = Math.min(params.maxBytes, outgoing.replyBytesMax);
   const omitBytes = compares || wantsParts(params, exchange.request.headers);
   // Only a whole page can be compressed. So under pressure, it ends early instead of being streamed.
-  const mayEncode = params.live === undefined && !omitBytes && acceptsEncoding(exchange.request);
+  const mayEncode = params.live === undefined && !params.isState && !omitBytes &&
+    acceptsEncoding(exchange.request);
+  const { replyBytesMax } = outgoing;
+  // A read of the last messages isn't continued, so it only gets shorter if memory is really short.
+  const isPage = mayEncode && params.last === undefined;
+  const maxBytes = Math.min(params.maxBytes, isPage ? outgoing.pageBytesMax : replyBytesMax);
   const reading = context.streams.read({
     key: route.key,
     from,
@@ -108,10 +112,9 @@ function find(
     omitBytes,
     touch: true,
   });
-  // Count a page that is on its way, so that the next ones get shorter.
-  const isCounted = mayEncode && maxBytes > REPLY_BYTES_MIN && reading instanceof Promise;
-  const found = isCounted ? outgoing.reserveDuring(maxBytes, reading) : reading;
-  const asked = { compares, encodedBytesMax: mayEncode ? maxBytes : 0 };
+  const isExpected = isPage && reading instanceof Promise;
+  const found = isExpected ? outgoing.expectPage(maxBytes, reading) : reading;
+  const asked = { compares, encodedBytesMax: mayEncode ? replyBytesMax : 0 };
   useInTurn(
     context,
     route.key,
@@ -256,7 +259,12 @@ function catchUp(
   const encoding = negotiate(request, contentType, headers, length);
   const slices = clientSlices(plan);
   if (encoding !== undefined) {
-    return respondEncoded(context, headers, encoding, length, encode(encoding, slices));
+    return respondEncoded(
+      headers,
+      encoding,
+      context.outgoing.reserve(length),
+      encode(encoding, slices),
+    );
   }
   if (slices.length <= 1 || length <= REPLY_BYTES_MIN) {
     return respond(200, headers, joinSlices(slices));
@@ -275,20 +283,19 @@ function respondData(
 ): MaybePromise<Reply> {
   const encoding = negotiate(request, contentType, headers, body.length);
   if (encoding === undefined) return respond(200, headers, body);
-  const reservedBytes = body instanceof SharedBody ? 0 : body.length;
-  return respondEncoded(context, headers, encoding, reservedBytes, encodeBody(encoding, body));
+  const release = context.outgoing.reserveShared(body instanceof SharedBody ? body.bytes : body);
+  return respondEncoded(headers, encoding, release, encodeBody(encoding, body));
 }
 
-/** @param reservedBytes the bytes that stay in memory until `body` is compressed */
+/** @param release stops counting the bytes that stay in memory until `body` is compressed */
 async function respondEncoded(
-  { outgoing }: ReadContext,
   headers: HeaderMap,
   encoding: Encoding,
-  reservedBytes: number,
+  release: () => void,
   body: Promise<Uint8Array | SharedBody>,
 ): Promise<Reply> {
   headers["content-encoding"] = encoding;
-  return respond(200, headers, await outgoing.reserveDuring(reservedBytes, body));
+  return respond(200, headers, await body.finally(release));
 }
 
 /**
