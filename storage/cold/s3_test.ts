@@ -284,10 +284,11 @@ Deno.test("S3 store sends a large body to a server that never responds with 100 
 
 Deno.test("S3 store doesn't time out a download that makes progress, unless it trickles", async () => {
   const PIECES = 30;
+  let sleeping: Promise<unknown> | undefined;
   const slowly = (pieceBytes: number) => () => {
     const pieces = async function* () {
       for (let count = 0; count < PIECES; count++) {
-        await sleep(100);
+        await (sleeping = sleep(100));
         yield new Uint8Array(pieceBytes);
       }
     };
@@ -300,6 +301,8 @@ Deno.test("S3 store doesn't time out a download that makes progress, unless it t
   await withAnswers(slowly(1), async (store) => {
     await failsWith("unavailable", store.get(KEY, 0, PIECES), KEY);
   }, { requestMsMax: 1_500 });
+  // The server was making the next piece when its response was cancelled.
+  await sleeping;
 });
 
 Deno.test("S3 store doesn't time out an upload that makes progress, but one that hangs", async () => {
@@ -329,7 +332,8 @@ Deno.test("S3 store doesn't time out an upload that makes progress, but one that
       assert.match((await failsWith("unavailable", put(store), KEY)).message, /within 200 ms/);
     });
   } finally {
-    for (const socket of sockets) socket.destroy();
+    // Deno doesn't cancel a blocked write, so let the client's last one end.
+    for (const socket of sockets) socket.resume();
     await once(server.close(), "close");
   }
 });
