@@ -80,11 +80,7 @@ export interface CommandPayload {
 }
 
 /** A payload that has not been decoded yet. */
-export function encodedPayload(
-  space: Slice,
-  isPlaced: boolean,
-  isOwn = false,
-): CommandPayload {
+export function encodedPayload(space: Slice, isPlaced: boolean, isOwn = false): CommandPayload {
   const length = space.end - space.start;
   return { space, length, stampMs: -1, command: undefined, isPlaced, isOwn };
 }
@@ -117,8 +113,7 @@ export function placeCommand(
 ): CommandPayload {
   const header = encodeHeader(command, stampMs);
   const data = bodyOf(command)?.data;
-  const length = header.length +
-    (data === undefined ? 0 : data.end - data.start);
+  const length = header.length + (data === undefined ? 0 : data.end - data.start);
   const joined = sharedBody && joinBody(header, sharedBody);
   if (joined?.isOwn) {
     const space = log.reserve(length, joined.space);
@@ -130,10 +125,7 @@ export function placeCommand(
   if (data !== undefined) {
     const { slab, start, end } = data;
     const isWhole = start === 0 && end === slab.bytes.length;
-    bytes.set(
-      isWhole ? slab.bytes : slab.bytes.subarray(start, end),
-      space.start + header.length,
-    );
+    bytes.set(isWhole ? slab.bytes : slab.bytes.subarray(start, end), space.start + header.length);
   }
   return { space, length, stampMs, command, isPlaced: true, sharedBody };
 }
@@ -150,10 +142,7 @@ export function adoptBody(command: Command, { slab, end }: Slice): void {
  * Returns the command of an entry that is about to be applied, and moves the entry out of the
  * journal's slab. There, one message of a quiet group would keep a MiB of flushed data in memory.
  */
-export function takeCommand(
-  payload: CommandPayload,
-  copier: EntryCopier,
-): Command {
+export function takeCommand(payload: CommandPayload, copier: EntryCopier): Command {
   // The log may retain the entry for a long time, but doesn't need it decoded.
   const command = peekCommand(payload);
   if (2 * payload.length < payload.space.slab.bytes.length) {
@@ -164,11 +153,7 @@ export function takeCommand(
 }
 
 /** Copies an entry that was not proposed here into the log's current batch. */
-export function placeEntry(
-  log: RecordLog,
-  group: number,
-  entry: Entry<CommandPayload>,
-): void {
+export function placeEntry(log: RecordLog, group: number, entry: Entry<CommandPayload>): void {
   const bytes = bytesOf(entry);
   const own = entry.kind === "command" && entry.payload.isOwn ? entry.payload.space : undefined;
   const space = log.reserve(bytes.length, own);
@@ -189,9 +174,7 @@ function bytesOf(entry: Entry<CommandPayload>): Uint8Array {
 const NOTHING = new Uint8Array(0);
 
 /** Converts entries from the journal for the Raft core. */
-export function toEntries(
-  stored: readonly StoredEntry[],
-): Entry<CommandPayload>[] {
+export function toEntries(stored: readonly StoredEntry[]): Entry<CommandPayload>[] {
   return stored.map(({ index, term, kind, payload }) => {
     if (kind === "command") {
       return { index, term, kind, payload: encodedPayload(payload, true) };
@@ -234,12 +217,7 @@ export class PendingProposals {
   }
 
   /** Adds a proposal. */
-  add(
-    index: number,
-    term: number,
-    sinceMs: number,
-    done: (result: CommandResult) => void,
-  ): void {
+  add(index: number, term: number, sinceMs: number, done: (result: CommandResult) => void): void {
     const last = this.#pending.at(-1);
     // Another leader has truncated our log, so this index is being reused. The old proposals'
     // outcome is unknown: a node that still has their entries may commit them.

@@ -21,11 +21,7 @@ export interface LogReplayOptions {
   readonly alone: MemberId | undefined;
   /** Called after each command, with its encoded size. The replay waits for the promise, if any. */
   readonly onApplied?:
-    | ((
-      state: GroupState,
-      command: Command,
-      bytes: number,
-    ) => Promise<void> | undefined)
+    | ((state: GroupState, command: Command, bytes: number) => Promise<void> | undefined)
     | undefined;
 }
 
@@ -70,14 +66,8 @@ export class LogReplay implements EntrySink, Replayed {
     return this.#state ??= await this.#options.loadState();
   }
 
-  isFinal(
-    entry: StoredEntry,
-    entries: number,
-    bytes: number,
-    committed: number,
-  ): boolean {
-    const { uncommittedEntriesMax, uncommittedBytesMax } = RAFT_TIMING,
-      { alone } = this.#options;
+  isFinal(entry: StoredEntry, entries: number, bytes: number, committed: number): boolean {
+    const { uncommittedEntriesMax, uncommittedBytesMax } = RAFT_TIMING, { alone } = this.#options;
     // A gap before this entry means that a RaftSnapshot is missing. Don't apply the entry; the
     // error is reported once the journal is open.
     if (entry.index > this.index + 1) return false;
@@ -104,10 +94,7 @@ export class LogReplay implements EntrySink, Replayed {
     return this.state().then((state) => this.#apply(state, entry));
   }
 
-  #apply(
-    state: GroupState,
-    { index, term, payload }: StoredEntry,
-  ): Promise<void> | undefined {
+  #apply(state: GroupState, { index, term, payload }: StoredEntry): Promise<void> | undefined {
     const { slab, start, end } = payload;
     const { command, stampMs } = decodeCommand(slab, start, end);
     this.bytes += end - start;

@@ -12,41 +12,20 @@ const TWO: Membership = { voters: ["1.a", "2.b"], outgoing: [], learners: [] };
 function replayOf(membership: Membership, alone?: string) {
   const state = new GroupState({ group: 0, formation: "f" });
   let loads = 0;
-  const loadState = (): Promise<
-    GroupState
-  > => (loads++, Promise.resolve(state));
-  const replay = new LogReplay({
-    mark: { index: 2, term: 1, membership },
-    loadState,
-    alone,
-  });
+  const loadState = (): Promise<GroupState> => (loads++, Promise.resolve(state));
+  const replay = new LogReplay({ mark: { index: 2, term: 1, membership }, loadState, alone });
   return { state, replay, loads: () => loads };
 }
 
 function command(index: number, command: Command): StoredEntry {
-  return {
-    index,
-    term: 1,
-    kind: "command",
-    payload: sliceOf(encodeHeader(command, 1_000)),
-  };
+  return { index, term: 1, kind: "command", payload: sliceOf(encodeHeader(command, 1_000)) };
 }
 
 function change(index: number, membership: Membership): StoredEntry {
-  return {
-    index,
-    term: 1,
-    kind: "membership",
-    payload: sliceOf(encode(membership)),
-  };
+  return { index, term: 1, kind: "membership", payload: sliceOf(encode(membership)) };
 }
 
-const BUCKET: Command = {
-  type: "set_bucket",
-  bucket: "demo",
-  phase: "open",
-  version: 2,
-};
+const BUCKET: Command = { type: "set_bucket", bucket: "demo", phase: "open", version: 2 };
 
 Deno.test("LogReplay.isFinal() tells what a leader must have committed", () => {
   const { replay } = replayOf(TWO);
@@ -55,11 +34,7 @@ Deno.test("LogReplay.isFinal() tells what a leader must have committed", () => {
   assert.equal(replay.isFinal(entry, entries - 1, bytes, 0), false);
   assert.equal(replay.isFinal(entry, entries, 0, 0), true);
   assert.equal(replay.isFinal(entry, 1, bytes + 1, 0), true);
-  assert.equal(
-    replay.isFinal(command(4, BUCKET), entries, 0, 0),
-    false,
-    "3 is missing",
-  );
+  assert.equal(replay.isFinal(command(4, BUCKET), entries, 0, 0), false, "3 is missing");
 });
 
 Deno.test("LogReplay.isFinal() is true on a single node, until it gets others", async () => {
@@ -69,11 +44,7 @@ Deno.test("LogReplay.isFinal() is true on a single node, until it gets others", 
   assert.equal(replay.isFinal(change(3, TWO), 0, 0, 0), false);
   await replay.accept(change(3, TWO));
   assert.equal(replay.isFinal(command(4, BUCKET), 0, 0, 0), false);
-  assert.equal(
-    replayOf(ALONE).replay.isFinal(command(3, BUCKET), 0, 0, 0),
-    false,
-    "in a cluster",
-  );
+  assert.equal(replayOf(ALONE).replay.isFinal(command(3, BUCKET), 0, 0, 0), false, "in a cluster");
 });
 
 Deno.test("LogReplay.accept() applies what the RaftSnapshot doesn't have", async () => {
@@ -98,11 +69,7 @@ Deno.test("LogReplay.isFinal() is true up to the stored commit index", () => {
   const { replay } = replayOf(TWO);
   assert.equal(replay.isFinal(command(3, BUCKET), 0, 0, 2), false);
   assert.equal(replay.isFinal(command(3, BUCKET), 0, 0, 3), true);
-  assert.equal(
-    replay.isFinal(command(4, BUCKET), 0, 0, 4),
-    false,
-    "3 is missing",
-  );
+  assert.equal(replay.isFinal(command(4, BUCKET), 0, 0, 4), false, "3 is missing");
 });
 
 Deno.test("LogReplay loads the state once, for the first command after the RaftSnapshot", async () => {

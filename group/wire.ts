@@ -38,9 +38,7 @@ const MESSAGE_TYPES = [
   "membership_response",
   "snapshot_request",
 ] as const satisfies readonly RaftMessage["type"][];
-const TYPE_NUMBERS = new Map(
-  MESSAGE_TYPES.map((type, number) => [type, number]),
-);
+const TYPE_NUMBERS = new Map(MESSAGE_TYPES.map((type, number) => [type, number]));
 
 /** Kinds of entries by number. They are part of the format. */
 const ENTRY_KINDS = {
@@ -169,9 +167,7 @@ export class WireWriter {
     this.#number(index);
     this.#number(term);
     // `terms` is added to the membership object, where older releases ignore it.
-    this.#blob(
-      encode(terms === undefined ? membership : { ...membership, terms }),
-    );
+    this.#blob(encode(terms === undefined ? membership : { ...membership, terms }));
     this.#reserve(1);
   }
 
@@ -190,9 +186,7 @@ export class WireWriter {
         // retry carries the whole entry.
         const early = sharedBody?.receivedBy.delete(message.to) ? sharedBody : undefined;
         const to = early === undefined ? end : end - (early.end - early.start);
-        this.#byte(
-          early === undefined ? ENTRY_KINDS.COMMAND : ENTRY_KINDS.EARLY_BODY,
-        );
+        this.#byte(early === undefined ? ENTRY_KINDS.COMMAND : ENTRY_KINDS.EARLY_BODY);
         this.#number(to - start);
         this.#payload(slab.bytes.subarray(start, to));
         if (early === undefined) continue;
@@ -274,25 +268,10 @@ function readFields(
 ): RaftMessage | undefined {
   switch (type) {
     case "pre_vote":
-      return {
-        type,
-        from,
-        to,
-        term,
-        lastIndex: reader.number(),
-        lastTerm: reader.number(),
-      };
+      return { type, from, to, term, lastIndex: reader.number(), lastTerm: reader.number() };
     case "vote": {
       const [lastIndex, lastTerm] = [reader.number(), reader.number()];
-      return {
-        type,
-        from,
-        to,
-        term,
-        lastIndex,
-        lastTerm,
-        transfer: reader.byte() === 1,
-      };
+      return { type, from, to, term, lastIndex, lastTerm, transfer: reader.byte() === 1 };
     }
     case "pre_vote_response":
     case "vote_response":
@@ -303,15 +282,7 @@ function readFields(
       return { type, from, to, term, match: reader.number() };
     case "append_reject": {
       const [rejected, hintIndex] = [reader.number(), reader.number()];
-      return {
-        type,
-        from,
-        to,
-        term,
-        rejected,
-        hintIndex,
-        hintTerm: reader.number(),
-      };
+      return { type, from, to, term, rejected, hintIndex, hintTerm: reader.number() };
     }
     case "commit":
       return { type, from, to, term, commit: reader.number() };
@@ -326,14 +297,7 @@ function readFields(
     case "snapshot":
       return { type, from, to, term, mark: reader.mark() };
     case "membership_response":
-      return {
-        type,
-        from,
-        to,
-        term,
-        mark: reader.mark(),
-        complete: reader.byte() === 1,
-      };
+      return { type, from, to, term, mark: reader.mark(), complete: reader.byte() === 1 };
     case "snapshot_request":
       return { type, from, to, term, index: reader.number() };
     case "membership_request":
@@ -342,14 +306,7 @@ function readFields(
     case "read_index":
       return { type, from, to, term, id: reader.number() };
     case "read_index_response":
-      return {
-        type,
-        from,
-        to,
-        term,
-        id: reader.number(),
-        index: reader.number(),
-      };
+      return { type, from, to, term, id: reader.number(), index: reader.number() };
     case undefined:
       return undefined;
   }
@@ -376,16 +333,7 @@ function readAppend(
     }
     entries.push(entry);
   }
-  return {
-    type: "append",
-    from,
-    to,
-    term,
-    prevIndex,
-    prevTerm,
-    entries,
-    commit,
-  };
+  return { type: "append", from, to, term, prevIndex, prevTerm, entries, commit };
 }
 
 /**
@@ -472,8 +420,7 @@ class WireReader {
 
   /** Reads a length of four bytes. */
   fixed(): number {
-    return ((this.byte() << 24) | (this.byte() << 16) | (this.byte() << 8) |
-      this.byte()) >>> 0;
+    return ((this.byte() << 24) | (this.byte() << 16) | (this.byte() << 8) | this.byte()) >>> 0;
   }
 
   /** Skips bytes. Returns where they begin. */
@@ -519,42 +466,23 @@ class WireReader {
         const length = this.number();
         const start = this.skip(length);
         const space = { slab: this.#slab, start, end: start + length };
-        return {
-          index,
-          term,
-          kind: "command",
-          payload: encodedPayload(space, false),
-        };
+        return { index, term, kind: "command", payload: encodedPayload(space, false) };
       }
       case ENTRY_KINDS.EARLY_BODY: {
         const length = this.number();
         const start = this.skip(length);
-        const [node, id, bodyLength] = [
-          this.number(),
-          this.number(),
-          this.number(),
-        ];
+        const [node, id, bodyLength] = [this.number(), this.number(), this.number()];
         const body = this.#bodies?.use(node, id);
         if (body === undefined) return undefined;
         if (body.end - body.start !== bodyLength) throw malformed();
         const head = this.#bytes.subarray(start, start + length);
         const { space, isOwn } = joinBody(head, body);
-        return {
-          index,
-          term,
-          kind: "command",
-          payload: encodedPayload(space, false, isOwn),
-        };
+        return { index, term, kind: "command", payload: encodedPayload(space, false, isOwn) };
       }
       case ENTRY_KINDS.NOOP:
         return { index, term, kind: "noop" };
       case ENTRY_KINDS.MEMBERSHIP:
-        return {
-          index,
-          term,
-          kind: "membership",
-          membership: this.membership(),
-        };
+        return { index, term, kind: "membership", membership: this.membership() };
       default:
         throw malformed();
     }
@@ -574,8 +502,7 @@ function membershipOf(value: unknown): Membership {
 }
 
 function isTerm(value: { index?: unknown; term?: unknown } | null): boolean {
-  return Number.isSafeInteger(value?.index) &&
-    Number.isSafeInteger(value?.term);
+  return Number.isSafeInteger(value?.index) && Number.isSafeInteger(value?.term);
 }
 
 function isMembers(value: unknown): value is MemberId[] {

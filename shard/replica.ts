@@ -29,11 +29,7 @@ export function newReplica(id: number, setup: ShardSetup): Replica {
 
 function firstMark(id: number, setup: ShardSetup): SnapshotMark {
   const voters = setup.only?.get(id) ?? setup.voters;
-  return {
-    index: 0,
-    term: 0,
-    membership: { voters, outgoing: [], learners: [] },
-  };
+  return { index: 0, term: 0, membership: { voters, outgoing: [], learners: [] } };
 }
 
 /** The state of a group without any entries, and of a replica that was removed. */
@@ -41,11 +37,7 @@ export function emptyState(
   group: number,
   setup: Pick<ShardSetup, "formation" | "cold">,
 ): GroupState {
-  return new GroupState({
-    group,
-    formation: setup.formation,
-    pinsFlushed: keepsOwn(setup),
-  });
+  return new GroupState({ group, formation: setup.formation, pinsFlushed: keepsOwn(setup) });
 }
 
 /** Checks that a group has the RaftSnapshot that its journal needs. @throws Error if it is missing */
@@ -165,10 +157,7 @@ export function storedMark(mark: SnapshotMark): RaftSnapshotMark {
  * Without its state, the log of a removed replica is useless in any case. Votes and the term always
  * stay.
  */
-export function logContains(
-  mark: LogMark,
-  stored: StoredGroup | undefined,
-): boolean {
+export function logContains(mark: LogMark, stored: StoredGroup | undefined): boolean {
   if (mark.dropped) return false;
   if (stored === undefined) return mark.index === 0;
   const { snapshotIndex, snapshotTerm, taken, entries } = stored;
@@ -190,8 +179,5 @@ export function afterSnapshot(
 ): StoredGroup | undefined {
   if (stored === undefined) return undefined;
   if (!logContains(mark, stored)) return { ...stored, entries: [] };
-  return {
-    ...stored,
-    entries: stored.entries.filter(({ index }) => index > mark.index),
-  };
+  return { ...stored, entries: stored.entries.filter(({ index }) => index > mark.index) };
 }

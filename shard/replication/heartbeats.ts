@@ -65,12 +65,7 @@ export class Heartbeats {
    *
    * @throws Error if it is malformed
    */
-  receive(
-    kind: number,
-    from: MemberId,
-    bytes: Uint8Array,
-    nowMs: number,
-  ): boolean {
+  receive(kind: number, from: MemberId, bytes: Uint8Array, nowMs: number): boolean {
     if (kind === PEER_KINDS.HEARTBEATS) return this.#hear(from, bytes, nowMs);
     if (kind === PEER_KINDS.HEARTBEATS_CONFIRMED) {
       return this.#confirmed(from, bytes, nowMs);
@@ -84,25 +79,14 @@ export class Heartbeats {
     const confirmed = new GroupList(numbers[0] as number);
     for (let at = 1, id = 0; at < numbers.length; at += HEARTBEAT_NUMBERS) {
       id += numbers[at] as number;
-      const [term, commit] = [
-        numbers[at + 1] as number,
-        numbers[at + 2] as number,
-      ];
+      const [term, commit] = [numbers[at + 1] as number, numbers[at + 2] as number];
       const group = this.#groups.get(id);
       if (group === undefined) ownsAll = false;
       else if (group.core.coalesced.hear(from, term, commit, nowMs)) {
         confirmed.add(id, term);
       } else {
         const to = group.member;
-        group.step({
-          type: "heartbeat",
-          from,
-          to,
-          term,
-          round: 0,
-          sentMs: 0,
-          commit,
-        }, nowMs);
+        group.step({ type: "heartbeat", from, to, term, round: 0, sentMs: 0, commit }, nowMs);
       }
     }
     this.#send(from, PEER_KINDS.HEARTBEATS_CONFIRMED, confirmed);

@@ -123,23 +123,11 @@ export class Mailbox {
   }
 
   /** Proposes a command to a group of the other shard. Calls `done` once. */
-  propose(
-    group: number,
-    command: Command,
-    done: (result: CommandResult) => void,
-  ): void {
+  propose(group: number, command: Command, done: (result: CommandResult) => void): void {
     if (this.#closed) return done(STOPPING);
     const data = bodyOf(command)?.data;
-    const id = this.#send(
-      SUBMIT,
-      group,
-      encodeHeader(command, 0),
-      data && [data],
-    );
-    this.#pending.set(id, {
-      resolve: done as Pending["resolve"],
-      atClose: UNKNOWN,
-    });
+    const id = this.#send(SUBMIT, group, encodeHeader(command, 0), data && [data]);
+    this.#pending.set(id, { resolve: done as Pending["resolve"], atClose: UNKNOWN });
   }
 
   /** Reads one stream of a group of the other shard. */
@@ -166,11 +154,7 @@ export class Mailbox {
     watcher: Watcher,
     touch = true,
   ): Promise<StreamFacts | undefined> {
-    return this.#watch(
-      group,
-      { key, incarnation, here: false, touch },
-      watcher,
-    );
+    return this.#watch(group, { key, incarnation, here: false, touch }, watcher);
   }
 
   /** Starts to watch a stream in the other shard's own replica, never on another node. */
@@ -236,23 +220,13 @@ export class Mailbox {
     }
   }
 
-  #call(
-    kind: number,
-    group: number,
-    value: unknown,
-    atClose = STOPPING,
-  ): Promise<unknown> {
+  #call(kind: number, group: number, value: unknown, atClose = STOPPING): Promise<unknown> {
     if (this.#closed) return Promise.resolve(STOPPING);
     const id = this.#send(kind, group, values.encode(value));
     return new Promise((resolve, reject) => this.#pending.set(id, { resolve, reject, atClose }));
   }
 
-  #send(
-    kind: number,
-    group: number,
-    head: Uint8Array,
-    body?: readonly Slice[],
-  ): number {
+  #send(kind: number, group: number, head: Uint8Array, body?: readonly Slice[]): number {
     const id = this.#nextId++;
     this.#calls.add(kind, id, group, head, body);
     this.#schedule();
@@ -307,9 +281,7 @@ export class Mailbox {
         return groups.propose(group, command, done);
       }
       case SUBMITTED:
-        return this.#settle(id)?.resolve(
-          decodeResult(parcel.subarray(headAt, bodyAt)),
-        );
+        return this.#settle(id)?.resolve(decodeResult(parcel.subarray(headAt, bodyAt)));
       case READ: {
         const request = valueOf(item) as ReadRequest;
         const result = groups.read(group, request);
@@ -332,10 +304,7 @@ export class Mailbox {
           fields as FieldsOf<QuestionName>,
         );
         if (!(result instanceof Promise)) return this.#sendResult(id, result);
-        return this.#catch(
-          id,
-          result.then((value) => this.#sendResult(id, value)),
-        );
+        return this.#catch(id, result.then((value) => this.#sendResult(id, value)));
       }
       case DONE: {
         const value = valueOf(item);
@@ -344,9 +313,7 @@ export class Mailbox {
         const isMost = 2 * (end - bodyAt) > parcel.length;
         const bytes = isMost ? parcel.subarray(bodyAt, end) : parcel.slice(bodyAt, end);
         const slices = item.hasBody ? slicesOf(bytes) : undefined;
-        return this.#settle(id)?.resolve(
-          slices ? { plan: { ...value as object, slices } } : value,
-        );
+        return this.#settle(id)?.resolve(slices ? { plan: { ...value as object, slices } } : value);
       }
       case FAILED:
         return this.#settle(id)?.reject?.(valueOf(item));
@@ -370,10 +337,7 @@ export class Mailbox {
         return watcher?.({ ...event, slices });
       }
       case RAFT:
-        return shard.step(
-          wholeItem(group, parcel.slice(bodyAt, end)),
-          valueOf(item) as MemberId,
-        );
+        return shard.step(wholeItem(group, parcel.slice(bodyAt, end)), valueOf(item) as MemberId);
       case HEARTBEATS:
         return void shard.receiveHeartbeats(
           group,
@@ -389,11 +353,7 @@ export class Mailbox {
     return pending;
   }
 
-  #replyToRead(
-    id: number,
-    result: ReadResult,
-    { allowPartial }: ReadRequest,
-  ): void {
+  #replyToRead(id: number, result: ReadResult, { allowPartial }: ReadRequest): void {
     if (!("plan" in result)) return this.#sendResult(id, result);
     // Copy the fields one by one: some plans inherit them from a prototype, and the encoder skips
     // inherited fields.
@@ -401,11 +361,7 @@ export class Mailbox {
     const isCut = allowPartial === true && this.#readBytes >= READ_BYTES_MAX;
     const body = isCut ? cutSlices(slices, PARTIAL_READ_BYTES) : slices;
     this.#readBytes += bytesOf(body);
-    this.#sendResult(
-      id,
-      { facts, from, next, messageEnd, upToDate, snapshot },
-      body,
-    );
+    this.#sendResult(id, { facts, from, next, messageEnd, upToDate, snapshot }, body);
   }
 
   /** Sends the result of a read or a question. Later replies and events can overtake a large one. */
@@ -415,27 +371,14 @@ export class Mailbox {
       return this.#reply(DONE, id, head, body);
     }
     const header = new Uint8Array(ITEM_BYTES);
-    writeHeader(
-      new DataView(header.buffer),
-      0,
-      DONE,
-      id,
-      0,
-      head.length,
-      bodyBytes ?? NO_BODY,
-    );
-    const parts = body?.map(({ slab, start, end }) => slab.bytes.subarray(start, end)) ??
-      [];
+    writeHeader(new DataView(header.buffer), 0, DONE, id, 0, head.length, bodyBytes ?? NO_BODY);
+    const parts = body?.map(({ slab, start, end }) => slab.bytes.subarray(start, end)) ?? [];
     // Copy `head`, because the encoder reuses its buffer, and a bulk message is sent later.
     this.#line.sendBulk([header, new Uint8Array(head), ...parts]);
     this.#schedule();
   }
 
-  #serveWatch(
-    id: number,
-    group: number,
-    { key, incarnation, here, touch }: WatchRequest,
-  ): void {
+  #serveWatch(id: number, group: number, { key, incarnation, here, touch }: WatchRequest): void {
     const watcher: Watcher = ({ slices, ...event }) => {
       if (event.ended) this.#servedWatches.delete(id);
       this.#reply(EVENT, id, values.encode(event), slices);
@@ -459,12 +402,7 @@ export class Mailbox {
     result.catch((reason) => this.#reply(FAILED, id, values.encode(reason)));
   }
 
-  #reply(
-    kind: number,
-    id: number,
-    head: Uint8Array,
-    body?: readonly Slice[],
-  ): void {
+  #reply(kind: number, id: number, head: Uint8Array, body?: readonly Slice[]): void {
     if (this.#closed) return;
     this.#replies.add(kind, id, 0, head, body);
     this.#schedule();

@@ -20,22 +20,14 @@ export function encodeValue(value: unknown): Uint8Array {
 }
 
 /** Decodes a value and checks it. @param what what it should be @throws MalformedCall */
-export function decodeValue<T>(
-  field: Field<T>,
-  bytes: Uint8Array,
-  what: string,
-): T {
+export function decodeValue<T>(field: Field<T>, bytes: Uint8Array, what: string): T {
   const value = readValue(bytes, 0, what);
   if (!field.accepts(value)) throw new MalformedCall(what);
   return value as T;
 }
 
 /** Decodes a value that the caller checks. @param what what it should be @throws MalformedCall */
-export function readValue(
-  bytes: Uint8Array,
-  from: number,
-  what: string,
-): unknown {
+export function readValue(bytes: Uint8Array, from: number, what: string): unknown {
   if (!isOneItem(bytes, from, bytes.length)) throw new MalformedCall(what);
   try {
     return decodeCbor(bytes.subarray(from));

@@ -8,12 +8,7 @@
 // Only this entry point lets us decode the texts, and it doesn't load the library's native addon.
 import * as library from "cbor-x/decode-no-eval";
 
-const UNSIGNED = 0x00,
-  NEGATIVE = 0x20,
-  TEXT = 0x60,
-  ARRAY = 0x80,
-  NULL = 0xf6,
-  FLOAT64 = 0xfb;
+const UNSIGNED = 0x00, NEGATIVE = 0x20, TEXT = 0x60, ARRAY = 0x80, NULL = 0xf6, FLOAT64 = 0xfb;
 const FALSE = 0xf4, TRUE = 0xf5;
 /** The two bytes of the CBOR tag that marks a byte string as a `Uint8Array`. */
 const TAG = 0xd8, TAG_BYTES = 0x40;
@@ -248,10 +243,7 @@ export class CborReader {
     const from = this.at;
     this.at += length;
     if (this.#joinedAt >= 0 && isAscii(bytes, from, this.at)) {
-      return this.#joined.slice(
-        from - this.#joinedAt,
-        this.at - this.#joinedAt,
-      );
+      return this.#joined.slice(from - this.#joinedAt, this.at - this.#joinedAt);
     }
     // A damaged item can claim to extend past the end of the data, so check the bounds, too.
     return this.at <= bytes.length ? textAt(bytes, from, this.at) : "";
@@ -364,11 +356,7 @@ const kept: (string | undefined)[] = new Array(SLOTS).fill(undefined);
  * was decoded before, this returns the same string again. This needs no memory, and the string
  * already has a hash for lookups.
  */
-export function shortText(
-  bytes: Uint8Array,
-  start: number,
-  end: number,
-): string | undefined {
+export function shortText(bytes: Uint8Array, start: number, end: number): string | undefined {
   let hash = HASH_BASIS;
   for (let i = start; i < end; i++) {
     const byte = bytes[i] as number; // in bounds by contract
@@ -383,12 +371,7 @@ export function shortText(
   return kept[slot] = String.fromCharCode.apply(null, units);
 }
 
-function isThere(
-  text: string,
-  bytes: Uint8Array,
-  start: number,
-  end: number,
-): boolean {
+function isThere(text: string, bytes: Uint8Array, start: number, end: number): boolean {
   if (text.length !== end - start) return false;
   for (let i = 0; i < text.length; i++) {
     if (text.charCodeAt(i) !== bytes[start + i]) return false;
@@ -407,21 +390,12 @@ const MAJOR = 0xe0, BYTES = 0x40, MAP = 0xa0, OTHER = 0xe0;
  * byte strings, arrays, and maps with texts as keys. The library trusts all lengths in its input.
  * This check makes it safe, because it ensures that all announced items exist.
  */
-export function isOneItem(
-  bytes: Uint8Array,
-  from: number,
-  to: number,
-): boolean {
+export function isOneItem(bytes: Uint8Array, from: number, to: number): boolean {
   return to <= bytes.length && skip(bytes, from, to, 0) === to;
 }
 
 /** Returns where the item at `at` ends, or -1 if it isn't valid. */
-function skip(
-  bytes: Uint8Array,
-  at: number,
-  to: number,
-  depth: number,
-): number {
+function skip(bytes: Uint8Array, at: number, to: number, depth: number): number {
   if (at < 0 || at >= to || depth > DEPTH_MAX) return -1;
   const initial = bytes[at] as number; // at < to <= length
   const major = initial & MAJOR;

@@ -20,19 +20,7 @@ Deno.test("shortText() returns the right text for more texts than it can cache",
 
 Deno.test("shortText() distinguishes texts that only differ in length or one character", () => {
   const longest = "x".repeat(SHORT_TEXT_BYTES_MAX);
-  for (
-    const text of [
-      "",
-      "a",
-      "aa",
-      "ab",
-      "ba",
-      "\u0000",
-      "\u0000\u0000",
-      "\u007f",
-      longest,
-    ]
-  ) {
+  for (const text of ["", "a", "aa", "ab", "ba", "\u0000", "\u0000\u0000", "\u007f", longest]) {
     assert.equal(read(text), text);
     assert.equal(read(text), text);
   }

@@ -55,10 +55,7 @@ Deno.test("encodeHeader() and encodeCbor() write the same bytes as the CBOR libr
   fc.assert(
     fc.property(anyCommand(), fc.nat(2 ** 45), (command, stampMs) => {
       const header = encodeHeader(command, stampMs);
-      const cbor = header.slice(
-        2,
-        2 + (header[0] ?? 0) * 256 + (header[1] ?? 0),
-      );
+      const cbor = header.slice(2, 2 + (header[0] ?? 0) * 256 + (header[1] ?? 0));
       const value: unknown = decodeCbor(cbor);
       assert.ok(Array.isArray(value));
       assert.equal(hex(library.encode(value)), hex(cbor));
@@ -69,20 +66,9 @@ Deno.test("encodeHeader() and encodeCbor() write the same bytes as the CBOR libr
 });
 
 Deno.test("encodeHeader() encodes a flush with thousands of ranges", () => {
-  const range = {
-    incarnation: "f.0.1",
-    from: 5_000_000_000,
-    to: 5_000_000_001,
-  };
-  const ranges = Array.from(
-    { length: 8192 },
-    (_, at) => ({ key: `demo/${at}`, ...range, at }),
-  );
-  const command: Command = {
-    type: "flush",
-    object: { number: 1, term: 1, length: 9 },
-    ranges,
-  };
+  const range = { incarnation: "f.0.1", from: 5_000_000_000, to: 5_000_000_001 };
+  const ranges = Array.from({ length: 8192 }, (_, at) => ({ key: `demo/${at}`, ...range, at }));
+  const command: Command = { type: "flush", object: { number: 1, term: 1, length: 9 }, ranges };
   assert.deepEqual(decodeAll(payloadOf(command, 5)).command, command);
 });
 
@@ -93,10 +79,7 @@ Deno.test("the error of decode() contains an unknown version or kind", () => {
     copy[at] = byte;
     return () => decodeAll(copy);
   };
-  assert.throws(
-    other(3, 23),
-    /command version 23, but this version of Ursula reads 1 to \d+/,
-  );
+  assert.throws(other(3, 23), /command version 23, but this version of Ursula reads 1 to \d+/);
   assert.throws(other(4, 0), /command of unknown kind 0/);
   assert.throws(other(2, 0x01), /command version/);
   assert.throws(other(0, 0xff), /malformed command: header/);
@@ -105,16 +88,8 @@ Deno.test("the error of decode() contains an unknown version or kind", () => {
 
 Deno.test("decode() rejects an append whose parts don't match", () => {
   const body = { data: sliceOf(bytesOf("1,22,")), lengths: [2, 3] };
-  const payload = payloadOf({
-    type: "append",
-    key: "demo/a",
-    body,
-    closed: false,
-  }, 5);
-  assert.throws(
-    () => decodeAll(payload.subarray(0, payload.length - 1)),
-    /message lengths/,
-  );
+  const payload = payloadOf({ type: "append", key: "demo/a", body, closed: false }, 5);
+  assert.throws(() => decodeAll(payload.subarray(0, payload.length - 1)), /message lengths/);
   for (let length = 0; length < payload.length; length++) {
     assert.throws(() => decodeAll(payload.subarray(0, length)));
   }
@@ -125,23 +100,14 @@ Deno.test("decode() rejects damaged rows that are longer than the payload", () =
   assert.equal(payload.at(-1), 0x80);
   const rows = [0x9a, 0xff, 0xff, 0xff, 0xff, 0x60];
   const damaged = new Uint8Array([...payload.subarray(0, -1), ...rows]);
-  assert.throws(
-    () => decode({ bytes: damaged }, 0, damaged.length),
-    /too short/,
-  );
+  assert.throws(() => decode({ bytes: damaged }, 0, damaged.length), /too short/);
 });
 
 Deno.test("encodeHeader() has space for the maximum number of the longest keys", () => {
-  const keys = Array.from(
-    { length: KEYS_PER_COMMAND_MAX },
-    () => "é".repeat(512),
-  );
+  const keys = Array.from({ length: KEYS_PER_COMMAND_MAX }, () => "é".repeat(512));
   assert.deepEqual(decodeAll(payloadOf({ type: "touch", keys }, 5)).command, {
     type: "touch",
     keys,
   });
-  assert.throws(
-    () => encodeHeader({ type: "touch", keys: [...keys, ...keys] }, 5),
-    RangeError,
-  );
+  assert.throws(() => encodeHeader({ type: "touch", keys: [...keys, ...keys] }, 5), RangeError);
 });

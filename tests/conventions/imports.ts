@@ -90,12 +90,7 @@ export function eagerImports(files: readonly SourceFile[]): string[] {
   return checked.flatMap(({ path, code }) =>
     LAZY_PACKAGES.flatMap((name) =>
       Array.from(
-        code.matchAll(
-          new RegExp(
-            `\\b(?:import|export)(?! type\\b)\\s[^"';(]*"${name}"`,
-            "g",
-          ),
-        ),
+        code.matchAll(new RegExp(`\\b(?:import|export)(?! type\\b)\\s[^"';(]*"${name}"`, "g")),
         (match) => `${path}:${lineAt(code, match.index)}: import ${name} by import()`,
       )
     )
@@ -113,10 +108,7 @@ export function importCycles(files: readonly SourceFile[]): string[] {
   const imported = new Map(
     files.filter(({ path }) => !isTestFile(path)).map(({ path, code }) => [
       path,
-      Array.from(
-        code.matchAll(VALUE_IMPORT),
-        (match) => resolvePath(path, match[1] ?? ""),
-      ),
+      Array.from(code.matchAll(VALUE_IMPORT), (match) => resolvePath(path, match[1] ?? "")),
     ]),
   );
   const cycles: string[] = [];
@@ -138,8 +130,7 @@ function pathComplaint(from: string, to: string): string | undefined {
   const fromFolder = folderOf(from);
   const toFolder = folderOf(to);
   if (to === "mod.ts") {
-    return fromFolder === "tests" || fromFolder === "bench" ||
-        from.endsWith("_test.ts")
+    return fromFolder === "tests" || fromFolder === "bench" || from.endsWith("_test.ts")
       ? undefined
       : "nothing imports mod.ts";
   }
@@ -149,8 +140,7 @@ function pathComplaint(from: string, to: string): string | undefined {
   // The local cluster and its demo are programs on top of the server and the client.
   if (from.startsWith("deploy/local/") && !isTestFile(to)) return undefined;
   if (
-    isTestFile(from) &&
-    (toFolder === "tests" || fromFolder === "tests" || fromFolder === "bench")
+    isTestFile(from) && (toFolder === "tests" || fromFolder === "tests" || fromFolder === "bench")
   ) {
     return undefined;
   }

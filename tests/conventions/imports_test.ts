@@ -4,9 +4,7 @@ import { sourceFile, sourceFiles } from "./source.ts";
 
 /** Complaints about a file that imports one thing. */
 function importing(path: string, specifier: string): string[] {
-  return wrongImports([
-    sourceFile(path, `import { a } from "${specifier}";\n`),
-  ]);
+  return wrongImports([sourceFile(path, `import { a } from "${specifier}";\n`)]);
 }
 
 Deno.test("imports go from higher to lower folders", async () => {
@@ -86,32 +84,18 @@ Deno.test("no files import values from each other in a cycle", async () => {
 Deno.test("importCycles() finds cycles, except through types and import()", () => {
   const cyclesWith = (text: string) =>
     importCycles([
-      sourceFile(
-        "x/a.ts",
-        'import { b } from "./b.ts";\nimport { c } from "../y/c.ts";\n',
-      ),
+      sourceFile("x/a.ts", 'import { b } from "./b.ts";\nimport { c } from "../y/c.ts";\n'),
       sourceFile("x/b.ts", 'import { c } from "../y/c.ts";\n'),
       sourceFile("y/c.ts", text),
     ]);
   const a = '"../x/a.ts"';
   for (
-    const start of [
-      "import {\n  a,\n} from",
-      "import { type A } from",
-      "export * from",
-      "import",
-    ]
+    const start of ["import {\n  a,\n} from", "import { type A } from", "export * from", "import"]
   ) {
-    assert.deepEqual(cyclesWith(`${start} ${a};`), [
-      "x/a.ts → x/b.ts → y/c.ts → x/a.ts",
-    ], start);
+    assert.deepEqual(cyclesWith(`${start} ${a};`), ["x/a.ts → x/b.ts → y/c.ts → x/a.ts"], start);
   }
   for (
-    const text of [
-      `import type { A } from ${a};`,
-      `export type { A } from ${a};`,
-      `import(${a});`,
-    ]
+    const text of [`import type { A } from ${a};`, `export type { A } from ${a};`, `import(${a});`]
   ) {
     assert.deepEqual(cyclesWith(text), [], text);
   }
@@ -124,23 +108,12 @@ Deno.test("slow packages are loaded when they are asked for", async () => {
 Deno.test("eagerImports() complains when a slow package is loaded with the program", () => {
   const complaints = (path: string, text: string) => eagerImports([sourceFile(path, text)]).length;
   const slow = '"@aws-sdk/client-s3"';
-  for (
-    const text of [
-      `import { S3 } from ${slow};`,
-      `import ${slow};`,
-      `export * from ${slow};`,
-    ]
-  ) {
+  for (const text of [`import { S3 } from ${slow};`, `import ${slow};`, `export * from ${slow};`]) {
     assert.equal(complaints("storage/a.ts", text), 1, text);
     assert.equal(complaints("storage/a_test.ts", text), 0, text);
     assert.equal(complaints("docs/examples/a.ts", text), 0, text);
   }
-  for (
-    const text of [
-      `import type { S3 } from ${slow};`,
-      `const a = await import(${slow});`,
-    ]
-  ) {
+  for (const text of [`import type { S3 } from ${slow};`, `const a = await import(${slow});`]) {
     assert.equal(complaints("storage/a.ts", text), 0, text);
   }
 });

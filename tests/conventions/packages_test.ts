@@ -15,8 +15,7 @@ const manifestOf = async (path: string): Promise<Manifest> =>
 Deno.test("deno.json has exactly the packages that the server imports", async () => {
   const { imports } = await manifestOf("deno.json");
   const imported = new Set(
-    (await productFiles()).filter(({ path }) => !path.startsWith("adapters/"))
-      .flatMap(importsOf)
+    (await productFiles()).filter(({ path }) => !path.startsWith("adapters/")).flatMap(importsOf)
       .filter(({ path, specifier }) => path === undefined && !specifier.startsWith("node:"))
       .map(({ specifier }) => specifier.replace(/^cbor-x\/.*/, "cbor-x")),
   );
@@ -38,9 +37,7 @@ Deno.test("tests/deno.json has the same versions of the server's packages", asyn
   const locked = async (path: string): Promise<Record<string, string>> =>
     JSON.parse(await readProjectFile(path)).specifiers;
   const tested = await locked("tests/deno.lock");
-  for (
-    const [specifier, version] of Object.entries(await locked("deno.lock"))
-  ) {
+  for (const [specifier, version] of Object.entries(await locked("deno.lock"))) {
     assert.equal(tested[specifier], version, specifier);
   }
 });
@@ -49,10 +46,7 @@ Deno.test("tests/deno.json has the same versions of the server's packages", asyn
 // start would replace each other's.
 Deno.test("tests/deno.json has the same compiler options", async () => {
   const { compilerOptions } = await manifestOf("deno.json");
-  assert.deepEqual(
-    (await manifestOf("tests/deno.json")).compilerOptions,
-    compilerOptions,
-  );
+  assert.deepEqual((await manifestOf("tests/deno.json")).compilerOptions, compilerOptions);
 });
 
 Deno.test("npm installs the same versions of the server's packages, from any registry", async () => {

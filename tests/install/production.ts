@@ -22,12 +22,7 @@ import { startServer } from "../server.ts";
 const ACCOUNT = `/smoke/%EF%BB%BF${"account".repeat(10)}`;
 const DOCUMENT = "/smoke/document";
 
-type Call = (
-  method: string,
-  path: string,
-  body?: BodyInit,
-  type?: string,
-) => Promise<Answer>;
+type Call = (method: string, path: string, body?: BodyInit, type?: string) => Promise<Answer>;
 
 /**
  * Runs two shards with TLS, JWTs and S3, folds a Yjs document and with WebAssembly, kills the
@@ -36,10 +31,7 @@ type Call = (
  * @param cwd a folder for the server's files
  * @param env with `ursula` and `ursulactl` on the PATH
  */
-export async function productionTest(
-  cwd: string,
-  env: Record<string, string>,
-): Promise<void> {
+export async function productionTest(cwd: string, env: Record<string, string>): Promise<void> {
   await using cleanUp = new AsyncDisposableStack();
   const s3 = cleanUp.adopt(await startS3(), (s3) => s3.stop());
   const cold = s3Flags(s3);
@@ -47,24 +39,10 @@ export async function productionTest(
   await Deno.writeTextFile(`${cwd}/ca.crt`, authority.pem);
   await writeCertified(`${cwd}/tls`, await certify(authority));
   const token = await setUpIssuer(cwd);
-  const security = [
-    "--tls-cert",
-    "tls.crt",
-    "--tls-key",
-    "tls.key",
-    "--auth-file",
-    "auth.json",
-  ];
+  const security = ["--tls-cert", "tls.crt", "--tls-key", "tls.key", "--auth-file", "auth.json"];
   await using server = await startServer({
     command: ["ursula"],
-    args: [
-      "--core-count",
-      "2",
-      "--raft-group-count",
-      "4",
-      ...security,
-      ...cold.args,
-    ],
+    args: ["--core-count", "2", "--raft-group-count", "4", ...security, ...cold.args],
     cwd,
     env: { ...env, ...cold.env },
   });
@@ -74,31 +52,17 @@ export async function productionTest(
     const headers = { authorization: `Bearer ${token}`, "content-type": type };
     return send(server.url + path, method, { headers, body }, trusting);
   };
-  const ctlEnv = {
-    ...env,
-    ...cold.env,
-    URSULA_TOKEN: token,
-    NODE_EXTRA_CA_CERTS: "ca.crt",
-  };
+  const ctlEnv = { ...env, ...cold.env, URSULA_TOKEN: token, NODE_EXTRA_CA_CERTS: "ca.crt" };
   const ctl = (...args: string[]) => run(cwd, ["ursulactl", ...args], ctlEnv);
   const nodes = [{ id: 1, http_url: server.url, admin_url: server.adminUrl }];
   await Deno.writeTextFile(`${cwd}/nodes.json`, JSON.stringify({ nodes }));
 
   assertStatus(await send(server.url + ACCOUNT, "GET", {}, trusting), 401);
-  assert.equal(
-    JSON.parse((await call("GET", "/__ursula/metrics")).text).commit,
-    findCommit(),
-  );
+  assert.equal(JSON.parse((await call("GET", "/__ursula/metrics")).text).commit, findCommit());
   await write(call);
   await ctl("flush-cold", "--all", "--config", "nodes.json");
   await ctl("backup", "--config", "nodes.json");
-  await ctl(
-    "backup",
-    "verify",
-    `s3://${s3.bucket}`,
-    "--cold-s3-endpoint",
-    s3.endpoint,
-  );
+  await ctl("backup", "verify", `s3://${s3.bucket}`, "--cold-s3-endpoint", s3.endpoint);
   assertStatus(await call("POST", ACCOUNT, "-30"), 204);
   await server.kill();
   await server.restart();
@@ -111,38 +75,22 @@ async function setUpIssuer(folder: string): Promise<string> {
   const { publicKey, privateKey } = await generateKeyPair("ES256");
   const keys = [await exportJWK(publicKey)];
   await Deno.writeTextFile(`${folder}/keys.json`, JSON.stringify({ keys }));
-  const issuer = {
-    name: "login",
-    issuer: "login",
-    audience: "ursula",
-    jwks_file: "keys.json",
-  };
+  const issuer = { name: "login", issuer: "login", audience: "ursula", jwks_file: "keys.json" };
   const rights = { scopes: ["read", "write", "admin"], buckets: ["*"] };
-  await Deno.writeTextFile(
-    `${folder}/auth.json`,
-    authFileOf({}, [{ ...issuer, ...rights }]),
-  );
+  await Deno.writeTextFile(`${folder}/auth.json`, authFileOf({}, [{ ...issuer, ...rights }]));
   return await new SignJWT({ iss: "login", aud: "ursula", sub: "kim" })
-    .setProtectedHeader({ alg: "ES256" }).setExpirationTime("1h").sign(
-      privateKey,
-    );
+    .setProtectedHeader({ alg: "ES256" }).setExpirationTime("1h").sign(privateKey);
 }
 
 async function write(call: Call): Promise<void> {
   assertStatus(await call("PUT", `/v1/stream${ACCOUNT}`, "250"), 201);
   const module = Uint8Array.from(await exampleModule("balance"));
-  assertStatus(
-    await call("PUT", `${ACCOUNT}/fold`, module, "application/wasm"),
-    201,
-  );
+  assertStatus(await call("PUT", `${ACCOUNT}/fold`, module, "application/wasm"), 201);
 
   const document = new Y.Doc();
   document.getText().insert(0, "A small bear");
   const update = framed([Y.encodeStateAsUpdate(document)]);
-  assertStatus(
-    await call("PUT", DOCUMENT, update, "application/octet-stream"),
-    201,
-  );
+  assertStatus(await call("PUT", DOCUMENT, update, "application/octet-stream"), 201);
   assertStatus(await call("PUT", `${DOCUMENT}/fold`, '{"builtin":"yjs"}'), 201);
 }
 
@@ -157,9 +105,6 @@ async function read(call: Call): Promise<void> {
 /** The first response can be 503 on a busy machine. */
 async function stateOf(call: Call, path: string): Promise<Answer> {
   const get = () => call("GET", `${path}/state`);
-  await eventually(
-    async () => (await get()).status === 200,
-    `${path} has a state`,
-  );
+  await eventually(async () => (await get()).status === 200, `${path} has a state`);
   return await get();
 }
