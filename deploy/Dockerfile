@@ -24,7 +24,7 @@ COPY . .
 RUN export npm_config_cache=/tmp/npm \
     && npm ci --ignore-scripts \
     && node deploy/npm/build.js \
-    && rm -r deploy/npm /tmp/*
+    && rm -r deploy/npm dist/tools-* /tmp/*
 RUN ln -s /opt/ursula/dist/npm/mod.js /usr/local/bin/ursula \
     && ln -s /opt/ursula/dist/npm/ctl/mod.js /usr/local/bin/ursulactl \
     # Earlier manifests start /tini and /opt/ursula/deploy/ursula.

@@ -8,13 +8,14 @@
  */
 
 import { execSync } from "node:child_process";
+import { createHash } from "node:crypto";
 import { existsSync } from "node:fs";
-import { mkdir, readFile, writeFile } from "node:fs/promises";
+import { copyFile, mkdir, mkdtemp, readFile, rename, rm, writeFile } from "node:fs/promises";
 import { dirname, join, posix } from "node:path";
-import { fileURLToPath } from "node:url";
+import process from "node:process";
+import { fileURLToPath, pathToFileURL } from "node:url";
 
 const HERE = new URL("./", import.meta.url);
-const PACKAGES = new URL("node_modules/", HERE);
 /** The folder of the checkout. */
 export const ROOT = fileURLToPath(new URL("../../", HERE));
 /** A relative path in quotes, with the attribute that imports of JSON have. */
@@ -110,13 +111,35 @@ export async function write(file, text, mode = 0o644) {
  * @param {string} path in `node_modules`
  */
 export async function loadTool(path) {
-  const { dependencies } = await readJson(join(ROOT, "deploy/npm/package.json"));
-  if (Object.keys(dependencies).some((name) => !existsSync(new URL(name, PACKAGES)))) {
+  const lock = await readFile(new URL("package-lock.json", HERE));
+  const hash = createHash("sha256").update(lock).digest("hex").slice(0, 12);
+  const folder = join(ROOT, "dist", `tools-${hash}-${process.platform}-${process.arch}`);
+  if (!existsSync(folder)) await installTools(folder);
+  return import(pathToFileURL(join(folder, "node_modules", path)).href);
+}
+
+/**
+ * The folder only appears when it is complete, so that no other build finds half of it.
+ *
+ * @param {string} folder
+ */
+async function installTools(folder) {
+  await mkdir(dirname(folder), { recursive: true });
+  const partial = await mkdtemp(`${folder}.`);
+  try {
+    for (const name of ["package.json", "package-lock.json"]) {
+      await copyFile(new URL(name, HERE), join(partial, name));
+    }
     // npm runs scripts with its own options, such as `--global` or `--dry-run`.
     execSync("npm ci --no-global --no-dry-run --no-audit --no-fund", {
-      cwd: HERE,
+      cwd: partial,
       stdio: ["ignore", 2, 2],
     });
+    await rename(partial, folder).catch((error) => {
+      // Another build may have been faster.
+      if (!existsSync(folder)) throw error;
+    });
+  } finally {
+    await rm(partial, { recursive: true, force: true });
   }
-  return import(new URL(path, PACKAGES).href);
 }
