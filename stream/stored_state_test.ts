@@ -44,7 +44,7 @@ function itemsOf(bytes: Uint8Array): unknown[] {
   const items: unknown[] = [];
   readItems(bytes, {
     record: (content) => items.push(decodeCbor(content)),
-    raw: ({ length }) => items.push(length),
+    raw: (_, from, to) => items.push(to - from),
   });
   return items;
 }

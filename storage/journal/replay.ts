@@ -172,8 +172,7 @@ class GroupReplay {
       if (waiting !== undefined) return waiting;
     }
     const free = track.last + 1 - this.base;
-    if (free === entries.length) entries.length = this.sequences.length = this.positions.length = 0;
-    else if (free > FREE_SLOTS_MAX) this.#keep(free, Infinity);
+    if (free > FREE_SLOTS_MAX) this.#keep(free, Infinity);
     return undefined;
   }
 

@@ -20,7 +20,8 @@ export const ITEM_BYTES_MAX: number = 4 * 1024 * 1024;
 
 export interface ItemSink {
   record(content: Uint8Array): void;
-  raw(bytes: Uint8Array): void;
+  /** Gets a range instead of a view, because there is an item for each token. */
+  raw(bytes: Uint8Array, from: number, to: number): void;
 }
 
 /**
@@ -33,9 +34,8 @@ export function readItems(bytes: Uint8Array, sink: ItemSink): number {
     if (length > ITEM_BYTES_MAX) throw damaged(`an item of ${length} bytes`);
     const from = at + ITEM_HEADER_BYTES;
     if (from + length > bytes.length) break;
-    const content = bytes.subarray(from, from + length);
-    if (tag === TAG_RAW) sink.raw(content);
-    else if (tag === TAG_RECORD) sink.record(content);
+    if (tag === TAG_RAW) sink.raw(bytes, from, from + length);
+    else if (tag === TAG_RECORD) sink.record(bytes.subarray(from, from + length));
     else throw damaged(`an item of kind ${tag}`);
     at = from + length;
   }

@@ -27,6 +27,8 @@ import { countImported, StreamReader } from "./stream_reader.ts";
 
 /** Maximum size of a single append. */
 const CHUNK_BYTES_MAX = 1024 * 1024 * 1024;
+/** Up to this length, a loop copies faster than a view can be created. */
+const LOOP_BYTES_MAX = 64;
 
 export interface ImportOptions {
   /** The import only accepts an export with this group and formation. */
@@ -173,14 +175,14 @@ class Builder {
     await this.#parked.finish(this.#options.openTable);
   }
 
-  raw(bytes: Uint8Array): void {
+  raw(bytes: Uint8Array, from: number, to: number): void {
     this.#items++;
-    let at = 0;
-    while (at < bytes.length) {
+    for (let at = from; at < to;) {
       const target = this.#targets[this.#target];
       if (target === undefined) throw damaged("more bytes than announced");
-      const part = Math.min(target.end - target.at, bytes.length - at);
-      target.bytes.set(bytes.subarray(at, at + part), target.at);
+      const part = Math.min(target.end - target.at, to - at);
+      if (part > LOOP_BYTES_MAX) target.bytes.set(bytes.subarray(at, at + part), target.at);
+      else for (let i = 0; i < part; i++) target.bytes[target.at + i] = bytes[at + i] ?? 0;
       at += part;
       target.at += part;
       if (target.at === target.end) this.#target++;
