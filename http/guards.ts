@@ -128,6 +128,7 @@ function limit<Context extends SharedContext>(
     return limiter.admit(exchange, { isRefused: true }, () => exchange.reply(refusal));
   }
   const purpose = {
+    key: route.key,
     target: stores === "body" ? route : undefined,
     staysOpen,
     usesWriteQueue: action.usesWriteQueue,

@@ -45,6 +45,10 @@ export function handleInTurn(
   key: string,
   handle: () => void,
 ): void {
+  // A heavy caller's request has already waited for its turn.
+  if (exchange.usage?.hasHadTurn) {
+    return exchange.hasTokenEnded ? exchange.reply(respondOutlasted()) : handle();
+  }
   // One stream can only fill half of the queue, so that reads of other streams still get in.
   const max = waitingReadsMax(settings);
   if (fanOut.waiting >= 2 * max || (fanOut.waiting >= max && fanOut.waitingFor(key) >= max)) {

@@ -1,4 +1,6 @@
-import { Share, type Task, type TaskQueue } from "./task_queue.ts";
+import type { Clock } from "../../io/mod.ts";
+import type { FanOut } from "../../shard/mod.ts";
+import { type Queued, RoundRobin } from "./round_robin.ts";
 
 /**
  * Work is measured in cost units. A small request costs 1, and so do `BYTES_PER_COST` request
@@ -6,70 +8,76 @@ import { Share, type Task, type TaskQueue } from "./task_queue.ts";
  */
 export const BYTES_PER_COST: number = 8 * 1024;
 export const SENT_BYTES_PER_COST: number = 32 * 1024;
-/**
- * The work that a caller can do without queueing, where a small request costs 1: a burst of
- * `FREE_COST`, and then `FREE_PER_MS` per millisecond.
- */
+/** A caller is heavy after a burst of `FREE_COST`, or above `FREE_PER_MS` per millisecond. */
 const FREE_COST = 32;
 const FREE_PER_MS = 0.2;
-/** Once a busy caller slows down, its requests may skip the queue again within this time. */
+/** Once a heavy caller slows down, it is light again within this time. */
 const HEAVY_MS_MAX = 1_000;
 /** How long a caller counts as active after a request. Some only send one every few seconds. */
 const PRESENT_MS = 10_000;
-/** Requests that queue longer than this are rejected. Long enough for an ordinary burst. */
+/** Requests that wait longer than this are rejected. Long enough for an ordinary burst. */
 const WAIT_MS_MAX = 5_000;
-/** The limit of a caller's queued requests other than reads. */
-const WAITING_OTHERS_MAX = 16_384;
-/** An idle caller's record is evicted after at least this many other callers have been seen. */
-const SHARES_MAX = 16_384;
+/** The most waiting time that counts between two turns, as the process may have been suspended. */
+const TURN_MS_MAX = 250;
+/** However little memory there is, this many requests of one caller can wait. */
+const WAITING_MIN = 16_384;
+/** An idle caller's record is evicted after at least this many others have been used. */
+const SHARES_MAX = 32_768;
 
-/** Tracks the reads or the other requests of one caller: a user, or else a token at one address. */
-export class SenderShare extends Share {
-  /**
-   * Until this time, the caller's recent work is remembered, and can force its requests to
-   * queue. Afterwards, its `debt` is cleared once it has no queued requests.
-   */
-  busyUntilMs = -Infinity;
-  readonly kind: keyof Shares;
+/** The reads or the other requests of one caller: a user, or else a token at one address. */
+export class Share {
+  readonly name: string;
+  /** The number of its requests that wait. */
+  waiting = 0;
+  /** When its recent work would be done at the rate `FREE_PER_MS`. */
+  #busyUntilMs = -Infinity;
 
-  constructor(kind: keyof Shares) {
-    super();
-    this.kind = kind;
+  constructor(name: string) {
+    this.name = name;
   }
 
-  /** Records work. Returns whether the caller has done little enough to bypass the queue. */
+  /** Records work. Returns whether the caller is light. */
   use(cost: number, nowMs: number): boolean {
-    if (this.busyUntilMs <= nowMs && this.waiting.size === 0) this.debt = 0;
-    const isLight = this.busyUntilMs - nowMs < FREE_COST / FREE_PER_MS;
-    const untilMs = Math.max(this.busyUntilMs, nowMs) + cost / FREE_PER_MS;
-    this.busyUntilMs = Math.min(untilMs, nowMs + HEAVY_MS_MAX);
-    return isLight && this.waiting.size === 0;
+    const isLight = this.#busyUntilMs - nowMs < FREE_COST / FREE_PER_MS;
+    const untilMs = Math.max(this.#busyUntilMs, nowMs) + cost / FREE_PER_MS;
+    this.#busyUntilMs = Math.min(untilMs, nowMs + HEAVY_MS_MAX);
+    return isLight && this.waiting === 0;
   }
 }
 
-/** A caller has a separate queue for reads, so that its other requests never wait behind them. */
-type Shares = Readonly<Record<"reads" | "others", SenderShare>>;
-
-/** Called when a queued request may run, or with `isInTime` false if it must be rejected. */
+/** Called when a request may run, or with `isInTime` false if it must be rejected. */
 type OnTurn = (isInTime: boolean) => void;
 
+interface Waiter extends Queued {
+  readonly share: Share;
+  /** When it began to wait, by the queue's own clock. */
+  readonly sinceMs: number;
+  readonly goOn: OnTurn;
+}
+
 /**
- * Keeps one caller from starving the others on an overloaded shard. Requests of light callers start
- * immediately. Heavy callers wait in a {@linkcode TaskQueue}, and share the remaining capacity. A
- * caller without competition never waits. Writes to streams have their own `WriteQueue`.
+ * Keeps one caller from starving the others on an overloaded shard. It tells heavy callers from
+ * light ones, and decides whose request runs when {@linkcode FanOut} has a turn for the heavy ones.
+ * Writes to streams have their own `WriteQueue`.
  */
 export class Fairness {
-  readonly #queue: TaskQueue;
-  readonly #waitingReadsMax: number;
-  #shares = new Map<string, Shares>();
-  #older = new Map<string, Shares>();
-  #last: Shares | undefined;
+  readonly #clock: Clock;
+  readonly #fanOut: Pick<FanOut, "startHeavy">;
+  readonly #waiting: RoundRobin<Waiter>;
+  #shares = new Map<string, Share>();
+  #older = new Map<string, Share>();
+  #lastCaller: string | undefined;
   #contestedUntilMs = -Infinity;
+  /** The queue's own clock, and the monotonic clock when it was last read. */
+  #ownMs = 0;
+  #readMs = 0;
 
-  /** @param waitingReadsMax the limit of a caller's queued reads */
-  constructor(queue: TaskQueue, waitingReadsMax: number) {
-    this.#queue = queue;
-    this.#waitingReadsMax = waitingReadsMax;
+  /** @param waitingReadsMax how many reads of one caller can wait for one stream */
+  constructor(clock: Clock, fanOut: Pick<FanOut, "startHeavy">, waitingReadsMax: number) {
+    this.#clock = clock;
+    this.#fanOut = fanOut;
+    // One stream can only fill four fifths of a `RoundRobin`.
+    this.#waiting = new RoundRobin(1.25 * Math.max(WAITING_MIN, waitingReadsMax));
   }
 
   /** Whether more than one caller has sent requests recently. */
@@ -77,60 +85,50 @@ export class Fairness {
     return nowMs < this.#contestedUntilMs;
   }
 
-  /** Returns the caller's queue and accounting of this kind, creating it if necessary. */
-  shareOf(name: string, kind: keyof Shares, nowMs: number): SenderShare {
-    let shares = this.#shares.get(name);
-    if (shares === undefined) {
-      shares = this.#older.get(name) ??
-        { reads: new SenderShare("reads"), others: new SenderShare("others") };
+  /** A caller has a separate share for reads, so that its other requests never wait behind them. */
+  shareOf(caller: string, kind: "reads" | "others", nowMs: number): Share {
+    if (caller !== (this.#lastCaller ?? caller)) this.#contestedUntilMs = nowMs + PRESENT_MS;
+    this.#lastCaller = caller;
+    const name = `${kind} ${caller}`;
+    let share = this.#shares.get(name);
+    if (share === undefined) {
+      share = this.#older.get(name) ?? new Share(name);
       if (this.#shares.size >= SHARES_MAX) [this.#older, this.#shares] = [this.#shares, new Map()];
-      this.#shares.set(name, shares);
+      this.#shares.set(name, share);
     }
-    if (shares !== this.#last && this.#last !== undefined) {
-      this.#contestedUntilMs = nowMs + PRESENT_MS;
-    }
-    this.#last = shares;
-    return shares[kind];
+    return share;
+  }
+
+  /** Records work that was unknown when its request began, such as a long response. */
+  charge(share: Share, cost: number, nowMs: number): void {
+    share.use(cost, nowMs);
+    this.#waiting.owe(share.name, cost);
   }
 
   /**
-   * Queues a request. Calls `goOn(true)` when the request may run, or `goOn(false)` if the
-   * queue is full or the request has waited too long.
+   * Queues a heavy caller's request. Calls `goOn(true)` in its turn, or `goOn(false)` if the queue
+   * is full or the request has waited too long.
+   *
+   * @param key the request's stream
    */
-  wait(share: SenderShare, cost: number, goOn: OnTurn): void {
-    const shareMax = share.kind === "reads" ? this.#waitingReadsMax : WAITING_OTHERS_MAX;
-    const isFull = this.#queue.size >= this.#waitingReadsMax + WAITING_OTHERS_MAX;
-    if (isFull || share.waiting.size >= shareMax) goOn(false);
-    else this.#queue.add(share, new WaitingRequest(this.#queue, cost, goOn));
-  }
-}
-
-/**
- * A request in the queue. This is a class because V8 allocates the getter of an object literal in the
- * old generation, which would keep every request alive until a full garbage collection.
- */
-class WaitingRequest implements Task {
-  readonly #queue: TaskQueue;
-  readonly #cost: number;
-  readonly #goOn: OnTurn;
-  readonly #sinceMs: number;
-
-  constructor(queue: TaskQueue, cost: number, goOn: OnTurn) {
-    this.#queue = queue;
-    this.#cost = cost;
-    this.#goOn = goOn;
-    this.#sinceMs = queue.elapsedMs;
+  wait(share: Share, key: string, cost: number, goOn: OnTurn): void {
+    const waiter = { key, cost, memoryBytes: 1, share, sinceMs: this.#nowMs(), goOn };
+    if (!this.#waiting.add(share.name, waiter)) return goOn(false);
+    share.waiting++;
+    this.#fanOut.startHeavy(this.#next);
   }
 
-  get cost(): number {
-    return this.#isLate ? 1 : this.#cost;
-  }
+  readonly #next = (): void => {
+    for (const { share, sinceMs, goOn } of this.#waiting.take(() => true)) {
+      share.waiting--;
+      return goOn(this.#nowMs() - sinceMs <= WAIT_MS_MAX);
+    }
+  };
 
-  begin(): void {
-    this.#goOn(!this.#isLate);
-  }
-
-  get #isLate(): boolean {
-    return this.#queue.elapsedMs - this.#sinceMs > WAIT_MS_MAX;
+  #nowMs(): number {
+    const readMs = this.#clock.monotonicMs();
+    this.#ownMs += Math.min(readMs - this.#readMs, TURN_MS_MAX);
+    this.#readMs = readMs;
+    return this.#ownMs;
   }
 }

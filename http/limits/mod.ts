@@ -35,14 +35,13 @@ import type { Exchange } from "../exchange.ts";
 import { type Reply, respondError } from "../reply.ts";
 import type { BodyReader } from "../transport/body.ts";
 import { Addresses } from "./address.ts";
-import { BYTES_PER_COST, Fairness, type SenderShare } from "./fairness.ts";
+import { BYTES_PER_COST, Fairness, type Share } from "./fairness.ts";
 import { Reports } from "./reports.ts";
 import type { Sender } from "./sender.ts";
 import { Senders } from "./senders.ts";
 import { canOnlyClose, headerBytesOf, inputBytesOf } from "./stored_headers.ts";
 import { type Addition, SubscriptionSizes } from "./subscription_sizes.ts";
 import { SubscriptionSlots } from "./subscriptions.ts";
-import { TaskQueue } from "./task_queue.ts";
 import { type Counters, Usage } from "./usage.ts";
 import type { WriteQueue } from "./write_queue.ts";
 
@@ -58,6 +57,8 @@ const REFUSED_COST = 16;
 
 /** The properties of a request that decide which limits apply. */
 export interface Purpose {
+  /** The stream or subscription. Those of a heavy caller take turns. */
+  readonly key?: string;
   /** The stream or bucket that stores the request's body. */
   readonly target?: Pick<Route, "bucket" | "key"> | undefined;
   /** Whether the request is long-lived, and counts against the caller's connection limit. */
@@ -83,7 +84,7 @@ export interface LimiterOptions {
   readonly bodies: Pick<BodyReader, "budget" | "count">;
   /** No route accepts a longer body. */
   readonly bodyBytesMax: number;
-  readonly fanOut: Pick<FanOut, "waiting">;
+  readonly fanOut: Pick<FanOut, "isBusy" | "startHeavy">;
   /** The default limits, for callers whose token sets none. */
   readonly limits?: Limits | undefined;
   readonly trustedProxies?: readonly string[] | undefined;
@@ -104,20 +105,18 @@ export class Limiter {
   };
   readonly #options: LimiterOptions;
   readonly #counters: Counters;
-  readonly #fairness: Fairness;
   readonly #places: SubscriptionSlots;
   readonly #subscriptionSizes: SubscriptionSizes;
   #busyUntilMs = -Infinity;
 
   constructor(options: LimiterOptions) {
     const { access, clock, onError } = this.#options = options;
-    const queue = new TaskQueue(clock);
+    const fairness = new Fairness(clock, options.fanOut, options.waitingReadsMax);
     const senders = new Senders(clock, options.limits);
     const reports = new Reports(options, () => senders.all(), onError);
     const sizes = new BucketSizes(clock, options.listings);
-    this.#counters = { clock, senders, reports, sizes, queue };
+    this.#counters = { clock, senders, reports, sizes, fairness };
     this.addresses = new Addresses(options.trustedProxies);
-    this.#fairness = new Fairness(queue, options.waitingReadsMax);
     this.#subscriptionSizes = new SubscriptionSizes(access, clock);
     this.#places = new SubscriptionSlots((...asked) => countSubscriptions(access, clock, ...asked));
   }
@@ -143,7 +142,7 @@ export class Limiter {
   /** Calls `goOn` once the request may be handled, or replies with a rejection. */
   admit(exchange: Exchange, purpose: Purpose, goOn: () => void): void {
     const { request, arrival, startMs: nowMs } = exchange;
-    const { senders } = this.#counters;
+    const { fairness, senders } = this.#counters;
     const identity = senders.identityOf(exchange.credentials);
     const isBusy = this.#isBusy(nowMs);
     const address = identity.isPerAddress ? this.addresses.networkOf(request.headers, arrival) : "";
@@ -158,16 +157,16 @@ export class Limiter {
     if (refusal === undefined) cost += (bytes ?? 0) / BYTES_PER_COST;
     const waitsLater = purpose.usesWriteQueue && refusal === undefined;
     const isLight = !isBusy || share === undefined || waitsLater || share.use(cost, nowMs);
-    if (isLight || !this.#fairness.isContested(nowMs)) {
+    if (isLight || !fairness.isContested(nowMs)) {
       if (refusal !== undefined) return exchange.reply(refusal);
       return this.#reserve(exchange, usage, purpose, bytes, goOn);
     }
     // Even a request that will be rejected waits in the queue first. Otherwise, a client that
     // retries immediately would keep the shard busy.
-    this.#fairness.wait(share, cost, (isInTime) => {
+    fairness.wait(share, purpose.key ?? "", cost, (isInTime) => {
       if (refusal !== undefined) return exchange.reply(refusal);
       if (!isInTime) return exchange.reply(this.#refuse(usage, "fair_share"));
-      usage.begin(purpose.staysOpen ? 0 : cost);
+      usage.hasHadTurn = true;
       try {
         this.#reserve(exchange, usage, purpose, bytes, goOn);
       } catch (reason) {
@@ -253,7 +252,7 @@ export class Limiter {
 
   #isBusy(nowMs: number): boolean {
     const { admission, bodies, fanOut, writes } = this.#options;
-    const hasQueue = this.#counters.queue.size > 0 || fanOut.waiting > 0 || writes.size > 0;
+    const hasQueue = fanOut.isBusy || writes.size > 0;
     if (admission.isBusy || bodies.budget.bytes > BODIES_BYTES_BUSY || hasQueue) {
       this.#busyUntilMs = nowMs + BUSY_MS;
     }
@@ -261,10 +260,11 @@ export class Limiter {
   }
 
   /** Returns the share (a caller's queue and accounting) that a request belongs to. */
-  #shareOf(exchange: Exchange, { isFree, staysOpen }: Purpose): SenderShare {
+  #shareOf(exchange: Exchange, { isFree, staysOpen }: Purpose): Share {
     const caller = this.callerOf(exchange);
     const kind = staysOpen || exchange.method === "GET" ? "reads" : "others";
-    return this.#fairness.shareOf(isFree ? `free ${caller}` : caller, kind, exchange.startMs);
+    const name = isFree ? `free ${caller}` : caller;
+    return this.#counters.fairness.shareOf(name, kind, exchange.startMs);
   }
 
   /**

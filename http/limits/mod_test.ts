@@ -214,6 +214,53 @@ Deno.test("an audience at one address is not refused, and its writer doesn't que
   assert.deepEqual(new Set(await node.clock.until(Promise.all(reads))), new Set([200]));
 });
 
+Deno.test("a heavy caller's reads wait only once, and its streams take turns", async () => {
+  await using node = await contested();
+  await node.ask("polite", "PUT", "/demo/quiet");
+  await node.clock.until(node.burst(100));
+  let served = 0, waitedAgain = 0;
+  const read = async (path: string) => {
+    await node.begin("heavy", "GET", path);
+    // The first reads of the burst are light.
+    if (++served > 100) waitedAgain = Math.max(waitedAgain, node.runtime.fanOut.waiting);
+    return served;
+  };
+  const reads = Array.from({ length: 2_000 }, () => read(S));
+  assert.ok(await node.clock.until(read("/demo/quiet")) < 100);
+  await node.clock.until(Promise.all(reads));
+  assert.equal(waitedAgain, 0);
+});
+
+Deno.test("heavy callers get the same amount of work, however large their responses are", async () => {
+  await using node = await contested();
+  await node.ask("polite", "PUT", "/demo/large", "x".repeat(320 << 10));
+  const served = { small: 0, large: 0 }, half = Promise.withResolvers<number>();
+  const reads = (["small", "large"] as const).flatMap((caller) =>
+    Array.from({ length: caller === "small" ? 4_000 : 400 }, async () => {
+      const { body } = await node.begin(caller, "GET", caller === "small" ? S : "/demo/large");
+      if (++served[caller] === 2_000) half.resolve(served.large);
+      await body?.cancel();
+    })
+  );
+  const large = await node.clock.until(half.promise);
+  assert.ok(large > 150 && large < 250, `${large} responses, each with the cost of 11 small ones`);
+  await node.clock.until(Promise.all(reads));
+});
+
+Deno.test("a crowd of light callers on one stream holds up neither other reads nor a heavy caller", async () => {
+  await using node = await contested();
+  await node.ask("polite", "PUT", "/demo/quiet");
+  let served = 0;
+  const crowd = Array.from(
+    { length: 3_000 },
+    (_, n) => node.begin(`user ${n}`, "GET", S).then(() => served++),
+  );
+  await node.ask("polite", "GET", "/demo/quiet");
+  assert.deepEqual(await node.clock.until(node.burst(100)), [200]);
+  assert.ok(served < 300, `${served} reads came first`);
+  await node.clock.until(Promise.all(crowd));
+});
+
 Deno.test("a slow upload doesn't hold up the other requests of its sender for long", async () => {
   await using node = await contested();
   const { readable, writable } = new TransformStream();
@@ -227,17 +274,16 @@ Deno.test("requests that wait for their turn aren't refused because the process 
   await using node = await contested();
   const statuses = node.burst(1_000);
   const monotonicMs = node.clock.monotonicMs.bind(node.clock);
-  node.clock.setTimer(0, () => node.clock.monotonicMs = () => monotonicMs() + 20_000);
+  node.clock.afterIo(() => node.clock.monotonicMs = () => monotonicMs() + 20_000);
   assert.deepEqual(await node.clock.until(statuses), [200]);
 });
 
 Deno.test("a burst waits on a slow node, and is only refused after several seconds", async () => {
   await using node = await contested();
-  const setTimer = node.clock.setTimer.bind(node.clock);
   // Each turn of the event loop takes 200 ms.
-  node.clock.setTimer = (ms, callback) => setTimer(Math.max(ms, 200), callback);
+  node.clock.afterIo = (callback) => node.clock.setTimer(200, callback);
   assert.deepEqual(await node.clock.until(node.burst(1_000)), [200]);
-  assert.deepEqual(await node.clock.until(node.burst(3_000)), [200, 503]);
+  assert.deepEqual(await node.clock.until(node.burst(12_000)), [200, 503]);
 });
 
 /** A slow node on which the writes of `heavy` to `S` have queued for half a second. */

@@ -2,6 +2,8 @@ import { Fifo } from "../../shard/mod.ts";
 
 /** The part of their own memory that a caller and a stream must leave free for others. */
 const HEADROOM = 1 / 8;
+/** The most turns that a caller can miss for work that turns up late, however much that is. */
+const DEBT_MAX = 4_096;
 
 /** What {@linkcode RoundRobin} needs to know about an item. */
 export interface Queued {
@@ -18,7 +20,7 @@ interface Caller<Item> {
   /** In the order of their turns. */
   readonly streams: Map<string, Fifo<Item>>;
   memoryBytes: number;
-  /** How many turns the caller has to miss for its last item. */
+  /** How many turns the caller has to miss for its last items. */
   debt: number;
 }
 
@@ -53,6 +55,12 @@ export class RoundRobin<Item extends Queued> {
     this.#freeBytes -= memoryBytes;
     this.size++;
     return true;
+  }
+
+  /** Makes a caller miss turns, if it still has items. */
+  owe(name: string, cost: number): void {
+    const caller = this.#callers.get(name);
+    if (caller !== undefined) caller.debt = Math.min(caller.debt + cost, DEBT_MAX);
   }
 
   /**

@@ -19,6 +19,20 @@ Deno.test("callers get the same amount of work, however large their items are", 
   assert.equal(keysOf(queue.take(() => true)), "LsssLsssLs");
 });
 
+Deno.test("a caller misses turns for late work, but only a few thousand and only in a backlog", () => {
+  const queue = new RoundRobin(Infinity);
+  queue.owe("idle", 1_000);
+  queue.add("idle", item("i"));
+  for (const [name, cost] of [["a", 2], ["b", 1e9]] as const) {
+    queue.add(name, item(name));
+    queue.owe(name, cost);
+  }
+  for (let n = 0; n < 10_000; n++) queue.add("other", item("x"));
+  const keys = keysOf(queue.take(() => true));
+  assert.ok(keys.startsWith("ixxax"), keys.slice(0, 10));
+  assert.ok(keys.indexOf("b") > 1_000 && keys.indexOf("b") < 5_000, `${keys.indexOf("b")}`);
+});
+
 Deno.test("a stream that isn't ready holds up no other, and keeps its place", () => {
   const queue = new RoundRobin(Infinity);
   for (const key of "aabbb") queue.add("one", item(key));

@@ -2,11 +2,10 @@ import type { Clock } from "../../io/mod.ts";
 import type { Area, BucketSizes, Release } from "../../node/streams/bucket_sizes.ts";
 import type { Route } from "../../protocol/mod.ts";
 import type { MaybePromise } from "../../shard/mod.ts";
-import { BYTES_PER_COST, type SenderShare, SENT_BYTES_PER_COST } from "./fairness.ts";
+import { BYTES_PER_COST, type Fairness, SENT_BYTES_PER_COST, type Share } from "./fairness.ts";
 import type { Reports } from "./reports.ts";
 import type { Sender } from "./sender.ts";
 import type { Identity, Senders } from "./senders.ts";
-import type { TaskQueue } from "./task_queue.ts";
 
 /** The accounting state that all requests of a shard share. */
 export interface Counters {
@@ -14,7 +13,7 @@ export interface Counters {
   readonly senders: Senders;
   readonly reports: Reports;
   readonly sizes: BucketSizes;
-  readonly queue: TaskQueue;
+  readonly fairness: Fairness;
 }
 
 /** Tracks the resources that one request uses, until its response ends. */
@@ -22,17 +21,17 @@ export class Usage {
   readonly identity: Identity;
   readonly sender: Sender;
   /** The caller's account for fair queueing. Only set for live reads, or during overload. */
-  readonly share: SenderShare | undefined;
+  readonly share: Share | undefined;
   /** Whether a live reader writes the response, and counts the bytes itself. */
   isCountedByReader = false;
+  /** Whether the request has waited as that of a heavy caller. */
+  hasHadTurn = false;
   readonly #counters: Counters;
   /**
    * The number of references to a live read's connection: one from the request, and one from
    * the live reader that serves it.
    */
   #refCount = 0;
-  /** Set if the request was queued. Call it to tell the queue that the request has finished. */
-  #finish: (() => void) | undefined;
   /** Callbacks that release the bucket quota that this request has reserved. */
   #reserved: Release[] | undefined;
 
@@ -40,7 +39,7 @@ export class Usage {
     counters: Counters,
     identity: Identity,
     sender: Sender,
-    share: SenderShare | undefined,
+    share: Share | undefined,
   ) {
     this.identity = identity;
     this.#counters = counters;
@@ -68,9 +67,7 @@ export class Usage {
   /** Counts a chunk of a body that has no `Content-Length`. */
   addUnannounced(bytes: number, isReceived: boolean): void {
     const cost = bytes / (isReceived ? BYTES_PER_COST : SENT_BYTES_PER_COST);
-    // Charge only this caller, without pausing the whole queue: the chunks are spread over
-    // many event loop iterations anyway.
-    this.#addLate(bytes, cost, this.#counters.clock.monotonicMs())?.owe(cost);
+    this.#addLate(bytes, cost, this.#counters.clock.monotonicMs());
   }
 
   /**
@@ -112,19 +109,10 @@ export class Usage {
     return (this.sender.bytes?.waitMs(0, nowMs) ?? 0) > 0;
   }
 
-  /** Marks a queued request as running. @param cost 0 for a long-lived request */
-  begin(cost: number): void {
-    this.#finish = this.share?.run(cost);
-  }
-
   /** Counts a response with a body of `bytes`, and releases the request's reservations. */
   countReply(bytes: number, nowMs: number): void {
-    this.#finish?.();
     this.#reserved?.splice(0).forEach((release) => release());
-    const cost = bytes / SENT_BYTES_PER_COST;
-    const share = bytes > 0 ? this.#addLate(bytes, cost, nowMs) : undefined;
-    if (this.share !== undefined) this.share.replyCost = cost;
-    if (share !== undefined) this.#counters.queue.charge(share, cost);
+    if (bytes > 0) this.#addLate(bytes, bytes / SENT_BYTES_PER_COST, nowMs);
     this.release();
   }
 
@@ -139,13 +127,9 @@ export class Usage {
     if (this.#refCount === 0) this.#counters.reports.leave(this.sender);
   }
 
-  /**
-   * Counts bytes that were unknown when the request was admitted. If the request was queued,
-   * returns its `share`, so that the work can be charged there too.
-   */
-  #addLate(bytes: number, cost: number, nowMs: number): SenderShare | undefined {
+  /** Counts bytes that were unknown when the request was admitted. */
+  #addLate(bytes: number, cost: number, nowMs: number): void {
     this.addBytes(bytes, nowMs);
-    this.share?.use(cost, nowMs);
-    return this.#finish && this.share;
+    if (this.share !== undefined) this.#counters.fairness.charge(this.share, cost, nowMs);
   }
 }

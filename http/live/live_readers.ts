@@ -1,6 +1,6 @@
 import type { Clock, Timer } from "../../io/mod.ts";
 import { Audience, type FanOut, type Feed, type Seat } from "../../shard/mod.ts";
-import type { Share } from "../limits/task_queue.ts";
+import type { Share } from "../limits/fairness.ts";
 import type { Usage } from "../limits/usage.ts";
 import type { FileHandleMonitor } from "../transport/handle_monitor.ts";
 import { type Cursor, intervalAt } from "./cursor.ts";

@@ -307,7 +307,7 @@ function canBufferWhole({ fanOut, outgoing }: ReadContext, plan: ReadPlan): bool
   const length = plan.next - plan.from;
   if (length <= REPLY_BYTES_MIN) return true;
   if (length > outgoing.replyBytesMax) return false;
-  if (fanOut.waiting > 0 && copiedBytes(plan.slices) > REPLY_BYTES_MIN) return false;
+  if (fanOut.isBusy && copiedBytes(plan.slices) > REPLY_BYTES_MIN) return false;
   return plan.slices.reduce((bytes, { start, end }) => bytes + end - start, 0) === length;
 }
 

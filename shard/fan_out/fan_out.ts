@@ -32,12 +32,19 @@ const OTHER_WORK_FRACTION = 1 / 8;
  */
 const MICROTASKS_PER_READ = 8;
 
+/** A kind of work, and what it has cost in this time slice. */
+interface Lane {
+  readonly queue: Rotation | ReadQueues;
+  spent: number;
+}
+
 /**
  * Schedules all work that a shard does for readers, so that it never delays writes for long.
  *
  * The work runs in slices of about a millisecond, and the event loop handles I/O between two slices.
  * There is no timer: while the core has nothing else to do, one slice follows the other. Deliveries
- * to connected readers and reads share each slice equally, and streams take turns within both.
+ * to connected readers, reads, and the requests of heavy callers share each slice equally. Streams
+ * take turns within the first two.
  */
 export class FanOut {
   /** Bytes that all audiences retain for readers that await their turn. Updated by `Audience`. */
@@ -47,6 +54,9 @@ export class FanOut {
   readonly #onError: (error: Error) => void;
   readonly #deliveries = new Rotation();
   readonly #reads = new ReadQueues();
+  readonly #heavy = new ReadQueues();
+  readonly #lanes: readonly Lane[] = [this.#deliveries, this.#reads, this.#heavy]
+    .map((queue) => ({ queue, spent: 0 }));
   #budget = SLICE_COST_MIN;
   /** Cost of the work in this slice. Tasks that run immediately add to it. */
   #spent = 0;
@@ -73,6 +83,11 @@ export class FanOut {
     return this.#reads.size;
   }
 
+  /** Whether any task waits, including those of heavy callers. */
+  get isBusy(): boolean {
+    return this.#reads.size > 0 || this.#heavy.size > 0;
+  }
+
   /** Number of tasks that wait under a key. */
   waitingFor(key: string): number {
     return this.#reads.sizeOf(key);
@@ -96,7 +111,12 @@ export class FanOut {
    * @param key tasks with the same key share one queue; usually the key of their stream
    */
   start(key: string, task: ReadTask): void {
-    this.#run(key, task, "starts");
+    this.#run(this.#reads, key, task, "starts");
+  }
+
+  /** Like {@linkcode FanOut.start}, for a request of a caller that sends more than others. */
+  startHeavy(task: ReadTask): void {
+    this.#run(this.#heavy, "", task, "starts");
   }
 
   /**
@@ -104,7 +124,7 @@ export class FanOut {
    * reads with the same key.
    */
   resume(key: string, task: ReadTask): void {
-    this.#run(key, task, "continuations");
+    this.#run(this.#reads, key, task, "continuations");
   }
 
   /**
@@ -148,7 +168,9 @@ export class FanOut {
 
   /** Does all queued work now. Only for a shutdown, because it blocks the event loop. */
   drain(): void {
-    while (this.#hasWork) this.#step(!this.#deliveries.isEmpty);
+    // Without costs, the lanes keep their order, so deliveries go first.
+    for (const lane of this.#lanes) lane.spent = 0;
+    for (let lane = this.#nextLane(); lane; lane = this.#nextLane()) lane.queue.step();
   }
 
   /** Drains the queues, and runs all later tasks immediately, because the clock is about to stop. */
@@ -157,19 +179,24 @@ export class FanOut {
     this.drain();
   }
 
-  get #hasWork(): boolean {
-    return !this.#deliveries.isEmpty || this.#reads.size > 0;
+  /** Returns the lane with work that has cost the least so far. */
+  #nextLane(): Lane | undefined {
+    let next: Lane | undefined;
+    for (const lane of this.#lanes) {
+      if (!lane.queue.isEmpty && lane.spent < (next?.spent ?? Infinity)) next = lane;
+    }
+    return next;
   }
 
-  #run(key: string, task: ReadTask, kind: "starts" | "continuations"): void {
+  #run(queues: ReadQueues, key: string, task: ReadTask, kind: "starts" | "continuations"): void {
     const charged = (): void => {
       this.charge(REQUEST_COST);
       this.guard(task);
     };
     // Queue the task if the time slice is used up or other tasks are waiting. In both cases, the
     // next slice is already scheduled or running, so it needn't be requested here.
-    const waits = !this.#isClosed && (this.#isYielding || this.#reads.size > 0);
-    if (waits) this.#reads.add(key, charged, kind);
+    const waits = !this.#isClosed && (this.#isYielding || queues.size > 0);
+    if (waits) queues.add(key, charged, kind);
     else charged();
   }
 
@@ -189,29 +216,20 @@ export class FanOut {
 
   async #work(): Promise<void> {
     const endMs = this.#clock.monotonicMs() + this.#budget / COST_PER_MS;
-    /**
-     * The cost of this time slice's deliveries minus the cost of its reads. Whichever of the two
-     * has cost less so far runs next.
-     */
-    let lead = 0;
-    while (this.#hasWork && !this.#isYielding) {
-      const isDelivery = this.#reads.size === 0 || (lead <= 0 && !this.#deliveries.isEmpty);
+    for (const lane of this.#lanes) lane.spent = 0;
+    for (let lane = this.#nextLane(); lane && !this.#isYielding; lane = this.#nextLane()) {
       const before = this.#spent;
-      this.#step(isDelivery);
+      lane.queue.step();
+      this.charge(STEP_COST);
+      const isDelivery = lane.queue === this.#deliveries;
       for (let left = isDelivery ? 0 : MICROTASKS_PER_READ; left > 0; left--) await undefined;
-      lead += isDelivery ? this.#spent - before : before - this.#spent;
+      lane.spent += this.#spent - before;
       // Check the clock, too, because cost estimates can be too low, for example on a slow machine.
       if (this.#clock.monotonicMs() >= endMs) this.#yield();
     }
     // The queues may be empty with budget left. Cap that rest, because it goes to tasks that run
     // immediately, and those aren't checked against the clock.
     this.#budget = Math.min(this.#budget, this.#spent + SLICE_COST_MIN);
-  }
-
-  #step(isDelivery: boolean): void {
-    if (isDelivery) this.#deliveries.step();
-    else this.#reads.step();
-    this.charge(STEP_COST);
   }
 
   #yield(): void {

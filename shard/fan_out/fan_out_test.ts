@@ -48,6 +48,23 @@ Deno.test("FanOut shares a slice between deliveries and reads, and between strea
   assert.ok(work.length < 64 && reads >= 9 && reads <= 11, `${reads} of ${work.length}`);
 });
 
+Deno.test("FanOut gives heavy callers an equal part of a slice, however many streams wait", async () => {
+  const { fanOut, done, read, slice } = given();
+  for (let n = 0; n < 5_000; n++) read(`stream ${n}`);
+  await slice();
+  for (let n = 0; n < 100; n++) {
+    fanOut.startHeavy(() => {
+      fanOut.charge(12);
+      done.push("heavy");
+    });
+  }
+  assert.equal(fanOut.waiting, 5_000 - 22);
+  const work = await slice();
+  // Each lane gets half of 64, and a heavy task costs as much as five reads.
+  const heavy = work.filter((name) => name === "heavy").length;
+  assert.deepEqual([heavy, work.length - heavy], [3, 10]);
+});
+
 Deno.test("FanOut.resume() goes before the other tasks of its key", async () => {
   const { fanOut, done, read, slice } = given();
   read("a", 100);

@@ -18,6 +18,10 @@ export class ReadQueues {
   readonly #queues = new Map<string, Waiting>();
   readonly #rotation = new Rotation();
 
+  get isEmpty(): boolean {
+    return this.size === 0;
+  }
+
   /** Number of tasks that wait under a key. */
   sizeOf(key: string): number {
     const waiting = this.#queues.get(key);
