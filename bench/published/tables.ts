@@ -156,6 +156,7 @@ const TABLES: readonly Table[] = [
     },
   },
   startOf("start", "Empty"),
+  startOf("restart", "After 300,000 tokens"),
   {
     heading: "Clients",
     scenario: "many-answers-python",
