@@ -86,10 +86,10 @@ const LONG_POLL_TIMEOUT_MS = 500;
 const LONG_POLL_TIMEOUT_DEFAULT_MS = 20_000;
 
 /**
- * How often to repeat a failed test. The suite has streams that only exist for two seconds and
- * doesn't expect changes of leaders. On a busy machine, both can cause errors.
+ * How often a cluster may repeat a failed test, because the suite doesn't expect a change of
+ * leaders. Each repeat is printed. A single server gets none.
  */
-const RETRIES = 2;
+const CLUSTER_RETRIES = 2;
 
 /** Fewer than by default, so that nodes start faster. */
 const GROUPS = 8;
@@ -122,7 +122,7 @@ async function conform(run: Run, folder: string): Promise<Verdict> {
     const isGrown = entry === "six nodes" || entry === "nodes come and go";
     return isGrown ? await conformGrown(run, folder) : await conformCluster(run, folder);
   } catch (error) {
-    return { name: nameOf(run), passed: 0, failed: 0, skipped: 0, problems: [String(error)] };
+    return { ...merged(nameOf(run), []), problems: [String(error)] };
   }
 }
 
@@ -134,13 +134,7 @@ async function conformAlone(run: Run, folder: string): Promise<Verdict> {
   const command = run.parks &&
     [Deno.execPath(), "run", "-A", ...preload, import.meta.resolve("../../mod.ts")];
   await using server = await startServer({ memory: run.memory, args, command });
-  const report = await runSuite(
-    folder,
-    run.runtime,
-    server.url,
-    LONG_POLL_TIMEOUT_MS,
-    RETRIES,
-  );
+  const report = await runSuite(folder, run.runtime, server.url, LONG_POLL_TIMEOUT_MS);
   const verdict = judge(nameOf(run), report);
   if (!server.alive) verdict.problems.push("the server ended during the run");
   else if (run.parks) {
@@ -171,7 +165,8 @@ async function conformGrown(run: Run, folder: string): Promise<Verdict> {
   await join(cluster.node(5), first, more);
   await join(cluster.node(6), first, [...more, "--role", "reader"]);
   await settled(cluster);
-  const suite = (url: string) => runSuite(folder, run.runtime, url, LONG_POLL_TIMEOUT_MS, RETRIES);
+  const suite = (url: string) =>
+    runSuite(folder, run.runtime, url, LONG_POLL_TIMEOUT_MS, CLUSTER_RETRIES);
   const verdicts: Verdict[] = [];
   if (run.entry === "six nodes") {
     for (const { id, url } of cluster.nodes) {
@@ -241,7 +236,8 @@ async function conformCluster(run: Run, folder: string): Promise<Verdict> {
     groups: run.entry === "follower" ? 1 : run.quick ? QUICK_GROUPS : GROUPS,
     args: argsOf(run),
   });
-  const suite = (url: string) => runSuite(folder, run.runtime, url, LONG_POLL_TIMEOUT_MS, RETRIES);
+  const suite = (url: string) =>
+    runSuite(folder, run.runtime, url, LONG_POLL_TIMEOUT_MS, CLUSTER_RETRIES);
   let verdict: Verdict;
   if (run.entry === "follower") {
     // After the election, the group is moved to the first node.

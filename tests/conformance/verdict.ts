@@ -9,12 +9,17 @@ import type { Report, TestResult } from "./vitest.ts";
 /** Number of tests in the locked version of the suite, which must all pass. */
 export const PASSED = 338;
 
+/** Begins the report of a repeat. `tests/run.ts` shows it even if the stage passes. */
+export const REPEATED = "repeated: ";
+
 /** The result of a run. */
 export interface Verdict {
   readonly name: string;
   readonly passed: number;
   readonly failed: number;
   readonly skipped: number;
+  /** The failed attempts of tests that passed when they were repeated. */
+  readonly repeats: readonly string[];
   /** Why the run has failed. Empty if it was successful. */
   readonly problems: string[];
   /** The server's standard error, if it may help. */
@@ -28,7 +33,9 @@ export function judge(name: string, report: Report): Verdict {
   const passed = of("passed").length;
   const failed = of("failed");
   const skipped = tests.length - passed - failed.length;
-  const problems = failed.map(failure);
+  const problems = failed.map((test) => failure(test, test.failureMessages?.[0] ?? ""));
+  const repeats = of("passed")
+    .flatMap((test) => (test.failureMessages ?? []).map((message) => failure(test, message)));
 
   for (const file of report.testResults) {
     if (file.status !== "passed" && file.message !== "") problems.push(file.message);
@@ -39,7 +46,7 @@ export function judge(name: string, report: Report): Verdict {
   }
   const ran = passed + failed.length;
   if (ran !== PASSED) problems.push(`${ran} tests ran; expected ${PASSED}`);
-  return { name, passed, failed: failed.length, skipped, problems };
+  return { name, passed, failed: failed.length, skipped, repeats, problems };
 }
 
 /** Returns the result of several runs together. */
@@ -51,22 +58,22 @@ export function merged(name: string, verdicts: readonly Verdict[]): Verdict {
     passed: sum(({ passed }) => passed),
     failed: sum(({ failed }) => failed),
     skipped: sum(({ skipped }) => skipped),
+    repeats: verdicts.flatMap(({ repeats }) => repeats),
     problems: verdicts.flatMap(({ name, problems }) => problems.map((text) => `${name}: ${text}`)),
   };
 }
 
 /** Returns a summary in one line, followed by the details. */
 export function summary(verdict: Verdict): string {
-  const { name, passed, failed, skipped, problems, serverLog } = verdict;
+  const { name, passed, failed, skipped, repeats, problems, serverLog } = verdict;
   const head = `${problems.length === 0 ? "ok    " : "FAILED"} ${name}: ` +
-    `${passed} passed, ${failed} failed, ${skipped} skipped`;
+    `${passed} passed, ${failed} failed, ${skipped} skipped, ${repeats.length} repeated`;
   const log = serverLog === undefined || serverLog === "" ? [] : [`server: ${serverLog.trimEnd()}`];
-  return [head, ...[...problems, ...log].map((line) => `  ${line.replaceAll("\n", "\n    ")}`)]
-    .join("\n");
+  const details = [...repeats.map((text) => `${REPEATED}${text}`), ...problems, ...log];
+  return [head, ...details.map((line) => `  ${line.replaceAll("\n", "\n    ")}`)].join("\n");
 }
 
-function failure(test: TestResult): string {
-  const message = test.failureMessages?.[0] ?? "";
+function failure(test: TestResult, message: string): string {
   // All further lines of the stack are from vitest.
   return `${test.fullName}\n${message.split("\n").slice(0, 3).join("\n")}`;
 }

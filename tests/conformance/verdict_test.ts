@@ -22,7 +22,16 @@ function report(passed: number, more: Partial<TestResult>[] = []): Report {
 Deno.test("judge() returns no problems if all tests have passed", () => {
   const verdict = judge("run", report(PASSED));
   assert.deepEqual(verdict.problems, []);
-  assert.match(summary(verdict), /^ok {5}run: 338 passed, 0 failed, 0 skipped$/);
+  assert.match(summary(verdict), /^ok {5}run: 338 passed, 0 failed, 0 skipped, 0 repeated$/);
+});
+
+Deno.test("judge() counts and prints each repeat of a test that passed in the end", () => {
+  const flaky = { fullName: "Basics races", failureMessages: ["got 503", "got 404"] };
+  const verdict = judge("run", report(PASSED - 1, [flaky]));
+  assert.deepEqual(summary(verdict).split("\n"), [
+    "ok     run: 338 passed, 0 failed, 0 skipped, 2 repeated",
+    ...["503", "404"].flatMap((status) => ["  repeated: Basics races", `    got ${status}`]),
+  ]);
 });
 
 Deno.test("judge() returns a failed test and its message", () => {

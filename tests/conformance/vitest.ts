@@ -25,6 +25,7 @@ export interface TestResult {
   readonly ancestorTitles: readonly string[];
   /** `passed`, `failed`, `skipped`, `pending` or `todo`. */
   readonly status: string;
+  /** Also those of earlier attempts, if the test was repeated. */
   readonly failureMessages: readonly string[] | null;
 }
 
