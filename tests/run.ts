@@ -10,8 +10,8 @@
  * deno task test:long        # everything, with all rounds, seeds and variants
  * ```
  *
- * Three stages run at a time. A line each minute says how far they are. The output of a stage is only
- * shown if it fails. The slowest files follow, and the last line is `N passed, N failed`. The exit code
+ * Several stages run at a time. A line each minute says how far they are. The output of a stage is
+ * only shown if it fails or has repeated a test. The slowest files follow, and the last line is `N passed, N failed`. The exit code
  * is 0 if nothing has failed.
  *
  * @module
@@ -20,10 +20,13 @@
 import { existsSync } from "node:fs";
 import { createInterface } from "node:readline";
 import { Readable } from "node:stream";
+import { availableCores, availableMemoryBytes } from "../io/machine.ts";
 import { isWindows } from "../io/runtime.ts";
+import { REPEATED } from "./conformance/verdict.ts";
 import { killTree } from "./platform.ts";
 import { type Counts, countsOf } from "./runner/counts.ts";
 import { durationsIn } from "./runner/durations.ts";
+import { schedule, threadsMaxOf } from "./runner/schedule.ts";
 import { folderStage, hasFile, type Stage, stages, suiteOf, unsupported } from "./runner/stages.ts";
 import { paths } from "./conventions/source.ts";
 import { missing } from "./docs/programs.ts";
@@ -39,8 +42,7 @@ const SLOWEST_FILES = 10;
 const MINUTE_MS = 60_000;
 /** How long a stage can take to exit after a signal. */
 const GRACE_MS = 5000;
-/** More than two cores can run, because many tests wait. The long run has more load in each stage. */
-const AT_A_TIME = isLong ? 2 : 3;
+const THREADS_MAX = threadsMaxOf(availableCores(), availableMemoryBytes());
 /** The output of a test that was successful or skipped. */
 const PASSED = / \.\.\. (?:ok|ignored) \(/;
 const ROOT = new URL("../", import.meta.url);
@@ -68,7 +70,7 @@ for (const signal of ["SIGINT", "SIGTERM"] as const) {
 const beganMs = performance.now();
 if (!isAlone) {
   const names = chosen.map(({ name }) => name).join(", ");
-  console.log(`${chosen.length} stages, ${AT_A_TIME} at a time: ${names}`);
+  console.log(`${chosen.length} stages, ${THREADS_MAX} threads at a time: ${names}`);
 }
 const ticker = setInterval(() => {
   const minutes = Math.round((performance.now() - beganMs) / MINUTE_MS);
@@ -76,15 +78,7 @@ const ticker = setInterval(() => {
   if (!isAlone) console.log(`  after ${minutes} min, running: ${parts.join(", ")}`);
 }, MINUTE_MS);
 
-const results: Result[] = [];
-const waiting = chosen.filter(({ alone }) => !alone);
-const worker = async () => {
-  for (let stage = waiting.shift(); stage !== undefined; stage = waiting.shift()) {
-    results.push(await run(stage));
-  }
-};
-await Promise.all(Array.from({ length: AT_A_TIME }, worker));
-for (const stage of chosen.filter(({ alone }) => alone)) results.push(await run(stage));
+const results = await schedule(chosen, THREADS_MAX, run);
 clearInterval(ticker);
 printSlowestFiles();
 await Deno.remove(folder, { recursive: true });
@@ -141,7 +135,7 @@ async function run(stage: Stage): Promise<Result> {
     `${stage.name.padEnd(18)} ${`${counts.passed} passed`.padStart(11)} ` +
       `${`${counts.failed} failed`.padStart(10)} ${`${seconds} s`.padStart(7)}`,
   );
-  if (counts.failed > 0 && !isAlone) {
+  if ((counts.failed > 0 || output.includes(`\n  ${REPEATED}`)) && !isAlone) {
     const telling = output.split("\n").filter((line) => !PASSED.test(line));
     console.log(`\n${telling.join("\n")}\n`);
   }

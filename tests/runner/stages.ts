@@ -37,8 +37,8 @@ export interface Stage {
   readonly isSlow?: boolean | undefined;
   /** Test files that share one further module, because they would disturb the others. */
   readonly apart?: RegExp;
-  /** Whether it measures time or needs all cores, so that no other stage can run. */
-  readonly alone?: true;
+  /** How many threads it keeps busy. Infinity if it measures time. Default: `jobs`. */
+  readonly threads?: number;
   /** Without this program, the stage says so and is skipped. */
   readonly needs?: Program;
   /** Time limit. A stage that takes longer is ended and has failed. */
@@ -83,7 +83,7 @@ const CONTRACT = ["tests/contract"];
 const HTTP = ["tests/http"];
 /** Most of these run in the simulator, and in the long run also with processes. */
 const CLUSTERS = ["tests/cluster"];
-/** Nodes with many threads. Beside other stages, two cores let them miss their heartbeats. */
+/** Nodes with many threads. */
 const SHARDS = ["tests/shards"];
 /** Clusters in Linux network namespaces, whose packets are dropped. */
 const NETWORK = ["tests/network/scenarios"];
@@ -105,8 +105,11 @@ const PORTABLE = [...UNITS, ...HTTP, ...SCALING, ...SIMULATED];
 /** The stages of `npm test`. They need only Node and npm. */
 const QUICK = ["unit", "http", "conformance", "seeds"];
 
+/** The threads of three nodes with 2, 5 and 8 shards. */
+const MANY_SHARDS = 15;
+
 /** Ten minutes of load, and time for starting and for comparing all data. */
-const SOAK = { alone: true, minutesMax: 30 } as const;
+const SOAK = { threads: Infinity, minutesMax: 30 };
 
 /** The simulator with fixed seeds, so that the result only depends on the code. */
 const SIM = ["tests/sim/run.ts", "--from"];
@@ -161,27 +164,29 @@ export function stages(isLong: boolean): Stage[] {
     tests("node", 2, NODE),
     { ...shared(tests("python", 2, PYTHON)), needs: "Python 3.11 with venv" },
     { ...shared(tests("rust", 1, RUST)), needs: "Rust 1.88" },
-    program("conformance", "tests/conformance/run.ts", ...conformance),
-    // The long run has this set-up among all others.
-    ...isLong ? [] : [{ ...withShards, alone: true } as const],
+    { ...program("conformance", "tests/conformance/run.ts", ...conformance), threads: 2 },
     ...bySpeed({ ...tests("unit", 2, UNITS), modules: 2 }),
     check("types", "check", "--quiet", "--config", TESTS_CONFIG, "."),
     // Without invariants, whose steps would count.
     { ...tests("scaling", 2, SCALING), args: [...TEST, ...LEAK_CHECKS] },
     program("seeds", ...SIM, "1", "--seeds", "3"),
-    program("sim", ...SIM, "4", ...seeds),
-    program("sim-replicas", ...SIM, "1", ...placed, ...PLACED),
-    program("sim-impaired", ...SIM, "1", ...placed, "--impaired"),
-    program("sim-floods", ...SIM, "1", ...placed, "--floods"),
+    ...[
+      program("sim", ...SIM, "4", ...seeds),
+      program("sim-replicas", ...SIM, "1", ...placed, ...PLACED),
+      program("sim-impaired", ...SIM, "1", ...placed, "--impaired"),
+      program("sim-floods", ...SIM, "1", ...placed, "--floods"),
+    ].map((stage) => ({ ...stage, threads: isLong ? 2 : 1 })),
     check("docs", "doc", "--lint", "mod.ts", "client/mod.ts", "client/fetch.ts", "ctl/mod.ts"),
     // Another stage checks the types.
     check("publish", "publish", "--dry-run", "--allow-dirty", "--no-check"),
     check("format", "fmt", "--check"),
     check("lint", "lint"),
-    { ...tests("shards", 1, SHARDS), alone: true },
+    // The long run has this set-up among all others.
+    ...isLong ? [] : [{ ...withShards, threads: MANY_SHARDS }],
+    { ...tests("shards", 1, SHARDS), threads: MANY_SHARDS },
     ...(isLong
       ? [
-        { ...tests("long", 1, LONG), alone: true, minutesMax: 120 } as const,
+        { ...tests("long", 1, LONG), threads: Infinity, minutesMax: 120 },
         { ...check("soak", "run", "-A", "tests/soak/run.ts"), ...SOAK },
       ]
       : []),
