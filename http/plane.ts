@@ -176,8 +176,8 @@ export class ClientPlane {
     const { runtime, identity: { nodeId }, onError } = this.#options;
     return {
       facts: () => this.#facts(),
-      busy: () => {
-        const streams = runtime.streams.busy.report(), senders = this.#limiter.report();
+      busy: (askedMs) => {
+        const streams = runtime.streams.busy.report(askedMs), senders = this.#limiter.report();
         return streams && senders && { streams, senders };
       },
       operate: (request) =>

@@ -354,8 +354,9 @@ export class ShardRuntime implements PeerReceiver, RunningShard {
 
   /** Returns the busiest streams and callers of all shards; undefined until they are known. */
   async busy(): Promise<BusyStreamList | undefined> {
-    const others = this.#mailboxes.flatMap((mailbox) => mailbox?.ask(0, "busy", {}) ?? []);
-    const found = await Promise.all([this.plane?.busy(), ...others]);
+    const askedMs = this.fanOut.clock.wallMs();
+    const others = this.#mailboxes.flatMap((mailbox) => mailbox?.ask(0, "busy", { askedMs }) ?? []);
+    const found = await Promise.all([this.plane?.busy(askedMs), ...others]);
     if (found.includes(undefined)) return undefined;
     return mergeBusy(
       found.flatMap((list) => list === undefined || isUnavailable(list) ? [] : list),

@@ -146,7 +146,7 @@ export interface ShardPlane {
   /** Returns the server's status. */
   readonly facts: () => PlaneFacts;
   /** Returns the busiest streams and callers on this shard; undefined until they are known. */
-  readonly busy: () => BusyStreamList | undefined;
+  readonly busy: (askedMs: number) => BusyStreamList | undefined;
   /** Handles an operator's request that another node forwarded. Only used on the first shard. */
   readonly operate: (request: Uint8Array) => Promise<Uint8Array>;
 }

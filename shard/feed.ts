@@ -50,6 +50,11 @@ export class Feed implements AudienceHost<FeedReader, LiveEvent> {
     return this.#readers.size;
   }
 
+  /** Number of readers that were added before a time of the wall clock. */
+  countBefore(timeMs: number): number {
+    return this.#readers.seats().filter(({ item }) => item.sinceMs < timeMs).length;
+  }
+
   /** The end of the newest event. Readers only reach it in their next turn. */
   get position(): number {
     return this.#position;
@@ -160,13 +165,13 @@ export class Feeds {
     return this.#feeds.size;
   }
 
-  /** Number of readers of each stream. */
-  readers(): Map<StreamKey, number> {
+  /** Number of readers of each stream that were added before a time of the wall clock. */
+  readers(timeMs: number): Map<StreamKey, number> {
     const readers = new Map<StreamKey, number>();
     for (const [name, feed] of this.#feeds) {
       const key = name.slice(name.indexOf(" ") + 1);
       if (feed instanceof Feed && !isBucketWatch(key)) {
-        readers.set(key, (readers.get(key) ?? 0) + feed.size);
+        readers.set(key, (readers.get(key) ?? 0) + feed.countBefore(timeMs));
       }
     }
     return readers;

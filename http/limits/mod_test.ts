@@ -335,10 +335,31 @@ Deno.test("an upload without a length doesn't stop the queue while it arrives", 
   assert.equal((await node.clock.until(upload)).status, 204, "it has ended below the maximum size");
 });
 
+Deno.test("a long-poll that goes to another shard between two reports is only counted once", async () => {
+  await using first = await given({});
+  await using second = await given({});
+  const shards = [first, second], poll = `${S}?offset=now&live=long-poll`;
+  const readersOf = ({ runtime }: typeof first, askedMs: number) =>
+    runtime.plane?.busy(askedMs)?.streams[0]?.live_readers ?? 0;
+  const polling = first.begin("reader", "GET", poll);
+  for (const shard of shards) {
+    readersOf(shard, shard.clock.wallMs());
+    await shard.clock.run(1_100);
+  }
+  const [firstMs, secondMs] = [first.clock.wallMs(), second.clock.wallMs()];
+  assert.equal(readersOf(first, firstMs), 1);
+  await first.ask("writer", "POST", S, "x");
+  assert.equal((await first.clock.until(polling)).status, 200);
+  void second.begin("reader", "GET", poll);
+  await second.clock.run(1);
+  assert.equal(readersOf(second, secondMs), 0);
+  assert.equal(readersOf(second, second.clock.wallMs()), 1);
+});
+
 Deno.test("operators see who uses the most, and who was refused", async () => {
   await using node = await given({ limits: { requests: perSecond(10) } });
   await node.ask("reader", "GET", `${S}?offset=now&live=sse`);
-  assert.equal(node.runtime.plane?.busy(), undefined);
+  assert.equal(node.runtime.plane?.busy(node.clock.wallMs()), undefined);
   for (let n = 0; n < 12; n++) await node.ask("writer", "POST", `${S}-missing`, "x".repeat(100));
   await node.clock.run(1_000);
   const { senders = [] } = await node.runtime.busy() ?? {};

@@ -19,6 +19,8 @@ export type Seat<Reader> = Slot<{
   readonly reader: Reader;
   /** How many items had been published at the reader's last turn, or when it joined. */
   seen: number;
+  /** When it joined, by the wall clock. */
+  readonly sinceMs: number;
 }>;
 
 /** What the owner of an {@linkcode Audience} provides. */
@@ -74,7 +76,7 @@ export class Audience<Reader, Item> {
 
   /** Adds a reader, which gets the items that are published from now on. */
   add(reader: Reader): Seat<Reader> {
-    return this.#seats.add({ reader, seen: this.#published });
+    return this.#seats.add({ reader, seen: this.#published, sinceMs: this.#fanOut.clock.wallMs() });
   }
 
   /** Removes a reader; false if it was removed before. */

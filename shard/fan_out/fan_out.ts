@@ -50,7 +50,7 @@ export class FanOut {
   /** Bytes that all audiences retain for readers that await their turn. Updated by `Audience`. */
   retainedBytes = 0;
   readonly retainedBytesMax: number;
-  readonly #clock: Clock;
+  readonly clock: Clock;
   readonly #onError: (error: Error) => void;
   readonly #deliveries = new Rotation();
   readonly #reads = new ReadQueues();
@@ -73,7 +73,7 @@ export class FanOut {
 
   /** @param onError gets what a reader throws. Other readers aren't affected */
   constructor(clock: Clock, onError: (error: Error) => void, retainedBytesMax = Infinity) {
-    this.#clock = clock;
+    this.clock = clock;
     this.#onError = onError;
     this.retainedBytesMax = retainedBytesMax;
   }
@@ -102,7 +102,7 @@ export class FanOut {
     this.#queued++;
     if (this.#isYielding || this.#isDeferred) return;
     this.#isDeferred = true;
-    this.#clock.defer(this.#workDeferred);
+    this.clock.defer(this.#workDeferred);
   }
 
   /**
@@ -215,7 +215,7 @@ export class FanOut {
   }
 
   async #work(): Promise<void> {
-    const endMs = this.#clock.monotonicMs() + this.#budget / COST_PER_MS;
+    const endMs = this.clock.monotonicMs() + this.#budget / COST_PER_MS;
     for (const lane of this.#lanes) lane.spent = 0;
     for (let lane = this.#nextLane(); lane && !this.#isYielding; lane = this.#nextLane()) {
       const before = this.#spent;
@@ -225,7 +225,7 @@ export class FanOut {
       for (let left = isDelivery ? 0 : MICROTASKS_PER_READ; left > 0; left--) await undefined;
       lane.spent += this.#spent - before;
       // Check the clock, too, because cost estimates can be too low, for example on a slow machine.
-      if (this.#clock.monotonicMs() >= endMs) this.#yield();
+      if (this.clock.monotonicMs() >= endMs) this.#yield();
     }
     // The queues may be empty with budget left. Cap that rest, because it goes to tasks that run
     // immediately, and those aren't checked against the clock.
@@ -235,11 +235,11 @@ export class FanOut {
   #yield(): void {
     if (this.#isYielding) return;
     this.#isYielding = true;
-    const sinceMs = this.#clock.monotonicMs();
-    this.#clock.afterIo(() => {
+    const sinceMs = this.clock.monotonicMs();
+    this.clock.afterIo(() => {
       // Estimate the event loop's other work during the pause. Subtract this slice's cost, because
       // the pause also includes the socket writes that the slice has caused.
-      const otherWork = (this.#clock.monotonicMs() - sinceMs) * COST_PER_MS - this.#spent;
+      const otherWork = (this.clock.monotonicMs() - sinceMs) * COST_PER_MS - this.#spent;
       this.#isYielding = false;
       this.#beginSlice(otherWork);
     });

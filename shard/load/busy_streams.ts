@@ -27,11 +27,16 @@ export class BusyStreams {
     return this.#appends.isCounting;
   }
 
-  /** Returns undefined until appends have been counted for a second. */
-  report(): BusyStreamStatus[] | undefined {
+  /**
+   * Returns undefined until appends have been counted for a second.
+   *
+   * @param askedMs when all shards were asked, by the wall clock. Later reads don't count, or a
+   * client whose next long-poll goes to another shard could be counted by both
+   */
+  report(askedMs: number): BusyStreamStatus[] | undefined {
     const appends = this.#appends.report(), bytes = this.#bytes.report();
     if (appends === undefined || bytes === undefined) return undefined;
-    const readers = this.#feeds.readers();
+    const readers = this.#feeds.readers(askedMs);
     return Array.from(largestKeysOf(appends, bytes, readers), (key) => ({
       stream: key,
       appends_per_second: appends.get(key) ?? 0,

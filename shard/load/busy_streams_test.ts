@@ -16,20 +16,20 @@ Deno.test("BusyStreams counts appends while somebody asks", async () => {
     }
   };
   await append(9, 1);
-  assert.equal(busy.report(), undefined);
+  assert.equal(busy.report(clock.wallMs()), undefined);
   await append(2, 4);
   const read = { stream: "demo/read", appends_per_second: 0, bytes_per_second: 0, live_readers: 3 };
-  assert.deepEqual(busy.report(), [
+  assert.deepEqual(busy.report(clock.wallMs()), [
     { stream: "demo/a", appends_per_second: 2, bytes_per_second: 20, live_readers: 0 },
     read,
   ]);
   // The rate follows after a while.
   for (let n = 0; n < 4; n++) {
     await append(7, 5);
-    busy.report();
+    busy.report(clock.wallMs());
   }
   await append(7, 1);
-  assert.equal(busy.report()?.[0]?.appends_per_second, 7);
+  assert.equal(busy.report(clock.wallMs())?.[0]?.appends_per_second, 7);
   await clock.run(60_000);
-  assert.equal(busy.report(), undefined);
+  assert.equal(busy.report(clock.wallMs()), undefined);
 });

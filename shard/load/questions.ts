@@ -24,7 +24,7 @@ export const LOAD_QUESTIONS = {
     handle: (
       { plane }: Pick<RunningShard, "plane">,
       _: number,
-      _fields: unknown,
-    ): BusyStreamList | undefined => plane?.busy(),
+      { askedMs }: { readonly askedMs: number },
+    ): BusyStreamList | undefined => plane?.busy(askedMs),
   },
 } as const;

@@ -17,8 +17,7 @@ browserTest("operators see the busiest streams and their live readers", async ()
   assert.ok(news && chat);
   for (const stream of [news, chat]) await stream.create();
   const stop = new AbortController();
-  // The client's long-polls can change shards, so two shards could each count the same reader.
-  const reading = await fetch(`${url}/busy/news?offset=-1&live=sse`);
+  const reading = Array.fromAsync(news.open({ signal: stop.signal })).catch(() => {});
   const writing = (async () => {
     for (let n = 0; !stop.signal.aborted; n++) {
       for (let times = 0; times < 5; times++) await chat.append(n);
@@ -29,7 +28,7 @@ browserTest("operators see the busiest streams and their live readers", async ()
   await using traffic = new AsyncDisposableStack();
   traffic.defer(async () => {
     stop.abort();
-    await Promise.all([writing, reading.body?.cancel()]);
+    await Promise.all([writing, reading]);
   });
 
   const stdin = JSON.stringify({ nodes: [{ id: 1, http_url: url, admin_url: adminUrl }] });
