@@ -73,8 +73,9 @@ async function main(options: Options): Promise<number> {
     const plan = (drawn: Plan, random: SimRandom) => {
       const change = hasFeatures ? withFeatures : only ? onlyFeatures(only) : PLANS[extra];
       const changed = change?.(drawn, random) ?? drawn;
-      // A run without faults must log no warning, and a short listing causes one.
-      const storeNoise = isCalm(changed) ? { ...USUAL_NOISE, cuts: 0 } : USUAL_NOISE;
+      // A run without faults must log no warning. A short listing causes one, and so does a slow
+      // request, because the simulator gives a whole backup less time than that can take.
+      const storeNoise = isCalm(changed) ? { ...USUAL_NOISE, drags: 0, cuts: 0 } : USUAL_NOISE;
       const whole = { ...changed, storeNoise };
       return replicas === undefined ? whole : withReplicas(replicas)(whole);
     };
