@@ -1,5 +1,5 @@
 import type { Clock } from "../../io/mod.ts";
-import type { FanOut } from "../../shard/mod.ts";
+import { type FanOut, REQUEST_COST } from "../../shard/mod.ts";
 import { type Queued, RoundRobin } from "./round_robin.ts";
 
 /**
@@ -62,7 +62,7 @@ interface Waiter extends Queued {
  */
 export class Fairness {
   readonly #clock: Clock;
-  readonly #fanOut: Pick<FanOut, "startHeavy">;
+  readonly #fanOut: Pick<FanOut, "startHeavy" | "charge">;
   readonly #waiting: RoundRobin<Waiter>;
   #shares = new Map<string, Share>();
   #older = new Map<string, Share>();
@@ -73,7 +73,11 @@ export class Fairness {
   #readMs = 0;
 
   /** @param waitingReadsMax how many reads of one caller can wait for one stream */
-  constructor(clock: Clock, fanOut: Pick<FanOut, "startHeavy">, waitingReadsMax: number) {
+  constructor(
+    clock: Clock,
+    fanOut: Pick<FanOut, "startHeavy" | "charge">,
+    waitingReadsMax: number,
+  ) {
     this.#clock = clock;
     this.#fanOut = fanOut;
     // One stream can only fill four fifths of a `RoundRobin`.
@@ -119,8 +123,10 @@ export class Fairness {
   }
 
   readonly #next = (): void => {
-    for (const { share, sinceMs, goOn } of this.#waiting.take(() => true)) {
+    for (const { share, cost, sinceMs, goOn } of this.#waiting.take(() => true)) {
       share.waiting--;
+      // The scheduler has counted it as a small request.
+      this.#fanOut.charge((cost - 1) * REQUEST_COST);
       return goOn(this.#nowMs() - sinceMs <= WAIT_MS_MAX);
     }
   };

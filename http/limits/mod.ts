@@ -84,7 +84,7 @@ export interface LimiterOptions {
   readonly bodies: Pick<BodyReader, "budget" | "count">;
   /** No route accepts a longer body. */
   readonly bodyBytesMax: number;
-  readonly fanOut: Pick<FanOut, "isBusy" | "startHeavy">;
+  readonly fanOut: Pick<FanOut, "isBusy" | "startHeavy" | "charge">;
   /** The default limits, for callers whose token sets none. */
   readonly limits?: Limits | undefined;
   readonly trustedProxies?: readonly string[] | undefined;

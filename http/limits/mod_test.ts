@@ -261,6 +261,21 @@ Deno.test("a crowd of light callers on one stream holds up neither other reads n
   await node.clock.until(Promise.all(crowd));
 });
 
+Deno.test("a flood of bad tokens only gets a few responses in each turn of the event loop", async () => {
+  await using node = await given({}, authFileOf({ backend: ALL }));
+  Object.defineProperty(node.runtime.admission, "isBusy", { get: () => true, set() {} });
+  await node.ask("polite", "GET", S, undefined, bearer("backend"));
+  const afterIo = node.clock.afterIo.bind(node.clock);
+  let turns = 0;
+  node.clock.afterIo = (callback) => afterIo(() => (turns++, callback()));
+  const flood = Array.from(
+    { length: 400 },
+    () => node.outcome("guesser", "GET", S, undefined, bearer("guess")),
+  );
+  assert.deepEqual(new Set(await Promise.all(flood)), new Set(["unauthorized"]));
+  assert.ok(turns >= 100, `${turns} turns`);
+});
+
 Deno.test("a slow upload doesn't hold up the other requests of its sender for long", async () => {
   await using node = await contested();
   const { readable, writable } = new TransformStream();

@@ -32,7 +32,7 @@ const OTHER_WORK_FRACTION = 1 / 8;
  */
 const MICROTASKS_PER_READ = 8;
 
-/** A kind of work, and what it has cost in this time slice. */
+/** A kind of work, and what it has cost recently. */
 interface Lane {
   readonly queue: Rotation | ReadQueues;
   spent: number;
@@ -216,7 +216,9 @@ export class FanOut {
 
   async #work(): Promise<void> {
     const endMs = this.clock.monotonicMs() + this.#budget / COST_PER_MS;
-    for (const lane of this.#lanes) lane.spent = 0;
+    // A waiting lane keeps its lead, or steps that fill a whole slice would starve the other lanes.
+    const least = this.#nextLane()?.spent ?? 0;
+    for (const lane of this.#lanes) lane.spent = lane.queue.isEmpty ? 0 : lane.spent - least;
     for (let lane = this.#nextLane(); lane && !this.#isYielding; lane = this.#nextLane()) {
       const before = this.#spent;
       lane.queue.step();

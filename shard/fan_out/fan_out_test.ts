@@ -65,6 +65,19 @@ Deno.test("FanOut gives heavy callers an equal part of a slice, however many str
   assert.deepEqual([heavy, work.length - heavy], [3, 10]);
 });
 
+Deno.test("FanOut gives each kind of work its turn beside reads that fill whole slices", async () => {
+  const { clock, fanOut, done } = given();
+  for (let n = 0; n < 100; n++) {
+    fanOut.start("large", () => {
+      fanOut.chargeBytes(4 << 20);
+      done.push("read");
+    });
+  }
+  for (let n = 0; n < 10; n++) fanOut.startHeavy(() => done.push("heavy"));
+  await clock.run(0);
+  assert.ok(done.lastIndexOf("heavy") < 15, `${done.lastIndexOf("heavy")} tasks came first`);
+});
+
 Deno.test("FanOut.resume() goes before the other tasks of its key", async () => {
   const { fanOut, done, read, slice } = given();
   read("a", 100);
