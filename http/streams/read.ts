@@ -73,7 +73,7 @@ export function read(
   // valid. So compare the entity tags before reading any data.
   const hasCachedPart = params.live === undefined && params.since === undefined &&
     PART_TAG.test(headers.get(IF_NONE_MATCH) ?? "");
-  find(context, exchange, route, paramsAt(route, params), hasCachedPart);
+  find(context, exchange, route, paramsAt(route, params), { compares: hasCachedPart });
 }
 
 /**
@@ -81,24 +81,22 @@ export function read(
  *
  * @param compares whether to first compare the entity tag with `If-None-Match`, and only read the
  *   data if they differ
+ * @param wholeBytes the length of a page that is read again, because another shard has cut it
  */
 function find(
   context: ReadContext,
   exchange: Exchange,
   route: Route,
   params: ReadParams,
-  compares = false,
+  { compares = false, wholeBytes }: { compares?: boolean; wholeBytes?: number } = {},
 ): void {
   const { from, incarnation } = params;
   const { outgoing } = context;
   const omitBytes = compares || wantsParts(params, exchange.request.headers);
-  // Only a whole page can be compressed. So under pressure, it ends early instead of being streamed.
   const mayEncode = params.live === undefined && !params.isState && !omitBytes &&
     acceptsEncoding(exchange.request);
   const { replyBytesMax } = outgoing;
-  // A read of the last messages isn't continued, so it only gets shorter if memory is really short.
-  const isPage = mayEncode && params.last === undefined;
-  const maxBytes = Math.min(params.maxBytes, isPage ? outgoing.pageBytesMax : replyBytesMax);
+  const maxBytes = Math.min(params.maxBytes, replyBytesMax);
   const reading = context.streams.read({
     key: route.key,
     from,
@@ -107,13 +105,16 @@ function find(
     since: params.since,
     maxBytes: params.live === "sse" ? Math.min(maxBytes, outgoing.shareBytes) : maxBytes,
     incarnation,
-    allowPartial: params.live === undefined && !mayEncode,
+    allowPartial: params.live === undefined && wholeBytes === undefined,
     refuseIfCompacted: isCompactable(params) || undefined,
     omitBytes,
     touch: true,
   });
-  const isExpected = isPage && reading instanceof Promise;
-  const found = isExpected ? outgoing.expectPage(maxBytes, reading) : reading;
+  // Only count what is known to come. Some clients stop after one page, so it must not end early
+  // while there is memory for it.
+  const found = wholeBytes !== undefined && reading instanceof Promise
+    ? outgoing.reserveDuring(Math.min(wholeBytes, maxBytes), reading)
+    : reading;
   const asked = { compares, encodedBytesMax: mayEncode ? replyBytesMax : 0 };
   useInTurn(
     context,
@@ -200,7 +201,9 @@ function respondRead(
     if (compares && !matchesEtag(request.headers.get(IF_NONE_MATCH), etagOf(replyPlan, params))) {
       return find(context, exchange, route, params);
     }
-    return exchange.replyWith(catchUp(context, key, plan, params, request, encodedBytesMax));
+    const reply = catchUp(context, key, plan, params, request, encodedBytesMax);
+    if (reply !== undefined) return exchange.replyWith(reply);
+    return find(context, exchange, route, params, { wholeBytes: plan.next - plan.from });
   }
   respondParts(context, key, replyPlan, planHeaders(replyPlan, params, request)).then((reply) => {
     if (reply !== undefined) exchange.reply(reply);
@@ -208,6 +211,7 @@ function respondRead(
   }).catch((reason) => exchange.fail(reason));
 }
 
+/** Returns undefined if the page is to be compressed, but only its beginning has arrived. */
 function catchUp(
   context: ReadContext,
   key: StreamKey,
@@ -215,7 +219,7 @@ function catchUp(
   params: ReadParams,
   request: HttpRequest,
   encodedBytesMax: number,
-): MaybePromise<Reply> {
+): MaybePromise<Reply> | undefined {
   const replyPlan = replyPlanOf(plan, params);
   const headers = planHeaders(replyPlan, params, request);
   if (params.from === "now" && params.last === undefined) {
@@ -248,7 +252,9 @@ function catchUp(
   const { incarnation } = plan.facts;
   const name = `${incarnation}:${plan.from}:${plan.next}`;
   const isEncoded = mayCompress(contentType, length) && plan.next - plan.from <= encodedBytesMax;
-  if (!isEncoded && context.recentReads.get(name) === undefined && !canBufferWhole(context, plan)) {
+  const isKept = context.recentReads.get(name) !== undefined;
+  if (isEncoded && !isKept && !isWhole(plan)) return undefined;
+  if (!isEncoded && !isKept && !canBufferWhole(context, plan)) {
     if (mayCompress(contentType, length)) varyBy(headers, "accept-encoding");
     return respondLong(context, key, beginningOf(plan), replyPlan.next, headers);
   }
@@ -308,7 +314,11 @@ function canBufferWhole({ fanOut, outgoing }: ReadContext, plan: ReadPlan): bool
   if (length <= REPLY_BYTES_MIN) return true;
   if (length > outgoing.replyBytesMax) return false;
   if (fanOut.isBusy && copiedBytes(plan.slices) > REPLY_BYTES_MIN) return false;
-  return plan.slices.reduce((bytes, { start, end }) => bytes + end - start, 0) === length;
+  return isWhole(plan);
+}
+
+function isWhole({ slices, from, next }: ReadPlan): boolean {
+  return slices.reduce((bytes, { start, end }) => bytes + end - start, 0) === next - from;
 }
 
 /** Truncates a plan to `REPLY_BYTES_MIN`, a size that any response may always keep in memory. */

@@ -1,6 +1,8 @@
 import assert from "node:assert/strict";
 import { gunzipSync } from "node:zlib";
-import { givenPlane } from "../../tests/fixtures/plane.ts";
+import { cutSlices } from "../../group/mod.ts";
+import { pause } from "../../io/mod.ts";
+import { type GivenPlane, givenPlane } from "../../tests/fixtures/plane.ts";
 
 const MIB = 1024 * 1024;
 
@@ -126,9 +128,24 @@ Deno.test("long and short appends arrive whole, however many responses wait", as
   await close();
 });
 
-for (const outgoingBytesMax of [256 * MIB, 2 * MIB]) {
-  Deno.test(`a crowd gets compressed pages, with ${outgoingBytesMax / MIB} MiB for responses`, async () => {
-    const { begin, ask, clock, plane, close } = await givenPlane({ outgoingBytesMax });
+/** Makes reads behave like those of a busy shard far away, which cuts whatever it may. */
+function readFromAfar({ clock, plane: { context: { streams } } }: GivenPlane): void {
+  const read = streams.read.bind(streams);
+  streams.read = async (request) => {
+    await pause(clock, 50);
+    const found = await read(request);
+    if (!("plan" in found) || !request.allowPartial) return found;
+    const { facts, from, next, upToDate, snapshot, slices } = found.plan;
+    return { plan: { facts, from, next, upToDate, snapshot, slices: cutSlices(slices, 64 << 10) } };
+  };
+}
+
+for (const [mib, isFar] of [[32, false], [32, true], [2, false], [2, true]] as const) {
+  const from = isFar ? "another shard" : "its own shard";
+  Deno.test(`a crowd gets compressed pages from ${from}, with ${mib} MiB for responses`, async () => {
+    const outgoingBytesMax = mib * MIB, given = await givenPlane({ outgoingBytesMax });
+    const { begin, ask, clock, plane, close } = given;
+    if (isFar) readFromAfar(given);
     const eventsOf = (n: number) =>
       Array.from({ length: 4_000 }, (_, at) => `${n} ${at}`.padEnd(100));
     const urls = Array.from({ length: 24 }, (_, n) => `/v1/stream/s${n}`);

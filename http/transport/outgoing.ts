@@ -41,7 +41,6 @@ export class Outgoing {
   readonly #underWay = new Set<OutgoingBody>();
   /** Reference counts of buffers. A buffer that several responses share is only counted once. */
   readonly #refCounts = new Map<Uint8Array, number>();
-  #expectedBytes = 0;
   #timer: Timer | undefined;
 
   constructor(
@@ -61,18 +60,8 @@ export class Outgoing {
    * part of a stream and share its memory.
    */
   get replyBytesMax(): number {
-    return replyBytesIn(this.#bytesMax - this.bytes);
-  }
-
-  /** The same for a page that must arrive whole. It leaves room for those that are on their way. */
-  get pageBytesMax(): number {
-    return replyBytesIn(this.#bytesMax - this.bytes - this.#expectedBytes);
-  }
-
-  /** Counts a page of at most `bytes` until `reading` settles. That only shortens other pages. */
-  expectPage<T>(bytes: number, reading: Promise<T>): Promise<T> {
-    this.#expectedBytes += bytes;
-    return reading.finally(() => this.#expectedBytes -= bytes);
+    const bytes = (this.#bytesMax - this.bytes) * REPLY_PART;
+    return bytes <= REPLY_BYTES_MIN ? REPLY_BYTES_MIN : 2 ** Math.floor(Math.log2(bytes));
   }
 
   /** How much to read at once for a streamed response. Small, because its client may stall. */
@@ -207,11 +196,6 @@ export class Outgoing {
       else this.#pool.clear();
     });
   }
-}
-
-function replyBytesIn(freeBytes: number): number {
-  const bytes = freeBytes * REPLY_PART;
-  return bytes <= REPLY_BYTES_MIN ? REPLY_BYTES_MIN : 2 ** Math.floor(Math.log2(bytes));
 }
 
 /** Returns how many bytes {@linkcode Outgoing.slicesBody} would copy. */

@@ -159,18 +159,3 @@ Deno.test("turn() lets the event loop check for I/O while responses wait", async
   await clock.until(Promise.all(Array.from({ length: 20 }, () => turns.turn(4 * 1024 ** 2))));
   assert.equal(polls, 19);
 });
-
-Deno.test("pages on their way only shorten other pages, and only until they arrive", async () => {
-  const outgoing = new Outgoing(new SimClock(), 32 << 20);
-  const { promise, resolve } = Promise.withResolvers<void>();
-  let totalBytes = 0;
-  const pages = Array.from({ length: 100 }, () => {
-    totalBytes += outgoing.pageBytesMax;
-    return outgoing.expectPage(outgoing.pageBytesMax, promise);
-  });
-  assert.ok(totalBytes < 40 << 20);
-  assert.deepEqual([outgoing.pageBytesMax, outgoing.replyBytesMax], [64 << 10, 4 << 20]);
-  resolve();
-  await Promise.all(pages);
-  assert.equal(outgoing.pageBytesMax, 4 << 20);
-});
