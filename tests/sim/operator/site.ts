@@ -45,6 +45,8 @@ export class Site implements FeatureWorld {
   /** The options and the release with which a new machine is set up. */
   options: ConfigInput;
   commandVersion: number | undefined;
+  /** The files that a new machine gets, by their paths. */
+  readonly files = new Map<string, string>();
   isRecovered = false;
   draining = false;
   failure: Error | undefined;
@@ -142,6 +144,7 @@ export class Site implements FeatureWorld {
     const zone = this.plan.zones === 0 ? undefined : `zone-${machine.id % this.plan.zones}`;
     machine.options = { zone, ...this.options, ...options };
     machine.commandVersion = this.commandVersion;
+    for (const [path, text] of this.files) machine.files.set(path, text);
     this.machines.push(machine);
     return machine;
   }
