@@ -23,15 +23,7 @@ export interface CopiesPlan extends OperatorPlan {
     | "outputs"
     | "recoveries"
     | "repairs"
-    | "halves"
-    | "cuts"
-    | "deletions"
-    | "orphans"
-    | "returns"
-    | "rewinds"
-    | "twins"
-    | "unnamed"
-    | "siblings";
+    | "walk";
   readonly standby: { readonly nodes: number; readonly groups: number };
   /** Whether a stream takes several requests, or nodes have so little memory that it gets full. */
   readonly strain: "large" | "full" | "none";

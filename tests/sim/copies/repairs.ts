@@ -5,15 +5,11 @@
  * @module
  */
 
-import { RetryLater, Ursula } from "../../../client/mod.ts";
-import { inOwnProcess } from "../../fixtures/worker_process.ts";
+import { RetryLater } from "../../../client/mod.ts";
 import { oneOf } from "../plan.ts";
 import { Violation } from "../violation.ts";
+import { createQueue, INPUT, messagesIn, OUTPUT, withoutAcks, work } from "./job_steps.ts";
 import type { Recovered, Scene } from "./scene.ts";
-
-export const INPUT = "jobs/a";
-export const OUTPUT = "results/a";
-export const SUBSCRIPTION = "work";
 
 /** @throws Violation */
 export async function repairsStory(scene: Scene): Promise<void> {
@@ -23,8 +19,7 @@ export async function repairsStory(scene: Scene): Promise<void> {
   const copy = (words: string) => scene.succeed({ urls: [] }, `copy ${words}`);
   const updateStandby = () => copy(`${primary.urls[0]} ${standby.urls[0]}`);
   const repair = (path = "") => copy(`${standby.urls[0]}${path} ${primary.urls[0]}${path}`);
-  await primary.ursula.subscription(SUBSCRIPTION).create({ pattern: "jobs/*" });
-  for (const name of [INPUT, OUTPUT]) await primary.ursula.stream(name).create();
+  await createQueue(primary);
   await primary.ursula.stream(INPUT).append(scene.label("job"));
 
   for (let left = 1 + random.below(3); left > 0; left--) {
@@ -53,43 +48,23 @@ async function use(scene: Scene, server: Recovered): Promise<void> {
   for (let left = scene.random.below(5); left > 0; left--) {
     await server.ursula.stream(INPUT).append(scene.label("job"));
   }
-  await work(scene, server, oneOf(scene.random, [0, 1, 3, Infinity, Infinity]));
+  await runJobs(scene, server, oneOf(scene.random, [0, 1, 3, Infinity, Infinity]));
 }
 
-/** Stores the results of up to `count` more jobs. Returns the reported errors. */
-export async function work(
-  scene: Scene,
-  server: Recovered,
-  count: number,
-  send: typeof fetch = withoutAcks,
-): Promise<unknown[]> {
-  const errors: unknown[] = [];
+/** Stores the results of up to `count` more jobs. */
+async function runJobs(scene: Scene, server: Recovered, count: number): Promise<void> {
   await scene.succeed(server, "subscriptions resume");
-  const ursula = inOwnProcess(new Ursula(server.urls, { fetch: send }));
-  await scene.untilNone("there is no claim", async () => {
-    const wake = await ursula.subscription(SUBSCRIPTION).claim();
-    await wake?.consume(({ message }) => {
-      if (count-- > 0) return message;
-      throw new RetryLater(0, { counts: false });
-    }, { output: OUTPUT, onError: (error) => void errors.push(error) });
-    return wake ? [] : [INPUT];
-  });
-  return errors;
-}
-
-export function withoutAcks(url: RequestInfo | URL, init?: RequestInit): Promise<Response> {
-  if (!`${url}`.endsWith("/ack")) return fetch(url, init);
-  return fetch(url, {
-    ...init,
-    body: JSON.stringify({ ...JSON.parse(`${init?.body}`), acks: [] }),
+  await work(scene, server, withoutAcks, (job) => {
+    if (count-- > 0) return job;
+    throw new RetryLater(0, { counts: false });
   });
 }
 
 /** @throws Violation unless each job ends up with one result */
 async function finish(scene: Scene, server: Recovered): Promise<void> {
-  const read = (name: string) => Array.fromAsync(server.ursula.stream(name).open({ live: false }));
-  await work(scene, server, Infinity);
-  const jobs = await read(INPUT), results = await read(OUTPUT);
+  await runJobs(scene, server, Infinity);
+  const jobs = await messagesIn(server, INPUT);
+  const results = await messagesIn(server, OUTPUT);
   if (`${results}` !== `${jobs}`) {
     throw new Violation("jobs", `${jobs} have the results ${results}`);
   }

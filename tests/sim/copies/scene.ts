@@ -25,6 +25,8 @@ export class Scene {
   readonly requests = new Map<string, ServerRequest>();
   /** By label and time: the id of an event in the stream where it was seen first. */
   readonly ids = new Map<string, string>();
+  /** The steps that a walk has begun, for the report of a failure. */
+  readonly steps: string[] = [];
   readonly #ctl: SimCtl;
   #labels = 0;
 

@@ -12,14 +12,6 @@ import type { Outcome } from "../simulation.ts";
 import { Violation } from "../violation.ts";
 import { createsStory } from "./creates.ts";
 import { forksStory } from "./forks.ts";
-import {
-  cutsStory,
-  deletionsStory,
-  halvesStory,
-  orphansStory,
-  returnsStory,
-  rewindsStory,
-} from "./halves.ts";
 import { outputsStory } from "./outputs.ts";
 import { type CopiesPlan, drawCopiesPlan } from "./plan.ts";
 import { recoveriesStory } from "./recoveries.ts";
@@ -27,7 +19,8 @@ import { repairsStory } from "./repairs.ts";
 import { restoreStory } from "./restore.ts";
 import { Scene } from "./scene.ts";
 import { standbyStory } from "./standby.ts";
-import { siblingsStory, twinsStory, unnamedStory } from "./twins.ts";
+import type { Step } from "./walks/steps.ts";
+import { walkStory } from "./walks/story.ts";
 
 const STORIES = {
   restore: restoreStory,
@@ -37,25 +30,23 @@ const STORIES = {
   outputs: outputsStory,
   recoveries: recoveriesStory,
   repairs: repairsStory,
-  halves: halvesStory,
-  cuts: cutsStory,
-  deletions: deletionsStory,
-  orphans: orphansStory,
-  returns: returnsStory,
-  rewinds: rewindsStory,
-  twins: twinsStory,
-  unnamed: unnamedStory,
-  siblings: siblingsStory,
+  walk: walkStory,
 };
 const RUN_MS_MAX = 300_000;
 
-/** Runs the simulation of restores and copies for a seed. */
-export async function simulateCopies(
-  seed: number,
-  { nodes, print, story }:
-    & Pick<OperatorOptions, "nodes" | "print">
-    & Partial<Pick<CopiesPlan, "story">> = {},
-): Promise<Outcome> {
+/** Options of {@linkcode simulateCopies}. */
+export interface CopiesOptions extends Pick<OperatorOptions, "nodes" | "print"> {
+  /** Replaces the seed's story. */
+  readonly story?: CopiesPlan["story"];
+  /** Replaces the seed's story with a walk of these steps. */
+  readonly steps?: readonly Step[];
+}
+
+/** Runs the simulation of restores and copies for a seed. Every fifth seed is a walk. */
+export async function simulateCopies(seed: number, options: CopiesOptions = {}): Promise<Outcome> {
+  const { nodes, print, steps } = options;
+  const isWalk = steps !== undefined || seed % 5 === 3;
+  const story = options.story ?? (isWalk ? "walk" : undefined);
   const random = new SimRandom(seed);
   const plan = {
     ...drawCopiesPlan(random.fork(), nodes),
@@ -68,15 +59,19 @@ export async function simulateCopies(
     if (status === 500) site.fail(new Violation("requests", `${method} ${url} got 500 ${code}`));
   });
   const scene = new Scene(site, plan, random.fork());
-  await site.drive(run(scene), RUN_MS_MAX, () => {
+  await site.drive(run(scene, steps), RUN_MS_MAX, () => {
     for (const { replicas } of scene.clusters) {
       if (replicas.failure !== undefined) throw replicas.failure;
     }
   }).catch((error) => site.fail(error));
+  if (site.failure && scene.steps.length > 0) {
+    const message = `${site.failure.message}\nin the last of --steps "${scene.steps.join(", ")}"`;
+    site.failure = new Error(message, { cause: site.failure });
+  }
   return site.end(seed);
 }
 
-async function run(scene: Scene): Promise<void> {
-  await STORIES[scene.plan.story](scene);
+async function run(scene: Scene, steps: CopiesOptions["steps"]): Promise<void> {
+  await STORIES[scene.plan.story](scene, steps);
   for (const cluster of scene.clusters) await cluster.compareReplicas();
 }
