@@ -20,6 +20,7 @@ export interface Options {
   readonly operator?: true;
   readonly features?: true;
   readonly copies?: true;
+  readonly steps?: string;
   readonly impaired?: true;
   readonly floods?: true;
   readonly nodes?: number;
@@ -49,6 +50,7 @@ export function conflictOf(flags: Flags): string | undefined {
     if (flags[name] === undefined || other === undefined) continue;
     return `--${name} can't be used with --${other}; leave one of them out`;
   }
+  if (flags.steps !== undefined && !flags.copies) return "--steps needs --copies";
   const { nodes = Infinity, replicas = 0 } = flags;
   return replicas > nodes ? `--replicas ${replicas} is more than --nodes ${nodes}` : undefined;
 }
@@ -70,6 +72,7 @@ export function parseOptions(args: readonly string[]): Options {
     .option("--operator", "give every seed an operator")
     .option("--features", "let every seed switch on some features")
     .option("--copies", "only simulate restores, and copies between two clusters")
+    .option("--steps <steps>", "with --copies: run these steps, as a failed walk prints them")
     .option("--impaired", "only simulate nodes that are half broken, and check liveness")
     .option("--floods", "only simulate floods of writes, and check their order and fairness")
     .option("--nodes <count>", "number of nodes at the beginning", atLeast(1))

@@ -9,6 +9,7 @@ Deno.test("conflictOf() names flags of which one would be ignored", () => {
     [{ only: ["folds"], operator: true }, /--only .*--operator/],
     [{ only: ["folds"], features: true }, /--only .*--features/],
     [{ replicas: 3, operator: true }, /--replicas .*--operator/],
+    [{ steps: "add a, run" }, /--steps .*--copies/],
   ] as const;
   for (const [flags, message] of rows) assert.match(conflictOf(flags) ?? "", message);
 });

@@ -6,6 +6,7 @@
 
 import { USUAL_NOISE } from "./cold_store.ts";
 import { simulateCopies } from "./copies/simulation.ts";
+import { parseSteps } from "./copies/walks/steps.ts";
 import { FEATURES } from "./features/mod.ts";
 import { drawFeatures, FOCUSED, isCalm, onlyFeatures, withFeatures } from "./features/plan.ts";
 import { simulateFlood } from "./floods/simulation.ts";
@@ -44,6 +45,7 @@ async function main(options: Options): Promise<number> {
   if (options.operator) flags.push("--operator");
   if (options.features) flags.push("--features");
   if (options.copies) flags.push("--copies");
+  if (options.steps) flags.push("--steps", options.steps);
   if (options.impaired) flags.push("--impaired");
   if (options.floods) flags.push("--floods");
   const isShaped = (nodes ?? only ?? replicas) !== undefined;
@@ -59,6 +61,7 @@ async function main(options: Options): Promise<number> {
     return failed === 0 ? 0 : 1;
   }
   const print = verbose ? (line: string) => console.log(line) : undefined;
+  const steps = options.steps ? parseSteps(options.steps) : undefined;
   const unreached = options.marks ? await watchMarks() : undefined;
   let [done, failed] = [0, 0];
   for (let seed = first; seed < first + count && !stop.signal.aborted; seed++) {
@@ -81,7 +84,7 @@ async function main(options: Options): Promise<number> {
     };
     const operated = hasOperator && hasFeatures ? featuresOf(seed) : [];
     const { failure, tail, digest, plan: { features = operated } } = options.copies
-      ? await simulateCopies(seed, { print, nodes })
+      ? await simulateCopies(seed, { print, nodes, steps })
       : options.floods
       ? await simulateFlood(seed, { print, plan: nodes ? { nodes } : {} })
       : options.impaired
@@ -100,7 +103,8 @@ async function main(options: Options): Promise<number> {
       if (!verbose && count === 1) console.log(tail.join("\n"));
       console.log(`seed ${seed} failed: ${reason instanceof Error ? reason.stack : reason}`);
       console.log(`features: ${features.join(", ") || "none"}`);
-      console.log(`replay: ${["deno task sim --seed", seed, ...flags].join(" ")}`);
+      const words = flags.map((flag) => flag.includes(" ") ? `"${flag}"` : flag);
+      console.log(`replay: ${["deno task sim --seed", seed, ...words].join(" ")}`);
     } else if (verbose) {
       console.log(`digest ${digest}`);
     }
