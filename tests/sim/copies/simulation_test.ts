@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { simulateCopies } from "./simulation.ts";
-import { FIXED_WALKS } from "./walks/fixed.ts";
+import { FIXED_WALKS, KNOWN_REPEATS } from "./walks/fixed.ts";
 import { parseSteps } from "./walks/steps.ts";
 
 /** Its clusters have one node each, and no cold storage. */
@@ -22,6 +22,13 @@ for (const [name, text] of Object.entries(FIXED_WALKS)) {
   Deno.test(`in a walk, ${name}`, async () => {
     const steps = parseSteps(text).map((step) => ({ ...step, expected: step.expected ?? "ok" }));
     assert.ifError((await simulateCopies(QUICK_SEED, { steps })).failure);
+  });
+}
+
+for (const [name, text] of Object.entries(KNOWN_REPEATS)) {
+  Deno.test(`known fault: a walk reports a repeated job when ${name}`, async () => {
+    const { failure } = await simulateCopies(QUICK_SEED, { steps: parseSteps(text) });
+    assert.match(`${failure}`, /a is repeated .*\n.* --steps "/);
   });
 }
 

@@ -137,6 +137,24 @@ export const FIXED_WALKS: Record<string, string> = {
     recover empty low, add ours, restore output alone --overwrite, run -> them (twins)`,
 };
 
+/**
+ * Faults of the product outside the documented limits: each repeats the job `a` without a warning.
+ * Random walks that reach one fail. Once it is fixed, move its row to {@linkcode FIXED_WALKS}.
+ */
+export const KNOWN_REPEATS: Record<string, string> = {
+  "an output goes back and forth between diverged inputs": `
+    standby: copy all, standby: add a, add b, standby: run
+    copy output, run, standby: copy output, standby: run`,
+
+  "a recovered cluster gets the output from a backup, and then the input from the standby": `
+    standby: copy all, backup early, standby: add a, copy all, run, backup late
+    recover early, restore output late --overwrite, copy input, run`,
+
+  "a restored output gets results of a diverged input before its own input returns": `
+    backup early, add a, run, backup late, recover early, add b
+    restore output late --overwrite, run, restore input late --overwrite, run`,
+};
+
 /** Restores the input, and then the output, each into a new twin that has run a job of this length. */
 function halvesFrom(folder: string, job: string): string {
   const other = job.toUpperCase();
