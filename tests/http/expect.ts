@@ -7,6 +7,9 @@
 import assert from "node:assert/strict";
 import { PROTOCOL_CODES } from "../../http/subscriptions/requests.ts";
 import { type ErrorCode, ERRORS } from "../../protocol/errors.ts";
+import { eventually } from "../eventually.ts";
+
+export { eventually };
 
 /** Ursula's own error codes, by the protocol's codes for subscriptions. */
 const OWN_CODES = new Map(Object.entries(PROTOCOL_CODES).map(([own, code]) => [code, own]));
@@ -58,19 +61,6 @@ export function assertStatus(
   context = "",
 ): asserts answer is Answered {
   assert.equal(answer?.status, status, `${context} ${answer?.text.slice(0, 300)}`);
-}
-
-/** Repeats `condition` until it is true. */
-export async function eventually(
-  condition: () => Promise<boolean>,
-  what: string,
-  timeoutMs = 30_000,
-): Promise<void> {
-  const deadline = performance.now() + timeoutMs;
-  while (!(await condition())) {
-    if (performance.now() > deadline) assert.fail(`not within ${timeoutMs} ms: ${what}`);
-    await new Promise((resolve) => setTimeout(resolve, 20));
-  }
 }
 
 /** Waits for the state of a stream. The first response can be 503 on a busy machine. */
