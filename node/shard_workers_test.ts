@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { Worker } from "node:worker_threads";
 import type { ShardSetup } from "../shard/mod.ts";
+import { eventually } from "../tests/eventually.ts";
 import { setupOf } from "../tests/fixtures/shard.ts";
 import { ShardWorkers } from "./shard_workers.ts";
 
@@ -37,16 +38,6 @@ function workersOf(spawn: () => Worker, size: number) {
   });
   const setup = (index: number): ShardSetup => setupOf({ index, ownerCount: size + 1 });
   return { workers, fatal, lines, start: (extra = "") => workers.start(setup, extra) };
-}
-
-function until(holds: () => boolean): Promise<void> {
-  return new Promise((resolve) => {
-    const timer = setInterval(() => {
-      if (!holds()) return;
-      clearInterval(timer);
-      resolve();
-    }, 2);
-  });
 }
 
 Deno.test("ShardWorkers starts a worker per further shard, each with a line to every other", async () => {
@@ -117,7 +108,7 @@ Deno.test("who asks a worker that is lost already is told so", async () => {
     () => new Worker(new URL("data:text/javascript,this is no program")),
     1,
   );
-  await until(() => fatal.length > 0);
+  await eventually(() => fatal.length > 0, "the failure is reported", 60_000);
   await assert.rejects(start(), /shard 1 failed/);
   await assert.rejects(workers.quiet(), /shard 1 failed/);
   workers.terminate();
@@ -137,7 +128,7 @@ Deno.test("a worker that dies, or says it can't go on, is fatal once", async () 
     await start();
     // On a busy machine, the worker's error can overtake its answer.
     await workers.renew("").catch(() => {});
-    await until(() => fatal.length > 0);
+    await eventually(() => fatal.length > 0, "the failure is reported", 60_000);
     await new Promise((resolve) => setTimeout(resolve, 20));
     assert.equal(fatal.length, 1);
     assert.match(fatal[0] ?? "", reason);

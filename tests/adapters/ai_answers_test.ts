@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { readChat } from "../../adapters/ai.ts";
 import { Ursula } from "../../client/mod.ts";
 import { eventually } from "../http/expect.ts";
-import { api, App, approve, messageOf, TEA, type ToolCall, until } from "./ai_app.ts";
+import { api, App, approve, messageOf, TEA, type ToolCall } from "./ai_app.ts";
 
 Deno.test("a tool in the page runs once, after the user has approved it", async () => {
   await using app = new App();
@@ -52,7 +52,7 @@ Deno.test("an older page can regenerate an answer by the id with which it began"
   await page.sendMessage({ text: "A" });
   const seen = (await readChat(app.ursula, app.stream)).attempt?.id;
   await app.post({ type: "regenerate", id: "again", messageId: seen, seen });
-  await until(() => page.view.messages[1]?.id === "a2", "the answer is replaced");
+  await eventually(() => page.view.messages[1]?.id === "a2", "the answer is replaced");
 });
 
 Deno.test("sendMessage() without a message answers a question that the backend has added", async () => {
@@ -108,7 +108,7 @@ Deno.test("a bucket's size limit doesn't cut a running answer", async () => {
   const sent = page.sendMessage({ text: "A" }), call = await app.call(1);
   for (let count = 0; count < 300; count++) call.say("a");
   const isWhole = () => JSON.stringify(page.view.messages).includes("a".repeat(300));
-  await until(isWhole, "the page has all words");
+  await eventually(isWhole, "the page has all words");
   // Retention has had its turn once it has cut a later stream.
   const other = app.ursula.stream(`${bucket}/other`);
   await other.create();

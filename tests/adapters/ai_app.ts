@@ -142,7 +142,7 @@ export class App implements AsyncDisposable {
       ...options,
     });
     this.#leaves.set(page, page.subscribe(() => {}));
-    await until(() => !page.view.isLoading, "the page has loaded");
+    await eventually(() => !page.view.isLoading, "the page has loaded");
     return page;
   }
 
@@ -152,7 +152,7 @@ export class App implements AsyncDisposable {
 
   /** Waits for a call of the model. The first one is 1. */
   async call(number: number): Promise<Call> {
-    await until(() => this.calls.length >= number, `call ${number} of the model`);
+    await eventually(() => this.calls.length >= number, `call ${number} of the model`);
     return this.calls[number - 1] as Call;
   }
 
@@ -160,7 +160,7 @@ export class App implements AsyncDisposable {
   async shows(expected: string, ...pages: ChatSession[]): Promise<void> {
     const reloaded = await this.open();
     for (const page of [...pages, reloaded]) {
-      await until(() => textOf(page) === expected, expected)
+      await eventually(() => textOf(page) === expected, expected)
         .catch(() => assert.equal(textOf(page), expected));
     }
     this.leave(reloaded);
@@ -191,10 +191,6 @@ export class App implements AsyncDisposable {
     for (const leave of this.#leaves.values()) leave();
     for (const handler of this.#handlers) await handler.close();
   }
-}
-
-export function until(condition: () => boolean, what: string): Promise<void> {
-  return eventually(() => Promise.resolve(condition()), what);
 }
 
 export function textOf({ view: { messages, endings, status } }: ChatSession): string {

@@ -4,17 +4,7 @@ import assert from "node:assert/strict";
 import { readChat } from "../../adapters/ai.ts";
 import { Ursula } from "../../client/mod.ts";
 import { eventually, pause } from "../http/expect.ts";
-import {
-  api,
-  App,
-  approve,
-  gatedClient,
-  messageOf,
-  question,
-  TEA,
-  textOf,
-  until,
-} from "./ai_app.ts";
+import { api, App, approve, gatedClient, messageOf, question, TEA, textOf } from "./ai_app.ts";
 
 /** Sends a question like a tab that is closed right afterwards. */
 async function enqueue(app: App, id: string): Promise<void> {
@@ -53,7 +43,7 @@ Deno.test("a queued question keeps its body and headers, and only the body is st
     headers: { key: "secret" },
   });
   assert.ok(page.view.pending.has("B"));
-  await until(() => page.view.pending.size === 0, "both are stored");
+  await eventually(() => page.view.pending.size === 0, "both are stored");
   assert.deepEqual([...page.view.queued], ["B"]);
   goesOn.resolve();
   await sent;
@@ -97,9 +87,9 @@ for (const isOlder of [false, true]) {
     const page = await app.open();
     page.sendMessage({ text: "Pay" });
     page.sendMessage({ text: "Thanks" });
-    await until(() => responses === 2, "both were sent");
+    await eventually(() => responses === 2, "both were sent");
     (await app.call(1)).use("pay").end("tool-calls");
-    await until(() => page.view.status === "ready", "the answer has ended");
+    await eventually(() => page.view.status === "ready", "the answer has ended");
     await pause(300);
     assert.equal(textOf(page), "Pay | tool-pay:approval-requested | Thanks | ready");
     approve(page);
@@ -188,7 +178,7 @@ Deno.test("an answer outlasts an outage that is longer than the client's retryMs
   await app.shows("A | one  | streaming");
   isDown = true;
   call.say("two ").say("three").end();
-  await until(() => failures >= 5, "the backend keeps trying");
+  await eventually(() => failures >= 5, "the backend keeps trying");
   isDown = false;
   await eventually(async () => !(await readChat(app.ursula, app.stream)).isRunning, "it is stored");
   await app.shows("A | one two three | ready");
@@ -210,7 +200,7 @@ Deno.test("an answer is stored although the backend has no token when it ends", 
   await using app = new App({ ursula });
   await enqueue(app, "A");
   (await app.call(1)).say("one").end();
-  await until(() => failures >= 3, "the backend keeps trying");
+  await eventually(() => failures >= 3, "the backend keeps trying");
   isDown = false;
   await eventually(async () => !(await readChat(app.ursula, app.stream)).isRunning, "it is stored");
   await app.shows("A | one | ready");
@@ -233,7 +223,7 @@ for (const action of ["retry", "regenerate"] as const) {
     assert.doesNotMatch((await app.call(2)).prompt, /Tea/);
     (await app.call(2)).say("a").end();
     await app.shows("A | a | Tea | ready", page);
-    await until(() => page.view.queued.size === 0, "the reminder is appended again");
+    await eventually(() => page.view.queued.size === 0, "the reminder is appended again");
   });
 }
 
@@ -255,7 +245,7 @@ Deno.test("a slow duplicate of a request doesn't bring a deleted chat back", asy
     streamOf: () => requests++ === 0 ? gate.promise.then(() => app.stream) : app.stream,
   });
   const slow = enqueue(app, "A");
-  await until(() => requests === 1, "the first request waits");
+  await eventually(() => requests === 1, "the first request waits");
   await enqueue(app, "A");
   await app.ursula.stream(app.stream).delete();
   gate.resolve();
@@ -281,5 +271,5 @@ Deno.test("close() with graceMs returns although Ursula doesn't respond", async 
   gate = back.promise;
   let isClosed = false;
   handler.close({ graceMs: 1 }).then(() => isClosed = true);
-  await until(() => isClosed, "it has closed").finally(back.resolve);
+  await eventually(() => isClosed, "it has closed").finally(back.resolve);
 });

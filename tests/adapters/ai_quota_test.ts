@@ -2,7 +2,8 @@
 
 import assert from "node:assert/strict";
 import type { ChatSession } from "../../adapters/ai.ts";
-import { App, textOf, until } from "./ai_app.ts";
+import { eventually } from "../http/expect.ts";
+import { App, textOf } from "./ai_app.ts";
 
 const LONG = "tea".repeat(2_000);
 
@@ -18,8 +19,8 @@ async function leaveRoom({ ursula, user }: App, bytes: number): Promise<void> {
   await bucket.setQuota(user, (await bucket.usage(user)).bytes + bytes);
 }
 
-function showsNoSpace(page: ChatSession): Promise<void> {
-  return until(
+function showsNoSpace(page: ChatSession): Promise<true> {
+  return eventually(
     () => page.view.status === "error" && /no space left/.test(`${page.view.error}`),
     "the page says that there is no space",
   );
@@ -97,7 +98,10 @@ Deno.test("a queued question that doesn't fit says why, and gets its turn when t
   page.sendMessage({ text: "Tea?" });
   const call = await app.call(1);
   const sent = page.sendMessage({ text: LONG });
-  await until(() => page.view.queued.size === 1 && page.view.pending.size === 0, "it is queued");
+  await eventually(
+    () => page.view.queued.size === 1 && page.view.pending.size === 0,
+    "it is queued",
+  );
   await leaveRoom(app, 3_000);
   call.say("Green").end();
   await showsNoSpace(page);

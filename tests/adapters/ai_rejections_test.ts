@@ -9,7 +9,8 @@ import {
 } from "ai";
 import type { Answer, ChatSession } from "../../adapters/ai.ts";
 import type { ChatEvent, Ending } from "../../adapters/ai/log.ts";
-import { App, approve, messageOf, TEA, until } from "./ai_app.ts";
+import { eventually } from "../http/expect.ts";
+import { App, approve, messageOf, TEA } from "./ai_app.ts";
 
 const STATUS: UIMessageChunk = { type: "data-status", data: "thinking" };
 
@@ -80,13 +81,16 @@ Deno.test("a retry sends its question again, and earlier marks stay", async () =
     await sent;
     await app.start().addMessage(app.stream, messageOf("assistant", `R${at}`));
   }
-  await until(() => page.view.messages.at(-1)?.id === "R2", "the page has the reminders");
+  await eventually(() => page.view.messages.at(-1)?.id === "R2", "the page has the reminders");
   assert.equal(omittedIn(page), "Q0,Q2");
   page.retry();
   assert.equal(omittedIn(page), "Q0");
   assert.deepEqual((await app.call(4)).prompt.match(/[QR]\d/g), ["R0", "Q1", "R1", "Q2"]);
   (await app.call(4)).fail(failure(400));
-  await until(() => /editing/.test(`${page.view.error}`), "the second failure advises an edit");
+  await eventually(
+    () => /editing/.test(`${page.view.error}`),
+    "the second failure advises an edit",
+  );
   page.sendMessage({ text: "Q0 again", messageId: "Q0" });
   assert.match((await app.call(5)).prompt, /Q0 again/);
   assert.equal(omittedIn(page), "");

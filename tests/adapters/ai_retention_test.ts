@@ -19,7 +19,7 @@ import { apply, type ChatEvent, type Conversation, EMPTY } from "../../adapters/
 import { promptOf } from "../../adapters/ai/prompt.ts";
 import { readChat, withBacklog } from "../../adapters/ai/store.ts";
 import { eventually } from "../http/expect.ts";
-import { App, clientOf, messageOf, textOf, until } from "./ai_app.ts";
+import { App, clientOf, messageOf, textOf } from "./ai_app.ts";
 
 const ACTIONS = [
   "ask",
@@ -146,11 +146,11 @@ Deno.test("a running answer outlasts its question, and a deleted queued one is r
   const errors: Error[] = [];
   const page = await app.open({ onError: (error) => void errors.push(error) });
   for (const text of "ABC") page.sendMessage(messageOf("user", text));
-  await until(() => page.view.pending.size === 0, "all are stored");
+  await eventually(() => page.view.pending.size === 0, "all are stored");
   await cut(app);
   (await app.call(1)).say("a").end();
   (await app.call(2)).say("c").end();
-  await until(() => page.view.status === "error", "the page shows an error");
+  await eventually(() => page.view.status === "error", "the page shows an error");
   assert.equal(textOf(page), "A | a | C | c | B | error");
   assert.match(errors.join(), /^Error: Queued messages were deleted[^:]*$/);
   await app.shows("a | C | c | error");
@@ -158,7 +158,7 @@ Deno.test("a running answer outlasts its question, and a deleted queued one is r
   page.retry();
   (await app.call(3)).say("b").end();
   await app.shows("a | C | c | B | b | ready");
-  await until(() => textOf(page) === "A | a | C | c | B | b | ready", "the error is gone");
+  await eventually(() => textOf(page) === "A | a | C | c | B | b | ready", "the error is gone");
   assert.equal(app.calls.length, 3);
 });
 
@@ -166,7 +166,7 @@ Deno.test("a queued question that the end of an answer pushes out is reported", 
   await using app = new App();
   const page = await app.open();
   for (const text of "AB") page.sendMessage(messageOf("user", text));
-  await until(() => page.view.pending.size === 0, "both are stored");
+  await eventually(() => page.view.pending.size === 0, "both are stored");
   // The queue waits for the approval.
   (await app.call(1)).use("pay").end("tool-calls");
   await eventually(async () => !(await readChat(app.ursula, app.stream)).isRunning, "it has ended");
@@ -177,7 +177,10 @@ Deno.test("a queued question that the end of an answer pushes out is reported", 
   page.sendMessage(messageOf("user", "C"));
   (await app.call(2)).say("c").end();
   await app.shows("tool-pay:output-denied | C | c | error");
-  await until(() => textOf(page).endsWith("C | c | B | error"), "the page has the lost question");
+  await eventually(
+    () => textOf(page).endsWith("C | c | B | error"),
+    "the page has the lost question",
+  );
   page.clearError();
   assert.equal(textOf(page), "A | tool-pay:output-denied | C | c | ready");
 });
@@ -190,13 +193,13 @@ Deno.test("a user who was away learns of their deleted question, although others
   ];
   for (const [page, text] of [[kim, "A"], [lee, "B"], [kim, "C"]] as const) {
     page.sendMessage(messageOf("user", text));
-    await until(() => page.view.pending.size === 0, "it is stored");
+    await eventually(() => page.view.pending.size === 0, "it is stored");
   }
   app.leave(lee);
   await cut(app);
   (await app.call(1)).say("a").end();
   (await app.call(2)).say("c").end();
-  await until(() => kim.view.status === "error", "an open page shows the error");
+  await eventually(() => kim.view.status === "error", "an open page shows the error");
   const sent = kim.sendMessage(messageOf("user", "D"));
   (await app.call(3)).say("d").end();
   await sent;
@@ -205,10 +208,13 @@ Deno.test("a user who was away learns of their deleted question, although others
   }
 
   const reopened = await app.open({ ursula: clientOf("Lee") });
-  await until(() => reopened.view.status === "error", "another page of the user shows it");
+  await eventually(() => reopened.view.status === "error", "another page of the user shows it");
   using leave = new DisposableStack();
   leave.defer(lee.subscribe(() => {}));
-  await until(() => textOf(lee) === "a | C | c | D | d | B | error", "the page keeps the question");
+  await eventually(
+    () => textOf(lee) === "a | C | c | D | d | B | error",
+    "the page keeps the question",
+  );
 });
 
 Deno.test("a question that is deleted again after its retry is reported again", async () => {
@@ -217,10 +223,13 @@ Deno.test("a question that is deleted again after its retry is reported again", 
   for (const text of "AB") page.sendMessage(messageOf("user", text));
   for (const round of "12") {
     if (round === "2") page.retry();
-    await until(() => page.view.queued.has("B") && page.view.pending.size === 0, "it is queued");
+    await eventually(
+      () => page.view.queued.has("B") && page.view.pending.size === 0,
+      "it is queued",
+    );
     await worker.addMessage(app.stream, messageOf("assistant", `${round}a`));
     await cut(app);
     await worker.addMessage(app.stream, messageOf("assistant", `${round}b`));
-    await until(() => page.view.pending.has("B") && !!page.view.error, "the page reports it");
+    await eventually(() => page.view.pending.has("B") && !!page.view.error, "the page reports it");
   }
 });

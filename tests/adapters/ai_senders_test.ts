@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { type ChatHandler, type ChatSession, readChat } from "../../adapters/ai.ts";
 import { Ursula } from "../../client/mod.ts";
 import { eventually, pause } from "../http/expect.ts";
-import { api, App, clientOf, messageOf, question, TEA, textOf, until } from "./ai_app.ts";
+import { api, App, clientOf, messageOf, question, TEA, textOf } from "./ai_app.ts";
 
 /** Kim's answer runs in one process, and Lee's question was queued by another, which is gone. */
 class Deployed implements AsyncDisposable {
@@ -20,9 +20,9 @@ class Deployed implements AsyncDisposable {
     const kim = await this.open("Kim", ursulaOf("Kim"));
     const lee = await this.open("Lee", ursulaOf("Lee"));
     kim.sendMessage(messageOf("user", "A"));
-    await until(() => lee.view.status === "submitted", "Kim has asked");
+    await eventually(() => lee.view.status === "submitted", "Kim has asked");
     lee.sendMessage(messageOf("user", "B"));
-    await until(() => lee.view.pending.size === 0, "Lee's question is queued");
+    await eventually(() => lee.view.pending.size === 0, "Lee's question is queued");
     await this.#second.close();
     this.#second = this.#start();
     return [kim, lee];
@@ -77,7 +77,7 @@ Deno.test("an orphaned question blocks nothing, and runs first when its user is 
   const { app } = chat, [kim, lee] = await chat.begin(clientOf);
   app.leave(lee);
   kim.sendMessage(messageOf("user", "C"));
-  await until(() => kim.view.pending.size === 0, "it is queued");
+  await eventually(() => kim.view.pending.size === 0, "it is queued");
   await app.start().addMessage(app.stream, messageOf("assistant", "Note"));
   chat.endAnswer();
   await app.shows("A | Tea | C | Tea | Note | B | ready", kim);
@@ -97,7 +97,7 @@ Deno.test("another page of the same user takes an orphaned question over", async
   const [kim, lee] = await chat.begin(clientOf);
   chat.app.leave(lee);
   chat.endAnswer();
-  await until(() => kim.view.orphaned.has("B"), "it is orphaned");
+  await eventually(() => kim.view.orphaned.has("B"), "it is orphaned");
   await chat.open("Lee", clientOf("Lee"));
   await chat.app.shows("A | Tea | B | Tea | ready", kim);
   assert.deepEqual(chat.calls, ["A Kim Kim", "B Lee Lee"]);
@@ -108,7 +108,7 @@ Deno.test("any page can send an orphaned question again, as its own", async () =
   const [kim, lee] = await chat.begin(() => new Ursula(api.url, { token: "shared" }));
   chat.app.leave(lee);
   chat.endAnswer();
-  await until(() => kim.view.orphaned.has("B"), "it is orphaned");
+  await eventually(() => kim.view.orphaned.has("B"), "it is orphaned");
   await kim.retry();
   assert.equal(textOf(kim), "A | Tea | B | ready");
   await kim.regenerate({ messageId: "B" });
@@ -122,7 +122,7 @@ Deno.test("a question that two pages send again runs once", async () => {
   chat.app.leave(lee);
   chat.endAnswer();
   const max = await chat.open("Max", clientOf("Max"));
-  await until(() => [kim, max].every(({ view }) => view.orphaned.has("B")), "it is orphaned");
+  await eventually(() => [kim, max].every(({ view }) => view.orphaned.has("B")), "it is orphaned");
   const gate = Promise.withResolvers<void>(), { options } = max;
   max.options = { ...options, body: () => gate.promise.then(() => ({})) };
   const late = max.regenerate({ messageId: "B" });
@@ -145,7 +145,7 @@ Deno.test("a late resend doesn't undo the sender's edit", async () => {
   const [lee, max] = [await app.open(), await app.open({ body: () => gate.promise })];
   const late = max.regenerate({ messageId: "mB" });
   lee.sendMessage({ text: "Corrected", messageId: "mB" });
-  await until(() => lee.view.pending.size === 0, "the edit is stored");
+  await eventually(() => lee.view.pending.size === 0, "the edit is stored");
   gate.resolve({});
   await late;
   await app.shows("A | Corrected | submitted", lee, max);
@@ -165,7 +165,7 @@ Deno.test("neither a stop nor a flow of reminders sticks to a question without a
   }, "it is orphaned");
   await stopped;
   await chat.open("Lee", clientOf("Lee"));
-  await until(() => /B \| Tea( \| [\w-]{36})* \| ready$/.test(textOf(kim)), "it is answered");
+  await eventually(() => /B \| Tea( \| [\w-]{36})* \| ready$/.test(textOf(kim)), "it is answered");
 });
 
 Deno.test("orphaned questions don't fill the queue", async () => {
@@ -207,6 +207,6 @@ Deno.test("a tool in the page is only taken over by the same user", async () => 
   // Kim's page has had its turn when this one gets its own.
   await pause(200);
   await open("Lee");
-  await until(() => runs.length > 0, "a page runs the tool");
+  await eventually(() => runs.length > 0, "a page runs the tool");
   assert.deepEqual(runs, ["Lee"]);
 });

@@ -19,7 +19,6 @@ import {
   TEA,
   textOf,
   type ToolCall,
-  until,
 } from "./ai_app.ts";
 
 Deno.test("an answer goes on when its page leaves, and all pages show it", async () => {
@@ -34,7 +33,7 @@ Deno.test("an answer goes on when its page leaves, and all pages show it", async
   await app.shows("Hi | Hel | streaming", phone);
   call.say("lo").end();
   await app.shows("Hi | Hello | ready", phone);
-  await until(() => ends.length > 0, "onEnd() is called");
+  await eventually(() => ends.length > 0, "onEnd() is called");
   assert.deepEqual([ends, app.calls.length], [[app.stream], 1]);
   const prefix = app.stream.replace("chats/", "");
   const streams = await Array.fromAsync(app.ursula.bucket("chats").streams({ prefix }));
@@ -63,7 +62,7 @@ Deno.test("stop() reaches a model in another process, and keeps its words", asyn
   await app.shows("Hi | Hel | streaming", phone);
   app.backend = app.start();
   await phone.stop();
-  await until(() => !!call.signal?.aborted, "the model is stopped");
+  await eventually(() => !!call.signal?.aborted, "the model is stopped");
   await app.shows("Hi | Hel (stopped) | ready", page, phone);
 
   page.sendMessage({ text: "Oops" });
@@ -77,7 +76,7 @@ Deno.test("questions during an answer wait for their turn, but stop() doesn't", 
   page.sendMessage({ text: "A" });
   page.sendMessage({ text: "B" });
   (await app.call(1)).say("a");
-  await until(() => textOf(page) === "A | a | B | streaming", "both questions are shown");
+  await eventually(() => textOf(page) === "A | a | B | streaming", "both questions are shown");
   page.stop();
   (await app.call(2)).say("b").end();
   await app.shows("A | a (stopped) | B | b | ready", page);
@@ -207,7 +206,7 @@ Deno.test("a tool that was stopped without a result doesn't run again", async ()
   (await app.call(1)).use("pay").end("tool-calls");
   await app.shows("Pay | tool-pay:approval-requested | ready", page);
   approve(page);
-  await until(() => app.payments === 1, "the tool runs");
+  await eventually(() => app.payments === 1, "the tool runs");
   await page.stop();
   page.retry();
   (await app.call(2)).say("Please check").end();
@@ -259,7 +258,10 @@ Deno.test("an answer is interrupted when its backend has gone", async () => {
   const next = app.backend = app.start();
   await app.shows("A | a (interrupted) | error", page);
   back.resolve();
-  await until(() => !!call.signal?.aborted, "the old backend stops its model when it wakes up");
+  await eventually(
+    () => !!call.signal?.aborted,
+    "the old backend stops its model when it wakes up",
+  );
 
   page.retry();
   (await app.call(2)).say("b");
@@ -284,7 +286,7 @@ Deno.test("deleting a chat stops its model, and the chat stays deleted", async (
   const call = (await app.call(1)).say("a");
   await app.shows("A | a | streaming", page);
   await app.ursula.stream(app.stream).delete();
-  await until(() => !!call.signal?.aborted, "the model is stopped");
+  await eventually(() => !!call.signal?.aborted, "the model is stopped");
   await app.shows("ready", page);
   const prefix = app.stream.replace("chats/", "");
   const left = () => Array.fromAsync(app.ursula.bucket("chats").streams({ prefix }));
@@ -329,13 +331,13 @@ Deno.test("a tool in the page runs again if a restore has lost its output", asyn
   const page = await app.open({ onToolCall: () => void runs++ });
   page.sendMessage({ text: "A" });
   (await app.call(1)).use("locate").end("tool-calls");
-  await until(() => runs === 1, "the tool runs");
+  await eventually(() => runs === 1, "the tool runs");
   const restore = await app.backUp();
   page.addToolOutput({ tool: "locate", toolCallId: "locate", output: "here" });
   (await app.call(2)).say("a").end();
   await app.shows("A | tool-locate:output-available a | ready", page);
   await restore();
-  await until(() => runs === 2, "the tool runs again");
+  await eventually(() => runs === 2, "the tool runs again");
 });
 
 Deno.test("a question that was stored and is lost shows an error, and can be sent again", async () => {
@@ -346,7 +348,7 @@ Deno.test("a question that was stored and is lost shows an error, and can be sen
   // The page reads a standby, which this question has never reached.
   app.backend = () => Promise.resolve(Response.json({ result: "stored" }));
   page.sendMessage({ text: "A" });
-  await until(() => page.view.status !== "submitted", "the page stops waiting");
+  await eventually(() => page.view.status !== "submitted", "the page stops waiting");
   assert.equal(textOf(page), "Hi | A | error");
   assert.match(`${page.view.error}`, /not saved.*restored/);
   app.backend = chat;
@@ -414,7 +416,10 @@ Deno.test("onFinish and onError are called in each open page, for new answers on
   phone.retry();
   await app.call(3);
   await phone.stop();
-  await until(() => heard.length >= 4 && heardByPhone.length >= 3, "both pages have heard all");
+  await eventually(
+    () => heard.length >= 4 && heardByPhone.length >= 3,
+    "both pages have heard all",
+  );
   const later = ["Something has gone wrong.", "3 undefined false true", "3 undefined true false"];
   assert.deepEqual([heard, heardByPhone], [["1 length false false", ...later], later]);
 });
@@ -441,11 +446,11 @@ for (const transient of [false, true]) {
     const back = Promise.withResolvers<void>();
     network = back.promise;
     await app.post(question("A"));
-    await until(() => live.length > 0, "the first part arrives during the answer");
+    await eventually(() => live.length > 0, "the first part arrives during the answer");
     goesOn.resolve();
     await app.shows("A | Tea | ready");
     back.resolve();
-    await until(() => live.includes("end") && behind.includes("end"), "onFinish is called");
+    await eventually(() => live.includes("end") && behind.includes("end"), "onFinish is called");
     assert.deepEqual([live, behind], [[1, 2, "end"], [1, 2, "end"]]);
     const { messages } = await readChat(app.ursula, app.stream);
     assert.equal(JSON.stringify(messages).includes("data-step"), !transient);

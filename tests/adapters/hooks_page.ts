@@ -13,6 +13,7 @@ import { flushSync } from "react-dom";
 import { createRoot } from "react-dom/client";
 import { useDurableChat } from "../../adapters/ai_react.ts";
 import { type StreamView, useStream } from "../../adapters/react.ts";
+import { eventually } from "../eventually.ts";
 import { Network, TEMPORARY_FAULTS, withGaps } from "./faults.ts";
 
 interface Given {
@@ -50,12 +51,9 @@ function mount<V>(first: () => V) {
     );
   }
   async function until(condition: (view: V) => unknown): Promise<V> {
-    for (let polls = 0; polls < 1_000; polls++) {
-      const view = views.at(-1) as V;
-      if (condition(view)) return view;
-      await sleep(20);
-    }
-    throw new Error(`${JSON.stringify(views.at(-1))} never met ${condition}`);
+    const last = () => views.at(-1) as V;
+    const what = () => `${JSON.stringify(last())} meets ${condition}`;
+    return (await eventually(() => condition(last()) ? { view: last() } : undefined, what)).view;
   }
   unmounts.push(() => root.unmount());
   render(first);

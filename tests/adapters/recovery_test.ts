@@ -17,10 +17,6 @@ import { Network, TEMPORARY_FAULTS, withGaps } from "./faults.ts";
 
 const api = serve();
 
-function until(condition: () => unknown): Promise<void> {
-  return eventually(() => Promise.resolve(Boolean(condition())), `${condition}`);
-}
-
 /** Returns a client that misses each message with the word "lost". */
 function clientWithGaps(): Ursula {
   return withGaps(new Ursula(api.url), (message) => JSON.stringify(message).includes("lost"));
@@ -61,9 +57,9 @@ for (const [fault, code] of TEMPORARY_FAULTS) {
     const network = new Network(), stream = await givenStream([change("a")]);
     network.fault = fault;
     using chat = openChat({ ursula: network.client(api.url), stream });
-    await until(() => chat.view.isReconnecting && chat.view.waiting?.code === code);
+    await eventually(() => chat.view.isReconnecting && chat.view.waiting?.code === code);
     network.fault = undefined;
-    await until(() => chat.view.messages.length === 1);
+    await eventually(() => chat.view.messages.length === 1);
     const { isReconnecting, waiting, error } = chat.view;
     assert.deepEqual([isReconnecting, waiting, error], [false, undefined, undefined]);
   });
@@ -77,7 +73,7 @@ for (const [fault, code] of TEMPORARY_FAULTS) {
       network.fault = fault;
       const result = work();
       await Promise.race([result, pause(100)]);
-      await until(() => waits.length > 0);
+      await eventually(() => waits.length > 0);
       network.fault = undefined;
       await result;
       assert.deepEqual(waits.splice(0), [code, undefined]);
@@ -93,27 +89,27 @@ for (const [fault, code] of TEMPORARY_FAULTS) {
     network.fault = fault;
     using anna = openDocument(network.client(api.url), `notes/${fault}`);
     anna.text.insert(0, "tea");
-    await until(() => anna.errors.length > 0);
+    await eventually(() => anna.errors.length > 0);
     network.fault = undefined;
-    await until(() => anna.provider.synced && anna.provider.saved);
+    await eventually(() => anna.provider.synced && anna.provider.saved);
   });
 }
 
 Deno.test("a document reports an outage although nobody edits it", async () => {
   const network = new Network();
   using anna = openDocument(network.client(api.url), "notes/idle");
-  await until(() => anna.provider.synced);
+  await eventually(() => anna.provider.synced);
   network.cut("outage");
-  await until(() => hasCode(anna.errors[0], "unreachable"));
+  await eventually(() => hasCode(anna.errors[0], "unreachable"));
 });
 
 Deno.test("a document is loaded again after a gap", async () => {
   let gaps = 1;
   using anna = openDocument(withGaps(new Ursula(api.url), () => gaps-- > 0), "notes/gap");
-  await until(() => anna.provider.synced);
+  await eventually(() => anna.provider.synced);
   using ben = openDocument(new Ursula(api.url), "notes/gap");
   ben.text.insert(0, "tea");
-  await until(() => `${anna.text}` === "tea" && ben.provider.saved);
+  await eventually(() => `${anna.text}` === "tea" && ben.provider.saved);
 });
 
 Deno.test("a thread's history throws a refusal, and has a scope for each server and user", async () => {
@@ -132,19 +128,19 @@ Deno.test("a thread's history throws a refusal, and has a scope for each server 
 Deno.test("a chat is loaded anew with the token of another user", async () => {
   const network = new Network(), stream = await givenStream([change("a")]);
   using chat = openChat({ ursula: new Ursula(api.url, { token: "kim" }), stream });
-  await until(() => chat.view.messages.length === 1);
+  await eventually(() => chat.view.messages.length === 1);
   network.fault = "forbidden";
   chat.options = { stream, ursula: network.client(api.url, { token: "ada" }) };
   assert.equal(chat.view.messages.length, 0);
-  await until(() => hasCode(chat.view.error, "forbidden") && !chat.view.isReconnecting);
+  await eventually(() => hasCode(chat.view.error, "forbidden") && !chat.view.isReconnecting);
   chat.options = { stream, ursula: new Ursula(api.url, { token: "kim" }) };
-  await until(() => chat.view.messages.length === 1);
+  await eventually(() => chat.view.messages.length === 1);
 });
 
 Deno.test("a chat shows no messages from before a gap", async () => {
   const stream = await givenStream([change("a"), change("lost"), change("c")]);
   using chat = openChat({ ursula: clientWithGaps(), stream });
-  await until(() => !chat.view.isLoading);
+  await eventually(() => !chat.view.isLoading);
   for (const { messages } of [chat.view, await readChat(clientWithGaps(), stream)]) {
     assert.deepEqual(messages.map(({ id }) => id), ["c"]);
   }
@@ -160,7 +156,7 @@ Deno.test("an answer ends at a gap, and is stored as interrupted", async () => {
     { type: "end" },
   ], streamOfAttempt(stream, attempt));
   using chat = openChat({ ursula: clientWithGaps(), stream });
-  await until(() => JSON.stringify(chat.view.messages).includes("one"));
+  await eventually(() => JSON.stringify(chat.view.messages).includes("one"));
   assert.doesNotMatch(JSON.stringify(chat.view.messages), /three/);
   const ended = await new AttemptStream(clientWithGaps(), stream, attempt).store();
   assert.equal(ended?.ending?.reason, "interrupted");

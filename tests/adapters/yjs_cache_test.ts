@@ -6,7 +6,7 @@ import { IndexeddbPersistence } from "y-indexeddb";
 import * as Y from "yjs";
 import type { OpenCacheStore } from "../../adapters/yjs.ts";
 import { Ursula } from "../../client/mod.ts";
-import { until } from "../http/documents.ts";
+import { SYNC_MS_MAX } from "../http/documents.ts";
 import { eventually } from "../http/expect.ts";
 import { nodeFixture } from "../http/node.ts";
 import { Editor, type EditorOptions, storedText } from "./yjs_editors.ts";
@@ -62,7 +62,7 @@ Deno.test("offline edits come from the cache, and merge with those of others", a
   const note = await Note.cached("tea");
   {
     using offline = note.open({ connect: false });
-    await until(() => offline.provider.loaded, "the cache is loaded");
+    await eventually(() => offline.provider.loaded, "the cache is loaded", SYNC_MS_MAX);
     offline.doc.getText().insert(0, "green ");
   }
   await note.write(" and cake");
@@ -75,7 +75,7 @@ for (const create of [false, true]) {
     const note = await Note.cached("private");
     await note.stream.delete();
     using editor = note.open({ create });
-    await until(() => editor.isOutdated, "it is outdated");
+    await eventually(() => editor.isOutdated, "it is outdated", SYNC_MS_MAX);
     assert.deepEqual([editor.text, editor.provider.saved], ["private", false]);
     assert.equal(await note.stored(), undefined);
     using next = await note.open({ create: true }).settled();
@@ -86,22 +86,26 @@ for (const create of [false, true]) {
 Deno.test("a cache doesn't undo a restore, in any tab or provider of its document", async () => {
   const note = await Note.cached("oops");
   using late = note.open({ connect: false });
-  await until(() => late.provider.loaded, "the cache is loaded");
+  await eventually(() => late.provider.loaded, "the cache is loaded", SYNC_MS_MAX);
   await note.replace("good");
   using editor = note.open();
-  await until(() => editor.isOutdated, "it is outdated");
+  await eventually(() => editor.isOutdated, "it is outdated", SYNC_MS_MAX);
   using next = await note.open().settled();
 
   editor.isOutdated = false;
   for (const { provider } of [editor, late]) provider.connect();
   using sameDoc = note.open({ doc: editor.doc });
-  await until(() => [editor, late, sameDoc].every((one) => one.isOutdated), "all are outdated");
+  await eventually(
+    () => [editor, late, sameDoc].every((one) => one.isOutdated),
+    "all are outdated",
+    SYNC_MS_MAX,
+  );
   next.type("!");
   await next.settled();
   assert.deepEqual([await note.stored(), next.errors], ["good!", []]);
   await eventually(() => note.hasCached("good!"), "it is cached");
   using offline = note.open({ connect: false });
-  await until(() => offline.text === "good!", "the new cache has survived");
+  await eventually(() => offline.text === "good!", "the new cache has survived", SYNC_MS_MAX);
 });
 
 for (const isClosed of [false, true]) {
@@ -115,7 +119,11 @@ for (const isClosed of [false, true]) {
     await note.replace("new");
     const before = await note.stream.info();
     editor.onAppend = undefined;
-    await until(() => editor.errors.length > 0 && !editor.provider.shouldConnect, "it has stopped");
+    await eventually(
+      () => editor.errors.length > 0 && !editor.provider.shouldConnect,
+      "it has stopped",
+      SYNC_MS_MAX,
+    );
     assert.deepEqual([await note.stream.info(), editor.provider.saved], [before, false]);
   });
 }
@@ -147,10 +155,14 @@ for (const options of [{ create: false }, { create: undefined, readOnly: true }]
   Deno.test(`a provider waits for a missing document with ${JSON.stringify(options)}`, async () => {
     const note = new Note();
     using editor = note.open(options);
-    await until(() => editor.errors.length > 0, "it is reported");
+    await eventually(() => editor.errors.length > 0, "it is reported", SYNC_MS_MAX);
     assert.match(`${editor.codes[0]}`, /^(stream|bucket)_not_found$/);
     assert.deepEqual([await note.stored(), editor.provider.loaded], [undefined, false]);
     await note.write("tea");
-    await until(() => editor.provider.loaded && editor.text === "tea", "it is loaded");
+    await eventually(
+      () => editor.provider.loaded && editor.text === "tea",
+      "it is loaded",
+      SYNC_MS_MAX,
+    );
   });
 }

@@ -5,7 +5,7 @@ import * as Y from "yjs";
 import { Ursula } from "../../client/mod.ts";
 import { failure } from "../client/answers.ts";
 import { jwtOf } from "../client/jwts.ts";
-import { until } from "../http/documents.ts";
+import { SYNC_MS_MAX } from "../http/documents.ts";
 import { eventually } from "../http/expect.ts";
 import { nodeFixture } from "../http/node.ts";
 import { Editor, type EditorOptions, storedText } from "./yjs_editors.ts";
@@ -49,7 +49,7 @@ for (const [calls, close] of Object.entries(CLOSINGS)) {
       close(editor);
       assert.deepEqual([editor.provider.saved, editor.provider.shouldConnect], [false, false]);
       editor.onAppend = undefined;
-      await until(() => editor.provider.saved, "the last edits are stored");
+      await eventually(() => editor.provider.saved, "the last edits are stored", SYNC_MS_MAX);
       assert.deepEqual([await editor.stored(), editor.errors], ["Pay 1000", []]);
     });
   }
@@ -77,7 +77,7 @@ for (const when of ["loading", "loaded"]) {
     editor.provider.disconnect();
     editor.type(" two");
     using other = new Editor(node().url, `closing/${count}`);
-    await until(() => other.text === "one", "the earlier edits arrive");
+    await eventually(() => other.text === "one", "the earlier edits arrive", SYNC_MS_MAX);
     other.type("!");
     await other.settled();
     assert.deepEqual([await editor.stored(), editor.text], ["one!", "one two"]);
@@ -123,7 +123,11 @@ for (const isSameProvider of [true, false]) {
     await Promise.resolve();
     last.provider.connect();
     last.provider.destroy();
-    await until(() => last.errors.length > 0 || last.provider.saved, "it has stopped");
+    await eventually(
+      () => last.errors.length > 0 || last.provider.saved,
+      "it has stopped",
+      SYNC_MS_MAX,
+    );
     assert.deepEqual([await first.stored(), last.provider.saved], [undefined, false]);
   });
 }
@@ -133,7 +137,7 @@ Deno.test("a closed provider gives up at a refusal", async () => {
   editor.onAppend = () => Promise.resolve(failure(403, "forbidden"));
   editor.type("a");
   editor.provider.destroy();
-  await until(() => editor.errors.length > 0, "it gives up");
+  await eventually(() => editor.errors.length > 0, "it gives up", SYNC_MS_MAX);
   assert.deepEqual([editor.codes, editor.tries, editor.provider.saved], [["forbidden"], 1, false]);
 });
 
@@ -143,7 +147,7 @@ Deno.test("a closing page sends the edits that wait behind a request", async () 
   editor.onAppend = (producer) =>
     producer === (first ??= producer) ? new Promise(() => {}) : undefined;
   editor.type("a");
-  await until(() => editor.tries > 0, "a request is in flight");
+  await eventually(() => editor.tries > 0, "a request is in flight", SYNC_MS_MAX);
   editor.type("bc");
   dispatchEvent(new Event("pagehide"));
   await eventually(async () => await editor.stored() === "abc", "they are stored");
@@ -165,7 +169,7 @@ for (const [first, next] of [[ALICE, BOB], ["alice", "bob"]] as const) {
       editor.provider.destroy();
       token = next;
       editor.onAppend = undefined;
-      await until(() => editor.errors.length > 0, "it gives up");
+      await eventually(() => editor.errors.length > 0, "it gives up", SYNC_MS_MAX);
       assert.deepEqual([editor.codes, editor.appends], [["unauthorized"], []]);
       assert.equal(editor.provider.saved, false);
     });
@@ -179,7 +183,7 @@ Deno.test("last edits are sent with their user's renewed JWT", async () => {
   editor.provider.destroy();
   token = jwtOf({ sub: "alice", jti: "new" });
   editor.onAppend = undefined;
-  await until(() => editor.provider.saved, "they are stored");
+  await eventually(() => editor.provider.saved, "they are stored", SYNC_MS_MAX);
   assert.equal(await editor.stored(), "mine");
 });
 
@@ -190,7 +194,7 @@ Deno.test("an open editor keeps unsent edits for their author", async () => {
   token = BOB;
   editor.onAppend = undefined;
   for (let round = 0; round < 2; round++) {
-    await until(() => !editor.provider.shouldConnect, "it has disconnected");
+    await eventually(() => !editor.provider.shouldConnect, "it has disconnected", SYNC_MS_MAX);
     assert.deepEqual([editor.codes.at(-1), editor.appends], ["unauthorized", []]);
     if (round === 1) token = ALICE;
     editor.provider.connect();

@@ -7,7 +7,8 @@
 import * as Y from "yjs";
 import { type ProviderOptions, UrsulaProvider } from "../../adapters/yjs.ts";
 import { type ConnectOptions, Ursula } from "../../client/mod.ts";
-import { until } from "../http/documents.ts";
+import { SYNC_MS_MAX } from "../http/documents.ts";
+import { eventually } from "../http/expect.ts";
 
 /** Options of {@linkcode Editor}. The server doesn't get the token, so any token works. */
 export type EditorOptions = ProviderOptions & Pick<ConnectOptions, "token"> & { doc?: Y.Doc };
@@ -51,7 +52,11 @@ export class Editor implements Disposable {
 
   /** Waits until it is loaded and saved. */
   async settled(): Promise<this> {
-    await until(() => this.provider.synced && this.provider.saved, "everything is saved");
+    await eventually(
+      () => this.provider.synced && this.provider.saved,
+      "everything is saved",
+      SYNC_MS_MAX,
+    );
     return this;
   }
 
@@ -60,7 +65,7 @@ export class Editor implements Disposable {
     const { tries } = this;
     this.onAppend = () => Promise.reject(new TypeError("Failed to fetch"));
     this.type(text);
-    await until(() => this.tries > tries, "an append has failed");
+    await eventually(() => this.tries > tries, "an append has failed", SYNC_MS_MAX);
   }
 
   readonly #fetch: typeof fetch = async (url, init: RequestInit = {}) => {

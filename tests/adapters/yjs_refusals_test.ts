@@ -6,7 +6,8 @@ import { UrsulaProvider } from "../../adapters/yjs.ts";
 import { Ursula } from "../../client/mod.ts";
 import { authFileOf, tokenOf } from "../fixtures/tokens.ts";
 import { start } from "../http/client.ts";
-import { until } from "../http/documents.ts";
+import { SYNC_MS_MAX } from "../http/documents.ts";
+import { eventually } from "../http/expect.ts";
 
 const options = { sanitizeOps: false, sanitizeResources: false };
 const PASTE = "x".repeat(1_000_000);
@@ -39,7 +40,11 @@ async function givenNote(limit: typeof LIMITS[number], gc = true) {
   const other = new UrsulaProvider(free, "notes/a", ben);
   provider.on("error", () => errors++);
   const converged = () =>
-    until(() => provider.saved && other.saved && `${text}` === `${ben.getText()}`, "all is saved");
+    eventually(
+      () => provider.saved && other.saved && `${text}` === `${ben.getText()}`,
+      "all is saved",
+      SYNC_MS_MAX,
+    );
   text.insert(0, "Milk");
   await converged();
   return {
@@ -52,7 +57,7 @@ async function givenNote(limit: typeof LIMITS[number], gc = true) {
     textAt: (version: Y.Snapshot) => `${Y.createDocFromSnapshot(ben, version).getText()}`,
     async refused() {
       errors = 0;
-      await until(() => errors > 0, "the edit is refused");
+      await eventually(() => errors > 0, "the edit is refused", SYNC_MS_MAX);
       assert.equal(provider.saved, false);
     },
     async [Symbol.asyncDispose]() {

@@ -7,7 +7,8 @@ import { type ProviderOptions, UrsulaProvider } from "../../adapters/yjs.ts";
 import { type ConnectOptions, Ursula } from "../../client/mod.ts";
 import { authFileOf, tokenOf } from "../fixtures/tokens.ts";
 import { serve, start } from "../http/client.ts";
-import { OpenDocument, until } from "../http/documents.ts";
+import { OpenDocument, SYNC_MS_MAX } from "../http/documents.ts";
+import { eventually } from "../http/expect.ts";
 
 const api = serve();
 // Closed pages still say goodbye, and the official provider doesn't read all responses to their end.
@@ -27,8 +28,10 @@ function open(
     text,
     errors,
     provider,
-    saved: () => until(() => provider.synced && provider.saved, "everything is saved"),
-    shows: (wanted: string) => until(() => `${text}` === wanted, `the text is ${wanted}`),
+    saved: () =>
+      eventually(() => provider.synced && provider.saved, "everything is saved", SYNC_MS_MAX),
+    shows: (wanted: string) =>
+      eventually(() => `${text}` === wanted, `the text is ${wanted}`, SYNC_MS_MAX),
     [Symbol.dispose]: () => doc.destroy(),
   };
 }
@@ -73,7 +76,11 @@ Deno.test(
     await anna.saved();
     using ben = open("notes/cursors");
     const sees = ({ awareness }: typeof anna, count: number) =>
-      until(() => awareness.getStates().size === count, `${count} people are there`);
+      eventually(
+        () => awareness.getStates().size === count,
+        `${count} people are there`,
+        SYNC_MS_MAX,
+      );
     // Otherwise, cursors would also come with the heartbeats.
     for (const { awareness } of [anna, ben]) clearInterval(awareness._checkInterval);
     for (let times = 0; times < 2; times++) {
@@ -89,10 +96,14 @@ Deno.test(
     await official.shows("Tea!");
     official.awareness.setLocalState({ name: "Olga" });
     await sees(anna, 2);
-    await until(() => {
-      anna.awareness.setLocalState({ name: "Anna" });
-      return `${official.others}` === "Anna";
-    }, "the official provider shows Anna");
+    await eventually(
+      () => {
+        anna.awareness.setLocalState({ name: "Anna" });
+        return `${official.others}` === "Anna";
+      },
+      "the official provider shows Anna",
+      SYNC_MS_MAX,
+    );
   },
 );
 
@@ -105,7 +116,7 @@ Deno.test(
     await anna.saved();
     const stream = new Ursula(api.url).stream("notes/deleted");
     await stream.delete();
-    await until(() => !anna.provider.synced, "it has disconnected");
+    await eventually(() => !anna.provider.synced, "it has disconnected", SYNC_MS_MAX);
     assert.equal(anna.errors.length, 1);
     assert.equal(anna.provider.saved, false);
     assert.equal(await stream.info(), undefined);
@@ -116,7 +127,7 @@ Deno.test("the provider gets past an update that is cut off", options, async () 
   using anna = open("notes/cut");
   await anna.saved();
   await new Ursula(api.url).stream("notes/cut").append(Uint8Array.of(100, 1, 1));
-  await until(() => anna.errors.length > 0, "it is reported");
+  await eventually(() => anna.errors.length > 0, "it is reported", SYNC_MS_MAX);
   using ben = open("notes/cut");
   ben.text.insert(0, "later");
   await anna.shows("later");
@@ -139,7 +150,7 @@ Deno.test("the provider keeps edits until it has a valid token", options, async 
     token = "expired";
     anna.errors.length = 0;
     anna.text.insert(anna.text.length, word);
-    await until(() => anna.errors.length > 0, "the token is refused");
+    await eventually(() => anna.errors.length > 0, "the token is refused", SYNC_MS_MAX);
     assert.equal(anna.provider.saved, false);
     token = "writer";
     await anna.saved();
@@ -160,10 +171,10 @@ Deno.test("the provider has the events and the awareness of y-websocket", option
   provider.on("sync", (synced) => events.push(synced));
   provider.once("synced", () => events.push("once"));
   provider.on("connection-close", () => events.push("close"));
-  await until(() => provider.synced && provider.wsconnected, "it is loaded");
+  await eventually(() => provider.synced && provider.wsconnected, "it is loaded", SYNC_MS_MAX);
   provider.awareness.setLocalState({ name: "Anna" });
   using ben = open("notes/events");
-  await until(() => ben.awareness.getStates().size === 2, "Ben sees Anna");
+  await eventually(() => ben.awareness.getStates().size === 2, "Ben sees Anna", SYNC_MS_MAX);
   provider.disconnect();
   provider.connect();
   assert.equal(events.join(" "), "connected once true false close disconnected connecting");
@@ -176,7 +187,11 @@ Deno.test("a document is only saved when its subdocuments are", options, async (
   await book.saved();
   doc.getText("text").insert(0, "one");
   assert.equal(book.provider.saved, false);
-  await until(() => /subdocument/.test(`${book.errors}`), "the reason is reported");
+  await eventually(
+    () => /subdocument/.test(`${book.errors}`),
+    "the reason is reported",
+    SYNC_MS_MAX,
+  );
   using chapter = open("notes/chapter", { doc });
   await book.saved();
   assert.equal(chapter.provider.saved, true);

@@ -47,7 +47,7 @@ async function shows(tab: Tab, lines: string[], list: string[]): Promise<void> {
 }
 
 /** Waits until a tab has marked this many answers of a chat as read. */
-function untilRead(stage: Stage, user: string, answers: number): Promise<void> {
+function untilRead(stage: Stage, user: string, answers: number): Promise<true> {
   return eventually(async () => {
     const events = (await stage.operator.backUp(user)).get(`users/${user}/list`);
     return Object(events?.at(-1)).answers === answers;

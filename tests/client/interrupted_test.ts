@@ -53,7 +53,7 @@ async function followed(pattern: string): Promise<string> {
 }
 
 /** Waits until a stream has this text. */
-async function until(name: string, text: string): Promise<void> {
+async function hasText(name: string, text: string): Promise<void> {
   const stream = ursula.stream<string>(name);
   await eventually(async () => {
     if (!await stream.info()) return false;
@@ -92,7 +92,7 @@ Deno.test("an answer begins again if its worker is killed in the middle", async 
   const url = `data:application/typescript,${encodeURIComponent(program)}`;
   const args = ["run", "--no-check", "--allow-all", url];
   await using worker = new Deno.Command(Deno.execPath(), { args }).spawn();
-  await until(answer.name, "1 2 3 ");
+  await hasText(answer.name, "1 2 3 ");
   worker.kill("SIGKILL");
   await worker.status;
 
@@ -121,7 +121,7 @@ Deno.test("a worker that wakes up late can't change the answer of another one", 
     await awake.promise;
     yield* count(3);
   });
-  await until(name, "1 2 ");
+  await hasText(name, "1 2 ");
 
   const none = () => assert.fail("this is too late");
   await (await claim(subscription)).process(({ write }) =>
@@ -148,7 +148,7 @@ Deno.test("a handler can begin an answer again, and readers can stop it", async 
     await write(name, async function* ({ signal }) {
       yield* count(1, 3);
       const stopped = new Promise((resolve) => signal.addEventListener("abort", resolve));
-      await until(name, "1 2 3 ");
+      await hasText(name, "1 2 3 ");
       await ursula.stream(name).close();
       await stopped;
     });
@@ -168,13 +168,13 @@ Deno.test("readers learn that an answer was given up, and it begins again with a
       if (isBroken) throw new Error("the model has failed");
       yield* count(3);
     }), { signal: stop.signal, onError: () => {} });
-  await until(answer, "1 2 ");
+  await hasText(answer, "1 2 ");
   await assert.rejects(shown(answer), { code: "stream_not_found" });
 
   await eventually(async () => (await subscription.info())?.givenUp === 1, "it is noted");
   isBroken = false;
   assert.equal((await subscription.retry()).events, 1);
-  await until(answer, "1 2 3 4 5 ");
+  await hasText(answer, "1 2 3 4 5 ");
   assert.equal((await shown(answer)).text, "1 2 3 4 5 ");
   stop.abort();
   await work;

@@ -11,8 +11,9 @@ import {
 import { Ursula } from "../../client/mod.ts";
 import { routeOf } from "../../http/routes.ts";
 import { streamKeyOf } from "../../protocol/path.ts";
+import { WAIT_MS_MAX } from "../contract/call.ts";
 import { ROUTE_WORDS } from "../contract/route_words.ts";
-import { until } from "../contract/until.ts";
+import { eventually } from "../http/expect.ts";
 import { sharedServer } from "./server.ts";
 
 const ursula = new Ursula((await sharedServer()).url);
@@ -53,7 +54,11 @@ Deno.test("a reader reports a gap in a stream that has no route for bootstraps",
   await stream.create({ maxAgeSeconds: 1 });
   const { offset: from } = await stream.append(1);
   await stream.append(2);
-  await until("retention has run", async () => (await stream.last(1)).messages.length === 0);
+  await eventually(
+    async () => (await stream.last(1)).messages.length === 0,
+    "retention has run",
+    WAIT_MS_MAX,
+  );
   await stream.retain({ maxAgeSeconds: 0 });
   await stream.append(3);
   const batches = await Array.fromAsync(stream.open({ from, live: false }).batches());

@@ -5,7 +5,7 @@ import fc from "fast-check";
 import { type Stream, Ursula, UrsulaError } from "../../client/mod.ts";
 import { browserOptions, openSharedPage } from "../http/browser.ts";
 import { start } from "../http/client.ts";
-import { pause } from "../http/expect.ts";
+import { eventually, pause } from "../http/expect.ts";
 import { nodeFixture } from "../http/node.ts";
 import { isLong } from "../long.ts";
 import { breakOff, change, type Deed, type Written } from "./broken.ts";
@@ -18,15 +18,6 @@ const SHARED = "/__ursula/live";
 let made = 0;
 
 const LATE_MS = 60_000;
-
-/** Resolves once something is so. */
-async function until(isSo: () => boolean): Promise<void> {
-  const endMs = Date.now() + LATE_MS;
-  while (!isSo()) {
-    assert.ok(Date.now() < endMs, `${isSo}`);
-    await pause(5);
-  }
-}
 
 /** A client, and the paths that it has asked for. */
 function client(change: (response: Response, path: string) => Response = (response) => response) {
@@ -74,11 +65,11 @@ Deno.test("many loops share one response, and a slow one holds up no other", asy
   const loops = all.map((stream, at) => collect(stream, got[at] ?? [], stop.signal));
   const slow = all[9]?.open()[Symbol.asyncIterator]();
   const first = slow?.next();
-  await until(() => paths.includes(SHARED));
+  await eventually(() => paths.includes(SHARED), "the loops share a response", LATE_MS);
   await pause(200);
   paths.length = 0;
   for (let n = 0; n < 300; n++) await Promise.all(all.map((stream) => stream.append(n)));
-  await until(() => got.flat().length === 3_000);
+  await eventually(() => got.flat().length === 3_000, "the loops have their messages", LATE_MS);
   const expected = Array.from({ length: 300 }, (_, n) => n);
   for (const messages of got) assert.deepEqual(messages, expected);
   const responses = paths.filter((path) => path === SHARED).length;
@@ -110,7 +101,7 @@ Deno.test("each loop learns what happens to its stream", async () => {
     return /stream_not_found|incarnation_mismatch/.test(error.code);
   });
   for (const stream of others) await stream.append(2);
-  await until(() => got.length === others.length);
+  await eventually(() => got.length === others.length, "the loops have their messages", LATE_MS);
   stop.abort();
   await Promise.all(rest);
 });
@@ -125,9 +116,9 @@ Deno.test("with an older server, each loop sends its own requests", async () => 
   const all = await streams(5);
   const got: unknown[] = [];
   const loops = all.map((stream) => collect(stream, got, stop.signal));
-  await until(() => paths.includes(SHARED));
+  await eventually(() => paths.includes(SHARED), "the loops share a response", LATE_MS);
   for (let n = 0; n < 3; n++) for (const stream of all) await stream.append(n);
-  await until(() => got.length === 15);
+  await eventually(() => got.length === 15, "the loops have their messages", LATE_MS);
   assert.equal(paths.filter((path) => path === SHARED).length, 1);
   stop.abort();
   await Promise.all(loops);
@@ -190,7 +181,7 @@ async function follow(deeds: readonly [Deed, number][], cuts: readonly number[])
       const seen = read[at];
       return count === 0 || (seen?.life === life && seen.count === count);
     });
-  await Promise.race([until(isDone), failed]);
+  await Promise.race([eventually(isDone, "the loops have their messages", LATE_MS), failed]);
   stop.abort();
   await failed;
 }

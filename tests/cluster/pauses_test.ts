@@ -19,7 +19,7 @@ const LOAD = { streams: 4, readers: 0, paceMs: 50 };
 const STARVED_MS = 60_000;
 
 /** Waits until each node leads a group. Otherwise, stopping one could have no effect. */
-function spread(cluster: Cluster): Promise<void> {
+function spread(cluster: Cluster): Promise<true> {
   const isSpread = async () =>
     new Set((await cluster.node(1).groups()).map(({ leader }) => leader)).size === 3;
   return eventually(isSpread, "each node leads a group");

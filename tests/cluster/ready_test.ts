@@ -19,13 +19,13 @@ simClusterTest(
   { links: true, groups: GROUPS },
   async (cluster) => {
     const [first, second, third] = cluster.nodes as [ClusterNode, ClusterNode, ClusterNode];
-    await until(first, ({ text }) => text === "ok\n");
+    await reports(first, ({ text }) => text === "ok\n");
     cluster.isolate(1);
-    await until(first, refuses(/not_ready.*cannot reach a majority/));
-    for (const node of [second, third]) await until(node, ({ status }) => status === 200);
+    await reports(first, refuses(/not_ready.*cannot reach a majority/));
+    for (const node of [second, third]) await reports(node, ({ status }) => status === 200);
     await assertHealthy(first);
     cluster.heal();
-    await until(first, ({ status }) => status === 200);
+    await reports(first, ({ status }) => status === 200);
   },
 );
 
@@ -38,10 +38,10 @@ simClusterTest(
     // Otherwise, it could be a voter before it is asked for the first time.
     cluster.isolate(3);
     await third.launch();
-    const said = await until(third, () => true);
+    const said = await reports(third, () => true);
     assert.ok(refuses(/not a voter of group|has not formed/)(said), said.text);
     cluster.heal();
-    await until(third, ({ status }) => status === 200, REJOINED_MS_MAX);
+    await reports(third, ({ status }) => status === 200, REJOINED_MS_MAX);
     const metrics = await (await fetch(`${third.url}/__ursula/metrics`)).json();
     for (const { id, voters, learners, leader_id } of metrics.raft_groups) {
       assert.deepEqual([voters.toSorted(), learners], [[1, 2, 3], []], `group ${id}`);
@@ -69,10 +69,10 @@ simClusterTest(
       await pause(ELECTED_MS);
     });
     await second.kill();
-    await until(first, refuses(/not_ready.*cannot reach a majority of the voters/));
+    await reports(first, refuses(/not_ready.*cannot reach a majority of the voters/));
     await assertHealthy(first);
     await Promise.all([second.start(), third.start()]);
-    for (const node of cluster.nodes) await until(node, ({ status }) => status === 200);
+    for (const node of cluster.nodes) await reports(node, ({ status }) => status === 200);
 
     await readyMeanwhile([first, third], async () => {
       second.pause();
@@ -81,7 +81,7 @@ simClusterTest(
     second.continue();
     // A node can report that it is ready before it knows that the others have removed it.
     for (const node of [first, third, second]) await inTouch(node);
-    await until(second, ({ status }) => status === 200);
+    await reports(second, ({ status }) => status === 200);
 
     await readyMeanwhile([first, second], async () => {
       const said = new Set<string>();
@@ -100,7 +100,7 @@ simClusterTest(
     await readyMeanwhile([first, second], async () => {
       await third.wipe();
       await third.launch();
-      await until(third, ({ text }) => /not_ready.*not a voter of group 0/.test(text));
+      await reports(third, ({ text }) => /not_ready.*not a voter of group 0/.test(text));
       await assertHealthy(third);
     });
     const metrics = await (await fetch(`${third.url}/__ursula/metrics`)).json();
@@ -127,10 +127,10 @@ async function readyMeanwhile(
   let isOver = false;
   const watching = nodes.map(async (node) => {
     while (!isOver) {
-      await until(node, ({ status }) => status === 200, isSimulated() ? 0 : NOTICED_MS_MAX);
+      await reports(node, ({ status }) => status === 200, isSimulated() ? 0 : NOTICED_MS_MAX);
       await pause(50);
     }
-    await until(node, ({ status }) => status === 200);
+    await reports(node, ({ status }) => status === 200);
   });
   // Rejections are handled below.
   for (const watch of watching) watch.catch(() => {});
@@ -148,7 +148,7 @@ async function reached(node: ClusterNode): Promise<number> {
 }
 
 /** Resolves when a node is connected to both others. */
-function inTouch(node: ClusterNode): Promise<void> {
+function inTouch(node: ClusterNode): Promise<true> {
   const what = `node ${node.id} reaches both others`;
   return eventually(async () => await reached(node) === 2, what, NOTICED_MS_MAX);
 }
@@ -173,18 +173,21 @@ function refuses(reason: RegExp): (readiness: Readiness) => boolean {
   return ({ status, text }) => status === 503 && reason.test(text);
 }
 
-async function until(
+/** Waits until a node listens, and then for a matching response of `/readyz`. */
+async function reports(
   node: ClusterNode,
   holds: (readiness: Readiness) => boolean,
   timeoutMs = NOTICED_MS_MAX,
 ): Promise<Readiness> {
   const isListening = () => readiness(node).then(() => true, () => false);
   await eventually(isListening, `node ${node.id} listens`, LISTENING_MS_MAX);
-  const deadline = performance.now() + timeoutMs;
-  for (;;) {
-    const found = await readiness(node).catch((reason) => ({ status: 0, text: String(reason) }));
-    if (holds(found)) return found;
-    if (performance.now() >= deadline) throw new Error(`node ${node.id}: ${JSON.stringify(found)}`);
-    await pause(20);
-  }
+  let found = GONE;
+  return await eventually(
+    async () => {
+      found = await readiness(node).catch((reason) => ({ status: 0, text: String(reason) }));
+      return holds(found) && found;
+    },
+    () => `node ${node.id} changes from ${JSON.stringify(found)}`,
+    timeoutMs,
+  );
 }

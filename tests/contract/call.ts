@@ -5,8 +5,13 @@
  */
 
 import assert from "node:assert/strict";
+import { eventually } from "../http/expect.ts";
 import type { Batch, CallEvent, Failure, Outcome } from "./protocol.ts";
-import { until } from "./until.ts";
+
+/** Longer than the 30 seconds for which clients repeat a request. What takes longer is a hang. */
+export const WAIT_MS_MAX = 40_000;
+/** Some scenarios run hundreds of short commands in a row. */
+const END_POLL_MS = 4;
 
 /** What a driver has reported about a command so far. */
 export class Call {
@@ -46,7 +51,7 @@ export class Call {
 
   /** Waits for the end, whatever the outcome is. */
   ended(): Promise<Outcome> {
-    return until(`${this.#op} ends`, () => this.outcome);
+    return eventually(() => this.outcome, `${this.#op} ends`, WAIT_MS_MAX, END_POLL_MS);
   }
 
   /** Waits for success, and returns the value. */
@@ -65,11 +70,15 @@ export class Call {
 
   /** Waits for a condition, and fails if the call ends before. */
   async runsUntil(what: string, check: () => unknown): Promise<void> {
-    await until(what, async () => {
-      const { outcome } = this;
-      if (await check()) return true;
-      assert.ok(!outcome, `${this.#op} has ended before ${what}: ${JSON.stringify(outcome)}`);
-    });
+    await eventually(
+      async () => {
+        const { outcome } = this;
+        if (await check()) return true;
+        assert.ok(!outcome, `${this.#op} has ended before ${what}: ${JSON.stringify(outcome)}`);
+      },
+      what,
+      WAIT_MS_MAX,
+    );
   }
 
   /** Waits until the reader has got exactly these messages since its start. */

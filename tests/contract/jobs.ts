@@ -5,12 +5,13 @@
  */
 
 import assert from "node:assert/strict";
+import { eventually } from "../http/expect.ts";
 import type { Call } from "./call.ts";
+import { WAIT_MS_MAX } from "./call.ts";
 import type { HandlerSettings, SubscriptionSettings } from "./protocol.ts";
 import type { Context } from "./scenario.ts";
 import { JSON_TYPE, OFFSET_ZERO } from "./server.ts";
 import { listen, type Service } from "./services.ts";
-import { until } from "./until.ts";
 
 /** No stall ends this lease, and no heartbeat is due within a scenario. */
 export const LONG_LEASE_MS = 600_000;
@@ -66,11 +67,15 @@ export function createWebhookJobs(
 
 /** Waits until all events are acknowledged, so that no side effect can follow. */
 export async function allDone({ server, bucket }: Context, worker?: Call): Promise<void> {
-  await until("all events are acknowledged", async () => {
-    assert.ok(!worker?.outcome, `the worker has ended: ${JSON.stringify(worker?.outcome)}`);
-    const { streams_pending, workers } = await server.subscription(bucket);
-    return streams_pending === 0 && workers === 0;
-  });
+  await eventually(
+    async () => {
+      assert.ok(!worker?.outcome, `the worker has ended: ${JSON.stringify(worker?.outcome)}`);
+      const { streams_pending, workers } = await server.subscription(bucket);
+      return streams_pending === 0 && workers === 0;
+    },
+    "all events are acknowledged",
+    WAIT_MS_MAX,
+  );
 }
 
 /** Whether a worker has passed an error with this code to `onError`. */

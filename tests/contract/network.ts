@@ -5,8 +5,9 @@
  */
 
 import assert from "node:assert/strict";
+import { eventually } from "../http/expect.ts";
 import { bodyOf, type Handler, HttpProxy, type ProxyRequest } from "../proxy.ts";
-import { until } from "./until.ts";
+import { WAIT_MS_MAX } from "./call.ts";
 
 /** Chooses the requests that a fault applies to. */
 export type Match = (request: ProxyRequest) => boolean;
@@ -51,7 +52,7 @@ export class Injection {
 
   /** Waits for the first request that the fault applies to. */
   fired(): Promise<ProxyRequest> {
-    return until("the fault fires", () => this.requests[0]);
+    return eventually(() => this.requests[0], "the fault fires", WAIT_MS_MAX);
   }
 
   end(): void {

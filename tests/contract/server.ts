@@ -7,8 +7,9 @@
 import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
 import { jwtOf } from "../client/jwts.ts";
+import { eventually } from "../http/expect.ts";
 import { SMALL, startServer } from "../server.ts";
-import { until } from "./until.ts";
+import { WAIT_MS_MAX } from "./call.ts";
 
 /** The server knows all but the expired ones. It takes JWTs as static tokens, without a key. */
 export const TOKENS = {
@@ -97,10 +98,14 @@ export class Server {
   /** Has retention remove all messages of a stream. Later ones are kept. */
   async expire(stream: string): Promise<void> {
     await this.#send("PATCH", stream, { "stream-max-age": "1" });
-    await until("retention has removed the messages", async () => {
-      const { headers } = await this.#send("HEAD", stream);
-      return headers.get("stream-earliest-offset") === headers.get("stream-next-offset");
-    });
+    await eventually(
+      async () => {
+        const { headers } = await this.#send("HEAD", stream);
+        return headers.get("stream-earliest-offset") === headers.get("stream-next-offset");
+      },
+      "retention has removed the messages",
+      WAIT_MS_MAX,
+    );
     await this.#send("PATCH", stream, { "stream-max-age": "none" });
   }
 
@@ -165,13 +170,21 @@ export class Server {
   async loseLease(id: string): Promise<void> {
     const path = `v1/stream/__ds/subscriptions/${id}`;
     let text = "";
-    await until("there is a claim", async () => {
-      const claiming = this.#send("POST", `${path}/claim`, {}, '{"worker":"lost"}');
-      return (text = await claiming.then(({ text }) => text, () => "")) !== "";
-    });
+    await eventually(
+      async () => {
+        const claiming = this.#send("POST", `${path}/claim`, {}, '{"worker":"lost"}');
+        return (text = await claiming.then(({ text }) => text, () => "")) !== "";
+      },
+      "there is a claim",
+      WAIT_MS_MAX,
+    );
     const claim = JSON.parse(text);
     await this.#begin(`${path}/ack`, claim, claim.token);
-    await until("the lease has ended", async () => (await this.subscription(id)).workers === 0);
+    await eventually(
+      async () => (await this.subscription(id)).workers === 0,
+      "the lease has ended",
+      WAIT_MS_MAX,
+    );
   }
 
   /** Begins the event of a webhook, so that the end of its lease counts. */

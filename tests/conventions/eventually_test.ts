@@ -42,7 +42,7 @@ test("counts only half a second of a stall", async (stall) => {
   for (const condition of [() => false, () => pause(1_000)]) {
     const startMs = performance.now();
     setTimeout(() => stall(600_000), 510);
-    await assert.rejects(eventually(condition, "never", 5_000), /never$/);
+    await assert.rejects(eventually<unknown>(condition, "never", 5_000), /never$/);
     const runningMs = performance.now() - startMs - 600_000;
     assert.ok(runningMs >= 4_500 && runningMs <= 5_100, `${runningMs} ms`);
   }

@@ -5,9 +5,12 @@
 
 import assert from "node:assert/strict";
 import type { MemoryMetrics } from "../../protocol/mod.ts";
+import { eventually } from "../http/expect.ts";
 import { isLong } from "../long.ts";
 import { isOnNode, type ServerProcess, startServer } from "../server.ts";
 
+/** Time for the server to notice that its memory is full, or free again. */
+const NOTICED_MS_MAX = 120_000;
 const MIB = 1024 ** 2;
 const MEMORY_MIB = isLong ? 256 : 12;
 /** The system can drop the program's file from memory, about 45 MiB. */
@@ -140,10 +143,6 @@ async function admin<T>(server: ServerProcess, name: string): Promise<T> {
   return await (await fetch(`${server.adminUrl}/__ursula/${name}`)).json();
 }
 
-async function until(condition: () => Promise<boolean>): Promise<void> {
-  while (!await condition()) await new Promise((resolve) => setTimeout(resolve, 100));
-}
-
 for (
   const [name, { cause, before = [], add, free, least, isShort, args = [] }] of Object.entries(
     KINDS,
@@ -194,13 +193,21 @@ for (
       await server.restart();
       assert.match(await send(server, add(16 * count)) ?? "", cause);
       assert.equal(await (await fetch(`${server.url}/jobs/own`)).text(), "kept");
-      await until(async () =>
-        (await admin<{ code: string }>(server, "health")).code === "memory_full"
+      await eventually(
+        async () => (await admin<{ code: string }>(server, "health")).code === "memory_full",
+        "the health is memory_full",
+        NOTICED_MS_MAX,
+        100,
       );
       assert.match((await admin<{ sentence: string }>(server, "health")).sentence, cause);
 
       await sendAll(server, free(count));
-      await until(async () => await send(server, add(16 * count)) === undefined);
+      await eventually(
+        async () => await send(server, add(16 * count)) === undefined,
+        "there is room again",
+        NOTICED_MS_MAX,
+        100,
+      );
       const { memory } = await admin<{ memory: MemoryMetrics }>(server, "metrics");
       assert.ok(memory.state_bytes < memory.state_bytes_max);
       await checkResident();

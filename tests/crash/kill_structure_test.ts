@@ -4,6 +4,7 @@
  */
 
 import assert from "node:assert/strict";
+import { eventually } from "../http/expect.ts";
 import { isLong } from "../long.ts";
 import { send } from "../http/client.ts";
 import { type ServerProcess, SMALL, startServer } from "../server.ts";
@@ -20,7 +21,7 @@ Deno.test("forks, deletes and buckets are consistent after SIGKILL", async () =>
   console.log(`seed ${SEED}`);
   const next = random(SEED + 2);
   await using server = await startServer({ env: SMALL, args: ["--core-count", "2"] });
-  for (let at = 0; at < 4; at++) await until(server, "PUT", source(at), "source", [201, 200]);
+  for (let at = 0; at < 4; at++) await sendUntil(server, "PUT", source(at), "source", [201, 200]);
 
   const forks = new Map<string, Belief>();
   const buckets = new Map<string, Belief>();
@@ -80,12 +81,12 @@ Deno.test("forks, deletes and buckets are consistent after SIGKILL", async () =>
     if (await takeAway(server, path, belief)) there++;
     // The path must accept a new stream. Or the last step of a fork is completed first, whose path
     // was reserved until now.
-    const free = await until(server, "PUT", path, "plain", [201, 409], "path_reserved");
+    const free = await sendUntil(server, "PUT", path, "plain", [201, 409], "path_reserved");
     if (free.status === 409) {
       assert.equal(belief, "unknown", `${path}: ${free.text}`);
       assert.ok(await takeAway(server, path, belief), `${path}: ${free.text}`);
       there++;
-      await until(server, "PUT", path, "plain", [201]);
+      await sendUntil(server, "PUT", path, "plain", [201]);
     }
     assert.equal((await send(server.url + path, "GET")).text, "plain", path);
   }
@@ -93,15 +94,15 @@ Deno.test("forks, deletes and buckets are consistent after SIGKILL", async () =>
     const { status } = await patiently(() => send(server.url + path, "GET"));
     if (belief === "there") assert.equal(status, 200, path);
     else if (belief === "gone") assert.equal(status, 404, path);
-    await until(server, "PUT", path, undefined, [200, 201]);
-    await until(server, "PUT", `${path}/s`, "x", [201]);
-    await until(server, "DELETE", `${path}/s`, undefined, [204]);
-    await until(server, "DELETE", path, undefined, [204]);
+    await sendUntil(server, "PUT", path, undefined, [200, 201]);
+    await sendUntil(server, "PUT", `${path}/s`, "x", [201]);
+    await sendUntil(server, "DELETE", `${path}/s`, undefined, [204]);
+    await sendUntil(server, "DELETE", path, undefined, [204]);
   }
   // There is no hidden fork left, so deleting the sources removes them immediately.
   for (let at = 0; at < 4; at++) {
-    await until(server, "DELETE", source(at), undefined, [204]);
-    await until(server, "PUT", source(at), "anew", [201]);
+    await sendUntil(server, "DELETE", source(at), undefined, [204]);
+    await sendUntil(server, "PUT", source(at), "anew", [201]);
   }
   console.log(`${forks.size} forks, ${there} there, ${unknown} unknown; ${buckets.size} buckets`);
   assert.ok(forks.size > 20);
@@ -151,7 +152,7 @@ async function takeAway(server: ServerProcess, path: string, belief: Belief): Pr
   }
   assert.notEqual(belief, "gone", what);
   assert.equal(answer.text, "source", what);
-  await until(server, "DELETE", path, undefined, [204]);
+  await sendUntil(server, "DELETE", path, undefined, [204]);
   return true;
 }
 
@@ -194,7 +195,7 @@ async function patiently<T extends { status: number }>(act: () => Promise<T>): P
  * Repeats a request until its status is in `statuses` and its text doesn't contain `wait`. The
  * server completes interrupted changes meanwhile.
  */
-async function until(
+async function sendUntil(
   server: ServerProcess,
   method: string,
   path: string,
@@ -202,13 +203,15 @@ async function until(
   statuses: readonly number[],
   wait?: string,
 ): Promise<{ status: number; text: string }> {
-  const deadline = performance.now() + 60_000;
-  for (;;) {
-    const answer = await send(server.url + path, method, { headers: TYPE, body });
-    if (statuses.includes(answer.status) && !(wait && answer.text.includes(wait))) return answer;
-    if (performance.now() > deadline) {
-      assert.fail(`${method} ${path}: ${answer.status} ${answer.text}, not ${statuses}`);
-    }
-    await pause(50);
-  }
+  let last = "";
+  return await eventually(
+    async () => {
+      const answer = await send(server.url + path, method, { headers: TYPE, body });
+      last = `${answer.status} ${answer.text}`;
+      return statuses.includes(answer.status) && !(wait && answer.text.includes(wait)) && answer;
+    },
+    () => `${method} ${path} returns ${statuses}, not ${last}`,
+    60_000,
+    50,
+  );
 }

@@ -38,7 +38,7 @@ async function exitCodeOf(
   const reading = Promise.all([child.stdout, child.stderr].map(async (pipe) => {
     for await (const text of pipe.pipeThrough(new TextDecoderStream())) output += text;
   }));
-  const printed = (text: string): Promise<void> =>
+  const printed = (text: string): Promise<true> =>
     eventually(() => Promise.resolve(output.includes(text)), text);
   await printed("caught up");
   await stop({ child, source, printed });

@@ -7,7 +7,8 @@
 import { WebsocketProvider } from "y-websocket";
 import type * as Y from "yjs";
 import type { Address } from "../cluster/link.ts";
-import { until } from "../http/documents.ts";
+import { SYNC_MS_MAX } from "../http/documents.ts";
+import { eventually } from "../http/expect.ts";
 
 /** Serves a document until `resources` are disposed. */
 export async function serveWebsocket(
@@ -33,6 +34,6 @@ export async function serveWebsocket(
     doc.destroy();
     await server.shutdown();
   });
-  await until(() => peer.wsconnected, "the peer is connected");
+  await eventually(() => peer.wsconnected, "the peer is connected", SYNC_MS_MAX);
   return server.addr;
 }

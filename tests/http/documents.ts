@@ -9,7 +9,8 @@ import { Awareness } from "y-protocols/awareness";
 import * as Y from "yjs";
 import { eventually } from "./expect.ts";
 
-const WAIT_MS_MAX = 60_000;
+/** The time limit for a change to reach a document. */
+export const SYNC_MS_MAX = 60_000;
 
 /** A document that somebody has opened. */
 export class OpenDocument implements Disposable {
@@ -35,12 +36,16 @@ export class OpenDocument implements Disposable {
 
   /** Waits until the provider has everything. */
   async synced(): Promise<this> {
-    await until(() => this.provider.synced, "the document is synced");
+    await eventually(() => this.provider.synced, "the document is synced", SYNC_MS_MAX);
     return this;
   }
 
   async shows(text: string): Promise<void> {
-    await until(() => `${this.text}` === text, `the text is ${text.slice(0, 100)}`);
+    await eventually(
+      () => `${this.text}` === text,
+      `the text is ${text.slice(0, 100)}`,
+      SYNC_MS_MAX,
+    );
   }
 
   /** Names of the others who show their cursors. */
@@ -55,11 +60,6 @@ export class OpenDocument implements Disposable {
     this.provider.destroy();
     this.awareness.destroy();
   }
-}
-
-/** Waits for a condition. */
-export function until(condition: () => boolean, what: string): Promise<void> {
-  return eventually(() => Promise.resolve(condition()), what, WAIT_MS_MAX);
 }
 
 /** Frames updates as the provider does: each after its length, up to 16 KiB. */

@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import * as Y from "yjs";
 import { authFileOf, bearer } from "../fixtures/tokens.ts";
 import { Api, offset, serve, start } from "./client.ts";
-import { framed, OpenDocument, until, updatesOf } from "./documents.ts";
+import { framed, OpenDocument, SYNC_MS_MAX, updatesOf } from "./documents.ts";
 import { assertStatus, eventually } from "./expect.ts";
 import { EventReader } from "./sse.ts";
 
@@ -123,7 +123,7 @@ Deno.test(
     });
     using anna = await new OpenDocument(api.url, "trimmed/notes").synced();
     anna.text.insert(0, "a");
-    await until(() => anna.provider.synced, "the first edit is saved");
+    await eventually(() => anna.provider.synced, "the first edit is saved", SYNC_MS_MAX);
     const { headers } = await api.head("/trimmed/notes");
     const old = headers.get("stream-next-offset");
     for (let edit = 0; edit < 20; edit++) anna.text.insert(0, "bcdefghijkl");
@@ -155,7 +155,7 @@ Deno.test("people see each other's cursors until they leave", options, async () 
     return Promise.resolve(`${anna.others} ${ben.others}` === "Ben Anna");
   }, "both see each other");
   await ben.provider.disconnect();
-  await until(() => anna.others.length === 0, "Ben has left");
+  await eventually(() => anna.others.length === 0, "Ben has left", SYNC_MS_MAX);
   assert.equal(await tail(), offset(0), "nothing is stored");
 });
 

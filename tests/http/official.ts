@@ -91,21 +91,29 @@ export async function assertDocumentsMeet(url: string, sizes: readonly number[])
   const opened = [open(), open()];
   const [one, other] = opened as [ReturnType<typeof open>, ReturnType<typeof open>];
   try {
-    await until(() => one.provider.synced && other.provider.synced, "both are synced");
+    await eventually(
+      () => one.provider.synced && other.provider.synced,
+      "both are synced",
+      WAIT_MS_MAX,
+    );
     for (const [at, size] of sizes.entries()) {
       for (const [writer, reader] of [[one, other], [other, one]] as const) {
         writer.text.insert(0, String.fromCharCode(97 + at).repeat(size));
         const { length } = writer.text;
         const seen = () => reader.text.length === length;
-        await until(seen, `the other one sees an edit of ${size} characters`);
+        await eventually(seen, `the other one sees an edit of ${size} characters`, WAIT_MS_MAX);
       }
     }
     // A compaction deletes the previous snapshot's stream, which would cut off its download.
-    await until(() => !server.getDocumentState("documents", docId)?.compacting, "it is compacted");
+    await eventually(
+      () => !server.getDocumentState("documents", docId)?.compacting,
+      "it is compacted",
+      WAIT_MS_MAX,
+    );
     const late = open();
     opened.push(late);
     const seen = () => late.text.length === one.text.length;
-    await until(seen, "a third one that comes later sees all of it");
+    await eventually(seen, "a third one that comes later sees all of it", WAIT_MS_MAX);
     for (const { text, errors } of opened) {
       assert.ok(text.toString() === one.text.toString(), "all have the same text");
       assert.deepEqual(errors, []);
@@ -117,10 +125,6 @@ export async function assertDocumentsMeet(url: string, sizes: readonly number[])
     assertStatus(await send(updates, "DELETE"), 204);
     await server.stop();
   }
-}
-
-function until(condition: () => boolean, what: string): Promise<void> {
-  return eventually(() => Promise.resolve(condition()), what, WAIT_MS_MAX);
 }
 
 /** Returns bytes that depend on their position. */

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { SMALL, startServer } from "../server.ts";
 import { Collector } from "./collector.ts";
+import { eventually } from "./expect.ts";
 
 const TEXT = { "content-type": "text/plain" };
 /** Requests uncompressed data. */
@@ -10,13 +11,6 @@ async function ask(url: string, init: RequestInit = {}): Promise<number> {
   const answer = await fetch(url, init);
   await answer.body?.cancel();
   return answer.status;
-}
-
-/** Waits until a condition is true, up to 10 s. */
-async function until(isSo: () => boolean): Promise<void> {
-  for (let tries = 0; tries < 500 && !isSo(); tries++) {
-    await new Promise((resolve) => setTimeout(resolve, 20));
-  }
 }
 
 Deno.test("OTEL_DENO exports spans of appends, reads and flushes, and all metrics", async () => {
@@ -33,8 +27,9 @@ Deno.test("OTEL_DENO exports spans of appends, reads and flushes, and all metric
   assert.equal(await ask(`${server.url}/v1/stream/none`), 404);
   const { spans, metrics } = collector;
   const named = (name: string) => spans.filter((span) => span.name === name);
-  await until(() =>
-    named("append").length > 0 && named("read").length > 1 && named("flush").length > 0
+  await eventually(
+    () => named("append").length > 0 && named("read").length > 1 && named("flush").length > 0,
+    "the spans are exported",
   );
   const [append] = named("append");
   assert.equal(append?.attributes["http.response.status_code"], "204");
@@ -49,8 +44,8 @@ Deno.test("OTEL_DENO exports spans of appends, reads and flushes, and all metric
   const names = [...scraped.matchAll(/^ursula_\w+/gm)].map(([name]) => name);
   assert.ok(names.length > 50, scraped);
   // Metrics that were exported before the first response don't contain responses.
-  await until(() => names.every((name) => metrics.has(name)));
-  for (const name of names) assert.ok(metrics.has(name), name);
+  const missing = () => names.filter((name) => !metrics.has(name));
+  await eventually(() => missing().length === 0, () => `${missing()} are exported`);
   assert.ok(metrics.get("ursula_group_hot_bytes")?.has("group"), collector.text);
   assert.ok(
     metrics.get("ursula_http_response_duration_seconds_bucket")?.has("le"),

@@ -6,8 +6,8 @@
 
 import assert from "node:assert/strict";
 import { cp } from "node:fs/promises";
-import { setTimeout as sleep } from "node:timers/promises";
 import { freePorts } from "../cluster/ports.ts";
+import { eventually } from "../http/expect.ts";
 import { ROOT } from "./commands.ts";
 
 const WAIT_MS_MAX = 60_000;
@@ -15,14 +15,10 @@ const WAIT_MS_MAX = 60_000;
 const PADDING = "ä".repeat(2000);
 
 /** Repeats `attempt` until it returns without an error. */
-async function eventually<T>(attempt: () => Promise<T>): Promise<T> {
-  for (const endMs = performance.now() + WAIT_MS_MAX;; await sleep(50)) {
-    try {
-      return await attempt();
-    } catch (error) {
-      if (performance.now() > endMs) throw error;
-    }
-  }
+async function succeeds<T>(attempt: () => Promise<T>): Promise<T> {
+  let last: unknown;
+  const tryOnce = () => attempt().then((value) => ({ value }), (error) => void (last = error));
+  return (await eventually(tryOnce, () => `success after ${last}`, WAIT_MS_MAX, 50)).value;
 }
 
 async function ask(url: string, status: number, init: RequestInit = {}): Promise<string> {
@@ -72,14 +68,14 @@ export async function testKeyValueStore(
   };
   const keys = (prefix: string, length: number) => Array.from({ length }, (_, i) => prefix + i);
   const write = async (url: string, prefix: string, count: number) => {
-    for (const key of keys(prefix, count)) await eventually(() => put(url, key));
+    for (const key of keys(prefix, count)) await succeeds(() => put(url, key));
   };
   const check = (url: string) =>
     Promise.all(acknowledged.map(async (key) => {
-      assert.equal(await eventually(() => ask(`${url}/keys/${key}`, 200)), key + PADDING);
+      assert.equal(await succeeds(() => ask(`${url}/keys/${key}`, 200)), key + PADDING);
     }));
   const findLeader = (url: string) =>
-    eventually(async () => {
+    succeeds(async () => {
       const leader = await ask(`${url}/leader`, 200);
       assert.ok(running.has(leader));
       return leader;
@@ -110,8 +106,8 @@ export async function testKeyValueStore(
     urls.forEach(start);
     for (const url of urls) await check(url);
 
-    await eventually(() => ask(`${first}/keys/early0`, 204, { method: "DELETE" }));
-    await eventually(() => ask(`${survivor}/keys/early0`, 404));
+    await succeeds(() => ask(`${first}/keys/early0`, 204, { method: "DELETE" }));
+    await succeeds(() => ask(`${survivor}/keys/early0`, 404));
   } finally {
     await killAll();
     await Deno.remove(cwd, { recursive: true });

@@ -2,8 +2,9 @@
 
 import assert from "node:assert/strict";
 import { withCluster } from "../cluster/cluster_case.ts";
+import { WAIT_MS_MAX } from "../contract/call.ts";
 import { readLines } from "../contract/launchers/process.ts";
-import { until } from "../contract/until.ts";
+import { eventually } from "../http/expect.ts";
 import { isLong } from "../long.ts";
 import { build, rustTest } from "./cargo.ts";
 
@@ -19,7 +20,7 @@ rustTest("the Rust client loses and duplicates nothing while nodes are killed", 
 
     async function awaitProgress(): Promise<void> {
       lines.length = 0;
-      await until("all three readers advance", () => new Set(lines).size === 3);
+      await eventually(() => new Set(lines).size === 3, "all three readers advance", WAIT_MS_MAX);
     }
 
     for (let round = 0; round < ROUNDS; round++) {

@@ -2,7 +2,8 @@
 
 import assert from "node:assert/strict";
 import { isToolUIPart } from "ai";
-import { App, approve, messageOf, textOf, until } from "../../adapters/ai_app.ts";
+import { App, approve, messageOf, textOf } from "../../adapters/ai_app.ts";
+import { eventually } from "../../http/expect.ts";
 import { isLong } from "../../long.ts";
 import type { Api } from "./api.ts";
 import { APIS, type Plan, Service } from "./service.ts";
@@ -33,7 +34,7 @@ for (const [name, api] of Object.entries(APIS)) {
   Deno.test(`${name}: a chat goes on after Stop, with the words so far`, async () => {
     await using chat = await chatWith(api(), { blocks: ["reasoning", "text"], fault: NEVER });
     chat.ask("One");
-    await until(() => textOf(chat.page).includes("text id1"), "the answer has begun");
+    await eventually(() => textOf(chat.page).includes("text id1"), "the answer has begun");
     await chat.page.stop();
     await chat.ask("Two");
     assert.match(chat.prompt(), /One.*text id1.*Two/);
@@ -56,7 +57,7 @@ for (const [name, api] of Object.entries(APIS)) {
     await using chat = await chatWith(api(), { blocks: ["reasoning", "lookup"] });
     for (const messageId of ["Hello", "Tea"]) {
       await chat.app.start().addMessage(chat.app.stream, messageOf("assistant", messageId));
-      await until(() => textOf(chat.page).includes(messageId), "the page shows it");
+      await eventually(() => textOf(chat.page).includes(messageId), "the page shows it");
       await chat.page.regenerate({ messageId });
       assert.match(textOf(chat.page), /text id\d \| ready$/);
     }
@@ -115,7 +116,7 @@ for (const [name, api] of Object.entries(APIS)) {
   Deno.test(`${name}: a retry keeps the provider's call and the question`, async () => {
     await using chat = await chatWith(api(), { blocks: ["search", "text"], fault: NEVER });
     chat.ask("Sencha");
-    await until(() => textOf(chat.page).includes("text id1"), "the search has ended");
+    await eventually(() => textOf(chat.page).includes("text id1"), "the search has ended");
     await chat.page.stop();
     await chat.page.retry();
     assert.match(chat.prompt(), /Sencha.*found\.test/);
@@ -131,7 +132,7 @@ for (const approved of [true, false]) {
     await using chat = await chatWith(APIS["OpenAI Responses"](), ...plans);
     await chat.ask("Order");
     approve(chat.page, approved);
-    await until(() => chat.page.view.status === "error", "the answer fails");
+    await eventually(() => chat.page.view.status === "error", "the answer fails");
     await chat.page.retry();
     await chat.ask("Thanks");
     assert.equal(chat.service.runs.length, Number(approved));
@@ -198,7 +199,7 @@ Deno.test("only answer() gets the added user turn, with the question's metadata"
   const page = await app.open();
   await page.sendMessage({ text: "One", metadata: { model: "small" } });
   await app.start().addMessage(app.stream, messageOf("assistant", "Tea"));
-  await until(() => textOf(page).includes("Tea"), "the page shows it");
+  await eventually(() => textOf(page).includes("Tea"), "the page shows it");
   await page.regenerate({ messageId: "Tea" });
   assert.match(service.requests.at(-1) ?? "", /Continue\./);
   assert.deepEqual(admitted.map((json) => json.includes("Continue.")), [false, false]);

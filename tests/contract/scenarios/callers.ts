@@ -1,11 +1,12 @@
 /** One caller's cancellation, timeout or end harms no other caller of a client or a stream object. */
 
 import assert from "node:assert/strict";
+import { eventually } from "../../http/expect.ts";
+import { WAIT_MS_MAX } from "../call.ts";
 import { afterApplying, delay, respond, silence } from "../faults.ts";
 import { anyRequest, containing, multiWrites, writes } from "../network.ts";
 import { assertStillReading, MANY, startReaders } from "../readers.ts";
 import { forEach, numbered, type Scenario } from "../scenario.ts";
-import { until } from "../until.ts";
 
 /** For a string, a client has to ask for the stream's content type first. */
 const VALUES = { "JSON values": (text: string) => ({ text }), strings: (text: string) => text };
@@ -83,7 +84,11 @@ export const CALLERS: Scenario[] = [
       await server.create(stream);
       await client.run({ op: "append", stream, message: 1 });
       network.inject(writes, afterApplying(silence), 1);
-      const stored = until("2 is stored", async () => (await server.messages(stream)).includes(2));
+      const stored = eventually(
+        async () => (await server.messages(stream)).includes(2),
+        "2 is stored",
+        WAIT_MS_MAX,
+      );
       network.inject(({ path }) => path === "/end", delay(stored, respond(200)));
       const command = { op: "append", stream, message: 2 } as const;
       await client.run({ op: "abandon", command, until: `${network.url}/end` });
@@ -130,25 +135,33 @@ export const CALLERS: Scenario[] = [
     async run({ client, network, server, bucket }) {
       const release = Promise.withResolvers<void>();
       const held = network.inject(multiWrites, delay(release.promise));
-      await until("appends share a request", async () => {
-        const streams = numbered(`${bucket}/${crypto.randomUUID()}`, 8);
-        await Promise.all(streams.map((stream) => server.create(stream)));
-        const items = streams.map((stream) => ({
-          stream,
-          call: client.start({ op: "append", stream, message: {} }),
-        }));
-        await until("they are sent", () => held.count || items.every(({ call }) => call.outcome));
-        const cancelled = items.find(({ stream }) => held.requests[0]?.body.includes(stream));
-        if (!cancelled) return false;
-        await client.run({ op: "cancel", call: cancelled.call.id });
-        await cancelled.call.ended();
-        release.resolve();
-        for (const { stream, call } of items.filter((item) => item !== cancelled)) {
-          await call.succeeds();
-          assert.deepEqual(await server.messages(stream), [{}]);
-        }
-        return true;
-      });
+      await eventually(
+        async () => {
+          const streams = numbered(`${bucket}/${crypto.randomUUID()}`, 8);
+          await Promise.all(streams.map((stream) => server.create(stream)));
+          const items = streams.map((stream) => ({
+            stream,
+            call: client.start({ op: "append", stream, message: {} }),
+          }));
+          await eventually(
+            () => held.count || items.every(({ call }) => call.outcome),
+            "they are sent",
+            WAIT_MS_MAX,
+          );
+          const cancelled = items.find(({ stream }) => held.requests[0]?.body.includes(stream));
+          if (!cancelled) return false;
+          await client.run({ op: "cancel", call: cancelled.call.id });
+          await cancelled.call.ended();
+          release.resolve();
+          for (const { stream, call } of items.filter((item) => item !== cancelled)) {
+            await call.succeeds();
+            assert.deepEqual(await server.messages(stream), [{}]);
+          }
+          return true;
+        },
+        "appends share a request",
+        WAIT_MS_MAX,
+      );
     },
   },
   {

@@ -1,11 +1,12 @@
 /** A job that crashes its worker takes no other job along, and a handler's own end counts. */
 
 import assert from "node:assert/strict";
+import { eventually } from "../../http/expect.ts";
+import { WAIT_MS_MAX } from "../call.ts";
 import type { Driver } from "../driver.ts";
 import { allDone, createJobs, startWorker, subscribe } from "../jobs.ts";
 import { type Context, forEach, type Scenario } from "../scenario.ts";
 import { type Behavior, cancellation, listen, Mailer } from "../services.ts";
-import { until } from "../until.ts";
 
 const LEASE_MS = 1_500;
 /** How long the healthy job runs. It is longer than any pause between the first attempts. */
@@ -67,7 +68,7 @@ class Supervisor implements AsyncDisposable {
     while (!await check()) {
       const { crashes } = this;
       assert.ok(crashes <= CRASHES_MAX, `too many crashes until ${what}`);
-      await until(what, async () => this.crashes > crashes || await check());
+      await eventually(async () => this.crashes > crashes || await check(), what, WAIT_MS_MAX);
     }
   }
 

@@ -4,8 +4,10 @@
  */
 
 import assert from "node:assert/strict";
+import { eventually } from "../../http/expect.ts";
 import type { Handler } from "../../proxy.ts";
 import type { Call } from "../call.ts";
+import { WAIT_MS_MAX } from "../call.ts";
 import {
   cutConnection,
   editBody,
@@ -21,7 +23,6 @@ import { assertNoBusyLoop } from "../outage.ts";
 import type { Command, Feature } from "../protocol.ts";
 import { type Context, forEach, type Scenario } from "../scenario.ts";
 import { TEXT_TYPE } from "../server.ts";
-import { until } from "../until.ts";
 
 /** How long all responses are damaged. */
 const DAMAGE_MS = 500;
@@ -168,7 +169,7 @@ async function recovers(call: Call, damage: Injection): Promise<boolean> {
   const startMs = performance.now();
   await damage.fired();
   const endMs = performance.now() + DAMAGE_MS;
-  await until("the damage ends", () => call.outcome ?? performance.now() > endMs);
+  await eventually(() => call.outcome ?? performance.now() > endMs, "the damage ends", WAIT_MS_MAX);
   damage.end();
   assertNoBusyLoop(damage.count, startMs);
   return !(await call.ended()).error;

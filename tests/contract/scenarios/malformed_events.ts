@@ -1,11 +1,12 @@
 /** After a garbled server-sent event, a reader gets its messages again, or the client's own error. */
 
 import assert from "node:assert/strict";
+import { eventually } from "../../http/expect.ts";
+import { WAIT_MS_MAX } from "../call.ts";
 import { editEvents } from "../faults.ts";
 import { sharedReads } from "../network.ts";
 import { MANY, startFollower, startReaders } from "../readers.ts";
 import { type Context, forEach, type Scenario } from "../scenario.ts";
-import { until } from "../until.ts";
 
 /** Each gets an event that ends with `"data":["target"]}`. */
 const EDITS: Record<string, (event: string) => string> = {
@@ -48,15 +49,23 @@ export const MALFORMED_EVENTS: Scenario[] = forEach(
             const { stream, call } = reader;
             const stored = ["first"];
             // The first messages may arrive by long-polls.
-            await until("an event is garbled", async () => {
-              await context.server.append(stream, "target");
-              stored.push("target");
-              return isGarbled;
-            });
+            await eventually(
+              async () => {
+                await context.server.append(stream, "target");
+                stored.push("target");
+                return isGarbled;
+              },
+              "an event is garbled",
+              WAIT_MS_MAX,
+            );
             await context.server.append(stream, "last");
             const expected = [...stored, "last"].map((text) => jsonText ? `"${text}"` : text);
             const hasLast = () => call.messages.includes(expected.at(-1));
-            await until("the reader ends or catches up", () => call.outcome ?? hasLast());
+            await eventually(
+              () => call.outcome ?? hasLast(),
+              "the reader ends or catches up",
+              WAIT_MS_MAX,
+            );
             if (call.outcome) await call.fails({ maybeApplied: false });
             const { messages } = call;
             assert.deepEqual(

@@ -1,7 +1,9 @@
 /** The items of a multi-write that is refused as a whole are sent singly, and stored exactly once. */
 
 import assert from "node:assert/strict";
+import { eventually } from "../../http/expect.ts";
 import type { Handler } from "../../proxy.ts";
+import { WAIT_MS_MAX } from "../call.ts";
 import {
   afterApplying,
   cutConnection,
@@ -19,7 +21,6 @@ import { multiWrites } from "../network.ts";
 import type { Outcome } from "../protocol.ts";
 import { type Context, forEach, numbered, type Scenario } from "../scenario.ts";
 import { TOKENS } from "../server.ts";
-import { until } from "../until.ts";
 
 /** Each applies to all multi-writes from then on, and to no other request. */
 const FAULTS = {
@@ -60,7 +61,11 @@ async function appendThrough(
   };
   for (const fault of faults) {
     const injection = network.inject(multiWrites, fault);
-    await until("appends share a request", () => appendToAll().then(() => injection.count));
+    await eventually(
+      () => appendToAll().then(() => injection.count),
+      "appends share a request",
+      WAIT_MS_MAX,
+    );
     injection.end();
   }
   await appendToAll();
@@ -83,15 +88,19 @@ export const MULTI_WRITES: Scenario[] = [
     needs: ["multi-writes"],
     async run({ client, network, server, bucket }) {
       const refusal = network.inject(multiWrites, refuse(403, "forbidden"));
-      await until("writes share a request", async () => {
-        const streams = numbered(`${bucket}/${crypto.randomUUID()}`, STREAMS);
-        if (closes) await Promise.all(streams.map((stream) => server.create(stream)));
-        await client.runTogether(
-          streams.map((stream) => ({ op: closes ? "close" : "create", stream })),
-        );
-        for (const stream of streams) assert.equal(await server.isClosed(stream), closes);
-        return refusal.count;
-      });
+      await eventually(
+        async () => {
+          const streams = numbered(`${bucket}/${crypto.randomUUID()}`, STREAMS);
+          if (closes) await Promise.all(streams.map((stream) => server.create(stream)));
+          await client.runTogether(
+            streams.map((stream) => ({ op: closes ? "close" : "create", stream })),
+          );
+          for (const stream of streams) assert.equal(await server.isClosed(stream), closes);
+          return refusal.count;
+        },
+        "writes share a request",
+        WAIT_MS_MAX,
+      );
     },
   })),
   {
@@ -103,12 +112,16 @@ export const MULTI_WRITES: Scenario[] = [
       const commands = numbered(`${bucket}/s`, STREAMS).map((
         stream,
       ) => ({ op: "append", stream, message: {} } as const));
-      await until("appends share a request", async () => {
-        for (const { error } of await client.run({ op: "together", commands }) as Outcome[]) {
-          assert.deepEqual([error?.code, error?.maybeApplied], ["unauthorized", false]);
-        }
-        return shared.count;
-      });
+      await eventually(
+        async () => {
+          for (const { error } of await client.run({ op: "together", commands }) as Outcome[]) {
+            assert.deepEqual([error?.code, error?.maybeApplied], ["unauthorized", false]);
+          }
+          return shared.count;
+        },
+        "appends share a request",
+        WAIT_MS_MAX,
+      );
     },
   },
 ];

@@ -1,6 +1,8 @@
 /** A job runs once even if its output refuses the result, and never counts as done without a run. */
 
 import assert from "node:assert/strict";
+import { eventually } from "../../http/expect.ts";
+import { WAIT_MS_MAX } from "../call.ts";
 import { pass, refuse } from "../faults.ts";
 import {
   allDone,
@@ -15,7 +17,6 @@ import type { HandlerSettings } from "../protocol.ts";
 import { type Context, forEach, type Scenario } from "../scenario.ts";
 import { OFFSET_ZERO, TEXT_TYPE } from "../server.ts";
 import { Mailer, rejection } from "../services.ts";
-import { until } from "../until.ts";
 
 const JOBS = ["first", "second", "third"];
 const METHODS = { "consume()": {}, "work()": { batches: true } };
@@ -32,9 +33,13 @@ type Settings = Partial<HandlerSettings>;
 
 /** Waits until an event has failed with an error, and once more after that. */
 async function failsTwice({ server, network, bucket }: Context, error: RegExp): Promise<void> {
-  await until(`an attempt fails with ${error}`, async () => {
-    return error.test((await server.subscription(bucket)).last_error ?? "");
-  });
+  await eventually(
+    async () => {
+      return error.test((await server.subscription(bucket)).last_error ?? "");
+    },
+    `an attempt fails with ${error}`,
+    WAIT_MS_MAX,
+  );
   const failure = await network.inject(containing('"failed"'), pass, 1).fired();
   assert.match(`${failure.body}`, error);
 }
@@ -96,10 +101,14 @@ const REFUSED = forEach(DELIVERIES, (who, deliver) => [
       await failsTwice(context, /a JSON stream can't hold bytes/);
       assert.deepEqual(await server.messages(output), []);
       // The next attempt can be faster, and create another JSON stream.
-      await until("the output has bytes", async () => {
-        await server.delete(output);
-        return await server.create(output, [], TEXT_TYPE).catch(() => undefined);
-      });
+      await eventually(
+        async () => {
+          await server.delete(output);
+          return await server.create(output, [], TEXT_TYPE).catch(() => undefined);
+        },
+        "the output has bytes",
+        WAIT_MS_MAX,
+      );
       await allDone(context);
       assert.deepEqual([mailer.effects, await server.text(output)], [["é"], "é"]);
     },
@@ -263,7 +272,11 @@ const SHARED: Scenario[] = [
       const next = { ...context, bucket: `${bucket}-2` };
       await subscribe(next, { since: "beginning" });
       startWorker(next, mailer, { output });
-      await until("it has run the new event", () => mailer.effects.includes("fourth"));
+      await eventually(
+        () => mailer.effects.includes("fourth"),
+        "it has run the new event",
+        WAIT_MS_MAX,
+      );
       assert.deepEqual(mailer.effects, [...JOBS, "fourth"]);
     },
   },

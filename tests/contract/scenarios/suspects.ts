@@ -2,12 +2,13 @@
 
 import assert from "node:assert/strict";
 import { setTimeout as sleep } from "node:timers/promises";
+import { eventually } from "../../http/expect.ts";
+import { WAIT_MS_MAX } from "../call.ts";
 import { editBody } from "../faults.ts";
 import { allDone, startWorker, subscribe } from "../jobs.ts";
 import { acknowledgements, claims } from "../network.ts";
 import { type Context, forEach, numbered, type Scenario } from "../scenario.ts";
 import { listen, Mailer } from "../services.ts";
-import { until } from "../until.ts";
 
 const SUSPECTS = numbered("suspect-", 4);
 /** How long the first suspect runs. No stall uses up the time that ordinary jobs get after it. */
@@ -37,7 +38,7 @@ async function createSuspects(context: Context): Promise<void> {
 async function expectTurns(context: Context, mailer: Mailer, start: () => void): Promise<void> {
   const releases = SUSPECTS.map((job) => mailer.hold(job)), jobs = numbered("new-", 2);
   start();
-  await until("a suspect runs", () => mailer.effects.length > 0);
+  await eventually(() => mailer.effects.length > 0, "a suspect runs", WAIT_MS_MAX);
   await addJobs(context, jobs);
   await sleep(SUSPECT_MS);
   assert.equal(mailer.effects.length, 1);
@@ -78,7 +79,7 @@ const WEBHOOK: Scenario = {
     });
     await subscribe({ ...context, stream: `${bucket}/*` }, { webhook, leaseMs: 5_000 });
     await addJobs(context, SUSPECTS);
-    await until("all are suspects", () => suspects.size === SUSPECTS.length);
+    await eventually(() => suspects.size === SUSPECTS.length, "all are suspects", WAIT_MS_MAX);
     await expectTurns(context, mailer, started.resolve);
   },
 };

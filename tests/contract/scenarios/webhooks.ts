@@ -1,13 +1,14 @@
 /** A webhook only runs events of the required subscription, and only during its lease. */
 
 import assert from "node:assert/strict";
+import { eventually } from "../../http/expect.ts";
 import type { Call } from "../call.ts";
+import { WAIT_MS_MAX } from "../call.ts";
 import { pass, refuse } from "../faults.ts";
 import { LONG_LEASE_MS } from "../jobs.ts";
 import { callbacks, reads } from "../network.ts";
 import { type Context, forEach, type Scenario } from "../scenario.ts";
 import { listen, Mailer } from "../services.ts";
-import { until } from "../until.ts";
 
 /** Where a subscription is, and the pattern with which it matches the scenario's stream. */
 type Place = (context: Context) => { readonly path: string; readonly pattern: string };
@@ -42,7 +43,7 @@ async function deliver(context: Context, place: Place, only: string, to: Mailer)
   await server.put(path, { type: "webhook", pattern, webhook: { url } });
   resources.defer(() => server.delete(path));
   await server.create(stream, ["event"]);
-  return await until("the webhook arrives", () => call);
+  return await eventually(() => call, "the webhook arrives", WAIT_MS_MAX);
 }
 
 /** The settings of each kind of subscription. */
@@ -88,7 +89,7 @@ export const WEBHOOKS: Scenario[] = [
         // A gateway gives up on the first webhook, but will still deliver it.
         return webhooks.push(run) === 1 ? 504 : await statusOf(call = run());
       });
-      await (await until("the webhook is sent again", () => call)).succeeds();
+      await (await eventually(() => call, "the webhook is sent again", WAIT_MS_MAX)).succeeds();
       assert.equal(webhooks.length, 2);
       for (const run of webhooks) {
         for (const batches of [false, true]) await run({ batches }).fails({ code: "FENCED" });
@@ -106,9 +107,17 @@ export const WEBHOOKS: Scenario[] = [
         refuse(403, "forbidden"),
       );
       await sendEvent(context, settings, mailer, (run) => statusOf(run()));
-      await until("it has an error", async () => (await server.subscription(bucket)).last_error);
+      await eventually(
+        async () => (await server.subscription(bucket)).last_error,
+        "it has an error",
+        WAIT_MS_MAX,
+      );
       outage.end();
-      await until("it is done", async () => !(await server.subscription(bucket)).streams_pending);
+      await eventually(
+        async () => !(await server.subscription(bucket)).streams_pending,
+        "it is done",
+        WAIT_MS_MAX,
+      );
       assert.deepEqual(mailer.requests.map(({ attempt }) => attempt), [1]);
     },
   }]),
@@ -131,7 +140,7 @@ export const WEBHOOKS: Scenario[] = [
         webhooks.push({ run, call, earlier: sent.count, arrivedMs: performance.now() });
         return statusOf(call);
       });
-      const second = await until("the job is tried again", () => webhooks[1]);
+      const second = await eventually(() => webhooks[1], "the job is tried again", WAIT_MS_MAX);
       await second.call.succeeds();
       await second.run().fails({ code: "FENCED" });
       assert.equal(jobs.length, 2);

@@ -1,6 +1,8 @@
 /** A worker stores the output for each event exactly once, and outlasts what a reader outlasts. */
 
 import assert from "node:assert/strict";
+import { eventually } from "../../http/expect.ts";
+import { WAIT_MS_MAX } from "../call.ts";
 import {
   dropRequest,
   dropResponse,
@@ -15,7 +17,6 @@ import { allDone, createJobs } from "../jobs.ts";
 import { assertKeepsTrying, OUTAGE_KINDS, withFirstToken } from "../outage.ts";
 import { type Context, forEach, type Scenario, SHORT_RETRY_MS } from "../scenario.ts";
 import { OFFSET_ZERO, openServer, TOKENS } from "../server.ts";
-import { until } from "../until.ts";
 
 /** Starts a worker that copies the scenario's stream, whose only event is `first`. */
 async function startWorker({ client, server, bucket, stream }: Context) {
@@ -137,7 +138,11 @@ export const WORKERS: Scenario[] = [
       context.network.inject(claims, fault, 1);
       const { call, output, stores } = await startWorker(context);
       const hasOutput = async () => (await context.server.messages(output)).length > 0;
-      await until("the worker ends or continues", async () => call.outcome ?? await hasOutput());
+      await eventually(
+        async () => call.outcome ?? await hasOutput(),
+        "the worker ends or continues",
+        WAIT_MS_MAX,
+      );
       await (call.outcome ? call.fails() : stores(["first"]));
     },
   })),

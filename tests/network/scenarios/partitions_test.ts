@@ -122,7 +122,7 @@ async function endure(
   await workload.progress(nodes);
 }
 
-function hasDropped(drop: Drop): Promise<void> {
+function hasDropped(drop: Drop): Promise<true> {
   return eventually(async () => await drop.packets() > 0, "the fault drops packets");
 }
 
