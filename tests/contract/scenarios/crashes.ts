@@ -63,18 +63,17 @@ class Supervisor implements AsyncDisposable {
     this.process = launch();
   }
 
-  /** Each crash costs a restart, which is slow on a busy machine, so each has its own time limit. */
-  async until(what: string, check: () => boolean | Promise<boolean>): Promise<void> {
-    while (!await check()) {
+  /**
+   * The poison can come first in each new process, until its backoff outlasts a restart. On a busy
+   * machine, that takes several slow restarts, so each one gets its own time limit.
+   */
+  async untilHealthyDone(): Promise<void> {
+    while (!this.isHealthyDone) {
       const { crashes } = this;
-      assert.ok(crashes <= CRASHES_MAX, `too many crashes until ${what}`);
-      await eventually(async () => this.crashes > crashes || await check(), what, WAIT_MS_MAX);
+      assert.ok(crashes <= CRASHES_MAX, "the healthy job never gets its turn");
+      const isOver = () => this.isHealthyDone || this.crashes > crashes;
+      await eventually(isOver, "a job ends or crashes", WAIT_MS_MAX);
     }
-  }
-
-  /** The poison can come first in each new process, until its backoff outlasts a restart. */
-  untilHealthyDone(): Promise<void> {
-    return this.until("the healthy job ends", () => this.isHealthyDone);
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
@@ -111,7 +110,12 @@ const NEIGHBORS: Scenario[] = [
     name: "a job that crashes its webhook uses up attempts, and then runs alone",
     async run(context) {
       const { server, bucket } = context;
-      await using supervisor = new Supervisor(context, () => {});
+      // On a busy machine, a process can take ten seconds to start. So the first one, and those for
+      // the three crashes that make the job a suspect, start before the time limit does.
+      const spares: Driver[] = [];
+      while (spares.length < 4) spares.push(await context.launchClient());
+      const launchClient = async () => spares.shift() ?? await context.launchClient();
+      await using supervisor = new Supervisor({ ...context, launchClient }, () => {});
       const { url: service, requests } = supervisor.service;
       let lostLeases = 0;
       // Like a proxy in front of the process.
@@ -125,11 +129,12 @@ const NEIGHBORS: Scenario[] = [
       // A short lease could expire while the server stalls, which would count the first crash.
       await subscribe({ ...context, stream: `${bucket}/*` }, { webhook, leaseMs: 10_000 });
       await server.create(`${bucket}/a`, ["poison"]);
-      await supervisor.until("the job is a suspect", async () => {
+      const isSuspect = async () => {
         // The backoff doubles with each crash, and would take most of the time.
         await server.resetBackoff(bucket);
         return lostLeases >= 2;
-      });
+      };
+      await eventually(isSuspect, "the job is a suspect", WAIT_MS_MAX);
       await server.create(`${bucket}/b`, ["healthy"]);
       await supervisor.untilHealthyDone();
       assert.equal(supervisor.interrupted, 0);
