@@ -5,7 +5,7 @@
 
 import assert from "node:assert/strict";
 import { send } from "../http/client.ts";
-import { assertError, eventually } from "../http/expect.ts";
+import { assertError, hasLiveReaders } from "../http/expect.ts";
 import { type RawAnswer, RawConnection } from "../http/raw.ts";
 import { EventReader } from "../http/sse.ts";
 import { runProgram, SMALL, startServer } from "../server.ts";
@@ -37,11 +37,7 @@ for (const cores of ["1", "2"]) {
       })
     );
     // A request that the server hasn't read yet may find its connection closed.
-    await eventually(async () => {
-      const { text } = await send(`${server.adminUrl}/__ursula/metrics`, "GET");
-      const { cores } = JSON.parse(text) as { cores: { live_readers: number }[] };
-      return cores.reduce((sum, core) => sum + core.live_readers, 0) === 2 * paths.length;
-    }, "all long-polls wait");
+    await hasLiveReaders(server, 2 * paths.length);
     const began = performance.now();
     const stopping = server.stop();
     // The responses are complete, and no connection was reset.

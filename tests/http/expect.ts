@@ -68,6 +68,15 @@ export async function hasState(get: () => Promise<{ readonly status: number }>):
   await eventually(async () => (await get()).status === 200, "the stream has a state");
 }
 
+/** Waits until a server has exactly this many live readers. No other test may have any there. */
+export async function hasLiveReaders(server: { adminUrl: string }, count: number): Promise<void> {
+  await eventually(async () => {
+    const response = await fetch(`${server.adminUrl}/__ursula/metrics`);
+    const { cores }: { cores: { live_readers: number }[] } = await response.json();
+    return cores.reduce((sum, core) => sum + core.live_readers, 0) === count;
+  }, `${count} live readers wait`);
+}
+
 /** Resolves after this many milliseconds. */
 export function pause(ms: number): Promise<void> {
   return new Promise((resolve) => setTimeout(resolve, ms));

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
-import { type Answer, fresh, send, serve, start } from "./client.ts";
-import { assertError, assertStatus } from "./expect.ts";
+import { type Answer, Api, fresh, send, serve, start } from "./client.ts";
+import { assertError, assertStatus, hasLiveReaders } from "./expect.ts";
 import { EventReader } from "./sse.ts";
 import { FEW_GROUPS } from "./node.ts";
 
@@ -129,10 +129,12 @@ Deno.test("an SSE read of a deleted stream ends without data of the next incarna
 });
 
 Deno.test("a long-poll of a deleted stream ends without data of the next incarnation", async () => {
+  await using server = await start();
+  const api = new Api(() => server);
   const path = fresh();
   await api.put(path, "text/plain", "first");
   const waiting = api.get(`${path}?offset=5&live=long-poll&timeout_ms=30000`);
-  await new Promise((resolve) => setTimeout(resolve, 100));
+  await hasLiveReaders(server, 1);
   await api.delete(path);
   await api.put(path, "text/plain", "second life");
   const answer = await waiting;

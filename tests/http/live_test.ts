@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
-import { fresh, offset, serve, start } from "./client.ts";
-import { assertError, assertStatus, pause } from "./expect.ts";
+import { Api, fresh, offset, serve, start } from "./client.ts";
+import { assertError, assertStatus, hasLiveReaders, pause } from "./expect.ts";
 import { type Control, EventReader } from "./sse.ts";
 
 const api = serve();
@@ -82,17 +82,20 @@ Deno.test("SSE sends text and JSON unchanged", async () => {
 });
 
 Deno.test("SSE and long-polls get the same message in their own formats", async () => {
+  await using server = await start();
+  const api = new Api(() => server);
   const path = await api.create("application/json");
   // Readers get data in the order in which they started to wait. So try both orders.
   for (const [at, sseFirst] of [true, false].entries()) {
     const from = offset(at * 8);
     const poll = () => api.get(`${path}?offset=${from}&live=long-poll`);
+    await hasLiveReaders(server, 0);
     const early = sseFirst ? undefined : poll();
-    if (!sseFirst) await pause(100);
-    await using reader = await sse(path, `offset=${from}`);
+    if (!sseFirst) await hasLiveReaders(server, 1);
+    await using reader = await EventReader.open(`${api.url}${path}?offset=${from}&live=sse`);
     await reader.control();
     const late = sseFirst ? poll() : undefined;
-    await pause(100);
+    await hasLiveReaders(server, 2);
     await api.append(path, "application/json", `{"n": ${at}}`);
     assert.equal((await (early ?? late))?.text, `[{"n":${at}}]`);
     assert.equal(await reader.data(), `[{"n":${at}}]`);

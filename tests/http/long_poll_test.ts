@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { fresh, offset } from "./client.ts";
-import { assertError, assertStatus, pause } from "./expect.ts";
+import { assertError, assertStatus, hasLiveReaders, pause } from "./expect.ts";
 import { TestFile } from "./test_file.ts";
 
 const file = new TestFile();
@@ -44,7 +44,7 @@ file.test("an append ends all waiting long-polls", async () => {
     { length: 50 },
     () => api.get(`${path}?offset=3&${MINUTE}`),
   );
-  await pause(200);
+  await hasLiveReaders(api.server, waiting.length);
   const began = performance.now();
   await api.append(path, "text/plain", "de");
   for (const answer of await Promise.all(waiting)) {
@@ -59,7 +59,7 @@ file.test("a soft deletion ends a long-poll with 410", async () => {
   const path = await api.create("text/plain", "abc");
   assertStatus(await api.put(fresh(), undefined, undefined, { "stream-forked-from": path }), 201);
   const waiting = api.get(`${path}?offset=3&live=long-poll&timeout_ms=10000`);
-  await pause(100);
+  await hasLiveReaders(api.server, 1);
   await api.delete(path);
   assertError(await waiting, "stream_gone");
 });

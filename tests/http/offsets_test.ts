@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
-import { offset, serve } from "./client.ts";
-import { assertError, assertStatus, pause } from "./expect.ts";
+import { Api, offset, serve, start } from "./client.ts";
+import { assertError, assertStatus, hasLiveReaders } from "./expect.ts";
 
 const api = serve();
 
@@ -101,13 +101,15 @@ Deno.test("with an offset that no stream can have, clients wait for the end of t
 });
 
 Deno.test("offset=now returns no data and the tail", async () => {
+  await using server = await start();
+  const api = new Api(() => server);
   const path = await api.create("application/json", "[1,2]");
   const answer = await api.get(`${path}?offset=now`);
   assert.equal(answer.text, "[]");
   assert.equal(answer.headers.get("stream-next-offset"), offset(4));
   assert.equal(answer.headers.get("stream-up-to-date"), "true");
   const waiting = api.get(`${path}?offset=now&live=long-poll&timeout_ms=30000`);
-  await pause(100);
+  await hasLiveReaders(server, 1);
   await api.append(path, "application/json", "[3]");
   assert.equal((await waiting).text, "[3]");
 });
