@@ -18,6 +18,7 @@ import { closeSync, openSync } from "node:fs";
 import { constants } from "node:os";
 import { fileURLToPath } from "node:url";
 import { isWindows } from "../io/runtime.ts";
+import { eventually } from "./eventually.ts";
 import { isLong } from "./long.ts";
 import { killTree } from "./platform.ts";
 
@@ -262,21 +263,22 @@ export class ServerProcess implements AsyncDisposable {
   }
 
   async #listening(child: Child, start: number): Promise<string> {
-    const deadline = performance.now() + START_MS_MAX;
-    while (performance.now() < deadline) {
+    let url: string | undefined;
+    const hasStartedOrEnded = async () => {
       const printed = await textOf(`${this.#folder}/stdout.${start}`);
-      const url = /listening on (https?:\/\/\S+)/.exec(printed)?.[1];
       this.#adminUrl = /^ {2}admin +(https?:\/\/\S+)$/m.exec(printed)?.[1] ?? "";
-      if (url !== undefined && this.#adminUrl !== "") return url.replace(/\/$/, "");
-      if (!this.alive) break;
-      await new Promise((resolve) => setTimeout(resolve, POLL_MS));
-    }
+      if (this.#adminUrl !== "") url = /listening on (https?:\/\/\S+)/.exec(printed)?.[1];
+      return url !== undefined || !this.alive;
+    };
+    const cause = await eventually(hasStartedOrEnded, "the server listens", START_MS_MAX, POLL_MS)
+      .then(() => undefined, (error) => error);
+    if (url !== undefined) return url.replace(/\/$/, "");
     signal(child, "SIGKILL");
     const { code } = await child.status;
     this.#child = undefined;
     const said = await textOf(`${this.#folder}/stdout.${start}`) +
       await textOf(`${this.#folder}/stderr.${start}`);
-    throw new Error(`the server did not start (exit code ${code}):\n${said}`);
+    throw new Error(`the server did not start (exit code ${code}):\n${said}`, { cause });
   }
 
   async #output(name: string): Promise<string> {

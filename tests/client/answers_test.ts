@@ -32,12 +32,8 @@ function all<T = string>(name: string): Promise<T[]> {
 }
 
 /** Claims as soon as the lease of another worker has ended. */
-async function claim(subscription: Subscription): Promise<Wake> {
-  for (;;) {
-    const wake = await subscription.claim();
-    if (wake) return wake;
-    await new Promise((resolve) => setTimeout(resolve, 100));
-  }
+function claim(subscription: Subscription): Promise<Wake> {
+  return eventually(() => subscription.claim(), "there is a claim", 60_000, 100);
 }
 
 const echo = ({ messages }: { messages: readonly string[] }) => messages.map((text) => `${text}!`);

@@ -9,7 +9,7 @@ import {
   type Stream,
   Ursula,
 } from "../../client/mod.ts";
-import { pause } from "../http/expect.ts";
+import { eventually, pause } from "../http/expect.ts";
 import { nodeFixture } from "../http/node.ts";
 import { isLong } from "../long.ts";
 import { breakOff, change, type Deed, Follower, type Seen, type Written } from "./broken.ts";
@@ -63,9 +63,9 @@ Deno.test("follow() returns each message once and in order, wherever connections
     const follower = new Follower(ursula, bucket, written);
     await run(during);
     const isDone = () => [...written].every(([name, now]) => follower.has(name, now));
-    const endMs = Date.now() + LATE_MS;
-    while (!isDone() && Date.now() < endMs) await Promise.race([pause(5), follower.done]);
-    assert.ok(isDone(), JSON.stringify([[...written], [...follower.seen]]));
+    const what = () => JSON.stringify([[...written], [...follower.seen]]);
+    // The race passes on an error of the follower.
+    await eventually(() => Promise.race([follower.done, isDone()]), what, LATE_MS);
     await follower.stop();
   });
   await fc.assert(property, { numRuns: RUNS });

@@ -62,12 +62,8 @@ async function hasText(name: string, text: string): Promise<void> {
 }
 
 /** Claims as soon as the events are free. */
-async function claim(subscription: Subscription): Promise<Wake> {
-  for (;;) {
-    const wake = await subscription.claim();
-    if (wake) return wake;
-    await new Promise((resolve) => setTimeout(resolve, 100));
-  }
+function claim(subscription: Subscription): Promise<Wake> {
+  return eventually(() => subscription.claim(), "there is a claim", 60_000, 100);
 }
 
 async function* count(from = 1, to = 5) {

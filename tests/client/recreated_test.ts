@@ -2,6 +2,7 @@
 
 import assert from "node:assert/strict";
 import { Ursula, type UrsulaError } from "../../client/mod.ts";
+import { eventually } from "../http/expect.ts";
 import { sharedServer } from "./server.ts";
 
 const server = await sharedServer();
@@ -75,12 +76,7 @@ Deno.test("a claim doesn't get the events of a stream that has replaced its own"
   const subscription = ursula.subscription("again");
   await subscription.create({ pattern: "claimed/*", wakeStream: "wakes/again" });
   await fill("claimed/1", ["a"]);
-  const claim = async () => {
-    for (;; await new Promise((resolve) => setTimeout(resolve, 20))) {
-      const wake = await subscription.claim();
-      if (wake) return wake;
-    }
-  };
+  const claim = () => eventually(() => subscription.claim(), "there is a claim", 60_000);
   const wake = await claim();
   await fill("claimed/1", ["b", "c"]);
   const got: unknown[] = [];

@@ -5,6 +5,7 @@ import assert from "node:assert/strict";
 import { Ursula } from "../../client/mod.ts";
 import { browserOptions, openSharedPage, sharedBrowser } from "../http/browser.ts";
 import { start } from "../http/client.ts";
+import { eventually } from "../http/expect.ts";
 import { nodeFixture } from "../http/node.ts";
 import { isLong } from "../long.ts";
 import { bundledClient } from "./bundle.ts";
@@ -30,9 +31,8 @@ Deno.test("streams and signals of a client share a response", async () => {
   assert.equal((await first).value, 1);
   const messages = chat.open()[Symbol.asyncIterator]();
   const message = messages.next();
-  while (urls.filter((url) => url.endsWith("/__ursula/live")).length < 2) {
-    await new Promise((resolve) => setTimeout(resolve, 5));
-  }
+  const isShared = () => urls.filter((url) => url.endsWith("/__ursula/live")).length >= 2;
+  await eventually(isShared, "the loop joins the response of the signals", 60_000);
   await chat.append(2);
   assert.equal((await message).value, 2);
   assert.deepEqual(urls.filter((url) => url.includes("live=")), []);

@@ -2,6 +2,7 @@
 
 import assert from "node:assert/strict";
 import { Ursula } from "../../client/mod.ts";
+import { eventually } from "../http/expect.ts";
 import { sharedServer } from "./server.ts";
 
 const server = await sharedServer();
@@ -80,7 +81,7 @@ Deno.test("a reader can start with the state of the server's fold", async () => 
   const states: unknown[] = [];
   const reader = prices.open({ from: "state", onSnapshot: (state) => void states.push(state) });
   const next = reader[Symbol.asyncIterator]().next();
-  while (states.length === 0) await new Promise((resolve) => setTimeout(resolve, 10));
+  await eventually(() => states.length > 0, "there is a state", 60_000);
   await prices.append({ key: "milk", value: 2 });
   assert.deepEqual((await next).value, { key: "milk", value: 2 });
   assert.deepEqual(states, [{ tea: 4, milk: 1 }]);

@@ -2,6 +2,7 @@
 
 import assert from "node:assert/strict";
 import { Ursula, type UrsulaError } from "../../client/mod.ts";
+import { eventually } from "../http/expect.ts";
 import { sharedServer } from "./server.ts";
 
 const server = await sharedServer();
@@ -201,7 +202,7 @@ Deno.test("open() starts with the oldest message that a limit has left", async (
     );
   };
   const left = [["200", "00000000000000000004"], ["300", "00000000000000000008"]];
-  while ((await read()).length > 2) await new Promise((resolve) => setTimeout(resolve, 100));
+  await eventually(async () => (await read()).length <= 2, "retention has run", 60_000, 100);
   assert.deepEqual(await read(), left);
   // Nothing replaces the deleted messages, so the reader continues with the next one.
   assert.deepEqual(await read("00000000000000000000"), left);

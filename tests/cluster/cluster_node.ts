@@ -5,7 +5,7 @@
  */
 
 import assert from "node:assert/strict";
-import { pause } from "../http/expect.ts";
+import { eventually, pause } from "../http/expect.ts";
 import type { ServerProcess } from "../server.ts";
 import type { Host } from "./hosts.ts";
 import { type Address, textOf } from "./link.ts";
@@ -100,16 +100,15 @@ export class ClusterNode {
 
   /** Resolves when `/readyz` returns 200 and a create and an append are successful. */
   async ready(timeoutMs = 120_000): Promise<void> {
-    const deadline = performance.now() + timeoutMs;
     let last = "";
-    while (performance.now() < deadline) {
+    const isReady = async () => {
       if (!this.alive) await this.#starting;
       if (!this.alive) throw new Error(`node ${this.id} ended:\n${await this.log()}`);
       last = await this.#probe().catch(String);
-      if (last === "") return await this.#starting;
-      await pause(POLL_MS);
-    }
-    throw new Error(`node ${this.id} is not ready after ${timeoutMs} ms: ${last}`);
+      return last === "";
+    };
+    await eventually(isReady, () => `node ${this.id} is ready: ${last}`, timeoutMs, POLL_MS);
+    await this.#starting;
   }
 
   async kill(): Promise<void> {

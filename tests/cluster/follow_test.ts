@@ -5,6 +5,7 @@ import { Ursula } from "../../client/mod.ts";
 import { failure } from "../client/answers.ts";
 import { breakOff, change, type Deed, Follower, type Written } from "../client/broken.ts";
 import { pause, random, SEED } from "../crash/random.ts";
+import { eventually } from "../http/expect.ts";
 import { isLong } from "../long.ts";
 import type { Cluster } from "./cluster.ts";
 import { withCluster } from "./cluster_case.ts";
@@ -108,9 +109,9 @@ async function round(cluster: Cluster, seed: number): Promise<void> {
       [...written].filter(([name, now]) => !follower.has(name, now))
         .map(([name, now]) => ({ follower: at, name, now, seen: follower.seen.get(name) }))
     );
-  const endMs = Date.now() + LATE_MS;
-  while (lacks().length > 0 && Date.now() < endMs) await Promise.race([pause(20), failed]);
-  assert.deepEqual(lacks(), []);
+  // The race passes on an error of a follower.
+  const isDone = () => Promise.race([failed, lacks().length === 0]);
+  await eventually(isDone, () => `the followers get ${JSON.stringify(lacks())}`, LATE_MS);
   for (const follower of followers) await follower.stop();
 }
 

@@ -7,7 +7,7 @@
 
 import assert from "node:assert/strict";
 import { type Following, LiveReader } from "../writers/live_reader.ts";
-import { pause } from "../http/expect.ts";
+import { eventually, pause } from "../http/expect.ts";
 import type { Cluster } from "./cluster.ts";
 import { contentOf, difference } from "../writers/read_back.ts";
 import { Writer } from "../writers/writer.ts";
@@ -111,22 +111,17 @@ export class Load {
   /** Resolves when every stream has accepted another write. */
   async progress(timeoutMs = PROGRESS_MS_MAX): Promise<void> {
     const before = new Map(this.writers.map((writer) => [writer, writer.acknowledged]));
-    const deadline = performance.now() + timeoutMs;
-    for (;;) {
-      const waiting = this.writers.filter((writer) =>
-        writer.acknowledged <= (before.get(writer) ?? 0)
-      );
-      const [first] = waiting;
-      if (first === undefined) return;
+    const waiting = () =>
+      this.writers.filter((writer) => writer.acknowledged <= (before.get(writer) ?? 0));
+    const hasProgressed = () => {
+      if (waiting().length === 0) return true;
       this.cluster.assertAlive();
-      if (performance.now() > deadline) {
-        throw new Error(
-          `${waiting.length} streams took no write for ${timeoutMs} ms; ` +
-            `${first.path}: ${first.requests.lastTrouble}`,
-        );
-      }
-      await pause(20);
-    }
+    };
+    const what = () => {
+      const [first] = waiting();
+      return `${waiting().length} streams take a write; ${first?.path}: ${first?.requests.lastTrouble}`;
+    };
+    await eventually(hasProgressed, what, timeoutMs);
   }
 
   /** Returns the longest time without writes for any stream since `fromMs`. */
