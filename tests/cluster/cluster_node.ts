@@ -5,7 +5,7 @@
  */
 
 import assert from "node:assert/strict";
-import { eventually, pause } from "../http/expect.ts";
+import { eventually } from "../http/expect.ts";
 import type { ServerProcess } from "../server.ts";
 import type { Host } from "./hosts.ts";
 import { type Address, textOf } from "./link.ts";

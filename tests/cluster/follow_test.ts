@@ -1,6 +1,5 @@
 /** Programs follow the streams below a pattern while these change, and nodes and connections fail. */
 
-import assert from "node:assert/strict";
 import { Ursula } from "../../client/mod.ts";
 import { failure } from "../client/answers.ts";
 import { breakOff, change, type Deed, Follower, type Written } from "../client/broken.ts";

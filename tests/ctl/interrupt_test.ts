@@ -18,7 +18,7 @@ interface Following {
   readonly child: Deno.ChildProcess;
   readonly source: Relay;
   /** Resolves as soon as the process has printed this. */
-  printed(text: string): Promise<void>;
+  printed(text: string): Promise<true>;
 }
 
 /** Returns the exit code of a copy that `stop` ends. */
