@@ -13,6 +13,7 @@ import { setTimeout } from "node:timers/promises";
 import type { BrowserContext } from "playwright-core";
 import { readChat, type StoredConversation } from "../../adapters/ai.ts";
 import type { Ursula } from "../../client/mod.ts";
+import { eventually } from "../http/expect.ts";
 import { SimRandom } from "../sim/random.ts";
 import { Conversation } from "./conversation.ts";
 import { isOpen, join, PENDING, QUEUED, RUNNING, Turn, WAITING } from "./model.ts";
@@ -528,14 +529,13 @@ export class Story {
   }
 
   async #until(findProblem: () => Promise<string | undefined> | string | undefined): Promise<void> {
-    const deadline = performance.now() + WAIT_MS_MAX;
-    for (let pauseMs = 10;; pauseMs = Math.min(pauseMs * 1.5, 150)) {
+    let problem: string | undefined;
+    const isSolved = async () => {
       this.#assertNoErrors();
-      const problem = await findProblem();
-      if (problem === undefined) return;
-      assert.ok(performance.now() < deadline, problem);
-      await setTimeout(pauseMs);
-    }
+      problem = await findProblem();
+      return problem === undefined;
+    };
+    await eventually(isSolved, () => `${problem}`, WAIT_MS_MAX, 50);
   }
 
   async #openTab(chat = "a"): Promise<void> {
