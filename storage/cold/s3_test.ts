@@ -328,9 +328,10 @@ Deno.test("S3 store doesn't time out an upload that makes progress, but one that
   try {
     await withStore(options, put);
     isHung = true;
-    await withStore({ ...options, requestMsMax: 200 }, async (store) => {
-      assert.match((await failsWith("unavailable", put(store), KEY)).message, /within 200 ms/);
+    await withStore(options, async (store) => {
+      assert.match((await failsWith("unavailable", put(store), KEY)).message, /within 4000 ms/);
     });
+    assert.equal(sockets.length, 2);
   } finally {
     // Deno doesn't cancel a blocked write, so let the client's last one end.
     for (const socket of sockets) socket.resume();
