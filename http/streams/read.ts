@@ -57,6 +57,14 @@ interface Asked {
   readonly compares: boolean;
   /** The length up to which its page is compressed however busy the shard is; 0 if none is. */
   readonly encodedBytesMax: number;
+  /** Whether its page was read for the second time. */
+  readonly isAgain: boolean;
+}
+
+/** The known length of a page, and the limit for reading it again. */
+interface Page {
+  readonly bytes: number;
+  readonly bytesMax: number;
 }
 
 /** `GET`: catch-up read, long-poll or SSE (protocol §5.6 to §5.8). */
@@ -81,21 +89,21 @@ export function read(
  *
  * @param compares whether to first compare the entity tag with `If-None-Match`, and only read the
  *   data if they differ
- * @param wholeBytes the length of a page that is read again, because another shard has cut it
+ * @param again set if a page is read again, so that it can be compressed
  */
 function find(
   context: ReadContext,
   exchange: Exchange,
   route: Route,
   params: ReadParams,
-  { compares = false, wholeBytes }: { compares?: boolean; wholeBytes?: number } = {},
+  { compares = false, again }: { compares?: boolean; again?: Page } = {},
 ): void {
   const { from, incarnation } = params;
   const { outgoing } = context;
   const omitBytes = compares || wantsParts(params, exchange.request.headers);
   const mayEncode = params.live === undefined && !params.isState && !omitBytes &&
     acceptsEncoding(exchange.request);
-  const { replyBytesMax } = outgoing;
+  const replyBytesMax = again?.bytesMax ?? outgoing.replyBytesMax;
   const maxBytes = Math.min(params.maxBytes, replyBytesMax);
   const reading = context.streams.read({
     key: route.key,
@@ -105,17 +113,18 @@ function find(
     since: params.since,
     maxBytes: params.live === "sse" ? Math.min(maxBytes, outgoing.shareBytes) : maxBytes,
     incarnation,
-    allowPartial: params.live === undefined && wholeBytes === undefined,
+    allowPartial: params.live === undefined && again === undefined,
     refuseIfCompacted: isCompactable(params) || undefined,
     omitBytes,
     touch: true,
   });
   // Only count what is known to come. Some clients stop after one page, so it must not end early
   // while there is memory for it.
-  const found = wholeBytes !== undefined && reading instanceof Promise
-    ? outgoing.reserveDuring(Math.min(wholeBytes, maxBytes), reading)
+  const found = again !== undefined && reading instanceof Promise
+    ? outgoing.reserveDuring(Math.min(again.bytes, maxBytes), reading)
     : reading;
-  const asked = { compares, encodedBytesMax: mayEncode ? replyBytesMax : 0 };
+  const encodedBytesMax = mayEncode ? replyBytesMax : 0;
+  const asked = { compares, encodedBytesMax, isAgain: again !== undefined };
   useInTurn(
     context,
     route.key,
@@ -169,7 +178,7 @@ function respondRead(
   route: Route,
   params: ReadParams,
   result: Found,
-  { compares, encodedBytesMax }: Asked,
+  asked: Asked,
 ): void {
   if (!("plan" in result)) {
     const facts = compactedFacts(result);
@@ -198,12 +207,17 @@ function respondRead(
   }
   const replyPlan = replyPlanOf(plan, params);
   if (!wantsParts(params, request.headers)) {
-    if (compares && !matchesEtag(request.headers.get(IF_NONE_MATCH), etagOf(replyPlan, params))) {
+    if (
+      asked.compares && !matchesEtag(request.headers.get(IF_NONE_MATCH), etagOf(replyPlan, params))
+    ) {
       return find(context, exchange, route, params);
     }
-    const reply = catchUp(context, key, plan, params, request, encodedBytesMax);
+    const reply = catchUp(context, key, plan, params, request, asked);
     if (reply !== undefined) return exchange.replyWith(reply);
-    return find(context, exchange, route, params, { wholeBytes: plan.next - plan.from });
+    const { outgoing } = context;
+    const bytes = plan.next - plan.from;
+    const bytesMax = outgoing.hasRoomFor(bytes) ? asked.encodedBytesMax : outgoing.replyBytesMax;
+    return find(context, exchange, route, params, { again: { bytes, bytesMax } });
   }
   respondParts(context, key, replyPlan, planHeaders(replyPlan, params, request)).then((reply) => {
     if (reply !== undefined) exchange.reply(reply);
@@ -211,14 +225,17 @@ function respondRead(
   }).catch((reason) => exchange.fail(reason));
 }
 
-/** Returns undefined if the page is to be compressed, but only its beginning has arrived. */
+/**
+ * Returns undefined if the page must be read again before it is compressed: another shard has cut
+ * it, or the memory for it was used up while it was on its way.
+ */
 function catchUp(
   context: ReadContext,
   key: StreamKey,
   plan: ReadPlan,
   params: ReadParams,
   request: HttpRequest,
-  encodedBytesMax: number,
+  { encodedBytesMax, isAgain }: Asked,
 ): MaybePromise<Reply> | undefined {
   const replyPlan = replyPlanOf(plan, params);
   const headers = planHeaders(replyPlan, params, request);
@@ -253,7 +270,8 @@ function catchUp(
   const name = `${incarnation}:${plan.from}:${plan.next}`;
   const isEncoded = mayCompress(contentType, length) && plan.next - plan.from <= encodedBytesMax;
   const isKept = context.recentReads.get(name) !== undefined;
-  if (isEncoded && !isKept && !isWhole(plan)) return undefined;
+  const fits = length <= REPLY_BYTES_MIN || context.outgoing.hasRoomFor(length);
+  if (isEncoded && !isKept && !isAgain && !(fits && isWhole(plan))) return undefined;
   if (!isEncoded && !isKept && !canBufferWhole(context, plan)) {
     if (mayCompress(contentType, length)) varyBy(headers, "accept-encoding");
     return respondLong(context, key, beginningOf(plan), replyPlan.next, headers);

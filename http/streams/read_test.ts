@@ -128,31 +128,40 @@ Deno.test("long and short appends arrive whole, however many responses wait", as
   await close();
 });
 
-/** Makes reads behave like those of a busy shard far away, which cuts whatever it may. */
-function readFromAfar({ clock, plane: { context: { streams } } }: GivenPlane): void {
+/** Delays reads, as a cold store does. @param cuts whether to cut results, as a busy shard does */
+function delayReads({ clock, plane: { context: { streams } } }: GivenPlane, cuts: boolean): void {
   const read = streams.read.bind(streams);
   streams.read = async (request) => {
     await pause(clock, 50);
     const found = await read(request);
-    if (!("plan" in found) || !request.allowPartial) return found;
+    if (!("plan" in found) || !request.allowPartial || !cuts) return found;
     const { facts, from, next, upToDate, snapshot, slices } = found.plan;
     return { plan: { facts, from, next, upToDate, snapshot, slices: cutSlices(slices, 64 << 10) } };
   };
 }
 
-for (const [mib, isFar] of [[32, false], [32, true], [2, false], [2, true]] as const) {
-  const from = isFar ? "another shard" : "its own shard";
+/** Where pages come from, and the MiB for responses. All streams together have 9.4 MiB. */
+const CROWDS = [
+  ["memory", 256],
+  ["memory", 2],
+  ["a cold store", 10],
+  ["a cold store", 2],
+  ["another shard", 10],
+  ["another shard", 2],
+] as const;
+
+for (const [from, mib] of CROWDS) {
   Deno.test(`a crowd gets compressed pages from ${from}, with ${mib} MiB for responses`, async () => {
     const outgoingBytesMax = mib * MIB, given = await givenPlane({ outgoingBytesMax });
     const { begin, ask, clock, plane, close } = given;
-    if (isFar) readFromAfar(given);
+    if (from !== "memory") delayReads(given, from === "another shard");
     const eventsOf = (n: number) =>
       Array.from({ length: 4_000 }, (_, at) => `${n} ${at}`.padEnd(100));
     const urls = Array.from({ length: 24 }, (_, n) => `/v1/stream/s${n}`);
     for (const [n, url] of urls.entries()) {
       await ask("PUT", url, JSON.stringify(eventsOf(n)), { "content-type": "application/json" });
     }
-    let pages = 0;
+    let pages = 0, mostBytes = 0;
     const replay = async (url: string): Promise<string[]> => {
       const events: string[] = [];
       for (let offset = "-1";; pages++) {
@@ -160,6 +169,9 @@ for (const [mib, isFar] of [[32, false], [32, true], [2, false], [2, true]] as c
           headers: { "accept-encoding": "gzip" },
         });
         assert.equal(response.headers.get("content-encoding"), "gzip");
+        // A result that waits for its turn hasn't been checked against the limit yet.
+        const { fanOut, outgoing } = plane.context;
+        if (!fanOut.isBusy) mostBytes = Math.max(mostBytes, outgoing.bytes);
         events.push(...JSON.parse(gunzipSync(await response.bytes()).toString()));
         if (response.headers.has("stream-up-to-date")) return events;
         offset = response.headers.get("stream-next-offset") ?? "";
@@ -172,7 +184,8 @@ for (const [mib, isFar] of [[32, false], [32, true], [2, false], [2, true]] as c
       await replays.finally(() => clearInterval(ticking)),
       urls.map((_, n) => eventsOf(n)),
     );
-    assert.equal(pages > 0, outgoingBytesMax < 24 * MIB, "pages only end early without memory");
+    assert.equal(pages > 0, mib < 10, "pages only end early without memory");
+    assert.ok(mostBytes <= outgoingBytesMax + urls.length * (64 << 10), `${mostBytes} bytes`);
     assert.equal(plane.context.outgoing.bytes, 0);
     await close();
   });
