@@ -11,8 +11,8 @@
  * ```
  *
  * Several stages run at a time. A line each minute says how far they are. The output of a stage is
- * only shown if it fails or has repeated a test. The slowest files follow, and the last line is `N passed, N failed`. The exit code
- * is 0 if nothing has failed.
+ * only shown if it fails or has repeated a test. The slowest files follow, and the last line is
+ * `N passed, N failed`. The exit code is 0 if nothing has failed.
  *
  * @module
  */
