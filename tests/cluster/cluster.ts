@@ -93,12 +93,17 @@ export class Cluster implements AsyncDisposable {
     return this.nodes.filter(({ state }) => state === "up");
   }
 
-  /** Starts all nodes that are down, and waits until all are ready. */
+  /**
+   * Starts all nodes that are down, and waits until all are ready. Until the test's next fault, a
+   * process that stalls then remains the leader of its groups.
+   */
   async startAll(): Promise<void> {
     for (const node of this.nodes.slice(0, this.#known)) {
       if (node.state === "down") await node.launch();
     }
     await this.ready();
+    const isWhole = this.running.length >= this.#known;
+    if (isWhole && this.#hosts instanceof LocalHosts) this.#hosts.tolerateStalls();
   }
 
   /** Adds the additional nodes to the configuration of all nodes, for their next start. */

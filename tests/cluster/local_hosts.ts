@@ -5,12 +5,26 @@
  */
 
 import assert from "node:assert/strict";
+import { rmSync } from "node:fs";
 import { cp } from "node:fs/promises";
+import manifest from "../../deno.json" with { type: "json" };
 import { systemDisk } from "../../io/disk.ts";
-import { type ServerOptions, ServerProcess } from "../server.ts";
+import { isLong } from "../long.ts";
+import { isOwnProgram, serverCommand, type ServerOptions, ServerProcess } from "../server.ts";
 import type { Host, Hosts, HostsOptions, Program } from "./hosts.ts";
 import { type Address, Link, Wire } from "./link.ts";
 import { freePorts } from "./ports.ts";
+
+const imports = {
+  ...manifest.imports,
+  [import.meta.resolve("../../shard/load/stalls.ts")]: import.meta.resolve(
+    "../fixtures/patient_stalls.ts",
+  ),
+};
+/** Unlike `--preload`, an import map reaches every thread. */
+const IMPORT_MAP = `--import-map=data:application/json;base64,${btoa(JSON.stringify({ imports }))}`;
+/** The long run tests the server as it is. */
+const PATIENT = isLong || isOwnProgram ? undefined : serverCommand().toSpliced(-1, 0, IMPORT_MAP);
 
 /** The processes of a cluster. With `links`, there is a {@linkcode Link} between them in each direction. */
 export class LocalHosts implements Hosts {
@@ -18,11 +32,12 @@ export class LocalHosts implements Hosts {
   readonly wires: Wire[] = [];
   readonly #folder = Deno.makeTempDirSync({ prefix: "ursula-cluster-" });
   readonly #links = new Map<string, Link>();
+  readonly #patienceFile = `${this.#folder}/patience`;
 
   constructor({ count, memory, links }: HostsOptions) {
     this.all = Array.from(
       { length: count },
-      (_, at) => new LocalHost(`${this.#folder}/node-${at + 1}`, memory),
+      (_, at) => new LocalHost(`${this.#folder}/node-${at + 1}`, memory, this.#patienceFile),
     );
     if (!links) return;
     const ends = this.all.map(({ peer }) => ({ peer, out: new Wire(), in: new Wire() }));
@@ -34,6 +49,14 @@ export class LocalHosts implements Hosts {
         this.#links.set(`${from + 1}>${to + 1}`, Link.open(() => far.peer, passed));
       }
     }
+  }
+
+  /**
+   * Keeps a stalled process from causing an election, until the test stops, kills or pauses a node.
+   * A test with links is about failures from the start.
+   */
+  tolerateStalls(): void {
+    if (this.#links.size === 0) Deno.writeTextFileSync(this.#patienceFile, "");
   }
 
   /** Returns the proxy for connections that `from` opens to `to`. */
@@ -75,9 +98,13 @@ export class LocalHost implements Host {
   readonly dataDir: string;
   readonly server: ServerProcess;
   readonly #options: ServerOptions;
+  readonly #patienceFile: string;
 
-  /** @param folder for its data and output */
-  constructor(folder: string, memory: boolean) {
+  /**
+   * @param folder for its data and output
+   * @param patienceFile see `patient_stalls.ts`
+   */
+  constructor(folder: string, memory: boolean, patienceFile: string) {
     const [port = 0, peerPort = 0] = freePorts(2);
     const hostname = "127.0.0.1";
     this.address = { hostname, port };
@@ -85,6 +112,7 @@ export class LocalHost implements Host {
     this.peer = { hostname, port: peerPort };
     this.dataDir = `${folder}/data`;
     this.#options = { memory, dataDir: this.dataDir };
+    this.#patienceFile = patienceFile;
     this.server = new ServerProcess(this.#options, folder);
     Deno.mkdirSync(folder);
   }
@@ -93,8 +121,8 @@ export class LocalHost implements Host {
     return this.server.alive;
   }
 
-  start({ args, env, command }: Program): Promise<void> {
-    Object.assign(this.#options, { env, command });
+  start({ args, env, command = PATIENT }: Program): Promise<void> {
+    Object.assign(this.#options, { env: { ...env, PATIENCE_FILE: this.#patienceFile }, command });
     // If a flag is repeated, the last one is used.
     return this.server.restart([
       ...["--listen", `127.0.0.1:${this.address.port}`],
@@ -104,14 +132,17 @@ export class LocalHost implements Host {
   }
 
   async stop(): Promise<void> {
+    this.#expectFailover();
     assert.deepEqual(await this.server.stop(), { code: 0, signal: null }, "after SIGTERM");
   }
 
   async kill(): Promise<void> {
+    this.#expectFailover();
     if (this.alive) await this.server.kill();
   }
 
   pause(): void {
+    this.#expectFailover();
     Deno.kill(this.server.pid, "SIGSTOP");
   }
 
@@ -134,5 +165,9 @@ export class LocalHost implements Host {
 
   async log(): Promise<string> {
     return await this.server.stdout() + await this.server.stderr();
+  }
+
+  #expectFailover(): void {
+    rmSync(this.#patienceFile, { force: true });
   }
 }
