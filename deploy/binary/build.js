@@ -35,6 +35,7 @@ const node = join(tools, "node_modules", runtime, "bin/node");
 try {
   await install(ROOT, server, "--omit=optional");
   await install(HERE, tools, "--include=optional");
+  if (process.platform === "linux") strip();
   await write(join(out, "LICENSES.txt"), await licenses(server, tools, runtime));
   for (const program of PROGRAMS) {
     const executable = await inject(await prepareBlob(program));
@@ -69,6 +70,15 @@ async function install(from, to, flag) {
   }
   const flags = ["--ignore-scripts", "--prefer-offline", "--no-audit", "--loglevel=error", flag];
   execFileSync("npm", ["ci", "--prefix", ".", ...flags], { cwd: to });
+}
+
+/** Removes Node's symbols, if it can. After the injection, `strip` would break the executable. */
+function strip() {
+  try {
+    execFileSync("strip", [node], { stdio: "pipe" });
+  } catch (error) {
+    console.error(`The executables keep Node's symbols, because strip failed: ${error}`);
+  }
 }
 
 /**
