@@ -31,6 +31,7 @@ const PAGES = [
   "docs/embedding.md",
   "docs/folds.md",
   "docs/http-api.md",
+  "docs/install.md",
   "docs/later.md",
   "docs/recipes/approval.md",
   "docs/recipes/mcp.md",
@@ -57,7 +58,7 @@ Deno.test("the examples of README.md work twice", async () => {
   // Its first commands start this server and run this test.
   const [start, ...rest] = page.split("\n## ");
   assert.match(start ?? "", /^```sh\nnpm start .*\nnpm test .*\n```$/m);
-  assert.equal(await runExamples(rest.join("\n## "), "README.md", { twice: true }), 3);
+  assert.equal(await runExamples(rest.join("\n## "), "README.md", { twice: true }), 2);
 });
 
 Deno.test("docs/folds.md builds its modules like the tests", async () => {

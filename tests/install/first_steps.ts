@@ -1,5 +1,5 @@
 /**
- * Follows the README in the shell of this system, on Deno and Node. The GitHub workflow runs this on
+ * Follows the README and `docs/install.md` in the shell of this system, on Deno and Node. The GitHub workflow runs this on
  * macOS and Windows, as `deno task first-steps`.
  *
  * @module
@@ -15,7 +15,7 @@ import { smokeTest } from "./smoke.ts";
 const DENO = [Deno.execPath(), "run", "-A", "--unstable-net"];
 /** On Windows, npm is a batch file, which needs a shell. */
 const NPM = isWindows ? ["cmd", "/c", "npm"] : ["npm"];
-const README = await Deno.readTextFile(`${ROOT}README.md`);
+const PAGE = await Deno.readTextFile(`${ROOT}docs/install.md`);
 
 Deno.test("npm start passes the smoke test", async () => {
   // Unlike Ctrl-C, the test's signal only goes to npm, and Debian's sh wouldn't pass it on.
@@ -44,7 +44,7 @@ Deno.test("the packages install", async (test) => {
   await test.step("on Node, data survives a kill and a recovery", () => killTest(command, ctl));
 
   await test.step("createNode() works on both runtimes", async () => {
-    await Deno.writeTextFile(`${cwd}/app.ts`, blockOf("Use it as a library", "ts run"));
+    await Deno.writeTextFile(`${cwd}/app.ts`, blockOf("ts run"));
     for (const runtime of [[node], DENO]) {
       assert.equal(await run(cwd, [...runtime, "app.ts"]), "first note\n");
     }
@@ -59,18 +59,17 @@ Deno.test("the packages install", async (test) => {
 /** Runs the installation, and then another command in the same shell. Returns their output. */
 async function install(cwd: string, next: string): Promise<string> {
   if (!isWindows) {
-    const [script] = await documentedCommands("README.md", "Install");
+    const [script] = await documentedCommands("docs/install.md", "npm");
     return await run(cwd, ["sh", "-ec", script + next]);
   }
   // Unlike the prompt, a batch file needs %% for a loop variable, and `call` to return from npm.
-  const script = blockOf("Install", "bat").replaceAll("%f", "%%f").replaceAll("npm ", "call npm ")
+  const script = blockOf("bat").replaceAll("%f", "%%f").replaceAll("npm ", "call npm ")
     .replace("C:\\path\\to\\ursula", resolve(ROOT));
   await Deno.writeTextFile(`${cwd}/install.cmd`, `${script}${next}\n`.replaceAll("\n", "\r\n"));
   return await run(cwd, ["cmd", "/c", ".\\install.cmd"]);
 }
 
-/** Returns the README's first code block in this language after the heading. */
-function blockOf(heading: string, language: string): string {
-  const rest = README.slice(README.indexOf(`# ${heading}\n`));
-  return rest.split("```" + language + "\n")[1]?.split("```")[0] ?? assert.fail(heading);
+/** Returns the page's first code block in this language. */
+function blockOf(language: string): string {
+  return PAGE.split("```" + language + "\n")[1]?.split("```")[0] ?? assert.fail(language);
 }

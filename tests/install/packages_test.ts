@@ -1,5 +1,5 @@
 /**
- * Runs the installation in the README, and uses the packages as the documentation does. The long run
+ * Runs the installation in `docs/install.md`, and uses the packages as the documentation does. The long run
  * also creates the starter. Only Node, npm and the tools of the system are on the `PATH`.
  */
 
@@ -26,7 +26,7 @@ const TOOLS =
 /** Pages whose programs run here, on Node. `tests/docs/` runs them on Deno. */
 const PAGES = variants([
   "README.md",
-  ...["client", "access", "subscriptions", "answers", "folds", "later", "security"]
+  ...["install", "client", "access", "subscriptions", "answers", "folds", "later", "security"]
     .map((name) => `docs/${name}.md`),
   ...["approval", "outbox", "personal-data", "tests"].map((name) => `docs/recipes/${name}.md`),
 ]);
@@ -49,7 +49,7 @@ const COMPILER_OPTIONS = {
 
 const folder = await Deno.realPath(await Deno.makeTempDir({ prefix: "ursula-install-" }));
 const project = `${folder}/project`;
-const [installation = "", starter = ""] = await documentedCommands("README.md", "Install");
+const [installation = "", starter = ""] = await documentedCommands("docs/install.md", "npm");
 const BEFORE = { PATH: `${folder}/tools` };
 /** The environment after the installation. */
 const after = { PATH: "" };
