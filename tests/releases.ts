@@ -9,6 +9,27 @@ import { fileURLToPath } from "node:url";
 
 const ROOT = fileURLToPath(new URL("..", import.meta.url));
 
+/** An earlier release. */
+export interface Release {
+  readonly commit: string;
+  /** The newest command version that it supports. */
+  readonly commandVersion: number;
+}
+
+/** Data of these releases must work. */
+export const RELEASES: readonly Release[] = [
+  { commit: "c1fd6e8", commandVersion: 1 },
+  { commit: "48fbe99", commandVersion: 2 },
+  { commit: "75adb2b9", commandVersion: 9 },
+  { commit: "60ece95b", commandVersion: 12 },
+  { commit: "6dfe9ac2", commandVersion: 13 },
+  { commit: "6e1078c", commandVersion: 19 },
+  { commit: "d7e7687", commandVersion: 21 },
+  { commit: "9f2f8a6", commandVersion: 22 },
+];
+/** The release that a cluster can mix with this checkout. */
+export const PREVIOUS = RELEASES.at(-1) as Release; // the list isn't empty
+
 async function shell(script: string, ...args: string[]): Promise<boolean> {
   const { success } = await new Deno.Command("sh", { args: ["-c", script, "sh", ...args] })
     .output();

@@ -14,7 +14,7 @@ import { ctl, ctlJson } from "../ctl/ctl.ts";
 import { Supervisor } from "../ctl/supervisor.ts";
 import { assertStatus } from "../http/expect.ts";
 import { isLong } from "../long.ts";
-import { hasRelease, withRelease } from "../releases.ts";
+import { hasRelease, PREVIOUS, type Release, RELEASES, withRelease } from "../releases.ts";
 import { Cluster, type ClusterOptions } from "./cluster.ts";
 import { runOn } from "./cluster_case.ts";
 import type { ClusterNode } from "./cluster_node.ts";
@@ -28,25 +28,6 @@ const GROUPS = 8;
 const TEST_MS_MAX = 900_000;
 /** Machines differ, and a starting node uses a whole core. `deno task roll` has a strict limit. */
 const PATIENT = { gapMsMax: 20_000 };
-
-interface Release {
-  readonly commit: string;
-  /** The newest command version that it supports. */
-  readonly commandVersion: number;
-}
-
-/** Data of these releases must work. */
-const RELEASES: readonly Release[] = [
-  { commit: "c1fd6e8", commandVersion: 1 },
-  { commit: "48fbe99", commandVersion: 2 },
-  { commit: "75adb2b9", commandVersion: 9 },
-  { commit: "60ece95b", commandVersion: 12 },
-  { commit: "6dfe9ac2", commandVersion: 13 },
-  { commit: "6e1078c", commandVersion: 19 },
-  { commit: "d7e7687", commandVersion: 21 },
-];
-/** The release that a cluster can mix with this checkout. */
-const PREVIOUS = RELEASES.at(-1) as Release; // the list isn't empty
 
 const QUICK_PARKING = "tests/fixtures/quick_parking.ts";
 const IDLE_STREAMS = 600;
@@ -83,16 +64,21 @@ await releaseTest("keeps its parked streams in a rolling upgrade", PREVIOUS, asy
 });
 
 await releaseTest(
-  "with several shards is upgraded under load",
+  "with several shards is upgraded and rolled back under load",
   PREVIOUS,
   (folder) =>
     withOldCluster(commandOf(folder), { cores: [2, 4, 5] }, async (operated) => {
-      const { cluster, supervisor, config } = operated;
+      const { cluster, supervisor, config, old } = operated;
       await Load.during(cluster, { streams: 24, paceMs: 100 }, async (load) => {
-        for (const node of cluster.nodes) node.command = undefined;
-        await load.fault("all nodes become new", async () => {
-          await ctlJson(["restart", "--config", config, "--restart-cmd", supervisor.command]);
-        }, PATIENT);
+        for (const command of [undefined, old, undefined]) {
+          for (const node of cluster.nodes) node.command = command;
+          await load.fault(`all nodes become ${command ? "old" : "new"}`, async () => {
+            await ctlJson(["restart", "--config", config, "--restart-cmd", supervisor.command]);
+          }, PATIENT);
+          for (const node of cluster.nodes) {
+            assert.equal((await metricsOf(node)).version === manifest.version, !command);
+          }
+        }
       });
     }),
 );
