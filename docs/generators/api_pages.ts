@@ -17,6 +17,10 @@ import { anchorOf } from "./reference.ts";
 
 /** Readers look for these first. Other classes and functions follow, and then the types. */
 const MAIN = ["Ursula", "Stream", "Reader", "Bucket", "Subscription"];
+/** Replaces the long list of codes, which have a page of their own. */
+const SERVER_CODES = "The union of the server's [error codes](../errors.md).";
+/** Most methods take this type, so the introduction explains it instead of a link from each. */
+const UBIQUITOUS = "RequestOptions";
 const TAG_LABELS: Readonly<Record<string, string>> = {
   default: "Default:",
   deprecated: "Deprecated:",
@@ -30,7 +34,10 @@ export function clientPage(): string {
     new URL("../../client/", import.meta.url),
     "TypeScript client reference",
     "This page lists the public API of `@ursula/client`. To get started, " +
-      "[install the client](../../README.md#install) and read the [guide](../client.md).",
+      "[install the client](../../README.md#install) and read the [guide](../client.md). " +
+      `Most methods accept [\`${UBIQUITOUS}\`](#${
+        anchorOf(UBIQUITOUS)
+      }), with a \`signal\` that aborts them.`,
   );
 }
 
@@ -92,23 +99,38 @@ function symbolSection({ name, declarations }: ApiSymbol, names: ReadonlySet<str
     if (ts.isConstructorDeclaration(node)) return `new ${name}()`;
     return node.name ? `${name}.${node.name.getText()}()`.replace(".[", "[") : `${name}()`;
   });
-  const others = names.difference(new Set([name]));
+  const others = names.difference(new Set([name, UBIQUITOUS]));
   return [
     `### ${name}`,
-    ...declarations.flatMap(declaration),
+    ...declarations.flatMap((node) => declaration(node, names)),
     fields.map(field).join("\n"),
-    seeAlso([...declarations, ...fields], others),
+    seeAlso([...declarations.filter((node) => !basesOf(node, names)), ...fields], others),
     ...[...methods].flatMap(([heading, overloads]) => [
       `#### \`${heading}\``,
-      ...overloads.flatMap(declaration),
+      ...overloads.flatMap((node) => declaration(node, names)),
       seeAlso(overloads, others),
     ]),
   ];
 }
 
-function declaration(node: ts.Declaration): string[] {
+/** The types that an interface extends, or undefined if its signature says more than that. */
+function basesOf(node: ts.Declaration, names: ReadonlySet<string>): string[] | undefined {
+  const found = /^interface \w+(?:\s+extends ([\w, ]+))?$/.exec(signatureOf(node));
+  const bases = found?.[1]?.split(", ") ?? [];
+  return found && bases.every((name) => names.has(name)) ? bases : undefined;
+}
+
+function declaration(node: ts.Declaration, names: ReadonlySet<string>): string[] {
   const { text, tags } = commentOf(node);
-  return ["```ts\n" + signatureOf(node) + "\n```", text, tags.map(listItem).join("\n")];
+  const signature = signatureOf(node);
+  if (signature.startsWith("type ServerErrorCode ")) return [SERVER_CODES];
+  const bases = basesOf(node, names);
+  return [
+    bases ? "" : "```ts\n" + signature + "\n```",
+    text,
+    bases?.length ? `Extends ${bases.map(link).join(", ")}.` : "",
+    tags.map(listItem).join("\n"),
+  ];
 }
 
 function field(node: ts.Declaration): string {

@@ -28,8 +28,9 @@ export function metricsPage(): string {
     "`deploy/grafana-dashboard.json` is a dashboard, and `deploy/alerts.yaml` has " +
     "[alerts](alerts.md). Metrics that don't apply to a node are missing.",
     "",
-    "Labels are shown in braces. Each metric lists its type and then its path in the JSON, where " +
-    "`[]` stands for each element of an array and `*` for each field of an object. In the " +
+    "A metric is a counter if its name ends in `_total`, and otherwise a gauge, unless it is " +
+    "marked as a histogram. Its labels are in braces, and its path in the JSON is in parentheses, " +
+    "where `[]` stands for each element of an array and `*` for each field of an object. In the " +
     "JSON, a field's name gives its time unit, and values that don't apply are `null`.",
     ...SECTIONS.flatMap(({ title, metrics, notes = [] }) => [
       "",
@@ -45,5 +46,7 @@ export function metricsPage(): string {
 
 function item({ name, type, labels, path, help }: Metric): string {
   const labelled = labels.length === 0 ? name : `${name}{${labels.join(", ")}}`;
-  return `- \`${labelled}\` (${type}${path && `, \`${path}\``}): ${help}`;
+  const usualType = name.endsWith("_total") ? "counter" : "gauge";
+  const notes = [type !== usualType && type, path && `\`${path}\``].filter(Boolean).join(", ");
+  return `- \`${labelled}\`${notes && ` (${notes})`}: ${help}`;
 }

@@ -20,11 +20,32 @@ import { type Schema, SCHEMAS } from "../../protocol/schema.ts";
 const TITLES: Readonly<Record<string, string>> = { "Messages for later": "Scheduled messages" };
 const TYPES = "Types";
 const HEADERS = "Headers of responses";
+/** The sentence of an operation's description that says which tokens it accepts. */
+const NEEDS = /A token needs the scope (`.+?`)(?:, and the permission (`.+?`))?\./;
+/** Fewer headers or fields than this are easier to read again than to look up. */
+const REPEATS_MIN = 3;
+/** The same holds for a response of up to this many characters. */
+const REPEATED_LENGTH_MAX = 130;
+
+/** An API whose page already describes some of the types. */
+interface OtherPage {
+  readonly api: Api;
+  readonly path: string;
+}
+
+/** A route that later ones link to, instead of repeating it. */
+interface Place {
+  readonly request: string;
+  readonly anchor: string;
+}
+
+/** For each parameter and response so far, the first route that has it. */
+type Explained = Map<string, Place>;
 
 /** The lines of the reference of an API, beginning with a list of its sections. */
-export function reference(api: Api): string[] {
+export function reference(api: Api, other?: OtherPage): string[] {
   const document = documentOf(api, "");
-  const explained = new Map<string, string>();
+  const explained: Explained = new Map();
   const sections = document.tags.map(({ name: tag }) => {
     const routes = api.endpoints.filter(({ alias }) => alias === undefined).flatMap((endpoint) => {
       const operation = operationAt(document, endpoint);
@@ -32,14 +53,21 @@ export function reference(api: Api): string[] {
     });
     const hooks = Object.values(document.webhooks ?? {}).flatMap(Object.values<OperationObject>)
       .filter(({ tags }) => tags.includes(tag));
+    const guides = new Set(routes.map(({ endpoint }) => guideOf(endpoint)));
+    const [common] = guides.size === 1 ? guides : [];
     return section(TITLES[tag] ?? tag, [
-      ...routes.flatMap(({ endpoint, operation }) =>
-        route(operation, requestsOf(api, endpoint), guideOf(endpoint), explained)
-      ),
+      ...common === undefined ? [] : [`See the [guide](${common}).`, ""],
+      ...routes.flatMap(({ endpoint, operation }) => {
+        const guide = common === undefined ? guideOf(endpoint) : undefined;
+        return route(operation, requestsOf(api, endpoint), guide, explained);
+      }),
       ...hooks.flatMap((hook) => route(hook, ["POST WEBHOOK_URL"], undefined, explained)),
     ]);
   });
-  const rest = [section(HEADERS, responseHeaders(document)), section(TYPES, types(document))];
+  const rest = [
+    section(HEADERS, responseHeaders(document)),
+    section(TYPES, types(document, other)),
+  ];
   const titles = [...document.tags.map(({ name }) => TITLES[name] ?? name), HEADERS, TYPES];
   return [titles.map((title) => `[${title}](#${anchorOf(title)})`).join(" · "), ""]
     .concat(...sections, ...rest);
@@ -64,36 +92,36 @@ function guideOf({ action: { purpose } }: Endpoint): string | undefined {
   return /\]\(([^)]+)\)/.exec(purpose)?.[1]?.replace(/^#/, "http-api.md#");
 }
 
-/** @param explained for each parameter so far, the summary of the operation that explains it */
 function route(
   { summary, description, parameters, requestBody, responses }: OperationObject,
   requests: readonly string[],
   guide: string | undefined,
-  explained: Map<string, string>,
+  explained: Explained,
 ): string[] {
   const asked = parameters.filter(({ name }) => name !== "bucket" && name !== "stream")
     .concat(
       parameters.filter((one) => one.in === "query" && /^(?:bucket|stream)$/.test(one.name ?? "")),
     );
-  const byPlace = Map.groupBy(asked, (one) => {
-    const key = JSON.stringify(one);
-    if (!explained.has(key)) explained.set(key, summary);
-    return explained.get(key) ?? summary;
-  });
-  const others = [...byPlace].filter(([place]) => place !== summary).map(([place, some]) =>
-    `- ${some.map(nameOf).join(", ")}: see [${place}](#${anchorOf(place)}).`
+  const here = { request: requests[0] ?? "", anchor: anchorOf(summary) };
+  const placeOf = (key: string): Place => {
+    if (!explained.has(key)) explained.set(key, here);
+    return explained.get(key) ?? here;
+  };
+  const byPlace = Map.groupBy(asked, (one) => placeOf(JSON.stringify(one)));
+  const others = [...byPlace].filter(([place]) => place !== here).map(([{ anchor }, some]) =>
+    `- [${some.map(nameOf).join(", ")}](#${anchor})`
   );
-  const outcomes = Object.entries(responses).flatMap(([status, response]) => {
-    const [meaning = ""] = response.description.split("\n\n");
-    if (meaning.startsWith("Error: ")) return [];
-    const names = Object.keys(response.headers ?? {}).map((name) => `\`${name}\``).join(", ");
-    const said = status === "304" || names === "" ? "" : ` Headers: ${names}.`;
-    return [`- **${status}** ${meaning}${said}`, ...indented(bodies(response.content))];
-  });
   const errors = Object.entries(responses).flatMap(([status, response]) => {
     const own = (response["x-error-codes"] ?? []).filter((code) => !isGeneral(code));
-    return own.length === 0 ? [] : `- **${status}** ${own.map((code) => `\`${code}\``).join(", ")}`;
+    return own.length === 0 ? [] : `- **${status}** ${codeList(own)}`;
   });
+  const results = [...outcomes(responses), ...errors].map((text) => {
+    const place = placeOf(text);
+    if (place === here || text.length <= REPEATED_LENGTH_MAX) return text;
+    return `${text.split(" ", 2).join(" ")} As for [\`${place.request}\`](#${place.anchor}).`;
+  });
+  const [needs = "", scope, permission] = NEEDS.exec(description ?? "") ?? [];
+  const purpose = description?.replace(needs, "").replaceAll("\n\n", " ").trim();
   return [
     `### ${summary}`,
     "",
@@ -101,15 +129,45 @@ function route(
     ...requests,
     "```",
     "",
-    [description?.replaceAll("\n\n", " "), guide && `See the [guide](${guide}).`].join(" ").trim(),
-    ...part("Parameters", [...(byPlace.get(summary) ?? []).map(parameter), ...others]),
+    [purpose, guide && `See the [guide](${guide}).`].join(" ").trim(),
+    ...scope ? ["", `Scope: ${scope}.${permission ? ` Permission: ${permission}.` : ""}`] : [],
+    ...part("Parameters", [...(byPlace.get(here) ?? []).map(parameter), ...others]),
     ...part(
       requestBody?.required === false ? "Body (optional)" : "Body",
       bodies(requestBody?.content),
     ),
-    ...part("Responses", [...outcomes, ...errors]),
+    ...part("Responses", results),
     "",
   ];
+}
+
+/** The responses that aren't errors. */
+function outcomes(responses: OperationObject["responses"]): string[] {
+  let first: { readonly status: string; readonly names: readonly string[] } | undefined;
+  return Object.entries(responses).flatMap(([status, response]) => {
+    const [meaning = ""] = response.description.split("\n\n");
+    if (meaning.startsWith("Error: ")) return [];
+    const names = status === "304" ? [] : Object.keys(response.headers ?? {});
+    let headers = codeList(names);
+    if (first?.names.every((name) => names.includes(name))) {
+      const more = names.filter((name) => !first?.names.includes(name));
+      headers = `as for ${first.status}${more.length === 0 ? "" : `, and ${codeList(more)}`}`;
+    }
+    if (names.length >= REPEATS_MIN) first ??= { status, names };
+    const said = headers && ` Headers: ${headers}.`;
+    const { "application/json": json, ...rest } = response.content ?? {};
+    const isJson = json !== undefined && Object.keys(rest).length === 0;
+    const shape = isJson ? shapeOf(json.schema) : undefined;
+    return [
+      [`- **${status}**`, shape && `(${shape})`, meaning, isJson && json.schema.description]
+        .filter(Boolean).join(" ") + said,
+      ...indented(isJson ? fields(json.schema) : bodies(response.content)),
+    ].join("\n");
+  });
+}
+
+function codeList(names: readonly string[]): string {
+  return names.map((name) => `\`${name}\``).join(", ");
 }
 
 /** Also the codes that Yjs has instead of general ones. */
@@ -134,14 +192,18 @@ function parameter(one: ParameterObject): string {
 function bodies(content: ContentObject = {}): string[] {
   const hasAny = "*/*" in content;
   return Object.entries(content).flatMap(([type, { schema }]) => {
-    const { description, $ref, type: kind } = schema;
-    const shape = $ref !== undefined || kind === "array" ? typeOf(schema) : undefined;
-    const said = [shape && `${shape}.`, description].filter(Boolean).join(" ");
+    const shape = shapeOf(schema);
+    const said = [shape && `${shape}.`, schema.description].filter(Boolean).join(" ");
     // Such types only help generators.
     if (hasAny && type !== "*/*" && said === "") return [];
     const name = type === "*/*" ? "Any content type" : `\`${type}\``;
     return [`- ${name}${said && `: ${said}`}`, ...indented(fields(schema))];
   });
+}
+
+/** The type of a body, unless its fields describe it. */
+function shapeOf(schema: Schema): string | undefined {
+  return schema.$ref !== undefined || schema.type === "array" ? typeOf(schema) : undefined;
 }
 
 /** The fields of an object, or of the objects in an array. */
@@ -188,11 +250,52 @@ function responseHeaders({ paths }: OpenApiDocument): string[] {
   return [...meanings].map(([name, meaning]) => `- \`${name}\`: ${meaning}`).sort();
 }
 
-function types({ components: { schemas } }: OpenApiDocument): string[] {
-  return Object.keys(schemas).sort().flatMap((name) => {
-    const schema = schemas[name] ?? {};
-    return [`### ${name}`, "", schema.description ?? "", "", ...fields(schema), ""];
+function types({ components: { schemas } }: OpenApiDocument, other?: OtherPage): string[] {
+  const known = other === undefined ? {} : documentOf(other.api, "").components.schemas;
+  const names = Object.keys(schemas).sort();
+  const shared = names.filter((name) =>
+    JSON.stringify(schemas[name]) === JSON.stringify(known[name])
+  );
+  const links = shared.map((name) =>
+    `<a id="${anchorOf(name)}"></a>[${name}](${other?.path}#${anchorOf(name)})`
+  );
+  const own = names.filter((name) => !shared.includes(name));
+  const described = new Map(own.map((name) => [name, fieldsByName(schemas[name] ?? {})]));
+  return [
+    ...links.length === 0 ? [] : [`These are the same as for clients: ${links.join(", ")}.`, ""],
+    ...own.flatMap((name) => [
+      `### ${name}`,
+      "",
+      schemas[name]?.description ?? "",
+      "",
+      ...fieldsBeyondBase(name, described),
+      "",
+    ]),
+  ];
+}
+
+function fieldsByName(schema: Schema): Map<string, string> {
+  const described = Object.entries(schema.properties ?? {}).map(([name, field]) => {
+    const lines = fields({ ...schema, properties: { [name]: field } });
+    return [name, lines.join("\n")] as const;
   });
+  return new Map(described);
+}
+
+/** Lists the fields of a type. Those that a smaller type has, too, only link to that. */
+function fieldsBeyondBase(type: string, all: ReadonlyMap<string, Map<string, string>>): string[] {
+  const own = all.get(type) ?? new Map<string, string>();
+  const [base] = [...all].filter(([, other]) => other.size < own.size)
+    .map(([name, other]) => ({
+      name,
+      shared: [...own.keys()].filter((field) => own.get(field) === other.get(field)),
+    }))
+    .sort((one, other) => other.shared.length - one.shared.length);
+  if (base === undefined || base.shared.length < REPEATS_MIN) return [...own.values()];
+  return [
+    `- ${codeList(base.shared)}: as in [${base.name}](#${anchorOf(base.name)}).`,
+    ...[...own].filter(([field]) => !base.shared.includes(field)).map(([, lines]) => lines),
+  ];
 }
 
 function indented(lines: readonly string[]): string[] {

@@ -2,7 +2,9 @@ import { ADMIN_API, CLIENT_API } from "../../http/openapi/apis.ts";
 import { GENERATED } from "./generated_mark.ts";
 import { reference } from "./reference.ts";
 
-const ERRORS = "Each route lists its own [errors](errors.md). The " +
+const CONVENTIONS = "A parameter that several routes take links to its description. A response " +
+  "with fields, or with a type in parentheses, is JSON. " +
+  "Each route lists its own [errors](errors.md). The " +
   "[general ones](errors.md#errors-of-any-request) are left out.";
 
 /** The text of `docs/routes.md`, before formatting. */
@@ -16,8 +18,9 @@ export function routesPage(): string {
     "[HTTP API](http-api.md) shows how to use them, and the server describes them in " +
     "[OpenAPI](http-api.md#openapi).",
     "",
-    "`HEAD` works wherever `GET` does. Tokens are only needed with an [auth file](security.md), " +
-    `and [permissions](access.md) only by tokens that name streams. ${ERRORS}`,
+    "`HEAD` works wherever `GET` does. With an [auth file](security.md), a token needs the " +
+    "route's scope. A token that names streams also needs its [permission](access.md). " +
+    CONVENTIONS,
     "",
     ...reference(CLIENT_API),
   ].join("\n");
@@ -45,10 +48,9 @@ export function adminApiPage(): string {
     "",
     "With an [auth file](security.md), a token needs the scope `admin` for all routes but health " +
     "checks and the description. A path with `{via}` is forwarded to the node with that id. " +
-    `${ERRORS}`,
+    CONVENTIONS,
     "",
-    ...reference(ADMIN_API).map((line) =>
-      line.replace("A token needs the scope `admin`.", "").trimEnd()
-    ),
+    ...reference(ADMIN_API, { api: CLIENT_API, path: "routes.md" })
+      .filter((line) => line !== "Scope: `admin`."),
   ].join("\n");
 }

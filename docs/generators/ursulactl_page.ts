@@ -20,10 +20,9 @@ export function ursulactlPage(): string {
     GENERATED,
     "This page lists every command and flag. `ursulactl COMMAND --help` prints the same " +
     "descriptions, and the [guide](../ursulactl.md) has examples. Durations take a unit, as in " +
-    "`500ms`, `30s` or `7d`. A duration without a unit is in seconds.",
-    program.commands.map((command) =>
-      `- [\`${command.name()}\`](#${command.name()}): ${sentence(command.description())}`
-    ).join("\n"),
+    "`500ms`, `30s` or `7d`. A duration without a unit is in seconds. With `--dry-run`, " +
+    "a command shows what would happen without changing anything.",
+    program.commands.map((command) => `[\`${command.name()}\`](#${command.name()})`).join(" · "),
     "## Global options",
     help.visibleOptions(program).map((option) => item(option.flags, help.optionDescription(option)))
       .join("\n"),
@@ -36,12 +35,14 @@ function section(command: Command): string[] {
     const description = help.argumentDescription(argument).replace(/^\((.*)\)$/, "$1");
     return description === "" ? [] : item(argument.name(), description);
   });
-  const options = command.options.filter(({ hidden }) => !hidden).map((option) =>
+  const visible = command.options.filter(({ hidden }) => !hidden);
+  const dryRun = visible.find(({ long }) => long === "--dry-run");
+  const options = visible.filter((option) => option !== dryRun).map((option) =>
     item(option.flags, help.optionDescription(option) + (option.mandatory ? " (required)" : ""))
   );
   return [
     `## ${command.name()}`,
-    "```text\n" + help.commandUsage(command) + "\n```",
+    "```text\n" + help.commandUsage(command) + (dryRun ? " [--dry-run]" : "") + "\n```",
     sentence(command.description()),
     [...args, ...options].join("\n"),
   ];
