@@ -46,10 +46,8 @@ const FORGET = Symbol.for("ursula.forgetToken");
  * auth.onChange(() => token.clear());
  * ```
  *
- * Concurrent requests share one call. A JWT is renewed in the background shortly before it expires,
- * even if the device's clock is wrong. A token without `iat` and `exp` is renewed after a minute. If
- * the function throws or hangs, the old token is used while it is valid. If the function returns no
- * token, or the server responds with 401, the old one is forgotten.
+ * It renews the token shortly before it expires, and after a 401; see
+ * `docs/reference/client-behavior.md#token-caches`.
  *
  * A cache is for one user at a time, so call `clear()` after a logout or a change of user. Pass the
  * result itself as `token`: from within another function, it doesn't learn of a 401.

@@ -63,10 +63,6 @@ export interface FollowOptions<S = unknown>
 
 /**
  * A message of a stream that a pattern matches.
- *
- * ```ts
- * for await (const { stream, message } of ursula.follow("chats/*")) console.log(stream, message);
- * ```
  */
 export interface FollowedMessage<T = unknown> {
   /** The name of the stream, such as `chats/1`. */
@@ -104,11 +100,6 @@ export interface FollowedBatch<T = unknown, S = unknown>
 
 /**
  * The messages of all streams that a pattern matches. Use it with `for await`.
- *
- * ```ts
- * const chats = ursula.follow<string>("chats/*");
- * for await (const { stream, message } of chats) console.log(stream, message);
- * ```
  */
 export interface PatternReader<T = unknown, S = unknown> {
   /**

@@ -22,11 +22,7 @@ export interface ConnectOptions {
   /**
    * A bearer token for authentication, or a function that returns the current token. The function
    * is called for each request, so wrap one that fetches its token in `cacheToken()`.
-   *
-   * Once a token has worked, a write is retried for `retryMs` while the function throws, hangs, or
-   * returns no token or one that gets 401. If the function has had no token, and comes back with the
-   * JWT of another user, the write fails. Readers and workers that have connected keep calling the function until they are
-   * aborted. Other requests fail with the function's error, or with `unauthorized`.
+   * For a function that fails, see `docs/reference/client-behavior.md#token-functions`.
    */
   readonly token?: string | TokenFunction | undefined;
   /**

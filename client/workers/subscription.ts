@@ -70,9 +70,7 @@ export interface Subscription {
    * each event goes to one of them, and the events of a stream arrive in order. Resolves after the
    * signal is aborted and the handler has returned or `graceMs` has passed.
    *
-   * Finished events aren't redelivered after a failure or a graceful shutdown. After a crash, about
-   * the last second of events is redelivered. An outage doesn't stop the worker: if it makes the
-   * handler fail, the event is retried.
+   * See `docs/subscriptions.md` for retries and redelivery. An outage doesn't stop the worker.
    *
    * @throws a handler's error only if the subscription was created without `concurrency`, such as
    * over plain HTTP. Normally, the error goes to `onError` and the event is retried.
