@@ -21,6 +21,8 @@ const MAIN = ["Ursula", "Stream", "Reader", "Bucket", "Subscription"];
 const SERVER_CODES = "The union of the server's [error codes](../errors.md).";
 /** Most methods take this type, so the introduction explains it instead of a link from each. */
 const UBIQUITOUS = "RequestOptions";
+/** Nearly all type parameters have these, so the introductions state them once. */
+const USUAL_DEFAULTS = /(?<=\b[A-Z]) = unknown\b|(?<=\bM) extends UIMessage = UIMessage\b/g;
 const TAG_LABELS: Readonly<Record<string, string>> = {
   default: "Default:",
   deprecated: "Deprecated:",
@@ -37,7 +39,8 @@ export function clientPage(): string {
       "[install the client](../../README.md#install) and read the [guide](../client.md). " +
       `Most methods accept [\`${UBIQUITOUS}\`](#${
         anchorOf(UBIQUITOUS)
-      }), with a \`signal\` that aborts them.`,
+      }), with a \`signal\` that aborts them. ` +
+      "Type parameters for messages, snapshots and results default to `unknown`.",
   );
 }
 
@@ -48,7 +51,8 @@ export function adaptersPage(): string {
     "Adapters reference",
     "This page lists every entry point of `@ursula/adapters`. " +
       "[Install it](../../README.md#install) with the client and the library that your adapter " +
-      "is for. Types such as `Ursula` and `Stream` are in the [client reference](client.md).",
+      "is for. Types such as `Ursula` and `Stream` are in the [client reference](client.md). " +
+      "In chats, `M` is your subtype of `UIMessage`, by default `UIMessage` itself.",
   );
 }
 
@@ -126,7 +130,7 @@ function declaration(node: ts.Declaration, names: ReadonlySet<string>): string[]
   if (signature.startsWith("type ServerErrorCode ")) return [SERVER_CODES];
   const bases = basesOf(node, names);
   return [
-    bases ? "" : "```ts\n" + signature + "\n```",
+    bases ? "" : "```ts\n" + signature.replace(USUAL_DEFAULTS, "") + "\n```",
     text,
     bases?.length ? `Extends ${bases.map(link).join(", ")}.` : "",
     tags.map(listItem).join("\n"),

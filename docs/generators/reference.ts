@@ -65,7 +65,7 @@ export function reference(api: Api, other?: OtherPage): string[] {
     ]);
   });
   const rest = [
-    section(HEADERS, responseHeaders(document)),
+    section(HEADERS, responseHeaders(document, other)),
     section(TYPES, types(document, other)),
   ];
   const titles = [...document.tags.map(({ name }) => TITLES[name] ?? name), HEADERS, TYPES];
@@ -108,11 +108,17 @@ function route(
     return explained.get(key) ?? here;
   };
   const byPlace = Map.groupBy(asked, (one) => placeOf(JSON.stringify(one)));
-  const others = [...byPlace].filter(([place]) => place !== here).map(([{ anchor }, some]) =>
-    `- [${some.map(nameOf).join(", ")}](#${anchor})`
-  );
+  const others = [...byPlace].flatMap(([place, some]) => {
+    const names = some.filter((one) => one.in !== "path").map(nameOf).join(", ");
+    return place === here || names === "" ? [] : `- [${names}](#${place.anchor})`;
+  });
+  const takes = (name: string) => parameters.some((one) => one.name === name);
+  const isImplied = (code: string) =>
+    code.toLowerCase() === "incarnation_mismatch" && takes("Stream-Incarnation");
   const errors = Object.entries(responses).flatMap(([status, response]) => {
-    const own = (response["x-error-codes"] ?? []).filter((code) => !isGeneral(code));
+    const own = (response["x-error-codes"] ?? []).filter((code) =>
+      !isGeneral(code) && !isImplied(code)
+    );
     return own.length === 0 ? [] : `- **${status}** ${codeList(own)}`;
   });
   const results = [...outcomes(responses), ...errors].map((text) => {
@@ -146,8 +152,9 @@ function outcomes(responses: OperationObject["responses"]): string[] {
   let first: { readonly status: string; readonly names: readonly string[] } | undefined;
   return Object.entries(responses).flatMap(([status, response]) => {
     const [meaning = ""] = response.description.split("\n\n");
-    if (meaning.startsWith("Error: ")) return [];
-    const names = status === "304" ? [] : Object.keys(response.headers ?? {});
+    // The description of `If-None-Match` explains 304.
+    if (meaning.startsWith("Error: ") || status === "304") return [];
+    const names = Object.keys(response.headers ?? {});
     let headers = codeList(names);
     if (first?.names.every((name) => names.includes(name))) {
       const more = names.filter((name) => !first?.names.includes(name));
@@ -238,7 +245,17 @@ function typeOf(schema: Schema): string {
   return isNullable ? `${text} or null` : text;
 }
 
-function responseHeaders({ paths }: OpenApiDocument): string[] {
+function responseHeaders(document: OpenApiDocument, other?: OtherPage): string[] {
+  if (other === undefined) return headerMeanings(document);
+  const known = headerMeanings(documentOf(other.api, ""));
+  return [
+    `See the [headers for clients](${other.path}#${anchorOf(HEADERS)}).`,
+    "",
+    ...headerMeanings(document).filter((line) => !known.includes(line)),
+  ];
+}
+
+function headerMeanings({ paths }: OpenApiDocument): string[] {
   const meanings = new Map<string, string>();
   for (const { responses } of Object.values(paths).flatMap(Object.values<OperationObject>)) {
     for (const { headers = {} } of Object.values(responses)) {

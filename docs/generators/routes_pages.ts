@@ -2,10 +2,9 @@ import { ADMIN_API, CLIENT_API } from "../../http/openapi/apis.ts";
 import { GENERATED } from "./generated_mark.ts";
 import { reference } from "./reference.ts";
 
-const CONVENTIONS = "A parameter that several routes take links to its description. A response " +
-  "with fields, or with a type in parentheses, is JSON. " +
-  "Each route lists its own [errors](errors.md). The " +
-  "[general ones](errors.md#errors-of-any-request) are left out.";
+const CONVENTIONS = "Each parameter is described once, and later routes link there. A response " +
+  "with fields, or with a type in parentheses, is JSON. Each route lists its " +
+  "[errors](errors.md), except the [general ones](errors.md#errors-of-any-request).";
 
 /** The text of `docs/routes.md`, before formatting. */
 export function routesPage(): string {
@@ -20,7 +19,8 @@ export function routesPage(): string {
     "",
     "`HEAD` works wherever `GET` does. With an [auth file](security.md), a token needs the " +
     "route's scope. A token that names streams also needs its [permission](access.md). " +
-    CONVENTIONS,
+    `${CONVENTIONS} Any route that takes \`Stream-Incarnation\` can also fail with 412 ` +
+    "`incarnation_mismatch`, and any read with `If-None-Match` can return 304.",
     "",
     ...reference(CLIENT_API),
   ].join("\n");

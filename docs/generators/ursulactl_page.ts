@@ -4,7 +4,7 @@
  * @module
  */
 
-import { type Command, Help } from "commander";
+import { type Command, Help, type Option } from "commander";
 import { buildProgram } from "../../ctl/program.ts";
 import { GENERATED } from "./generated_mark.ts";
 
@@ -15,17 +15,20 @@ export function ursulactlPage(): string {
   const program = buildProgram(() => {
     throw new Error("generating the reference must not run a command");
   });
+  const shared = program.commands.flatMap(({ options }) => options.filter(isShared));
   return [
     "# ursulactl reference",
     GENERATED,
     "This page lists every command and flag. `ursulactl COMMAND --help` prints the same " +
     "descriptions, and the [guide](../ursulactl.md) has examples. Durations take a unit, as in " +
-    "`500ms`, `30s` or `7d`. A duration without a unit is in seconds. With `--dry-run`, " +
-    "a command shows what would happen without changing anything.",
+    "`500ms`, `30s` or `7d`. A duration without a unit is in seconds.",
     program.commands.map((command) => `[\`${command.name()}\`](#${command.name()})`).join(" · "),
     "## Global options",
     help.visibleOptions(program).map((option) => item(option.flags, help.optionDescription(option)))
       .join("\n"),
+    "## Shared options",
+    "A command's usage shows which of these it takes, with the default timeout.",
+    [...new Set(shared.map((option) => item(option.flags, option.description)))].join("\n"),
     ...program.commands.flatMap(section),
   ].join("\n\n");
 }
@@ -36,16 +39,26 @@ function section(command: Command): string[] {
     return description === "" ? [] : item(argument.name(), description);
   });
   const visible = command.options.filter(({ hidden }) => !hidden);
-  const dryRun = visible.find(({ long }) => long === "--dry-run");
-  const options = visible.filter((option) => option !== dryRun).map((option) =>
+  const options = visible.filter((option) => !isShared(option)).map((option) =>
     item(option.flags, help.optionDescription(option) + (option.mandatory ? " (required)" : ""))
   );
   return [
     `## ${command.name()}`,
-    "```text\n" + help.commandUsage(command) + (dryRun ? " [--dry-run]" : "") + "\n```",
+    "```text\n" + [help.commandUsage(command), ...visible.filter(isShared).map(usageOf)].join(" ") +
+    "\n```",
     sentence(command.description()),
     [...args, ...options].join("\n"),
   ];
+}
+
+/** Whether an option means the same in many commands, so that it is only described once. */
+function isShared({ long, mandatory }: Option): boolean {
+  return long === "--dry-run" || long === "--timeout" || long === "--node" && mandatory;
+}
+
+function usageOf({ flags, long, mandatory, defaultValueDescription }: Option): string {
+  if (mandatory) return flags;
+  return defaultValueDescription ? `[${long} ${defaultValueDescription}]` : `[${flags}]`;
 }
 
 function item(term: string, description: string): string {
