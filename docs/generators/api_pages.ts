@@ -73,10 +73,12 @@ export function packagePage(directory: URL, title: string, introduction: string)
     const own = sorted.filter(({ declarations: [first] }) =>
       !described.some(({ declarations }) => declarations[0] === first)
     );
+    // A few headings right below need no list.
+    const isEvident = own.length === sorted.length && own.length <= 5;
     return [
       `## ${specifier}`,
       textOf(file.statements[0]?.getChildren().find(ts.isJSDoc)?.comment),
-      `Exports: ${sorted.map(({ name }) => link(name)).join(", ")}.`,
+      isEvident ? "" : `Exports: ${sorted.map(({ name }) => link(name)).join(", ")}.`,
       ...own.flatMap((symbol) => symbolSection(symbol, names)),
     ];
   });

@@ -24,7 +24,9 @@ const HEADERS = "Headers of responses";
 const NEEDS = /A token needs the scope (`.+?`)(?:, and the permission (`.+?`))?\./;
 /** Fewer headers or fields than this are easier to read again than to look up. */
 const REPEATS_MIN = 3;
-/** The same holds for a response of up to this many characters. */
+/** It takes more headers to justify a link to another route. */
+const LINKED_HEADERS_MIN = 10;
+/** A response of up to this many characters is repeated, too. */
 const REPEATED_LENGTH_MAX = 130;
 
 /** An API whose page already describes some of the types. */
@@ -39,13 +41,24 @@ interface Place {
   readonly anchor: string;
 }
 
-/** For each parameter and response so far, the first route that has it. */
-type Explained = Map<string, Place>;
+/** What the routes so far have described. */
+interface Earlier {
+  /** For each parameter and response, the first route that has it. */
+  readonly explained: Map<string, Place>;
+  readonly listed: HeaderList[];
+}
+
+/** The headers of a response, which later responses can refer to. */
+interface HeaderList {
+  readonly place: Place;
+  readonly status: string;
+  readonly names: readonly string[];
+}
 
 /** The lines of the reference of an API, beginning with a list of its sections. */
 export function reference(api: Api, other?: OtherPage): string[] {
   const document = documentOf(api, "");
-  const explained: Explained = new Map();
+  const earlier: Earlier = { explained: new Map(), listed: [] };
   const sections = document.tags.map(({ name: tag }) => {
     const routes = api.endpoints.filter(({ alias }) => alias === undefined).flatMap((endpoint) => {
       const operation = operationAt(document, endpoint);
@@ -59,9 +72,9 @@ export function reference(api: Api, other?: OtherPage): string[] {
       ...common === undefined ? [] : [`See the [guide](${common}).`, ""],
       ...routes.flatMap(({ endpoint, operation }) => {
         const guide = common === undefined ? guideOf(endpoint) : undefined;
-        return route(operation, requestsOf(api, endpoint), guide, explained);
+        return route(operation, requestsOf(api, endpoint), guide, earlier);
       }),
-      ...hooks.flatMap((hook) => route(hook, ["POST WEBHOOK_URL"], undefined, explained)),
+      ...hooks.flatMap((hook) => route(hook, ["POST WEBHOOK_URL"], undefined, earlier)),
     ]);
   });
   const rest = [
@@ -96,7 +109,7 @@ function route(
   { summary, description, parameters, requestBody, responses }: OperationObject,
   requests: readonly string[],
   guide: string | undefined,
-  explained: Explained,
+  { explained, listed }: Earlier,
 ): string[] {
   const asked = parameters.filter(({ name }) => name !== "bucket" && name !== "stream")
     .concat(
@@ -121,7 +134,7 @@ function route(
     );
     return own.length === 0 ? [] : `- **${status}** ${codeList(own)}`;
   });
-  const results = [...outcomes(responses), ...errors].map((text) => {
+  const results = [...outcomes(responses, here, listed), ...errors].map((text) => {
     const place = placeOf(text);
     if (place === here || text.length <= REPEATED_LENGTH_MAX) return text;
     return `${text.split(" ", 2).join(" ")} As for [\`${place.request}\`](#${place.anchor}).`;
@@ -148,20 +161,19 @@ function route(
 }
 
 /** The responses that aren't errors. */
-function outcomes(responses: OperationObject["responses"]): string[] {
-  let first: { readonly status: string; readonly names: readonly string[] } | undefined;
+function outcomes(
+  responses: OperationObject["responses"],
+  here: Place,
+  listed: HeaderList[],
+): string[] {
   return Object.entries(responses).flatMap(([status, response]) => {
     const [meaning = ""] = response.description.split("\n\n");
     // The description of `If-None-Match` explains 304.
     if (meaning.startsWith("Error: ") || status === "304") return [];
     const names = Object.keys(response.headers ?? {});
-    let headers = codeList(names);
-    if (first?.names.every((name) => names.includes(name))) {
-      const more = names.filter((name) => !first?.names.includes(name));
-      headers = `as for ${first.status}${more.length === 0 ? "" : `, and ${codeList(more)}`}`;
-    }
-    if (names.length >= REPEATS_MIN) first ??= { status, names };
-    const said = headers && ` Headers: ${headers}.`;
+    const said = names.length === 0
+      ? ""
+      : ` Headers: ${headersOf({ place: here, status, names }, listed)}.`;
     const { "application/json": json, ...rest } = response.content ?? {};
     const isJson = json !== undefined && Object.keys(rest).length === 0;
     const shape = isJson ? shapeOf(json.schema) : undefined;
@@ -171,6 +183,22 @@ function outcomes(responses: OperationObject["responses"]): string[] {
       ...indented(isJson ? fields(json.schema) : bodies(response.content)),
     ].join("\n");
   });
+}
+
+/** Lists headers, or refers to the longest earlier list that they include. */
+function headersOf(list: HeaderList, listed: HeaderList[]): string {
+  const [base] = listed.filter(({ place, names }) =>
+    names.length >= (place === list.place ? REPEATS_MIN : LINKED_HEADERS_MIN) &&
+    names.every((name) => list.names.includes(name))
+  ).sort((one, other) => other.names.length - one.names.length);
+  if (base === undefined) {
+    listed.push(list);
+    return codeList(list.names);
+  }
+  const { place, status, names } = base;
+  const route = place === list.place ? "" : ` of [\`${place.request}\`](#${place.anchor})`;
+  const more = list.names.filter((name) => !names.includes(name));
+  return `as for ${status}${route}${more.length === 0 ? "" : `, and ${codeList(more)}`}`;
 }
 
 function codeList(names: readonly string[]): string {
