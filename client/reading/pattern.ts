@@ -61,9 +61,7 @@ export interface FollowOptions<S = unknown>
   readonly onSnapshot?: ((state: S, stream: string) => unknown) | undefined;
 }
 
-/**
- * A message of a stream that a pattern matches.
- */
+/** A message of a stream that a pattern matches. */
 export interface FollowedMessage<T = unknown> {
   /** The name of the stream, such as `chats/1`. */
   readonly stream: string;
@@ -98,9 +96,7 @@ export interface FollowedBatch<T = unknown, S = unknown>
   readonly skipped: boolean;
 }
 
-/**
- * The messages of all streams that a pattern matches. Use it with `for await`.
- */
+/** The messages of all streams that a pattern matches. Use it with `for await`. */
 export interface PatternReader<T = unknown, S = unknown> {
   /**
    * Returns one message at a time, in the order of its stream.

@@ -2,7 +2,7 @@ import { ADMIN_API, CLIENT_API } from "../../http/openapi/apis.ts";
 import { GENERATED } from "./generated_mark.ts";
 import { reference } from "./reference.ts";
 
-const CONVENTIONS = "Each parameter is described once, and later routes link there. A response " +
+const CONVENTIONS = "Each parameter is only described for its first route. A response " +
   "with fields, or with a type in parentheses, is JSON. Each route lists its " +
   "[errors](errors.md), except the [general ones](errors.md#errors-of-any-request).";
 
