@@ -71,8 +71,19 @@ async function markdownOf(path) {
     return head + names.map((name) => `- [\`${name}\`](${name})\n`).join("");
   }
   const text = await readFile(join(ROOT, path), "utf8");
+  if (path === "README.md") return withPictureFirst(text);
   if (path.endsWith(".md")) return text;
   return `${head}\`\`\`${HIGHLIGHTED.exec(path)?.[1] ?? "text"}\n${text}\`\`\`\n`;
+}
+
+/**
+ * Moves the picture below the first paragraph. In a checkout, the commands have that place.
+ *
+ * @param {string} text
+ */
+function withPictureFirst(text) {
+  const parts = text.split("\n\n"), at = parts.findIndex((part) => part.startsWith("!["));
+  return parts.toSpliced(at, 1).toSpliced(2, 0, parts[at] ?? "").join("\n\n");
 }
 
 /** @param {string} path */
