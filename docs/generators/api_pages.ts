@@ -36,7 +36,7 @@ export function clientPage(): string {
     new URL("../../client/", import.meta.url),
     "TypeScript client reference",
     "This page lists the public API of `@ursula/client`. To get started, " +
-      "[install the client](../../README.md#install) and read the [guide](../client.md). " +
+      "[install the client](../install.md) and read the [guide](../client.md). " +
       `Most methods accept [\`${UBIQUITOUS}\`](#${
         anchorOf(UBIQUITOUS)
       }), with a \`signal\` that aborts them. ` +
@@ -50,7 +50,7 @@ export function adaptersPage(): string {
     new URL("../../adapters/", import.meta.url),
     "Adapters reference",
     "This page lists every entry point of `@ursula/adapters`. " +
-      "[Install it](../../README.md#install) with the client and the library that your adapter " +
+      "[Install it](../install.md) with the client and the library that your adapter " +
       "is for. Types such as `Ursula` and `Stream` are in the [client reference](client.md). " +
       "In chats, `M` is your subtype of `UIMessage`, by default `UIMessage` itself.",
   );

@@ -17,7 +17,7 @@ export interface Outcome {
   readonly stderr: string;
 }
 
-/** A folder in which the README's installation has run. */
+/** A folder in which the installation in `docs/install.md` has run. */
 export interface Installation {
   readonly folder: string;
   /** Its `PATH`, and other variables. */
@@ -93,7 +93,7 @@ export class ExampleShell implements AsyncDisposable {
     return { code, stdout: stdout ?? "", stderr: stderr ?? "" };
   }
 
-  /** Saves a TypeScript program and runs it, as the README says. */
+  /** Saves a TypeScript program and runs it, as `docs/install.md` says. */
   async runProgram(program: string, msMax: number): Promise<Outcome> {
     const save = `cat >example.ts <<'END'\n${program}END\n`;
     return await this.run(`${save}node example.ts`, msMax);

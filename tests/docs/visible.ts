@@ -5,7 +5,7 @@
  * @module
  */
 
-/** What the installation in the README provides. */
+/** What the installation in `docs/install.md` provides. */
 export const INSTALLED = ["@ursula/adapters", "@ursula/client", "@ursula/server"];
 
 const FENCE = /^( *)```(\w*)([^\n]*)\n([^]*?)^\1```$/gm;

@@ -1,5 +1,5 @@
 /**
- * Installs Ursula outside of the checkout in the other ways in the README, and uses it there.
+ * Installs Ursula outside of the checkout in the other ways in `docs/install.md`, and uses it there.
  * `packages_test.ts` has the main way, and only the long run tries these.
  *
  * The installation needs the npm registry. Afterwards, everything must work without a network.

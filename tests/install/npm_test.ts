@@ -31,8 +31,8 @@ for (const major of variants([12, 11, 10])) {
     const clone = `${folder}/clone`, env = { ...await withNpm(major), REPO: clone };
     const shell = (script: string) => run(folder, ["bash", "-ec", script], env);
     await run(folder, ["git", "clone", "--quiet", ROOT, clone]);
-    const [installation, starter] = await documentedCommands("README.md", "Install", clone);
-    const [fromGit] = await documentedCommands("docs/deploy.md", "Other ways to install", clone);
+    const [installation, starter] = await documentedCommands("docs/install.md", "npm", clone);
+    const [fromGit] = await documentedCommands("docs/install.md", "From git", clone);
 
     await test.step("npm start runs the server", async () => {
       assert.match(await shell("cd clone; npm start -- --version"), /^ursula \d/m);
