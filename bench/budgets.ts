@@ -153,7 +153,7 @@ export const BUDGETS = withNames({
   laterBurst: atMost("seconds until 100,000 that are due together have appeared", 10, 3),
   laterOthers: atMost("p99 ms of other appends while 100,000 messages are due", 100, 30),
   liveSaturated: atMost("p99 ms to the readers of a nearly saturated node", 400, 100),
-  liveSaturatedCpu: atMost("two readers a stream, CPU per delivery : official Rust", 1.3, 1),
+  liveSaturatedCpu: atMost("CPU per append with two deliveries : official Rust", 1.3, 1),
   overloadP99: atMost("twice the load: p99 ms of what is accepted", 2000, 1000),
   overloadRefusals: atMost("twice the load: p99 ms of what is refused", 1000, 500),
   overloadGoodput: atLeast("twice the load, one node: accepted : capacity", 0.6, 0.8),

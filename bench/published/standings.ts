@@ -32,9 +32,9 @@ const COMPARISONS: readonly Comparison[] = [
   ["Three nodes, just started: p99", RUST, "latency", "cold p99 ms", CLUSTERS],
   ["One node: CPU per append", RUST, "fsync-append", "CPU µs", SINGLE_NODES],
   ["One node: CPU per append", OFFICIAL, "fsync-append", "CPU µs", SINGLE_NODES],
-  ["One node: CPU per batched token", "Redis", "multi-write", "server µs", MULTI_WRITERS],
+  ["One node: CPU per token, without readers", "Redis", "multi-write", "server µs", MULTI_WRITERS],
   [
-    "Two readers a stream: CPU per delivery",
+    "CPU per append with two deliveries",
     OFFICIAL,
     "live-saturated",
     "CPU µs/delivery",

@@ -31,6 +31,7 @@ interface Table {
   readonly columns: Readonly<Record<string, string>>;
 }
 
+const RUNS_HEAD = ["Machine", "Commit", "Seconds a round", "Scenarios"];
 const PERCENTILES = { "Median, ms": "p50 ms", "p99, ms": "p99 ms" };
 
 const TABLES: readonly Table[] = [
@@ -92,7 +93,7 @@ const TABLES: readonly Table[] = [
     scenario: "live-saturated",
     corner: "With live readers",
     rows: SATURATED,
-    columns: { ...PERCENTILES, "CPU per delivery, µs": "CPU µs/delivery" },
+    columns: { ...PERCENTILES, "CPU per delivery and half an append, µs": "CPU µs/delivery" },
   },
   {
     heading: "Many cores",
@@ -194,7 +195,7 @@ export function benchmarksPage(): string {
     page = withTable(page, heading, [corner, ...Object.keys(columns)], cells);
   }
   page = withTable(page, "Summary", STANDINGS_HEAD, standings());
-  return withTable(page, "Method", ["Machine", "Date", "Seconds a round", "Scenarios"], runs());
+  return withTable(page, "Method", RUNS_HEAD, runs());
 }
 
 /** The text of the project's README with the current headline figures. */
@@ -221,7 +222,7 @@ export function readmePage(): string {
 function runs(): string[][] {
   const alike = Map.groupBy(
     Object.entries(readResults()),
-    ([, { machine, date, seconds }]) => [machine, date, seconds].join("\n"),
+    ([, { machine, commit, seconds }]) => [machine, `\`${commit}\``, seconds].join("\n"),
   );
   return Array.from(alike, ([how, results]) => [
     ...how.split("\n"),
