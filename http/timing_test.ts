@@ -65,6 +65,18 @@ test("a stream expires right after its TTL, and HEAD doesn't extend it", async (
   assert.equal((await node.ask("HEAD", PATH)).status, 404);
 });
 
+test("nothing extends Stream-Expires-At", async (node) => {
+  const expires = new Date(node.clock.wallMs() + 5_000).toISOString();
+  await node.ask("PUT", PATH, "x", { ...TEXT, "stream-expires-at": expires });
+  for (let ms = 0; ms < 4_900; ms += 700) {
+    await node.clock.run(700);
+    assert.equal((await node.ask("GET", PATH)).status, 200);
+    assert.equal((await node.ask("POST", PATH, "y")).status, 204);
+  }
+  await node.clock.run(200);
+  assert.equal((await node.ask("GET", PATH)).status, 404);
+});
+
 test("live reads end within a second after their stream has expired", async (node) => {
   const expires = new Date(node.clock.wallMs() + 5_000).toISOString();
   await node.ask("PUT", PATH, "x", { ...TEXT, "stream-expires-at": expires });

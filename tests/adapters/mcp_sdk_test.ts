@@ -3,6 +3,7 @@
 import assert from "node:assert/strict";
 import { createEventStore } from "../../adapters/mcp.ts";
 import { Ursula } from "../../client/mod.ts";
+import { simulatedTest } from "../client/simulated.ts";
 import { pause } from "../http/expect.ts";
 import { nodeFixture } from "../http/node.ts";
 import { load, type Untyped } from "./libraries.ts";
@@ -110,18 +111,21 @@ Deno.test("an event that is stored during a replay is either in it, or stored af
   assert.deepEqual(order, ["replayed", "stored"]);
 });
 
-Deno.test("a replay at another process is never empty, or clients would forget where they were", async () => {
-  const ursula = new Ursula(node().url), sent: string[] = [];
-  const home = createEventStore(ursula, "slow"), ended = Promise.withResolvers<void>();
-  const first = await home.storeEvent("request", { jsonrpc: "2.0" });
-  await createEventStore(ursula, "slow", { ttlSeconds: 2 }).replayEventsAfter(first, {
-    send(id, message) {
-      if ("result" in message) ended.resolve();
-      return Promise.resolve(void sent.push(id));
-    },
-  });
-  const response = { jsonrpc: "2.0" as const, id: 1, result: {} };
-  const last = await home.storeEvent("request", response);
-  await ended.promise;
-  assert.deepEqual(sent, [first, last]);
-});
+simulatedTest(
+  "a replay at another process is never empty, or clients would forget where they were",
+  async ({ ursula }) => {
+    const sent: string[] = [];
+    const home = createEventStore(ursula, "slow"), ended = Promise.withResolvers<void>();
+    const first = await home.storeEvent("request", { jsonrpc: "2.0" });
+    await createEventStore(ursula, "slow", { ttlSeconds: 2 }).replayEventsAfter(first, {
+      send(id, message) {
+        if ("result" in message) ended.resolve();
+        return Promise.resolve(void sent.push(id));
+      },
+    });
+    const response = { jsonrpc: "2.0" as const, id: 1, result: {} };
+    const last = await home.storeEvent("request", response);
+    await ended.promise;
+    assert.deepEqual(sent, [first, last]);
+  },
+);

@@ -1,13 +1,7 @@
 /** Workers whose answers are stored exactly once. */
 
 import assert from "node:assert/strict";
-import {
-  type Events,
-  type Subscription,
-  Ursula,
-  UrsulaError,
-  type Wake,
-} from "../../client/mod.ts";
+import { type Events, type Subscription, Ursula, type Wake } from "../../client/mod.ts";
 import { eventually } from "../http/expect.ts";
 import { startForModule } from "./server.ts";
 
@@ -18,10 +12,10 @@ const ursula = new Ursula(server.url);
 let count = 0;
 
 /** Creates a subscription of the streams below a new bucket, and one of them. */
-async function given(leaseMs = 30_000) {
+async function given() {
   const name = `answers-${count++}`;
   const subscription = ursula.subscription(name);
-  await subscription.create({ pattern: `${name}/in/*`, wakeStream: `wakes/${name}`, leaseMs });
+  await subscription.create({ pattern: `${name}/in/*`, wakeStream: `wakes/${name}` });
   const input = ursula.stream<string>(`${name}/in/1`);
   await input.create();
   return { subscription, input, output: `${name}/out` };
@@ -57,36 +51,6 @@ Deno.test("work() stores what the handler returns", async () => {
   }
   await work;
   assert.deepEqual(await all(output), ["a!", "b!", "end!"]);
-});
-
-Deno.test("a worker that dies after its answer leaves no second one", async () => {
-  // Only the lease of the dead worker may end, also on a busy machine.
-  const { subscription, input, output } = await given(4_000);
-  await input.append("a");
-  const dead = await claim(subscription);
-  const [pending] = dead.streams;
-  // Its acknowledgement never comes.
-  const dying = new Ursula(server.url, {
-    fetch: (url, init) => {
-      if (`${url}`.endsWith("/ack")) return Promise.reject(new TypeError("died"));
-      return fetch(url, init);
-    },
-    retryMs: 0,
-  });
-  await dead.ack([], true);
-  const wake = await dying.subscription(subscriptionId(output)).claim();
-  await assert.rejects(async () => await wake?.process(echo, { output }), UrsulaError);
-  assert.deepEqual(await all(output), ["a!"]);
-  await input.append("b");
-  const calls: string[] = [];
-  const next = await claim(subscription);
-  assert.deepEqual(next.streams[0]?.from, pending?.from);
-  await next.process<string>(({ messages }) => {
-    calls.push(...messages);
-    return echo({ messages });
-  }, { output });
-  assert.deepEqual(calls, ["b"]);
-  assert.deepEqual(await all(output), ["a!", "b!"]);
 });
 
 Deno.test("a worker that lost its lease can't store an answer", async () => {

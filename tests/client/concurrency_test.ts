@@ -247,21 +247,3 @@ Deno.test("whatever a handler throws, its event is given up, and the others go o
   await work;
   assert.equal(reported, kinds.length);
 });
-
-Deno.test("work() goes on if a handler fails after the end of its lease", async () => {
-  const { subscription, stream } = await given("overdue", { leaseMs: 1_000 });
-  const stop = new AbortController();
-  const errors: string[] = [];
-  let calls = 0;
-  const work = subscription.work<string>(() => {
-    if (++calls > 1) return stop.abort();
-    // Nothing else can run meanwhile, such as the timer that extends the lease.
-    Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 2_500);
-    throw new Error("too late");
-  }, { signal: stop.signal, onError: (error) => errors.push(`${error}`) });
-  await stream("a", "1");
-  await work;
-  // With such a short lease, a busy machine can also cause the warning about slow answers.
-  const failures = errors.filter((error) => !error.includes("a third of the lease"));
-  assert.deepEqual([calls, failures], [2, ["Error: too late"]]);
-});

@@ -2,13 +2,11 @@
 
 import assert from "node:assert/strict";
 import { type SubscribeOptions, Ursula } from "../../client/mod.ts";
-import { start } from "../http/client.ts";
-import { eventually } from "../http/expect.ts";
+import { eventually } from "../eventually.ts";
+import { variants } from "../long.ts";
+import { NODE_URL, simulatedTest } from "./simulated.ts";
 
-const server = await start();
-Deno.test.afterAll(async () => await server[Symbol.asyncDispose]());
-const ursula = new Ursula(server.url);
-
+const SEEDS = Array.from({ length: 20 }, (_, at) => at + 1);
 const INPUTS = 5;
 const EVENTS = 12;
 const LIVES = 4;
@@ -22,7 +20,7 @@ interface Answer {
 function mortal(requestsMax: number): { client: Ursula; death: Promise<void> } {
   const { promise: death, resolve } = Promise.withResolvers<void>();
   let requests = 0;
-  const client = new Ursula(server.url, {
+  const client = new Ursula(NODE_URL, {
     retryMs: 1_000,
     async fetch(input, init) {
       if (++requests > requestsMax) {
@@ -42,7 +40,7 @@ function mortal(requestsMax: number): { client: Ursula; death: Promise<void> } {
   return { client, death };
 }
 
-async function survive(name: string, options: SubscribeOptions): Promise<void> {
+async function survive(ursula: Ursula, name: string, options: SubscribeOptions): Promise<void> {
   const subscription = ursula.subscription(name);
   const wakes = { pattern: `${name}/*`, wakeStream: `wakes/${name}`, leaseMs: 1_000 };
   await subscription.create({ ...wakes, ...options });
@@ -94,9 +92,12 @@ async function survive(name: string, options: SubscribeOptions): Promise<void> {
   }
 }
 
-// Dead workers never end what they have begun.
-const unended = { sanitizeOps: false, sanitizeResources: false };
-
-Deno.test("each event has one answer, in order, however often a worker dies", unended, async () => {
-  await Promise.all([survive("one-lease", {}), survive("many-leases", { concurrency: 10 })]);
-});
+for (const seed of variants(SEEDS)) {
+  const name = `each event has one answer, in order, however often a worker dies, seed ${seed}`;
+  simulatedTest(name, async ({ ursula }) => {
+    await Promise.all([
+      survive(ursula, "one-lease", {}),
+      survive(ursula, "many-leases", { concurrency: 10 }),
+    ]);
+  }, seed);
+}

@@ -71,8 +71,8 @@ async function* count(from = 1, to = 5) {
 }
 
 Deno.test("an answer begins again if its worker is killed in the middle", async () => {
-  // Only the lease of the killed worker may end, also on a busy machine.
-  const subscription = await ask("killed", 4_000);
+  // Only the lease of the killed worker may end. A heartbeat can be four seconds late.
+  const subscription = await ask("killed", 6_000);
   const answer = ursula.stream<string>("shown/killed");
   await answer.create({ ttlSeconds: 3_600 });
   const readers = Promise.all([shown(answer.name), followed("shown/*")]);

@@ -2,8 +2,6 @@
 
 import assert from "node:assert/strict";
 import { Ursula } from "../../client/mod.ts";
-import { Link } from "../cluster/link.ts";
-import { eventually } from "../http/expect.ts";
 import { longTest } from "../long.ts";
 import { sharedServer } from "./server.ts";
 
@@ -54,40 +52,6 @@ Deno.test("work() gives each event to one worker", async () => {
   await Promise.all(workers);
   assert.equal(await packer.claim(), undefined);
   await packer.delete();
-});
-
-Deno.test("work() continues after an outage, even if the handler has failed because of it", async () => {
-  await using link = Link.open(() => server.address);
-  const { hostname, port } = link.address;
-  const unstable = new Ursula(`http://${hostname}:${port}`, { retryMs: 100 });
-  const subscription = ursula.subscription("outage");
-  await subscription.create({ pattern: "outage/*", wakeStream: "wakes/outage", leaseMs: 1_000 });
-  const stream = ursula.stream<number>("outage/1");
-  await stream.create();
-  await stream.append(1);
-  const seen: number[] = [];
-  const stop = new AbortController();
-  const work = unstable.subscription("outage").work<number>(async ({ messages }) => {
-    seen.push(...messages);
-    if (messages.includes(2)) stop.abort();
-    if (seen.length > 1) return;
-    link.break();
-    await unstable.stream("outage/output").info().finally(() => {
-      setTimeout(() => link.heal(), 1_500);
-    });
-  }, { signal: stop.signal });
-  await eventually(
-    () => Promise.resolve(seen.length > 1),
-    "it gets the same event again",
-    30_000,
-  );
-  link.break();
-  await new Promise((resolve) => setTimeout(resolve, 1_000));
-  link.heal();
-  await stream.append(2);
-  await work;
-  // The outage may also have affected the second acknowledgement.
-  assert.deepEqual([...new Set(seen.slice(1))], [1, 2]);
 });
 
 // `timing_test.ts` checks this on simulated time.

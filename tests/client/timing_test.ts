@@ -1,42 +1,17 @@
 /** Short leases and hanging responses, on simulated time, where no busy machine needs room. */
 
 import assert from "node:assert/strict";
-import { Ursula } from "../../client/mod.ts";
+import { type SubscribeOptions, Ursula, UrsulaError } from "../../client/mod.ts";
 import { pause } from "../../io/mod.ts";
-import { givenPlane } from "../fixtures/plane.ts";
-import type { SimClock } from "../sim/clock.ts";
-import { simulateGlobals } from "../sim/globals.ts";
-import { SimRandom } from "../sim/random.ts";
+import { NODE_URL, simulatedTest as test } from "./simulated.ts";
 
 const LEASE_MS = 1_000;
 
-/** A client of a node, and the network between them. */
-interface Given {
-  readonly ursula: Ursula;
-  readonly clock: SimClock;
-  /** Changes each response. */
-  change: (response: Response, url: string) => Response | Promise<Response>;
-}
-
-function test(name: string, run: (given: Given) => Promise<void>): void {
-  Deno.test(name, async () => {
-    const node = await givenPlane();
-    const { clock } = node;
-    const fetch: typeof globalThis.fetch = async (url, init) => {
-      await pause(clock, 1);
-      return given.change(await node.plane.fetch(new Request(url, init)), `${url}`);
-    };
-    using _globals = simulateGlobals({ clock, random: new SimRandom(1), fetch });
-    const given: Given = { ursula: new Ursula("http://node"), clock, change: (same) => same };
-    await clock.until(run(given));
-    await node.close();
-  });
-}
-
 /** Creates a subscription with a short lease, and its stream with the event 1. */
-async function subscribe(ursula: Ursula) {
+async function subscribe(ursula: Ursula, more: SubscribeOptions = {}) {
   const subscription = ursula.subscription("slow");
-  await subscription.create({ streams: ["slow/1"], wakeStream: "wakes/slow", leaseMs: LEASE_MS });
+  const settings = { streams: ["slow/1"], wakeStream: "wakes/slow", leaseMs: LEASE_MS };
+  await subscription.create({ ...settings, ...more });
   const stream = ursula.stream<number>("slow/1");
   await stream.create();
   await stream.append(1);
@@ -82,6 +57,77 @@ test("the events of a dead worker are free as soon as its lease has ended", asyn
   assert.equal(await subscription.claim(), undefined);
   await pause(given.clock, 600);
   assert.deepEqual((await subscription.claim())?.streams[0]?.from, dead.streams[0]?.from);
+});
+
+test("a worker that dies after its answer leaves no second one", async ({ ursula, clock }) => {
+  const { subscription, stream } = await subscribe(ursula);
+  const output = ursula.stream<number>("slow/out");
+  const answers = () => Array.fromAsync(output.open({ live: false }));
+  const calls: number[] = [];
+  const answer = ({ messages }: { messages: readonly number[] }) => {
+    calls.push(...messages);
+    return messages.map((number) => -number);
+  };
+  // Its acknowledgement never comes.
+  const dying = new Ursula(NODE_URL, {
+    fetch: (url, init) =>
+      `${url}`.endsWith("/ack") ? Promise.reject(new TypeError("died")) : fetch(url, init),
+    retryMs: 0,
+  });
+  const dead = await dying.subscription("slow").claim() ?? assert.fail("no events");
+  await assert.rejects(dead.process(answer, { output: output.name }), UrsulaError);
+  assert.deepEqual(await answers(), [-1]);
+  await stream.append(2);
+  await pause(clock, 3 * LEASE_MS);
+  const next = await subscription.claim() ?? assert.fail("the lease hasn't ended");
+  assert.equal(next.streams[0]?.from, dead.streams[0]?.from);
+  await next.process(answer, { output: output.name });
+  assert.deepEqual([calls, await answers()], [[1, 2], [-1, -2]]);
+});
+
+test("work() goes on if a handler fails after the end of its lease", async ({ ursula, clock }) => {
+  await subscribe(ursula, { concurrency: 10 });
+  const stop = new AbortController();
+  const errors: string[] = [];
+  let calls = 0, isBlocked = false;
+  const blocked = new Ursula(NODE_URL, {
+    // A blocked process extends no lease.
+    fetch: (url, init) => isBlocked ? new Promise(() => {}) : fetch(url, init),
+  });
+  await blocked.subscription("slow").work(async () => {
+    if (++calls > 1) return stop.abort();
+    isBlocked = true;
+    await pause(clock, 2.5 * LEASE_MS);
+    isBlocked = false;
+    throw new Error("too late");
+  }, { signal: stop.signal, onError: (error) => errors.push(`${error}`) });
+  assert.match(errors.shift() ?? "", /a third of the lease/);
+  assert.deepEqual([calls, errors], [2, ["Error: too late"]]);
+});
+
+test("work() continues after an outage, even if the handler has failed because of it", async (given) => {
+  const { stream } = await subscribe(given.ursula);
+  let healsMs = 0;
+  const unstable = new Ursula(NODE_URL, {
+    fetch: (url, init) =>
+      Date.now() < healsMs ? Promise.reject(new TypeError("down")) : fetch(url, init),
+    retryMs: 100,
+  });
+  const seen: number[] = [];
+  const stop = new AbortController(), again = Promise.withResolvers<void>();
+  const work = unstable.subscription("slow").work<number>(async ({ messages }) => {
+    if (messages.includes(2)) stop.abort();
+    if (seen.push(...messages) > 1) return again.resolve();
+    healsMs = Date.now() + 1_600;
+    await unstable.stream("slow/output").info();
+  }, { signal: stop.signal, onError() {} });
+  await again.promise;
+  healsMs = Date.now() + 1_000;
+  await pause(given.clock, 1_000);
+  await stream.append(2);
+  await work;
+  // The outage may also have affected the second acknowledgement.
+  assert.deepEqual([...new Set(seen.slice(1))], [1, 2]);
 });
 
 test("a reader continues at the right place if a response hangs in the middle", async (given) => {

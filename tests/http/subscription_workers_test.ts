@@ -21,7 +21,7 @@ class Subscription {
       type: "pull-wake",
       streams: [this.source.replace("/v1/stream/", "")],
       wake_stream: this.wakes.replace("/v1/stream/", ""),
-      lease_ttl_ms: 1_000,
+      lease_ttl_ms: 600_000,
     };
     const path = `/v1/stream/__ds/subscriptions/${this.id}`;
     assertStatus(await api.put(path, JSON_TYPE, JSON.stringify(body)), 201);

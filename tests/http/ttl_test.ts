@@ -24,17 +24,13 @@ Deno.test("a stream expires after its TTL, and HEAD doesn't extend it", async ()
   assertError(await api.delete(path), "stream_not_found");
 });
 
-Deno.test("nothing extends Stream-Expires-At", async () => {
+Deno.test("HEAD returns Stream-Expires-At", async () => {
   const later = new Date(Date.now() + 3_600_000).toISOString();
   const lasting = await api.create("text/plain", "x", { "stream-expires-at": later });
   assert.equal(
     new Date((await api.head(lasting)).headers.get("stream-expires-at") ?? "").getTime(),
     new Date(later).getTime(),
   );
-  const at = new Date(Date.now() + 1_500).toISOString();
-  const path = await api.create("text/plain", "x", { "stream-expires-at": at });
-  await eventually(async () => (await api.get(path)).status === 404, "expired", EXPIRY_MS_MAX);
-  assert.ok(Date.now() >= new Date(at).getTime() - 50);
 });
 
 // `http/timing_test.ts` checks this on simulated time.
