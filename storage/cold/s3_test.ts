@@ -6,10 +6,12 @@ import { once } from "node:events";
 import { type AddressInfo, createServer, type Socket } from "node:net";
 import { setTimeout as sleep } from "node:timers/promises";
 import { SystemClock } from "../../io/clock.ts";
+import { type Clock, pause } from "../../io/mod.ts";
 import { systemRandom } from "../../io/random.ts";
 import { hasRealS3, realS3, type S3Server, startS3 } from "../../tests/cold/s3_servers.ts";
 import { refusal, startStrictS3, type StrictS3 } from "../../tests/cold/strict_s3.ts";
 import { certify, makeAuthority } from "../../tests/fixtures/certificates.ts";
+import { SimClock } from "../../tests/sim/clock.ts";
 import type { ColdErrorKind } from "./store.ts";
 import { openS3ColdStore, type S3ColdStoreOptions } from "./s3.ts";
 import { PART_BYTES } from "./s3_store.ts";
@@ -21,13 +23,13 @@ const KEY = "f/3/a.object";
 type Answer = (request: Request, body: Uint8Array) => Response | Promise<Response> | undefined;
 
 async function withStore(
-  options: Omit<S3ColdStoreOptions, "clock" | "random">,
+  options: Omit<S3ColdStoreOptions, "clock" | "random"> & { readonly clock?: Clock },
   work: (store: ColdStore) => Promise<void>,
 ): Promise<void> {
   const clock = new SystemClock();
   // Repeated requests are tested in `s3_requests_test.ts`.
   const io = { clock, random: systemRandom };
-  const store = await openS3ColdStore({ repeatMsMax: 0, ...options, ...io });
+  const store = await openS3ColdStore({ repeatMsMax: 0, ...io, ...options });
   try {
     await work(store);
   } finally {
@@ -282,62 +284,82 @@ Deno.test("S3 store sends a large body to a server that never responds with 100 
   listener.close();
 });
 
-Deno.test("S3 store doesn't time out a download that makes progress, unless it trickles", async () => {
-  const PIECES = 30;
-  let sleeping: Promise<unknown> | undefined;
-  const slowly = (pieceBytes: number) => () => {
-    const pieces = async function* () {
-      for (let count = 0; count < PIECES; count++) {
-        await (sleeping = sleep(100));
-        yield new Uint8Array(pieceBytes);
-      }
-    };
-    const headers = { "content-range": `bytes 0-${PIECES * pieceBytes - 1}/*` };
-    return new Response(ReadableStream.from(pieces()), { status: 206, headers });
-  };
-  await withAnswers(slowly(32 << 10), async (store) => {
-    assert.equal((await store.get(KEY, 0, PIECES << 15)).length, PIECES << 15);
-  }, { requestMsMax: 1_500 });
-  await withAnswers(slowly(1), async (store) => {
-    await failsWith("unavailable", store.get(KEY, 0, PIECES), KEY);
-  }, { requestMsMax: 1_500 });
-  // The server was making the next piece when its response was cancelled.
-  await sleeping;
-});
-
-Deno.test("S3 store doesn't time out an upload that makes progress, but one that hangs", async () => {
-  const size = 9 << 20, sockets: Socket[] = [];
-  let isHung = false;
-  // This takes 4.5 s for the body. Socket buffers hide less than half of that.
-  const server = createServer((socket) => {
-    let bytes = 0;
-    sockets.push(socket.on("error", () => {}));
-    if (isHung) return;
-    socket.on("data", ({ length }) => {
-      bytes += length;
-      if (bytes > size) return void socket.end("HTTP/1.1 200 OK\r\netag: e\r\n\r\n");
-      socket.pause();
-      setTimeout(() => socket.resume(), length / 2_048);
-    });
+/** Adds a test whose clock advances by `stepMs` every few turns, so that a stall takes no time. */
+function steadyTest(name: string, stepMs: number, work: (clock: Clock) => Promise<void>): void {
+  Deno.test(name, async () => {
+    const clock = new SimClock();
+    let isOver = false;
+    const ticking = (async () => {
+      while (!isOver) await sleep(4).then(() => clock.run(stepMs));
+    })();
+    await work(clock).finally(() => (isOver = true, ticking));
   });
-  await once(server.listen(0, "127.0.0.1"), "listening");
-  const endpoint = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
-  const keys = { accessKeyId: "a", secretAccessKey: "b" };
-  const options = { bucket: "objects", endpoint, ...keys, requestMsMax: 4_000 };
-  const put = (store: ColdStore) => store.put(KEY, size, [new Uint8Array(size)]);
-  try {
-    await withStore(options, put);
-    isHung = true;
-    await withStore(options, async (store) => {
-      assert.match((await failsWith("unavailable", put(store), KEY)).message, /within 4000 ms/);
+}
+
+steadyTest(
+  "S3 store doesn't time out a download that makes progress, unless it trickles",
+  20,
+  async (clock) => {
+    const PIECES = 30;
+    let sleeping: Promise<unknown> | undefined;
+    const slowly = (pieceBytes: number) => () => {
+      const pieces = async function* () {
+        for (let count = 0; count < PIECES; count++) {
+          await (sleeping = pause(clock, 100));
+          yield new Uint8Array(pieceBytes);
+        }
+      };
+      const headers = { "content-range": `bytes 0-${PIECES * pieceBytes - 1}/*` };
+      return new Response(ReadableStream.from(pieces()), { status: 206, headers });
+    };
+    await withAnswers(slowly(32 << 10), async (store) => {
+      assert.equal((await store.get(KEY, 0, PIECES << 15)).length, PIECES << 15);
+    }, { requestMsMax: 1_500, clock });
+    await withAnswers(slowly(1), async (store) => {
+      await failsWith("unavailable", store.get(KEY, 0, PIECES), KEY);
+    }, { requestMsMax: 1_500, clock });
+    // The server was making the next piece when its response was cancelled.
+    await sleeping;
+  },
+);
+
+steadyTest(
+  "S3 store doesn't time out an upload that makes progress, but one that hangs",
+  8,
+  async (clock) => {
+    const size = 9 << 20, sockets: Socket[] = [];
+    let isHung = false;
+    // This takes 4.5 s for the body. Socket buffers hide less than half of that.
+    const server = createServer((socket) => {
+      let bytes = 0;
+      sockets.push(socket.on("error", () => {}));
+      if (isHung) return;
+      socket.on("data", ({ length }) => {
+        bytes += length;
+        if (bytes > size) return void socket.end("HTTP/1.1 200 OK\r\netag: e\r\n\r\n");
+        socket.pause();
+        clock.setTimer(length / 2_048, () => socket.resume());
+      });
     });
-    assert.equal(sockets.length, 2);
-  } finally {
-    // Deno doesn't cancel a blocked write, so let the client's last one end.
-    for (const socket of sockets) socket.resume();
-    await once(server.close(), "close");
-  }
-});
+    await once(server.listen(0, "127.0.0.1"), "listening");
+    const endpoint = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+    const keys = { accessKeyId: "a", secretAccessKey: "b" };
+    const options = { bucket: "objects", endpoint, ...keys, requestMsMax: 4_000, clock };
+    const put = (store: ColdStore) => store.put(KEY, size, [new Uint8Array(size)]);
+    try {
+      await withStore(options, put);
+      isHung = true;
+      await withStore(options, async (store) => {
+        assert.match((await failsWith("unavailable", put(store), KEY)).message, /within 4000 ms/);
+      });
+      assert.equal(sockets.length, 2);
+    } finally {
+      // Deno doesn't cancel a blocked write, so let the client's last one end.
+      for (const socket of sockets) socket.resume();
+      await once(server.close(), "close");
+    }
+  },
+);
 
 Deno.test("the error for an untrusted certificate says what to do", async () => {
   const { certificate: cert, key } = await certify(await makeAuthority());
