@@ -1,6 +1,7 @@
 """A reader waits with a timeout, and goes on."""
 
 import asyncio
+import select
 import socket
 import time
 from contextlib import suppress
@@ -73,13 +74,19 @@ def test_short_waits_do_not_hide_an_outage() -> None:
 
 def test_an_abandoned_reader_closes_its_connection() -> None:
     with socket.create_server(("127.0.0.1", 0)) as silent:
-        with pytest.raises(TimeoutError):
-            next(
-                Ursula(f"http://127.0.0.1:{silent.getsockname()[1]}")
-                .stream("a")
-                .read(timeout=SHORT)
-            )
+        url = f"http://127.0.0.1:{silent.getsockname()[1]}"
+        readers = [Ursula(url).stream("a").read(timeout=SHORT)]
+
+        def has_input(end: socket.socket) -> bool:
+            with pytest.raises(TimeoutError):
+                next(readers[0])
+            return bool(select.select([end], [], [], 0)[0])
+
+        # On a busy machine, connecting and sending can take several waits.
+        assert any(has_input(silent) for _ in range(1000))
         with silent.accept()[0] as connection, connection.makefile("rb") as request:
+            assert any(has_input(connection) for _ in range(1000))
+            readers.clear()
             assert b"user-agent: ursula-python/" in request.read()
         # After a timeout of the socket, it would connect again at once.
         silent.settimeout(0.5)

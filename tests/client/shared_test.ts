@@ -22,15 +22,26 @@ const LATE_MS = 60_000;
 /** A client, and the paths that it has asked for. */
 function client(change: (response: Response, path: string) => Response = (response) => response) {
   const paths: string[] = [];
+  /** The streams whose loops know their incarnation, and have asked for what comes next. */
+  const followed = new Set<string>();
   const ursula = new Ursula("http://node", {
     collect: true,
     fetch: async (input, init) => {
-      const { pathname } = new URL(`${input}`);
+      const { pathname, searchParams } = new URL(`${input}`);
       paths.push(pathname);
+      if (pathname === SHARED) {
+        for (const name of new URLSearchParams(`${init?.body}`).getAll("stream")) {
+          followed.add(name);
+        }
+      } else if (searchParams.has("live") && searchParams.has("incarnation")) {
+        followed.add(pathname.replace("/v1/stream/", ""));
+      }
       return change(await server().fetch(new Request(input, init)), pathname);
     },
   });
-  return { paths, ursula, streams: streamsOf(ursula) };
+  const loopsWait = (count: number) =>
+    eventually(() => followed.size === count, `${count} loops wait for messages`, LATE_MS);
+  return { paths, ursula, loopsWait, streams: streamsOf(ursula) };
 }
 
 /** Creates streams with names that no other test has. */
@@ -58,7 +69,7 @@ async function collect(
 }
 
 Deno.test("many loops share one response, and a slow one holds up no other", async () => {
-  const { streams, paths } = client();
+  const { streams, paths, loopsWait } = client();
   const stop = new AbortController();
   const all = await streams(10);
   const got: unknown[][] = all.map(() => []);
@@ -66,7 +77,7 @@ Deno.test("many loops share one response, and a slow one holds up no other", asy
   const slow = all[9]?.open()[Symbol.asyncIterator]();
   const first = slow?.next();
   await eventually(() => paths.includes(SHARED), "the loops share a response", LATE_MS);
-  await pause(200);
+  await loopsWait(all.length);
   paths.length = 0;
   for (let n = 0; n < 300; n++) await Promise.all(all.map((stream) => stream.append(n)));
   await eventually(() => got.flat().length === 3_000, "the loops have their messages", LATE_MS);
@@ -82,7 +93,7 @@ Deno.test("many loops share one response, and a slow one holds up no other", asy
 });
 
 Deno.test("each loop learns what happens to its stream", async () => {
-  const { streams, ursula } = client();
+  const { streams, ursula, loopsWait } = client();
   const stop = new AbortController();
   const [deleted, closed, ...others] = await streams(6);
   assert.ok(deleted && closed);
@@ -91,7 +102,7 @@ Deno.test("each loop learns what happens to its stream", async () => {
   const ofDeleted = Array.fromAsync(deleted.open());
   const ofClosed = Array.fromAsync(closed.open());
   ofDeleted.catch(() => {});
-  await pause(300);
+  await loopsWait(6);
   await closed.append(1);
   await closed.close();
   assert.deepEqual(await ofClosed, [1]);
@@ -192,6 +203,7 @@ Deno.test(
   async () => {
     await using server = await start({ memory: true, args: ["--core-count", "1"] });
     const all = await streamsOf(new Ursula(server.url))(50);
+    for (const stream of all) await stream.append(0);
     await using page = await openSharedPage();
     await page.evaluate(
       `const { Ursula } = await import(URL.createObjectURL(new Blob([url.code], { type: "text/javascript" })));
@@ -206,10 +218,13 @@ Deno.test(
         code: await bundledClient(),
       },
     );
-    await pause(1_000);
-    const startMs = Date.now();
-    for (const stream of all) await stream.append(1);
     await page.until("got.length === 50");
+    const startMs = Date.now();
+    // The last loop would be the last to get a connection.
+    await all.at(-1)?.append(1);
+    await page.until("got.length === 51");
+    for (const stream of all.slice(0, -1)) await stream.append(1);
+    await page.until("got.length === 100");
     // Without a shared response, most would wait until a long-poll of 20 seconds is over.
     assert.ok(Date.now() - startMs < 15_000);
   },

@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { partsOf } from "../fixtures/multipart.ts";
 import { isLong } from "../long.ts";
 import { type Answer, offset } from "./client.ts";
-import { assertError, assertStatus, pause } from "./expect.ts";
+import { assertError, assertStatus, hasLiveReaders, pause } from "./expect.ts";
 import { EventReader } from "./sse.ts";
 import { TestFile } from "./test_file.ts";
 
@@ -99,7 +99,7 @@ file.test("since= is followed by other parts, live or not, and an offset wins ov
   assert.deepEqual([polled.text, firstOf(polled)], ["[2,3,4]", offset(2)]);
   assert.equal(polled.headers.get("cache-control"), "no-store, no-transform");
   const waiting = api.get(`${path}?since=0s&live=long-poll`);
-  await pause(APART_MS);
+  await hasLiveReaders(api.server, 1);
   await api.append(path, JSON_TYPE, "5");
   assert.equal((await waiting).text, "[5]");
 
