@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import v8 from "node:v8";
 import { runInNewContext } from "node:vm";
+import { eventually } from "../tests/eventually.ts";
 import { SimClock } from "../tests/sim/clock.ts";
 import { heapLimitBytes, MemoryRoom } from "./heap.ts";
 
@@ -16,10 +17,7 @@ Deno.test("MemoryRoom has V8 collect garbage if there is no room", async () => {
   const room = new MemoryRoom(clock, total_heap_size + external_memory + 10 * MiB);
   assert.deepEqual([room.admits(5 * MiB), room.admits(40 * MiB)], [true, false]);
   garbage = [];
-  while (!room.admits(40 * MiB)) {
-    await clock.run(10);
-    await new Promise((resolve) => setTimeout(resolve, 10));
-  }
+  await eventually(() => clock.run(20).then(() => room.admits(40 * MiB)), "the garbage is gone");
   assert.equal(garbage.length, 0);
   assert.ok(new MemoryRoom(clock).admits(Number.MAX_SAFE_INTEGER), "without a limit");
 });

@@ -1,4 +1,5 @@
 import assert from "node:assert/strict";
+import { eventually } from "../../tests/eventually.ts";
 import { messagesIn } from "../encoding/content.ts";
 import { connect } from "../transport/connection.ts";
 import { type SharedReader, sharedReaderOf, type Update } from "./pools.ts";
@@ -32,8 +33,8 @@ function given() {
       for (const name of ["x", "y"]) assert.equal(await follow(name, "0").next, undefined);
     },
     async tell(event: object) {
-      while (events === undefined) await new Promise((resolve) => setTimeout(resolve, 5));
-      events.enqueue(new TextEncoder().encode(`event: data\ndata:${JSON.stringify(event)}\n\n`));
+      const open = await eventually(() => events, "a response is open");
+      open.enqueue(new TextEncoder().encode(`event: data\ndata:${JSON.stringify(event)}\n\n`));
     },
     /** Ends all loops, and with them the response. */
     async leave() {
@@ -98,7 +99,7 @@ Deno.test("a loop that asks for the same offset again doesn't get the messages a
   await next;
   // For example, the request for the times of the first message has failed.
   const again = follower.next("0", "i");
-  while (asked.length < 2) await new Promise((resolve) => setTimeout(resolve, 5));
+  await eventually(() => asked.length >= 2, "it asks again");
   assert.equal(asked[1], "/__ursula/live stream=a&from=0%7Ei");
   await tell(message("a", "2~i", 1));
   assert.equal((await again)?.offset, "2");

@@ -1,4 +1,5 @@
 import assert from "node:assert/strict";
+import { eventually } from "../../tests/eventually.ts";
 import { type Stream, Ursula } from "../mod.ts";
 import { endOfCharacters } from "../encoding/content.ts";
 import { createEncoder } from "./source.ts";
@@ -112,7 +113,7 @@ Deno.test("an aborted append doesn't affect others in the same request", async (
   });
   const [early, late] = [new AbortController(), new AbortController()];
   const first = stream.append(1);
-  while (count < 1) await new Promise((resolve) => setTimeout(resolve));
+  await eventually(() => count >= 1, "the first request is sent");
   const before = stream.append(2, { signal: early.signal });
   const during = stream.append(3, { signal: late.signal });
   const other = stream.append(4);
@@ -120,7 +121,7 @@ Deno.test("an aborted append doesn't affect others in the same request", async (
   await assert.rejects(before, { name: "AbortError" });
   responses[0]?.resolve(stored());
   await first;
-  while (count < 2) await new Promise((resolve) => setTimeout(resolve));
+  await eventually(() => count >= 2, "the second request is sent");
   late.abort();
   await assert.rejects(during, { name: "AbortError" });
   responses[1]?.resolve(stored());
@@ -177,7 +178,7 @@ Deno.test("a source that is faster than the connection has to wait", async () =>
     for (; count < 20; count++) yield await Promise.resolve(chunk);
   }
   const appended = stream.append(chunks());
-  while (bodies.length === 0) await new Promise((resolve) => setTimeout(resolve, 10));
+  await eventually(() => bodies.length > 0, "a request is sent");
   await new Promise((resolve) => setTimeout(resolve, 20));
   assert.ok(count < 10, `${count} MiB were read`);
   answer.resolve();

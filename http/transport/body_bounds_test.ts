@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import type { CommandResult } from "../../group/mod.ts";
+import { eventually } from "../../tests/eventually.ts";
 import { givenPlane, SETTINGS } from "../../tests/fixtures/plane.ts";
 import { givenWriteQueue } from "../../tests/fixtures/write_queue.ts";
 import { SimClock } from "../../tests/sim/clock.ts";
@@ -45,8 +46,7 @@ for (const method of ["POST", "PUT"]) {
   Deno.test(`bodies of ${method} count until the response`, async () => {
     const { bodies, waiting, errors, ask } = given(1_000);
     const held = ask(method, 900);
-    await new Promise((resolve) => setTimeout(resolve, 10));
-    assert.equal(waiting.length, 1, "it was read, and waits for its group");
+    await eventually(() => waiting.length === 1, "it was read, and waits for its group");
     const refused = await ask(method, 200);
     assert.deepEqual([refused.status, refused.headers.get("retry-after")], [503, "1"]);
     assert.match(await refused.text(), /overloaded/);
@@ -55,7 +55,7 @@ for (const method of ["POST", "PUT"]) {
     await (await held).body?.cancel();
     assert.equal(bodies.budget.bytes, 0);
     const failed = ask(method, 200);
-    await new Promise((resolve) => setTimeout(resolve, 10));
+    await eventually(() => waiting.length === 2, "the next one waits");
     waiting[1]?.resolve({ unavailable: "outcome_unknown" });
     await (await failed).body?.cancel();
     assert.equal(bodies.budget.bytes, 0);
@@ -133,8 +133,8 @@ Deno.test("an append that fails halfway only has a retryable status with a produ
   const statuses: string[] = [];
   for (const headers of [{}, producer]) {
     const asked = ask("POST", 1, headers);
-    await new Promise((resolve) => setTimeout(resolve, 10));
-    waiting.at(-1)?.reject(new Error("broken"));
+    const append = await eventually(() => waiting.shift(), "it waits for its group");
+    append.reject(new Error("broken"));
     const response = await asked;
     const { error } = await response.json();
     statuses.push(`${response.status} ${error.code}`);

@@ -2,6 +2,7 @@
 
 import assert from "node:assert/strict";
 import { brotliCompressSync, deflateSync, gzipSync } from "node:zlib";
+import { eventually } from "../../tests/eventually.ts";
 import { type Authority, certify, makeAuthority } from "../../tests/fixtures/certificates.ts";
 import { SystemClock } from "../clock.ts";
 import { HttpWebhookClient, type HttpWebhookClientOptions } from "./client.ts";
@@ -282,7 +283,7 @@ Deno.test("HttpWebhookClient ends aborted requests, wherever they are", async ()
     const client = clientOf({ requestsMax: 1 });
     const request = requestTo(`http://worker.example:${port}/`, stop.signal);
     const results = [client.send(request), client.send(request)];
-    while (received.length === 0) await new Promise((resolve) => setTimeout(resolve, 5));
+    await eventually(() => received.length > 0, "a request arrives");
     stop.abort();
     assert.deepEqual((await Promise.all(results)).map(told), [aborted, aborted]);
     assert.equal(received.length, 1);

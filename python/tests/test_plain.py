@@ -6,7 +6,6 @@ import inspect
 import os
 import sqlite3
 import threading
-import time
 from collections.abc import Iterator
 from concurrent.futures import CancelledError, ThreadPoolExecutor
 from contextlib import closing
@@ -14,6 +13,7 @@ from datetime import timedelta
 from typing import Any, assert_type
 
 import pytest
+from network import eventually
 from programs import run
 
 import ursula
@@ -146,9 +146,8 @@ def test_handlers_that_take_too_long_can_write_no_more(plain: Ursula, bucket: st
         plain, bucket, "ab", dead_letter_stream=f"{bucket}/failed", max_attempts=1
     )
     subscription.work(handle, concurrency=2, timeout=timedelta(seconds=0.2), stop=stop)
-    while len(failed := list(subscription.failed())) < 2:
-        time.sleep(0.05)
-    assert [event.error[:12] for event in failed] == ["TimeoutError"] * 2
+    asyncio.run(eventually(lambda: asyncio.to_thread(lambda: len([*subscription.failed()]) >= 2)))
+    assert [event.error[:12] for event in subscription.failed()] == ["TimeoutError"] * 2
     assert plain.stream(f"{bucket}/answer").info() is None
 
 

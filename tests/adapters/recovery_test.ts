@@ -12,7 +12,7 @@ import { createResumableStreamContext } from "../../adapters/resumable_stream.ts
 import { UrsulaProvider } from "../../adapters/yjs.ts";
 import { hasCode, Ursula } from "../../client/mod.ts";
 import { serve } from "../http/client.ts";
-import { eventually, pause } from "../http/expect.ts";
+import { eventually } from "../http/expect.ts";
 import { Network, TEMPORARY_FAULTS, withGaps } from "./faults.ts";
 
 const api = serve();
@@ -72,8 +72,7 @@ for (const [fault, code] of TEMPORARY_FAULTS) {
     async function despiteFault<T>(work: () => Promise<T>): Promise<T> {
       network.fault = fault;
       const result = work();
-      await Promise.race([result, pause(100)]);
-      await eventually(() => waits.length > 0);
+      await Promise.race([result, eventually(() => waits.length > 0)]);
       network.fault = undefined;
       await result;
       assert.deepEqual(waits.splice(0), [code, undefined]);

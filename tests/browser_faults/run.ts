@@ -9,6 +9,7 @@ import { Ursula } from "../../client/mod.ts";
 import { bundle } from "../client/bundle.ts";
 import type { Cluster } from "../cluster/cluster.ts";
 import { pause, random } from "../crash/random.ts";
+import { eventually } from "../eventually.ts";
 import { openPage } from "../http/browser.ts";
 import { isLong } from "../long.ts";
 import { type Faults, networkFaults, openRoute } from "./network.ts";
@@ -100,26 +101,21 @@ export async function runFaults(cluster: Cluster, seed: number, seconds: number)
     const written = await browser.value("page.written") as Page["written"];
     assertWritten(contents[KEPT] ?? [], written["page, kept"] ?? [], true);
     assertWritten(contents[RENEWED] ?? [], written["page, renewed"] ?? [], false);
-    let seen: Page["seen"] = {};
     const expected = (name: string) => contents[name.endsWith("kept") ? KEPT : RENEWED] ?? [];
-    const isDone = ([name, { messages }]: [string, Seen]) =>
-      JSON.stringify(messages) === JSON.stringify(expected(name));
-    for (;;) {
-      seen = await browser.value("page.seen") as Page["seen"];
-      const late = Object.entries(seen).filter((entry) => !isDone(entry));
-      if (!late.length) break;
-      if (performance.now() - settled > SETTLE_MS_MAX) {
-        const report = late.map(([name, { messages, restarts, errors }]) =>
-          `${name}: ${messages.length} of ${
-            expected(name).length
-          } messages, ${restarts} restarts, ${errors.slice(-3)}; ${
-            difference(messages, expected(name))
-          }`
-        );
-        assert.fail(report.join("\n"));
-      }
-      await pause(100);
-    }
+    const isLate = ([name, { messages }]: [string, Seen]) =>
+      JSON.stringify(messages) !== JSON.stringify(expected(name));
+    let late: [string, Seen][] = [];
+    const areComplete = async () => {
+      late = Object.entries(await browser.value("page.seen") as Page["seen"]).filter(isLate);
+      return late.length === 0;
+    };
+    const report = () =>
+      late.map(([name, { messages, restarts, errors }]) =>
+        `${name}: ${messages.length} of ${expected(name).length} messages, ` +
+        `${restarts} restarts, ${errors.slice(-3)}; ${difference(messages, expected(name))}`
+      ).join("\n");
+    const leftMs = Math.max(0, Math.round(settled + SETTLE_MS_MAX - performance.now()));
+    await eventually(areComplete, report, leftMs, 100);
     console.log(`  pages were complete after ${Math.round(performance.now() - settled)} ms`);
   } catch (error) {
     throw new Error(`URSULA_FAULTS_SEED=${seed}\n${faults.join("\n")}\n${error}`, { cause: error });

@@ -3,6 +3,7 @@
 import assert from "node:assert/strict";
 import { Ursula } from "../../client/mod.ts";
 import { Link } from "../cluster/link.ts";
+import { eventually } from "../eventually.ts";
 import { isLong } from "../long.ts";
 import { SMALL, startServer } from "../server.ts";
 
@@ -22,19 +23,13 @@ Deno.test("readers and workers notice that the server's disk was put back", asyn
   const subscription = ursula.subscription("old");
   await subscription.create({ pattern: "old/*", wakeStream: "wakes/old", leaseMs: 1_000 });
   const done = new Set<string>();
-  let onDone = () => {};
   const stop = new AbortController();
   const work = subscription.work<string>(({ messages }) => {
     for (const job of messages) done.add(job);
-    onDone();
   }, { signal: stop.signal });
   const finish = async (job: string) => {
     await jobs.append(job);
-    const { promise, resolve, reject } = Promise.withResolvers<void>();
-    const timer = setTimeout(() => reject(new Error(`nobody does ${job}`)), SOON_MS);
-    onDone = () => done.has(job) && resolve();
-    onDone();
-    await Promise.race([promise, work]).finally(() => clearTimeout(timer));
+    await Promise.race([eventually(() => done.has(job), `somebody does ${job}`, SOON_MS, 5), work]);
   };
 
   await finish("before");

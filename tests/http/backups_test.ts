@@ -19,7 +19,7 @@ import { openTable } from "../fixtures/parking.ts";
 import { isLong } from "../long.ts";
 import type { ServerOptions } from "../server.ts";
 import { send, type Server, start } from "./client.ts";
-import { assertStatus, eventually, pause } from "./expect.ts";
+import { assertStatus, eventually } from "./expect.ts";
 
 const GROUPS = 4;
 const STREAMS = 8;
@@ -35,12 +35,12 @@ async function askJson<T>(server: Server, path: string, method = "GET"): Promise
   return JSON.parse(text);
 }
 
-async function ended(server: Server, { id }: Operation): Promise<Operation> {
-  for (;;) {
+function ended(server: Server, { id }: Operation): Promise<Operation> {
+  const ifEnded = async () => {
     const operation = await askJson<Operation>(server, ADMIN_PATHS.operation(id));
-    if (operation.state !== "running") return operation;
-    await pause(50);
-  }
+    return operation.state !== "running" && operation;
+  };
+  return eventually(ifEnded, "the operation has ended", 120_000, 50);
 }
 
 async function backUp(server: Server): Promise<{ id: string; manifest: BackupManifest }> {

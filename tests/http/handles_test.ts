@@ -63,25 +63,24 @@ Deno.test(
     await send(url, "PUT", { headers: { "content-type": "text/plain" } });
     const readers: RawConnection[] = [];
     let refused = 0;
-    const deadlineMs = performance.now() + PATIENCE_MS;
-    while (refused < REFUSED_MIN && performance.now() < deadlineMs) {
+    const addReader = async () => {
       const connection = await RawConnection.open(server.address).catch(() => undefined);
       await connection?.write("GET /v1/stream/a?offset=-1&live=sse HTTP/1.1\r\nhost: a\r\n\r\n")
         .catch(() => {});
       const answer = await connection?.answer(undefined, { skipEvents: true });
-      if (answer?.status === 200 && connection !== undefined) {
-        readers.push(connection);
-        continue;
-      }
+      if (answer?.status === 200 && connection !== undefined) return void readers.push(connection);
       connection?.[Symbol.dispose]();
-      if (answer === undefined) await pause(20);
-      else {
-        assert.equal(answer.status, 503);
-        assert.ok(answer.headers.has("retry-after"));
-        refused++;
-      }
-    }
-    assert.ok(refused >= REFUSED_MIN, `${readers.length} readers, ${refused} refused`);
+      if (answer === undefined) return;
+      assert.equal(answer.status, 503);
+      assert.ok(answer.headers.has("retry-after"));
+      refused++;
+    };
+    await eventually(
+      () => addReader().then(() => refused >= REFUSED_MIN),
+      () => `enough are refused: ${readers.length} readers, ${refused} refused`,
+      PATIENCE_MS,
+      5,
+    );
     assert.ok(readers.length > HANDLES_MAX / 4, `${readers.length} readers`);
     await append(url, 0, "x");
     assert.equal(server.alive, true, await server.stderr());

@@ -91,11 +91,12 @@ file.test("limits hold for data in objects, and no message is cut", async () => 
   const kept = (await api.get(path)).text;
   assert.ok(kept.length >= 2_500 && kept.endsWith("xx19"), `${kept.length}`);
   assert.equal(kept.length % 500, 0);
-  for (let length = Infinity; length > 0;) {
-    length = await size(other);
+  const isEmpty = async () => {
+    const length = await size(other);
     assert.equal(length % 500, 0);
-    await pause(100);
-  }
+    return length === 0;
+  };
+  await eventually(isEmpty, "all messages are too old", 60_000, 100);
 });
 
 file.test("live reads from the beginning start with the oldest message", async () => {

@@ -15,6 +15,7 @@ import assert from "node:assert/strict";
 import { setTimeout as sleep } from "node:timers/promises";
 import { getToolName, isToolUIPart } from "ai";
 import { Ursula } from "../../../client/mod.ts";
+import { eventually } from "../../eventually.ts";
 import { adapterSide, type Callbacks, isOpen, sdkSide, type Side } from "./chats.ts";
 import { Chooser, Route, VERSION } from "./route.ts";
 
@@ -49,12 +50,10 @@ async function converse(
   };
   for (let action = 0; action < ACTIONS; action++) {
     await act(side, random, `text ${action}`);
-    const deadline = Date.now() + 30_000;
+    let idle = 0;
     // Twice, because a tool in the page continues the answer after a timer.
-    for (let idle = 0; idle < 2; idle = isIdle() ? idle + 1 : 0) {
-      assert.ok(Date.now() < deadline, "the chat becomes idle");
-      await sleep(5);
-    }
+    await sleep(5);
+    await eventually(() => (idle = isIdle() ? idle + 1 : 0) === 2, "the chat is idle", 30_000, 5);
     views.push(structuredClone(side.view().messages));
   }
   return withoutRandomIds({ views, inputs: route.inputs, data, ends, toolCalls });
