@@ -10,20 +10,25 @@ import type { Batch, CallEvent, Failure, Outcome } from "./protocol.ts";
 
 /** Longer than the 30 seconds for which clients repeat a request. What takes longer is a hang. */
 export const WAIT_MS_MAX = 40_000;
-/** Some scenarios run hundreds of short commands in a row. */
-const END_POLL_MS = 4;
+/** The pause between two requests that check a condition. Up to ten scenarios wait at a time. */
+export const POLL_MS = 100;
 
 /** What a driver has reported about a command so far. */
 export class Call {
   readonly id: number;
   readonly events: CallEvent[] = [];
-  /** Undefined while the call runs. */
-  outcome: Outcome | undefined;
   readonly #op: string;
+  readonly #end = Promise.withResolvers<void>();
+  #outcome: Outcome | undefined;
 
   constructor(id: number, op: string) {
     this.id = id;
     this.#op = op;
+  }
+
+  /** Undefined while the call runs. */
+  get outcome(): Outcome | undefined {
+    return this.#outcome;
   }
 
   get batches(): Batch[] {
@@ -44,6 +49,12 @@ export class Call {
     return this.events.flatMap((event) => "report" in event ? [event.report] : []);
   }
 
+  /** Records the outcome, unless the call already has one. */
+  end(outcome: Outcome): void {
+    this.#outcome ??= outcome;
+    this.#end.resolve();
+  }
+
   /** Waits until the worker has reported an error with this code. */
   reports(code: string): Promise<void> {
     return this.runsUntil(`it reports ${code}`, () => this.reported.includes(code));
@@ -51,7 +62,8 @@ export class Call {
 
   /** Waits for the end, whatever the outcome is. */
   ended(): Promise<Outcome> {
-    return eventually(() => this.outcome, `${this.#op} ends`, WAIT_MS_MAX, END_POLL_MS);
+    const outcomeSoon = () => this.#pause(500).then(() => this.outcome);
+    return eventually(outcomeSoon, `${this.#op} ends`, WAIT_MS_MAX, 0);
   }
 
   /** Waits for success, and returns the value. */
@@ -78,6 +90,7 @@ export class Call {
       },
       what,
       WAIT_MS_MAX,
+      POLL_MS,
     );
   }
 
@@ -92,5 +105,12 @@ export class Call {
   async completes(expected: readonly unknown[]): Promise<void> {
     await this.succeeds();
     assert.deepEqual(this.messages, expected);
+  }
+
+  /** Resolves after this time, or as soon as the call has ended. */
+  async #pause(ms: number): Promise<void> {
+    const { promise, resolve } = Promise.withResolvers<void>(), timer = setTimeout(resolve, ms);
+    await Promise.race([this.#end.promise, promise]);
+    clearTimeout(timer);
   }
 }

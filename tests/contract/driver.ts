@@ -41,7 +41,7 @@ export class Driver implements AsyncDisposable {
   start(command: Command): Call {
     const call = new Call(this.#calls.length, command.op);
     this.#calls.push(call);
-    if (this.#crash) call.outcome = this.#crash;
+    if (this.#crash) call.end(this.#crash);
     else this.#channel?.send(JSON.stringify({ id: call.id, ...command }));
     return call;
   }
@@ -74,7 +74,7 @@ export class Driver implements AsyncDisposable {
       const call = this.#calls[output.id];
       assert.ok(call);
       if ("event" in output) call.events.push(output.event);
-      else call.outcome = output.outcome;
+      else call.end(output.outcome);
     } catch {
       this.#fail(`unexpected output: ${line}`);
     }
@@ -82,6 +82,6 @@ export class Driver implements AsyncDisposable {
 
   #fail(reason: string): void {
     this.#crash ??= { error: { kind: "other", message: `the driver has crashed: ${reason}` } };
-    for (const call of this.#calls) call.outcome ??= this.#crash;
+    for (const call of this.#calls) call.end(this.#crash);
   }
 }

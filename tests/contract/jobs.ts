@@ -7,7 +7,7 @@
 import assert from "node:assert/strict";
 import { eventually } from "../http/expect.ts";
 import type { Call } from "./call.ts";
-import { WAIT_MS_MAX } from "./call.ts";
+import { POLL_MS, WAIT_MS_MAX } from "./call.ts";
 import type { HandlerSettings, SubscriptionSettings } from "./protocol.ts";
 import type { Context } from "./scenario.ts";
 import { JSON_TYPE, OFFSET_ZERO } from "./server.ts";
@@ -75,6 +75,7 @@ export async function allDone({ server, bucket }: Context, worker?: Call): Promi
     },
     "all events are acknowledged",
     WAIT_MS_MAX,
+    POLL_MS,
   );
 }
 

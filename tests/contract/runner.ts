@@ -7,7 +7,7 @@
 import { Driver, type Launch } from "./driver.ts";
 import { Network } from "./network.ts";
 import type { Feature } from "./protocol.ts";
-import type { Scenario } from "./scenario.ts";
+import type { Context, Scenario } from "./scenario.ts";
 import { openServer, type Server, TOKENS } from "./server.ts";
 
 const FILTER = new RegExp(Deno.env.get("URSULA_TEST_SCENARIO") ?? "");
@@ -28,6 +28,8 @@ export async function runScenarios(
 ): Promise<void> {
   await using resources = new AsyncDisposableStack();
   const server = await openServer(resources);
+  let other: Promise<Server> | undefined;
+  const servers = { server, otherServer: () => other ??= openServer(resources) };
   const features = await featuresOf(launch);
   const waiting = scenarios.filter(({ name, needs = [] }) =>
     FILTER.test(name) && needs.every((feature) => features.includes(feature))
@@ -36,7 +38,7 @@ export async function runScenarios(
   async function runUntilFailure(): Promise<void> {
     await using client = await Driver.launch(launch);
     for (let scenario = waiting.shift(); scenario; scenario = waiting.shift()) {
-      const fn = runScenario.bind(undefined, scenario, client, server, launch);
+      const fn = runScenario.bind(undefined, scenario, client, servers, launch);
       if (!await test.step({ name: scenario.name, fn, ...OVERLAPPING })) return;
     }
   }
@@ -54,7 +56,7 @@ async function featuresOf(launch: Launch): Promise<Feature[]> {
 async function runScenario(
   scenario: Scenario,
   client: Driver,
-  server: Server,
+  { server, otherServer }: Pick<Context, "server" | "otherServer">,
   launch: Launch,
 ): Promise<void> {
   await using network = await Network.open(server.url);
@@ -71,7 +73,8 @@ async function runScenario(
 
   await client.run({ op: "connect", ...settings });
   const stream = `${bucket}/a`;
-  await scenario.run({ client, network, server, bucket, stream, resources, launchClient });
+  const context = { client, network, server, bucket, stream, resources, launchClient, otherServer };
+  await scenario.run(context);
   network.assertAllFired();
   await client.run({ op: "reset" });
 }

@@ -9,7 +9,7 @@ import type { Network } from "./network.ts";
 import type { ClientSettings, Feature } from "./protocol.ts";
 import type { Server } from "./server.ts";
 
-/** Only the server is shared with other scenarios. */
+/** Only the servers are shared with other scenarios. */
 export interface Context {
   /** A driver whose client sends its requests through `network`. */
   readonly client: Driver;
@@ -22,6 +22,8 @@ export interface Context {
   readonly resources: AsyncDisposableStack;
   /** Starts another driver like `client`. Disposing of it kills it. */
   launchClient(): Promise<Driver>;
+  /** Returns a second server, which starts when the first scenario needs it. */
+  otherServer(): Promise<Server>;
 }
 
 /** One case of a rule. */

@@ -9,7 +9,7 @@ import { createHash } from "node:crypto";
 import { jwtOf } from "../client/jwts.ts";
 import { eventually } from "../http/expect.ts";
 import { SMALL, startServer } from "../server.ts";
-import { WAIT_MS_MAX } from "./call.ts";
+import { POLL_MS, WAIT_MS_MAX } from "./call.ts";
 
 /** The server knows all but the expired ones. It takes JWTs as static tokens, without a key. */
 export const TOKENS = {
@@ -105,6 +105,7 @@ export class Server {
       },
       "retention has removed the messages",
       WAIT_MS_MAX,
+      POLL_MS,
     );
     await this.#send("PATCH", stream, { "stream-max-age": "none" });
   }
@@ -166,7 +167,10 @@ export class Server {
     await this.#send("POST", output, { "stream-input": step });
   }
 
-  /** Claims the next stream of a subscription, begins its event, and lets the lease run out. */
+  /**
+   * Claims the next stream of a subscription, begins its event, and lets the lease run out. Only
+   * this lease is short, and only once it has begun, so that a stall ends no other.
+   */
   async loseLease(id: string): Promise<void> {
     const path = `v1/stream/__ds/subscriptions/${id}`;
     let text = "";
@@ -177,14 +181,19 @@ export class Server {
       },
       "there is a claim",
       WAIT_MS_MAX,
+      POLL_MS,
     );
     const claim = JSON.parse(text);
+    const setLease = (ms: number) => this.#send("PATCH", path, {}, `{"lease_ttl_ms":${ms}}`);
+    await setLease(1_000);
     await this.#begin(`${path}/ack`, claim, claim.token);
     await eventually(
       async () => (await this.subscription(id)).workers === 0,
       "the lease has ended",
       WAIT_MS_MAX,
+      POLL_MS,
     );
+    await setLease(claim.lease_ttl_ms);
   }
 
   /** Begins the event of a webhook, so that the end of its lease counts. */

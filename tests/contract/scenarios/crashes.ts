@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { eventually } from "../../http/expect.ts";
-import { WAIT_MS_MAX } from "../call.ts";
+import { POLL_MS, WAIT_MS_MAX } from "../call.ts";
 import type { Driver } from "../driver.ts";
 import { allDone, createJobs, startWorker, subscribe } from "../jobs.ts";
 import { type Context, forEach, type Scenario } from "../scenario.ts";
@@ -134,7 +134,7 @@ const NEIGHBORS: Scenario[] = [
         await server.resetBackoff(bucket);
         return lostLeases >= 2;
       };
-      await eventually(isSuspect, "the job is a suspect", WAIT_MS_MAX);
+      await eventually(isSuspect, "the job is a suspect", WAIT_MS_MAX, POLL_MS);
       await server.create(`${bucket}/b`, ["healthy"]);
       await supervisor.untilHealthyDone();
       assert.equal(supervisor.interrupted, 0);
@@ -150,7 +150,7 @@ const NEIGHBORS: Scenario[] = [
       const release = mailer.hold("hanging");
       await createJobs(other, ["hanging"]);
       await startWorker(other, mailer).runsUntil("it hangs", () => mailer.effects.length > 0);
-      await subscribe({ ...context, stream: `${bucket}/*` }, { leaseMs: LEASE_MS });
+      await subscribe({ ...context, stream: `${bucket}/*` });
       await server.create(`${bucket}/a`, ["suspect"]);
       await server.loseLease(bucket);
       await server.loseLease(bucket);

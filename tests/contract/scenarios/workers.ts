@@ -16,7 +16,7 @@ import { acknowledgements, anyRequest, claims, containing } from "../network.ts"
 import { allDone, createJobs } from "../jobs.ts";
 import { assertKeepsTrying, OUTAGE_KINDS, withFirstToken } from "../outage.ts";
 import { type Context, forEach, type Scenario, SHORT_RETRY_MS } from "../scenario.ts";
-import { OFFSET_ZERO, openServer, TOKENS } from "../server.ts";
+import { OFFSET_ZERO, TOKENS } from "../server.ts";
 
 /** Starts a worker that copies the scenario's stream, whose only event is `first`. */
 async function startWorker({ client, server, bucket, stream }: Context) {
@@ -150,8 +150,8 @@ export const WORKERS: Scenario[] = [
     name: `a stream object of another client keeps its server and token as ${what}`,
     needs: ["workers"],
     async run(context) {
-      const { client, network, bucket, resources } = context;
-      const other = await openServer(resources), output = `${bucket}/output`;
+      const { client, network, bucket } = context;
+      const other = await context.otherServer(), output = `${bucket}/output`;
       const outputClient = { url: other.url, token: TOKENS.fresh };
       const stray = network.inject(({ path }) => path.endsWith("/output"), pass);
       stray.isOptional = true;
@@ -166,8 +166,8 @@ export const WORKERS: Scenario[] = [
     name: "an output keeps the positions of inputs on different servers apart",
     needs: ["workers"],
     async run(context) {
-      const { client, stream, bucket, resources } = context;
-      const other = await openServer(resources), output = `${bucket}/output`;
+      const { client, stream, bucket } = context;
+      const other = await context.otherServer(), output = `${bucket}/output`;
       // The output's own server has an input with the same name.
       await other.createBucket(bucket);
       await other.create(output);
@@ -187,8 +187,8 @@ export const WORKERS: Scenario[] = [
     name: "write() isn't fenced by the generation of a subscription on another server",
     needs: ["workers"],
     async run(context) {
-      const { client, bucket, resources } = context;
-      const other = await openServer(resources), output = `${bucket}/output`;
+      const { client, bucket } = context;
+      const other = await context.otherServer(), output = `${bucket}/output`;
       await other.createBucket(bucket);
       await other.beginAnswer(output, bucket, 2 ** 40);
       await createJobs(context, ["first"]);
