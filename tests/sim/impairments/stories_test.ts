@@ -3,6 +3,7 @@
 import assert from "node:assert/strict";
 import { ADMIN_PATHS, type NodeMetrics } from "../../../protocol/mod.ts";
 import { SlowLink } from "../../cold/slow_link.ts";
+import { isLong } from "../../long.ts";
 import { clientUrl, peerAddress, type Site } from "../operator/site.ts";
 import type { SimNode } from "../sim_node.ts";
 import { BUCKET } from "./faults.ts";
@@ -25,7 +26,8 @@ function storyTest(
 ): void {
   Deno.test(name, async () => {
     const { failure, tail } = await simulateImpairments(1, {
-      plan: { nodes: 3, groups: 3, coldBackend: "s3", zones: 0, ...plan },
+      // Constant parking doubles the work. The random runs have it, too.
+      plan: { nodes: 3, groups: 3, coldBackend: "s3", zones: 0, variesParking: isLong, ...plan },
       replicas,
       options,
       story: (scene) => story(scene, scene.site.machines[0] ?? assert.fail()),
@@ -48,7 +50,7 @@ function replicasOn({ members }: SimNode): number[] {
 
 storyTest(
   "a node without S3 hands over its groups and its reads",
-  {},
+  { plan: { variesParking: true } },
   (scene, first) => impair(scene, "s3", first),
 );
 
