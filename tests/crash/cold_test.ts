@@ -1,6 +1,7 @@
 /** SIGKILL while hot data is flushed to objects. No data may be lost. */
 
 import assert from "node:assert/strict";
+import { eventually } from "../eventually.ts";
 import { isLong } from "../long.ts";
 import { SMALL, startServer } from "../server.ts";
 import { contentOf } from "../writers/read_back.ts";
@@ -38,6 +39,9 @@ Deno.test("no acknowledged append is lost after a SIGKILL during a flush", async
 
   const crashing = (async () => {
     await begun(writers);
+    // The folder only appears with the first flush.
+    const flushed = () => objectsIn(`${server.dataDir}/cold`).catch(() => 0);
+    await eventually(async () => await flushed() > KILLS, "the server flushes");
     for (let kill = 0; kill < KILLS; kill++) {
       await pause(RUN_MS_MIN + next() * (RUN_MS_MAX - RUN_MS_MIN));
       const acknowledged = new Map(writers.map((writer) => [writer, writer.acknowledged]));

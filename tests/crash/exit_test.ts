@@ -54,13 +54,10 @@ Deno.test("a server that can't make its data durable when it stops exits with 70
     assert.equal((await server.stop()).code, 70, await server.stderr());
   }));
 
+// `stop_test.ts` has a data directory and a port that are in use.
 Deno.test("a server that can't start exits with 1, and one with a wrong option with 64", async () => {
-  await using server = await startServer({ env: SMALL });
-  const { hostname, port } = server.address;
   const own = ["--listen", "127.0.0.1:0", "--admin-listen", "127.0.0.1:0"];
   const cases: [number, string[]][] = [
-    [1, [...own, "--data-dir", server.dataDir]],
-    [1, [...own, "--raft-memory", "--listen", `${hostname}:${port}`]],
     [1, [...own, "--data-dir", "/dev/null/data"]],
     [64, ["--data-directory", "data"]],
   ];

@@ -118,18 +118,23 @@ const KINDS: Record<string, Kind> = {
 
 /** Returns the message of `memory_full`, or undefined after a success. Waits while the node is busy. */
 async function send(server: ServerProcess, [method, path, headers, body]: Ask) {
-  for (;;) {
-    const response = await fetch(server.url + path, {
-      method,
-      headers: headers ?? {},
-      body: body ?? null,
-    });
-    const text = await response.text();
-    if (response.ok) return undefined;
-    assert.equal(response.status, 503, `${method} ${path}: ${text}`);
-    if (text.includes("memory_full")) return text;
-    await new Promise((resolve) => setTimeout(resolve, 50));
-  }
+  const { refusal } = await eventually(
+    async () => {
+      const response = await fetch(server.url + path, {
+        method,
+        headers: headers ?? {},
+        body: body ?? null,
+      });
+      const text = await response.text();
+      if (response.ok) return { refusal: undefined };
+      assert.equal(response.status, 503, `${method} ${path}: ${text}`);
+      return text.includes("memory_full") && { refusal: text };
+    },
+    `the node has time for ${method} ${path}`,
+    NOTICED_MS_MAX,
+    50,
+  );
+  return refusal;
 }
 
 async function sendAll(server: ServerProcess, asks: readonly Ask[]): Promise<void> {

@@ -12,6 +12,7 @@ import { broken } from "../writers/requests.ts";
 import { pause, random, SEED } from "./random.ts";
 
 const KILLS = isLong ? 5 : 1;
+const FORKS_MIN = 20;
 const TYPE = { "content-type": "text/plain" };
 
 /** Whether a path should exist. Unknown after a crash. */
@@ -26,6 +27,7 @@ Deno.test("forks, deletes and buckets are consistent after SIGKILL", async () =>
   const forks = new Map<string, Belief>();
   const buckets = new Map<string, Belief>();
   const stop = new AbortController();
+  let changes = 0;
   const forker = async (worker: number) => {
     const turn = random(SEED + worker);
     for (let at = 0; !stop.signal.aborted; at++) {
@@ -44,6 +46,7 @@ Deno.test("forks, deletes and buckets are consistent after SIGKILL", async () =>
               : send(server.url + path, "DELETE"),
         ),
       );
+      if (forks.get(path) !== "unknown") changes++;
     }
   };
   const bucketeer = async (worker: number) => {
@@ -63,12 +66,14 @@ Deno.test("forks, deletes and buckets are consistent after SIGKILL", async () =>
   const running = Promise.all([1, 2, 3, 4].flatMap((at) => [forker(at), bucketeer(at)]));
 
   const crashing = (async () => {
+    await eventually(() => forks.size > FORKS_MIN, "there are enough forks");
     for (let kill = 0; kill < KILLS; kill++) {
       await pause(300 + next() * 700);
       await server.kill();
       await server.restart(["--core-count", String(1 + kill % 2)]);
     }
-    await pause(300);
+    const before = changes;
+    await eventually(() => changes > before + FORKS_MIN, "forks change again");
     stop.abort();
   })();
   await Promise.race([Promise.all([crashing, running]), running]);
@@ -105,7 +110,7 @@ Deno.test("forks, deletes and buckets are consistent after SIGKILL", async () =>
     await sendUntil(server, "PUT", source(at), "anew", [201]);
   }
   console.log(`${forks.size} forks, ${there} there, ${unknown} unknown; ${buckets.size} buckets`);
-  assert.ok(forks.size > 20);
+  assert.ok(forks.size > FORKS_MIN);
 });
 
 Deno.test("a stream has the same configuration and producers after SIGKILL", async () => {
@@ -183,12 +188,11 @@ async function change(
 }
 
 /** Repeats a read while the server returns temporary errors. */
-async function patiently<T extends { status: number }>(act: () => Promise<T>): Promise<T> {
-  for (let at = 0;; at++) {
+function patiently<T extends { status: number }>(act: () => Promise<T>): Promise<T> {
+  return eventually(async () => {
     const answer = await act();
-    if (answer.status !== 503 || at > 100) return answer;
-    await pause(50);
-  }
+    return answer.status !== 503 && answer;
+  }, "a read gets no 503");
 }
 
 /**

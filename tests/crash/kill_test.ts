@@ -1,6 +1,7 @@
 /** SIGKILL at random times. Acknowledged data and everything that readers got must still exist. */
 
 import assert from "node:assert/strict";
+import { eventually } from "../eventually.ts";
 import { isLong } from "../long.ts";
 import { SMALL, startServer } from "../server.ts";
 import { contentOf } from "../writers/read_back.ts";
@@ -51,7 +52,16 @@ Deno.test("after SIGKILL, all acknowledged appends and all data of readers exist
         writer.assertHas(text, acknowledged.get(writer) ?? 0);
       }
     }
-    await pause(500);
+    const counts = writers.map(({ acknowledged }) => Math.max(acknowledged, KILLS));
+    await eventually(
+      () => writers.every(({ acknowledged }, at) => acknowledged > (counts[at] ?? 0)),
+      "every writer continues",
+    );
+    const tails = readers.map(({ writer }) => writer.model.tail);
+    await eventually(
+      () => readers.every(({ reader }, at) => reader.offset >= (tails[at] ?? 0)),
+      "every reader continues",
+    );
     stop.abort();
   })();
 

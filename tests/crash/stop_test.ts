@@ -5,13 +5,13 @@
 
 import assert from "node:assert/strict";
 import { send } from "../http/client.ts";
-import { assertError, hasLiveReaders } from "../http/expect.ts";
+import { assertError, assertStatus, eventually, hasLiveReaders } from "../http/expect.ts";
 import { type RawAnswer, RawConnection } from "../http/raw.ts";
 import { EventReader } from "../http/sse.ts";
 import { runProgram, SMALL, startServer } from "../server.ts";
 import { pause } from "./random.ts";
 import { begun, Writer } from "../writers/writer.ts";
-import { isLong } from "../long.ts";
+import { isLong, variants } from "../long.ts";
 
 const TYPE = { "content-type": "text/plain" };
 const STOP_MS_MAX = 10_000;
@@ -77,8 +77,8 @@ Deno.test("two SIGTERMs at the same time count as one, because npx and terminals
  *
  * @param lateMs when the second one is sent. By default, that never happens.
  */
-async function uploadDuringStop(lateMs?: number): Promise<RawAnswer | undefined> {
-  await using server = await startServer({ env: SMALL, args: ["--core-count", "2"] });
+async function uploadDuringStop(cores: string, lateMs?: number): Promise<RawAnswer | undefined> {
+  await using server = await startServer({ env: SMALL, args: ["--core-count", cores] });
   await send(`${server.url}/v1/stream/a`, "PUT", { headers: TYPE });
   using connection = await RawConnection.open(server.address);
   const head = "POST /v1/stream/a HTTP/1.1\r\nhost: a\r\ncontent-type: text/plain\r\n";
@@ -86,22 +86,27 @@ async function uploadDuringStop(lateMs?: number): Promise<RawAnswer | undefined>
   // The server has begun to read the body.
   assert.match(await connection.head() ?? "", /^HTTP\/1.1 100 /);
   await connection.write("x");
+  const began = performance.now();
   const stopping = server.stop();
   if (lateMs !== undefined) {
+    await eventually(async () => / stopping: /.test(await server.stderr()), "it begins to stop");
     await pause(lateMs);
     await connection.write("y").catch(() => {});
   }
   const answer = await connection.answer();
   assert.equal((await stopping).code, 0, await server.stderr());
+  assert.ok(performance.now() - began < STOP_MS_MAX);
   return answer;
 }
 
 Deno.test("SIGTERM waits for a body that is being sent", async () => {
-  assert.equal((await uploadDuringStop(500))?.status, 204);
+  assert.equal((await uploadDuringStop("2", 500))?.status, 204);
 });
 
 Deno.test("SIGTERM aborts a body that takes too long, with an error that doesn't blame the client", async () => {
-  assertError(await uploadDuringStop(), "shutting_down");
+  for (const cores of variants(["2", "1"])) {
+    assertError(await uploadDuringStop(cores), "shutting_down");
+  }
 });
 
 Deno.test("SIGTERM under load loses no acknowledged data, and exits with 0", async () => {
@@ -129,26 +134,13 @@ Deno.test("SIGTERM under load loses no acknowledged data, and exits with 0", asy
   console.log(`${writers.reduce((sum, writer) => sum + writer.acknowledged, 0)} appends`);
 });
 
-Deno.test("SIGTERM doesn't wait for a client that sends its body slowly", async () => {
-  await using server = await startServer({ env: SMALL });
-  await send(`${server.url}/v1/stream/slow`, "PUT", { headers: TYPE });
-  using connection = await Deno.connect(server.address);
-  await connection.write(new TextEncoder().encode(
-    "POST /v1/stream/slow HTTP/1.1\r\nhost: x\r\ncontent-type: text/plain\r\ncontent-length: 100\r\n\r\nhalf",
-  ));
-  await pause(100);
-  const began = performance.now();
-  const exit = await server.stop();
-  assert.equal(exit.code, 0, await server.stderr());
-  assert.ok(performance.now() - began < STOP_MS_MAX);
-});
-
 Deno.test("SIGTERM doesn't wait for connections without a request", async () => {
   await using server = await startServer({ env: SMALL, memory: true });
   using _unused = await RawConnection.open(server.address);
   using partial = await RawConnection.open(server.address);
   await partial.write("GET /healthz HTTP/1.1\r\n");
-  await pause(100);
+  // Connections are accepted in order.
+  assertStatus(await send(`${server.url}/healthz`, "GET"), 200);
   const began = performance.now();
   assert.equal((await server.stop()).code, 0);
   const took = performance.now() - began;
@@ -159,25 +151,26 @@ Deno.test("a second process with the same data directory fails without affecting
   await using server = await startServer({ env: SMALL });
   const url = `${server.url}/v1/stream/mine`;
   await send(url, "PUT", { headers: TYPE, body: "a" });
-  for (let at = 0; at < 3; at++) {
+  const rounds = isLong ? 3 : 1, expected = `a${"b".repeat(rounds)}`;
+  for (let at = 0; at < rounds; at++) {
     const second = await runProgram([
       "--listen",
       "127.0.0.1:0",
       "--data-dir",
       server.dataDir,
     ]);
-    assert.notEqual(second.code, 0);
+    assert.equal(second.code, 1, second.stderr);
     assert.ok(second.stderr.includes(server.dataDir), `it names the folder: ${second.stderr}`);
     assert.match(second.stderr, /another|in use|lock|already/i);
     assert.doesNotMatch(second.stderr, /^\s+at .*:\d+:\d+/m, "no stack trace for an operator");
     assert.doesNotMatch(second.stdout, /listening on/);
     assert.equal((await send(url, "POST", { headers: TYPE, body: "b" })).status, 204);
   }
-  assert.equal((await send(url, "GET")).text, "abbb");
+  assert.equal((await send(url, "GET")).text, expected);
   await server.kill();
   // The lock of a killed process has no effect.
   await server.restart();
-  assert.equal((await send(`${server.url}/v1/stream/mine`, "GET")).text, "abbb");
+  assert.equal((await send(`${server.url}/v1/stream/mine`, "GET")).text, expected);
 });
 
 Deno.test("--core-count can change between starts with the same data", async () => {
@@ -185,7 +178,7 @@ Deno.test("--core-count can change between starts with the same data", async () 
   const paths = Array.from({ length: 60 }, (_, at) => `/v1/stream/cores/s${at}`);
   for (const path of paths) await send(server.url + path, "PUT", { headers: TYPE });
   let expected = "";
-  for (const cores of ["2", "3", "1", "2"]) {
+  for (const cores of variants(["2", "3", "1", "2"], 3)) {
     await server.restart(["--core-count", cores]);
     await Promise.all(
       paths.map((path) => send(server.url + path, "POST", { headers: TYPE, body: cores })),
@@ -207,7 +200,7 @@ Deno.test("starting on a port that is in use fails with a clear message", async 
     "--core-count",
     "1",
   ]);
-  assert.notEqual(second.code, 0);
+  assert.equal(second.code, 1, second.stderr);
   assert.ok(second.stderr.includes(String(port)), second.stderr);
   assert.equal((await send(`${server.url}/healthz`, "GET")).status, 200);
 });
