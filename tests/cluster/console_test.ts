@@ -10,6 +10,7 @@ import { assertError, assertStatus, eventually } from "../http/expect.ts";
 import { Cluster } from "./cluster.ts";
 import { runOn, sharedClusterTest } from "./cluster_case.ts";
 import { send } from "./send.ts";
+import { simClusterTest } from "./simulation.ts";
 import { isLong } from "../long.ts";
 
 const ROOT = fileURLToPath(new URL("../..", import.meta.url));
@@ -42,24 +43,39 @@ async function reachesAll(cluster: Cluster, id: number): Promise<void> {
   );
 }
 
+async function readAll(cluster: Cluster): Promise<void> {
+  const { onNode } = ADMIN_PATHS;
+  for (const from of [1, 2, 3]) {
+    await reachesAll(cluster, from);
+    for (const to of [1, 2, 3]) {
+      const metrics = await json<NodeMetrics>(cluster, from, onNode(to, ADMIN_PATHS.metrics));
+      assert.equal(metrics.node_id, to);
+      assert.equal(metrics.raft_groups.length, 4);
+      const readiness = () => ask(cluster, from, onNode(to, "/readyz"));
+      await eventually(async () => (await readiness()).text === "ok\n", `node ${to} is ready`);
+      const samples = await json<object>(cluster, from, onNode(to, ADMIN_PATHS.samples));
+      assert.deepEqual(Object.keys(samples), ["every_ms", "samples"]);
+    }
+  }
+}
+
+const OPTIONS = { groups: 4, cores: 3, memory: true };
+
 // With several shards, any of them can receive requests of other nodes.
 sharedClusterTest(
-  "every node can be read and controlled through every other one until it is down",
-  { groups: 4, cores: 3, memory: true },
+  "every node can be read and drained through another one",
+  OPTIONS,
   async (cluster) => {
-    const { onNode } = ADMIN_PATHS;
-    for (const from of [1, 2, 3]) {
-      await reachesAll(cluster, from);
-      for (const to of [1, 2, 3]) {
-        const metrics = await json<NodeMetrics>(cluster, from, onNode(to, ADMIN_PATHS.metrics));
-        assert.equal(metrics.node_id, to);
-        assert.equal(metrics.raft_groups.length, 4);
-        const readiness = () => ask(cluster, from, onNode(to, "/readyz"));
-        await eventually(async () => (await readiness()).text === "ok\n", `node ${to} is ready`);
-        const samples = await json<object>(cluster, from, onNode(to, ADMIN_PATHS.samples));
-        assert.deepEqual(Object.keys(samples), ["every_ms", "samples"]);
-      }
-    }
+    await readAll(cluster);
+    await drain(cluster);
+  },
+);
+
+simClusterTest(
+  "every node can be read and controlled through every other one until it is down",
+  OPTIONS,
+  async (cluster) => {
+    await readAll(cluster);
     await drain(cluster);
     await cluster.node(3).kill();
     await eventually(async () => (await reachableFrom(cluster, 1))[2]?.[1] === false, "3 is gone");

@@ -6,13 +6,13 @@ import { ADMIN_PATHS } from "../../protocol/mod.ts";
 import { send as sendOnce } from "../http/client.ts";
 import { assertStatus, pause } from "../http/expect.ts";
 import type { Cluster } from "./cluster.ts";
-import { sharedClusterTest, withCluster } from "./cluster_case.ts";
+import { withCluster } from "./cluster_case.ts";
 import type { ClusterNode } from "./cluster_node.ts";
 import { OneShotProducer } from "./one_shot_producer.ts";
 import { orderLeader } from "./operator.ts";
 import { send } from "./send.ts";
 import type { SimHost } from "./sim_hosts.ts";
-import { simulate } from "./simulation.ts";
+import { simClusterTest, simulate } from "./simulation.ts";
 
 const PATH = "/v1/stream/answers/1";
 const JSON_TYPE = { "content-type": "application/json" };
@@ -253,7 +253,7 @@ failoverTest("a Yjs update survives a failover", async (scene) => {
   assert.deepEqual((await send(`${url}?offset=-1`, "GET")).bytes, body);
 });
 
-sharedClusterTest(
+simClusterTest(
   "the official producer completes every answer while another node is killed",
   { cores: 2 },
   async (cluster) => {
