@@ -119,11 +119,13 @@ Deno.test("failover and failback run each job once, name conflicts, and revive n
   await post(standby, "timer/later", "3", LATER);
 
   // The old service starts again by mistake.
+  let interrupt = () => {};
   const stale = await ctl(
     ["copy", `${primary.url}/live`, standby.url, "--follow", "--names", "-"],
     {
       stdin: "erased\nboth\ngrows\ntimer",
-      onStart: (interrupt) => setTimeout(interrupt, 1_000),
+      onStart: (given) => interrupt = given,
+      onOutput: (text) => text.includes("caught up") && interrupt(),
     },
   );
   assert.deepEqual([stale.code, await textAt(standby, "/live/erased")], [1, 404]);
