@@ -3,6 +3,7 @@
 import assert from "node:assert/strict";
 import { setTimeout } from "node:timers/promises";
 import { createDurableFetch } from "../../client/fetch.ts";
+import { eventually } from "../eventually.ts";
 
 const { gc } = globalThis as unknown as { gc(): void }; // from --expose-gc
 
@@ -24,7 +25,7 @@ for (const passesRequest of [false, true]) {
   const reading = assert.rejects(response.text(), { name: "AbortError" });
   for (let count = 0; count < 3; count++) await setTimeout(10).then(() => gc());
   control.abort();
-  await setTimeout(10);
-  assert.equal(stops, 1, "the model is stopped");
+  await eventually(() => stops > 0, "the model is stopped");
   await reading;
+  assert.equal(stops, 1);
 }

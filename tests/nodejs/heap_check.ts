@@ -5,6 +5,7 @@ import { constants, PerformanceObserver } from "node:perf_hooks";
 import { setTimeout } from "node:timers/promises";
 import { SystemClock } from "../../io/clock.ts";
 import { MemoryRoom, tuneGarbageCollector } from "../../io/heap.ts";
+import { eventually } from "../eventually.ts";
 
 const MIB = 2 ** 20;
 
@@ -27,8 +28,5 @@ assert.ok(majors <= 4, `${majors} major collections`);
 for (let n = 0; n < 4; n++) {
   const before = majors;
   new MemoryRoom(new SystemClock(), 0).admits(1);
-  for (let waitedMs = 0; majors === before; waitedMs += 10) {
-    assert.ok(waitedMs < 5_000, "no major collection");
-    await setTimeout(10);
-  }
+  await eventually(() => majors > before, "a major collection", 5_000);
 }

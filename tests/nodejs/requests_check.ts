@@ -9,6 +9,7 @@ import type { Handler } from "../../http/handler.ts";
 import { respond } from "../../http/reply.ts";
 import type { HttpRequest } from "../../http/request.ts";
 import { serveOnNodejs } from "../../http/transport/nodejs_server.ts";
+import { eventually } from "../eventually.ts";
 
 const { gc } = globalThis as unknown as { gc(): void }; // from --expose-gc
 const LIMIT = { timeout: 20_000 };
@@ -40,10 +41,14 @@ test("an idle connection doesn't keep its last request", LIMIT, () => {
     return respond(200, {}, await request.bytes());
   }, async (socket) => {
     assert.match(await ask(socket, POST), /body$/);
-    for (let n = 0; n < 100 && last?.deref() !== undefined; n++) {
-      await setTimeout(10).then(() => gc());
-    }
-    assert.equal(last?.deref() === undefined, true);
+    await eventually(
+      () => {
+        gc();
+        return last?.deref() === undefined;
+      },
+      "the request is collected",
+      1_000,
+    );
   });
 });
 
@@ -74,7 +79,10 @@ test("reading a body fails at once if the client has left", LIMIT, async () => {
       await left;
       await setTimeout(10);
       const read = isStreamed ? new Response(request.body).bytes() : request.bytes();
-      await assert.rejects(Promise.race([read, setTimeout(2_000)]), /disconnected/);
+      await assert.rejects(
+        Promise.race([read, setTimeout(2_000, null, { ref: false })]),
+        /disconnected/,
+      );
     });
   }
 });
