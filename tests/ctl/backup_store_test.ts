@@ -8,7 +8,7 @@ import { backupIdAt, writeEndMarks } from "../../storage/backups/mod.ts";
 import { openColdStore } from "../../storage/cold/mod.ts";
 import { startStrictS3 } from "../cold/strict_s3.ts";
 import { storeBackup } from "../fixtures/stored_backup.ts";
-import { startServer } from "../server.ts";
+import { start } from "../http/client.ts";
 import { ctl } from "./ctl.ts";
 
 const OLD = "aa0000000000000002", NEW = "bb0000000000000002";
@@ -90,7 +90,7 @@ Deno.test("with an incomplete listing, no command passes off a backup as the lat
     assert.deepEqual([code, stdout], [1, ""]);
     assert.match(stderr, /listing is incomplete.*the store's own tools/);
   }
-  await using node = await startServer({ memory: true, args: ["--core-count", "1"] });
+  await using node = await start({ memory: true, args: ["--raft-group-count", "1"] });
   const restored = await ctl(["restore", "--from", url, "demo", "--url", node.url], { env });
   assert.equal(restored.code, 1);
   assert.match(restored.stderr, /listing is incomplete.*name a backup with --backup/);

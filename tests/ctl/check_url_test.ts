@@ -1,7 +1,8 @@
 /** `ursulactl check-url` through proxies with one wrong setting each. */
 
 import assert from "node:assert/strict";
-import { SMALL, startServer } from "../server.ts";
+import { start } from "../http/client.ts";
+import { SMALL } from "../server.ts";
 import { ctl } from "./ctl.ts";
 import { Front, type Spoil } from "./front.ts";
 
@@ -69,7 +70,7 @@ const PROXIES: readonly (readonly [string, Spoil, ...string[]])[] = [
 ];
 
 Deno.test("check-url names what a proxy does wrong, and leaves no stream", async () => {
-  await using server = await startServer({ env: SMALL, memory: true });
+  await using server = await start({ env: SMALL, memory: true });
   const check = async (target: string, spoil: Spoil, open = "1s") => {
     await using front = new Front(target, spoil);
     const { code, stdout } = await ctl(["check-url", front.url, "--json", "--open", open]);

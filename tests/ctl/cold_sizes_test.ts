@@ -1,11 +1,12 @@
 import assert from "node:assert/strict";
 import { eventually } from "../http/expect.ts";
-import { SMALL, startServer } from "../server.ts";
+import { start } from "../http/client.ts";
+import { SMALL } from "../server.ts";
 import { ctl } from "./ctl.ts";
 
 Deno.test("status shows the real and the stored size of cold data, also after a restart", async () => {
   const flushing = ["--cold-flush-min-hot-bytes", "1", "--cold-flush-interval-ms", "50"];
-  await using node = await startServer({
+  await using node = await start({
     env: SMALL,
     args: [...flushing, "--raft-group-count", "1"],
   });

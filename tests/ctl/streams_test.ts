@@ -2,7 +2,8 @@
 
 import assert from "node:assert/strict";
 import { fileURLToPath } from "node:url";
-import { serverFixture, SMALL, startServer } from "../server.ts";
+import { start } from "../http/client.ts";
+import { serverFixture, SMALL } from "../server.ts";
 import { ctl, ctlJson, type CtlOptions, type CtlResult } from "./ctl.ts";
 import { brokenOff, deadUrl, Front } from "./front.ts";
 
@@ -46,7 +47,7 @@ Deno.test("append --lines creates a message for each line", async () => {
 
 Deno.test("append --lines takes the longest JSON message from cat", async () => {
   const bytesMax = 65_536;
-  await using small = await startServer({
+  await using small = await start({
     env: SMALL,
     memory: true,
     args: ["--core-count", "1", "--max-append-bytes", `${bytesMax}`],

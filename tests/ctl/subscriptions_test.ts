@@ -3,7 +3,8 @@
 import assert from "node:assert/strict";
 import type { SubscriptionList, SubscriptionStatus, WebhooksResumed } from "../../protocol/mod.ts";
 import { Ursula } from "../../client/mod.ts";
-import { SMALL, startServer } from "../server.ts";
+import { start } from "../http/client.ts";
+import { SMALL } from "../server.ts";
 import { eventually } from "../http/expect.ts";
 import { GivenCluster } from "../fixtures/ctl_cluster.ts";
 import { GivenPlanes } from "../fixtures/ctl_planes.ts";
@@ -67,7 +68,7 @@ Deno.test("subscriptions lists all subscriptions, without control characters of 
 });
 
 Deno.test("subscriptions failed prints the events that were given up, and why", async () => {
-  await using server = await startServer({ env: SMALL, memory: true, args: ["--core-count", "1"] });
+  await using server = await start({ env: SMALL, memory: true, args: ["--core-count", "1"] });
   const ursula = new Ursula(server.url);
   const packer = ursula.subscription("packer");
   const streams = { wakeStream: "wakes/packer", deadLetterStream: "failures/packer" };

@@ -6,7 +6,8 @@ import type { TokenStatus } from "../../protocol/mod.ts";
 import { GivenCluster } from "../fixtures/ctl_cluster.ts";
 import { GivenPlanes } from "../fixtures/ctl_planes.ts";
 import { authFileOf, tokenOf } from "../fixtures/tokens.ts";
-import { SMALL, startServer } from "../server.ts";
+import { start } from "../http/client.ts";
+import { SMALL } from "../server.ts";
 import { ctl } from "./ctl.ts";
 
 const OLD: TokenStatus = {
@@ -67,7 +68,7 @@ Deno.test("tokens new creates a token that works, and tokens shows its use", asy
   file.tokens.push(made.entry);
   await Deno.writeTextFile(`${folder}/auth.json`, JSON.stringify(file));
   try {
-    await using server = await startServer({
+    await using server = await start({
       env: SMALL,
       args: ["--auth-file", `${folder}/auth.json`],
     });
