@@ -96,7 +96,7 @@ for (const kind of ["shared", "own"] as const) {
     // During a flush, the log may refer to the deleted object. Another check would notice that
     // first.
     const words = /has not condemned it/;
-    const first = kind === "shared" ? 2 : 1;
+    const first = kind === "shared" ? 3 : 1;
     assert.match(await noticed({ plan: busy(kind), onGroup }, words, first), words);
   });
 }

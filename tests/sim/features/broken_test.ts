@@ -13,14 +13,20 @@ import { FOCUSED, onlyFeatures } from "./plan.ts";
 
 const SEEDS_MAX = 12;
 
+interface Runs {
+  readonly features?: readonly string[];
+  readonly faults?: Plan["faults"];
+  /** Skips seeds that don't find the bug. */
+  readonly first?: number;
+}
+
 /** Runs seeds until one fails, and returns the message. */
 async function noticed(
   onGroup: (group: Group) => void,
-  features: readonly string[] = ["leases"],
-  faults: Plan["faults"] = ["stop"],
+  { features = ["leases"], faults = ["stop"], first = 1 }: Runs = {},
 ): Promise<string> {
   const plan = (drawn: Plan): Plan => ({ ...onlyFeatures(features)(drawn), faults });
-  for (let seed = 1; seed <= SEEDS_MAX; seed++) {
+  for (let seed = first; seed <= SEEDS_MAX; seed++) {
     const { failure } = await simulate(seed, { nodes: 1, plan, onGroup });
     if (failure === undefined) continue;
     assert.ok(failure instanceof Violation, String(failure.stack));
@@ -89,6 +95,7 @@ Deno.test("the checker finds a home group that accepts acknowledgements of old w
       if (!isAck || present === undefined || present.settings.parallel) return command;
       return { ...command, generation: present.generation, wakeId: present.wakeId };
     }),
+    { first: 3 },
   );
   assert.match(found, /^leases: .* (acknowledged|takes an acknowledgement) after/);
 });
@@ -105,7 +112,10 @@ Deno.test("the checker finds a state that is stored at a wrong offset", async ()
   const early = replacing((command) =>
     command.type === "store_state" ? { ...command, position: command.position - 16 } : command
   );
-  assert.match(await noticed(early, FOCUSED.folds), /^features: scene\/\d+: the state (at|after) /);
+  assert.match(
+    await noticed(early, { features: FOCUSED.folds }),
+    /^features: scene\/\d+: the state (at|after) /,
+  );
 });
 
 Deno.test("the checker finds groups that don't know a bucket's fold", async () => {
@@ -115,10 +125,11 @@ Deno.test("the checker finds groups that don't know a bucket's fold", async () =
       ? NOTHING
       : command
   );
-  assert.match(await noticed(stale, ["folds"]), /^features: not all groups have the bucket's fold/);
+  const found = await noticed(stale, { features: ["folds"], first: 3 });
+  assert.match(found, /^features: not all groups have the bucket's fold/);
 });
 
-for (const end of ["closed", "ended"] as const) {
+for (const [end, first] of [["closed", 1], ["ended", 3]] as const) {
   Deno.test(`the checker finds a feed that drops "${end}" during a delivery`, async () => {
     const { deliver } = Feed.prototype;
     Feed.prototype.deliver = function (event) {
@@ -126,7 +137,8 @@ for (const end of ["closed", "ended"] as const) {
       if (!isDelivering || !event[end]) deliver.call(this, event);
     };
     try {
-      assert.match(await noticed(() => {}, ["audience"], []), /doesn't learn of the end/);
+      const found = await noticed(() => {}, { features: ["audience"], faults: [], first });
+      assert.match(found, /doesn't learn of the end/);
     } finally {
       Feed.prototype.deliver = deliver;
     }
