@@ -119,7 +119,9 @@ Deno.test("with --erase-interval, no file keeps what was deleted, and rm says un
   };
   const isCold = async () =>
     (await holders("secret of kim")).some((file) => file.startsWith("cold"));
-  await eventually(isCold, "the message is in an object");
+  // Each look reads whole segments of the journal.
+  const lookMs = 500;
+  await eventually(isCold, "the message is in an object", 30_000, lookMs);
   for (const file of await holders("secret of kim")) {
     if (file.endsWith(".object")) {
       assert.ok(isCompressed(await readFile(`${node.dataDir}/${file}`)));
@@ -132,6 +134,7 @@ Deno.test("with --erase-interval, no file keeps what was deleted, and rm says un
     async () => (await holders("secret of kim")).length === 0,
     "no file has it",
     120_000,
+    lookMs,
   );
   assert.deepEqual(await Array.fromAsync(lee.open({ live: false })), others);
 });
