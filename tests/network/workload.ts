@@ -7,7 +7,7 @@
 import assert from "node:assert/strict";
 import { groupOf } from "../../shard/assignment.ts";
 import { send } from "../cluster/send.ts";
-import { pause } from "../http/expect.ts";
+import { eventually, pause } from "../http/expect.ts";
 import { contentOf } from "../writers/read_back.ts";
 import { CLIENT_KINDS, type ClientContext, type ClientKind, JSON_TYPE } from "./clients.ts";
 import { GROUP_COUNT, type NetworkCluster } from "./cluster.ts";
@@ -89,12 +89,10 @@ export class Workload {
    */
   async progress(nodes: readonly NetworkNode[] = this.#cluster.nodes): Promise<void> {
     const sinceMs = performance.now();
-    let waiting = this.#clients.filter(({ kind, node }) => kind.failsOver || nodes.includes(node));
-    while (waiting.length > 0) {
-      assertInTime(sinceMs, waiting, "made no progress");
-      await pause(POLL_MS);
-      waiting = waiting.filter((client) => !hasProgressed(client, sinceMs));
-    }
+    const clients = this.#clients.filter(({ kind, node }) =>
+      kind.failsOver || nodes.includes(node)
+    );
+    await untilAll(clients, "make progress", (client) => hasProgressed(client, sinceMs));
   }
 
   /** Returns the appends that began after a time, and that this node has acknowledged. */
@@ -176,19 +174,25 @@ function hasProgressed({ kind, name, stream }: Client, sinceMs: number): boolean
 }
 
 async function ended(clients: readonly Client[]): Promise<void> {
-  const sinceMs = performance.now(), running = new Set(clients);
+  const running = new Set(clients);
   for (const client of clients) {
     const remove = () => running.delete(client);
     client.done.then(remove, remove);
   }
-  while (running.size > 0) {
-    assertInTime(sinceMs, [...running], "didn't end");
-    await pause(POLL_MS);
-  }
+  await untilAll(clients, "end", (client) => !running.has(client));
 }
 
-function assertInTime(sinceMs: number, waiting: readonly Client[], problem: string): void {
-  if (performance.now() - sinceMs < PROGRESS_MS_MAX) return;
-  const names = waiting.map(({ name, stream }) => `${stream.key}: ${name}`).join("\n");
-  assert.fail(`these clients ${problem} within ${PROGRESS_MS_MAX} ms:\n${names}`);
+async function untilAll(
+  clients: readonly Client[],
+  what: string,
+  isDone: (client: Client) => boolean,
+): Promise<void> {
+  let waiting = clients;
+  const names = () => waiting.map(({ name, stream }) => `${stream.key}: ${name}`).join("\n");
+  await eventually(
+    () => (waiting = waiting.filter((client) => !isDone(client))).length === 0,
+    () => `these clients ${what}:\n${names()}`,
+    PROGRESS_MS_MAX,
+    POLL_MS,
+  );
 }

@@ -26,7 +26,7 @@ networkTest(
     const cluster = await NetworkCluster.prepare(network);
     await cluster.run(() =>
       Workload.during(cluster, {}, async (workload) => {
-        for (const [group, stream] of variants(workload.streams, 2).entries()) {
+        for (const [group, stream] of variants(workload.streams).entries()) {
           const leader = await cluster.leaderOf(group);
           const read = request("HEAD", `/${stream.key}`);
           const connections = await Promise.all(

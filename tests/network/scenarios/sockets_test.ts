@@ -16,7 +16,7 @@ const BLIP_MS = 8_000;
 
 networkTest(
   import.meta,
-  "nodes reconnect while DNS is slow, and close the sockets of abandoned attempts",
+  "idle clients have a keepalive, and with slow DNS, nodes reconnect and close abandoned attempts",
   async (network) => {
     const dns = await NameServer.start(network);
     const cluster = await NetworkCluster.prepare(network, { peerName: (id) => `node-${id}.test` });
@@ -24,8 +24,9 @@ networkTest(
       dns.addresses.set(`node-${id}.test`, machine.address);
       await machine.replaceFile("/etc/resolv.conf", dns.resolvConf);
     }
-    await cluster.run(() =>
-      Workload.during(cluster, {}, async (workload) => {
+    await cluster.run(async () => {
+      await assertKeepalive(cluster.node(1));
+      await Workload.during(cluster, {}, async (workload) => {
         const node = cluster.node(1);
         dns.delayMs = 5_000;
         await cluster.isolate(node);
@@ -35,27 +36,23 @@ networkTest(
         await network.heal();
         await workload.progress();
         assert.match(await node.log(), /last known address of node-2\.test: DNS is slow/);
-      })
-    );
+      });
+    });
   },
 );
 
-networkTest(import.meta, "the idle connection of a client has a keepalive", async (network) => {
-  const cluster = await NetworkCluster.prepare(network);
-  await cluster.run(async () => {
-    const node = cluster.node(1);
-    assert.equal((await send(`${node.url}/readyz`, "GET")).status, 200);
-    using connection = await RawConnection.open(node.address);
-    await connection.write(request("GET", "/healthz"));
-    await connection.answer(ELECTION_MS_MAX);
-    const clients = () => socketsOf(node, "state", "established", "sport", `${PORTS.client}`);
-    const secondsOf = (line: string) => Number(/keepalive,(\d+)sec/.exec(line)?.[1]);
-    await eventually(async () => {
-      const lines = await clients();
-      return lines.length > 0 && lines.every((line) => secondsOf(line) <= KEEPALIVE_SECONDS);
-    }, "all connections of clients have a keepalive timer");
-  });
-});
+async function assertKeepalive(node: NetworkNode): Promise<void> {
+  assert.equal((await send(`${node.url}/readyz`, "GET")).status, 200);
+  using connection = await RawConnection.open(node.address);
+  await connection.write(request("GET", "/healthz"));
+  await connection.answer(ELECTION_MS_MAX);
+  const clients = () => socketsOf(node, "state", "established", "sport", `${PORTS.client}`);
+  const secondsOf = (line: string) => Number(/keepalive,(\d+)sec/.exec(line)?.[1]);
+  await eventually(async () => {
+    const lines = await clients();
+    return lines.length > 0 && lines.every((line) => secondsOf(line) <= KEEPALIVE_SECONDS);
+  }, "all connections of clients have a keepalive timer");
+}
 
 /** One line for each TCP socket of a node, with its timers. */
 async function socketsOf({ machine }: NetworkNode, ...filter: string[]): Promise<string[]> {
