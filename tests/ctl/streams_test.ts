@@ -346,8 +346,9 @@ Deno.test("tail and cat -f continue if a node hangs", async () => {
 });
 
 Deno.test("tail shows what a recovery has cut off", async () => {
-  await using front = new Front(server().url, (request) => {
-    const offset = new URL(request.url).searchParams.get("offset");
+  await using front = new Front(server().url, (request, pass) => {
+    const { pathname, searchParams } = new URL(request.url), offset = searchParams.get("offset");
+    if (pathname.endsWith("/fold")) return pass();
     const headers = new Headers({ "content-type": "text/plain", "stream-up-to-date": "true" });
     headers.set("stream-next-offset", { "-1": "3", "3": "9" }[`${offset}`] ?? "12");
     if (offset === "3") headers.set("stream-truncated-offset", "2");
