@@ -6,7 +6,7 @@
 
 import { ProgressDeadline } from "../../ctl/time.ts";
 import { ADMIN_PATHS, type PlacementReport } from "../../protocol/mod.ts";
-import { assertStatus, pause } from "../http/expect.ts";
+import { assertStatus, eventually, pause } from "../http/expect.ts";
 import type { Cluster } from "./cluster.ts";
 import type { ClusterNode } from "./cluster_node.ts";
 import { textOf } from "./link.ts";
@@ -95,13 +95,12 @@ export async function empty(
 
 /** Removes a stopped node that has no groups from the list of nodes. */
 export async function forget(id: number, by: ClusterNode): Promise<void> {
-  const deadline = performance.now() + STUCK_MS_MAX;
-  while (performance.now() < deadline) {
+  const isForgotten = async () => {
     const { nodes } = await placement(by);
-    if (!nodes.some(({ node_id }) => node_id === id)) return;
+    if (!nodes.some(({ node_id }) => node_id === id)) return true;
     // The others notice after some seconds that it is gone. A repeated request may find that it is forgotten.
     await placement(by, "DELETE", ADMIN_PATHS.node(id)).catch(() => {});
-    await pause(500);
-  }
-  throw new Error(`node ${id} isn't forgotten`);
+    return false;
+  };
+  await eventually(isForgotten, `node ${id} is forgotten`, STUCK_MS_MAX, 500);
 }

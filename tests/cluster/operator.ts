@@ -13,7 +13,7 @@ import {
 } from "../../protocol/admin/api.ts";
 import type { Maintenance } from "../../protocol/admin/schemas/nodes.ts";
 import type { GroupMembers } from "../../protocol/admin/schemas/raft.ts";
-import { eventually, pause } from "../http/expect.ts";
+import { eventually } from "../http/expect.ts";
 import type { Cluster } from "./cluster.ts";
 import type { ClusterNode } from "./cluster_node.ts";
 
@@ -52,21 +52,21 @@ export async function groupOn(node: ClusterNode, group: number): Promise<GroupMe
 }
 
 /** Sends a command to the leader of a group. Tries again after a change of leaders or a 503. */
-export async function orderLeader<T>(
+export function orderLeader<T>(
   cluster: Cluster,
   path: string,
   start = 1,
 ): Promise<Ordered<T>> {
-  const deadline = performance.now() + ORDER_MS_MAX;
-  for (let id = start;;) {
+  let id = start, last = "";
+  const ask = async () => {
     const answer = await order<T>(cluster.node(id), path);
     const { status, body: { error } } = answer;
-    const isTemporary = status === 503 || error?.code === "not_leader";
-    if (!isTemporary || performance.now() > deadline) return answer;
+    if (status !== 503 && error?.code !== "not_leader") return answer;
+    last = JSON.stringify(answer);
     // A node that has missed the last election may not hear of the leader.
     id = error?.leader_id ?? id % cluster.nodes.length + 1;
-    await pause(RETRY_MS);
-  }
+  };
+  return eventually(ask, () => `a leader takes ${path}: ${last}`, ORDER_MS_MAX, RETRY_MS);
 }
 
 /** Sets the voters of all groups. */

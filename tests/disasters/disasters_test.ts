@@ -11,9 +11,8 @@ import { caughtUp } from "../cluster/replicas.ts";
 import { startS3 } from "../cold/s3_servers.ts";
 import { DEPLOY_PAGE, deployBlocks } from "../docs/deploy_page.ts";
 import { Machines } from "../docs/machines.ts";
-import { pause } from "../http/expect.ts";
+import { eventually } from "../eventually.ts";
 import { type Disaster, DISASTERS } from "./disasters.ts";
-import { eventually } from "../http/expect.ts";
 
 const STATUS = "ursulactl status --json --config nodes.json";
 const WRITE = "echo x | timeout 8 ursulactl append /demo/probe --create --config nodes.json";
@@ -113,13 +112,13 @@ async function settled(
   await started(machines);
   let last: Health | undefined;
   let sinceMs = 0;
-  for (;;) {
+  const look = async () => {
     const { stdout } = await machines.run(STATUS, 1);
     const { health } = JSON.parse(stdout) as { readonly health: Health };
     if (health.sentence !== last?.sentence) sinceMs = performance.now();
     last = health;
     const isLasting = health.code === "ok" || performance.now() - sinceMs > PATIENCE_MS;
-    if (isPossible(health) && isLasting) return health;
-    await pause(500);
-  }
+    return isPossible(health) && isLasting && health;
+  };
+  return await eventually(look, () => `the health settles: ${last?.sentence}`, REPAIR_MS_MAX, 500);
 }

@@ -4,6 +4,7 @@ import assert from "node:assert/strict";
 import { clusterTest } from "../cluster/cluster_case.ts";
 import type { ClusterNode } from "../cluster/cluster_node.ts";
 import { Load } from "../cluster/load.ts";
+import { eventually } from "../eventually.ts";
 import { contentOf } from "../writers/read_back.ts";
 
 const BODY_BYTES = 1 << 20;
@@ -50,22 +51,20 @@ async function sent(
   method: string,
   body: string | undefined,
 ): Promise<void> {
-  const deadline = performance.now() + 30_000;
-  for (;;) {
+  const attempt = async () => {
     const response = await fetch(node.url + path, {
       method,
       headers: { "content-type": "text/plain" },
       body,
     });
     const text = await response.text();
-    if (response.status === 201 || response.status === 204) return;
+    if (response.status === 201 || response.status === 204) return true;
     // There was no space, and nothing was applied. Repeat the same request.
     const overloaded = response.status === 503 && text.includes('"overloaded"');
-    if (!overloaded || performance.now() > deadline) {
-      throw new Error(`${method} ${path}: ${response.status} ${text}`);
-    }
-    await new Promise((resolve) => setTimeout(resolve, 50));
-  }
+    assert.ok(overloaded, `${method} ${path}: ${response.status} ${text}`);
+    return false;
+  };
+  await eventually(attempt, `there is room for ${method} ${path}`, 30_000, 50);
 }
 
 function body(at: number): string {

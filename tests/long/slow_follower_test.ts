@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { clusterTest } from "../cluster/cluster_case.ts";
 import type { Cluster } from "../cluster/cluster.ts";
 import type { ClusterNode } from "../cluster/cluster_node.ts";
-import { pause } from "../http/expect.ts";
+import { eventually, pause } from "../http/expect.ts";
 
 const MIB = 1 << 20;
 const TYPE = { "content-type": "application/octet-stream" };
@@ -23,8 +23,6 @@ const WRITERS = 4;
  */
 const GROWTH_BYTES_MAX = 200 * MIB;
 const SLOW_BYTES_PER_SECOND = 10 * 1024;
-/** After this silence, all groups have another leader. */
-const DEPOSED_MS = 1_500;
 
 clusterTest(
   "others need limited memory for a follower that is slow, silent or down",
@@ -35,7 +33,7 @@ clusterTest(
     await measured(cluster, "slow", async () => {
       // The slow node must not be the leader, because its clients would be slow too.
       third.pause();
-      await pause(DEPOSED_MS);
+      await deposed(cluster);
       for (const from of [1, 2]) cluster.link(from, 3).bytesPerSecond = SLOW_BYTES_PER_SECOND;
       third.continue();
     });
@@ -43,13 +41,13 @@ clusterTest(
     await third.ready();
     await measured(cluster, "silent", async () => {
       third.pause();
-      await pause(DEPOSED_MS);
+      await deposed(cluster);
     });
     third.continue();
     await third.ready();
     await measured(cluster, "down", async () => {
       await third.kill();
-      await pause(DEPOSED_MS);
+      await deposed(cluster);
     });
     await third.start();
     await sent(cluster.node(1), "/v1/stream/slow/end", "PUT", BODY);
@@ -57,6 +55,14 @@ clusterTest(
     assert.equal((await read.arrayBuffer()).byteLength, MIB);
   },
 );
+
+/** Waits until the first two nodes lead all groups. */
+async function deposed(cluster: Cluster): Promise<void> {
+  await eventually(async () => {
+    const groups = await Promise.all([1, 2].map((id) => cluster.node(id).groups()));
+    return groups.flat().every(({ leader }) => leader === 1 || leader === 2);
+  }, "all groups have another leader than node 3");
+}
 
 async function measured(cluster: Cluster, name: string, begin: () => Promise<void>): Promise<void> {
   const nodes = [cluster.node(1), cluster.node(2)];
@@ -106,16 +112,13 @@ async function sent(
   method: string,
   body?: Uint8Array<ArrayBuffer>,
 ): Promise<void> {
-  const deadline = performance.now() + 20_000;
-  for (;;) {
+  let last = "";
+  const attempt = async () => {
     const response = await fetch(node.url + path, { method, headers: TYPE, body });
-    const text = await response.text();
-    if (response.ok) return;
+    last = `${method} ${path}: ${response.status} ${await response.text()}`;
     // Reaching a limit is fine, and so is an unknown outcome during a change of leaders.
-    const later = response.status === 503 || response.status === 424;
-    if (!later || performance.now() > deadline) {
-      throw new Error(`${method} ${path}: ${response.status} ${text}`);
-    }
-    await pause(50);
-  }
+    assert.ok(response.ok || response.status === 503 || response.status === 424, last);
+    return response.ok;
+  };
+  await eventually(attempt, () => `a success instead of ${last}`, 20_000, 50);
 }

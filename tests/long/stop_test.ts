@@ -1,7 +1,8 @@
 /** SIGTERM under load: leaderships are moved, and the node ends normally. */
 
 import assert from "node:assert/strict";
-import { pause } from "../http/expect.ts";
+import { eventually, pause } from "../http/expect.ts";
+import { RawConnection } from "../http/raw.ts";
 import { Cluster } from "../cluster/cluster.ts";
 import { clusterTest } from "../cluster/cluster_case.ts";
 import type { ClusterNode } from "../cluster/cluster_node.ts";
@@ -44,12 +45,14 @@ clusterTest("the last running node can be stopped", {}, async (cluster) => {
 clusterTest("a second SIGTERM ends a node immediately", { memory: true }, async (cluster) => {
   const [first] = cluster.nodes as [ClusterNode];
   // An endless body delays the stop up to the time limit for requests.
-  using connection = await Deno.connect(first.address);
-  const head = "PUT /v1/stream/a/b HTTP/1.1\r\nhost: a\r\ncontent-length: 10\r\n\r\n";
-  await connection.write(new TextEncoder().encode(head));
-  await pause(200);
+  using connection = await RawConnection.open(first.address);
+  const head = "PUT /v1/stream/a/b HTTP/1.1\r\nhost: a\r\ncontent-length: 10\r\n";
+  await connection.write(`${head}expect: 100-continue\r\n\r\n`);
+  assert.match(await connection.head() ?? "", /^HTTP\/1.1 100 /);
   const before = performance.now();
   Deno.kill(first.server.pid, "SIGTERM");
+  await eventually(async () => / stopping: /.test(await first.log()), "it begins to stop");
+  // An earlier signal would count as the same one.
   await pause(500);
   assert.equal(first.alive, true, "it waits for the request");
   const { code } = await first.server.stop();
@@ -68,12 +71,12 @@ async function stopped(node: ClusterNode): Promise<void> {
 
 /** Resolves when `/readyz` returns this status. */
 async function answers(node: ClusterNode, status: number): Promise<void> {
-  const deadline = performance.now() + 20_000;
-  for (;;) {
+  let last: number | undefined;
+  const hasStatus = async () => {
     const response = await fetch(`${node.url}/readyz`).catch(() => undefined);
     await response?.body?.cancel();
-    if (response?.status === status) return;
-    assert.ok(performance.now() < deadline, `/readyz: ${response?.status}, not ${status}`);
-    await pause(50);
-  }
+    last = response?.status;
+    return last === status;
+  };
+  await eventually(hasStatus, () => `/readyz returns ${status}, not ${last}`, 20_000, 50);
 }

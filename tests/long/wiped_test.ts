@@ -1,7 +1,7 @@
 /** A node that has lost its data is a new node and must never vote as the old one. */
 
 import assert from "node:assert/strict";
-import { pause } from "../http/expect.ts";
+import { eventually, pause } from "../http/expect.ts";
 import type { ClusterNode } from "../cluster/cluster_node.ts";
 import { clusterTest } from "../cluster/cluster_case.ts";
 import { Load } from "../cluster/load.ts";
@@ -98,12 +98,11 @@ async function status(
 /** Appends exactly once, with as many attempts as necessary. */
 async function until204(node: ClusterNode, path: string, body: string): Promise<number> {
   const headers = { ...TYPE, "producer-id": "once", "producer-epoch": "0", "producer-seq": "0" };
-  const deadline = performance.now() + 20_000;
-  for (;;) {
+  const attempt = async () => {
     const response = await fetch(node.url + path, { method: "POST", headers, body });
     await response.body?.cancel();
-    if (response.status === 200 || response.status === 204) return 204;
-    if (response.status !== 503 || performance.now() > deadline) return response.status;
-    await pause(50);
-  }
+    return response.status !== 503 && response.status;
+  };
+  const status = await eventually(attempt, `an append to ${path} gets no 503`, 20_000, 50);
+  return status === 200 ? 204 : status;
 }
