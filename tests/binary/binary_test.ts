@@ -10,6 +10,7 @@ import { conformanceTest, SDK, telemetryTest } from "../install/bundled.ts";
 import { OFFLINE, ROOT, run } from "../install/commands.ts";
 import { productionTest } from "../install/production.ts";
 import { smokeTest } from "../install/smoke.ts";
+import { isLong } from "../long.ts";
 
 const GIVEN = Deno.env.get("URSULA_TEST_BINARIES");
 /** The native addon of cbor-x and its loader, which the executables leave out. */
@@ -44,7 +45,12 @@ Deno.test("the executables pass the smoke test", () => smokeTest(installed, ["ur
 Deno.test("the executables work with TLS, JWTs, folds and S3, and after a kill", () =>
   productionTest(cwd, env));
 
-Deno.test("the server's executable passes the official suite", () => conformanceTest(env));
+// In normal runs, `tests/install/packages_test.ts` has the suite for the bundled server.
+Deno.test(
+  "the server's executable passes the official suite",
+  { ignore: !isLong && GIVEN === undefined },
+  () => conformanceTest(env),
+);
 
 Deno.test(
   "the server's executable exports telemetry",
