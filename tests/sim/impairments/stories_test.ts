@@ -26,7 +26,7 @@ function storyTest(
 ): void {
   Deno.test(name, async () => {
     const { failure, tail } = await simulateImpairments(1, {
-      // Constant parking doubles the work. The random runs have it, too.
+      // Constant parking adds a lot of work. The random runs have it, too.
       plan: { nodes: 3, groups: 3, coldBackend: "s3", zones: 0, variesParking: isLong, ...plan },
       replicas,
       options,

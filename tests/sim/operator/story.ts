@@ -5,6 +5,7 @@
  */
 
 import assert from "node:assert/strict";
+import { isLong } from "../../long.ts";
 import type { SimNode } from "../sim_node.ts";
 import type { Operator } from "./operator.ts";
 import type { OperatorPlan } from "./plan.ts";
@@ -25,6 +26,8 @@ export function storyTest(
       isMemory: false,
       zones: 0,
       isBrisk: false,
+      // Constant parking adds a lot of work. The random runs have it, too.
+      variesParking: isLong,
     };
     const { failure, tail } = await simulateOperator(1, {
       plan: { ...usual, ...plan },
