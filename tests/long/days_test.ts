@@ -11,7 +11,7 @@ import { Link } from "../cluster/link.ts";
 import { Load } from "../cluster/load.ts";
 import { order } from "../cluster/operator.ts";
 import { ctl, type CtlResult } from "../ctl/ctl.ts";
-import { pause } from "../http/expect.ts";
+import { eventually } from "../http/expect.ts";
 
 const GROUPS = 12;
 /** Each group has three replicas. */
@@ -23,13 +23,13 @@ const ALL_IS_WELL = /^Everything works\.$/;
 
 /** Waits until the first line of `ursulactl status` is as expected, and prints it. */
 async function says(node: ClusterNode, moment: string, expected: RegExp): Promise<void> {
-  const deadline = performance.now() + SAID_MS_MAX;
-  for (;;) {
-    const { sentence } = (await order<Health>(node, ADMIN_PATHS.health, "GET")).body;
-    if (expected.test(sentence)) return console.log(`  | ${moment} | ${sentence} |`);
-    assert.ok(performance.now() < deadline, `${moment}: ${sentence}`);
-    await pause(200);
-  }
+  let sentence = "";
+  const isSaid = async () => {
+    sentence = (await order<Health>(node, ADMIN_PATHS.health, "GET")).body.sentence;
+    return expected.test(sentence);
+  };
+  await eventually(isSaid, () => `${moment}: ${expected}, not ${sentence}`, SAID_MS_MAX, 200);
+  console.log(`  | ${moment} | ${sentence} |`);
 }
 
 /** Runs `ursulactl` with a manifest of these nodes. */
@@ -95,7 +95,7 @@ Deno.test("a server grows to six nodes in three zones, which fail and come back"
         await says(first, "six nodes in three zones", ALL_IS_WELL);
 
         await load.fault("node 4 hangs", () => fourth.pause(), GAP);
-        await says(first, "node 4 hangs", /another failure stops them: node 4 is down/);
+        await says(first, "node 4 hangs", /another failure stops them: node 4 can't be reached/);
         fourth.continue();
         await says(first, "node 4 goes on", ALL_IS_WELL);
 
