@@ -54,7 +54,7 @@ interface Run {
   readonly cold?: true;
   /** With `cold`, on a single server: parks each stream after every write. */
   readonly parks?: true;
-  /** Whether this run is part of `--quick`. `tests/binary` adds one with a single server. */
+  /** Whether this run is part of `--quick`. `tests/install` adds one with a single server. */
   readonly quick?: true;
 }
 
