@@ -76,7 +76,7 @@ const APPS = [
 const MANUAL = ["tests/docs", "tests/deploy", "tests/examples", "tests/console"];
 const CLIENT = ["tests/client"];
 /** These have nodes in the test process, whose timers would fail the leak checks of the others. */
-const CLIENT_APART = /\/(browser|crash|fetch|follow|shared|signals|tabs|times)_test\.ts$/;
+const CLIENT_APART = /\/(browser|fetch|follow|shared|signals|tabs|times)_test\.ts$/;
 /** The scenarios that all clients have to pass. */
 const CONTRACT = ["tests/contract"];
 /** Tests of single nodes, most of which run in the test process. */

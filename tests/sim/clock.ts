@@ -99,7 +99,12 @@ export class SimClock implements Clock {
     const endMs = this.#nowMs + limitMs;
     await turned();
     while (pending && this.#nextMs() <= endMs) await this.step();
-    if (pending) throw new Error(`nothing came of it in ${this.#nowMs} ms of virtual time`);
+    if (pending) {
+      throw new Error(
+        `nothing came of it in ${this.#nowMs} ms of virtual time; ` +
+          "it hangs, or waits for a real timer, file or socket",
+      );
+    }
     return await outcome;
   }
 

@@ -27,8 +27,8 @@ class Supervisor implements AsyncDisposable {
   /** Resolves when the process is ready. */
   process: Promise<Driver>;
   crashes = 0;
-  /** How many runs of `healthy` a crash has interrupted. */
-  interrupted = 0;
+  /** The crashes that have interrupted `healthy`. After a stall, that can be two runs at once. */
+  readonly interruptions = new Set<number>();
   /** Whether a process that was still alive has got the response to `healthy`. */
   isHealthyDone = false;
   #isOver = false;
@@ -54,7 +54,7 @@ class Supervisor implements AsyncDisposable {
       const { crashes } = this;
       await sleep(JOB_MS);
       if (crashes === this.crashes) this.isHealthyDone = true;
-      else this.interrupted++;
+      else this.interruptions.add(crashes + 1);
       return apply();
     };
     this.service = new Mailer(context.resources);
@@ -103,7 +103,8 @@ const NEIGHBORS: Scenario[] = [
         }
       });
       await supervisor.untilHealthyDone();
-      assert.ok(supervisor.interrupted <= 2, `it was interrupted ${supervisor.interrupted} times`);
+      const { size } = supervisor.interruptions;
+      assert.ok(size <= 2, `it was interrupted ${size} times`);
     },
   })),
   {
@@ -137,7 +138,7 @@ const NEIGHBORS: Scenario[] = [
       await eventually(isSuspect, "the job is a suspect", WAIT_MS_MAX, POLL_MS);
       await server.create(`${bucket}/b`, ["healthy"]);
       await supervisor.untilHealthyDone();
-      assert.equal(supervisor.interrupted, 0);
+      assert.equal(supervisor.interruptions.size, 0);
       assert.deepEqual(requests.slice(0, 3).map(({ attempt }) => attempt), [1, 1, 2]);
     },
   },
