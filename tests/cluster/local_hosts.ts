@@ -104,7 +104,7 @@ export class LocalHost implements Host {
    * @param folder for its data and output
    * @param patienceFile see `patient_stalls.ts`
    */
-  constructor(folder: string, memory: boolean, patienceFile: string) {
+  constructor(folder: string, memory: boolean, patienceFile = `${folder}/patience`) {
     const [port = 0, peerPort = 0] = freePorts(2);
     const hostname = "127.0.0.1";
     this.address = { hostname, port };
