@@ -76,15 +76,22 @@ export function formatEventId(offset: string, incarnation: string, isLast = fals
   return isLast ? `${offset}~${incarnation}!` : `${offset}~${incarnation}`;
 }
 
-/** Parses an {@linkcode EventId} or an offset. */
+/**
+ * Parses an {@linkcode EventId} or an offset. A malformed id is returned whole, as an offset that
+ * {@linkcode parseOffset} rejects: a mismatch would tell the client that its stream was deleted.
+ */
 export function parseEventId(text: string): EventId {
   const isLast = text.endsWith("!");
   const end = isLast ? text.length - 1 : text.length;
   const tilde = text.indexOf("~");
-  if (tilde < 0) return { offset: text.slice(0, end), incarnation: undefined, isLast };
-  const incarnation = parseIncarnation(text.slice(tilde + 1, end));
-  return { offset: text.slice(0, tilde), incarnation, isLast };
+  const incarnation = tilde < 0 ? undefined : parseIncarnation(text.slice(tilde + 1, end));
+  return incarnation === undefined || NOT_OF_INCARNATIONS.test(incarnation)
+    ? { offset: text.slice(0, end), incarnation: undefined, isLast }
+    : { offset: text.slice(0, tilde), incarnation, isLast };
 }
+
+/** Matches a character that no incarnation has. */
+const NOT_OF_INCARNATIONS = /[^\w.-]/;
 
 /** The length at which an incarnation is truncated. Real ones are far shorter. */
 const INCARNATION_LENGTH_MAX = 256;

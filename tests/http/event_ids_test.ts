@@ -42,3 +42,14 @@ file.test("event ids can be used instead of offsets, but only for their incarnat
   for (const [name, , use] of uses) assert.equal((await use()).status, 412, name);
   assertError(await api.get(`${path}?offset=${id(2)}&live=sse`), "incarnation_mismatch");
 });
+
+file.test("an id with characters that no incarnation has is malformed, not outdated", async () => {
+  const path = fresh();
+  await api.put(path, JSON_TYPE, "[1]");
+  for (const id of ["0~/..", "-1~a b", "0~a,b", "0~a\n", "0~\0", "0~a~b", "0~a!!"]) {
+    assertError(await api.get(`${path}?offset=${encodeURIComponent(id)}`), "invalid_offset");
+  }
+  const fork = { "stream-forked-from": path, "stream-fork-offset": "0~/.." };
+  assertStatus(await api.put(fresh(), undefined, undefined, fork), 400);
+  assertError(await api.post(path, JSON_TYPE, "2", { "if-match": `"2~/.."` }), "invalid_if_match");
+});
