@@ -154,9 +154,10 @@ export function stages(isLong: boolean): Stage[] {
     // Without leak checks, because the nodes of one file keep running during the tests of others.
     ...bySpeed(shared({ ...tests("http", 2, HTTP), args: [...TEST, ...INVARIANTS] })),
     { ...tests("client", 2, CLIENT), ...!isLong && { modules: 1, apart: CLIENT_APART } },
-    tests("contract", 2, CONTRACT),
     // It only uses one core, so the other one would be idle if this were the last stage to end.
     { ...tests("simulated", isLong ? 2 : 1, SIMULATED), modules: isLong ? 4 : 1, ...slow },
+    // Each of its two files has a server and up to ten clients, whose leases are short.
+    { ...tests("contract", 2, CONTRACT), threads: 4 },
     { ...tests("network", 1, NETWORK), needs: "network namespace with iproute2 and nftables" },
     shared(tests("manual", 2, MANUAL)),
     tests("install", 1, INSTALL),
