@@ -10,7 +10,7 @@ import { cpus, totalmem } from "node:os";
 import { node24 } from "../tests/nodejs/install.ts";
 import { BUDGETS, keeps } from "./budgets.ts";
 import { OTHERS, OTHERS_SHARE_MAX, type Sample } from "./samples.ts";
-import type { Findings, Settings } from "./scenarios/scenario.ts";
+import type { Findings, Scenario, Settings } from "./scenarios/scenario.ts";
 
 /** Rounds that a published figure needs. */
 export const ROUNDS_MIN = 5;
@@ -55,12 +55,12 @@ export function readResults(): Record<string, Result> {
  * Returns why this run can't be saved, if so.
  */
 export async function saveResult(
-  scenario: string,
+  { name: scenario, roundsMin = ROUNDS_MIN }: Scenario,
   { rounds, seconds }: Pick<Settings, "rounds" | "seconds">,
   { samples, verdicts }: Findings,
 ): Promise<string | undefined> {
-  const isPublished = rounds >= ROUNDS_MIN;
-  const problem = problemOf(samples, isPublished ? ROUNDS_MIN : 0);
+  const isPublished = rounds >= roundsMin;
+  const problem = problemOf(samples, isPublished ? roundsMin : 0);
   if (problem !== undefined) return problem;
   const date = new Date().toISOString().slice(0, 10);
   const commit = outputOf("git", "rev-parse", "--short", "HEAD");

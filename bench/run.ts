@@ -28,7 +28,7 @@ import { coldSize, history } from "./scenarios/history.ts";
 import { idleTraffic } from "./scenarios/idle_traffic.ts";
 import { jobQueue } from "./scenarios/jobs.ts";
 import { liveSaturated, liveSpread } from "./scenarios/live_spread.ts";
-import { manyAnswers, manyAnswersPython, multiWrite } from "./scenarios/many_answers.ts";
+import { manyAnswers, manyAnswersPython, multiWrite, tokenCost } from "./scenarios/many_answers.ts";
 import { manyStreams } from "./scenarios/many_streams.ts";
 import { memoryAppend } from "./scenarios/memory_append.ts";
 import { oneWriter } from "./scenarios/one_writer.ts";
@@ -54,6 +54,7 @@ const SCENARIOS: Scenario[] = [
   appendBatch,
   manyStreams,
   multiWrite,
+  tokenCost,
   manyAnswers,
   manyAnswersPython,
   oneWriter,
@@ -162,10 +163,9 @@ async function main(): Promise<void> {
     patienceMs: seconds("patience", values.patience) * 1000,
     progress: (line) => console.error(`  ${line}`),
   };
-  if (values.save && settings.rounds < ROUNDS_MIN) {
-    const published = readResults(), withTables = positionals.find((name) => name in published);
-    if (withTables !== undefined) {
-      fail(`--save needs ${ROUNDS_MIN} rounds or more for ${withTables}`);
+  for (const { name, roundsMin = ROUNDS_MIN } of values.save && !isRepeat ? scenarios : []) {
+    if (settings.rounds < roundsMin && name in readResults()) {
+      fail(`--save needs ${roundsMin} rounds or more for ${name}`);
     }
   }
   const chapters: Chapter[] = [], unsaved: string[] = [];
@@ -175,7 +175,7 @@ async function main(): Promise<void> {
     const own = { ...settings, rounds, seconds };
     const findings = await scenario.run(own);
     chapters.push({ scenario, findings });
-    const problem = values.save && await saveResult(scenario.name, own, findings);
+    const problem = values.save && await saveResult(scenario, own, findings);
     if (problem) unsaved.push(`${scenario.name} was not saved: ${problem}`);
   }
   if (values.json) {

@@ -25,6 +25,7 @@ const SETTLE_SECONDS = 2;
 export const greedy: Scenario = {
   name: "greedy",
   about: "50 clients append 4 times a second and read live, beside one heavy activity at a time",
+  roundsMin: 1,
   run: (settings) => compareActivities(Object.entries(ACTIVITIES), RUNTIMES, settings),
 };
 

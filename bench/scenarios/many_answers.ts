@@ -41,6 +41,24 @@ export const multiWrite: Scenario = {
   }),
 };
 
+/** The rate is fixed, so a server can't save CPU by making its writers wait for larger batches. */
+export const tokenCost: Scenario = {
+  name: "token-cost",
+  about: "100 answers of 20 tokens a second, each synced and delivered to a reader",
+  run: compare((add) => {
+    add(redis, { client: "redis", ...HUNDRED });
+    return RUNTIMES.flatMap((runtime): Row[] => {
+      const own = add(ours("fsync", { runtime }), { client: "ursula", ...HUNDRED }, runtime);
+      const theirs = add(officialWal, { client: "official", ...HUNDRED }, runtime);
+      return [
+        [labelled(runtime, BUDGETS.answersServer), SERVER, own, theirs],
+        [labelled(runtime, BUDGETS.answersWriter), WRITER, own, theirs],
+        [labelled(runtime, BUDGETS.answers100), MEDIAN, own],
+      ];
+    });
+  }),
+};
+
 /** See the budgets in its rows. */
 export const manyAnswers: Scenario = {
   name: "many-answers",
@@ -59,20 +77,15 @@ function typeScriptRows(add: Add): Row[] {
   const [their64, their160, their256] = [64, 160, 256].map((streams) =>
     add(officialWal, { client: "plain", streams })
   );
-  for (const load of [{ streams: 256 }, HUNDRED]) add(redis, { client: "redis", ...load });
+  add(redis, { client: "redis", streams: 256 });
   return RUNTIMES.flatMap((runtime) => {
     const one = ours("fsync", { runtime });
     const three = ourNodes(`three nodes on ${runtime}`, { runtime });
     const our = (load: Partial<Load>, peer: Peer = one) =>
       add(peer, { client: "ursula", streams: 1, ...load }, runtime);
-    const answers = our(HUNDRED);
-    const theirAnswers = add(officialWal, { client: "official", ...HUNDRED }, runtime);
     const own: Row[] = [
       [BUDGETS.waiting256, SERVER, our({ streams: 256 }), their256],
       [BUDGETS.waitingNodes, SERVER, our({ streams: 160 }, three), their160],
-      [BUDGETS.answersServer, SERVER, answers, theirAnswers],
-      [BUDGETS.answersWriter, WRITER, answers, theirAnswers],
-      [BUDGETS.answers100, MEDIAN, answers],
       [BUDGETS.answers400, MEDIAN, our({ streams: 400, perSecond: 25 })],
       [BUDGETS.plainPost, SERVER, add(one, { client: "plain", streams: 64 }), their64],
       [BUDGETS.loneWriter, MEDIAN, our({}), our({ collect: false })],

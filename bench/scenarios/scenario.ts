@@ -25,6 +25,8 @@ export interface Scenario {
   name: string;
   /** What is measured, in a line. */
   about: string;
+  /** Rounds that its figures need to be published, if the usual number would take too long. */
+  roundsMin?: number;
   run(settings: Settings): Promise<Findings>;
 }
 

@@ -67,6 +67,7 @@ const LOADS: readonly Load[] = [
 export const startMemory: Scenario = {
   name: "start-memory",
   about: "peak memory of a node with --max-memory 256MiB under each load, and of its next start",
+  roundsMin: 1,
   async run({ progress }) {
     const samples: Sample[] = [];
     for (const load of LOADS) {
