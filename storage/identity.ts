@@ -452,7 +452,8 @@ async function syncUpTo(disk: Disk, top: string, folder: string): Promise<void> 
   }
 }
 
-async function namesIn(disk: Disk, folder: string): Promise<string[]> {
+/** Lists a folder, which may be missing. */
+export async function namesIn(disk: Disk, folder: string): Promise<string[]> {
   try {
     return await disk.list(folder);
   } catch (error) {

@@ -10,6 +10,7 @@ import {
   IDENTITY_FILE,
   IdentityMismatch,
   lockDirectory,
+  namesIn,
   type ObjectsIn,
   readIdentity,
   writeIdentity,
@@ -97,7 +98,7 @@ export interface Store {
 /** Options for opening a data directory. The cold backend is only checked if it is given. */
 export type StoreConfig =
   & RolesConfig
-  & Partial<Pick<Config, "coldBackend" | "restored">>
+  & Partial<Pick<Config, "coldBackend" | "recover" | "restored">>
   & {
     /** Journals of a new store. By default, there is one for each shard that has groups. */
     readonly journalCount?: number | undefined;
@@ -142,6 +143,7 @@ export async function openStore(
   const lock = await lockDirectory(io.disk, directory);
   try {
     let found = await readIdentity(io.disk, directory);
+    if (found === undefined && config.recover !== undefined) await checkEmpty(io.disk, directory);
     let { storeId } = config.cluster;
     // Options such as the group count are normally fixed. Let them change while there is no data,
     // because they may be the reason why the first start failed.
@@ -401,6 +403,15 @@ function withOwnFormation(identity: Identity, config: StoreConfig, io: StoreIo):
   const id = newFormationId(io.random, COMMAND_VERSION);
   const formation = { id, members: [memberOf(identity)], unconfirmed: [] };
   return { ...identity, formation };
+}
+
+/** Refuses a leftover journal, whose entries would be replayed on top of the recovered data. */
+async function checkEmpty(disk: Disk, directory: string): Promise<void> {
+  if ((await namesIn(disk, `${directory}/journal`)).length === 0) return;
+  throw new IdentityMismatch(
+    `${directory}/${IDENTITY_FILE}`,
+    "is missing, but there is a journal; --recover needs an empty data directory",
+  );
 }
 
 function check(directory: string, found: Identity, config: StoreConfig): void {

@@ -88,6 +88,20 @@ Deno.test("openStore() refuses another cluster's data, or another number of grou
   await (await at.open()).close();
 });
 
+Deno.test("openStore() doesn't recover into a journal that has lost its identity", async () => {
+  const at = machine();
+  await at.disk.makeDirectory("/data/journal");
+  await at.disk.open("/data/journal/file", { create: true });
+  // The journal's entries would be replayed on top of the backup.
+  await assert.rejects(at.open({ recover: "/backup" }), {
+    message: "/data/identity.json: is missing, but there is a journal; --recover needs an empty " +
+      "data directory",
+  });
+  assert.deepEqual(at.disk.paths(), ["/data/journal/file", "/data/lock"]);
+  await at.disk.remove("/data/journal/file");
+  await (await at.open({ recover: "/backup" })).close();
+});
+
 Deno.test("openStore() keeps to the cold backend that the data may refer to", async () => {
   const at = machine();
   await (await at.open({ coldBackend: "fs" })).close();

@@ -1,11 +1,4 @@
-import {
-  type Clock,
-  type Disk,
-  isMissingFile,
-  type LogLine,
-  messageOf,
-  type Random,
-} from "../../io/mod.ts";
+import { type Clock, type Disk, type LogLine, messageOf, type Random } from "../../io/mod.ts";
 import {
   clustersIn,
   dateOfBackup,
@@ -14,6 +7,7 @@ import {
 } from "../../storage/backups/mod.ts";
 import { FORMATION_LETTERS } from "../../storage/formation_id.ts";
 import { type ColdStore, FsColdStore, isLoss, within } from "../../storage/cold/mod.ts";
+import { namesIn } from "../../storage/identity.ts";
 import { GroupState, newSlab } from "../../stream/mod.ts";
 import type { Config } from "../config/mod.ts";
 import type { Store } from "../formation/store.ts";
@@ -332,15 +326,6 @@ async function newestIn(
     if (id !== undefined && id > (newest?.id ?? "")) newest = { formation, id };
   }
   return newest;
-}
-
-async function namesIn(disk: Disk, folder: string): Promise<string[]> {
-  try {
-    return await disk.list(folder);
-  } catch (reason) {
-    if (isMissingFile(reason)) return [];
-    throw reason;
-  }
 }
 
 /** Removes what an earlier attempt has written. */
