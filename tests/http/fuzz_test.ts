@@ -29,6 +29,7 @@ const AT_ONCE_MAX = 8;
  * much was sent by the time of the response means nothing, since the rest is discarded at full speed.
  */
 const ENDLESS_BYTES_MAX = 96 * 1024 * 1024;
+const ENDLESS_MS_MAX = 300_000;
 
 /** Maximum growth of the process, for streams in memory and the garbage collector. */
 const GROWTH_BYTES_MAX = 768 * 1024 * 1024;
@@ -130,7 +131,7 @@ async function endless(path: string): Promise<RawAnswer | undefined> {
   const size = 256 * 1024;
   const piece = new TextEncoder().encode(`${size.toString(16)}\r\n${"x".repeat(size)}\r\n`);
   using connection = await RawConnection.open(api.server.address);
-  let answered = false;
+  let answered = false, wroteMs = performance.now();
   const sending = (async () => {
     try {
       await connection.write(
@@ -139,12 +140,17 @@ async function endless(path: string): Promise<RawAnswer | undefined> {
       );
       for (let sent = 0; !answered && sent < ENDLESS_BYTES_MAX; sent += size) {
         await connection.write(piece);
+        wroteMs = performance.now();
       }
     } catch {
       // The connection was closed, which is also fine.
     }
   })();
-  const answer = await connection.answer(30_000);
+  // The bodies have most of a gigabyte, so only a server that neither reads nor responds hangs.
+  const watchdog = setInterval(() => {
+    if (performance.now() - wroteMs > 30_000) connection[Symbol.dispose]();
+  }, 1_000);
+  const answer = await connection.answer(ENDLESS_MS_MAX).finally(() => clearInterval(watchdog));
   answered = true;
   connection[Symbol.dispose]();
   await sending;
