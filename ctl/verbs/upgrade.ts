@@ -35,7 +35,7 @@ export async function upgrade(
     finished.groups === 0
       ? ALREADY
       : `${plural(finished.groups, "group")} now use new data formats; you can't roll back to ` +
-        "older versions",
+        "older versions that lack them",
   );
 }
 

@@ -56,19 +56,27 @@ async function upgradeAndRollBack({ commandVersion }: Release, old: string): Pro
   await run(AWAIT_READY);
   await append("old");
   await run(nightly.code);
-  await run(backUp.code);
 
-  await install(ROOT);
-  await run(upgrade.code);
-  await append("new");
-  await run("/etc/cron.daily/ursula");
+  // The second attempt finds whatever the first has left behind.
+  for (const attempt of ["first", "second"]) {
+    await append(attempt);
+    const before = await read();
+    await run(backUp.code);
+    assert.equal(await run("stat -c %a /var/backups/ursula-before-upgrade"), "700\n");
 
-  await install(old);
-  if (commandVersion === COMMAND_VERSION) {
-    await run(`systemctl restart ursula; ${AWAIT_READY}; /etc/cron.daily/ursula`);
-    assert.equal(await read(), "old\nnew\n");
+    await install(ROOT);
+    await run(upgrade.code);
+    await append("new");
+    await run("/etc/cron.daily/ursula");
+
+    await install(old);
+    if (commandVersion === COMMAND_VERSION) {
+      await run(`systemctl restart ursula; ${AWAIT_READY}; /etc/cron.daily/ursula`);
+      assert.equal(await read(), `${before}new\n`);
+    }
+    await run(rollBack.code);
+    assert.equal(await read(), before);
+    await run("/etc/cron.daily/ursula");
   }
-  await run(rollBack.code);
-  assert.equal(await read(), "old\n");
-  await run("/etc/cron.daily/ursula");
+  assert.equal(await read(), "old\nfirst\nsecond\n");
 }
