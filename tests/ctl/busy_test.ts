@@ -16,10 +16,17 @@ browserTest("operators see the busiest streams and their live readers", async ()
   const [news, chat] = ["busy/news", "busy/chat"].map((name) => ursula.stream<number>(name));
   assert.ok(news && chat);
   for (const stream of [news, chat]) await stream.create();
-  const stop = new AbortController();
-  const reading = Array.fromAsync(news.open({ signal: stop.signal })).catch(() => {});
+  const stop = new AbortController(), { signal } = stop;
+  // Our client has two reads open while it tries a shared response beside its long-polls.
+  const reading = (async () => {
+    for (let offset = "-1";;) {
+      const response = await fetch(`${url}/busy/news?offset=${offset}&live=long-poll`, { signal });
+      await response.arrayBuffer();
+      offset = response.headers.get("stream-next-offset") ?? offset;
+    }
+  })().catch(() => {});
   const writing = (async () => {
-    for (let n = 0; !stop.signal.aborted; n++) {
+    for (let n = 0; !signal.aborted; n++) {
       for (let times = 0; times < 5; times++) await chat.append(n);
       await news.append(n);
       await pause(100);
