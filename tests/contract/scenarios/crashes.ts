@@ -4,7 +4,9 @@ import assert from "node:assert/strict";
 import { eventually } from "../../http/expect.ts";
 import { POLL_MS, WAIT_MS_MAX } from "../call.ts";
 import type { Driver } from "../driver.ts";
+import { editBody } from "../faults.ts";
 import { allDone, createJobs, startWorker, subscribe } from "../jobs.ts";
+import { acknowledgements, claims } from "../network.ts";
 import { type Context, forEach, type Scenario } from "../scenario.ts";
 import { type Behavior, cancellation, listen, Mailer } from "../services.ts";
 
@@ -13,6 +15,8 @@ const LEASE_MS = 1_500;
 const JOB_MS = 2_500;
 /** After this many crashes, the backoff is at its maximum. */
 const CRASHES_MAX = 8;
+/** The pause of a suspect that has waited for a job in vain. Before that, its pauses are shorter. */
+const POSTPONE_MS = 5_000;
 
 const sleep = (ms: number) => new Promise((resolve) => setTimeout(resolve, ms));
 
@@ -144,8 +148,10 @@ const NEIGHBORS: Scenario[] = [
   },
   {
     name: "a job that hangs and a suspect don't stop a worker",
-    async run(context) {
-      const { server, bucket } = context, mailer = new Mailer(context.resources);
+    async run(shared) {
+      // A process that has run long jobs before would wait longer for the one that hangs.
+      const context = { ...shared, client: await shared.launchClient() };
+      const { server, network, bucket } = context, mailer = new Mailer(context.resources);
       // With a subscription of its own, this job runs before the suspect can be claimed.
       const other = { ...context, bucket: `${bucket}-2`, stream: `${bucket}/hanging` };
       const release = mailer.hold("hanging");
@@ -155,12 +161,19 @@ const NEIGHBORS: Scenario[] = [
       await server.create(`${bucket}/a`, ["suspect"]);
       await server.loseLease(bucket);
       await server.loseLease(bucket);
+      // The suspect waits for one lease. It is only short for the worker, so no stall ends it.
+      const { requests } = network.inject(
+        (request) => claims(request) || acknowledgements(request),
+        editBody((text) => text.replace(/"lease_ttl_ms":\d+/, `"lease_ttl_ms":${LEASE_MS}`)),
+      );
       const worker = startWorker(context, mailer, { concurrency: 4 });
-      await worker.runsUntil("the suspect is given back", async () => {
-        return /waits for one that is idle/.test(
-          (await server.subscription(bucket)).last_error ?? "",
+      await worker.runsUntil("the suspect has waited in vain", () => {
+        return requests.some(({ body }) =>
+          JSON.parse(String(body)).failed?.retry_after_ms === POSTPONE_MS
         );
       });
+      const { last_error } = await server.subscription(bucket);
+      assert.match(last_error ?? "", /waits for one that is idle/);
       await server.create(`${bucket}/c`, ["later"]);
       await worker.runsUntil("it runs another job", () => mailer.effects.includes("later"));
       release();
