@@ -211,6 +211,16 @@ export function isMissingFile(error: unknown): boolean {
   return error instanceof DiskError && error.code === "not_found";
 }
 
+/** Lists a folder, which may be missing. */
+export async function namesIn(disk: Disk, folder: string): Promise<string[]> {
+  try {
+    return await disk.list(folder);
+  } catch (error) {
+    if (isMissingFile(error)) return [];
+    throw error;
+  }
+}
+
 /** Where a process listens. */
 export interface NetworkAddress {
   /** A host name or IP address. IPv6 has no brackets. */

@@ -5,7 +5,7 @@
  */
 
 import { crc32 } from "node:zlib";
-import { type Disk, DiskError, type DiskLock, isMissingFile } from "../io/mod.ts";
+import { type Disk, DiskError, type DiskLock, isMissingFile, namesIn } from "../io/mod.ts";
 import { isObject } from "../protocol/mod.ts";
 import type { ProcessRun } from "./runs.ts";
 
@@ -449,15 +449,5 @@ async function syncUpTo(disk: Disk, top: string, folder: string): Promise<void> 
   for (let at = folder; at !== top;) {
     at = at.slice(0, at.lastIndexOf("/"));
     await disk.syncDirectory(at);
-  }
-}
-
-/** Lists a folder, which may be missing. */
-export async function namesIn(disk: Disk, folder: string): Promise<string[]> {
-  try {
-    return await disk.list(folder);
-  } catch (error) {
-    if (isMissingFile(error)) return [];
-    throw error;
   }
 }

@@ -1,5 +1,5 @@
 import { Buffer } from "node:buffer";
-import type { Disk, LogLine, Random } from "../../io/mod.ts";
+import { type Disk, type LogLine, namesIn, type Random } from "../../io/mod.ts";
 import { ownersOf, type RolesConfig } from "../shard_roles.ts";
 import { FORMATION_LETTERS, newFormationId } from "../../storage/formation_id.ts";
 import {
@@ -10,7 +10,6 @@ import {
   IDENTITY_FILE,
   IdentityMismatch,
   lockDirectory,
-  namesIn,
   type ObjectsIn,
   readIdentity,
   writeIdentity,

@@ -3,6 +3,7 @@ import {
   type DiskFile,
   type DiskLock,
   isMissingFile,
+  namesIn,
   type SyncFile,
 } from "../../io/mod.ts";
 
@@ -26,13 +27,8 @@ export class ReadOnlyDisk implements Disk {
   }
 
   /** Lists a folder. A missing one counts as empty, because some tools don't copy empty folders. */
-  async list(path: string): Promise<string[]> {
-    try {
-      return await this.#disk.list(path);
-    } catch (reason) {
-      if (isMissingFile(reason)) return [];
-      throw reason;
-    }
+  list(path: string): Promise<string[]> {
+    return namesIn(this.#disk, path);
   }
 
   freeBytes(path: string): Promise<number> {

@@ -1,4 +1,11 @@
-import { type Clock, type Disk, type LogLine, messageOf, type Random } from "../../io/mod.ts";
+import {
+  type Clock,
+  type Disk,
+  type LogLine,
+  messageOf,
+  namesIn,
+  type Random,
+} from "../../io/mod.ts";
 import {
   clustersIn,
   dateOfBackup,
@@ -7,7 +14,6 @@ import {
 } from "../../storage/backups/mod.ts";
 import { FORMATION_LETTERS } from "../../storage/formation_id.ts";
 import { type ColdStore, FsColdStore, isLoss, within } from "../../storage/cold/mod.ts";
-import { namesIn } from "../../storage/identity.ts";
 import { GroupState, newSlab } from "../../stream/mod.ts";
 import type { Config } from "../config/mod.ts";
 import type { Store } from "../formation/store.ts";
