@@ -32,6 +32,15 @@ export const MULTI_WRITERS = {
   "Redis": `64 waiting: ${REDIS}; redis client on Node`,
 };
 
+/** Those of `token-cost`. */
+export const TOKEN_WRITERS = {
+  "On Node": `100 answers of 20/s: ${ON_NODE}; ursula client on Node`,
+  "On Deno": `100 answers of 20/s: ${ON_DENO}; ursula client on Deno`,
+  [OFFICIAL]: "100 answers of 20/s: official Rust, WAL; official client on Deno",
+  "The same, writer on Node": "100 answers of 20/s: official Rust, WAL; official client on Node",
+  "Redis": `100 answers of 20/s: ${REDIS}; redis client on Node`,
+};
+
 /** Those of `live-saturated`. */
 export const SATURATED = {
   "On Node": ON_NODE,

@@ -10,6 +10,7 @@ import {
   roundsOf,
   SATURATED,
   SINGLE_NODES,
+  TOKEN_WRITERS,
 } from "./figures.ts";
 
 const RUST = "Ursula in Rust";
@@ -33,6 +34,8 @@ const COMPARISONS: readonly Comparison[] = [
   ["One node: CPU per append", RUST, "fsync-append", "CPU µs", SINGLE_NODES],
   ["One node: CPU per append", OFFICIAL, "fsync-append", "CPU µs", SINGLE_NODES],
   ["One node: CPU per token, without readers", "Redis", "multi-write", "server µs", MULTI_WRITERS],
+  ["2,000 tokens a second with readers: CPU", "Redis", "token-cost", "server µs", TOKEN_WRITERS],
+  ["2,000 tokens a second with readers: CPU", OFFICIAL, "token-cost", "server µs", TOKEN_WRITERS],
   [
     "CPU per append with two deliveries",
     OFFICIAL,

@@ -15,6 +15,7 @@ import {
   roundsOf,
   SATURATED,
   SINGLE_NODES,
+  TOKEN_WRITERS,
 } from "./figures.ts";
 import { standings, STANDINGS_HEAD } from "./standings.ts";
 
@@ -72,6 +73,17 @@ const TABLES: readonly Table[] = [
     columns: { "Server CPU per append, µs": "server µs", "Median, ms": "p50 ms" },
   },
   {
+    heading: "Throughput",
+    scenario: "token-cost",
+    corner: "100 answers",
+    rows: TOKEN_WRITERS,
+    columns: {
+      "Server CPU per token, µs": "server µs",
+      "Writer CPU per token, µs": "writer µs",
+      "Median to the reader, ms": "p50 ms",
+    },
+  },
+  {
     heading: "Overload",
     scenario: "overload",
     corner: "Twice the capacity",
@@ -84,7 +96,7 @@ const TABLES: readonly Table[] = [
     columns: {
       "Completed : capacity": "goodput",
       "p99 of successes, ms": "accepted p99 ms",
-      "p99 of rejections, ms": "refused p99 ms",
+      "Rejections a second": "refused/s",
       "Recovery, s": "recovered s",
     },
   },
