@@ -150,7 +150,7 @@ export function reads(name: string, peer: Peer, seconds: number, shape: ReadShap
   };
 }
 
-/** Replays chats whose answers are each in another object, with a cache that is smaller than they. */
+/** Replays chats with each answer in another object. They only fit in the cache compressed. */
 function chatsInS3(runtime: Runtime, s3: S3Server, seconds: number): Subject {
   const { args, env } = s3Flags(s3);
   const flags = [...args, ...SMALL_OBJECTS, "--backup-interval", "0", "--raft-group-count", "4"];
