@@ -9,7 +9,7 @@
  */
 
 import { messageOf } from "../io/errors.ts";
-import { MESSAGE_MS, STATE_BYTES_MAX } from "./bounds.ts";
+import { MESSAGE_BYTES, MESSAGE_MS, STATE_BYTES_MAX } from "./bounds.ts";
 import { guarded } from "./guard.ts";
 import { OutOfMemory } from "./module_reducer.ts";
 import { FoldError, type Reducer, UnreadableMessage } from "./reducer.ts";
@@ -33,12 +33,12 @@ const HEAP_CHECK_MS = 1;
 const QUICK_MS = 250;
 /**
  * Maximum attempts for a message that times out while other threads use the core. The time limit
- * doubles with further retries, so that the message eventually gets its second of CPU time.
+ * doubles with further retries, so that the message eventually gets its CPU time.
  */
 const TRIES_MAX = 5;
 /**
  * A timeout is only blamed on the message if the thread really ran for more than this fraction of
- * `MESSAGE_MS`. Otherwise, other threads were using the CPU core.
+ * its time limit. Otherwise, other threads were using the CPU core.
  */
 const CORE_SHARE = 0.9;
 
@@ -75,10 +75,11 @@ export function foldSome(
   messages: readonly Uint8Array[],
   surroundings: AttemptDeps,
 ): FoldResult {
+  const messageMs = MESSAGE_MS * Math.max((messages[0]?.length ?? 0) / MESSAGE_BYTES, 1);
   let count = messages.length;
   for (let tries = 1;; tries++) {
     const ran = tries > 1 ? surroundings.ranMs() : undefined;
-    const limitMs = MESSAGE_MS * 2 ** Math.max(tries - 2, 0);
+    const limitMs = messageMs * 2 ** Math.max(tries - 2, 0);
     const result = attempt(state, messages.slice(0, count), limitMs, surroundings);
     if (!("error" in result)) return result;
     const { error, at } = result;
@@ -92,7 +93,7 @@ export function foldSome(
     const failure = failureOf(error);
     if (failure.reason === "timeout" && tries < TRIES_MAX) {
       const hadCore = ran === undefined ||
-        (surroundings.ranMs() ?? Infinity) - ran > MESSAGE_MS * CORE_SHARE;
+        (surroundings.ranMs() ?? Infinity) - ran > messageMs * CORE_SHARE;
       if (tries === 1 || !hadCore) {
         count = 1;
         continue;

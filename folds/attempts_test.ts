@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { type AttemptDeps, foldQuickly, foldSome } from "./attempts.ts";
-import { STATE_BYTES_MAX } from "./bounds.ts";
+import { MESSAGE_MS, STATE_BYTES_MAX } from "./bounds.ts";
 import { OutOfMemory } from "./module_reducer.ts";
 import { FoldError, type Reducer, UnreadableMessage } from "./reducer.ts";
 
@@ -160,6 +160,33 @@ Deno.test("foldSome() tries again more often while the thread gets no core", () 
   tries = -1000;
   assert.equal(run("a", { a }, { ranMs: () => tries * 100 }).failure, "timeout");
   assert.equal(tries, -995);
+});
+
+/** Folds one message of 16 MiB with `fold`, and returns the reason of its failure. */
+function failureOfLarge(fold: () => void, ranMs: AttemptDeps["ranMs"]): string | undefined {
+  const state = new Uint8Array();
+  const reducer = { isReusable: false, state: () => state, fold: () => (fold(), true) };
+  const surroundings = { open: () => reducer, keep: () => {}, now: () => 0, ranMs };
+  return foldSome(state, [new Uint8Array(16 << 20)], surroundings).failure?.reason;
+}
+
+Deno.test("foldSome() gives a large message more time", () => {
+  const slowly = () => {
+    for (const end = performance.now() + 1.2 * MESSAGE_MS; performance.now() < end;);
+  };
+  assert.equal(failureOfLarge(slowly, () => undefined), undefined);
+});
+
+Deno.test("foldSome() only blames a large message once it has had its CPU time", () => {
+  for (const [ranMs, expected] of [[7_000, 5], [8_000, 2]] as const) {
+    let tries = 0;
+    const timeOut = () => {
+      tries++;
+      throw new FoldError("timeout", "slow");
+    };
+    assert.equal(failureOfLarge(timeOut, () => tries * ranMs), "timeout");
+    assert.equal(tries, expected);
+  }
 });
 
 Deno.test("foldSome() throws if the machine has no memory", () => {

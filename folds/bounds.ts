@@ -3,8 +3,10 @@
 /** Maximum size of a fold's state. */
 export const STATE_BYTES_MAX = 16 * 1024 * 1024;
 
-/** Maximum time to fold one message. */
+/** Maximum time to fold one message of up to {@linkcode MESSAGE_BYTES}. */
 export const MESSAGE_MS = 1_000;
+/** A larger message gets proportionally more time, because even built-in folds need it. */
+export const MESSAGE_BYTES = 2 * 1024 * 1024;
 
 /** Maximum size of a WebAssembly module. */
 export const MODULE_BYTES_MAX = 4 * 1024 * 1024;

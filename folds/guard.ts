@@ -23,7 +23,7 @@ export function guarded(work: () => void, limitMs: number): void {
       throw error;
     }
     // The error names the limit per message, although the real limit, `limitMs`, can be higher to
-    // allow for several messages or a busy CPU core.
+    // allow for a large message, several messages or a busy CPU core.
     throw new FoldError("timeout", `it took longer than ${MESSAGE_MS} ms`);
   } finally {
     // Release the function, because its closure may keep a large WebAssembly instance alive.
