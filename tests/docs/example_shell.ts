@@ -51,6 +51,8 @@ export class ExampleShell implements AsyncDisposable {
     const folder = await Deno.makeTempDir({ prefix: "ursula-examples-" });
     const here = installation ?? await imitateInstallation(folder);
     const path = here.env.PATH ?? "";
+    // In the output of a failed test, progress meters would bury the cause.
+    await Deno.writeTextFile(`${folder}/.curlrc`, "no-progress-meter\n");
     const env = Object.entries(Deno.env.toObject()).filter(([name]) => !name.startsWith("URSULA_"));
     const child = new Deno.Command("bash", {
       args: ["--noprofile", "--norc", "-e"],
@@ -60,6 +62,7 @@ export class ExampleShell implements AsyncDisposable {
         ...Object.fromEntries(env),
         ...here.env,
         PATH: `${await redirectCtl(folder, url, path)}:${path}`,
+        CURL_HOME: folder,
         NO_COLOR: "1",
         DENO_NO_UPDATE_CHECK: "1",
       },
