@@ -4,6 +4,7 @@ import { withTable } from "../../docs/generators/page_table.ts";
 import { readResults } from "../results.ts";
 import { median } from "../samples.ts";
 import { BYSTANDER_P99, FAN_OUT_SERVERS, READER_P99, subjectOf } from "../scenarios/fan_out.ts";
+import { ACTIVITIES } from "../scenarios/neighbors.ts";
 import {
   cellOf,
   CLUSTERS,
@@ -33,6 +34,12 @@ interface Table {
 }
 
 const RUNS_HEAD = ["Machine", "Commit", "Seconds a round", "Scenarios"];
+/** Titles, and their figures in the results of `greedy`. */
+const NEIGHBOR_COLUMNS = {
+  "Append p99, ms": "append p99 ms",
+  "Read p99, ms": "read p99 ms",
+  "Longest turn, ms": "longest turn ms",
+};
 const PERCENTILES = { "Median, ms": "p50 ms", "p99, ms": "p99 ms" };
 
 const TABLES: readonly Table[] = [
@@ -206,6 +213,8 @@ export function benchmarksPage(): string {
     ]);
     page = withTable(page, heading, [corner, ...Object.keys(columns)], cells);
   }
+  const neighborsHead = ["Activity", ...Object.keys(NEIGHBOR_COLUMNS)];
+  page = withTable(page, "Noisy neighbors", neighborsHead, neighbors());
   page = withTable(page, "Summary", STANDINGS_HEAD, standings());
   return withTable(page, "Method", RUNS_HEAD, runs());
 }
@@ -228,6 +237,17 @@ export function readmePage(): string {
     ["Load", ...Object.keys(SINGLE_NODES)],
     [latency(500), latency(2_000), ["One node on one core: appends a second", ...rates]],
   );
+}
+
+/** A row for each activity of `greedy`, with both runtimes in each cell. */
+function neighbors(): string[][] {
+  return Object.keys(ACTIVITIES).map((activity) => [
+    activity,
+    ...Object.values(NEIGHBOR_COLUMNS).map((figure) =>
+      ["Node", "Deno"].map((runtime) => medianOf("greedy", `${runtime}, ${activity}`, figure))
+        .join(" / ")
+    ),
+  ]);
 }
 
 /** A row for the scenarios that were measured in the same way. */
