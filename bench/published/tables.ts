@@ -256,10 +256,11 @@ function runs(): string[][] {
     Object.entries(readResults()),
     ([, { machine, commit, seconds }]) => [machine, `\`${commit}\``, seconds].join("\n"),
   );
-  return Array.from(alike, ([how, results]) => [
+  const rows = Array.from(alike, ([how, results]) => [
     ...how.split("\n"),
     results.map(([name]) => `\`${name}\``).join(", "),
   ]);
+  return rows.map((row, at) => row[0] === rows[at - 1]?.[0] ? row.with(0, "the same") : row);
 }
 
 function latencyAt(rate: number, more: Table["columns"] = {}): Table {
