@@ -10,7 +10,7 @@
 
 import { messageOf } from "../io/errors.ts";
 import { MESSAGE_BYTES, MESSAGE_MS, STATE_BYTES_MAX } from "./bounds.ts";
-import { guarded } from "./guard.ts";
+import { guarded, tookLongerThan } from "./guard.ts";
 import { OutOfMemory } from "./module_reducer.ts";
 import { FoldError, type Reducer, UnreadableMessage } from "./reducer.ts";
 import type { FoldFailure, FoldResult } from "./types.ts";
@@ -48,6 +48,8 @@ export interface AttemptDeps {
   readonly open: (state: Uint8Array) => Reducer;
   /** Caches a reducer for reuse. `state` is the reducer's current state, serialized. */
   readonly keep: (state: Uint8Array, reducer: Reducer) => void;
+  /** Whether the reducers are the server's own, which get more time for a large message. */
+  readonly isBuiltin?: boolean;
   /** Returns monotonic time in milliseconds. */
   readonly now: () => number;
   /** Returns this thread's CPU time in milliseconds, or undefined if the OS doesn't report it. */
@@ -75,7 +77,8 @@ export function foldSome(
   messages: readonly Uint8Array[],
   surroundings: AttemptDeps,
 ): FoldResult {
-  const messageMs = MESSAGE_MS * Math.max((messages[0]?.length ?? 0) / MESSAGE_BYTES, 1);
+  const bytes = surroundings.isBuiltin ? messages[0]?.length ?? 0 : 0;
+  const messageMs = MESSAGE_MS * Math.max(bytes / MESSAGE_BYTES, 1);
   let count = messages.length;
   for (let tries = 1;; tries++) {
     const ran = tries > 1 ? surroundings.ranMs() : undefined;
@@ -103,7 +106,8 @@ export function foldSome(
     // of memory.
     const isFull = failure.reason === "timeout" && surroundings.isHeapFull?.() === true;
     const reason = isFull ? "out_of_memory" : failure.reason;
-    return { state, folded: 0, skipped: 0, failure: { ...failure, reason } };
+    const detail = failure.reason === "timeout" ? tookLongerThan(messageMs) : failure.detail;
+    return { state, folded: 0, skipped: 0, failure: { reason, detail } };
   }
 }
 

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { type AttemptDeps, foldQuickly, foldSome } from "./attempts.ts";
-import { MESSAGE_MS, STATE_BYTES_MAX } from "./bounds.ts";
+import { STATE_BYTES_MAX } from "./bounds.ts";
 import { OutOfMemory } from "./module_reducer.ts";
 import { FoldError, type Reducer, UnreadableMessage } from "./reducer.ts";
 
@@ -162,30 +162,29 @@ Deno.test("foldSome() tries again more often while the thread gets no core", () 
   assert.equal(tries, -995);
 });
 
-/** Folds one message of 16 MiB with `fold`, and returns the reason of its failure. */
-function failureOfLarge(fold: () => void, ranMs: AttemptDeps["ranMs"]): string | undefined {
-  const state = new Uint8Array();
-  const reducer = { isReusable: false, state: () => state, fold: () => (fold(), true) };
-  const surroundings = { open: () => reducer, keep: () => {}, now: () => 0, ranMs };
-  return foldSome(state, [new Uint8Array(16 << 20)], surroundings).failure?.reason;
-}
-
-Deno.test("foldSome() gives a large message more time", () => {
-  const slowly = () => {
-    for (const end = performance.now() + 1.2 * MESSAGE_MS; performance.now() < end;);
-  };
-  assert.equal(failureOfLarge(slowly, () => undefined), undefined);
-});
-
-Deno.test("foldSome() only blames a large message once it has had its CPU time", () => {
-  for (const [ranMs, expected] of [[7_000, 5], [8_000, 2]] as const) {
+Deno.test("foldSome() blames a large message once it has had the CPU time of its fold", () => {
+  for (
+    const [isBuiltin, ranMs, expected, limitMs] of [
+      [true, 7_000, 5, 8_000],
+      [true, 8_000, 2, 8_000],
+      [false, 1_000, 2, 1_000],
+    ] as const
+  ) {
     let tries = 0;
-    const timeOut = () => {
+    const state = new Uint8Array();
+    const fold = () => {
       tries++;
       throw new FoldError("timeout", "slow");
     };
-    assert.equal(failureOfLarge(timeOut, () => tries * ranMs), "timeout");
+    const { failure } = foldSome(state, [new Uint8Array(16 << 20)], {
+      open: () => ({ isReusable: false, state: () => state, fold }),
+      keep: () => {},
+      now: () => 0,
+      ranMs: () => tries * ranMs,
+      isBuiltin,
+    });
     assert.equal(tries, expected);
+    assert.deepEqual(failure, { reason: "timeout", detail: `it took longer than ${limitMs} ms` });
   }
 });
 

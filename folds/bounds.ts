@@ -3,9 +3,12 @@
 /** Maximum size of a fold's state. */
 export const STATE_BYTES_MAX = 16 * 1024 * 1024;
 
-/** Maximum time to fold one message of up to {@linkcode MESSAGE_BYTES}. */
+/** Maximum time to fold one message. */
 export const MESSAGE_MS = 1_000;
-/** A larger message gets proportionally more time, because even built-in folds need it. */
+/**
+ * Built-in folds get proportionally more time for a message above this size. Modules don't, because
+ * one that loops would keep other folds waiting for that long.
+ */
 export const MESSAGE_BYTES = 2 * 1024 * 1024;
 
 /** Maximum size of a WebAssembly module. */

@@ -5,8 +5,8 @@ import { requireDescriptors } from "../io/shortage.ts";
 import type { Order, WorkerReply } from "./orders.ts";
 
 /**
- * The worker replies sooner than this, even if a message times out while the machine is busy. Large
- * states get more time, because nothing else limits how long it takes to read them.
+ * The worker replies sooner than this, even if a small message times out while the machine is busy.
+ * Large messages get more time, and so do large states: nothing else limits how long reading takes.
  */
 const REPLY_MS = { min: 40_000, perMib: 20_000, max: 120_000 };
 /** The worker is terminated after this idle time, to free its memory. */

@@ -23,10 +23,15 @@ export function guarded(work: () => void, limitMs: number): void {
       throw error;
     }
     // The error names the limit per message, although the real limit, `limitMs`, can be higher to
-    // allow for a large message, several messages or a busy CPU core.
-    throw new FoldError("timeout", `it took longer than ${MESSAGE_MS} ms`);
+    // allow for several messages or a busy CPU core.
+    throw new FoldError("timeout", tookLongerThan(MESSAGE_MS));
   } finally {
     // Release the function, because its closure may keep a large WebAssembly instance alive.
     delete scope[WORK];
   }
+}
+
+/** Returns the detail of a `timeout`. */
+export function tookLongerThan(limitMs: number): string {
+  return `it took longer than ${Math.floor(limitMs)} ms`;
 }

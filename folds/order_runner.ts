@@ -22,7 +22,8 @@ export function failed(error: unknown): WorkerReply {
   return { type: "failed", reason: messageOf(error) };
 }
 
-type Thread = Omit<AttemptDeps, "open" | "keep">;
+type Reducers = Pick<AttemptDeps, "open" | "keep" | "isBuiltin">;
+type Thread = Omit<AttemptDeps, keyof Reducers>;
 
 /** Runs the requests (orders) of a `FoldExecutor`. Each can block this thread for seconds. */
 export class OrderRunner {
@@ -63,7 +64,7 @@ export class OrderRunner {
     const ends = new Uint32Array(order.ends);
     const all = new Uint8Array(order.messages);
     const messages = Array.from(ends, (end, at) => all.subarray(ends[at - 1] ?? 0, end));
-    const run = (reducers: Pick<AttemptDeps, "open" | "keep">) =>
+    const run = (reducers: Reducers) =>
       (isQuick ? foldQuickly : foldSome)(state, messages, { ...reducers, ...this.#thread });
     const replyOf = (result: FoldResult | undefined): WorkerReply =>
       result === undefined || (isQuick && result.failure !== undefined)
@@ -73,6 +74,7 @@ export class OrderRunner {
       return replyOf(run({
         open: (from) => this.#builtins.open(fold, from),
         keep: (to, reducer) => this.#builtins.keep(fold, to, reducer),
+        isBuiltin: true,
       }));
     }
     let module = this.#modules.get(fold.digest);

@@ -81,7 +81,7 @@ export interface FoldFailure {
 
 /**
  * - `trapped`: the module has stopped with an error, such as `unreachable`
- * - `timeout`: a message took longer than a second, or than a second per 2 MiB if it is larger
+ * - `timeout`: a message took longer than a second; built-in folds get a second per 2 MiB
  * - `invalid_result`: the module returned something outside of its memory
  * - `too_large`: the state has more than 16 MiB
  * - `invalid_state`: the state isn't one of this fold

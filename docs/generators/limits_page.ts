@@ -124,9 +124,9 @@ const LIMITS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   },
   "Folds": {
     "State size": size(fold.STATE_BYTES_MAX),
-    "Processing time per message": `${time(fold.MESSAGE_MS)} per ${
+    "Processing time per message": `${time(fold.MESSAGE_MS)} (per ${
       size(fold.MESSAGE_BYTES)
-    }, at least ${time(fold.MESSAGE_MS)}`,
+    } in built-in folds)`,
     "WebAssembly module size": size(fold.MODULE_BYTES_MAX),
     "WebAssembly memory": size(fold.MEMORY_PAGES_MAX * WASM_PAGE_BYTES),
     "Total size of all modules": size(ALL_MODULES_BYTES_MAX),
