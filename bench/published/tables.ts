@@ -1,6 +1,7 @@
 /** The tables of `bench/README.md` and of the project's README. @module */
 
 import { withTable } from "../../docs/generators/page_table.ts";
+import { RUNTIMES } from "../peers/ours.ts";
 import { readResults } from "../results.ts";
 import { median } from "../samples.ts";
 import { BYSTANDER_P99, FAN_OUT_SERVERS, READER_P99, subjectOf } from "../scenarios/fan_out.ts";
@@ -244,7 +245,7 @@ function neighbors(): string[][] {
   return Object.keys(ACTIVITIES).map((activity) => [
     activity,
     ...Object.values(NEIGHBOR_COLUMNS).map((figure) =>
-      ["Node", "Deno"].map((runtime) => medianOf("greedy", `${runtime}, ${activity}`, figure))
+      RUNTIMES.map((runtime) => medianOf("greedy", `${runtime}, ${activity}`, figure))
         .join(" / ")
     ),
   ]);
