@@ -4,7 +4,7 @@
  * @module
  */
 
-import { isCloudflare } from "./runtime.ts";
+import { abort, isCloudflare, reasonOf, throwIfAborted, whenReasonIsSet } from "./runtime.ts";
 
 /** Events after which the page or its network is available again. Its connections may be dead. */
 const RETURNS = ["online", "pageshow", "resume", "visibilitychange"];
@@ -13,7 +13,12 @@ const TIMER_MS_MAX = 2 ** 31 - 1;
 
 /** Functions to call after an event. */
 class Calls extends Set<() => void> {
-  handleEvent(): void {
+  handleEvent({ type, target }: Event): void {
+    if (type === "abort") whenReasonIsSet(target as AbortSignal, () => this.#callAll());
+    else this.#callAll();
+  }
+
+  #callAll(): void {
     // A function that is added during the event isn't called for it.
     for (const call of [...this]) if (this.has(call)) call();
   }
@@ -59,9 +64,9 @@ export function onPageReturn(call: () => void): () => void {
  * In Node 20, each `AbortSignal.any()` would keep memory for as long as the signal exists.
  */
 export function linkAbort(signal: AbortSignal | undefined, control: AbortController): () => void {
-  const abort = () => control.abort(signal?.reason);
-  if (signal?.aborted) abort();
-  return onAbort(signal, abort);
+  const forward = () => abort(control, reasonOf(signal));
+  if (signal?.aborted) forward();
+  return onAbort(signal, forward);
 }
 
 /** Calls a function later, unless the returned function is called before. */
@@ -78,10 +83,10 @@ export function sleep(ms: number, signal: AbortSignal | undefined): Promise<void
 /** Returns the result of `start`, or rejects as soon as the signal is aborted. */
 export function abortable<T>(signal: AbortSignal | undefined, start: () => Promise<T>): Promise<T> {
   if (!signal) return start();
-  if (signal.aborted) return Promise.reject(signal.reason);
+  if (signal.aborted) return Promise.reject(reasonOf(signal));
   let forget = () => {};
   const aborted = new Promise<never>((_, reject) => {
-    forget = onAbort(signal, () => reject(signal.reason));
+    forget = onAbort(signal, () => reject(reasonOf(signal)));
   });
   return Promise.race([aborted, start()]).finally(forget);
 }
@@ -95,7 +100,7 @@ export function raceWithTimeout<T>(
 ): Promise<T | undefined> {
   // Each append waits here, so this makes as few promises as it can.
   return new Promise<T | undefined>((resolve, reject) => {
-    signal?.throwIfAborted();
+    throwIfAborted(signal);
     const stop = () => {
       clearTimeout(timer);
       forgetAbort?.();
@@ -110,7 +115,7 @@ export function raceWithTimeout<T>(
       reject(reason);
     };
     const timer = setTimeout(() => succeed(), ms);
-    const forgetAbort = signal && onAbort(signal, () => fail(signal.reason));
+    const forgetAbort = signal && onAbort(signal, () => fail(reasonOf(signal)));
     const forgetReturn = onReturn && onPageReturn(() => {
       onReturn();
       succeed();

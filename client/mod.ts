@@ -74,6 +74,12 @@ export type {
   Waiting,
   WaitingOptions,
 } from "./writing/scheduled.ts";
+/**
+ * Internal: only for `@ursula/adapters` of the same release.
+ *
+ * @ignore
+ */
+export * as platform from "./platform.ts";
 export type { Part } from "./encoding/multipart.ts";
 export { readMultipart } from "./encoding/multipart.ts";
 export type { OpenOptions, Reader } from "./reading/reader.ts";

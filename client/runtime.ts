@@ -10,8 +10,17 @@ const CONNECT_ERRORS =
 /** With 36 different characters, this is 113 bits. Each log entry has the id of its producer. */
 const ID_LENGTH = 22;
 
-/** Whether the client runs in a web page, where all callers are the same user. */
+/** Reasons that stand in for those of signals that have none. */
+const DEFAULT_REASONS = new WeakMap<AbortSignal, Error>();
+
+/** Whether the client runs in a React Native app, with or without Expo. */
+export function isApp(): boolean {
+  return Object(globalThis.navigator).product === "ReactNative";
+}
+
+/** Whether the client runs in a web page or an app, which has one user and few connections. */
 export function isPage(): boolean {
+  if (isApp()) return true;
   return !!globalThis.location && !Object(globalThis).process?.versions?.node;
 }
 
@@ -71,4 +80,51 @@ export function revalidation(): Pick<RequestInit, "cache"> {
   // Cloudflare Workers throw for it unless their compatibility date is recent.
   const flags = Object(globalThis).Cloudflare?.compatibilityFlags;
   return isCloudflare() && !flags?.cache_no_cache_enabled ? {} : { cache: "no-cache" };
+}
+
+/** Returns a `DOMException`, or an `Error` with the same name where that class is missing. */
+export function namedError(name: string, message: string): Error {
+  if (typeof DOMException === "function") return new DOMException(message, name);
+  return Object.assign(new Error(message), { name });
+}
+
+/** Does `control.abort(reason)`. Up to React Native 0.86, that call drops the reason. */
+export function abort(control: AbortController, reason?: unknown): void {
+  const { signal } = control;
+  if (!signal.aborted && !hasReason(signal)) {
+    const value = reason === undefined ? defaultReason(signal) : reason;
+    Object.defineProperty(signal, "reason", { value, configurable: true });
+  }
+  control.abort(reason);
+}
+
+/** Returns `signal.reason`, or an `AbortError` if the signal is aborted and has no such field. */
+export function reasonOf(signal: AbortSignal | undefined): unknown {
+  if (!signal?.aborted) return undefined;
+  return hasReason(signal) ? signal.reason : defaultReason(signal);
+}
+
+/** Does `signal.throwIfAborted()`, which React Native lacks up to 0.86. */
+export function throwIfAborted(signal: AbortSignal | undefined): void {
+  if (signal?.aborted) throw reasonOf(signal);
+}
+
+/**
+ * Calls a function as soon as a signal, which is dispatching `abort`, has its final reason. Expo's
+ * `AbortSignal.timeout()` and `any()` only set it after the event.
+ */
+export function whenReasonIsSet(signal: AbortSignal, call: () => void): void {
+  if (hasReason(signal)) call();
+  else Promise.resolve().then(call);
+}
+
+function hasReason(signal: AbortSignal): boolean {
+  return "reason" in signal;
+}
+
+function defaultReason(signal: AbortSignal): Error {
+  const reason = DEFAULT_REASONS.get(signal) ??
+    namedError("AbortError", "the operation was aborted");
+  DEFAULT_REASONS.set(signal, reason);
+  return reason;
 }

@@ -5,6 +5,7 @@
  */
 
 import { after, onAbort } from "../abort.ts";
+import { abort, reasonOf } from "../runtime.ts";
 import { begunIn, initOf, type ProxyClient, type ResponseState } from "./proxy.ts";
 import type { Known, Unfinished } from "./storage.ts";
 
@@ -123,7 +124,7 @@ export class Exchange {
   /** Ends the response, also at its source. */
   #stop(): void {
     if (this.#stopped.signal.aborted) return;
-    this.#stopped.abort(this.#options.signal.reason);
+    abort(this.#stopped, reasonOf(this.#options.signal));
     const stopSource = () => {
       this.end();
       this.#all.proxy.stop(this.#known);

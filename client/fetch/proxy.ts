@@ -17,7 +17,7 @@ import { StreamCursor } from "../reading/cursor.ts";
 import { follow } from "../reading/loop.ts";
 import { ReadSession } from "../reading/session.ts";
 import { isRetryable } from "../retry.ts";
-import { newId, wasNotSent } from "../runtime.ts";
+import { newId, throwIfAborted, wasNotSent } from "../runtime.ts";
 import { tryToken } from "../sharing/by_token.ts";
 import type { Addresses } from "../transport/address.ts";
 import type { TokenRecord } from "../transport/author.ts";
@@ -75,7 +75,7 @@ export class ProxyClient {
     try {
       return await this.#acceptedToken(signal, refused);
     } catch {
-      signal.throwIfAborted();
+      throwIfAborted(signal);
     }
   }
 
@@ -119,7 +119,7 @@ export class ProxyClient {
       const isFinal = outcome === "answered" || (!found && node === urls.length - 1);
       if (isFinal && !signal.aborted) return await sent;
       await sent.then(discard, () => {});
-      signal.throwIfAborted();
+      throwIfAborted(signal);
       if (found) return found;
     }
   }

@@ -7,7 +7,7 @@
 import { toText } from "../encoding/content.ts";
 import { userOf } from "../encoding/jwt.ts";
 import { UrsulaError } from "../errors.ts";
-import { isPage, newId, wasNotSent } from "../runtime.ts";
+import { isPage, newId, throwIfAborted, wasNotSent } from "../runtime.ts";
 import { discard } from "../transport/body.ts";
 import { callerOf, exactCallerOf, formerCallerOf } from "./callers.ts";
 import { idIn } from "./chats.ts";
@@ -59,7 +59,7 @@ export class DurableRequests {
     const next = entry.refusedToken && await this.#all.proxy.nextToken(entry.refusedToken, signal);
     if (next) entry = await this.#lookUp(chat, request, next);
     const { name, known } = entry;
-    signal.throwIfAborted();
+    throwIfAborted(signal);
     if (!known) return undefined;
     this.#all.active.get(name)?.handOver();
     const exchange = new Exchange(this.#all, { name, known, signal, isJoining: true });
@@ -88,7 +88,7 @@ export class DurableRequests {
     const givenAttempt = headers.get(ATTEMPT);
     const entry = await this.#lookUp(idIn(text) ?? hash, request, givenToken);
     const { name, known: stored } = entry;
-    signal.throwIfAborted();
+    throwIfAborted(signal);
     let replaced: Known | undefined;
     // The same request twice at a time is for two responses.
     if (stored?.request === hash && !givenAttempt && !active.has(name)) {
@@ -97,7 +97,7 @@ export class DurableRequests {
       if (state === "readable") return { response: earlier.read() };
       if (state === "interrupted") replaced = earlier.known;
       earlier.leave();
-      signal.throwIfAborted();
+      throwIfAborted(signal);
     }
     const attempt = givenAttempt ?? replaced?.attempt ?? newId();
     const known = { ...NOT_BEGUN, request: hash, attempt };

@@ -10,6 +10,7 @@
 
 import { onAbort, sleep } from "../abort.ts";
 import { backoffMs } from "../retry.ts";
+import { throwIfAborted } from "../runtime.ts";
 
 /** What the loop does after a response. */
 export type NextStep =
@@ -43,7 +44,7 @@ export async function* follow<T>(
   let retries = 0;
   try {
     for (;;) {
-      signal?.throwIfAborted();
+      throwIfAborted(signal);
       const startMs = Date.now();
       const reading = feed.read();
       const step = "then" in reading ? await reading : yield* reading;
@@ -52,7 +53,7 @@ export async function* follow<T>(
       if (step !== "continue") await sleep(backoffMs(retries + 1), signal);
     }
   } catch (error) {
-    signal?.throwIfAborted();
+    throwIfAborted(signal);
     throw error;
   } finally {
     forget();

@@ -9,7 +9,7 @@ import { abortable, onAbort, sleep } from "../abort.ts";
 import { hasCode, isUrsulaError, UrsulaError } from "../errors.ts";
 import type { WaitOptions } from "../reading/session.ts";
 import { backoffMs, isRetryable } from "../retry.ts";
-import { newId } from "../runtime.ts";
+import { newId, throwIfAborted } from "../runtime.ts";
 import type { RequestOptions } from "../transport/request.ts";
 import type { Signals } from "./channel.ts";
 import { HEARTBEAT_MS, Roster } from "./roster.ts";
@@ -49,7 +49,7 @@ export async function* presence<T>(
   own: T,
   options: PresenceOptions = {},
 ): AsyncGenerator<T[], void, void> {
-  options.signal?.throwIfAborted();
+  throwIfAborted(options.signal);
   const participant = new Participant(channel, own, options);
   // The program may never ask for the next list.
   const forget = onAbort(options.signal, () => participant.leave());

@@ -6,7 +6,7 @@
 
 import { onAbort, raceWithTimeout } from "../abort.ts";
 import { joinBytes } from "../encoding/content.ts";
-import { causeOf } from "../runtime.ts";
+import { causeOf, throwIfAborted } from "../runtime.ts";
 import { type Chunks, NO_BYTES, Reply } from "./reply.ts";
 
 /** The time limit for a body whose progress isn't monitored. */
@@ -107,7 +107,7 @@ export async function readBody(
   if (response.body === null) return NO_BYTES;
   let buffer: ArrayBuffer | undefined;
   try {
-    signal?.throwIfAborted();
+    throwIfAborted(signal);
     buffer = await raceWithTimeout(BODY_MS_MAX, [response.arrayBuffer()], signal);
   } catch (cause) {
     throw new BrokenBody(cause);

@@ -9,7 +9,7 @@
 
 import { type UrsulaError, withMaybeApplied } from "../errors.ts";
 import { backoffMs, isRetryable, retryAfterMs } from "../retry.ts";
-import { isNetworkError, isPage } from "../runtime.ts";
+import { isNetworkError, isPage, throwIfAborted } from "../runtime.ts";
 import { forgetToken } from "../token_cache.ts";
 import { Attempt } from "./attempt.ts";
 import { type Author, userChangeError } from "./author.ts";
@@ -92,7 +92,7 @@ export class Call<T> {
   /** Starts an attempt, and waits until any attempt is answered. */
   async #tryAgain(): Promise<Attempt | NoResult> {
     const { signal, waitMs = 0, silenceMs, once, onWait } = this.#request;
-    signal?.throwIfAborted();
+    throwIfAborted(signal);
     // A retried long-poll asks for an immediate response, which shows that the connection works.
     const pollMs = this.#attemptCount === 0 ? waitMs : 0;
     const query = entriesOf(waitMs ? { ...this.#query, timeout_ms: pollMs } : this.#query);

@@ -10,7 +10,7 @@ import {
   malformedResponseError,
   UrsulaError,
 } from "../errors.ts";
-import { causeOf, wasNotSent } from "../runtime.ts";
+import { causeOf, throwIfAborted, wasNotSent } from "../runtime.ts";
 import type { Attempt } from "./attempt.ts";
 import { BrokenBody, MonitoredBody, readBody } from "./body.ts";
 import { contentTypeOf, isSuccess, NO_BYTES, offsetOf, Reply } from "./reply.ts";
@@ -94,13 +94,13 @@ async function readSuccess<T>(
   let reply: Reply | undefined;
   try {
     // An abort just after the arrival of the response has no event any more.
-    request.signal?.throwIfAborted();
+    throwIfAborted(request.signal);
     reply = response instanceof Reply ? response : await replyOf(attempt, response, isSlow);
     return { kind: "success", value: await parse(reply) };
   } catch (cause) {
     reply?.chunks.cancel();
     attempt.control.abort();
-    request.signal?.throwIfAborted();
+    throwIfAborted(request.signal);
     if (isUrsulaError(cause)) throw cause;
     const error = cause instanceof BrokenBody
       ? unreachableError(attempt, cause)
@@ -126,7 +126,7 @@ async function readFailure(
     ? response.body
     : await readBody(response, request.signal).catch(() => undefined);
   control.abort();
-  request.signal?.throwIfAborted();
+  throwIfAborted(request.signal);
   const reply = new Reply(response, body);
   const { status, offset, incarnation } = reply;
   if (hasLostOffset(reply)) throw alteredResponseError("Stream-Next-Offset", isWrite(request));

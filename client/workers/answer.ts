@@ -10,6 +10,7 @@ import { hasCode, ignoreErrors, UrsulaError } from "../errors.ts";
 import type { Stream } from "../resources/stream.ts";
 import type { StreamRef } from "../resources/stream_ref.ts";
 import { type CreateOptions, creationOf } from "../resources/stream_settings.ts";
+import { abort, reasonOf, throwIfAborted } from "../runtime.ts";
 import type { Connection } from "../transport/connection.ts";
 import type { Reply } from "../transport/reply.ts";
 import type { ServerRequest } from "../transport/request.ts";
@@ -74,7 +75,7 @@ export class Answers {
       if (this.#unfinished.has(keyOf(stream))) await job.check(options.signal).catch(() => {});
       // The handler can continue for long. The worker tries again after that, and reports an error.
       if (job.signal.aborted) await this.discard().catch(() => {});
-      job.signal.throwIfAborted();
+      throwIfAborted(job.signal);
       throw reason;
     }
     this.#unfinished.delete(keyOf(stream));
@@ -134,11 +135,11 @@ export class Answers {
   #begin(stream: StreamRef, options: CreateOptions): Promise<Reply> {
     const { path, request } = creationOf(stream, options);
     const { signal } = request;
-    signal?.throwIfAborted();
+    throwIfAborted(signal);
     const stop = new AbortController();
     const forget = onAbort(signal, () => {
       // If the job is cancelled, only the response says which incarnation must be deleted.
-      if (!this.#job.signal.aborted) stop.abort(signal?.reason);
+      if (!this.#job.signal.aborted) abort(stop, reasonOf(signal));
     });
     const created = this.#createAnew(stream.connection, path, { ...request, signal: stop.signal })
       .finally(forget);

@@ -7,6 +7,7 @@
 import { after } from "../abort.ts";
 import { ignoreErrors, mayBeApplied, UrsulaError } from "../errors.ts";
 import type { StreamRef } from "../resources/stream_ref.ts";
+import { abort, throwIfAborted } from "../runtime.ts";
 import { runAsJob, type RunningJob } from "../transport/job_context.ts";
 
 /** How often to look for the stream while a handler runs. Shorter jobs cost no request. */
@@ -62,7 +63,7 @@ export class Cancellation implements RunningJob {
     const deletions = this.#deletions;
     if (isNeeded && await this.#isGone(signal)) await this.noteEnd();
     else this.#survived = Math.max(this.#survived, deletions);
-    this.signal.throwIfAborted();
+    throwIfAborted(this.signal);
   }
 
   /** The stream is gone. */
@@ -70,7 +71,7 @@ export class Cancellation implements RunningJob {
     if (await this.#isExempt) return;
     if (this.#deletions > this.#survived) return void (this.#isExempt = Promise.resolve(true));
     const message = `the job was cancelled: its stream ${this.#stream.name} was deleted`;
-    this.#control.abort(new UrsulaError("job_cancelled", message));
+    abort(this.#control, new UrsulaError("job_cancelled", message));
   }
 
   /** The handler deletes or replaces whatever has this path. */

@@ -6,6 +6,7 @@
 
 import { abortable, after, linkAbort, onAbort, sleep } from "../abort.ts";
 import { hasCode, UrsulaError } from "../errors.ts";
+import { abort, reasonOf, throwIfAborted } from "../runtime.ts";
 import {
   type Ack,
   acknowledge,
@@ -158,7 +159,7 @@ export class ClaimRun {
       await sleep(isolation.pauseMs, stopping);
     }
     if (!await isolation.enterAlone(lease, stopping)) this.#giveBack();
-    stopping.throwIfAborted();
+    throwIfAborted(stopping);
     const message = `an event of ${path} has lost its worker ${lost_leases} times, so it runs ` +
       "alone: other jobs of this process wait";
     reportTo(this.options, new UrsulaError("job_isolated", message));
@@ -175,7 +176,7 @@ export class ClaimRun {
     if (!this.processor.isPerEvent) return linkAbort(signal, this.#lost);
     let cancel = () => {};
     const forget = onAbort(signal, () => {
-      cancel = after(GRACE_MS, () => this.#lost.abort(signal?.reason));
+      cancel = after(GRACE_MS, () => abort(this.#lost, reasonOf(signal)));
     });
     return () => {
       forget();
@@ -202,10 +203,10 @@ export class ClaimRun {
 
   #fail(reason: unknown, interrupts: boolean): void {
     this.#failure ??= { reason };
-    this.#stop.abort(reason);
+    abort(this.#stop, reason);
     if (!interrupts) return;
     this.#isInterrupted = true;
-    this.#lost.abort(reason);
+    abort(this.#lost, reason);
   }
 
   /** Sends the last acknowledgement. */

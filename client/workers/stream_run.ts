@@ -9,6 +9,7 @@ import { hasCode, hasStatus, ignoreErrors, STREAM_DELETED, UrsulaError } from ".
 import { type StreamRef, streamRef } from "../resources/stream_ref.ts";
 import { headOf } from "../resources/stream_settings.ts";
 import { isRetryable } from "../retry.ts";
+import { throwIfAborted } from "../runtime.ts";
 import { Answers } from "./answer.ts";
 import { Cancellation } from "./cancellation.ts";
 import { acknowledge, type ClaimedStream, type Failure, mustAnnounce } from "./claim.ts";
@@ -225,7 +226,7 @@ export class StreamRun {
       await abortable(stopping, () => lease.checkpoint());
       this.#pacing.noteCheckpoint(Date.now() - beganMs);
     }
-    stopping.throwIfAborted();
+    throwIfAborted(stopping);
     if (this.#job.signal.aborted) return ENDED;
     const output = slice.offset > this.#answeredTo ? this.#output : undefined;
     const kept = output && this.#keptResults();
@@ -257,7 +258,7 @@ export class StreamRun {
     if (kept && "request" in kept) {
       await answers().checkAgain(kept, stopping);
       unstored.forget(this.#key);
-      stopping.throwIfAborted();
+      throwIfAborted(stopping);
     }
     const callWith = (call: HandlerCall): unknown => {
       const write: HandlerContext["write"] = (to, source, options) =>

@@ -5,6 +5,7 @@
  */
 
 import { after, onAbort } from "../abort.ts";
+import { abort, namedError, reasonOf, throwIfAborted } from "../runtime.ts";
 
 /** How long a handler can take to end after its signal was aborted. */
 const END_MS = 1_000;
@@ -36,11 +37,12 @@ export class HandlerCall {
 
   /** @throws the reason of the abort, if the handler may have returned because of it */
   checkUndisturbed(): void {
-    if (this.#isSignalUsed) this.signal.throwIfAborted();
+    if (this.#isSignalUsed) throwIfAborted(this.signal);
   }
 
   abort(reason: unknown): void {
-    (this.#control ??= new AbortController()).abort(reason);
+    this.#control ??= new AbortController();
+    abort(this.#control, reason);
   }
 }
 
@@ -58,9 +60,9 @@ export class TimeLimits {
     this.#failsOnAbort = failsOnAbort;
     this.#timeoutMs = timeoutMs;
     this.#listeners = [
-      onAbort(lost, () => this.#running?.call.abort(lost.reason)),
-      onAbort(cancelled, () => this.#running?.call.abort(cancelled?.reason)),
-      onAbort(over, () => this.#end(over?.reason)),
+      onAbort(lost, () => this.#running?.call.abort(reasonOf(lost))),
+      onAbort(cancelled, () => this.#running?.call.abort(reasonOf(cancelled))),
+      onAbort(over, () => this.#end(reasonOf(over))),
     ];
   }
 
@@ -74,7 +76,7 @@ export class TimeLimits {
     let timeout: Error | undefined;
     const cancelTimeout = this.#timeoutMs === Infinity ? undefined : after(this.#timeoutMs, () => {
       const message = `the handler has not finished within ${this.#timeoutMs} ms (timeoutMs)`;
-      timeout = new DOMException(message, "TimeoutError");
+      timeout = namedError("TimeoutError", message);
       this.#end(timeout);
     });
     try {

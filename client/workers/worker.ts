@@ -9,6 +9,7 @@ import { after, linkAbort, onAbort, sleep } from "../abort.ts";
 import { subscriptionPath } from "../encoding/path.ts";
 import { hasCode } from "../errors.ts";
 import { backoffMs, isRetryable } from "../retry.ts";
+import { abort, reasonOf } from "../runtime.ts";
 import type { Connection } from "../transport/connection.ts";
 import { type Claim, claimNext } from "./claim.ts";
 import { type ClaimOutcome, ClaimRun, GRACE_MS, type WorkerContext } from "./claim_run.ts";
@@ -91,16 +92,16 @@ export class PullWorker implements WorkerContext {
     let cancelDeadline = () => {};
     onAbort(signal, () => {
       cancelDeadline = after(graceMs, () => {
-        this.#deadline.abort(signal.reason);
-        cancelDeadline = after(STORE_MS, () => this.#cutoff.abort(signal.reason));
+        abort(this.#deadline, reasonOf(signal));
+        cancelDeadline = after(STORE_MS, () => abort(this.#cutoff, reasonOf(signal)));
       });
     });
     const unlink = linkAbort(shutdown, this.#stop);
-    await this.#watch.run().catch((reason) => this.#stop.abort(reason));
+    await this.#watch.run().catch((reason) => abort(this.#stop, reason));
     while (this.#slots.size > 0) await Promise.all(this.#slots);
     unlink();
     cancelDeadline();
-    if (signal.aborted && !shutdown?.aborted) throw signal.reason;
+    if (signal.aborted && !shutdown?.aborted) throw reasonOf(signal);
   }
 
   onRequestNext(): void {
@@ -141,7 +142,7 @@ export class PullWorker implements WorkerContext {
 
   #startSlot(): void {
     if (this.#busySlots >= this.#slotsMax || this.#stop.signal.aborted) return;
-    const slot = this.#runSlot().catch((reason) => this.#stop.abort(reason)).finally(() => {
+    const slot = this.#runSlot().catch((reason) => abort(this.#stop, reason)).finally(() => {
       this.#slots.delete(slot);
     });
     this.#slots.add(slot);

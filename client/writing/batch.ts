@@ -26,6 +26,7 @@ import {
   malformedResponseError,
   UrsulaError,
 } from "../errors.ts";
+import { throwIfAborted } from "../runtime.ts";
 import type { Author } from "../transport/author.ts";
 import type { Reply } from "../transport/reply.ts";
 import type { ServerRequest } from "../transport/request.ts";
@@ -120,7 +121,7 @@ class BatchSender {
         results.push(...await this.#send(part));
         count = Math.min(2 * count, itemsMax);
       } catch (cause) {
-        this.#options.signal?.throwIfAborted();
+        throwIfAborted(this.#options.signal);
         if (hasCode(cause, "batch_header_not_allowed") && !this.#isOlderServer) {
           this.#isOlderServer = true;
           continue;

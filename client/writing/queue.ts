@@ -16,7 +16,14 @@ import {
 } from "../encoding/content.ts";
 import { pathBelow } from "../encoding/path.ts";
 import { type Appended, withMaybeApplied } from "../errors.ts";
-import { captureContext, type InContext, isPage } from "../runtime.ts";
+import {
+  abort,
+  captureContext,
+  type InContext,
+  isPage,
+  reasonOf,
+  throwIfAborted,
+} from "../runtime.ts";
 import { tryToken } from "../sharing/by_token.ts";
 import { type Author, isOtherUser } from "../transport/author.ts";
 import { BATCH_ITEMS_MAX, sendBatch } from "./batch.ts";
@@ -283,7 +290,7 @@ export class WriteQueue {
       if (write.kind === "action" || appends.length === itemsMax) break;
       if (eligible && !eligible.has(write)) break;
       try {
-        write.signal?.throwIfAborted();
+        throwIfAborted(write.signal);
         const { message } = write;
         const body = isInMemory(message) ? encode(message, forJson, this.#target.mode) : undefined;
         length += body && canCombine(write, body, forJson) ? body.length : Infinity;
@@ -346,7 +353,7 @@ function abortWithLast(appends: QueuedAppend[], stop: AbortController): (() => v
   const links = appends.map(({ signal }) =>
     onAbort(signal, () => {
       callers--;
-      if (callers === 0) stop.abort(signal?.reason);
+      if (callers === 0) abort(stop, reasonOf(signal));
     })
   );
   return () => links.forEach((unlink) => unlink());

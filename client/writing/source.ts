@@ -19,6 +19,7 @@ import {
   toJson,
 } from "../encoding/content.ts";
 import type { Appended } from "../errors.ts";
+import { abort, reasonOf, throwIfAborted } from "../runtime.ts";
 import { StopWatcher } from "./stop.ts";
 import type { Transfer } from "./transfer.ts";
 
@@ -85,7 +86,7 @@ async function copy(
     if (!body.length) return;
     bodies.push(body);
     length += body.length;
-    sending ??= sendAll().catch((reason) => stop.abort(reason));
+    sending ??= sendAll().catch((reason) => abort(stop, reason));
   }
 
   const { read, cancel } = await start(source, signal);
@@ -98,11 +99,11 @@ async function copy(
       if (length >= PIECE_LENGTH_MAX) await request;
     }
   } finally {
-    cancel(signal.reason).catch(() => {});
+    cancel(reasonOf(signal)).catch(() => {});
     add(undefined, true);
     await sending;
   }
-  signal.throwIfAborted();
+  throwIfAborted(signal);
 }
 
 interface SourceReader {

@@ -10,6 +10,7 @@ import { hasCode, UrsulaError } from "../errors.ts";
 import { POLL_MS } from "../reading/cursor.ts";
 import { type Feed, follow, type NextStep } from "../reading/loop.ts";
 import { ReadSession } from "../reading/session.ts";
+import { abort } from "../runtime.ts";
 import { sharedReaderOf } from "../sharing/pools.ts";
 import type { Reply } from "../transport/reply.ts";
 import type { ServerRequest } from "../transport/request.ts";
@@ -37,7 +38,7 @@ export class StopWatcher implements Feed<never> {
     this.#session = new ReadSession(target.connection, { signal });
     follow(this, signal).next().catch((error) => {
       // After other errors, as with a token that can't read, the next append finds out.
-      if (hasCode(error, "stream_closed", "stream_gone", "stream_not_found")) stop.abort(error);
+      if (hasCode(error, "stream_closed", "stream_gone", "stream_not_found")) abort(stop, error);
     });
   }
 
