@@ -4,7 +4,14 @@
  * @module
  */
 
-import { abort, isCloudflare, reasonOf, throwIfAborted, whenReasonIsSet } from "./runtime.ts";
+import {
+  abort,
+  isCloudflare,
+  onAppReturn,
+  reasonOf,
+  throwIfAborted,
+  whenReasonIsSet,
+} from "./runtime.ts";
 
 /** Events after which the page or its network is available again. Its connections may be dead. */
 const RETURNS = ["online", "pageshow", "resume", "visibilitychange"];
@@ -14,11 +21,11 @@ const TIMER_MS_MAX = 2 ** 31 - 1;
 /** Functions to call after an event. */
 class Calls extends Set<() => void> {
   handleEvent({ type, target }: Event): void {
-    if (type === "abort") whenReasonIsSet(target as AbortSignal, () => this.#callAll());
-    else this.#callAll();
+    if (type === "abort") whenReasonIsSet(target as AbortSignal, () => this.callAll());
+    else this.callAll();
   }
 
-  #callAll(): void {
+  callAll(): void {
     // A function that is added during the event isn't called for it.
     for (const call of [...this]) if (this.has(call)) call();
   }
@@ -53,8 +60,10 @@ export function onAbort(signal: AbortSignal | undefined, call: () => void): () =
   return listen(signal, ["abort"], call);
 }
 
-/** Calls a function when the page or its network is back. Returns how to forget it. */
+/** Calls a function when the page, its network or the app is back. Returns how to forget it. */
 export function onPageReturn(call: () => void): () => void {
+  const forget = onAppReturn(call);
+  if (forget) return forget;
   // Some of these events don't bubble, so they have to be captured. Cloudflare throws for that.
   return listen(isCloudflare() ? undefined : globalThis, RETURNS, call, { capture: true });
 }

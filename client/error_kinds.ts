@@ -6,6 +6,21 @@
  */
 
 const KIND = Symbol.for("ursula.error");
+const TOKEN_FAILURE = Symbol.for("ursula.tokenFailure");
+
+/** The program or its runtime lacks something, or an option is wrong. No retry can help. */
+export class SetupError extends TypeError {}
+
+/** Marks what a token function has thrown, which reaches the program unchanged otherwise. */
+export function markTokenFailure(error: unknown): unknown {
+  if (Object.isExtensible(error)) Reflect.defineProperty(Object(error), TOKEN_FAILURE, {});
+  return error;
+}
+
+/** Whether a token function has thrown this. The client's own errors can all be marked. */
+export function isTokenFailure(error: unknown): boolean {
+  return !Object.isExtensible(error) || TOKEN_FAILURE in Object(error);
+}
 
 /** Marks a new error, and sets its fields. A subclass keeps its own name and its getters. */
 export function initError(

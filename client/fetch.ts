@@ -17,6 +17,7 @@ import { askBackend, chatOf } from "./fetch/chats.ts";
 import { ProxyClient } from "./fetch/proxy.ts";
 import { DurableRequests } from "./fetch/requests.ts";
 import { type ResponseStorage, Unfinished } from "./fetch/storage.ts";
+import { readRequest } from "./runtime.ts";
 import type { ConnectOptions } from "./transport/connection.ts";
 
 export { type CachedToken, cacheToken, type TokenFunction } from "./token_cache.ts";
@@ -72,7 +73,9 @@ export function createDurableFetch(
     if (!chat && !DURABLE_METHODS.includes(request.method.toUpperCase())) {
       return await fetch(request);
     }
-    const response = await (chat ? durable.join(chat, request) : durable.send(request));
+    const response = chat
+      ? await durable.join(chat, request)
+      : await durable.send(request, await readRequest(request, init));
     if (!response) return await askBackend(request, () => fetch(request));
     return Object.defineProperty(response, "url", { value: request.url.replace(/#.*/, "") });
   };

@@ -1,8 +1,20 @@
 /**
- * Shares `runtime.ts` with `@ursula/adapters`, which can only import the client's entry points.
+ * What `@ursula/adapters` shares with the client, above all `runtime.ts`. That package can only
+ * import the client's entry points.
  *
  * @module
  */
 
 export { linkAbort, onAbort, onPageReturn } from "./abort.ts";
-export { abort, isApp, isPage, newId, reasonOf, throwIfAborted } from "./runtime.ts";
+export { isTokenFailure } from "./error_kinds.ts";
+export {
+  abort,
+  headerValueOf,
+  isApp,
+  isNetworkError,
+  isPage,
+  newId,
+  readResponse,
+  reasonOf,
+  throwIfAborted,
+} from "./runtime.ts";

@@ -95,7 +95,14 @@ export function isSource(message: unknown): message is Source<unknown> | StartSo
 
 /** Whether a message is neither a source nor a file. */
 export function isInMemory(message: unknown): boolean {
-  return !isSource(message) && !(message instanceof Blob);
+  return !isSource(message) && !isBlob(message);
+}
+
+/** Whether this is a blob or a file, including those of libraries, which have their own class. */
+export function isBlob(message: unknown): message is Blob {
+  if (message instanceof Blob) return true;
+  const file = message as Partial<Blob> | null | undefined;
+  return typeof file?.arrayBuffer === "function" && typeof file.size === "number";
 }
 
 /** Whether this is a stream, including streams of other libraries. */
@@ -115,7 +122,7 @@ interface Kept {
  */
 export function copyIfMutable(message: unknown): unknown {
   if (message instanceof Uint8Array) return new Uint8Array(message);
-  const isFixed = typeof message === "string" || message instanceof Blob || isSource(message);
+  const isFixed = typeof message === "string" || isBlob(message) || isSource(message);
   return isFixed ? message : { json: toJson(message) };
 }
 

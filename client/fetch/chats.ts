@@ -5,6 +5,7 @@
  * @module
  */
 
+import { createResponse, pageOrigin } from "../runtime.ts";
 import { discard } from "../transport/body.ts";
 import { contentTypeOf } from "../transport/reply.ts";
 
@@ -41,12 +42,12 @@ export async function askBackend(
 ): Promise<Response> {
   const response = await send().catch((reason) => {
     // A backend that pages only reach through the proxy doesn't need to allow their origin.
-    const page = (globalThis as { location?: { origin: string } }).location?.origin;
+    const page = pageOrigin();
     if (!page || page === new URL(request.url).origin || request.signal.aborted) throw reason;
     return undefined;
   });
   const isOther = response?.ok && /html|javascript/.test(contentTypeOf(response));
   if (response && !isOther && response.status !== 404 && response.status !== 405) return response;
   discard(response);
-  return new Response(null, { status: 204 });
+  return createResponse(null, { status: 204 });
 }

@@ -5,7 +5,7 @@
  */
 
 import { after, onAbort } from "../abort.ts";
-import { abort, reasonOf } from "../runtime.ts";
+import { abort, createResponse, reasonOf } from "../runtime.ts";
 import { begunIn, initOf, type ProxyClient, type ResponseState } from "./proxy.ts";
 import type { Known, Unfinished } from "./storage.ts";
 
@@ -82,7 +82,7 @@ export class Exchange {
     const init = initOf(this.#known);
     if (init.status === 204 || init.status === 205) {
       this.end();
-      return new Response(null, init);
+      return createResponse(null, init);
     }
     const chunks = this.#all.proxy.read(this.#known, this.#stopped.signal);
     const body = new ReadableStream<Uint8Array>({
@@ -94,7 +94,7 @@ export class Exchange {
       },
       cancel: () => this.#stop(),
     }, { highWaterMark: 0 });
-    return new Response(body, init);
+    return createResponse(body, init);
   }
 
   /** Another exchange continues the response, so a stop that is still pending is dropped. */

@@ -5,7 +5,7 @@
  */
 
 import { abortable, sleep } from "../abort.ts";
-import { toBytes } from "../encoding/content.ts";
+import { CONTENT_TYPE, JSON_TYPE, toBytes } from "../encoding/content.ts";
 import {
   alteredResponseError,
   hasStatus,
@@ -17,13 +17,21 @@ import { StreamCursor } from "../reading/cursor.ts";
 import { follow } from "../reading/loop.ts";
 import { ReadSession } from "../reading/session.ts";
 import { isRetryable } from "../retry.ts";
-import { newId, throwIfAborted, wasNotSent } from "../runtime.ts";
+import {
+  createResponse,
+  newId,
+  readResponse,
+  streamOf,
+  throwIfAborted,
+  wasNotSent,
+} from "../runtime.ts";
 import { tryToken } from "../sharing/by_token.ts";
 import type { Addresses } from "../transport/address.ts";
 import type { TokenRecord } from "../transport/author.ts";
 import { discard } from "../transport/body.ts";
 import { connect, type Connection, type ConnectOptions } from "../transport/connection.ts";
 import { contentTypeOf, isSuccess, Reply } from "../transport/reply.ts";
+import { checkHeader } from "../transport/request.ts";
 import type { Known } from "./storage.ts";
 
 /** The header with the name of an attempt. */
@@ -99,11 +107,12 @@ export class ProxyClient {
     attempt: string | undefined,
     replaced?: Known,
   ): Promise<Response | Found> {
-    const { urls } = this.#withToken.nodes;
+    const { fetcher, nodes: { urls } } = this.#withToken;
     const { signal } = request;
     const headers = headersFor(request, token, attempt, replaced);
+    fetcher.check();
     for (let node = 0;; node++) {
-      const sent = this.#withToken.fetch(urls[node] + PROXY, {
+      const sent = fetcher.send(urls[node] + PROXY, {
         method: "POST",
         headers,
         body,
@@ -230,12 +239,14 @@ function headersFor(
   if (replaced) {
     headers.set("stream-replace", `${replaced.path}?${new URLSearchParams(replaced.signed)}`);
   }
-  headers.set("upstream-url", url);
+  // React Native's `Request` doesn't encode its URL.
+  headers.set("upstream-url", new URL(url).href);
   headers.set("upstream-method", method);
   const authorization = headers.get("authorization");
   headers.delete("authorization");
   if (authorization) headers.set("upstream-authorization", authorization);
   if (token) headers.set("authorization", `Bearer ${token}`);
+  for (const [name, value] of [...headers]) headers.set(name, checkHeader(name, value));
   return headers;
 }
 
@@ -266,15 +277,19 @@ export function initOf({ type, head }: Pick<Known, "type" | "head">): ResponseIn
 }
 
 /** Returns what the program gets if no response has begun: the other server's error, or the proxy's. */
-export function errorIn(response: Response | Found): Response {
+export async function errorIn(response: Response | Found): Promise<Response> {
   if (response instanceof Reply) throw alteredResponseError("Location");
   if (response instanceof UrsulaError) {
     const { code, message, status } = response;
-    return Response.json({ error: { code, message } }, { status });
+    const body = toBytes(JSON.stringify({ error: { code, message } }));
+    return createResponse(body, { status, headers: { [CONTENT_TYPE]: JSON_TYPE } });
   }
-  const { body, headers } = response, head = headers.get("upstream-response");
+  const { headers } = response;
+  const head = headers.get("upstream-response");
   const status = Number(headers.get("upstream-status"));
   // A `Response` can't have other statuses.
   if (!(status >= 400 && status < 600)) return response;
-  return new Response(body, head ? JSON.parse(head) : { status, headers });
+  const stream = streamOf(response);
+  const body = stream === undefined ? await readResponse(response) : stream;
+  return createResponse(body, head ? JSON.parse(head) : { status, headers });
 }

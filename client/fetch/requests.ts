@@ -68,8 +68,7 @@ export class DurableRequests {
   }
 
   /** Returns the unfinished response to the same request, or else a new one. */
-  async send(request: Request): Promise<Response> {
-    const body = await request.arrayBuffer();
+  async send(request: Request, body: ArrayBuffer): Promise<Response> {
     const { response, refusedToken } = await this.#trySend(request, body);
     if (refusedToken === undefined) return response;
     const next = await this.#all.proxy.nextToken(refusedToken, request.signal);
@@ -160,7 +159,7 @@ export class DurableRequests {
     if (!begun) exchange.end();
     if (!begun && response.status !== 404) {
       const refusedToken = await proxy.lacksToken(response) ? question.token : undefined;
-      return { response: errorIn(response), refusedToken };
+      return { response: await errorIn(response), refusedToken };
     }
     release(response);
     if (!begun) throw new TypeError(PROXY_OFF);

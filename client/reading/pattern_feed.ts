@@ -90,7 +90,7 @@ export class PatternFeed implements Feed<FollowedBatch> {
     if (this.#id) fields.set("id", this.#id.slice(this.#id.indexOf(MATCHED)));
     if (this.#isLasting) fields.set("lasting", "true");
     const body = formatPlaces(this.#places) + fields;
-    const request = { method: "POST", body, streams: true, readOnly: true };
+    const request = { method: "POST", body, streams: true, staysOpen: true, readOnly: true };
     try {
       return await this.#session.call(LIVE_PATH, request, ({ contentType, chunks }) => {
         if (!contentType.startsWith("text/event-stream")) throw alteredResponseError();
@@ -214,6 +214,8 @@ async function* decodedEvents(
       }
     }
   } catch (cause) {
+    // No response can cause this error: the runtime lacks a global.
+    if (cause instanceof ReferenceError) throw cause;
     yield malformedResponseError(cause);
   }
 }

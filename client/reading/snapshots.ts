@@ -10,6 +10,7 @@ import { BEGINNING } from "../encoding/offsets.ts";
 import { findPathBelow, pathBelow } from "../encoding/path.ts";
 import { alteredResponseError, malformedResponseError } from "../errors.ts";
 import type { StreamRef } from "../resources/stream_ref.ts";
+import { knownLengthHeaders } from "../runtime.ts";
 import type { Reply } from "../transport/reply.ts";
 import type { Batch } from "./batch.ts";
 import type { StreamCursor } from "./cursor.ts";
@@ -31,7 +32,7 @@ const BOOTSTRAP_BYTES_MAX = 4 * 1024 * 1024;
 
 /** Reads the state of the server's fold. */
 export function readState(cursor: StreamCursor, { paths, mode }: StreamRef): Promise<State> {
-  return cursor.get(pathBelow(paths, "state"), {}, (reply) => {
+  return cursor.get(pathBelow(paths, "state"), { headers: knownLengthHeaders() }, (reply) => {
     // Parsing also shows whether an exact text is complete.
     const value = fromBytes(reply);
     return {
@@ -76,7 +77,8 @@ async function readStart(cursor: StreamCursor, { paths, mode }: StreamRef): Prom
   const offset = head.header("stream-snapshot-offset");
   if (offset) {
     const path = pathBelow(paths, "snapshot", offset);
-    const state = await cursor.get(path, {}, (reply) => fromBytes(reply, mode));
+    const request = { headers: knownLengthHeaders() };
+    const state = await cursor.get(path, request, (reply) => fromBytes(reply, mode));
     return { ...batch, snapshot: { state }, offset };
   }
   const earliest = cursor.offset !== BEGINNING && head.header("stream-earliest-offset");

@@ -201,7 +201,15 @@ export class Multiplexer implements Pool {
       if (reason && !persistent && !this.#isWorthWaiting(reason)) return;
       for (const member of [...members, ...reason ? this.#joining : []]) member.onWait?.(reason);
     };
-    const request = { method: "POST", body, streams: true, signal, persistent, onWait };
+    const request = {
+      method: "POST",
+      body,
+      streams: true,
+      staysOpen: true,
+      signal,
+      persistent,
+      onWait,
+    };
     return this.#connection.send(LIVE_PATH, { ...request, readOnly: true, retryMs: TRY_MS });
   }
 

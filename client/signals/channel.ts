@@ -110,6 +110,7 @@ function signalFeed<T>(
         yield* valuesIn(update.payload) as T[];
         return "continue";
       }
+      connection.fetcher.checkStreaming();
       // This request fails if the stream is gone, and lasts as long as an outage.
       await session.send(paths.flat, { query: { offset: "now" } });
       return "retry";

@@ -6,6 +6,7 @@
  */
 
 import { abortable, onAbort, sleep } from "../abort.ts";
+import { isTokenFailure } from "../error_kinds.ts";
 import { hasCode, isUrsulaError, UrsulaError } from "../errors.ts";
 import type { WaitOptions } from "../reading/session.ts";
 import { backoffMs, isRetryable } from "../retry.ts";
@@ -152,10 +153,8 @@ class Participant<T> {
   }
 
   #onSendError(error: unknown): void {
-    // A TypeError means that JSON can't hold the state.
-    if (error instanceof TypeError) this.#fail(error);
     // The listener has the same token, and decides whether its refusal is permanent.
-    else if (hasCode(error, "unauthorized")) this.#report(error);
+    if (hasCode(error, "unauthorized")) this.#report(error);
     else this.#onError(error);
   }
 
@@ -194,6 +193,7 @@ class Participant<T> {
 
   #onError(error: unknown): void {
     if (this.#left.signal.aborted) return;
+    if (!isUrsulaError(error) && !isTokenFailure(error)) return this.#fail(error);
     const reason = isUrsulaError(error)
       ? error
       : new UrsulaError("unreachable", `no token: ${error}`, { cause: error });

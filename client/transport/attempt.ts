@@ -4,13 +4,13 @@
  * @module
  */
 
-import { revalidation } from "../runtime.ts";
+import { revalidation, revalidationHeaders } from "../runtime.ts";
 import { type Author, isOtherUser } from "./author.ts";
 import { discard } from "./body.ts";
 import { isPageClosing, tokenForGoodbye } from "./closing_page.ts";
 import type { Connection } from "./connection.ts";
 import type { Reply } from "./reply.ts";
-import { entriesOf, isWrite, type ServerRequest } from "./request.ts";
+import { checkHeader, entriesOf, isWrite, type ServerRequest } from "./request.ts";
 
 /** How far an attempt has got. Only a `sent` one can have reached the server. */
 export type AttemptStage = "needs-token" | "queued" | "sent";
@@ -22,11 +22,13 @@ export class Attempt {
   readonly node: string;
   /** The path and query. */
   readonly target: string;
-  /** Resolves when `response` or `failure` is set. */
+  /** Resolves when `response` or `failure` is set. Rejects for any other error. */
   readonly settled: Promise<Attempt>;
   stage: AttemptStage = "needs-token";
   /** Undefined if it has none, or if the request has its own header. */
   token: string | undefined;
+  /** The header with that token. */
+  authorization: string | undefined;
   /** Whether the token function has returned nothing. */
   lacksToken = false;
   /** Whether it wasn't sent, because its write has waited for the token of another user. */
@@ -62,10 +64,6 @@ export class Attempt {
     return this.#control;
   }
 
-  get authorization(): string | undefined {
-    return this.token && `Bearer ${this.token}`;
-  }
-
   get url(): string {
     return this.node + this.target;
   }
@@ -77,12 +75,13 @@ export class Attempt {
     // Without the incarnation in the URL, a cache can have data of an earlier stream.
     const mustRevalidate = (method === "GET" || method === "HEAD") &&
       !/[?&]incarnation=/.test(target);
+    const fields = { authorization, ...mustRevalidate && revalidationHeaders(), ...headers };
     this.stage = "sent";
-    return await this.#connection.fetch(this.url, {
+    return await this.#connection.fetcher.send(this.url, {
       method,
       body,
       keepalive: isPageClosing() && isWrite(request) ? true : keepalive,
-      headers: entriesOf({ authorization, ...headers }),
+      headers: entriesOf(fields).map(([name, value]) => [name, checkHeader(name, value)]),
       ...mustRevalidate && revalidation(),
       signal: this.control.signal,
     });
@@ -93,25 +92,32 @@ export class Attempt {
     this.isDropped = true;
     this.onDrop?.();
     this.control.abort();
-    this.settled.then(() => discard(this.response));
+    this.settled.then(() => discard(this.response), () => {});
   }
 
   async #run(author: Author | undefined): Promise<Attempt> {
     const { collector, options } = this.#connection;
+    // A worker's acknowledgement has its own token, and must not depend on the program's.
+    const needsToken = options.token && !this.request.headers?.["authorization"];
     try {
-      // A worker's acknowledgement has its own token, and must not depend on the program's.
-      const needsToken = options.token && !this.request.headers?.["authorization"];
       // It is sent even without a token, since the server may need none.
       this.token = await (needsToken ? this.#askForToken() : undefined) || undefined;
-      this.lacksToken = !!needsToken && !this.token;
-      if (needsToken) this.#noteToken(author);
-      if (this.isDropped || this.hasOtherUser) return this;
-      this.stage = "queued";
-      const isCollected = collector && this.request.collect && !isPageClosing();
+      this.authorization = this.token && checkHeader("authorization", `Bearer ${this.token}`);
+    } catch (reason) {
+      this.failure = reason;
+      this.token = undefined;
+      this.#noteToken(author);
+      return this;
+    }
+    this.lacksToken = !!needsToken && !this.token;
+    if (needsToken) this.#noteToken(author);
+    if (this.isDropped || this.hasOtherUser) return this;
+    this.stage = "queued";
+    const isCollected = collector && this.request.collect && !isPageClosing();
+    try {
       this.response = await (isCollected ? collector.send(this) : this.sendAlone());
     } catch (reason) {
       this.failure = reason;
-      if (this.stage === "needs-token") this.#noteToken(author);
     }
     return this;
   }

@@ -6,7 +6,7 @@
 
 import { onAbort, raceWithTimeout } from "../abort.ts";
 import { joinBytes } from "../encoding/content.ts";
-import { causeOf, throwIfAborted } from "../runtime.ts";
+import { causeOf, readResponse, streamOf, throwIfAborted } from "../runtime.ts";
 import { type Chunks, NO_BYTES, Reply } from "./reply.ts";
 
 /** The time limit for a body whose progress isn't monitored. */
@@ -23,9 +23,9 @@ export class BrokenBody extends TypeError {
   }
 }
 
-/** Returns the chunks of a response. React Native can only read a body as a whole. */
+/** Returns the chunks of a response. Without streams, there is only one. */
 export function chunksOf(response: Response): Chunks {
-  const reader = response.body?.getReader();
+  const reader = streamOf(response)?.getReader();
   if (reader) {
     return {
       read: async () => (await reader.read()).value,
@@ -105,18 +105,18 @@ export async function readBody(
   signal: AbortSignal | undefined,
 ): Promise<Uint8Array<ArrayBuffer>> {
   if (response.body === null) return NO_BYTES;
-  let buffer: ArrayBuffer | undefined;
+  let bytes: Uint8Array<ArrayBuffer> | undefined;
   try {
     throwIfAborted(signal);
-    buffer = await raceWithTimeout(BODY_MS_MAX, [response.arrayBuffer()], signal);
+    bytes = await raceWithTimeout(BODY_MS_MAX, [readResponse(response)], signal);
   } catch (cause) {
     throw new BrokenBody(cause);
   }
-  if (!buffer) throw new BrokenBody();
-  return new Uint8Array(buffer);
+  if (!bytes) throw new BrokenBody();
+  return bytes;
 }
 
 /** Closes a response that nobody reads. */
 export function discard(response: Response | Reply | undefined): void {
-  if (!(response instanceof Reply)) response?.body?.cancel().catch(() => {});
+  if (response && !(response instanceof Reply)) streamOf(response)?.cancel().catch(() => {});
 }

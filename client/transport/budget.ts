@@ -5,6 +5,7 @@
  */
 
 import { raceWithTimeout } from "../abort.ts";
+import { SetupError } from "../error_kinds.ts";
 import { BODY_MS_MAX, TICK_MS } from "./body.ts";
 import type { ServerRequest } from "./request.ts";
 
@@ -39,6 +40,11 @@ export class RetryBudget {
     this.#request = request;
     this.#retryMs = retryMs;
     this.#uploadMs = (request.body?.length ?? 0) / BYTES_PER_MS_MIN;
+  }
+
+  /** @throws {TypeError} for a `retryMs` such as NaN, with which no wait would take any time */
+  check(): void {
+    if (Number.isNaN(+this.#retryMs)) throw new SetupError("the option retryMs must be a number");
   }
 
   /** Whether an attempt that starts now isn't followed by another one after its timeout. */

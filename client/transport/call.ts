@@ -7,6 +7,7 @@
  * @module
  */
 
+import { markTokenFailure, SetupError } from "../error_kinds.ts";
 import { type UrsulaError, withMaybeApplied } from "../errors.ts";
 import { backoffMs, isRetryable, retryAfterMs } from "../retry.ts";
 import { isNetworkError, isPage, throwIfAborted } from "../runtime.ts";
@@ -73,6 +74,8 @@ export class Call<T> {
   /** Returns the parsed response. */
   async run(): Promise<T> {
     checkHeaders(this.#request);
+    this.#connection.fetcher.check();
+    this.#budget.check();
     try {
       for (;;) {
         let answered = await this.#tryAgain();
@@ -91,8 +94,10 @@ export class Call<T> {
 
   /** Starts an attempt, and waits until any attempt is answered. */
   async #tryAgain(): Promise<Attempt | NoResult> {
-    const { signal, waitMs = 0, silenceMs, once, onWait } = this.#request;
+    const { signal, waitMs = 0, silenceMs, once, staysOpen, onWait } = this.#request;
+    const { fetcher } = this.#connection;
     throwIfAborted(signal);
+    if (staysOpen) fetcher.checkStreaming();
     // A retried long-poll asks for an immediate response, which shows that the connection works.
     const pollMs = this.#attemptCount === 0 ? waitMs : 0;
     const query = entriesOf(waitMs ? { ...this.#query, timeout_ms: pollMs } : this.#query);
@@ -113,7 +118,8 @@ export class Call<T> {
       }
     }
     const { isLastAttempt } = this.#budget;
-    const answered = await this.#budget.waitForAttempt(this.#results(), pollMs);
+    const waiting = this.#budget.waitForAttempt(this.#results(), pollMs);
+    const answered = await (staysOpen ? fetcher.awaitOpenResponse(attempt.node, waiting) : waiting);
     if (answered instanceof Attempt) return answered;
     this.#budget.noteSilence(answered);
     const error = unreachableError(attempt);
@@ -162,7 +168,8 @@ export class Call<T> {
     // Without the cache, this request would have had a new token.
     if (isCacheOutdated) return 0;
     if (!canRetry) {
-      if (kind === "token") throw error.cause;
+      if (error.cause instanceof SetupError) throw error.cause;
+      if (kind === "token") throw markTokenFailure(error.cause);
       // A node that refuses a request because of its stream is healthy, and the next may be down.
       const isHealthy = error.status >= 404 && (kind === "server" || method === "HEAD");
       if (!isHealthy) nodes.failOver(attempt.node);
@@ -181,6 +188,8 @@ export class Call<T> {
   }
 
   #canRetry(attempt: Attempt, { kind, error }: AttemptFailure): boolean {
+    // That error couldn't say that an earlier attempt may have been applied.
+    if (error.cause instanceof SetupError) return kind === "token" && this.#maybeApplied;
     switch (kind) {
       case "network":
       case "body":

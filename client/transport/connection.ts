@@ -12,6 +12,7 @@ import { Author, type ClientTokens, type TokenRecord } from "./author.ts";
 import { Call } from "./call.ts";
 import { watchPage } from "./closing_page.ts";
 import { Collector } from "./collector.ts";
+import { Fetcher } from "./fetcher.ts";
 import { callingJobs } from "./job_context.ts";
 import { Nodes } from "./nodes.ts";
 import type { Reply } from "./reply.ts";
@@ -62,6 +63,7 @@ type Derivation = Partial<Pick<Connection, "isEstablished" | "isForWrites" | "to
 export class Connection {
   readonly nodes: Nodes;
   readonly options: ConnectOptions;
+  readonly fetcher: Fetcher;
   /** Undefined if writes may not share a request. */
   readonly collector: Collector | undefined;
   /**
@@ -85,6 +87,7 @@ export class Connection {
     const { collect = !options.fetch && !isCloudflare() } = options;
     this.nodes = nodes;
     this.options = options;
+    this.fetcher = new Fetcher(options.fetch);
     this.collector = collect ? new Collector(this) : undefined;
     this.isEstablished = isEstablished;
     this.isForWrites = isForWrites;
@@ -131,12 +134,6 @@ export class Connection {
   token(): ReturnType<TokenFunction> {
     const { token } = this.options;
     return typeof token === "function" ? token() : token;
-  }
-
-  /** Calls the program's `fetch`, without a token or retries. */
-  fetch(url: string, init: RequestInit): Promise<Response> {
-    const { fetch = globalThis.fetch } = this.options;
-    return fetch(url, init);
   }
 
   /**

@@ -121,7 +121,7 @@ export class MultiWrite {
   async #exchange(body: Uint8Array<ArrayBuffer>): Promise<Reply | undefined> {
     const { connection, writes, onResponse } = this.#options;
     const authorization = writes[0]?.attempt.authorization;
-    const response = await connection.fetch(this.#route.url, {
+    const response = await connection.fetcher.send(this.#route.url, {
       method: "POST",
       headers: { [CONTENT_TYPE]: BYTES_TYPE, ...(authorization && { authorization }) },
       body,

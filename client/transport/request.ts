@@ -5,7 +5,9 @@
  */
 
 import type { Body } from "../encoding/content.ts";
+import { SetupError } from "../error_kinds.ts";
 import type { UrsulaError } from "../errors.ts";
+import { headerValueOf } from "../runtime.ts";
 import type { Author } from "./author.ts";
 import type { Reply } from "./reply.ts";
 
@@ -39,6 +41,8 @@ export interface ServerRequest {
   readonly once?: boolean;
   /** Whether to read the body while it arrives, from `Reply.chunks`. */
   readonly streams?: boolean;
+  /** Whether the response stays open, so that it needs a `fetch` that streams. */
+  readonly staysOpen?: boolean;
   /** How long the server may wait for new data. @default 0 */
   readonly waitMs?: number;
   /**
@@ -66,16 +70,30 @@ export function isWrite({ method = "GET", readOnly }: ServerRequest): boolean {
   return !readOnly && method !== "GET" && method !== "HEAD";
 }
 
-/** Returns the fields that have a value. `Headers` and `URLSearchParams` convert them to text. */
+/** Returns the fields that have a value, as text. */
 export function entriesOf(fields: RequestFields = {}): [string, string][] {
-  return Object.entries(fields).filter(([, value]) => value != null) as [string, string][];
+  return Object.entries(fields).filter(([, value]) => value != null).map((
+    [name, value],
+  ) => [name, `${value}`]);
 }
 
-/** @throws {TypeError} for an invalid header. From `fetch()`, that would look like an outage. */
+/**
+ * Returns the value of a header as `fetch` takes it.
+ *
+ * @throws {TypeError} if it is invalid. From `fetch`, that would look like an outage.
+ */
+export function checkHeader(name: string, value: string): string {
+  const checked = headerValueOf(value);
+  // The message doesn't contain the value, which may be a secret.
+  if (checked === undefined) throw new SetupError(`the header ${name} has an invalid character`);
+  return checked;
+}
+
+/** Calls {@linkcode checkHeader} for all headers of a request. */
 export function checkHeaders({ headers = {} }: ServerRequest): void {
   for (const name in headers) {
     const value = headers[name];
-    if (typeof value === "string" && /[^ -~]/.test(value)) new Headers(entriesOf(headers));
+    if (typeof value === "string") checkHeader(name, value);
   }
 }
 

@@ -10,7 +10,7 @@ import {
   malformedResponseError,
   UrsulaError,
 } from "../errors.ts";
-import { causeOf, throwIfAborted, wasNotSent } from "../runtime.ts";
+import { causeOf, isCutOff, throwIfAborted, wasNotSent, wasRedirected } from "../runtime.ts";
 import type { Attempt } from "./attempt.ts";
 import { BrokenBody, MonitoredBody, readBody } from "./body.ts";
 import { contentTypeOf, isSuccess, NO_BYTES, offsetOf, Reply } from "./reply.ts";
@@ -101,7 +101,8 @@ async function readSuccess<T>(
     reply?.chunks.cancel();
     attempt.control.abort();
     throwIfAborted(request.signal);
-    if (isUrsulaError(cause)) throw cause;
+    // No response can cause a `ReferenceError`: the runtime lacks a global.
+    if (isUrsulaError(cause) || cause instanceof ReferenceError) throw cause;
     const error = cause instanceof BrokenBody
       ? unreachableError(attempt, cause)
       : malformedResponseError(cause, isWrite(request));
@@ -111,9 +112,21 @@ async function readSuccess<T>(
 
 async function replyOf(attempt: Attempt, response: Response, isSlow: boolean): Promise<Reply> {
   const { request: { streams, signal }, control } = attempt;
-  if (!streams && !isSlow) return new Reply(response, await readBody(response, signal));
-  const body = new MonitoredBody(response, control, signal);
-  return streams ? new Reply(response, NO_BYTES, body) : new Reply(response, await body.readAll());
+  if (streams) return new Reply(response, NO_BYTES, new MonitoredBody(response, control, signal));
+  return new Reply(response, await wholeBodyOf(attempt, response, isSlow));
+}
+
+/** @throws {BrokenBody} */
+async function wholeBodyOf(
+  { request: { method, signal }, control }: Attempt,
+  response: Response,
+  isSlow: boolean,
+): Promise<Uint8Array<ArrayBuffer>> {
+  const body = isSlow
+    ? await new MonitoredBody(response, control, signal).readAll()
+    : await readBody(response, signal);
+  if (method !== "HEAD" && isCutOff(response, body.length)) throw new BrokenBody();
+  return body;
 }
 
 async function readFailure(
@@ -124,7 +137,7 @@ async function readFailure(
   const { request, control } = attempt;
   const body = response instanceof Reply
     ? response.body
-    : await readBody(response, request.signal).catch(() => undefined);
+    : await wholeBodyOf(attempt, response, false).catch(() => undefined);
   control.abort();
   throwIfAborted(request.signal);
   const reply = new Reply(response, body);
@@ -177,8 +190,8 @@ function isFromServer(attempt: Attempt, response: Response | Reply): boolean {
   const { status, headers } = response;
   const { method = "GET" } = attempt.request;
   // After some redirects, fetch() sends a GET instead of a POST.
-  const isRedirected = "redirected" in response && response.redirected;
-  if (isRedirected && method === "POST" && headers.get("etag")) return false;
+  const mayBeRead = method === "POST" && !(response instanceof Reply) && headers.get("etag");
+  if (mayBeRead && wasRedirected(response, attempt.url)) return false;
   if (offsetOf(response)) return true;
   if (attempt.request.needsOffset) return false;
   if (status === 204 && method !== "GET") return true;

@@ -19,6 +19,7 @@ import {
 } from "../encoding/content.ts";
 import { toOffset } from "../encoding/offsets.ts";
 import { batchPath } from "../encoding/path.ts";
+import { isTokenFailure } from "../error_kinds.ts";
 import {
   type Appended,
   hasCode,
@@ -126,7 +127,9 @@ class BatchSender {
           this.#isOlderServer = true;
           continue;
         }
-        // Any other error is that of the token function.
+        const isOfRequest = isUrsulaError(cause) || isTokenFailure(cause);
+        if (!isOfRequest && results.length === 0) throw cause;
+        // The program has to hear what became of each message.
         const error = isUrsulaError(cause)
           ? cause
           : new UrsulaError("unreachable", `${cause}`, { cause });

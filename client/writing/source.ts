@@ -8,6 +8,7 @@ import { abortable } from "../abort.ts";
 import {
   type Body,
   endOfCharacters,
+  isBlob,
   isJson,
   isStream,
   joinBytes,
@@ -19,7 +20,7 @@ import {
   toJson,
 } from "../encoding/content.ts";
 import type { Appended } from "../errors.ts";
-import { abort, reasonOf, throwIfAborted } from "../runtime.ts";
+import { abort, piecesOf, readBlob, reasonOf, throwIfAborted } from "../runtime.ts";
 import { StopWatcher } from "./stop.ts";
 import type { Transfer } from "./transfer.ts";
 
@@ -34,11 +35,11 @@ export async function sendSource(
   message: unknown,
   stop: AbortController,
 ): Promise<Appended> {
-  if (message instanceof Blob && (message.size <= PIECE_LENGTH_MAX || !transfer.canSplitBytes)) {
-    return transfer.sendBytes(new Uint8Array(await message.arrayBuffer()));
+  if (isBlob(message) && (message.size <= PIECE_LENGTH_MAX || !transfer.canSplitBytes)) {
+    return transfer.sendBytes(await readBlob(message));
   }
   const { target, contentType, author } = transfer;
-  const source = message instanceof Blob ? message.stream() : message as Source<unknown>;
+  const source = isBlob(message) ? piecesOf(message, PIECE_LENGTH_MAX) : message as Source<unknown>;
   const watch = new StopWatcher(target, stop);
   await copy(source, stop, createEncoder(contentType, target.mode), async (bodies) => {
     watch.noteData();

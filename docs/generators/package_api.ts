@@ -43,10 +43,20 @@ export function entryPointsIn(directory: URL): EntryPoint[] {
     const file = program.getSourceFile(pathOf(path));
     const module = file && checker.getSymbolAtLocation(file);
     if (!file || !module) throw new Error(`${path} of ${manifest.name} is not a module`);
-    const symbols = checker.getExportsOfModule(module).map((symbol) => resolve(symbol, checker));
+    const symbols = checker.getExportsOfModule(module).filter((symbol) => !isInternal(symbol))
+      .map((symbol) => resolve(symbol, checker));
     const supportingTypes = typesUsedBy(symbols, checker);
     return { specifier: manifest.name + subpath.slice(1), file, symbols, supportingTypes };
   });
+}
+
+/** Whether this is a namespace export with `@ignore`. */
+function isInternal({ declarations: [node] = [] }: ts.Symbol): boolean {
+  return !!node && ts.isNamespaceExport(node) && isIgnored(node.parent);
+}
+
+function isIgnored(node: ts.Node): boolean {
+  return ts.getJSDocTags(node).some(({ tagName }) => tagName.text === "ignore");
 }
 
 function resolve(symbol: ts.Symbol, checker: ts.TypeChecker): ApiSymbol {
@@ -125,8 +135,8 @@ function isPublic(node: ts.NamedDeclaration, at: number, all: ts.NamedDeclaratio
   const previous = all[at - 1];
   const implementsOverloads = bodyOf(node) && previous?.kind === node.kind &&
     previous.name?.getText() === name;
-  const isIgnored = ts.getJSDocTags(node).some(({ tagName }) => tagName.text === "ignore");
   // A getter documents its setter, too.
-  return !implementsOverloads && !isIgnored && !ts.isSetAccessor(node) && !name?.startsWith("#") &&
+  return !implementsOverloads && !isIgnored(node) && !ts.isSetAccessor(node) &&
+    !name?.startsWith("#") &&
     !(ts.getCombinedModifierFlags(node) & ts.ModifierFlags.NonPublicAccessibilityModifier);
 }
