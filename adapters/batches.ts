@@ -2,6 +2,7 @@ import {
   type Batch,
   hasCode,
   type OpenOptions,
+  platform,
   type Stream,
   type UrsulaError,
 } from "@ursula/client";
@@ -16,16 +17,15 @@ export async function* batchesUntilRefused<T>(
   options: OpenOptions & { readonly signal: AbortSignal },
 ): AsyncGenerator<Batch<T>, void, void> {
   const stop = new AbortController();
-  const abort = (): void => stop.abort(options.signal.reason);
   function onWait(reason: UrsulaError | undefined): void {
-    if (hasCode(reason, "unauthorized")) stop.abort(reason);
+    if (hasCode(reason, "unauthorized")) platform.abort(stop, reason);
     else options.onWait?.(reason);
   }
-  options.signal.throwIfAborted();
-  options.signal.addEventListener("abort", abort);
+  platform.throwIfAborted(options.signal);
+  const unlink = platform.linkAbort(options.signal, stop);
   try {
     yield* stream.open({ ...options, signal: stop.signal, onWait }).batches();
   } finally {
-    options.signal.removeEventListener("abort", abort);
+    unlink();
   }
 }

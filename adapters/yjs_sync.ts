@@ -8,7 +8,14 @@
  * @module
  */
 
-import { type Batch, hasCode, type Stream, type StreamOptions, UrsulaError } from "@ursula/client";
+import {
+  type Batch,
+  hasCode,
+  platform,
+  type Stream,
+  type StreamOptions,
+  UrsulaError,
+} from "@ursula/client";
 import * as Y from "yjs";
 import { asUrsulaError, isGone, isMissing, isTemporary } from "./errors.ts";
 import { pause, untilAborted } from "./pause.ts";
@@ -135,7 +142,7 @@ export class Sync {
     let isLoading = true;
     for await (const batch of this.#batches(signal)) {
       if (!signal.aborted && this.#state === "running") this.#options.onConnected();
-      signal.throwIfAborted();
+      platform.throwIfAborted(signal);
       this.#checkContinuity(batch, isFirst);
       this.#noteIncarnation(batch);
       if (isFirst || batch.snapshot !== undefined) {
@@ -148,7 +155,7 @@ export class Sync {
       if (copy !== undefined) apply(copy, batch, COPY);
       apply(doc, batch, this.#state === "running" ? this.#options.origin : COPY);
       // A listener of the document may have disconnected.
-      signal.throwIfAborted();
+      platform.throwIfAborted(signal);
       if (!batch.upToDate || !isLoading) continue;
       const outbox = this.#outbox ?? this.#openOutbox(doc, session);
       if (copy !== undefined && !Y.equalSnapshots(Y.snapshot(copy), Y.snapshot(doc))) {
@@ -159,13 +166,13 @@ export class Sync {
       if (this.#state === "finishing") this.#reading.abort();
       if (outbox.isEmpty) this.#onAllStored();
       else this.#options.onStored(false);
-      signal.throwIfAborted();
+      platform.throwIfAborted(signal);
       onLoaded();
       this.#options.onSynced();
     }
     // The stream is closed. Edits are still tried, so that their errors are reported.
     await untilAborted(signal);
-    throw signal.reason;
+    throw platform.reasonOf(signal);
   }
 
   /** Returns the state and all later messages. Creates the document if there never was one. */
@@ -242,7 +249,7 @@ export class Sync {
 
   #onWriteError(error: Error, session: AbortController): void {
     if (this.#hasOtherUser || this.#isLastError(error)) this.#giveUp(error);
-    else if (hasCode(error, "stream_truncated") || isGone(error)) session.abort(error);
+    else if (hasCode(error, "stream_truncated") || isGone(error)) platform.abort(session, error);
     else this.#options.onError(error);
   }
 

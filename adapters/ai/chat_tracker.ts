@@ -4,7 +4,7 @@
  * @module
  */
 
-import { hasCode, type Ursula, type UrsulaError } from "@ursula/client";
+import { hasCode, platform, type Ursula, type UrsulaError } from "@ursula/client";
 import type { UIMessage, UIMessageChunk } from "ai";
 import { withUniqueId } from "./changes.ts";
 import { chunksOf, isData, type Item, streamOfAttempt } from "./chunks.ts";
@@ -180,7 +180,7 @@ export class ChatTracker {
     };
     const log = ursula.stream<ChatEvent>(this.#name);
     for await (const batch of batchesUntilRefused(log, { signal: restart, onWait })) {
-      restart.throwIfAborted();
+      platform.throwIfAborted(restart);
       const { messages, upToDate, truncatedOffset, skipped } = batch;
       if (truncatedOffset !== undefined) return void this.losses++;
       // The events before a gap are deleted, too, so the backend and new pages don't have them.

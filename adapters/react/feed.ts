@@ -4,7 +4,14 @@
  * @module
  */
 
-import { type Batch, hasCode, type Page, type Stream, type UrsulaError } from "@ursula/client";
+import {
+  type Batch,
+  hasCode,
+  type Page,
+  platform,
+  type Stream,
+  type UrsulaError,
+} from "@ursula/client";
 import { batchesUntilRefused } from "../batches.ts";
 import { asUrsulaError, isGone, isTemporary } from "../errors.ts";
 import { pause, untilAborted } from "../pause.ts";
@@ -91,7 +98,7 @@ export class Feed<T> {
   async #read(stream: Stream<T>, signal: AbortSignal): Promise<void> {
     if (!this.#end && this.#last !== undefined) {
       const page = await stream.last(this.#last, { signal });
-      signal.throwIfAborted();
+      platform.throwIfAborted(signal);
       this.#reset(page);
     }
     const onWait = (waiting: UrsulaError | undefined): void => {
@@ -99,7 +106,7 @@ export class Feed<T> {
     };
     const { offset: from, incarnation } = this.#end ?? {};
     for await (const batch of batchesUntilRefused(stream, { from, incarnation, signal, onWait })) {
-      signal.throwIfAborted();
+      platform.throwIfAborted(signal);
       if (batch.truncatedOffset !== undefined) return this.#forgetPosition();
       this.#add(batch);
     }
