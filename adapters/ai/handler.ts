@@ -179,8 +179,8 @@ class Backend {
       if (!isAdmitted && steps.some(({ asks, event }) => asks || event.type === "queue")) {
         const then = applyAll(chat, steps.map(({ event }) => event));
         const refused = await this.#admit(then, change, asker);
-        if (refused) return refused;
         if (progress.isStored) return "stored";
+        if (refused) return refused;
         isAdmitted = true;
       }
       const event = step.event.type === "queue" ? { ...step.event, body, sender } : step.event;
@@ -204,7 +204,8 @@ class Backend {
     const endings = new Map(then.endings);
     // A retry continues the answer that has failed.
     endings.delete(then.messages.at(-1)?.id ?? "");
-    return await this.#options.admit?.(questionOf(asker, { ...then, endings }));
+    const question = questionOf(asker, { ...then, endings });
+    return await this.#options.admit?.({ ...question, changeId: id });
   }
 
   /** Ends an attempt for _Stop_, or if its writer has died. The queue then needs a process, too. */

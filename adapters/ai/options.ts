@@ -66,8 +66,14 @@ export interface ChatHandlerOptions<M extends UIMessage = UIMessage> {
   /**
    * Called before storing a change that calls the LLM. Return a response to reject the change, for
    * example to enforce a rate limit.
+   *
+   * It can run twice for one question, even concurrently, because the frontend resends a request
+   * that gets no response. The LLM is still called once. Both calls have the same `changeId`, which
+   * the frontend chooses.
    */
-  readonly admit?: ((question: Question<M>) => Awaitable<Response | void>) | undefined;
+  readonly admit?:
+    | ((question: Question<M> & { readonly changeId: string }) => Awaitable<Response | void>)
+    | undefined;
   /** Called after an answer is stored, at most once per LLM call. */
   readonly onEnd?: ((answer: StoredAnswer<M>) => unknown) | undefined;
   /**

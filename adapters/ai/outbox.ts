@@ -5,6 +5,7 @@
  * @module
  */
 
+import { type BackendOptions, checkApi, fetchOf, headersOf, resolve } from "./backend_options.ts";
 import {
   type Change,
   dismissesTools,
@@ -13,25 +14,9 @@ import {
   isQueuePaused,
   type Receipt,
 } from "./changes.ts";
+import { sendHedged } from "./hedge.ts";
 import type { Conversation } from "./log.ts";
 import type { ChangeRequest } from "./requests.ts";
-
-/** A value, or a function that returns the current one. */
-export type Resolvable<T> = T | (() => T | PromiseLike<T>);
-
-/** How the frontend reaches its backend. */
-export interface BackendOptions {
-  /** The route with `createChatHandler()`. @default "/api/chat" */
-  readonly api?: string | undefined;
-  /** Headers to add to each request. */
-  readonly headers?: Resolvable<HeadersInit> | undefined;
-  /** Extra data for each request, which the backend receives as `body`. */
-  readonly body?: Resolvable<object> | undefined;
-  /** `include` sends cookies to another origin. @default "same-origin" */
-  readonly credentials?: RequestCredentials | undefined;
-  /** Replaces the global `fetch`. */
-  readonly fetch?: typeof fetch | undefined;
-}
 
 /** A change on its way. */
 export interface Entry {
@@ -49,14 +34,14 @@ export interface Entry {
 
 /** Browsers finish requests of a page that is closed, if all of them have less than 64 KiB. */
 const KEEPALIVE_LENGTH_MAX = 8_000;
-const RESPONSE_MS_MAX = 45_000;
 /** Uploads can take longer, with at least 20 kB/s. */
 const BYTES_PER_MS_MIN = 20;
 
 /**
- * Sends a change once. Returns undefined if the backend can't be reached.
+ * Sends a change, and again if the backend stays silent. Returns undefined if it can't be reached.
  *
  * @throws {Error} with the text and the `status` of a refusal
+ * @throws {TypeError} for a wrong option
  */
 export async function post(
   envelope: Omit<ChangeRequest, "change" | "body">,
@@ -64,34 +49,42 @@ export async function post(
   options: BackendOptions,
   signal: AbortSignal,
 ): Promise<Receipt | undefined> {
-  const { api = "/api/chat", credentials, fetch = globalThis.fetch } = options;
-  const headers = new Headers(await resolve(options.headers));
-  new Headers(entry.headers).forEach((value, name) => headers.set(name, value));
-  headers.set("content-type", "application/json");
   const extra = { ...await resolve(options.body), ...entry.body };
   const body = JSON.stringify(
     { ...envelope, change: entry.change, body: extra } satisfies ChangeRequest,
   );
+  const send = (signal: AbortSignal) => postOnce(body, entry, options, signal);
+  return await sendHedged(send, body.length / BYTES_PER_MS_MIN, signal);
+}
 
-  const late = new AbortController();
-  const timer = setTimeout(() => late.abort(), RESPONSE_MS_MAX + body.length / BYTES_PER_MS_MIN);
+async function postOnce(
+  body: string,
+  entry: Entry,
+  options: BackendOptions,
+  signal: AbortSignal,
+): Promise<Receipt | undefined> {
+  const { api = "/api/chat", credentials } = options;
+  const fetch = fetchOf(options);
+  const headers = await headersOf(options, entry.headers);
+  if (signal.aborted) return;
+  const keepalive = body.length < KEEPALIVE_LENGTH_MAX;
   let response: Response;
-  let text: string;
   try {
-    response = await fetch(api, {
-      method: "POST",
-      headers,
-      body,
-      credentials,
-      keepalive: body.length < KEEPALIVE_LENGTH_MAX,
-      signal: AbortSignal.any([signal, late.signal]),
-    });
-    text = await response.text();
+    response = await fetch(api, { method: "POST", headers, body, credentials, keepalive, signal });
   } catch {
+    // This isn't checked earlier, because a patched global `fetch` can accept any URL.
+    if (fetch === globalThis.fetch) checkApi(api);
     return;
-  } finally {
-    clearTimeout(timer);
   }
+  if (typeof response?.text !== "function") {
+    throw new TypeError("The chat's `fetch` must return a response.");
+  }
+  const text = await response.text().catch(() => undefined);
+  return text === undefined ? undefined : receiptOf(response, text, api);
+}
+
+/** Returns undefined for an outage. @throws {Error} for a refusal */
+function receiptOf(response: Response, text: string, api: string): Receipt | undefined {
   const { ok, status } = response;
   // Cloudflare has its own statuses for an unreachable origin.
   if ([408, 502, 503, 504].includes(status) || (status >= 520 && status <= 530)) return;
@@ -101,10 +94,6 @@ export async function post(
   const isForUsers = !ok && text !== "" && !type.includes("html");
   const message = isForUsers ? text : `Unexpected response ${status} from ${api}.`;
   throw Object.assign(new Error(message), { status });
-}
-
-function resolve<T>(value: Resolvable<T>): T | PromiseLike<T> {
-  return typeof value === "function" ? (value as () => T | PromiseLike<T>)() : value;
 }
 
 /** Returns the change to send now. A response to a tool or a _Stop_ can be what the others wait for. */

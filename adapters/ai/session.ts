@@ -4,7 +4,7 @@
  * @module
  */
 
-import { backoffMs, isRetryable, type Ursula } from "@ursula/client";
+import { backoffMs, isRetryable, platform, type Ursula } from "@ursula/client";
 import {
   type AbstractChat,
   type ChatInit,
@@ -13,6 +13,7 @@ import {
   generateId,
   type UIMessage,
 } from "ai";
+import type { BackendOptions } from "./backend_options.ts";
 import {
   activeQueue,
   dueIn,
@@ -26,7 +27,7 @@ import { isVisible } from "./chunks.ts";
 import { identityOf } from "../identity.ts";
 import { ChatTracker } from "./chat_tracker.ts";
 import type { Conversation, Ended } from "./log.ts";
-import { type BackendOptions, type Entry, nextEntry, post, replacedBy } from "./outbox.ts";
+import { type Entry, nextEntry, post, replacedBy } from "./outbox.ts";
 import { PageTools, type ToolCall } from "./page_tools.ts";
 import { pause } from "../pause.ts";
 import { SavedChanges } from "./saved.ts";
@@ -57,6 +58,10 @@ interface ToolOutput {
 
 /** A change that the backend has stored may be lost if the page hasn't read it after this time. */
 const ARRIVAL_MS = 5_000;
+/** A request without a response after this time counts as a connection problem. */
+const SLOW_MS = 5_000;
+/** How long a response can follow its change in the log. Later changes wait for it. */
+const RECEIPT_MS = 1_000;
 /** How long a queued message can be due before the page asks a backend to look at it. */
 const STALLED_MS = 700;
 const LOST = "Your message was not saved. The chat may have been deleted or restored.";
@@ -368,6 +373,31 @@ export class ChatSession<M extends UIMessage = UIMessage> {
     return await post({ stream: this.#stream, sender, lost }, entry, this.options, signal);
   }
 
+  /** Posts a change, and shows it if the backend is silent. */
+  async #postWatched(entry: Entry, signal: AbortSignal): Promise<Receipt | undefined> {
+    const request = new AbortController();
+    const unlink = platform.linkAbort(signal, request);
+    const slow = setTimeout(() => {
+      this.#isUnreachable = true;
+      this.#update();
+    }, SLOW_MS);
+    this.#abortAfterArrival(entry, request);
+    try {
+      return await this.#post(entry, request.signal);
+    } finally {
+      clearTimeout(slow);
+      unlink();
+      request.abort();
+    }
+  }
+
+  /** A connection can die between a request and its response. */
+  async #abortAfterArrival(entry: Entry, request: AbortController): Promise<void> {
+    while (!request.signal.aborted && this.#entries.includes(entry)) await this.#nextChange();
+    await pause(RECEIPT_MS, request.signal);
+    request.abort();
+  }
+
   #endIfIdle(): void {
     const isSending = this.#entries.some(({ isStored, error }) => !isStored && !error);
     if (this.#listeners.size > 0 || isSending) return;
@@ -405,8 +435,10 @@ export class ChatSession<M extends UIMessage = UIMessage> {
   async #sendOnce(entry: Entry, signal: AbortSignal): Promise<boolean> {
     const { change } = entry, { type } = change;
     try {
-      const receipt = await this.#post(entry, signal);
-      this.#isUnreachable = !receipt;
+      const receipt = await this.#postWatched(entry, signal);
+      const hasArrived = !this.#entries.includes(entry);
+      this.#isUnreachable = !receipt && !hasArrived;
+      if (!receipt && hasArrived) return true;
       entry.cannotQueue ||= type === "question" && receipt?.result === "busy";
       if (!receipt || receipt.result === "busy") return false;
       this.#saved.forget(entry);
@@ -417,6 +449,8 @@ export class ChatSession<M extends UIMessage = UIMessage> {
       else this.#remove([entry]);
     } catch (error) {
       this.#isUnreachable = false;
+      // The log shows that another request with this change was accepted.
+      if (!this.#entries.includes(entry)) return true;
       entry.error = errorOf(error);
       // The user may have to log in again, and shouldn't have to type the message again.
       if (!("message" in entry.change)) this.#saved.forget(entry);

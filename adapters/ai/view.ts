@@ -43,7 +43,10 @@ export interface ChatView<M extends UIMessage = UIMessage> {
   readonly truncated?: ReadonlySet<string> | undefined;
   /** Whether the stored messages are still loading. */
   readonly isLoading: boolean;
-  /** Whether sending or loading is currently failing. The session retries automatically. */
+  /**
+   * Whether sending or loading is currently failing, or the backend hasn't responded for five
+   * seconds. The session retries automatically.
+   */
   readonly isReconnecting: boolean;
   /** Why the chat can't be read at the moment, such as an outage or a rate limit (`status` 429). */
   readonly waiting?: UrsulaError | undefined;

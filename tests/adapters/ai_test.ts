@@ -293,6 +293,21 @@ Deno.test("deleting a chat stops its model, and the chat stays deleted", async (
   await eventually(async () => (await left()).length === 0, "no stream is left");
 });
 
+Deno.test("two requests with one question pass admit() with one id, and call the model once", async () => {
+  const ids: string[] = [];
+  await using app = new App({
+    async admit({ changeId }) {
+      ids.push(changeId);
+      await eventually(() => ids.length === 2);
+    },
+  });
+  const responses = await Promise.all([app.post(question("a")), app.post(question("a"))]);
+  for (const response of responses) assert.deepEqual(await response.json(), { result: "stored" });
+  (await app.call(1)).say("Tea").end();
+  await app.shows("a | Tea | ready");
+  assert.deepEqual([ids, app.calls.length], [["a", "a"], 1]);
+});
+
 Deno.test("admit() decides again if the chat is deleted before the question is stored", async () => {
   await using app = new App();
   const log = app.ursula.stream(app.stream);

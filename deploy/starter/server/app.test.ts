@@ -106,6 +106,25 @@ test("a user can only ask so often", async (context) => {
   assert.match(String(chat.view.error), /2 questions per minute/);
 });
 
+test("a question that arrives twice counts once, but not after a deletion", async () => {
+  const { ursula, stream, headers } = await open("ren");
+  async function ask(id: string): Promise<number> {
+    const message = { id: `m-${id}`, role: "user", parts: [{ type: "text", text: "A refund" }] };
+    const change = { type: "question", id, message, follows: null };
+    const response = await fetch(`${app.url}/api/chat`, {
+      method: "POST",
+      headers: { ...headers, "content-type": "application/json" },
+      body: JSON.stringify({ stream, change, body: { isFirst: true } }),
+    });
+    return response.status;
+  }
+  assert.deepEqual(await Promise.all([ask("a"), ask("a")]), [200, 200]);
+  assert.equal((await readChat(ursula, stream)).messages.length, 2);
+  assert.deepEqual([await ask("b"), await ask("c"), await ask("c")], [200, 429, 429]);
+  await fetch(`${app.url}/api/chats/first`, { method: "DELETE", headers });
+  assert.equal(await ask("a"), 429);
+});
+
 for (const [approved, state] of [[true, "output-available"], [false, "output-denied"]] as const) {
   test(`a tool call reaches ${state} at the rate limit, in a full chat`, async (context) => {
     const { chat } = await open(approved ? "ada" : "dan");

@@ -5,7 +5,7 @@ import { Hono } from "hono";
 import { bodyLimit } from "hono/body-limit";
 import { chatOf, isChatId, QUESTION_LENGTH_MAX, titleOf } from "../shared.ts";
 import { answer, type Message } from "./assistant.ts";
-import { CHAT_BYTES, isLarger, limitRequests } from "./limits.ts";
+import { CHAT_BYTES, isLarger, limitRequests, RateLimit } from "./limits.ts";
 import { ignoreMissing, note } from "./list.ts";
 
 const STILL_LISTED =
@@ -27,9 +27,7 @@ export function createChats(
   userOf: (request: Request) => Promise<string | undefined>,
   { questionsPerMinute, chatBytes = CHAT_BYTES, silenceMs }: ChatOptions,
 ) {
-  /** How often each user has asked this process in this minute. */
-  const questions = new Map<string, number>();
-  setInterval(() => questions.clear(), 60_000).unref();
+  const questions = new RateLimit(questionsPerMinute);
 
   const handler = createChatHandler<Message>({
     ursula,
@@ -45,14 +43,12 @@ export function createChats(
       // The margin lets a user finish or stop the last answers of a full chat.
       return await isLarger(ursula, stream, 2 * chatBytes) ? chatIsFull() : stream;
     },
-    async admit({ stream, id, messages, body }) {
+    async admit({ stream, id, messages, body, changeId }) {
       const { user } = partsOf(stream);
       // Approvals and tool results continue an answer, which the last allowed question needs too.
       const isQuestion = messages.at(-1)?.role !== "assistant";
       const key = isQuestion ? user : `${user}/tools`;
-      const count = (questions.get(key) ?? 0) + 1;
-      questions.set(key, count);
-      if (count > questionsPerMinute) {
+      if (!questions.allows(key, stream, changeId)) {
         const limit = isQuestion
           ? `ask ${questionsPerMinute} questions`
           : `respond to ${questionsPerMinute} tool calls`;
@@ -90,6 +86,7 @@ export function createChats(
       if (!isChatId(id)) return c.notFound();
       // This also stops its model.
       await ursula.stream(chatOf(user, id)).delete();
+      questions.forget(chatOf(user, id));
       // Answers have streams below their chat, which would take up space for another hour.
       await ursula.bucket("users").deleteStreams({ prefix: `${user}/chats/${id}/` }).catch(
         ignoreMissing,

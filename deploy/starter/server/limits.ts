@@ -40,3 +40,38 @@ export function limitRequests(
     }
   };
 }
+
+/** Limits the questions that this process accepts in a minute. */
+export class RateLimit {
+  readonly #perMinute: number;
+  readonly #counts = new Map<string, number>();
+  /** For each chat, how many requests each counted question has had. */
+  readonly #requests = new Map<string, Map<string, number>>();
+
+  constructor(perMinute: number) {
+    this.#perMinute = perMinute;
+    setInterval(() => {
+      this.#counts.clear();
+      this.#requests.clear();
+    }, 60_000).unref();
+  }
+
+  /** Counts a question for this key. A page resends it on a slow connection, which is free. */
+  allows(key: string, stream: string, changeId: string): boolean {
+    const requests = this.#requests.get(stream) ?? new Map<string, number>();
+    const earlier = requests.get(changeId) ?? 0;
+    // The page chooses the id, so only a few repeats are free.
+    if (earlier === 0 || earlier >= REQUESTS_MAX) {
+      const count = this.#counts.get(key) ?? 0;
+      if (count >= this.#perMinute) return false;
+      this.#counts.set(key, count + 1);
+    }
+    this.#requests.set(stream, requests.set(changeId, earlier + 1));
+    return true;
+  }
+
+  /** In a deleted chat, an old id would get a new answer, so it has to count again. */
+  forget(stream: string): void {
+    this.#requests.delete(stream);
+  }
+}
