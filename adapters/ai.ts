@@ -21,4 +21,5 @@ export type { ChatSessionOptions } from "./ai/session.ts";
 export { ChatSession } from "./ai/session.ts";
 export type { ChatView } from "./ai/view.ts";
 export { clearUnsentMessages } from "./ai/saved.ts";
+export type { ChatStorage } from "./ai/saved_stores.ts";
 export { newestMessages } from "./ai/window.ts";

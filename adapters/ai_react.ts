@@ -16,6 +16,7 @@ import { useCommitEffect } from "./react/commit.ts";
 import { useScope } from "./react/scope.ts";
 
 export type { Ending } from "./ai/log.ts";
+export type { ChatStorage } from "./ai/saved_stores.ts";
 export { clearUnsentMessages } from "./ai/saved.ts";
 
 /** Options of {@linkcode useDurableChat}. */
@@ -42,24 +43,25 @@ export type DurableChat<M extends UIMessage = UIMessage> =
 export function useDurableChat<M extends UIMessage = UIMessage>(
   options: UseDurableChatOptions<M>,
 ): DurableChat<M> {
-  const { stream, throttle = 0 } = options;
+  const { stream, storage, throttle = 0 } = options;
   const { access } = options.ursula;
   const scope = useScope(access);
-  const session = useMemo(() => new ChatSession(options), [stream, scope]);
-  const previous = useRef({ stream, scope, access });
+  // A page that is rendered on a server may only get its storage after the first render.
+  const session = useMemo(() => new ChatSession(options), [stream, scope, !storage]);
+  const previous = useRef({ stream, scope, access, storage });
   const [shown, setShown] = useState({ session, view: session.view });
   useCommitEffect(() => {
     session.options = options;
     // The next user must neither see nor send the questions that the previous one has left.
     if (scope !== previous.current.scope) {
-      const saved = new SavedChanges(previous.current.stream);
+      const saved = new SavedChanges(previous.current.stream, previous.current.storage);
       // Another token function can still be the same user's.
       saved.forgetAll(
         identityOf(access) === identityOf(previous.current.access) ? "unowned" : "all",
       );
       if (!saved.isEmpty) saved.restore(access).catch(() => {});
     }
-    previous.current = { stream, scope, access };
+    previous.current = { stream, scope, access, storage };
   });
   useEffect(() => {
     let status = session.view.status;

@@ -28,7 +28,9 @@ export interface Entry {
   isStored?: boolean;
   /** An older backend has no queue for this question, so it waits in the page. */
   cannotQueue?: boolean;
-  /** The backend has refused it. */
+  /** It is from an earlier run or another tab, and waits for `retry()`. It may have arrived. */
+  readonly isLeftOver?: boolean;
+  /** The backend has refused it, or it is left over. */
   error?: Error | undefined;
 }
 

@@ -1,124 +1,170 @@
 /**
- * Keeps unsent changes in `sessionStorage`, so that a reload loses none. Each has an owner, so that the
- * next user of the tab neither sees nor sends it.
+ * Keeps unsent changes, so that a reload loses none. Each has an owner, so that the next user neither
+ * sees nor sends it.
+ *
+ * A tab sends its own changes again by itself. The app's `storage` outlasts the tab and is shared with
+ * others, so its messages may be old or on their way. They are only shown.
  *
  * @module
  */
 
 import type { Access } from "@ursula/client";
-import { generateId } from "ai";
 import { ownerOf, SUBJECT } from "../identity.ts";
-import type { Change } from "./changes.ts";
 import type { Entry } from "./outbox.ts";
+import {
+  type ChatStorage,
+  LastingStore,
+  type Saved,
+  type Store,
+  TabStore,
+} from "./saved_stores.ts";
 
-const PREFIX = "ursula-chat:";
-const TAB_KEY = "ursula-tab";
 /** How much is kept of each text if a message doesn't fit. */
 const TEXT_LENGTHS = [100_000, 1_000];
 const INCOMPLETE =
   "Your message was not sent, and was too large to keep through a reload. Add its files or long text again.";
-
-interface Saved extends Pick<Entry, "change" | "body"> {
-  /** Missing from older pages, and until the token function has returned. */
-  readonly owner?: string | undefined;
-  readonly isIncomplete?: boolean | undefined;
-}
+const UNSENT = "Your message was not sent.";
+const UNSENT_EDIT = "Your edit was not sent.";
+const NOT_KEPT = "The chat's `storage` is full or failing, so an unsent message may be lost.";
 
 /** The ids of unsent messages that a reload would damage. */
 const atRisk = new Set<string>();
+/** The storages that chats have used since the program started. */
+const usedStorages = new Set<ChatStorage>();
 
-/** Removes the unsent messages of all chats from this tab's storage. Call it when a user logs out. */
-export function clearUnsentMessages(): void {
-  for (const stream of savedStreams()) write(stream, []);
+/**
+ * Removes the unsent messages of all chats from this tab and from a storage. Call it when a user
+ * logs out.
+ *
+ * @param storage the `storage` option of your chats
+ */
+export function clearUnsentMessages(storage: ChatStorage | undefined): void;
+/**
+ * Removes them from this tab, and from each `storage` that a chat has used since the program started.
+ * This overload can be used as an event listener.
+ */
+export function clearUnsentMessages(): void;
+export function clearUnsentMessages(storage?: ChatStorage): void {
+  TabStore.current()?.clear();
   for (const id of atRisk) setAtRisk(id, false);
-  withStorage((storage) => storage.removeItem(TAB_KEY));
+  const storages = storage?.removeItem ? [storage] : usedStorages;
+  for (const one of storages) new LastingStore(one).clear();
 }
 
 /** Returns an id that lasts until the tab is closed or its user logs out, unless there is no storage. */
 export function tabId(): string | undefined {
-  return withStorage((storage) => {
-    const id = storage.getItem(TAB_KEY) ?? generateId();
-    storage.setItem(TAB_KEY, id);
-    return id;
-  });
+  return TabStore.current()?.id();
 }
 
 /** The saved changes of one chat and user. */
 export class SavedChanges {
   readonly #stream: string;
+  readonly #tab = TabStore.current();
+  readonly #storage: ChatStorage | undefined;
+  readonly #lasting: LastingStore | undefined;
   #owner: string | undefined;
 
-  constructor(stream: string) {
+  /** @throws {TypeError} if `storage` isn't like `localStorage` */
+  constructor(stream: string, storage?: ChatStorage) {
     this.#stream = stream;
+    this.#storage = storage;
+    this.#lasting = storage ? new LastingStore(storage) : undefined;
   }
 
+  /** Whether the tab has no changes to send again. */
   get isEmpty(): boolean {
-    return read(this.#stream).length === 0;
+    return !this.#tab?.read(this.#stream).length;
   }
 
-  /** Returns what this user has left, and deletes what others have. @throws as the token function */
+  /** Returns what this user has left. @throws as the token function */
   async restore({ token }: Access): Promise<Entry[]> {
-    if (!hasTab()) return [];
+    if (!this.#tab && !this.#lasting) return [];
+    if (this.#storage) usedStorages.add(this.#storage);
     const current = typeof token === "function" ? await token() : token;
     const owner = ownerOf(current ?? undefined);
     // The user may be back in a moment, and must not lose anything. But a function for a server
     // without tokens may always return an empty one.
-    const isAnonymous = current === "" &&
-      read(this.#stream).every((saved) => (saved.owner ?? owner) === owner);
+    const isAnonymous = current === "" && !this.#hasOtherOwner(owner);
     if (typeof token === "function" && !current && !isAnonymous) {
       throw new Error("the token function has returned no token");
     }
     this.#owner = owner;
-    for (const stream of new Set([this.#stream, ...savedStreams()])) {
-      // One user can have several tokens, so only a subject tells that another chat isn't theirs.
-      const isOthers = ({ owner: other = owner }: Saved) =>
-        other !== owner &&
-        (stream === this.#stream || (other.startsWith(SUBJECT) && owner.startsWith(SUBJECT)));
-      write(stream, read(stream).filter((saved) => !isOthers(saved)));
-    }
-    const own = read(this.#stream).map((saved) => ({ ...saved, owner }));
-    write(this.#stream, own);
-    return own.map(({ change, body, isIncomplete }) => (
-      { change, body, error: isIncomplete ? new Error(INCOMPLETE) : undefined }
-    ));
+    // Other users' messages stay in the app's storage, because their tabs can still be open.
+    if (this.#tab) this.#dropOthers(this.#tab, owner);
+    return [
+      ...this.#claim(this.#lasting, owner).map(unsentEntryOf),
+      ...this.#claim(this.#tab, owner).map(entryOf),
+    ];
   }
 
   /** If a message doesn't fit, this keeps its text, and the browser asks before it leaves the page. */
   save({ change, body }: Entry): void {
     const owner = this.#owner;
-    if (!hasTab() || this.#replace(change, [{ change, body, owner }]) || !("message" in change)) {
-      return;
-    }
+    // A stop or a response to a tool can't be shown as unsent.
+    const store = "message" in change ? this.#lasting ?? this.#tab : this.#tab;
+    if (!store || store.put(this.#stream, { change, body, owner })) return;
+    if (!("message" in change)) return;
     setAtRisk(change.id, true);
+    if (this.#lasting) console.warn(NOT_KEPT);
     const { id, role, parts } = change.message;
     const typed = parts.map((part) => part.type === "text" ? part.text : "").join("");
     for (const length of TEXT_LENGTHS) {
       const text = typed.slice(0, length);
       const message = { id, role, parts: [{ type: "text" as const, text }] };
-      if (this.#replace(change, [{ change: { ...change, message }, owner, isIncomplete: true }])) {
-        return;
-      }
+      const shortened = { change: { ...change, message }, owner, isIncomplete: true };
+      if (store.put(this.#stream, shortened)) return;
     }
   }
 
   forget({ change }: Entry): void {
-    if (!hasTab()) return;
-    this.#replace(change, []);
+    this.#tab?.remove(this.#stream, change.id);
+    if ("message" in change) this.#lasting?.remove(this.#stream, change.id);
     setAtRisk(change.id, false);
   }
 
-  /** Deletes the changes that can't be told from another user's, or all. */
+  /** Deletes the changes that can't be told from another user's. With `all`, also the tab's others. */
   forgetAll(which: "all" | "unowned"): void {
-    write(this.#stream, read(this.#stream).filter(({ owner }) => owner && which === "unowned"));
+    for (const store of [this.#tab, this.#lasting]) {
+      const keepsOwned = which === "unowned" || store === this.#lasting;
+      for (const { change, owner } of store?.read(this.#stream) ?? []) {
+        if (!owner || !keepsOwned) store?.remove(this.#stream, change.id);
+      }
+    }
   }
 
-  /** Changes one entry only, because a view that was left can still be sending others. */
-  #replace({ id }: Change, added: readonly Saved[]): boolean {
-    return write(this.#stream, [
-      ...read(this.#stream).filter(({ change }) => change.id !== id),
-      ...added,
-    ]);
+  #hasOtherOwner(owner: string): boolean {
+    const all = [this.#tab, this.#lasting].flatMap((store) => store?.read(this.#stream) ?? []);
+    return all.some((saved) => (saved.owner ?? owner) !== owner);
   }
+
+  #dropOthers(tab: TabStore, owner: string): void {
+    for (const stream of tab.streams()) {
+      for (const { change, owner: other = owner } of tab.read(stream)) {
+        if (other === owner) continue;
+        // One user can have several tokens, so only a subject tells that another chat isn't theirs.
+        const haveSubjects = other.startsWith(SUBJECT) && owner.startsWith(SUBJECT);
+        if (stream === this.#stream || haveSubjects) tab.remove(stream, change.id);
+      }
+    }
+  }
+
+  /** Returns the changes of a user, who also becomes the owner of those without one. */
+  #claim(store: Store | undefined, owner: string): Saved[] {
+    if (!store) return [];
+    const own = store.read(this.#stream).filter((saved) => (saved.owner ?? owner) === owner);
+    for (const saved of own) if (!saved.owner) store.put(this.#stream, { ...saved, owner });
+    return own;
+  }
+}
+
+function entryOf({ change, body, isIncomplete }: Saved): Entry {
+  return { change, body, error: isIncomplete ? new Error(INCOMPLETE) : undefined };
+}
+
+function unsentEntryOf(saved: Saved): Entry {
+  const entry = entryOf(saved);
+  const error = entry.error ?? new Error(saved.change.type === "edit" ? UNSENT_EDIT : UNSENT);
+  return { ...entry, error, isLeftOver: true };
 }
 
 function setAtRisk(id: string, isAtRisk: boolean): void {
@@ -130,38 +176,4 @@ function setAtRisk(id: string, isAtRisk: boolean): void {
 
 function askToStay(event: Event): void {
   event.preventDefault();
-}
-
-/** Servers have a `sessionStorage` too, which all their users would share. */
-function hasTab(): boolean {
-  return "document" in globalThis;
-}
-
-/** Returns undefined if the storage is missing, forbidden, full or damaged. */
-function withStorage<T>(use: (storage: Storage) => T): T | undefined {
-  try {
-    return hasTab() ? use(sessionStorage) : undefined;
-  } catch {
-    return undefined;
-  }
-}
-
-function savedStreams(): string[] {
-  const keys = withStorage((storage) =>
-    Array.from({ length: storage.length }, (_, at) => storage.key(at))
-  );
-  return keys?.flatMap((key) => key?.startsWith(PREFIX) ? [key.slice(PREFIX.length)] : []) ?? [];
-}
-
-function read(stream: string): Saved[] {
-  const parse = (storage: Storage): Saved[] => JSON.parse(storage.getItem(PREFIX + stream) ?? "[]");
-  return withStorage((storage) => parse(storage).filter(({ change }) => change.id)) ?? [];
-}
-
-function write(stream: string, entries: readonly Saved[]): boolean {
-  return withStorage((storage) => {
-    if (entries.length > 0) storage.setItem(PREFIX + stream, JSON.stringify(entries));
-    else storage.removeItem(PREFIX + stream);
-    return true;
-  }) ?? false;
 }

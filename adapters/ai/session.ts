@@ -31,6 +31,7 @@ import { type Entry, nextEntry, post, replacedBy } from "./outbox.ts";
 import { PageTools, type ToolCall } from "./page_tools.ts";
 import { pause } from "../pause.ts";
 import { SavedChanges } from "./saved.ts";
+import type { ChatStorage } from "./saved_stores.ts";
 import { isOthers, isUser, senderOf } from "./sender.ts";
 import { type ChatView, messagesInView, predict, type Prediction, shownMessages } from "./view.ts";
 
@@ -45,6 +46,13 @@ export interface ChatSessionOptions<M extends UIMessage = UIMessage>
   readonly ursula: Ursula;
   /** The name that the backend's `streamOf()` returns. Its last part is the id of the chat. */
   readonly stream: string;
+  /**
+   * Keeps unsent questions and edits when the app is killed or the tab is closed, such as
+   * `localStorage`. A message from an earlier run or another tab is shown in `pending`, with an
+   * `error`, until `retry()` sends it. By default, a tab keeps its messages in `sessionStorage`, and
+   * sends them after a reload.
+   */
+  readonly storage?: ChatStorage | undefined;
 }
 
 type RequestOptions = Pick<Entry, "body" | "headers">;
@@ -102,11 +110,15 @@ export class ChatSession<M extends UIMessage = UIMessage> {
   #expired = new Set<string>();
   #expiryError: Error | undefined;
 
-  /** Creates a session. It sends no request before the first listener or change. */
+  /**
+   * Creates a session. It sends no request before the first listener or change.
+   *
+   * @throws {TypeError} if `storage` isn't like `localStorage`
+   */
   constructor(options: ChatSessionOptions<M>) {
     this.#options = options;
     this.#stream = options.stream;
-    this.#saved = new SavedChanges(options.stream);
+    this.#saved = new SavedChanges(options.stream, options.storage);
     this.#follower = new ChatTracker(() => this.options.ursula, options.stream, {
       onChange: () => this.#update(),
       onEnd: (ended, chat) => this.#onEnd(ended, chat),
@@ -117,9 +129,9 @@ export class ChatSession<M extends UIMessage = UIMessage> {
   }
 
   /**
-   * The session's options. You can replace them, except for `stream`. With another server or
-   * another user's fixed token, the chat is reloaded. Any other `ursula` is used from the next
-   * request on. Unsent changes are kept, so give each user a session of their own.
+   * The session's options. You can replace them, except for `stream` and `storage`. With another
+   * server or another user's fixed token, the chat is reloaded. Any other `ursula` is used from the
+   * next request on. Unsent changes are kept, so give each user a session of their own.
    */
   get options(): ChatSessionOptions<M> {
     return this.#options;
@@ -209,8 +221,8 @@ export class ChatSession<M extends UIMessage = UIMessage> {
   };
 
   /**
-   * Retries a rejected change, or the last answer if it is incomplete. Unlike `regenerate()`, this
-   * keeps the tools that have run, with their results.
+   * Sends rejected and unsent changes again, or else retries the last answer if it is incomplete.
+   * Unlike `regenerate()`, this keeps the tools that have run, with their results.
    */
   readonly retry = async (options?: ChatRequestOptions): Promise<void> => {
     const refused = this.#entries.filter(({ error }) => error);
@@ -218,11 +230,7 @@ export class ChatSession<M extends UIMessage = UIMessage> {
       return await this.#ask({ type: "retry", seen: this.#seen() }, options);
     }
     this.#remove(refused);
-    await Promise.all(refused.map((entry) => {
-      // By now, the user has seen what the edit removes.
-      const seen = entry.change.type === "edit" && !entry.change.resends && { seen: this.#seen() };
-      return this.#send({ ...entry, change: { ...entry.change, ...seen }, error: undefined });
-    }));
+    await Promise.all(refused.map((entry) => this.#send(this.#retryOf(entry, options))));
   };
 
   /** Stops the running answer, whichever tab started it. */
@@ -264,6 +272,17 @@ export class ChatSession<M extends UIMessage = UIMessage> {
 
   #predict(): Prediction {
     return predict(this.#follower.chat, this.#follower.answer, this.#entries);
+  }
+
+  #retryOf(entry: Entry, options: RequestOptions | undefined): Entry {
+    const { change, isLeftOver } = entry;
+    if (isLeftOver) {
+      // Headers aren't saved. An old edit keeps its `seen`, or it would remove all later messages.
+      return { change, body: entry.body, headers: options?.headers };
+    }
+    // By now, the user has seen what the edit removes.
+    const seen = change.type === "edit" && !change.resends && { seen: this.#seen() };
+    return { ...entry, change: { ...change, ...seen }, error: undefined };
   }
 
   #seen(): string {
@@ -556,7 +575,12 @@ export class ChatSession<M extends UIMessage = UIMessage> {
 
   #viewOf({ chat, active }: Prediction): ChatView<M> {
     const { answer, chat: stored, error: readError, isLoaded, waiting } = this.#follower;
-    const error = this.#entries.find(({ error }) => error)?.error ?? this.#checkError ??
+    // The log may be about to show that a message from an earlier run has arrived.
+    const isReading = !isLoaded && !readError && !waiting;
+    const failed = this.#entries.find(({ error, isLeftOver }) =>
+      error && !(isLeftOver && isReading)
+    );
+    const error = failed?.error ?? this.#checkError ??
       this.#expiryError ??
       (readError && !isRetryable(readError) ? errorOf(readError) : this.#failureOf(chat));
     const isStreaming = active[0] === stored.attempt?.id && answer && isVisible(answer);

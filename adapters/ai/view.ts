@@ -18,7 +18,8 @@ export interface ChatView<M extends UIMessage = UIMessage> {
   /** The chat's messages. An answer appears with its first content, or when it has ended. */
   readonly messages: M[];
   /**
-   * The ids of the messages that only this tab has, because they are in flight or were rejected.
+   * The ids of the messages that only this tab has, because they are in flight, were rejected,
+   * or are left in `storage`.
    */
   readonly pending: ReadonlySet<string>;
   /** The ids of the last messages, which wait for an answer or an approval before them. */
@@ -35,7 +36,7 @@ export interface ChatView<M extends UIMessage = UIMessage> {
   readonly omitted: ReadonlySet<string>;
   /** The status as in `useChat()`, but shared by all tabs. */
   readonly status: ChatStatus;
-  /** Why the last answer has failed, a change was rejected, or the chat can't be read. */
+  /** Why the last answer has failed, a change was rejected or not sent, or the chat can't be read. */
   readonly error: Error | undefined;
   /** The answers that were stopped, have failed or were interrupted, by the ids of their messages. */
   readonly endings: ReadonlyMap<string, Ending>;
