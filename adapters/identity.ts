@@ -12,9 +12,11 @@ const RENEWED_CLAIMS = ["iat", "nbf", "exp", "jti"];
 
 /** Identifies the user of a token: by the subject or the lasting claims of a JWT, or by its text. */
 export function userOf(token: string): string {
+  // Outside the `try`, so that a missing function doesn't look like a token that isn't a JWT.
+  const decode = atob;
   try {
     const [, payload = ""] = token.split(".");
-    const claims = JSON.parse(atob(payload.replaceAll("-", "+").replaceAll("_", "/")));
+    const claims = JSON.parse(decode(payload.replaceAll("-", "+").replaceAll("_", "/")));
     for (const name of RENEWED_CLAIMS) delete claims[name];
     return JSON.stringify(claims.sub === undefined ? claims : [claims.iss, claims.sub]);
   } catch {

@@ -5,7 +5,7 @@
  */
 
 import { type Access, backoffMs, hasCode } from "@ursula/client";
-import { isGone, isTemporary } from "./errors.ts";
+import { isGone, isRefusal } from "./errors.ts";
 
 /** A refusal lasts until somebody changes a right or a limit, so its backoff skips the first steps. */
 const REFUSAL_STEPS_SKIPPED = 4;
@@ -21,6 +21,6 @@ const MISSING_STEPS_SKIPPED = 2;
  */
 export function retryDelayMs(error: unknown, access: Access, retries: number): number {
   if (isGone(error)) return backoffMs(MISSING_STEPS_SKIPPED + retries / POLLS_PER_STEP);
-  if (hasCode(error, "stream_truncated") || isTemporary(error, access)) return backoffMs(retries);
+  if (hasCode(error, "stream_truncated") || !isRefusal(error, access)) return backoffMs(retries);
   return backoffMs(retries + REFUSAL_STEPS_SKIPPED, REFUSAL_MS_MAX);
 }

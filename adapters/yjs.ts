@@ -12,7 +12,7 @@
 import type { Stream, StreamOptions, Ursula } from "@ursula/client";
 import { Awareness } from "y-protocols/awareness";
 import type * as Y from "yjs";
-import { isGone } from "./errors.ts";
+import { isGone, isProgramError } from "./errors.ts";
 import { Author } from "./yjs_author.ts";
 import { cacheOf, type DocumentCache, type OpenCacheStore } from "./yjs_cache.ts";
 import { shareCursors } from "./yjs_cursors.ts";
@@ -334,9 +334,10 @@ export class UrsulaProvider {
   #shareCursors(): void {
     const signal = this.#connection?.signal;
     if (!this.#awareness || !signal) return;
-    // Viewers often may not send anything.
-    const onForbidden = this.#readOnly ? undefined : this.#onError;
-    shareCursors(this.#awareness, this.#stream, signal, onForbidden);
+    shareCursors(this.#awareness, this.#stream, signal, (error) => {
+      // Viewers often may not send anything.
+      if (!this.#readOnly || isProgramError(error)) this.#onError(error);
+    });
   }
 
   #onReadError(error: Error): void {

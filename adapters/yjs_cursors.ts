@@ -14,6 +14,7 @@ import {
   encodeAwarenessUpdate,
   removeAwarenessStates,
 } from "y-protocols/awareness";
+import { isProgramError } from "./errors.ts";
 import { pause } from "./pause.ts";
 import { retryDelayMs } from "./retry.ts";
 import { framed, updatesIn } from "./yjs_frames.ts";
@@ -26,13 +27,14 @@ type Change = Readonly<Record<"added" | "updated" | "removed", readonly number[]
 /**
  * Shares an awareness until the signal is aborted. A cursor that can't be sent is retried.
  *
- * @param onForbidden called once if there is a state to show, and the token may not send signals
+ * @param onError called once if signals can't work on this platform, or if there is a state to show
+ * and the token may not send signals
  */
 export function shareCursors(
   awareness: Awareness,
   stream: Pick<Stream, "signals" | "access">,
   signal: AbortSignal,
-  onForbidden?: (error: Error) => void,
+  onError?: (error: Error) => void,
 ): void {
   const { clientID } = awareness;
   const channel = stream.signals<Uint8Array>();
@@ -48,9 +50,10 @@ export function shareCursors(
 
   function report(error: unknown): void {
     const hasState = Object.keys(awareness.getLocalState() ?? {}).length > 0;
-    if (isReported || signal.aborted || !hasState || !hasCode(error, "forbidden")) return;
+    const isLasting = isProgramError(error) || (hasState && hasCode(error, "forbidden"));
+    if (isReported || signal.aborted || !isLasting) return;
     isReported = true;
-    onForbidden?.(error);
+    onError?.(error as Error);
   }
 
   /** Sends one request at a time, with the newest state. */
@@ -117,7 +120,8 @@ export function shareCursors(
           if (!signal.aborted) heartbeat.onSignal();
         }
       } catch (error) {
-        // The reader of the document has the same problem, and reports it.
+        // The reader of the document reports failed requests, but needs no streaming `fetch`.
+        if (isProgramError(error)) report(error);
         failure = error;
       }
       ended.abort();

@@ -17,7 +17,7 @@ import {
   UrsulaError,
 } from "@ursula/client";
 import * as Y from "yjs";
-import { asUrsulaError, isGone, isMissing, isTemporary } from "./errors.ts";
+import { asUrsulaError, isGone, isMissing, isRefusal } from "./errors.ts";
 import { pause, untilAborted } from "./pause.ts";
 import { retryDelayMs } from "./retry.ts";
 import type { Author } from "./yjs_author.ts";
@@ -263,7 +263,7 @@ export class Sync {
 
   /** Whether the last edits have met an error that won't pass while they are tried. */
   #isLastError(error: Error): boolean {
-    return this.#state === "finishing" && !isTemporary(error, this.#stream.access);
+    return this.#state === "finishing" && isRefusal(error, this.#stream.access);
   }
 
   #giveUp(error: Error): void {

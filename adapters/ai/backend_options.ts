@@ -5,6 +5,8 @@
  * @module
  */
 
+import { platform } from "@ursula/client";
+
 /** A value, or a function that returns the current one. */
 export type Resolvable<T> = T | (() => T | PromiseLike<T>);
 
@@ -27,8 +29,6 @@ export interface BackendOptions {
 }
 
 const CREDENTIALS = ["omit", "same-origin", "include"];
-/** React Native's `Headers` accepts these characters, and leaves it to `fetch` to fail. */
-const NOT_IN_HEADERS = /[\r\n\u0100-\uffff]/;
 
 /** Returns the current value of an option. */
 export function resolve<T>(value: Resolvable<T>): T | PromiseLike<T> {
@@ -49,13 +49,15 @@ export async function headersOf(
   options: BackendOptions,
   added: HeadersInit | undefined,
 ): Promise<Headers> {
-  const headers = new Headers(await resolve(options.headers));
-  new Headers(added).forEach((value, name) => headers.set(name, value));
+  const headers = new Headers();
+  for (const given of [await resolve(options.headers), added]) {
+    new Headers(given).forEach((value, name) => {
+      const valid = platform.headerValueOf(value);
+      if (valid === undefined) throw new TypeError(`The header ${name} has an invalid character.`);
+      headers.set(name, valid);
+    });
+  }
   headers.set("content-type", "application/json");
-  headers.forEach((value, name) => {
-    if (!NOT_IN_HEADERS.test(value.trim())) return;
-    throw new TypeError(`The header ${name} has a character that HTTP doesn't allow.`);
-  });
   return headers;
 }
 

@@ -9,7 +9,7 @@ import type { UIMessage, UIMessageChunk } from "ai";
 import { withUniqueId } from "./changes.ts";
 import { chunksOf, isData, type Item, streamOfAttempt } from "./chunks.ts";
 import { batchesUntilRefused } from "../batches.ts";
-import { asUrsulaError, isGone, isTemporary } from "../errors.ts";
+import { asUrsulaError, isGone, isProgramError, isTemporary } from "../errors.ts";
 import { LiveAnswer } from "./live_answer.ts";
 import {
   applyAll,
@@ -47,7 +47,7 @@ export class ChatTracker {
   answer: UIMessage | undefined;
   /** Whether the end of the log was reached once. */
   isLoaded = false;
-  /** Why the log can't be read at the moment. */
+  /** Why the log or the running answer can't be read at the moment. */
   error: unknown;
   /** The temporary failure for whose end the reader of the log waits. */
   waiting: UrsulaError | undefined;
@@ -158,6 +158,12 @@ export class ChatTracker {
     this.#listener.onChange();
   }
 
+  /** The error stays until the log has the whole answer. */
+  #showAnswerFailure(error: unknown): void {
+    this.error = error;
+    this.#listener.onChange();
+  }
+
   /**
    * Reads the log from its beginning. Returns if a recovery has cut it off.
    *
@@ -238,7 +244,8 @@ export class ChatTracker {
     if (attempt?.key !== this.#key) {
       this.#key = attempt?.key;
       this.answer = undefined;
-      this.#reading = attempt && start && this.#readAnswer(attempt, start, signal);
+      this.#reading = attempt && start &&
+        this.#readAnswer(attempt, start, signal).catch((error) => this.#showAnswerFailure(error));
     }
     this.#listener.onChange();
   }
@@ -254,8 +261,9 @@ export class ChatTracker {
       }
     };
     watch();
-    const answer = new LiveAnswer(start, (message) => {
+    const answer = new LiveAnswer(start, (message, error) => {
       if (!isCurrent()) return;
+      if (error) this.error = error;
       this.answer = withUniqueId(this.chat, message);
       this.#listener.onChange();
     }, signal);
@@ -292,6 +300,7 @@ export class ChatTracker {
       } catch (error) {
         // The log gets the whole message in any case.
         if (isGone(error) || !isCurrent()) return;
+        if (isProgramError(error)) this.#showAnswerFailure(error);
         await pause(retryDelayMs(error, stream.access, retries++), signal);
       }
     }

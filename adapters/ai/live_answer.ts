@@ -13,11 +13,16 @@ const INPUT_LENGTH_PER_MS = 500;
 const PARTS_PER_MS = 100;
 /** Shorter pauses aren't worth a timer. */
 const PAUSE_MS_MIN = 4;
+/** The SDK has its own errors for chunks. These mean that the platform lacks a function. */
+const PLATFORM_ERRORS = ["TypeError", "ReferenceError"];
+
+/** Gets the message so far, and an error if this page is unable to build it. */
+type Show = (message: UIMessage, error: Error | undefined) => void;
 
 /** Collects the chunks that arrive between two updates. */
 export class LiveAnswer {
   readonly #builder: MessageBuilder;
-  readonly #show: (message: UIMessage) => void;
+  readonly #show: Show;
   readonly #signal: AbortSignal;
   readonly #waiting: (readonly UIMessageChunk[])[] = [];
   /** The lengths of the unfinished tool inputs, by the ids of their calls. */
@@ -25,7 +30,7 @@ export class LiveAnswer {
   #isUpdating = false;
 
   /** @param start the message before the first chunk */
-  constructor(start: UIMessage, show: (message: UIMessage) => void, signal: AbortSignal) {
+  constructor(start: UIMessage, show: Show, signal: AbortSignal) {
     this.#builder = new MessageBuilder(start);
     this.#show = show;
     this.#signal = signal;
@@ -49,7 +54,8 @@ export class LiveAnswer {
     while (this.#waiting.length > 0 && !this.#signal.aborted) {
       await this.#builder.add(this.#waiting.splice(0).flat());
       const message = this.#builder.snapshot();
-      this.#show(message);
+      const { error } = this.#builder;
+      this.#show(message, error && PLATFORM_ERRORS.includes(error.name) ? error : undefined);
       const inputLength = [...this.#inputs.values()].reduce((sum, length) => sum + length, 0);
       const pauseMs = inputLength / INPUT_LENGTH_PER_MS + message.parts.length / PARTS_PER_MS;
       if (pauseMs >= PAUSE_MS_MIN) await pause(pauseMs, this.#signal);

@@ -5,6 +5,7 @@
  * @module
  */
 
+import { platform } from "@ursula/client";
 import { type BackendOptions, checkApi, fetchOf, headersOf, resolve } from "./backend_options.ts";
 import {
   type Change,
@@ -16,7 +17,7 @@ import {
 } from "./changes.ts";
 import { sendHedged } from "./hedge.ts";
 import type { Conversation } from "./log.ts";
-import type { ChangeRequest } from "./requests.ts";
+import { type ChangeRequest, parseJson } from "./requests.ts";
 
 /** A change on its way. */
 export interface Entry {
@@ -91,8 +92,12 @@ function receiptOf(response: Response, text: string, api: string): Receipt | und
   // Cloudflare has its own statuses for an unreachable origin.
   if ([408, 502, 503, 504].includes(status) || (status >= 520 && status <= 530)) return;
   const type = response.headers.get("content-type") ?? "";
-  const receipt = ok && type.includes("json") && JSON.parse(text);
-  if (receipt?.result) return receipt;
+  if (ok && type.includes("json")) {
+    const receipt = parseJson(text);
+    if (Object(receipt).result) return receipt as Receipt;
+    // On Android, a body that breaks off ends without an error.
+    if (receipt === undefined && platform.isApp()) return;
+  }
   const isForUsers = !ok && text !== "" && !type.includes("html");
   const message = isForUsers ? text : `Unexpected response ${status} from ${api}.`;
   throw Object.assign(new Error(message), { status });

@@ -58,7 +58,7 @@ export async function readRequest(
   }
   const text = await textOf(request, maxBytes);
   if (text === undefined) return refusal(413, `A message can have at most ${maxBytes} bytes.`);
-  const { stream, change, body, sender, lost = [] } = Object(parse(text));
+  const { stream, change, body, sender, lost = [] } = Object(parseJson(text));
   const isFromPage = typeof stream === "string" && Object.hasOwn(FIELDS, String(change?.type)) &&
     (sender === undefined || (typeof sender === "string" && ID.test(sender))) &&
     Array.isArray(lost);
@@ -99,7 +99,8 @@ async function textOf({ body }: Request, maxBytes: number): Promise<string | und
   return bytes > maxBytes ? undefined : text;
 }
 
-function parse(text: string): unknown {
+/** Returns undefined for a text that isn't JSON. */
+export function parseJson(text: string): unknown {
   try {
     return JSON.parse(text);
   } catch {

@@ -22,16 +22,24 @@ const TOKEN_MS_MAX = 3_000;
  * @param sessionId stands for the tab outside of a browser
  */
 export async function senderOf({ token }: Access, sessionId: string): Promise<string> {
+  const value = await currentToken(token);
+  // The user is unknown, so this request gets an id that no other has.
+  if (value === undefined) return `request-${generateId()}`;
+  const user = userOf(value);
+  if (ownerOf(value).startsWith(SUBJECT)) return USER + hashOf(user);
+  return `tab-${hashOf(`${tabId() ?? sessionId} ${user}`)}`;
+}
+
+/** Returns undefined if the token function fails or hangs. */
+async function currentToken(token: Access["token"]): Promise<string | undefined> {
+  if (typeof token !== "function") return token ?? "";
   const done = new AbortController();
-  const late = pause(TOKEN_MS_MAX, done.signal).then(() => Promise.reject(new Error("too late")));
-  const current = async () => typeof token === "function" ? await token() : token;
+  const late = pause(TOKEN_MS_MAX, done.signal).then(() => undefined);
+  const current = async () => String(await token() ?? "");
   try {
-    const value = await Promise.race([current(), late]) ?? "", user = userOf(value);
-    if (ownerOf(value).startsWith(SUBJECT)) return USER + hashOf(user);
-    return `tab-${hashOf(`${tabId() ?? sessionId} ${user}`)}`;
+    return await Promise.race([current(), late]);
   } catch {
-    // The user is unknown, so this request gets an id that no other has.
-    return `request-${generateId()}`;
+    return undefined;
   } finally {
     done.abort();
   }

@@ -122,10 +122,12 @@ async function otherUser(scope: Scope, token: Token): Promise<string | undefined
 }
 
 async function resolveUser(token: Token): Promise<string | undefined> {
+  let current: string | null | undefined;
   try {
-    return userOf((typeof token === "function" ? await token() : token) ?? "");
+    current = typeof token === "function" ? await token() : token;
   } catch {
     // The hook's reader calls the same function, and reports its error.
     return undefined;
   }
+  return userOf(current ?? "");
 }
