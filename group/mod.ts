@@ -13,6 +13,7 @@
  * | `options.ts`, `results.ts` | what a group is given, and what commands and reads return |
  * | `log_entries.ts`, `log_replay.ts` | commands as log entries, and applying them at the start |
  * | `read_index.ts` | the proof that a read is current |
+ * | `read_room.ts` | which reads return their plan without their bytes |
  * | `watch.ts`, `bootstraps.ts` | live readers, and reads that span several requests |
  * | `group_time.ts` | the group's clock, and the deadlines of streams |
  * | `command_versions.ts` | which command versions the log may use |
@@ -35,6 +36,13 @@ export {
   UNKNOWN,
   unknownAsNoLeader,
 } from "./results.ts";
+export {
+  fitsRoom,
+  READ_SOURCE,
+  type ReadRoom,
+  SMALL_READ_BYTES,
+  sourceOfNode,
+} from "./read_room.ts";
 export type { Completion } from "./completion.ts";
 export type { VersionOf, VersionUse } from "./command_versions.ts";
 export { BOOTSTRAP_AGE_MS_MAX, KEPT_BYTES_MAX, KeptBytes } from "./bootstraps.ts";

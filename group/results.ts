@@ -14,6 +14,7 @@ import {
 } from "../stream/mod.ts";
 import { factsOf, type StreamFacts } from "../stream/mod.ts";
 import type { GroupTime } from "./group_time.ts";
+import type { ReadRoom } from "./read_room.ts";
 
 /** A value if it is available synchronously, or else a promise. */
 export type MaybePromise<T> = T | Promise<T>;
@@ -103,8 +104,11 @@ export interface ReadRequest {
   readonly midMessage?: boolean;
   /** Only asks where a result would end, not for its bytes. */
   readonly omitBytes?: boolean;
-  /** Allows a shorter result if the read would be expensive. The caller reads the rest later. */
-  readonly allowPartial?: boolean;
+  /**
+   * Allows a result that lacks some or all of its bytes, if they don't fit. It still ends at the
+   * same position. This isn't sent to other nodes.
+   */
+  readonly room?: ReadRoom | undefined;
   /**
    * Refuses the read with `fold_exists` if the stream is compacted, because the caller then gets its
    * rows from the fold.

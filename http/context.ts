@@ -7,6 +7,7 @@ import type { WriteQueue } from "./limits/write_queue.ts";
 import type { HttpSettings } from "./settings.ts";
 import type { BodyReader } from "./transport/body.ts";
 import type { Outgoing } from "./transport/outgoing.ts";
+import type { PageQueue } from "./transport/page_queue.ts";
 import type { RecentReads } from "./transport/shared_body.ts";
 import type { StalledClients } from "./transport/stalled_clients.ts";
 
@@ -36,6 +37,8 @@ export interface SharedContext {
   readonly fanOut: FanOut;
   /** Accounts for response data that clients haven't read yet. */
   readonly outgoing: Outgoing;
+  /** Holds back catch-up pages while too many are being fetched or compressed. */
+  readonly pages: PageQueue;
   /** Closes connections of clients that have stopped reading. */
   readonly stalled: StalledClients;
 }

@@ -172,6 +172,6 @@ function serve<Context extends SharedContext>(
   };
   // `GET` requests are queued by stream or subscription, so that they are scheduled fairly.
   const takesTurns = exchange.method === "GET" && route.key !== "";
-  if (takesTurns) handleInTurn(context, exchange, route.key, handle);
-  else handle();
+  if (!takesTurns) return handle();
+  handleInTurn(context, exchange, route.key, exchange.operation === OPERATION.sse, handle);
 }

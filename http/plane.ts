@@ -28,6 +28,7 @@ import { BodyBudget } from "./transport/body_budget.ts";
 import type { CertificateFacts } from "./transport/certificates.ts";
 import type { FileHandleMonitor } from "./transport/handle_monitor.ts";
 import { Outgoing } from "./transport/outgoing.ts";
+import { PageQueue } from "./transport/page_queue.ts";
 import { responseOf } from "./transport/response.ts";
 import { RecentReads } from "./transport/shared_body.ts";
 import { type Arrival, StalledClients } from "./transport/stalled_clients.ts";
@@ -253,6 +254,7 @@ function createContext(
   });
   const limiter = createLimiter(options, bodies, writes);
   const stalled = new StalledClients(clock, options.connections);
+  const outgoing = new Outgoing(clock, settings.outgoingBytesMax, stalled);
   return {
     streams: runtime.streams,
     buckets: runtime.buckets,
@@ -273,7 +275,8 @@ function createContext(
     fanOut,
     liveReaders,
     stalled,
-    outgoing: new Outgoing(clock, settings.outgoingBytesMax, stalled),
+    outgoing,
+    pages: new PageQueue(outgoing, waitingReadsMax(settings)),
     writes,
     proxy: new UpstreamProxy(settings, runtime.streams, clock, onError),
     peersSpeak: (protocol) => runtime.peersSpeak(protocol),

@@ -10,6 +10,7 @@
 
 import type { Streams } from "../node/streams/streams.ts";
 import type { FanOut, MaybePromise } from "../shard/mod.ts";
+import { bytesOfSlices } from "../stream/mod.ts";
 import type { SharedContext } from "./context.ts";
 import type { Exchange } from "./exchange.ts";
 import { respondError, respondOutlasted } from "./reply.ts";
@@ -38,11 +39,13 @@ export function waitingReadsMax({ liveReadersMax }: HttpSettings): number {
  * Handles a request in its turn. Rejects it if the queue is full, or its token ends while it waits.
  *
  * @param key requests with the same key share a queue
+ * @param staysConnected whether the response is an event stream
  */
 export function handleInTurn(
   { fanOut, settings }: SharedContext,
   exchange: Exchange,
   key: string,
+  staysConnected: boolean,
   handle: () => void,
 ): void {
   // A heavy caller's request has already waited for its turn.
@@ -55,14 +58,17 @@ export function handleInTurn(
     return exchange.reply(respondError("overloaded"));
   }
   let hasWaited = false;
-  fanOut.start(key, () => {
+  const task = (): void => {
     try {
       if (hasWaited && exchange.hasTokenEnded) exchange.reply(respondOutlasted());
       else handle();
     } catch (reason) {
       exchange.fail(reason);
     }
-  });
+  };
+  const caller = staysConnected ? exchange.usage?.share : undefined;
+  if (caller === undefined) fanOut.start(key, task);
+  else fanOut.connect(key, caller, task);
   hasWaited = true;
 }
 
@@ -136,8 +142,7 @@ export function useInTurn(
 ): void {
   if (!(result instanceof Promise)) return chargeAndUse(fanOut, result, use, fail);
   result.then((found) => {
-    keepData(found);
-    const release = outgoing.reserve(bytesOf(found));
+    const release = outgoing.reserve(keepData(found));
     fanOut.resume(key, () => {
       release();
       chargeAndUse(fanOut, found, use, fail);
@@ -161,9 +166,12 @@ function chargeAndUse(
   }
 }
 
-/** Triggers a plan's lazy `slices` getter, before the data can be evicted from memory. */
-function keepData(found: Found): void {
-  if ("plan" in found) void found.plan.slices;
+/**
+ * Triggers a plan's lazy `slices` getter, before the data can be evicted from memory. Returns how
+ * many bytes that keeps.
+ */
+function keepData(found: Found): number {
+  return "plan" in found ? bytesOfSlices(found.plan.slices) : 0;
 }
 
 function bytesOf(found: Found): number {

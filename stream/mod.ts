@@ -250,7 +250,14 @@ export { PRODUCERS_PER_STREAM_MAX } from "./write/producers.ts";
 export type { Recovery } from "./export/recoveries.ts";
 export { CursorSavepoint } from "./subscriptions/savepoint.ts";
 export type { PackedRanges } from "./cold/packed_ranges.ts";
-export { copySlices, newSlab, SLAB_BYTES, type SlabAllocator, sliceOf } from "./hot/log.ts";
+export {
+  bytesOfSlices,
+  copySlices,
+  newSlab,
+  SLAB_BYTES,
+  type SlabAllocator,
+  sliceOf,
+} from "./hot/log.ts";
 export { SlabFiller } from "./hot/slab_filler.ts";
 export { GroupState, type ListedStream, type MovedPath } from "./state.ts";
 export { compareUtf8 } from "./text.ts";

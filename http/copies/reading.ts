@@ -60,9 +60,8 @@ export async function readParts(
   const query = { ...EMPTY_QUERY, offset, maxBytes: asked, incarnation: named };
   const params = parseRead(query, request.headers);
   if (typeof params === "string") return respondError(params);
-  const { from, incarnation } = params;
-  const maxBytes = Math.min(params.maxBytes, context.outgoing.replyBytesMax);
-  const options = { isOffset: true, allowPartial: true, omitBytes: true, touch: false };
+  const { from, incarnation, maxBytes } = params;
+  const options = { isOffset: true, omitBytes: true, touch: false };
   const found = await context.streams.read({ key, from, maxBytes, incarnation, ...options });
   if (!("plan" in found)) return respondFailure(found);
   if (isBeyondTail(found.plan.facts, from)) return respondBeyondTail(found.plan.facts);

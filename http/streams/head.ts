@@ -44,14 +44,7 @@ import {
 import { retentionHeaders } from "./retention.ts";
 import { parseInputPath } from "./stream_input.ts";
 
-import {
-  etagOf,
-  isCompactable,
-  lastOf,
-  needsFirstOffset,
-  replyPlanOf,
-  wantsParts,
-} from "./read_reply.ts";
+import { etagOf, isCompactable, needsFirstOffset, replyPlanOf, wantsParts } from "./read_reply.ts";
 import { matchesEtag } from "../etag.ts";
 
 /** Length of `[]`, the response without messages. */
@@ -113,18 +106,18 @@ export async function head(
  * if the response would only be valid at this moment.
  */
 async function measure(
-  { streams, outgoing }: SharedContext,
+  { streams }: SharedContext,
   { headers }: HttpRequest,
   { key }: Route,
   params: ReadParams,
   { facts, snapshot }: ReadPlan,
 ): Promise<ReadPlan | undefined> {
   if (params.live !== undefined || wantsParts(params, headers)) return undefined;
-  const maxBytes = Math.min(params.maxBytes, outgoing.replyBytesMax);
+  const { maxBytes } = params;
   const { incarnation } = facts;
   const asked = { key, incarnation, maxBytes, omitBytes: true, touch: false };
   if (mustReportStart(params)) {
-    const { from, since } = params, last = lastOf(params, maxBytes);
+    const { from, since, last } = params;
     const found = await streams.read({ ...asked, from, isOffset: true, last, since });
     return "plan" in found ? replyPlanOf(found.plan, params) : undefined;
   }

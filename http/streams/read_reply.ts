@@ -15,13 +15,7 @@ import {
   STREAM_NEXT_OFFSET,
   STREAM_UP_TO_DATE,
 } from "../../protocol/mod.ts";
-import {
-  type LastMessages,
-  offsetAt,
-  type ReadPlan,
-  type StreamFacts,
-  type StreamKey,
-} from "../../stream/mod.ts";
+import { offsetAt, type ReadPlan, type StreamFacts, type StreamKey } from "../../stream/mod.ts";
 import { accepts } from "../accept.ts";
 import type { SharedContext } from "../context.ts";
 import { offsetText, truncationHeaders } from "../offsets.ts";
@@ -54,12 +48,6 @@ export function cachedForAWhile({ gate }: SharedContext, isNamed: boolean): stri
  */
 export function isCompactable({ from, since, all, wantsMessages }: ReadParams): boolean {
   return from === "start" && since === undefined && !all && !wantsMessages;
-}
-
-/** Returns the `last` parameter, with its size limit capped at `maxBytes`. */
-export function lastOf({ last }: ReadParams, maxBytes: number): LastMessages | undefined {
-  if (last?.bytesMax === undefined) return last;
-  return { ...last, bytesMax: Math.min(last.bytesMax, maxBytes) };
 }
 
 /** Whether to send `Stream-First-Offset`, because the client can't know where the data begins. */

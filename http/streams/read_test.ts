@@ -68,23 +68,23 @@ Deno.test("many long responses at the same time are all complete", async () => {
   await close();
 });
 
-Deno.test("responses get shorter while clients haven't taken the previous ones", async () => {
+Deno.test("long-polls get shorter while clients haven't taken the previous responses", async () => {
   const { begin, ask, clock, close } = await givenPlane({ outgoingBytesMax: 4 * MIB });
   const url = "/v1/stream/a";
   await ask("PUT", url);
   for (let n = 0; n < 64; n++) await ask("POST", url, new Uint8Array(MIB / 16));
   const lengthOf = ({ headers }: Response) => Number(headers.get("content-length"));
-  const first = await clock.until(begin("GET", `${url}?offset=-1`));
+  const first = await clock.until(begin("GET", `${url}?live=long-poll&offset=-1`));
   assert.equal(lengthOf(first), MIB / 2);
   const stalled = [first];
   for (let n = 1; n < 60; n++) {
-    const response = await clock.until(begin("GET", `${url}?offset=${n}`));
+    const response = await clock.until(begin("GET", `${url}?live=long-poll&offset=${n}`));
     if (response.body !== null && lengthOf(response) > 0) stalled.push(response);
   }
-  const next = await clock.until(begin("GET", `${url}?offset=${5 * MIB / 16}`));
+  const next = await clock.until(begin("GET", `${url}?live=long-poll&offset=${5 * MIB / 16}`));
   assert.equal((await next.bytes()).length, 64 * 1024);
   for (const response of stalled) await response.body?.cancel();
-  const last = await clock.until(begin("GET", `${url}?offset=${6 * MIB / 16}`));
+  const last = await clock.until(begin("GET", `${url}?live=long-poll&offset=${6 * MIB / 16}`));
   assert.equal((await last.bytes()).length, MIB / 2);
   await close();
 });
@@ -134,7 +134,7 @@ function delayReads({ clock, plane: { context: { streams } } }: GivenPlane, cuts
   streams.read = async (request) => {
     await pause(clock, 50);
     const found = await read(request);
-    if (!("plan" in found) || !request.allowPartial || !cuts) return found;
+    if (!("plan" in found) || request.room === undefined || !cuts) return found;
     const { facts, from, next, upToDate, snapshot, slices } = found.plan;
     return { plan: { facts, from, next, upToDate, snapshot, slices: cutSlices(slices, 64 << 10) } };
   };
@@ -184,7 +184,7 @@ for (const [from, mib] of CROWDS) {
       await replays.finally(() => clearInterval(ticking)),
       urls.map((_, n) => eventsOf(n)),
     );
-    assert.equal(pages > 0, mib < 10, "pages only end early without memory");
+    assert.equal(pages, 0, "no page ends early");
     assert.ok(mostBytes <= outgoingBytesMax + urls.length * (64 << 10), `${mostBytes} bytes`);
     assert.equal(plane.context.outgoing.bytes, 0);
     await close();

@@ -3,6 +3,9 @@ import type { Handler } from "../handler.ts";
 import { responseOf } from "./response.ts";
 import type { HttpServer, ServerOptions } from "./server.ts";
 
+/** How many new connections can wait at each socket. With Deno's 511, a crowd has to retry. */
+const BACKLOG = 4_096;
+
 /** Serves HTTP on Deno, with one `Deno.serve()` for each listening socket. */
 export function serveOnDeno(handle: Handler, options: ServerOptions): HttpServer {
   const { hostname, reusePort, sockets, tls } = options;
@@ -11,6 +14,7 @@ export function serveOnDeno(handle: Handler, options: ServerOptions): HttpServer
     Deno.serve({
       hostname,
       port,
+      tcpBacklog: BACKLOG,
       ...(reusePort ? { reusePort } : {}),
       ...(tls === undefined ? {} : { cert: tls.certificate, key: tls.key }),
       onListen() {},

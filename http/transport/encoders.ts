@@ -9,7 +9,7 @@ import type { Transform } from "node:stream";
 import { finished } from "node:stream/promises";
 import { setImmediate } from "node:timers/promises";
 import { constants, createGzip, createZstdCompress, gzipSync, zstdCompressSync } from "node:zlib";
-import { copySlices, type Slice } from "../../stream/mod.ts";
+import { bytesOfSlices, copySlices, type Slice } from "../../stream/mod.ts";
 
 /** A value of `Content-Encoding`. */
 export type Encoding = "zstd" | "gzip";
@@ -46,7 +46,7 @@ const waiting: ((memory: Uint8Array) => void)[] = [];
 
 /** Compresses the bytes of slices, which must not change until the promise settles. */
 export async function encode(encoding: Encoding, slices: readonly Slice[]): Promise<Uint8Array> {
-  const length = slices.reduce((sum, { start, end }) => sum + end - start, 0);
+  const length = bytesOfSlices(slices);
   if (length <= AT_ONCE_BYTES_MAX) {
     const bytes = copySlices(slices);
     return encoding === "zstd" ? zstdCompressSync(bytes, zstdFor(length)) : gzipSync(bytes, GZIP);

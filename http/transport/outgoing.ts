@@ -17,6 +17,10 @@ export const SHARE_BYTES_MIN: number = 8 * 1024;
 const SHARE_PART = 1 / 64;
 /** The fraction of the memory for responses that unused buffers may take up in the pool. */
 const POOL_PART = 1 / 8;
+/** Unread responses can use this fraction of the memory. The rest is for compressing pages. */
+const UNREAD_PART = 7 / 8;
+/** Pages of any length are buffered while unread responses need less than this fraction. */
+const BUFFERED_PART = 1 / 2;
 /** Shorter slices of a response are joined, which is cheaper than a write for each. */
 const SENDABLE_BYTES_MIN = 16 * 1024;
 /** How often to check whether the pool is still needed. */
@@ -29,8 +33,10 @@ const POOL_CHECK_MS = 12_000;
 export class Outgoing {
   /** The total bytes currently buffered for clients. */
   bytes = 0;
+  readonly bytesMax: number;
+  /** The part of `bytes` that is still being fetched or compressed, so that no client holds it. */
+  #preparingBytes = 0;
   readonly #clock: Clock;
-  readonly #bytesMax: number;
   readonly #stalled: StalledClients;
   /**
    * Spreads the work of producing large responses over several turns of the event loop, so that
@@ -51,28 +57,47 @@ export class Outgoing {
     this.#stalled = stalled;
     this.#clock = clock;
     this.#turns = new LargeReplies(clock);
-    this.#bytesMax = bytesMax;
+    this.bytesMax = bytesMax;
     this.#pool = new PiecePool(bytesMax * POOL_PART);
   }
 
+  /** The remaining memory. Negative if responses that are always allowed have exceeded it. */
+  get freeBytes(): number {
+    return this.bytesMax - this.bytes;
+  }
+
+  /** Whether responses that clients haven't read yet leave no room for another large one. */
+  get isFullOfUnread(): boolean {
+    return this.#unreadBytes >= this.bytesMax * UNREAD_PART;
+  }
+
+  /** The longest uncompressed page that may stay in memory until its client has read it. */
+  get bufferedBytesMax(): number {
+    return Math.max(this.replyBytesMax, this.bytesMax * BUFFERED_PART - this.#unreadBytes);
+  }
+
+  get #unreadBytes(): number {
+    return this.bytes - this.#preparingBytes;
+  }
+
   /**
-   * Current maximum length of a response. This is a power of two, so that many clients get the same
-   * part of a stream and share its memory.
+   * Current maximum length of a long-poll's response. This is a power of two, so that many clients
+   * get the same part of a stream and share its memory.
    */
   get replyBytesMax(): number {
-    const bytes = (this.#bytesMax - this.bytes) * REPLY_PART;
+    const bytes = this.freeBytes * REPLY_PART;
     return bytes <= REPLY_BYTES_MIN ? REPLY_BYTES_MIN : 2 ** Math.floor(Math.log2(bytes));
   }
 
   /** How much to read at once for a streamed response. Small, because its client may stall. */
   get shareBytes(): number {
-    const bytes = Math.floor((this.#bytesMax - this.bytes) * SHARE_PART);
+    const bytes = Math.floor(this.freeBytes * SHARE_PART);
     return Math.max(SHARE_BYTES_MIN, Math.min(bytes, PIECE_BYTES));
   }
 
   /** Whether this many bytes fit into the remaining memory. */
   hasRoomFor(bytes: number): boolean {
-    return this.bytes + bytes <= this.#bytesMax;
+    return bytes <= this.freeBytes;
   }
 
   /**
@@ -93,10 +118,14 @@ export class Outgoing {
     };
   }
 
-  /** Counts `bytes` against the memory for responses, until the returned function is called. */
+  /** Counts `bytes` for a response that is being prepared, until the returned function is called. */
   reserve(bytes: number): () => void {
     this.bytes += bytes;
-    return () => this.bytes -= bytes;
+    this.#preparingBytes += bytes;
+    return () => {
+      this.bytes -= bytes;
+      this.#preparingBytes -= bytes;
+    };
   }
 
   /** Reserves `bytes` until `work` settles. */
@@ -153,7 +182,8 @@ export class Outgoing {
     next: () => MaybePromise<Piece>,
     cost?: number,
   ): ReadableStream<Uint8Array> {
-    return this.#stream(this.reserve(reservedBytes), next, cost);
+    this.bytes += reservedBytes;
+    return this.#stream(() => this.bytes -= reservedBytes, next, cost);
   }
 
   /**

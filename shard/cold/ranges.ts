@@ -21,15 +21,17 @@ export function isCold(result: ReadResult): result is { readonly plan: ColdPlan 
 /**
  * Copies all data in memory that the result needs, so that it stays valid. Call this before any
  * more entries are applied.
+ *
+ * @param omitBytes whether to keep only what is needed to find the result's bounds
  */
-export function owned(result: ReadResult): ReadResult {
+export function owned(result: ReadResult, omitBytes = false): ReadResult {
   if (!("plan" in result)) return result;
   const { plan } = result;
   const { facts, from, next, messageEnd, upToDate, snapshot } = plan;
   const same = { facts, from, next, messageEnd, upToDate, snapshot };
   if (!isCold(result)) return { plan: { ...same, slices: plan.slices } };
   const { cold } = result.plan;
-  const pieces = ownPieces(cold.pieces);
+  const pieces = omitBytes ? [] : ownPieces(cold.pieces);
   return { plan: { ...same, slices: [], cold: { ...cold, pieces } } };
 }
 
@@ -37,8 +39,8 @@ export function owned(result: ReadResult): ReadResult {
  * A `Completion` that fetches no cold data. It only copies the result's hot data, with
  * {@linkcode owned}.
  */
-export function ownResult(_group: unknown, _request: ReadRequest, result: ReadResult): ReadResult {
-  return owned(result);
+export function ownResult(_group: unknown, request: ReadRequest, result: ReadResult): ReadResult {
+  return owned(result, request.omitBytes);
 }
 
 /**

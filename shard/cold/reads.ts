@@ -1,10 +1,12 @@
-import type {
-  Completion,
-  Group,
-  MaybePromise,
-  ReadRequest,
-  ReadResult,
-  Unavailable,
+import {
+  type Completion,
+  fitsRoom,
+  type Group,
+  type MaybePromise,
+  READ_SOURCE,
+  type ReadRequest,
+  type ReadResult,
+  type Unavailable,
 } from "../../group/mod.ts";
 import type { Clock, LogLine } from "../../io/mod.ts";
 import { ColdError, type ColdObject, objectKey } from "../../storage/cold/mod.ts";
@@ -142,8 +144,9 @@ export class ColdReads {
   }
 
   /**
-   * Returns a read's result with all of its bytes in memory. Call this before any more entries are
-   * applied. A result that needs no object is returned unchanged.
+   * Returns a read's result with all of its bytes in memory, unless they exceed the request's
+   * `room`. Call this before any more entries are applied. A result that needs no object is
+   * returned unchanged.
    */
   readonly complete = (
     group: PlanningGroup,
@@ -151,16 +154,24 @@ export class ColdReads {
     result: ReadResult,
   ): MaybePromise<ReadResult> => {
     if (!isCold(result)) return result;
-    const bytes = request.omitBytes ? 0 : result.plan.next - result.plan.from;
+    const length = result.plan.next - result.plan.from;
+    const fits = fitsRoom(request.room, READ_SOURCE.store, length, this.#bytesUnderWay);
+    const omitBytes = request.omitBytes === true || !fits;
+    const bytes = omitBytes ? 0 : length;
     // If the limit for cold reads makes this read wait, discard the plan. A new plan is made once
     // the read is admitted.
-    const plan = this.#semaphore.tryAcquire(bytes) ? ownPlan(result) : undefined;
+    const plan = this.#semaphore.tryAcquire(bytes) ? ownPlan(result, omitBytes) : undefined;
     return this.runLimited<ReadResult>(
       bytes,
       plan !== undefined,
-      (signal) => this.#read(group, request, plan, signal),
+      (signal) => this.#read(group, { ...request, omitBytes }, plan, signal),
     );
   };
+
+  /** The bytes that reads are fetching; infinite if others already have to wait. */
+  get #bytesUnderWay(): number {
+    return this.#semaphore.waiting > 0 ? Infinity : this.#semaphore.size;
+  }
 
   /**
    * Returns where the messages of a range end, counted from the range's beginning. Used to prove
@@ -370,8 +381,9 @@ export class ColdReads {
     const settled = settleRead(plan, { startEnds, endEnds });
     if ("refused" in settled) return settled;
     const { facts, from, next, messageEnd, upToDate, snapshot } = settled;
+    const source = READ_SOURCE.store;
     const slices = omitBytes ? [] : await this.#slicesOf(group, settled, signal);
-    return { plan: { facts, from, next, messageEnd, upToDate, snapshot, slices } };
+    return { plan: { facts, from, next, messageEnd, upToDate, snapshot, slices, source } };
   }
 
   /** Reads all bytes of a plan whose bounds are final. Whole blocks of the cache aren't copied. */
@@ -449,7 +461,7 @@ export class ColdReads {
   }
 }
 
-function ownPlan(result: { readonly plan: ColdPlan }): ColdPlan | undefined {
-  const copy = owned(result);
+function ownPlan(result: { readonly plan: ColdPlan }, omitBytes: boolean): ColdPlan | undefined {
+  const copy = owned(result, omitBytes);
   return isCold(copy) ? copy.plan : undefined;
 }

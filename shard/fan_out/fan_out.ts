@@ -32,6 +32,11 @@ const OTHER_WORK_FRACTION = 1 / 8;
  */
 const MICROTASKS_PER_READ = 8;
 
+/** Readers of this many different callers that wait to connect are a crowd. */
+export const CROWD_CALLERS = 256;
+/** While a crowd connects, reads get this many times the share of the other kinds of work. */
+const CROWD_SHARES = 8;
+
 /** A kind of work, and what it has cost recently. */
 interface Lane {
   readonly queue: Rotation | ReadQueues;
@@ -44,7 +49,8 @@ interface Lane {
  * The work runs in slices of about a millisecond, and the event loop handles I/O between two slices.
  * There is no timer: while the core has nothing else to do, one slice follows the other. Deliveries
  * to connected readers, reads, and the requests of heavy callers share each slice equally. Streams
- * take turns within the first two.
+ * take turns within the first two. Reads get a larger share while a crowd connects: a slower sweep
+ * only gives connected readers larger batches, but a reader that waits has nothing.
  */
 export class FanOut {
   /** Bytes that all audiences retain for readers that await their turn. Updated by `Audience`. */
@@ -57,6 +63,8 @@ export class FanOut {
   readonly #heavy = new ReadQueues();
   readonly #lanes: readonly Lane[] = [this.#deliveries, this.#reads, this.#heavy]
     .map((queue) => ({ queue, spent: 0 }));
+  /** For each caller, how many of its readers wait to connect. */
+  readonly #connecting = new Map<object, number>();
   #budget = SLICE_COST_MIN;
   /** Cost of the work in this slice. Tasks that run immediately add to it. */
   #spent = 0;
@@ -112,6 +120,22 @@ export class FanOut {
    */
   start(key: string, task: ReadTask): void {
     this.#run(this.#reads, key, task, "starts");
+  }
+
+  /**
+   * Like {@linkcode FanOut.start}, for a reader that will stay connected.
+   *
+   * @param caller the same object for all readers of one caller
+   */
+  connect(key: string, caller: object, task: ReadTask): void {
+    const connecting = this.#connecting;
+    connecting.set(caller, (connecting.get(caller) ?? 0) + 1);
+    this.start(key, () => {
+      const others = (connecting.get(caller) ?? 0) - 1;
+      if (others > 0) connecting.set(caller, others);
+      else connecting.delete(caller);
+      task();
+    });
   }
 
   /** Like {@linkcode FanOut.start}, for a request of a caller that sends more than others. */
@@ -225,7 +249,8 @@ export class FanOut {
       this.charge(STEP_COST);
       const isDelivery = lane.queue === this.#deliveries;
       for (let left = isDelivery ? 0 : MICROTASKS_PER_READ; left > 0; left--) await undefined;
-      lane.spent += this.#spent - before;
+      const isFavored = lane.queue === this.#reads && this.#connecting.size >= CROWD_CALLERS;
+      lane.spent += (this.#spent - before) / (isFavored ? CROWD_SHARES : 1);
       // Check the clock, too, because cost estimates can be too low, for example on a slow machine.
       if (this.clock.monotonicMs() >= endMs) this.#yield();
     }

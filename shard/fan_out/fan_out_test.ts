@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { fanOutOf } from "../../tests/fixtures/fan_out.ts";
 import { SimClock } from "../../tests/sim/clock.ts";
 import { MachineClock } from "../../tests/sim/machine_clock.ts";
+import { CROWD_CALLERS } from "./fan_out.ts";
 
 function given() {
   const clock = new SimClock(), machine = new MachineClock(clock, 0), fanOut = fanOutOf(machine);
@@ -47,6 +48,28 @@ Deno.test("FanOut shares a slice between deliveries and reads, and between strea
   const reads = work.filter((name) => name === "storm").length;
   assert.ok(work.length < 64 && reads >= 9 && reads <= 11, `${reads} of ${work.length}`);
 });
+
+/** Who waits to connect, and whether those readers are a crowd. */
+const ARRIVALS = [
+  ["many callers", 5_000, true],
+  ["too few callers", CROWD_CALLERS - 1, false],
+  ["one caller", 1, false],
+] as const;
+
+for (const [who, count, isCrowd] of ARRIVALS) {
+  Deno.test(`FanOut shares a slice between deliveries and the new readers of ${who}`, async () => {
+    const { fanOut, done, deliver, slice } = given();
+    const callers = Array.from({ length: count }, () => ({}));
+    for (let n = 0; n < 5_000; n++) {
+      fanOut.connect("a", callers[n % count] ?? {}, () => done.push("new"));
+    }
+    await slice();
+    deliver("audience", 5_000);
+    const deliveries = (await slice()).filter((name) => name === "audience").length;
+    const [least, most] = isCrowd ? [5, 12] : [28, 34];
+    assert.ok(deliveries >= least && deliveries <= most, `${deliveries} deliveries`);
+  });
+}
 
 Deno.test("FanOut gives heavy callers an equal part of a slice, however many streams wait", async () => {
   const { fanOut, done, read, slice } = given();

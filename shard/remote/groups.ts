@@ -1,9 +1,11 @@
-import type {
-  BootstrapBroken,
-  ReadRequest,
-  ReadResult,
-  Unavailable,
-  Watcher,
+import {
+  type BootstrapBroken,
+  fitsRoom,
+  type ReadRequest,
+  type ReadResult,
+  sourceOfNode,
+  type Unavailable,
+  type Watcher,
 } from "../../group/mod.ts";
 import type { Clock, LogLine, Random } from "../../io/mod.ts";
 import type { StreamFacts, StreamKey } from "../../stream/mod.ts";
@@ -121,7 +123,13 @@ export class RemoteGroups {
       );
       if (found instanceof Uint8Array) return found as ResultOf<Q>;
     }
-    return await this.#ask(group, question, fields);
+    if (question === "read") {
+      return await this.#ask(
+        group,
+        (node) => this.#readAt(node, group, fields as ReadRequest),
+      ) as ResultOf<Q>;
+    }
+    return await this.#ask(group, (node) => this.replicas.ask(node, group, question, fields));
   }
 
   /** Starts to watch a stream on another node; undefined if that incarnation doesn't exist. */
@@ -166,30 +174,42 @@ export class RemoteGroups {
   }
 
   async #askForBytes(group: number, request: ReadRequest): Promise<ReadResult> {
-    if (request.maxBytes > FIRST_BYTES && request.last === undefined) {
-      const result = await this.#ask(group, "read", { ...request, maxBytes: FIRST_BYTES });
+    const maxBytes = Math.min(request.maxBytes, SENT_BYTES_MAX);
+    if (maxBytes > FIRST_BYTES && request.last === undefined && !request.omitBytes) {
+      const first = { ...request, maxBytes: FIRST_BYTES, room: undefined };
+      const result = await this.#ask(group, (node) => this.#readAt(node, group, first));
       if (!("plan" in result) || result.plan.upToDate) return result;
     }
-    const maxBytes = Math.min(request.maxBytes, SENT_BYTES_MAX);
-    return await this.#ask(group, "read", { ...request, maxBytes });
+    const whole = { ...request, maxBytes };
+    return await this.#ask(group, (node) => this.#readAt(node, group, whole));
+  }
+
+  /** Reads from one node. Only asks for the plan if the result may exceed the request's room. */
+  async #readAt(
+    node: number,
+    group: number,
+    { room, ...request }: ReadRequest,
+  ): Promise<ReadResult | undefined> {
+    const source = sourceOfNode(node);
+    const limit = this.#readLimits.get(node);
+    const bytesUnderWay = limit?.waiting ? Infinity : limit?.size ?? 0;
+    const omitBytes = request.omitBytes || !fitsRoom(room, source, request.maxBytes, bytesUnderWay);
+    const fields = omitBytes ? { ...request, omitBytes } : request;
+    const ask = () => this.replicas.ask(node, group, "read", fields);
+    const result = await this.#limited(node, omitBytes ? 0 : request.maxBytes, ask);
+    return result !== undefined && "plan" in result ? { plan: { ...result.plan, source } } : result;
   }
 
   /** Asks a replica. If that node has none any more, asks another one. */
-  async #ask<Q extends QuestionName>(
+  async #ask<T>(
     group: number,
-    question: Q,
-    fields: FieldsOf<Q>,
-  ): Promise<ResultOf<Q> | Unavailable> {
+    askNode: (node: number) => Promise<T | undefined>,
+  ): Promise<T | Unavailable> {
     for (let tries = 0; tries < NODES_MAX; tries++) {
       const place = await this.replicas.find(group);
       if (place === undefined || this.#closing.signal.aborted) return NO_LEADER;
       const { node } = place;
-      const bytes = (fields as { readonly maxBytes?: number }).maxBytes ?? 0;
-      const result = await this.#limited(
-        node,
-        bytes,
-        () => this.replicas.ask(node, group, question, fields),
-      );
+      const result = await askNode(node);
       if (result !== undefined && !isElsewhere(result)) return this.#adopt(node, result);
       this.replicas.forget(group, node);
     }

@@ -22,12 +22,14 @@ function given(...lost: [answer?: object]) {
   const clock = new SimClock();
   /** Nodes that got a read, and how many reads were in progress at most. */
   const asked: number[] = [];
+  /** For each read, whether it only asked for the plan. */
+  const omitted: boolean[] = [];
   const load = { now: 0, most: 0 };
   const peers: ReplicasOptions["peers"] = {
     nodes: [2, 3],
     peer: () => ({ protocol: PEER_PROTOCOL_VERSION }) as PeerInfo, // the only part that is used
     async call(node, _kind, parts) {
-      const { question } = decodeQuestion(joined(parts), 4);
+      const { question, fields } = decodeQuestion(joined(parts), 4);
       load.most = Math.max(load.most, question === "read" ? ++load.now : 0);
       await pause(clock, node);
       if (question === "place") {
@@ -35,6 +37,8 @@ function given(...lost: [answer?: object]) {
         return encodeValue({ serves, leads: serves && node === 2 });
       }
       asked.push(node);
+      assert.ok(!("room" in fields), "older releases don't know it");
+      omitted.push((fields as ReadRequest).omitBytes === true);
       load.now--;
       const result = node === 2 && lost.length > 0 ? lost[0] : NOT_FOUND;
       return result ? encodeValue(result) : { failed: "unanswered" };
@@ -52,7 +56,7 @@ function given(...lost: [answer?: object]) {
   });
   const read = (more: Partial<ReadRequest> = {}) =>
     groups.read(0, { key: "demo/a", from: "now", maxBytes: 8 << 20, touch: false, ...more });
-  return { clock, groups, asked, load, read };
+  return { clock, groups, asked, omitted, load, read };
 }
 
 Deno.test("a node answers any number of reads, but only some large ones at the same time", async () => {
@@ -64,6 +68,18 @@ Deno.test("a node answers any number of reads, but only some large ones at the s
     assert.deepEqual(result, NOT_FOUND);
   }
   assert.equal(load.most, 6, "48 MiB");
+});
+
+Deno.test("a node is only asked for plans once the caller's room is used up", async () => {
+  const { clock, omitted, read } = given();
+  const room = { bytes: 16 << 20, queuedSources: [] };
+  const last = { messages: 1 };
+  await clock.until(
+    Promise.all(["demo/a", "demo/b", "demo/c"].map((key) => read({ key, last, room }))),
+  );
+  await clock.until(read({ last, room: { ...room, queuedSources: ["store"] } }));
+  await clock.until(read({ last, room: { ...room, queuedSources: ["node 2"] } }));
+  assert.deepEqual(omitted, [false, false, true, false, true]);
 });
 
 Deno.test("another node is asked if one has no replica any more, or doesn't answer", async () => {

@@ -2,9 +2,12 @@ import { Encoder } from "cbor-x/encode";
 import {
   type CommandResult,
   cutSlices,
+  fitsRoom,
   type LiveEvent,
+  READ_SOURCE,
   type ReadRequest,
   type ReadResult,
+  SMALL_READ_BYTES,
   type Unavailable,
   type Watcher,
   wholeItem,
@@ -13,6 +16,7 @@ import {
 import type { MemberId } from "../../raft/mod.ts";
 import {
   bodyOf,
+  bytesOfSlices,
   type Command,
   decode,
   decodeCbor,
@@ -31,14 +35,9 @@ import { type FieldsOf, type QuestionName, questionOf, type ResultOf } from "./q
 
 /**
  * Maximum bytes of read results in one parcel, because both shards copy them. Beyond this, reads
- * with `allowPartial` are truncated.
+ * that allow a partial result only get their first bytes.
  */
 const READ_BYTES_MAX = 4 << 20;
-/**
- * Once the next batch for the other shard has `READ_BYTES_MAX` bytes of reads, further reads that
- * allow a partial result are cut to this length.
- */
-const PARTIAL_READ_BYTES = 64 << 10;
 /** Larger results are sent as bulk messages, so that they don't delay appends and live events. */
 const BULK_BYTES_MIN = 8 << 10;
 
@@ -353,20 +352,22 @@ export class Mailbox {
     return pending;
   }
 
-  #replyToRead(id: number, result: ReadResult, { allowPartial }: ReadRequest): void {
+  #replyToRead(id: number, result: ReadResult, { room }: ReadRequest): void {
     if (!("plan" in result)) return this.#sendResult(id, result);
     // Copy the fields one by one: some plans inherit them from a prototype, and the encoder skips
     // inherited fields.
-    const { slices, facts, from, next, messageEnd, upToDate, snapshot } = result.plan;
-    const isCut = allowPartial === true && this.#readBytes >= READ_BYTES_MAX;
-    const body = isCut ? cutSlices(slices, PARTIAL_READ_BYTES) : slices;
-    this.#readBytes += bytesOf(body);
-    this.#sendResult(id, { facts, from, next, messageEnd, upToDate, snapshot }, body);
+    const { slices, facts, from, next, messageEnd, upToDate, snapshot, source } = result.plan;
+    const isParcelFull = room !== undefined && this.#readBytes >= READ_BYTES_MAX;
+    const fits = !isParcelFull && fitsRoom(room, READ_SOURCE.replica, next - from, this.#readBytes);
+    // Bytes with a source were only fetched because they fit, and would have to be fetched again.
+    const body = fits || source !== undefined ? slices : cutSlices(slices, SMALL_READ_BYTES);
+    this.#readBytes += bytesOfSlices(body);
+    this.#sendResult(id, { facts, from, next, messageEnd, upToDate, snapshot, source }, body);
   }
 
   /** Sends the result of a read or a question. Later replies and events can overtake a large one. */
   #sendResult(id: number, result: unknown, body?: readonly Slice[]): void {
-    const head = values.encode(result), bodyBytes = body && bytesOf(body);
+    const head = values.encode(result), bodyBytes = body && bytesOfSlices(body);
     if (head.length + (bodyBytes ?? 0) < BULK_BYTES_MIN) {
       return this.#reply(DONE, id, head, body);
     }
@@ -469,7 +470,7 @@ class Parcel {
     head: Uint8Array,
     body: readonly Slice[] | undefined,
   ): void {
-    const bodyBytes = body === undefined ? 0 : bytesOf(body);
+    const bodyBytes = body === undefined ? 0 : bytesOfSlices(body);
     let at = this.length;
     this.length += ITEM_BYTES + head.length + bodyBytes;
     if (this.length > this.#bytes.length) this.#grow(at);
@@ -504,10 +505,6 @@ class Parcel {
     this.#bytes = new Uint8Array(length);
     this.#view = new DataView(this.#bytes.buffer);
   }
-}
-
-function bytesOf(slices: readonly Slice[]): number {
-  return slices.reduce((sum, { start, end }) => sum + end - start, 0);
 }
 
 function slicesOf(bytes: Uint8Array): Slice[] {

@@ -119,10 +119,11 @@ Deno.test("a parcel has but the beginnings of long reads where these are enough"
   const body = "x".repeat(3 << 20);
   await until(access.submit(1, appendOf(REMOTE, body)));
   const request = { key: REMOTE, from: 0, touch: false, maxBytes: 4 << 20 } as const;
+  const room = { bytes: 64 << 20, queuedSources: [] };
   const results = await until(Promise.all([
-    access.read(1, { ...request, allowPartial: true }),
-    access.read(1, { ...request, allowPartial: true, maxBytes: 5 << 20 }),
-    access.read(1, { ...request, allowPartial: true, maxBytes: 6 << 20 }),
+    access.read(1, { ...request, room }),
+    access.read(1, { ...request, room, maxBytes: 5 << 20 }),
+    access.read(1, { ...request, room, maxBytes: 6 << 20 }),
     access.read(1, request),
   ]));
   const lengths = results.map((result) => {

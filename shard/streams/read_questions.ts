@@ -73,6 +73,7 @@ const readRequest = {
   input: optional(key),
   midMessage: optional(flag),
   omitBytes: optional(flag),
+  // Older releases send this, and nothing uses it.
   allowPartial: optional(flag),
   refuseIfCompacted: optional(flag),
   touch: flag,

@@ -518,13 +518,18 @@ export function sliceOf(bytes: Uint8Array): Slice {
 
 /** Copies slices one after another. */
 export function copySlices(slices: readonly Slice[]): Uint8Array {
-  let length = 0;
-  for (const slice of slices) length += slice.end - slice.start;
-  const out = new Uint8Array(length);
+  const out = new Uint8Array(bytesOfSlices(slices));
   let at = 0;
   for (const { slab, start, end } of slices) {
     out.set(slab.bytes.subarray(start, end), at);
     at += end - start;
   }
   return out;
+}
+
+/** Returns the total length of slices. */
+export function bytesOfSlices(slices: readonly Slice[]): number {
+  let bytes = 0;
+  for (const { start, end } of slices) bytes += end - start;
+  return bytes;
 }

@@ -30,6 +30,11 @@ export interface ReadPlan {
   readonly slices: readonly Slice[];
   /** Data in objects, if any. */
   readonly cold?: ColdRead;
+  /**
+   * Set by a node's shards if the bytes have to be fetched, from cold storage or from another node;
+   * see `group/read_room.ts`.
+   */
+  readonly source?: string | undefined;
   /** Whether `next` is the tail. */
   readonly upToDate: boolean;
   /** The StreamSnapshot at the start of the stream, or undefined without one. */

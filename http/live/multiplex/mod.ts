@@ -43,6 +43,9 @@ const BODY_BYTES_MAX = 4 * 1024 * 1024;
 /** Captures the first `stream` or `pattern` parameter of a query, still URL-encoded. */
 const FIRST_NAME = /(?:^|[?&])(?:stream|pattern)=([^&]{0,256})/;
 
+/** Matches the query of a long-poll. */
+const LONG_POLL = /(?:^|[?&])live=long-poll(?:&|$)/;
+
 /** GET and POST /__ursula/live. */
 export function readLive(context: MultiplexContext, exchange: Exchange): void {
   paramsOf(context, exchange).then((text) => {
@@ -51,7 +54,7 @@ export function readLive(context: MultiplexContext, exchange: Exchange): void {
     // separates it from the queues of plain reads, because the name isn't authorized yet.
     const queue = `/${FIRST_NAME.exec(text)?.[1]}`;
     const handle = () => exchange.replyWith(respondLive(context, exchange, text, queue));
-    handleInTurn(context, exchange, queue, handle);
+    handleInTurn(context, exchange, queue, !LONG_POLL.test(text), handle);
   }).catch((reason) => exchange.fail(reason));
 }
 
