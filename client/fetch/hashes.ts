@@ -9,7 +9,7 @@ import { toBytes } from "../encoding/content.ts";
 
 /** Returns a hash that can be stored in place of credentials. */
 export async function digestOf(text: string): Promise<string> {
-  // React Native has no `crypto`, but also only one user.
+  // Some runtimes have no `crypto`.
   if (!globalThis.crypto?.subtle) return hashOf(text);
   const bytes = new Uint8Array(await crypto.subtle.digest("SHA-256", toBytes(text)));
   return Array.from(bytes, (byte) => byte.toString(16).padStart(2, "0")).join("");

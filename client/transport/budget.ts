@@ -27,6 +27,13 @@ const SLEEP_MS_MIN = 5_000;
 /** Why a wait has no result. After `woken`, the machine, the page or its network was away. */
 export type NoResult = "timeout" | "woken";
 
+/** @throws {TypeError} for a value such as NaN, with which no wait would take any time */
+export function checkRetryMs(retryMs: number | undefined): void {
+  if (Number.isNaN(Number(retryMs ?? 0))) {
+    throw new SetupError("the option retryMs must be a number");
+  }
+}
+
 /** Counts how long the server hasn't answered. Sleep, uploads and long-polls don't count. */
 export class RetryBudget {
   readonly #request: ServerRequest;
@@ -40,11 +47,6 @@ export class RetryBudget {
     this.#request = request;
     this.#retryMs = retryMs;
     this.#uploadMs = (request.body?.length ?? 0) / BYTES_PER_MS_MIN;
-  }
-
-  /** @throws {TypeError} for a `retryMs` such as NaN, with which no wait would take any time */
-  check(): void {
-    if (Number.isNaN(+this.#retryMs)) throw new SetupError("the option retryMs must be a number");
   }
 
   /** Whether an attempt that starts now isn't followed by another one after its timeout. */

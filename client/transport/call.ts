@@ -14,7 +14,7 @@ import { isNetworkError, isPage, throwIfAborted } from "../runtime.ts";
 import { forgetToken } from "../token_cache.ts";
 import { Attempt } from "./attempt.ts";
 import { type Author, userChangeError } from "./author.ts";
-import { type NoResult, RETRY_MS, RetryBudget } from "./budget.ts";
+import { checkRetryMs, type NoResult, RETRY_MS, RetryBudget } from "./budget.ts";
 import type { Connection } from "./connection.ts";
 import { isSuccess } from "./reply.ts";
 import {
@@ -75,7 +75,7 @@ export class Call<T> {
   async run(): Promise<T> {
     checkHeaders(this.#request);
     this.#connection.fetcher.check();
-    this.#budget.check();
+    checkRetryMs(this.#connection.options.retryMs);
     try {
       for (;;) {
         let answered = await this.#tryAgain();

@@ -73,7 +73,10 @@ export function describe(reason: unknown): string {
     // Not even its text can be read.
   }
   // The server refuses half a character.
-  return (text ?? "an error without a text").slice(0, REASON_LENGTH_MAX).toWellFormed();
+  return (text ?? "an error without a text").slice(0, REASON_LENGTH_MAX).replace(
+    /\p{Cs}/gu,
+    "\uFFFD",
+  );
 }
 
 /** Passes a problem to the program. Never throws. */

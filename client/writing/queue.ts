@@ -120,6 +120,7 @@ export class WriteQueue {
     if (isScheduled(options)) pathBelow(this.#target.paths, "later");
     const inContext = this.#captureCaller();
     try {
+      throwIfAborted(signal);
       return await abortable(signal, () =>
         new Promise((resolve, reject) => {
           this.#push({ kind: "append", message, options, signal, resolve, reject, inContext });
