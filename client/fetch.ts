@@ -46,9 +46,9 @@ const REQUESTS = new WeakMap<AbortSignal, unknown>();
  * headers of the upstream response. Aborting the signal also cancels the upstream request. If a
  * node fails, reading the response fails, and a retry starts from the beginning.
  *
- * Outside of a browser, a request only resumes a response that was requested with the same token,
- * headers and query parameters, apart from headers such as those for tracing. A JWT may be renewed, as
- * long as its `iss` and `sub` stay the same.
+ * Outside of a browser or an app, a request only resumes a response that was requested with the same
+ * token, headers and query parameters, apart from headers such as those for tracing. A JWT may be
+ * renewed, as long as its `iss` and `sub` stay the same.
  *
  * Requests with the same name in the header `Stream-Attempt` get the same response for a day,
  * whichever process sends them.

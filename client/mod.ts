@@ -1,5 +1,5 @@
 /**
- * A client for Ursula in browsers, Node, Deno and Bun.
+ * A client for Ursula in browsers, Expo apps, Node, Deno and Bun.
  *
  * ```ts
  * import { Ursula } from "@ursula/client";
