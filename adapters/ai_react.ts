@@ -7,10 +7,10 @@
 import type { UIMessage } from "ai";
 // @ts-types="@types/react"
 import { useEffect, useMemo, useRef, useState } from "react";
-import { idOf } from "./ai/requests.ts";
 import { SavedChanges } from "./ai/saved.ts";
 import { ChatSession, type ChatSessionOptions } from "./ai/session.ts";
 import type { ChatView } from "./ai/view.ts";
+import { idOf } from "./ai/wire.ts";
 import { identityOf } from "./identity.ts";
 import { useCommitEffect } from "./react/commit.ts";
 import { useScope } from "./react/scope.ts";

@@ -13,8 +13,9 @@ import { applyAll, type Conversation } from "./log.ts";
 import type { ChatHandlerOptions } from "./options.ts";
 import { addMessage, setMessages } from "./own_messages.ts";
 import { Queues } from "./queues.ts";
-import { type ChangeRequest, idOf, readRequest, refusal } from "./requests.ts";
+import { readRequest, refusal } from "./requests.ts";
 import { readChat } from "./store.ts";
+import { type ChangeRequest, idOf } from "./wire.ts";
 import { type Asker, questionOf, Writers } from "./writers.ts";
 
 /** How many questions can wait in a chat. */

@@ -17,7 +17,7 @@ import {
 } from "./changes.ts";
 import { sendHedged } from "./hedge.ts";
 import type { Conversation } from "./log.ts";
-import { type ChangeRequest, parseJson } from "./requests.ts";
+import { type ChangeRequest, parseJson } from "./wire.ts";
 
 /** A change on its way. */
 export interface Entry {

@@ -7,19 +7,7 @@
 
 import { safeValidateUIMessages } from "ai";
 import type { Change } from "./changes.ts";
-
-/** The body of a request. */
-export interface ChangeRequest {
-  /** The name of the stream that the page reads. Its last part is the id of the chat. */
-  readonly stream: string;
-  readonly change: Change;
-  /** What the app has added. */
-  readonly body: Record<string, unknown>;
-  /** Identifies the page's user or tab; see `sender.ts`. */
-  readonly sender?: string | undefined;
-  /** The ids in `Conversation.lost` that the page's user has seen and may clear. */
-  readonly lost?: readonly string[] | undefined;
-}
+import { type ChangeRequest, idOf, parseJson } from "./wire.ts";
 
 const ID = /^[\w-]{1,64}$/;
 /** The types that the fields of each change can have. */
@@ -33,11 +21,6 @@ const FIELDS: Record<Change["type"], Record<string, RegExp>> = {
   approval: { approvalId: /string/, approved: /boolean/, reason: /string|undefined/ },
   output: { toolCallId: /string/, errorText: /string|undefined/ },
 };
-
-/** Returns the id of the chat in a stream. */
-export function idOf(stream: string): string {
-  return stream.slice(stream.lastIndexOf("/") + 1);
-}
 
 /** Returns a response whose text a page can show. */
 export function refusal(status: number, text: string, headers = {}): Response {
@@ -97,13 +80,4 @@ async function textOf({ body }: Request, maxBytes: number): Promise<string | und
     if (bytes <= maxBytes) text += decoder.decode(chunk, { stream: true });
   }
   return bytes > maxBytes ? undefined : text;
-}
-
-/** Returns undefined for a text that isn't JSON. */
-export function parseJson(text: string): unknown {
-  try {
-    return JSON.parse(text);
-  } catch {
-    return undefined;
-  }
 }

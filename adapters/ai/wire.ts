@@ -1,0 +1,34 @@
+/**
+ * What both a page and its backend need for a request. Older browsers can't run the backend's code.
+ *
+ * @module
+ */
+
+import type { Change } from "./changes.ts";
+
+/** The body of a request. */
+export interface ChangeRequest {
+  /** The name of the stream that the page reads. Its last part is the id of the chat. */
+  readonly stream: string;
+  readonly change: Change;
+  /** What the app has added. */
+  readonly body: Record<string, unknown>;
+  /** Identifies the page's user or tab; see `sender.ts`. */
+  readonly sender?: string | undefined;
+  /** The ids in `Conversation.lost` that the page's user has seen and may clear. */
+  readonly lost?: readonly string[] | undefined;
+}
+
+/** Returns the id of the chat in a stream. */
+export function idOf(stream: string): string {
+  return stream.slice(stream.lastIndexOf("/") + 1);
+}
+
+/** Returns undefined for a text that isn't JSON. */
+export function parseJson(text: string): unknown {
+  try {
+    return JSON.parse(text);
+  } catch {
+    return undefined;
+  }
+}
