@@ -1,17 +1,14 @@
 /** The guide for Expo: its backend runs, and Metro bundles its app. `expo/` pins the packages. */
 
 import assert from "node:assert/strict";
-import { createHash } from "node:crypto";
-import { cp, mkdir, readFile, rm, writeFile } from "node:fs/promises";
-import process from "node:process";
+import { mkdir, readFile, rm, writeFile } from "node:fs/promises";
 import { convert, entriesOf } from "../../deploy/npm/convert.js";
-import { cached } from "../cached.ts";
 import { readProjectFile } from "../conventions/source.ts";
 import { ROOT, run } from "../install/commands.ts";
 import { runExamples } from "./examples.ts";
+import { installedExpo } from "./expo/install.ts";
 
 const PAGE = "docs/recipes/expo.md";
-const PACKAGES = `${ROOT}tests/docs/expo`;
 
 /** Does what the app does, and then tries another user's chat. */
 const ASK = `
@@ -42,11 +39,6 @@ forbidden
 \`\`\`
 `;
 
-/** The entry file of Expo's template. */
-const INDEX = `import { registerRootComponent } from "expo";
-import App from "./App";
-registerRootComponent(App);`;
-
 Deno.test("the backend of the Expo guide only answers the user of its token", async () => {
   assert.equal(await runExamples(await readProjectFile(PAGE) + ASK, PAGE), 5);
 });
@@ -54,12 +46,11 @@ Deno.test("the backend of the Expo guide only answers the user of its token", as
 Deno.test("Metro bundles the app of the Expo guide, and Hermes compiles it", async () => {
   const [, app] = /^```tsx App\.tsx\n([^]*?)^```$/m.exec(await readProjectFile(PAGE)) ?? [];
   assert.ok(app, "the guide has App.tsx");
-  const installed = await installExpo();
+  const installed = await installedExpo();
   // Metro's cache is only valid for one path, so runs share this folder, and take turns.
   using lock = await Deno.open(`${installed}.lock`, { create: true, write: true });
   await lock.lock(true);
   await writeFile(`${installed}/App.tsx`, app);
-  await writeFile(`${installed}/index.js`, INDEX);
   await copyLibraries(`${installed}/node_modules/@ursula`);
   await mkdir(`${installed}/tmp`, { recursive: true });
   const env = { CI: "1", EXPO_OFFLINE: "1", EXPO_NO_TELEMETRY: "1", TMPDIR: `${installed}/tmp` };
@@ -71,15 +62,6 @@ Deno.test("Metro bundles the app of the Expo guide, and Hermes compiles it", asy
     assert.ok(bytecode.includes(text), `the bundle has "${text}"`);
   }
 });
-
-async function installExpo(): Promise<string> {
-  const lock = await readFile(`${PACKAGES}/package-lock.json`);
-  const hash = createHash("sha256").update(lock).digest("hex").slice(0, 12);
-  return await cached(`expo-${process.arch}-${hash}`, async (into) => {
-    await cp(PACKAGES, into, { recursive: true });
-    await run(into, ["npm", "ci", "--ignore-scripts", "--no-audit", "--no-fund"]);
-  });
-}
 
 /** Writes the JavaScript of the client and the adapters, converted as for their npm packages. */
 async function copyLibraries(scope: string): Promise<void> {
