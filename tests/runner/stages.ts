@@ -156,7 +156,7 @@ export function stages(isLong: boolean): Stage[] {
     { ...tests("client", 2, CLIENT), ...!isLong && { modules: 1, apart: CLIENT_APART } },
     // It only uses one core, so the other one would be idle if this were the last stage to end.
     { ...tests("simulated", isLong ? 2 : 1, SIMULATED), modules: isLong ? 4 : 1, ...slow },
-    // Each of its two files has a server and up to ten clients, whose leases are short.
+    // Each of its files has a server and up to ten clients, whose leases are short.
     { ...tests("contract", 2, CONTRACT), threads: 4 },
     { ...tests("network", 1, NETWORK), needs: "network namespace with iproute2 and nftables" },
     shared(tests("manual", 2, MANUAL)),

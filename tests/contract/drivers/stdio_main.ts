@@ -1,10 +1,6 @@
 /** The TypeScript driver as a program for Node, Deno and Bun. */
 
-import process from "node:process";
-import { createInterface } from "node:readline";
+import { serveStdio } from "./stdio.ts";
 import { TypeScriptDriver } from "./typescript.ts";
 
-const driver = new TypeScriptDriver();
-createInterface({ input: process.stdin })
-  .on("line", (line) => driver.handle(line, (output) => process.stdout.write(`${output}\n`)))
-  .on("close", () => process.exit());
+serveStdio(new TypeScriptDriver());

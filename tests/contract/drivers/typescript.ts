@@ -27,7 +27,7 @@ import type {
 import { runJobCommand } from "./typescript_jobs.ts";
 
 /** The features outside of Cloudflare Workers. */
-const FEATURES: readonly Feature[] = [
+export const FEATURES: readonly Feature[] = [
   "append batch",
   "bulk deletes",
   "call control",
@@ -277,5 +277,10 @@ function failureOf(error: unknown, signal: AbortSignal): Failure {
   if (error instanceof UrsulaError) {
     return { kind: "client", message, code: error.code, maybeApplied: error.maybeApplied };
   }
-  return { kind: signal.aborted && error === signal.reason ? "cancelled" : "other", message };
+  return { kind: signal.aborted && isReasonOf(signal, error) ? "cancelled" : "other", message };
+}
+
+/** React Native's signals have no reason. */
+function isReasonOf(signal: AbortSignal, error: unknown): boolean {
+  return "reason" in signal ? error === signal.reason : Object(error).name === "AbortError";
 }

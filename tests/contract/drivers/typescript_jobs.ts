@@ -105,6 +105,6 @@ async function send(
   if (response.status === 400) throw new GiveUp("rejected");
   if (response.status === 423) throw new Locked(PAUSE_MS, { counts: false });
   if (response.status === 422) throw new Invalid();
-  if (response.status === 499) throw AbortSignal.abort().reason;
+  if (response.status === 499) throw new DOMException("the operation was aborted", "AbortError");
   if (!response.ok) throw new Error("the service has failed");
 }
