@@ -10,7 +10,7 @@ import { discard } from "./body.ts";
 import { isPageClosing, tokenForGoodbye } from "./closing_page.ts";
 import type { Connection } from "./connection.ts";
 import type { Reply } from "./reply.ts";
-import { checkHeader, entriesOf, isWrite, type ServerRequest } from "./request.ts";
+import { checkHeader, headersOf, isWrite, type ServerRequest } from "./request.ts";
 
 /** How far an attempt has got. Only a `sent` one can have reached the server. */
 export type AttemptStage = "needs-token" | "queued" | "sent";
@@ -81,7 +81,7 @@ export class Attempt {
       method,
       body,
       keepalive: isPageClosing() && isWrite(request) ? true : keepalive,
-      headers: entriesOf(fields).map(([name, value]) => [name, checkHeader(name, value)]),
+      headers: headersOf(fields),
       ...mustRevalidate && revalidation(),
       signal: this.control.signal,
     });

@@ -89,6 +89,11 @@ export function checkHeader(name: string, value: string): string {
   return checked;
 }
 
+/** Returns the headers that have a value, as `fetch` takes them. */
+export function headersOf(fields: RequestFields): [string, string][] {
+  return entriesOf(fields).map(([name, value]) => [name, checkHeader(name, value)]);
+}
+
 /** Calls {@linkcode checkHeader} for all headers of a request. */
 export function checkHeaders({ headers = {} }: ServerRequest): void {
   for (const name in headers) {
