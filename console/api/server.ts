@@ -4,7 +4,10 @@
  * @module
  */
 
-import { Ursula, UrsulaError } from "../../client/mod.ts";
+import { type Ursula, UrsulaError } from "../../client/mod.ts";
+import { bucketOf } from "../../client/resources/bucket.ts";
+import { Stream } from "../../client/resources/stream.ts";
+import { connect } from "../../client/transport/connection.ts";
 import { ADMIN_PREFIX } from "../../protocol/admin/api.ts";
 import { isGatewayFailure } from "../../protocol/gateways.ts";
 import { createStore } from "../ui/store.ts";
@@ -33,11 +36,16 @@ const SILENCE_MS_MAX = 40_000;
 /** The page can be below the prefix of a proxy. */
 const BASE = new URL(".", document.baseURI);
 
+const server = connect(BASE, { fetch: monitoredFetch, retryMs: 0 });
+
 /**
  * The client for the same server. It never retries: the page repeats reads itself, and users can
- * repeat their actions.
+ * repeat their actions. The class `Ursula` would add its workers to the page.
  */
-export const ursula: Ursula = new Ursula(BASE, { fetch: monitoredFetch, retryMs: 0 });
+export const ursula: Pick<Ursula, "bucket" | "stream"> = {
+  bucket: (name) => bucketOf(server, name),
+  stream: (name, options) => new Stream(server, name, options),
+};
 
 /**
  * The address for clients, if this is the address for operators: a port of the same host, a
