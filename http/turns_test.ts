@@ -135,6 +135,42 @@ for (const kind of READER_KINDS) {
   });
 }
 
+/** How many deliveries an audience gets while 200 of 1,000 arriving reads have their turns. */
+async function deliveriesDuring(kind: ReaderKind, addresses: number): Promise<number> {
+  await using node = await given();
+  const { fanOut } = node.runtime;
+  const { path } = new CountingReader(kind, "demo/news");
+  await node.send("POST", "demo/news", "0");
+  // Lets the server remember the token, so that the requests needn't wait for its hash.
+  await (await node.ask("GET", "/v1/stream/demo/news", undefined, bearer("guest"))).text();
+  const responses = Array.from({ length: 1_000 }, (_, n) => {
+    const hostname = `10.0.${n % addresses >> 8}.${n % addresses & 255}`;
+    const request = new Request(`http://node${path}`, { headers: bearer("guest") });
+    return node.plane.fetch(request, { remoteAddr: { hostname, port: 1 } });
+  });
+  await node.clock.run(0);
+  const until = fanOut.waiting - 200;
+  assert.ok(until > 600);
+  let deliveries = 0;
+  fanOut.deliver(() => {
+    fanOut.chargeWrite(0);
+    deliveries++;
+    return fanOut.waiting > until;
+  });
+  for (const response of await node.clock.until(Promise.all(responses))) {
+    await response.body?.cancel();
+  }
+  return deliveries;
+}
+
+for (const kind of READER_KINDS) {
+  Deno.test(`only event streams of many callers get a larger share (${kind})`, async () => {
+    const factor = await deliveriesDuring(kind, 1) / await deliveriesDuring(kind, 1_000);
+    const [least, most] = kind.endsWith("long-poll") ? [0.9, 1.1] : [4, 9];
+    assert.ok(factor >= least && factor <= most, `${factor} times fewer deliveries`);
+  });
+}
+
 Deno.test("readers that have waited for a leader are served in turns", async () => {
   await using node = await given();
   await node.send("POST", "demo/news", "0");

@@ -16,6 +16,7 @@ import { ITEMS_MAX } from "../../http/multi_write/request.ts";
 import { BODY_BYTES_MAX as MULTI_WRITE_BYTES_MAX } from "../../http/multi_write/write.ts";
 import * as proxy from "../../http/proxy/copy.ts";
 import { CHANNEL_BYTES_MAX } from "../../http/signals/send.ts";
+import { WAIT_MS_MAX as PAGE_WAIT_MS_MAX } from "../../http/streams/read.ts";
 import { RESPONSE_BYTES_MAX } from "../../http/streams/read_request.ts";
 import { CONTENT_TYPE_BYTES_MAX, MESSAGES_MAX } from "../../http/streams/write_request.ts";
 import { STREAMS_PER_REQUEST_MAX } from "../../http/subscriptions/requests.ts";
@@ -93,6 +94,7 @@ const LIMITS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   },
   "Reads": {
     "Response size, without `max_bytes=all`": size(RESPONSE_BYTES_MAX),
+    "Time that a response waits for memory or cold storage": time(PAGE_WAIT_MS_MAX),
     "Long-poll `timeout_ms`": time(TIMEOUT_MS_MAX),
     "Concurrent live readers (SSE and long-poll), per node": option("maxLiveReaders"),
     "Entries per page of a listing": count(LIST_LIMIT_MAX),

@@ -56,7 +56,7 @@ import {
 /** Matches the entity tag of a response that ends before the stream's tail. */
 const PART_TAG = /:p"/;
 /** How long a page can wait for its turn and its bytes. Cold reads have the same limit. */
-const WAIT_MS_MAX = 20_000;
+export const WAIT_MS_MAX = 20_000;
 
 /** A request that is being served. */
 interface Reader {
