@@ -8,7 +8,7 @@
  * @module
  */
 
-import { bytesOfSlices, type Slice } from "../../stream/mod.ts";
+import type { Slice } from "../../stream/mod.ts";
 
 /** Size of the parts of a large response. */
 export const PIECE_BYTES: number = 256 * 1024;
@@ -43,7 +43,7 @@ export class PiecePool {
    */
   copy(slices: readonly Slice[]): Uint8Array[] {
     const pieces: Uint8Array[] = [];
-    let left = bytesOfSlices(slices);
+    let left = slices.reduce((sum, { start, end }) => sum + end - start, 0);
     let piece: Uint8Array = new Uint8Array(0);
     let filled = 0;
     for (const { slab, start, end } of slices) {
