@@ -157,6 +157,7 @@ export class ClientPlane {
     this.context.writes.close();
     this.context.bodies.close();
     this.context.outgoing.close();
+    this.context.pages.close();
     this.context.stalled.close();
   }
 
@@ -276,7 +277,12 @@ function createContext(
     liveReaders,
     stalled,
     outgoing,
-    pages: new PageQueue(outgoing, waitingReadsMax(settings)),
+    pages: new PageQueue({
+      clock,
+      outgoing,
+      fetchBytesMax: settings.fetchBytesMax,
+      waitingMax: waitingReadsMax(settings),
+    }),
     writes,
     proxy: new UpstreamProxy(settings, runtime.streams, clock, onError),
     peersSpeak: (protocol) => runtime.peersSpeak(protocol),

@@ -40,6 +40,8 @@ export interface HttpSettings {
    * such responses there are, the less data each one gets.
    */
   readonly outgoingBytesMax: number;
+  /** The most bytes of catch-up pages that can be on their way from a slow store or node. */
+  readonly fetchBytesMax: number;
   /** Maximum total size of the writes that are queued while a shard is overloaded. */
   readonly waitingBytesMax: number;
   /** Maximum number of live reads in a shard. Above it, requests get `overloaded`. */

@@ -43,6 +43,7 @@ export function settingsOf(
     processMemory: ownsProcess ? { bytesMax: memory.residentBytes, shards } : undefined,
     memoryBytesMax: memory.availableBytes < machineBytes ? memory.threadBytes : undefined,
     outgoingBytesMax: memory.outgoingBytes / shards,
+    fetchBytesMax: memory.fetchBytes / shards,
     waitingBytesMax: memory.waitingBytes / shards,
     auditLog: config.auditLog && resolve(config.auditLog),
     logRequests: config.logRequests,

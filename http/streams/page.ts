@@ -17,7 +17,6 @@ import { bodyBytes, clientBytes, clientSlices } from "../transport/client_bytes.
 import { encodeBody, negotiate } from "../transport/compress.ts";
 import { encode, type Encoding } from "../transport/encoders.ts";
 import { copiedBytes, type Outgoing, REPLY_BYTES_MIN } from "../transport/outgoing.ts";
-import type { Release } from "../transport/page_queue.ts";
 import type { SharedBody } from "../transport/shared_body.ts";
 import { readInTurn } from "../turns.ts";
 import { type Delivery, deliveryOf } from "./page_delivery.ts";
@@ -109,16 +108,9 @@ export class Page {
     });
   }
 
-  /**
-   * Creates the response. Returns undefined if the data was deleted since it was planned.
-   *
-   * @param release ends the reservation of a page that has waited
-   */
-  send(delivery: Exclude<Delivery, "wait">, release?: Release): MaybePromise<Reply | undefined> {
-    if (delivery === "compress") {
-      return this.#compress(release ?? this.#context.pages.reserve(this.source, this.bytes));
-    }
-    release?.();
+  /** Creates the response. Returns undefined if the data was deleted since it was planned. */
+  send(delivery: Exclude<Delivery, "wait">): MaybePromise<Reply | undefined> {
+    if (delivery === "compress") return this.#compress();
     if (delivery !== "stream") return this.#sendWhole();
     return this.#plan.slices.length > 0 ? this.#stream(this.#plan) : this.#fetchAndStream();
   }
@@ -137,7 +129,8 @@ export class Page {
     return `${facts.incarnation}:${from}:${next}`;
   }
 
-  async #compress(release: Release): Promise<Reply> {
+  async #compress(): Promise<Reply> {
+    const release = this.#context.pages.reserve(this.source, this.bytes);
     try {
       return await this.#sendWhole();
     } finally {

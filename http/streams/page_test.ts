@@ -17,7 +17,11 @@ const GZIP = { "accept-encoding": "gzip" };
 async function smallNode() {
   const store = new GivenStore();
   const cold = { ...SHARED_STORE, cacheBytesMax: 0 };
-  const given = await givenPlane({ outgoingBytesMax: 2 * MIB }, { cold }, store);
+  const given = await givenPlane(
+    { outgoingBytesMax: 2 * MIB, fetchBytesMax: MIB },
+    { cold },
+    store,
+  );
   const { ask, begin, clock, access } = given;
   const { context } = given.plane;
   return {

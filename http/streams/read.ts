@@ -109,21 +109,16 @@ function respondWithPlan(reader: Reader, plan: ReadPlan, wasImmediate: boolean):
     const headers = planHeaders(replyPlan, params, request);
     return replyOrPlanAgain(reader, respondParts(context, key, replyPlan, headers));
   }
-  sendOrWait(reader, new Page(context, request, key, params, plan, wasImmediate));
+  sendOrWait(reader, new Page(context, request, key, params, plan, wasImmediate), false);
 }
 
-/** @param release set if the page has waited; ends its reservation */
-function sendOrWait(reader: Reader, page: Page, release?: Release): void {
+function sendOrWait(reader: Reader, page: Page, hasWaited: boolean): void {
   const { exchange } = reader;
-  if (page.emptyReply !== undefined) {
-    release?.();
-    return exchange.reply(page.emptyReply);
-  }
-  const delivery = page.delivery(release !== undefined);
-  if (delivery !== "wait") return replyOrPlanAgain(reader, page.send(delivery, release));
+  if (page.emptyReply !== undefined) return exchange.reply(page.emptyReply);
+  const delivery = page.delivery(hasWaited);
+  if (delivery !== "wait") return replyOrPlanAgain(reader, page.send(delivery));
   const { source, bytes, encoding } = page;
-  waitForPage(reader, { source, bytes, isCompressible: encoding !== undefined })
-    .catch((reason) => exchange.fail(reason));
+  void waitForPage(reader, { source, bytes, isCompressible: encoding !== undefined });
 }
 
 /**
@@ -156,8 +151,10 @@ async function waitForPage(reader: Reader, waiting: WaitingPage): Promise<void> 
     if (waitEnd.signal.aborted) return;
     const plan = planIn(reader, found);
     if (plan === undefined) return;
-    sendOrWait(reader, new Page(context, exchange.request, key, params, plan, false), release);
-    release = undefined;
+    const wasImmediate = source === READ_SOURCE.memory;
+    sendOrWait(reader, new Page(context, exchange.request, key, params, plan, wasImmediate), true);
+  } catch (reason) {
+    if (!waitEnd.signal.aborted) exchange.fail(reason);
   } finally {
     deadline.cancel();
     signal.removeEventListener("abort", onDisconnect);

@@ -1,17 +1,27 @@
 import { type ReadRoom, SMALL_READ_BYTES } from "../../group/mod.ts";
 import { FairQueue, ownerOf } from "../../io/fair_queue.ts";
+import type { Clock, Timer } from "../../io/mod.ts";
 import type { Outgoing } from "./outgoing.ts";
 
-/**
- * The fraction of the memory for responses that pages from one source can reserve before their
- * bytes have arrived. If that source hangs, the others still have the rest.
- */
+/** The usual limit for the pages of one source, as a fraction of the memory for responses. */
 const SOURCE_PART = 1 / 2;
+/** How often a source that is slower than the compressor can start pages beyond that limit. */
+const RAMP_MS = 100;
 /** About how much is compressed in a millisecond, which is the unit of `FairQueue`. */
 const BYTES_PER_MS = 256 * 1024;
 
 /** Ends a page's reservation. Further calls do nothing. */
 export type Release = () => void;
+
+/** Options of {@linkcode PageQueue}. */
+export interface PageQueueOptions {
+  readonly clock: Clock;
+  readonly outgoing: Pick<Outgoing, "bytesMax" | "freeBytes" | "reserve">;
+  /** The most bytes that can be on their way from a slow source. */
+  readonly fetchBytesMax: number;
+  /** How many pages can wait for each source. */
+  readonly waitingMax: number;
+}
 
 interface Waiter {
   readonly bytes: number;
@@ -19,32 +29,33 @@ interface Waiter {
 }
 
 /** The pages whose bytes come from the same place: memory, the cold store, or one other node. */
-interface Source {
-  readonly name: string;
-  readonly waiting: FairQueue<Waiter>;
-  reservedBytes: number;
+class Source {
+  readonly waiting = new FairQueue<Waiter>();
+  fetchingBytes = 0;
+  compressingBytes = 0;
+
+  get bytes(): number {
+    return this.fetchingBytes + this.compressingBytes;
+  }
 }
 
 /**
- * Limits how many catch-up pages a shard fetches and compresses at the same time. They reserve
- * memory for responses, and the others wait without their bytes. Buckets and folders take turns.
+ * Limits how many catch-up pages a shard fetches and compresses at the same time. The others wait
+ * without their bytes, and buckets and folders take turns.
  *
- * Each source can always have one page in progress. So a page only ever waits for pages from its
- * own source, and never for memory that a client holds.
+ * Each source has its own queue, and can always have one page in progress. So a page only ever waits
+ * for pages from its own source, and never for memory that a client holds.
  */
 export class PageQueue {
-  readonly #outgoing: Pick<Outgoing, "bytesMax" | "freeBytes" | "reserve">;
-  readonly #waitingMax: number;
+  readonly #options: PageQueueOptions;
+  readonly #sourceBytesMax: number;
   /** The sources with pages in progress, in round-robin order. */
   readonly #sources = new Map<string, Source>();
+  #rampTimer: Timer | undefined;
 
-  /** @param waitingMax how many pages can wait */
-  constructor(
-    outgoing: Pick<Outgoing, "bytesMax" | "freeBytes" | "reserve">,
-    waitingMax: number,
-  ) {
-    this.#outgoing = outgoing;
-    this.#waitingMax = waitingMax;
+  constructor(options: PageQueueOptions) {
+    this.#options = options;
+    this.#sourceBytesMax = options.outgoing.bytesMax * SOURCE_PART;
   }
 
   /** The number of pages that wait. */
@@ -61,10 +72,10 @@ export class PageQueue {
    * @param bytesMax the most that the reader could keep in memory
    */
   roomFor(bytesMin: number, bytesMax: number): ReadRoom {
-    const freeBytes = Math.min(this.#outgoing.freeBytes, this.#sourceBytesMax);
+    const freeBytes = Math.min(this.#options.outgoing.freeBytes, this.#sourceBytesMax);
     const bytes = Math.min(Math.max(bytesMin, freeBytes), bytesMax);
     const queuedSources: string[] = [];
-    for (const { name, waiting } of this.#sources.values()) {
+    for (const [name, { waiting }] of this.#sources) {
       if (waiting.size > 0) queuedSources.push(name);
     }
     // Round down to a power of two, because only equal reads can share a call to another shard.
@@ -79,17 +90,23 @@ export class PageQueue {
   admits(name: string, mayOvertake: boolean): boolean {
     const source = this.#sources.get(name);
     if (source === undefined) return true;
-    return this.#outgoing.freeBytes > 0 && (mayOvertake || source.waiting.size === 0);
+    return this.#options.outgoing.freeBytes > 0 && (mayOvertake || source.waiting.size === 0);
   }
 
-  /** Reserves memory for a page that needn't wait. */
+  /** Reserves memory for responses while a page is compressed. */
   reserve(name: string, bytes: number): Release {
-    return this.#reserve(this.#sourceOf(name), bytes);
+    const source = this.#sourceOf(name);
+    const releaseMemory = this.#options.outgoing.reserve(bytes);
+    source.compressingBytes += bytes;
+    return this.#releaseOf(name, source, () => {
+      source.compressingBytes -= bytes;
+      releaseMemory();
+    });
   }
 
   /**
-   * Waits for a page's turn, and reserves memory for it. Resolves with undefined if too many pages
-   * wait, or if `signal` aborts first.
+   * Waits until a page may be fetched. Resolves with undefined if too many pages wait, or if `signal`
+   * aborts first.
    *
    * @param key the page's stream
    */
@@ -101,8 +118,11 @@ export class PageQueue {
   ): Promise<Release | undefined> {
     const source = this.#sourceOf(name);
     const isNext = source.waiting.size === 0 && this.#canFetch(source);
-    if (isNext || bytes <= SMALL_READ_BYTES) return Promise.resolve(this.#reserve(source, bytes));
-    if (this.size >= this.#waitingMax) return Promise.resolve(undefined);
+    if (isNext || bytes <= SMALL_READ_BYTES) {
+      return Promise.resolve(this.#startFetch(name, source, bytes));
+    }
+    if (source.waiting.size >= this.#options.waitingMax) return Promise.resolve(undefined);
+    this.#scheduleRamp();
     return new Promise((resolve) => {
       const owner = ownerOf(key);
       const leave = (): void => {
@@ -121,45 +141,77 @@ export class PageQueue {
     });
   }
 
-  get #sourceBytesMax(): number {
-    return this.#outgoing.bytesMax * SOURCE_PART;
+  close(): void {
+    this.#rampTimer?.cancel();
   }
 
-  #canFetch({ reservedBytes }: Source): boolean {
-    if (reservedBytes === 0) return true;
-    return reservedBytes < this.#sourceBytesMax && this.#outgoing.freeBytes > 0;
+  #canFetch({ bytes }: Source): boolean {
+    if (bytes === 0) return true;
+    return bytes < this.#sourceBytesMax && this.#options.outgoing.freeBytes > 0;
   }
 
   #sourceOf(name: string): Source {
-    const source = this.#sources.get(name) ?? { name, waiting: new FairQueue(), reservedBytes: 0 };
+    const source = this.#sources.get(name) ?? new Source();
     this.#sources.set(name, source);
     return source;
   }
 
-  /** @param bytes must be positive @param endTurn reports the work of a page that has waited */
-  #reserve(source: Source, bytes: number, endTurn?: (ms: number) => void): Release {
-    const releaseMemory = this.#outgoing.reserve(bytes);
-    source.reservedBytes += bytes;
+  /** @param endTurn reports the work of a page that has waited */
+  #startFetch(
+    name: string,
+    source: Source,
+    bytes: number,
+    endTurn?: (ms: number) => void,
+  ): Release {
+    source.fetchingBytes += bytes;
+    return this.#releaseOf(name, source, () => {
+      source.fetchingBytes -= bytes;
+      endTurn?.(bytes / BYTES_PER_MS);
+    });
+  }
+
+  #releaseOf(name: string, source: Source, free: () => void): Release {
     let isReleased = false;
     return () => {
       if (isReleased) return;
       isReleased = true;
-      releaseMemory();
-      source.reservedBytes -= bytes;
-      endTurn?.(bytes / BYTES_PER_MS);
+      free();
       // Move the source to the end, so that the others get the free memory first.
-      this.#sources.delete(source.name);
-      this.#sources.set(source.name, source);
-      for (const next of this.#sources.values()) this.#startWaiting(next);
-      if (source.reservedBytes === 0) this.#sources.delete(source.name);
+      this.#sources.delete(name);
+      this.#sources.set(name, source);
+      for (const [nextName, next] of this.#sources) {
+        this.#startWhile(nextName, next, () => this.#canFetch(next));
+      }
+      if (source.bytes === 0) this.#sources.delete(name);
     };
   }
 
-  #startWaiting(source: Source): void {
-    while (this.#canFetch(source)) {
+  #startWhile(name: string, source: Source, hasRoom: () => boolean): void {
+    while (hasRoom()) {
       const turn = source.waiting.take();
       if (turn === undefined) return;
-      turn.item.start(this.#reserve(source, turn.item.bytes, turn.end));
+      turn.item.start(this.#startFetch(name, source, turn.item.bytes, turn.end));
+    }
+  }
+
+  #scheduleRamp(): void {
+    this.#rampTimer ??= this.#options.clock.setTimer(RAMP_MS, () => {
+      this.#rampTimer = undefined;
+      this.#ramp();
+      if (this.size > 0) this.#scheduleRamp();
+    });
+  }
+
+  /**
+   * Starts further pages of each source that has nothing to compress. A slow store needs many
+   * concurrent reads, but those of a fast one would only pile up in memory.
+   */
+  #ramp(): void {
+    for (const [name, source] of this.#sources) {
+      if (source.compressingBytes > 0) continue;
+      const wantedBytes = source.fetchingBytes + this.#sourceBytesMax;
+      const bytesMax = Math.min(wantedBytes, this.#options.fetchBytesMax);
+      this.#startWhile(name, source, () => source.fetchingBytes < bytesMax);
     }
   }
 }

@@ -9,7 +9,7 @@ const MIB = 1024 * 1024;
 function given(waitingMax = 100) {
   const clock = new SimClock();
   const outgoing = new Outgoing(clock, 8 * MIB);
-  const pages = new PageQueue(outgoing, waitingMax);
+  const pages = new PageQueue({ clock, outgoing, fetchBytesMax: 10 * MIB, waitingMax });
   const started: { readonly key: string; readonly release: Release }[] = [];
   const refused: string[] = [];
   const add = async (
@@ -40,7 +40,7 @@ function keysIn(folder: string, count: number): string[] {
   return Array.from({ length: count }, (_, n) => `${folder}/${n}`);
 }
 
-Deno.test("PageQueue leaves half of the memory to other sources if one hangs", async () => {
+Deno.test("PageQueue doesn't delay other sources if one hangs", async () => {
   const { outgoing, pages, started, add, finishAll } = given();
   await add("store", keysIn("cold", 20));
   assert.equal(started.length, 4);
@@ -50,9 +50,31 @@ Deno.test("PageQueue leaves half of the memory to other sources if one hangs", a
   assert.equal(pages.admits("store", true), true);
   await add("node 2", keysIn("far", 20));
   await add("memory", keysIn("hot", 20));
-  assert.equal(started.length, 9, "each source can have one page");
+  assert.equal(started.length, 12);
   assert.equal((await finishAll()).length, 60);
   assert.deepEqual([outgoing.bytes, pages.size], [0, 0]);
+});
+
+Deno.test("PageQueue fetches more from a slow source, but not while its pages are compressed", async () => {
+  const { clock, pages, started, add, finishAll } = given();
+  await add("store", keysIn("cold", 20));
+  const compressed = pages.reserve("store", MIB);
+  await clock.run(1_000);
+  assert.equal(started.length, 4);
+  compressed();
+  await clock.run(100);
+  assert.equal(started.length, 8);
+  await clock.run(1_000);
+  assert.equal(started.length, 10, "the budget");
+  assert.equal((await finishAll()).length, 20);
+});
+
+Deno.test("PageQueue has places for other sources if the queue of one is full", async () => {
+  const { refused, add, finishAll } = given(3);
+  await add("store", keysIn("cold", 8));
+  await add("memory", keysIn("hot", 7));
+  assert.deepEqual(refused, ["cold/7"]);
+  assert.equal((await finishAll()).length, 14);
 });
 
 Deno.test("PageQueue never waits for memory that clients hold", async () => {

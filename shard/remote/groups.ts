@@ -191,8 +191,9 @@ export class RemoteGroups {
     { room, ...request }: ReadRequest,
   ): Promise<ReadResult | undefined> {
     const source = sourceOfNode(node);
-    const limit = this.#readLimits.get(node);
-    const bytesUnderWay = limit?.waiting ? Infinity : limit?.size ?? 0;
+    // Each read counts with its maximum there, and most are far shorter. So only a full limit counts.
+    const isFull = (this.#readLimits.get(node)?.size ?? 0) + request.maxBytes > READ_BYTES_MAX;
+    const bytesUnderWay = isFull ? Infinity : 0;
     const omitBytes = request.omitBytes || !fitsRoom(room, source, request.maxBytes, bytesUnderWay);
     const fields = omitBytes ? { ...request, omitBytes } : request;
     const ask = () => this.replicas.ask(node, group, "read", fields);

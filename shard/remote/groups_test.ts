@@ -37,7 +37,7 @@ function given(...lost: [answer?: object]) {
         return encodeValue({ serves, leads: serves && node === 2 });
       }
       asked.push(node);
-      assert.ok(!("room" in fields), "older releases don't know it");
+      assert.ok(!("room" in (fields as object)), "older releases don't know it");
       omitted.push((fields as ReadRequest).omitBytes === true);
       load.now--;
       const result = node === 2 && lost.length > 0 ? lost[0] : NOT_FOUND;
@@ -70,16 +70,18 @@ Deno.test("a node answers any number of reads, but only some large ones at the s
   assert.equal(load.most, 6, "48 MiB");
 });
 
-Deno.test("a node is only asked for plans once the caller's room is used up", async () => {
+Deno.test("a node is only asked for plans if it is busy, or the caller has no room", async () => {
   const { clock, omitted, read } = given();
   const room = { bytes: 16 << 20, queuedSources: [] };
   const last = { messages: 1 };
   await clock.until(
-    Promise.all(["demo/a", "demo/b", "demo/c"].map((key) => read({ key, last, room }))),
+    Promise.all(Array.from({ length: 7 }, (_, at) => read({ key: `demo/${at}`, last, room }))),
   );
+  assert.deepEqual(omitted.splice(0), [...Array(6).fill(false), true], "48 MiB");
+  await clock.until(read({ last, room: { ...room, bytes: 1 << 20 } }));
   await clock.until(read({ last, room: { ...room, queuedSources: ["store"] } }));
   await clock.until(read({ last, room: { ...room, queuedSources: ["node 2"] } }));
-  assert.deepEqual(omitted, [false, false, true, false, true]);
+  assert.deepEqual(omitted, [true, false, true]);
 });
 
 Deno.test("another node is asked if one has no replica any more, or doesn't answer", async () => {
