@@ -35,7 +35,7 @@ const MICROTASKS_PER_READ = 8;
 /** Readers of this many different callers that wait to connect are a crowd. */
 export const CROWD_CALLERS = 256;
 /** While a crowd connects, reads get this many times the share of the other kinds of work. */
-const CROWD_SHARES = 8;
+const CROWD_SHARES = 6;
 
 /** A kind of work, and what it has cost recently. */
 interface Lane {
