@@ -65,7 +65,7 @@ export async function headersOf(
 export function checkApi(api: string): void {
   if (isReachable(api)) return;
   throw new TypeError(
-    "The chat's `api` must be an absolute URL without a user name, such as " +
+    "The chat's `api` must be an absolute URL with http or https and without a user name, such as " +
       "https://example.com/api/chat. Only a web page can use a relative one.",
   );
 }
@@ -73,7 +73,9 @@ export function checkApi(api: string): void {
 function isReachable(api: string): boolean {
   const base = Object(globalThis).document?.baseURI ?? globalThis.location?.href;
   try {
-    const { host, username, password } = new URL(api, base);
+    const { protocol, host, username, password } = new URL(api, base);
+    // Desktop and hybrid apps serve their pages from schemes of their own.
+    if (!/^https?:$/.test(protocol) && !base?.startsWith(protocol)) return false;
     return host !== "" && username === "" && password === "";
   } catch {
     // `URL.canParse()` needs Safari 17.

@@ -31,10 +31,13 @@ const NOT_KEPT = "The chat's `storage` is full or failing, so an unsent message 
 const atRisk = new Set<string>();
 /** The storages that chats have used since the program started. */
 const usedStorages = new Set<ChatStorage>();
+/** How often {@linkcode clearUnsentMessages} was called, and the running chats that it must tell. */
+let logouts = 0;
+const logoutListeners = new Set<() => void>();
 
 /**
- * Removes the unsent messages of all chats from this tab and from a storage. Call it when a user
- * logs out.
+ * Removes the unsent messages of all chats from this tab and from a storage, and stops sending them.
+ * Call it when a user logs out.
  *
  * @param storage the `storage` option of your chats
  */
@@ -49,6 +52,8 @@ export function clearUnsentMessages(storage?: ChatStorage): void {
   for (const id of atRisk) setAtRisk(id, false);
   const storages = storage?.removeItem ? [storage] : usedStorages;
   for (const one of storages) new LastingStore(one).clear();
+  logouts++;
+  for (const listener of [...logoutListeners]) listener();
 }
 
 /** Returns an id that lasts until the tab is closed or its user logs out, unless there is no storage. */
@@ -63,6 +68,7 @@ export class SavedChanges {
   readonly #storage: ChatStorage | undefined;
   readonly #lasting: LastingStore | undefined;
   #owner: string | undefined;
+  #seenLogouts = logouts;
 
   /** @throws {TypeError} if `storage` isn't like `localStorage` */
   constructor(stream: string, storage?: ChatStorage) {
@@ -74,6 +80,18 @@ export class SavedChanges {
   /** Whether the tab has no changes to send again. */
   get isEmpty(): boolean {
     return !this.#tab?.read(this.#stream).length;
+  }
+
+  /** Calls `drop` for each logout until `signal` aborts, and now if there was one before. */
+  watchLogouts(drop: () => void, signal: AbortSignal): void {
+    const listener = (): void => {
+      if (this.#seenLogouts === logouts) return;
+      this.#seenLogouts = logouts;
+      drop();
+    };
+    logoutListeners.add(listener);
+    signal.addEventListener("abort", () => logoutListeners.delete(listener));
+    listener();
   }
 
   /** Returns what this user has left. @throws as the token function */

@@ -97,6 +97,8 @@ export class ChatSession<M extends UIMessage = UIMessage> {
   #running: AbortController | undefined;
   /** Aborted and replaced whenever something happens. */
   #changed = new AbortController();
+  /** Aborts the request of the change that is being sent. */
+  #request: AbortController | undefined;
   #isUnreachable = false;
   #losses = 0;
   /** Why the backend can't end a silent answer, or go on with the queue. */
@@ -338,6 +340,7 @@ export class ChatSession<M extends UIMessage = UIMessage> {
     if (this.#running) return this.#running;
     const running = this.#running = new AbortController();
     this.#tools.reset();
+    this.#saved.watchLogouts(() => this.#dropUnsent(), running.signal);
     this.#follower.run(running.signal);
     for (const entry of this.#entries) if (entry.isStored) this.#expect(entry, running.signal);
     // Changes from before a reload are sent first.
@@ -346,6 +349,16 @@ export class ChatSession<M extends UIMessage = UIMessage> {
     else this.#sendAll(running.signal);
     this.#watchQueue(running.signal);
     return running;
+  }
+
+  /** After a logout, a retry would have the next user's token. */
+  #dropUnsent(): void {
+    if (this.#entries.length === 0) return;
+    this.#remove(this.#entries);
+    this.#own.clear();
+    this.#request?.abort();
+    // Not at once: this may be part of a start, which an update would end while the chat is idle.
+    queueMicrotask(() => this.#update());
   }
 
   async #restore(signal: AbortSignal): Promise<void> {
@@ -394,7 +407,7 @@ export class ChatSession<M extends UIMessage = UIMessage> {
 
   /** Posts a change, and shows it if the backend is silent. */
   async #postWatched(entry: Entry, signal: AbortSignal): Promise<Receipt | undefined> {
-    const request = new AbortController();
+    const request = this.#request = new AbortController();
     const unlink = platform.linkAbort(signal, request);
     const slow = setTimeout(() => {
       this.#isUnreachable = true;

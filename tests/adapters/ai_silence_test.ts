@@ -103,6 +103,7 @@ Deno.test("a `headers` function that hangs is called again", async () => {
 const WRONG_OPTIONS: [object, RegExp][] = [
   [{ fetch: undefined, api: undefined }, /`api` must be an absolute URL/],
   [{ fetch: undefined, api: "localhost:8000/api/chat" }, /`api` must be an absolute URL/],
+  [{ fetch: undefined, api: "htp://127.0.0.1/api/chat" }, /`api` must be an absolute URL/],
   [{ fetch: {} }, /`fetch` must be a function/],
   [{ fetch: () => {} }, /`fetch` must return a response/],
   [{ credentials: true }, /`credentials` must be one of/],

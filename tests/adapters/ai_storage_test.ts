@@ -141,6 +141,37 @@ Deno.test("a logout removes the unsent questions of all chats, and nothing else"
   }
 });
 
+Deno.test("a logout stops the questions that a chat is still trying to send", async () => {
+  await using chat = new SimulatedChat();
+  const storage = new MemoryStorage();
+  const page = await chat.open({ storage });
+  page.sendMessage({ text: "One" });
+  page.sendMessage({ text: "Two" });
+  await chat.pass(10);
+  clearUnsentMessages(storage);
+  assert.ok(chat.post(0).signal.aborted);
+  await chat.pass(120_000);
+  assert.deepEqual([textsOf(page), page.view.status, chat.posts.length], [[], "ready", 1]);
+
+  page.sendMessage({ text: "Three" });
+  await chat.pass(10);
+  assert.deepEqual([textsOf(page), storage.length, chat.posts.length], [["Three"], 1, 2]);
+});
+
+Deno.test("a chat that was left before a logout doesn't show its rejected question again", async () => {
+  await using chat = new SimulatedChat();
+  const fetch = () => Promise.resolve(new Response("No", { status: 403 }));
+  const page = new ChatSession({ ursula: chat.client(), stream: "chats/one", fetch });
+  page.sendMessage({ text: "One" });
+  await chat.pass(100);
+  assert.deepEqual(textsOf(page), ["One"]);
+  clearUnsentMessages();
+  const leave = page.subscribe(() => {});
+  await chat.pass(100);
+  leave();
+  assert.deepEqual([textsOf(page), page.view.error], [[], undefined]);
+});
+
 Deno.test("an edit of an earlier run doesn't count later messages as seen", async () => {
   await using chat = new SimulatedChat();
   const storage = new MemoryStorage();
