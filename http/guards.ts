@@ -49,8 +49,13 @@ export function guard<Context extends SharedContext>(
   const action = variant?.isAsked(query, exchange.request.headers) ? variant : row;
   exchange.operation = operationOf(action, query.live);
   const { gate } = context;
-  if (gate !== undefined) exchange.hasSecretUrl = query.token !== undefined;
   const { access } = action;
+  if (gate !== undefined) {
+    // A write that needs no token of the auth file has one of a subscription.
+    const isRead = exchange.method === "GET" || exchange.method === "HEAD";
+    exchange.isPrivate = typeof access === "function" || access.scopes.length > 0 || !isRead;
+    exchange.hasSecretUrl = query.token !== undefined;
+  }
   if (typeof access === "function") {
     return void access(context, exchange, route)
       .then((refusal) => limit(context, exchange, route, query, action, refusal))

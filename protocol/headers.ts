@@ -14,6 +14,8 @@ export const ETAG = "etag";
 export const IF_NONE_MATCH = "if-none-match";
 /** The offset that a writer expects at the end of the stream. */
 export const IF_MATCH = "if-match";
+/** The name that other servers have for {@linkcode IF_MATCH}. */
+export const STREAM_EXPECTED_OFFSET = "stream-expected-offset";
 /** A precondition that no write supports, because no resource has a `Last-Modified`. */
 export const IF_UNMODIFIED_SINCE = "if-unmodified-since";
 /** How long a response can be cached, and by whom. */

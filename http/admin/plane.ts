@@ -1,6 +1,7 @@
 import type { ErrorCode, FormationProblem, Health } from "../../protocol/mod.ts";
 import { type AuditLog, changeOf } from "../audit_log.ts";
 import { ADMIN_NEED, type Credentials, type Gate, refusalOf } from "../auth/mod.ts";
+import { keepPrivate } from "../cache_control.ts";
 import { handleConsole } from "../console/mod.ts";
 import type { Handler } from "../handler.ts";
 import { respondUnformed } from "../metrics/readiness.ts";
@@ -60,6 +61,8 @@ interface RequestLogInfo {
   match?: RouteMatch;
   /** Set if the request was passed on to the handler for client requests. */
   isForStreams?: true;
+  /** Set if the request needs a token. */
+  isPrivate?: true;
 }
 
 /** Handles requests for the admin address, which has all routes that change the cluster. */
@@ -92,6 +95,7 @@ export function createAdminHandler(options: AdminOptions): Handler {
     const { status, headers, body } = reply;
     headers["x-content-type-options"] = "nosniff";
     headers[RESOURCE_POLICY] = "same-origin";
+    if (asking.isPrivate) keepPrivate(headers);
     return { status, headers, body: request.method === "HEAD" ? null : body };
   };
 }
@@ -120,8 +124,9 @@ async function handleRequest(
   // Check the token before routing, so that unauthenticated clients don't learn which paths
   // exist. Routes that need no token at the client address need none here either: health
   // checks, and the routes where workers use a subscription's own tokens.
-  if (!isOpen(path, request)) {
-    const refusal = visitor && refusalOf(visitor, [ADMIN_NEED]);
+  if (visitor !== undefined && !isOpen(path, request)) {
+    asking.isPrivate = true;
+    const refusal = refusalOf(visitor, [ADMIN_NEED]);
     if (refusal !== undefined) return refusal;
   }
   const serving = options.serving();

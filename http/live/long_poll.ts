@@ -295,7 +295,7 @@ class LongPoll implements FeedReader, LiveReader {
     const { from, since, isNamed, cursor } = this.#params;
     if (from === "now" || since !== undefined) return `no-store, ${NO_TRANSFORM}`;
     const isOwn = isNamed === true || isMarked(cursor, markOf(this.#plan.facts.incarnation));
-    return `${cachedForAWhile(this.#context, isOwn)}, ${NO_TRANSFORM}`;
+    return `${cachedForAWhile(isOwn)}, ${NO_TRANSFORM}`;
   }
 
   #headersOf(plan: ReadPlan, cursor: Cursor): HeaderMap {

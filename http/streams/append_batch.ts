@@ -11,6 +11,7 @@ import {
   type Query,
   type Route,
   STREAM_CLOSED,
+  STREAM_EXPECTED_OFFSET,
   STREAM_INPUT,
   STREAM_SEQ,
 } from "../../protocol/mod.ts";
@@ -61,6 +62,7 @@ const NOT_ALLOWED = [
   STREAM_SEQ,
   STREAM_INPUT,
   IF_MATCH,
+  STREAM_EXPECTED_OFFSET,
   PRODUCER_EXPECTED_SEQ,
   PRODUCER_RECEIVED_SEQ,
 ];

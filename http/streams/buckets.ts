@@ -22,6 +22,7 @@ import { type Reply, respond, respondError, respondFailure, respondJson } from "
 import { pathOf } from "../request_log.ts";
 import { parsePolicy } from "./bucket_policy.ts";
 import type { BucketsContext } from "./context.ts";
+import { refuseStreamCreation, refuseStreamRead } from "./mistaken_stream.ts";
 import { parseRetention } from "./retention.ts";
 
 /** Browsers and crawlers request these automatically. They aren't buckets. */
@@ -38,6 +39,9 @@ export async function createBucket(
   query: Query,
 ): Promise<Reply> {
   if (!isRegularBucketId(bucket)) return respondError("invalid_bucket_id");
+  const mistake = refuseStreamRead(query, "a bucket") ??
+    await refuseStreamCreation(context, request);
+  if (mistake !== undefined) return mistake;
   const retention = parseRetention(request.headers);
   if (retention !== undefined && "error" in retention) {
     return respondError(retention.error, {}, retention);
@@ -61,7 +65,10 @@ export async function describeBucket(
   context: BucketsContext,
   { credentials }: Exchange,
   { bucket }: Route,
+  query: Query,
 ): Promise<Reply> {
+  const mistake = refuseStreamRead(query, "a bucket");
+  if (mistake !== undefined) return mistake;
   const found = await context.listings.describe(bucket);
   if (found === undefined) {
     return respondError(ASKED_FOR_BY_BROWSERS.test(bucket) ? "not_found" : "bucket_not_found");
@@ -104,6 +111,8 @@ export async function listStreams(
   { bucket }: Route,
   query: Query,
 ): Promise<Reply> {
+  const mistake = refuseStreamRead(query, "a bucket's list of streams");
+  if (mistake !== undefined) return mistake;
   const page = parsePage(query);
   if (typeof page === "string") return respondError(page);
   const streams = credentials?.streams;
@@ -141,6 +150,8 @@ export async function listBuckets(
   _route: Route,
   query: Query,
 ): Promise<Reply> {
+  const mistake = refuseStreamRead(query, "the list of buckets");
+  if (mistake !== undefined) return mistake;
   const page = parsePage(query);
   if (typeof page === "string") return respondError(page);
   const list = (page: ListRange) => context.listings.buckets(page);

@@ -72,7 +72,7 @@ export async function head(
     touch: false,
   });
   if (!("plan" in result)) return respondFailure(result);
-  const headers = headHeaders(result.plan);
+  const headers = metadataHeaders(result.plan);
   const parsed = parseRead(query, request.headers);
   if (typeof parsed === "string") return respond(200, headers);
   const params = paramsAt(route, parsed);
@@ -141,7 +141,8 @@ async function measure(
   return "plan" in found ? replyPlanOf(found.plan, params) : undefined;
 }
 
-function headHeaders({ facts, snapshot }: ReadPlan): HeaderMap {
+/** Returns the headers that describe a stream. */
+export function metadataHeaders({ facts, snapshot }: ReadPlan): HeaderMap {
   const headers = tailHeaders(facts);
   headers[CONTENT_TYPE] = facts.contentType;
   headers[CACHE_CONTROL] = "no-store";

@@ -19,9 +19,10 @@ import { encode, type Encoding } from "../transport/encoders.ts";
 import { copiedBytes, type Outgoing, REPLY_BYTES_MIN } from "../transport/outgoing.ts";
 import type { SharedBody } from "../transport/shared_body.ts";
 import { readInTurn } from "../turns.ts";
+import { metadataHeaders } from "./head.ts";
 import { type Delivery, deliveryOf } from "./page_delivery.ts";
 import { cachedForAWhile, etagOf, planHeaders, replyPlanOf, respondLong } from "./read_reply.ts";
-import { addsOffsets, type ReadParams } from "./read_request.ts";
+import { addsOffsets, asksForMetadata, type ReadParams } from "./read_request.ts";
 
 /** The longest page that may stay in memory, compressed or not, until its client has read it. */
 export function keptBytesMax(outgoing: Outgoing, isCompressible: boolean): number {
@@ -66,14 +67,15 @@ export class Page {
     this.#headers = headers;
     this.source = plan.source ?? (wasImmediate ? READ_SOURCE.memory : READ_SOURCE.replica);
     this.bytes = plan.next - plan.from;
-    const isTail = params.from === "now" && params.last === undefined;
+    const isTail = asksForMetadata(params);
+    if (isTail) Object.assign(headers, metadataHeaders(plan));
     const etag = isTail || params.since !== undefined ? undefined : etagOf(replyPlan, params);
     if (etag === undefined) {
       headers[CACHE_CONTROL] = "no-store";
     } else {
       const isImmutable = !replyPlan.upToDate && params.isNamed === true;
       headers[ETAG] = etag;
-      headers[CACHE_CONTROL] = cachedForAWhile(context, isImmutable);
+      headers[CACHE_CONTROL] = cachedForAWhile(isImmutable);
     }
     // This also weakens the entity tag. It stays weak if the page has to go out uncompressed, so
     // that it doesn't depend on the load.

@@ -47,11 +47,13 @@ import { keptBytesMax, Page, respondEncoded } from "./page.ts";
 import { etagOf, isCompactable, planHeaders, replyPlanOf, wantsParts } from "./read_reply.ts";
 import {
   addsOffsets,
+  asksForMetadata,
   paramsAt,
   parseRead,
   type ReadParams,
   RESPONSE_BYTES_MAX,
 } from "./read_request.ts";
+import { parseInputPath } from "./stream_input.ts";
 
 /** Matches the entity tag of a response that ends before the stream's tail. */
 const PART_TAG = /:p"/;
@@ -64,6 +66,8 @@ interface Reader {
   readonly exchange: Exchange;
   readonly key: StreamKey;
   readonly params: ReadParams;
+  /** For a read of metadata: the stream whose position in this one is asked for. */
+  readonly input: StreamKey | undefined;
 }
 
 /** What a reader remembers of its page while it waits. */
@@ -82,7 +86,12 @@ export function read(
 ): void {
   const params = parseRead(query, exchange.request.headers, exchange);
   if (typeof params === "string") return exchange.reply(respondError(params));
-  planRead({ context, exchange, key: route.key, params: paramsAt(route, params) });
+  const inputPath = asksForMetadata(params) ? query.input : undefined;
+  const input = inputPath === undefined ? undefined : parseInputPath(inputPath);
+  if (inputPath !== undefined && input === undefined) {
+    return exchange.reply(respondError("invalid_input"));
+  }
+  planRead({ context, exchange, key: route.key, params: paramsAt(route, params), input });
 }
 
 /** The first step. A reader only returns to it if its stream has changed in the meantime. */
@@ -172,7 +181,7 @@ function replyOrPlanAgain(reader: Reader, reply: MaybePromise<Reply | undefined>
 }
 
 /** What a reader asks its stream's group, whatever the load. */
-function requestOf({ key, params }: Reader): ReadRequest {
+function requestOf({ key, params, input }: Reader): ReadRequest {
   const { from, last, since, maxBytes, incarnation } = params;
   const refuseIfCompacted = isCompactable(params) || undefined;
   return {
@@ -183,6 +192,7 @@ function requestOf({ key, params }: Reader): ReadRequest {
     since,
     maxBytes,
     incarnation,
+    input,
     refuseIfCompacted,
     touch: true,
   };

@@ -28,18 +28,14 @@ import { mustReportStart, type ReadParams } from "./read_request.ts";
 /** `Cache-Control` for immutable data (protocol §10.1). */
 const CACHE_FOR_A_WHILE = "public, max-age=60, stale-while-revalidate=300";
 
-/** `Cache-Control` for immutable data that needs a token, so shared caches must not store it. */
-const CACHE_PRIVATELY = "private, max-age=60, stale-while-revalidate=300";
-
 /**
  * `Cache-Control` for data that never changes.
  *
  * @param isNamed whether the URL contains the incarnation. Otherwise, caches must revalidate,
  * because a new stream at the same path could have other data at the same offsets
  */
-export function cachedForAWhile({ gate }: SharedContext, isNamed: boolean): string {
-  if (!isNamed) return "no-cache";
-  return gate === undefined ? CACHE_FOR_A_WHILE : CACHE_PRIVATELY;
+export function cachedForAWhile(isNamed: boolean): string {
+  return isNamed ? CACHE_FOR_A_WHILE : "no-cache";
 }
 
 /**

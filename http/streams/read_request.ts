@@ -184,6 +184,14 @@ export function mustReportStart({ last, since }: Pick<ReadParams, "last" | "sinc
   return last !== undefined || since !== undefined;
 }
 
+/**
+ * Whether a read is a `GET` with `offset=now`, which has no messages. It gets the headers of `HEAD`,
+ * because caches pass a `HEAD` on as a `GET`.
+ */
+export function asksForMetadata({ from, last, live }: ReadParams): boolean {
+  return from === "now" && last === undefined && live === undefined;
+}
+
 /** Time until the token of a live read expires. */
 export function msUntilTokenExpires(
   { credentials }: Pick<ReadParams, "credentials">,

@@ -193,20 +193,30 @@ const READ_HEADERS: readonly Parameter[] = [
   header("Stream-Fold-Error", text("Why the stream's fold can't process all messages.")),
 ];
 
-const METADATA: readonly Parameter[] = [
-  ...CERTAIN_TAIL,
+const INPUT = inQuery(
+  "input",
+  text("The path of a stream whose position you want in `Stream-Input`."),
+);
+
+/** The metadata that reads of messages don't have. */
+const SETTINGS_HEADERS: readonly Parameter[] = [
   header("Stream-TTL", integer("The stream is deleted after this many seconds without use.")),
   header("Stream-Expires-At", time("When the stream is deleted.")),
   ...RETENTION,
   header("Stream-Bytes", integer("The size of the messages that can still be read.")),
   EARLIEST_OFFSET,
-  FIRST_OFFSET,
   SNAPSHOT_OFFSET,
-  TRUNCATED_OFFSET,
   header("Stream-Seq", text("The last value that was accepted.")),
   header("Stream-Input", text("With `input`: how far that stream has been processed.")),
   header("Stream-Input-Owner", text("With `input`: the subscription that has done that, or `-`.")),
   header("Stream-Input-Recovery", text("With `input`: the recovery that this is from, or `-`.")),
+];
+
+const METADATA: readonly Parameter[] = [
+  ...CERTAIN_TAIL,
+  ...SETTINGS_HEADERS,
+  FIRST_OFFSET,
+  TRUNCATED_OFFSET,
   ETAG,
 ];
 
@@ -277,6 +287,7 @@ export const APPEND_TO_STREAM: Description = {
       "If-Match",
       text("Fails with 412 unless the stream ends at this offset (optimistic concurrency)."),
     ),
+    header("Stream-Expected-Offset", text("Another name for `If-Match`, which other servers use.")),
     header(
       "Stream-Input",
       text(
@@ -353,12 +364,14 @@ export const APPEND_OR_WAIT: Description = {
 export const READ_STREAM: Description = {
   id: "readStream",
   details: "A response can end before the stream does. Continue at its `Stream-Next-Offset` " +
-    "until you get `Stream-Up-To-Date`.",
+    "until you get `Stream-Up-To-Date`. With `offset=now` and without `live`, it has the headers " +
+    "of `HEAD`, and also takes `input`.",
   parameters: [
     ...RANGE_OF_MESSAGES,
     LIVE,
     TIMEOUT,
     inQuery("cursor", text("The last `Stream-Cursor`, so that caches can combine live reads.")),
+    INPUT,
     ...IF_INCARNATION,
     IF_NONE_MATCH,
     LAST_EVENT_ID,
@@ -367,7 +380,7 @@ export const READ_STREAM: Description = {
   responses: {
     200: {
       meaning: "Messages, in the content type of the stream.",
-      headers: READ_HEADERS,
+      headers: [...READ_HEADERS, ...SETTINGS_HEADERS],
       content: {
         "application/json": list({}, "The messages of a JSON stream."),
         ...events("With `live=sse`: `data` events with messages, and `control` events."),
@@ -381,14 +394,14 @@ export const READ_STREAM: Description = {
     },
     304: unchanged(READ_HEADERS),
   },
-  errors: [...NO_STREAM, ...RANGE_ERRORS, "fold_behind"],
+  errors: [...NO_STREAM, ...RANGE_ERRORS, "fold_behind", "invalid_input"],
 };
 
 /** Gets the metadata of a stream. */
 export const HEAD_STREAM: Description = {
   id: "getStreamMetadata",
   parameters: [
-    inQuery("input", text("The path of a stream whose position you want in `Stream-Input`.")),
+    INPUT,
     ...IF_INCARNATION,
     IF_NONE_MATCH,
   ],

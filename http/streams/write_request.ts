@@ -16,6 +16,7 @@ import {
   STREAM_CLOSED,
   STREAM_DELAY,
   STREAM_DELIVER_AT,
+  STREAM_EXPECTED_OFFSET,
   STREAM_HELD,
   STREAM_INCARNATION,
   STREAM_INPUT,
@@ -69,7 +70,10 @@ export interface WriteFields {
   producerEpoch: string | undefined;
   producerSeq: string | undefined;
   streamSeq: string | undefined;
+  /** `If-Match`, or else `Stream-Expected-Offset`. */
   ifMatch: string | undefined;
+  /** `Stream-Expected-Offset`. If the request has both headers, they must agree. */
+  expectedOffset: string | undefined;
   ifNoneMatch: string | undefined;
   incarnation: string | undefined;
   input: string | undefined;
@@ -96,6 +100,7 @@ export function readFields(headers: Pick<HttpHeaders, "get">): WriteFields {
   if (headers.get(IF_UNMODIFIED_SINCE) !== null) unsupported = IF_UNMODIFIED_SINCE;
   if (headers.get(RECORD_MATCH) !== null) unsupported = RECORD_MATCH;
   const input = headers.get(STREAM_INPUT) ?? undefined;
+  const expectedOffset = headers.get(STREAM_EXPECTED_OFFSET) ?? undefined;
   return {
     contentType: headers.get(CONTENT_TYPE) || undefined,
     closed: headers.get(STREAM_CLOSED) ?? undefined,
@@ -103,7 +108,8 @@ export function readFields(headers: Pick<HttpHeaders, "get">): WriteFields {
     producerEpoch: headers.get(PRODUCER_EPOCH) ?? undefined,
     producerSeq: headers.get(PRODUCER_SEQ) ?? undefined,
     streamSeq: headers.get(STREAM_SEQ) ?? undefined,
-    ifMatch: headers.get(IF_MATCH) ?? undefined,
+    ifMatch: headers.get(IF_MATCH) ?? expectedOffset,
+    expectedOffset,
     ifNoneMatch: headers.get(IF_NONE_MATCH) ?? undefined,
     incarnation: parseIncarnation(headers.get(STREAM_INCARNATION)),
     input,
@@ -139,11 +145,13 @@ export type Precondition = typeof IF_MATCH | typeof IF_NONE_MATCH;
  * @param checks the precondition that the handler of the request checks
  */
 export function refusePrecondition(
-  { ifMatch, ifNoneMatch, unsupported }: WriteFields,
+  { ifMatch, expectedOffset, ifNoneMatch, unsupported }: WriteFields,
   checks?: Precondition,
 ): Reply | undefined {
   let refused = unsupported;
-  if (ifMatch !== undefined && checks !== IF_MATCH) refused = IF_MATCH;
+  if (ifMatch !== undefined && checks !== IF_MATCH) {
+    refused = expectedOffset === undefined ? IF_MATCH : STREAM_EXPECTED_OFFSET;
+  }
   if (ifNoneMatch !== undefined && checks !== IF_NONE_MATCH) refused = IF_NONE_MATCH;
   if (refused === undefined) return undefined;
   const name = refused.slice(0, NAME_LENGTH_MAX).replace(
@@ -168,6 +176,10 @@ export interface AppendParams {
   readonly inputOwner: string | undefined;
   readonly inputRecovery: AppendStream["inputRecovery"];
   readonly later?: AppendStream["later"];
+}
+
+function unquoted(value: string): string {
+  return value.replace(/^"(.*)"$/, "$1");
 }
 
 export function parseAppend(fields: WriteFields, limits: WriteLimits): AppendParams | ErrorCode {
@@ -200,7 +212,9 @@ export function parseAppend(fields: WriteFields, limits: WriteLimits): AppendPar
       inputRecovery,
     };
   }
-  const end = parseEventId(fields.ifMatch.replace(/^"(.*)"$/, "$1"));
+  const expected = unquoted(fields.ifMatch);
+  if (unquoted(fields.expectedOffset ?? expected) !== expected) return "invalid_if_match";
+  const end = parseEventId(expected);
   const ifMatch = parseOffset(end.offset);
   if (typeof ifMatch !== "number") return "invalid_if_match";
   const agreed = agreedIncarnation(incarnation, end.incarnation);

@@ -10,6 +10,35 @@ Deno.test("PUT bucket returns 201 for a new bucket and 200 for an existing one",
   assertStatus(await api.send("PUT", `/${bucket}`), 200);
 });
 
+Deno.test("a request that takes a bucket for a stream is refused, and creates nothing", async () => {
+  const path = `/${freshBucket()}`;
+  for (const body of ['{"text":"first"}', "[]", "text", "x".repeat(100_000)]) {
+    const answer = await api.put(path, "application/json", body);
+    assertError(answer, "invalid_path", body.slice(0, 20));
+    assert.match(answer.text, /path of a bucket.*\/v1\/stream\/NAME/);
+  }
+  const streamHeaders = {
+    "stream-ttl": "60",
+    "stream-expires-at": "2099-01-01T00:00:00Z",
+    "stream-closed": "true",
+    "stream-forked-from": "/v1/stream/a",
+  };
+  for (const [name, value] of Object.entries(streamHeaders)) {
+    assertError(await api.send("PUT", path, { headers: { [name]: value } }), "invalid_path", name);
+  }
+  assertError(await api.get(path), "bucket_not_found");
+  assertStatus(await api.put(path, "application/json", "{}"), 201);
+  assertStatus(await api.put(path, "application/json", " { }\n"), 200);
+  assertStatus(await api.put(path, "text/plain"), 200);
+  for (const place of [path, `${path}/streams`, "/"]) {
+    for (const query of ["offset=-1", "offset=now", "live=sse", "last=1", "since=1h"]) {
+      assertError(await api.get(`${place}?${query}`), "invalid_path", `${place}?${query}`);
+      assertStatus(await api.head(`${place}?${query}`), 400);
+    }
+    assertStatus(await api.get(place), 200);
+  }
+});
+
 Deno.test("PUT bucket rejects invalid ids", async () => {
   for (
     const id of [

@@ -184,6 +184,20 @@ Deno.test("every route serves a tenant, and names no other one", async () => {
   });
 });
 
+Deno.test("no shared cache may store the response to a request that needs a token", async () => {
+  await using node = await GuardedNode.start();
+  await tryAll(node, async (trial) => {
+    const { headers } = await trial.send();
+    const { method, path } = trial.sent;
+    const isOpen = trial.request.isPublic && !path.includes("signature=") &&
+      /GET|HEAD/.test(method);
+    // A long-poll has no headers while it waits.
+    if (isOpen || headers === undefined) return;
+    const value = headers.get("cache-control") ?? "";
+    assert.ok(/private|no-store/.test(value) && !value.includes("public"), value);
+  });
+});
+
 /** The only requests that no limit refuses. */
 const FREE = /^GET \/(healthz|readyz)$|\/(ack|release|callback)\b/;
 

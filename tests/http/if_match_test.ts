@@ -24,6 +24,20 @@ Deno.test("If-Match with another offset returns 412 and the tail", async () => {
   assert.equal((await api.get(path)).text, "abc");
 });
 
+Deno.test("of two writers with the same Stream-Expected-Offset, only one wins", async () => {
+  const path = await api.create("text/plain", "abc");
+  const append = (body: string, more = {}) =>
+    api.post(path, "text/plain", body, { "stream-expected-offset": offset(3), ...more });
+  assertError(await append("x", { "if-match": offset(2) }), "invalid_if_match");
+  assertError(await append("x", { "stream-expected-offset": "soon" }), "invalid_if_match");
+  assertStatus(await append("d", { "if-match": `"${offset(3)}"` }), 204);
+  const late = await append("e");
+  assertError(late, "offset_mismatch");
+  assert.equal(late.headers.get("stream-next-offset"), offset(4));
+  assertStatus(await append("f", { "stream-expected-offset": offset(4) }), 204);
+  assert.equal((await api.get(path)).text, "abcdf");
+});
+
 Deno.test("If-Match also works for closing a stream", async () => {
   const path = await api.create("text/plain", "abc");
   const close = (ifMatch: string) =>

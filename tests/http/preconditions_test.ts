@@ -43,7 +43,8 @@ const PRECONDITIONS: Readonly<Record<string, string>> = {
   "If-Match": '"1"',
   "If-None-Match": "*",
   "If-Unmodified-Since": "Thu, 01 Jan 1970 00:00:00 GMT",
-  // Of another server.
+  // Of other servers.
+  "Stream-Expected-Offset": "1",
   "Stream-Record-Match": "0",
 };
 
@@ -73,7 +74,8 @@ file.test("every write refuses the preconditions that it doesn't support, and ch
   ].filter(({ method }) => !READS.includes(method));
   for (const { url, pattern, method, checks } of writes) {
     for (const [name, value] of Object.entries(PRECONDITIONS)) {
-      if (name.toLowerCase() === checks) continue;
+      const meaning = name === "Stream-Expected-Offset" ? "if-match" : name.toLowerCase();
+      if (meaning === checks) continue;
       const answer = await send(url + pathOf(pattern), method, { headers: { [name]: value } });
       const what = `${method} ${pattern} with ${name}`;
       if (pattern !== YJS_PATTERN) assertError(answer, "invalid_header", what);

@@ -237,3 +237,29 @@ function joined(all: readonly Answer[]): Uint8Array {
   }
   return bytes;
 }
+
+Deno.test("a GET with offset=now has all headers of HEAD, because caches turn one into the other", async () => {
+  const settings = { "stream-ttl": "3600", "stream-max-age": "7d" };
+  const input = await api.create("text/plain", "in");
+  const path = await api.create("text/plain", "abc", settings);
+  const written = { "stream-seq": "5", "stream-input": `${input} -1 ${offset(2)}~a.1` };
+  assertStatus(await api.post(path, "text/plain", "d", written), 204);
+  const query = `input=${encodeURIComponent(input)}`;
+  const head = await api.head(`${path}?offset=now&${query}`);
+  const get = await api.get(`${path}?offset=now&${query}`);
+  const names = [...head.headers.keys()].filter((name) =>
+    /^(stream-|cache-|content-type)/.test(name)
+  );
+  for (const name of names) assert.equal(get.headers.get(name), head.headers.get(name), name);
+  const wanted = ["stream-ttl", "stream-max-age", "stream-bytes", "stream-seq", "stream-input"];
+  assert.deepEqual(wanted.map((name) => get.headers.get(name)), [
+    "3600",
+    "604800",
+    "4",
+    "5",
+    `${offset(2)}~a.1`,
+  ]);
+  assert.equal(get.text, "");
+  assertError(await api.get(`${path}?offset=now&input=%2F`), "invalid_input");
+  assertStatus(await api.get(`${path}?offset=-1&input=%2F`), 200);
+});
