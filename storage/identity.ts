@@ -21,11 +21,11 @@ const WHOLE_FORMAT_VERSION = 1;
 /** Name of the identity file. */
 export const IDENTITY_FILE = "identity.json";
 /**
- * A copy of the identity that older releases don't touch. They rewrite the identity without the
- * fields that they don't know, even if they then refuse to start. Without the `runs` field, intact
- * data would look like a stale copy.
+ * A copy of the identity, from which an operator can restore a deleted one. It also guards against
+ * older releases, which rewrite the identity without the fields that they don't know, even if they
+ * then refuse to start. Without the `runs` field, intact data would look like a stale copy.
  */
-const COPY_FILE = "identity.copy.json";
+export const COPY_FILE = "identity.copy.json";
 
 /** A folder that only one process can use at a time. */
 export interface LockedFolder {
@@ -171,10 +171,7 @@ export async function lockDirectory(
 export async function readIdentity(disk: Disk, directory: string): Promise<Identity | undefined> {
   const identity = await readFile(disk, `${directory}/${IDENTITY_FILE}`);
   if (!identity?.hasStarted || identity.runs !== undefined) return identity;
-  const copy = await readFile(disk, `${directory}/${COPY_FILE}`).catch((error) => {
-    // Ignore a damaged copy of the identity file, because the next write replaces it.
-    if (!(error instanceof IdentityMismatch)) throw error;
-  });
+  const copy = await readCopy(disk, directory);
   return copy?.storeId === identity.storeId ? { ...fieldsToKeep(copy), ...identity } : identity;
 }
 
@@ -208,13 +205,46 @@ export async function writeIdentity(
   directory: string,
   identity: Identity,
 ): Promise<void> {
+  const content = contentOf(identity);
+  await replaceFile(disk, directory, IDENTITY_FILE, content);
+  await reserve(disk, `${directory}/${IDENTITY_FILE}.new`);
+  if (needsCopy(identity)) await writeCopy(disk, directory, content);
+}
+
+/** Adds the copy of the identity if the directory has none, as that of an older single node. */
+export async function ensureCopy(disk: Disk, directory: string, identity: Identity): Promise<void> {
+  if (!needsCopy(identity) || (await namesIn(disk, directory)).includes(COPY_FILE)) return;
+  await writeCopy(disk, directory, contentOf(identity));
+}
+
+/** Removes the copy of an identity whose data has left the directory. */
+export async function removeCopy(disk: Disk, directory: string): Promise<void> {
+  if (!(await namesIn(disk, directory)).includes(COPY_FILE)) return;
+  await disk.remove(`${directory}/${COPY_FILE}`);
+}
+
+/** Reads the copy of the identity; undefined if it is missing or damaged. */
+export function readCopy(disk: Disk, directory: string): Promise<Identity | undefined> {
+  return readFile(disk, `${directory}/${COPY_FILE}`).catch((error) => {
+    // Ignore a damaged copy of the identity file, because the next write replaces it.
+    if (error instanceof IdentityMismatch) return undefined;
+    throw error;
+  });
+}
+
+/** Before its first start is complete, a single node has nothing to lose. */
+function needsCopy(identity: Identity): boolean {
+  return identity.hasStarted || Object.keys(fieldsToKeep(identity)).length > 0;
+}
+
+function contentOf(identity: Identity): Uint8Array {
   const format = identity.isPartial ? DATA_FORMAT_VERSION : WHOLE_FORMAT_VERSION;
   const members = { format, ...identity };
   const text = JSON.stringify({ ...members, sum: sumOf(members) }, null, 2) + "\n";
-  const content = new TextEncoder().encode(text);
-  await replaceFile(disk, directory, IDENTITY_FILE, content);
-  await reserve(disk, `${directory}/${IDENTITY_FILE}.new`);
-  if (Object.keys(fieldsToKeep(identity)).length === 0) return;
+  return new TextEncoder().encode(text);
+}
+
+async function writeCopy(disk: Disk, directory: string, content: Uint8Array): Promise<void> {
   await replaceFile(disk, directory, COPY_FILE, content).catch(ignoreFullDisk);
   await reserve(disk, `${directory}/${COPY_FILE}.new`).catch(ignoreFullDisk);
 }
@@ -251,7 +281,13 @@ export function checkIdentity(
   for (const [key, name] of Object.entries(names) as [keyof typeof names, string][]) {
     const [is, wanted] = [found[key], expected[key]];
     if (wanted === undefined || is === wanted) continue;
-    const how = key === "nodeId" ? `; start it as before, with --join or --raft-node-id ${is}` : "";
+    const how = {
+      clusterId: `; start it with --cluster-id ${is}, or choose another data directory`,
+      nodeId: `; start it as before, with --join or --raft-node-id ${is}`,
+      groupCount:
+        `; start it with --raft-group-count ${is}, and don't delete this file. To change ` +
+        "the count, move the streams to a new server with ursulactl copy",
+    }[key];
     throw new IdentityMismatch(
       path,
       `has ${name} ${is}, but this node was started with ${wanted}${how}`,

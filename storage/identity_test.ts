@@ -102,9 +102,9 @@ Deno.test("the error of checkIdentity() contains both values that differ", () =>
   checkIdentity(DIRECTORY, IDENTITY, { clusterId: "ursula", nodeId: 1, groupCount: 64 });
   checkIdentity(DIRECTORY, IDENTITY, {});
   const cases = [
-    [{ clusterId: "prod" }, /cluster id ursula, but .* prod$/],
+    [{ clusterId: "prod" }, /cluster id ursula, but .* prod; start it with --cluster-id ursula,/],
     [{ nodeId: 2 }, /node id 1, but .* 2; .* --join or --raft-node-id 1$/],
-    [{ groupCount: 16 }, /group count 64, but .* 16$/],
+    [{ groupCount: 16 }, /group count 64, but .* 16; start it with --raft-group-count 64,/],
   ] as const;
   for (const [expected, message] of cases) {
     assert.throws(() => checkIdentity(DIRECTORY, IDENTITY, expected), message);

@@ -10,6 +10,7 @@ import {
   IDENTITY_FILE,
   mayHaveLostWrites,
   readIdentity,
+  removeCopy,
   setAside,
 } from "../../storage/identity.ts";
 import { type Config, isAlone } from "../config/mod.ts";
@@ -64,6 +65,7 @@ export async function moveAway(
   const snapshots = Array.from({ length: journalCount }, (_, at) => `snapshots/${at}`);
   // mark: a node sets its data aside
   await setAside(disk, directory, ["journal", ...snapshots], IDENTITY_FILE, folder);
+  await removeCopy(disk, directory);
   log(`${directory}: ${detail}, and its old files are in ${folder}`, "warn");
 }
 

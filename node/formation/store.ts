@@ -1,9 +1,10 @@
 import { Buffer } from "node:buffer";
-import { type Disk, type LogLine, namesIn, type Random } from "../../io/mod.ts";
+import type { Disk, LogLine, Random } from "../../io/mod.ts";
 import { ownersOf, type RolesConfig } from "../shard_roles.ts";
 import { FORMATION_LETTERS, newFormationId } from "../../storage/formation_id.ts";
 import {
   checkIdentity,
+  ensureCopy,
   type FormationRecord,
   hasUnsyncedWrites,
   type Identity,
@@ -15,6 +16,7 @@ import {
   writeIdentity,
 } from "../../storage/identity.ts";
 import { memberOf, replacementOf } from "../../storage/member.ts";
+import { checkHasNoData } from "../../storage/missing_identity.ts";
 import type { ProcessRun } from "../../storage/runs.ts";
 import { COMMAND_VERSION } from "../../stream/mod.ts";
 import { type Config, isAlone } from "../config/mod.ts";
@@ -142,7 +144,9 @@ export async function openStore(
   const lock = await lockDirectory(io.disk, directory);
   try {
     let found = await readIdentity(io.disk, directory);
-    if (found === undefined && config.recover !== undefined) await checkEmpty(io.disk, directory);
+    // The copy comes before the checks, because a refusal tempts people to delete the identity.
+    if (found === undefined) await checkHasNoData(io.disk, directory);
+    else await ensureCopy(io.disk, directory, found);
     let { storeId } = config.cluster;
     // Options such as the group count are normally fixed. Let them change while there is no data,
     // because they may be the reason why the first start failed.
@@ -402,15 +406,6 @@ function withOwnFormation(identity: Identity, config: StoreConfig, io: StoreIo):
   const id = newFormationId(io.random, COMMAND_VERSION);
   const formation = { id, members: [memberOf(identity)], unconfirmed: [] };
   return { ...identity, formation };
-}
-
-/** Refuses a leftover journal, whose entries would be replayed on top of the recovered data. */
-async function checkEmpty(disk: Disk, directory: string): Promise<void> {
-  if ((await namesIn(disk, `${directory}/journal`)).length === 0) return;
-  throw new IdentityMismatch(
-    `${directory}/${IDENTITY_FILE}`,
-    "is missing, but there is a journal; --recover needs an empty data directory",
-  );
 }
 
 function check(directory: string, found: Identity, config: StoreConfig): void {

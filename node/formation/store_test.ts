@@ -94,12 +94,43 @@ Deno.test("openStore() doesn't recover into a journal that has lost its identity
   await at.disk.open("/data/journal/file", { create: true });
   // The journal's entries would be replayed on top of the backup.
   await assert.rejects(at.open({ recover: "/backup" }), {
-    message: "/data/identity.json: is missing, but there is a journal; --recover needs an empty " +
-      "data directory",
+    message: /^\/data\/identity.json: is missing, but the directory has data; put the file back/,
   });
   assert.deepEqual(at.disk.paths(), ["/data/journal/file", "/data/lock"]);
   await at.disk.remove("/data/journal/file");
   await (await at.open({ recover: "/backup" })).close();
+});
+
+for (const folder of ["journal", "snapshots/1"]) {
+  Deno.test(`openStore() refuses ${folder} without an identity, and its advice works`, async () => {
+    const at = machine();
+    const first = await at.open();
+    await at.disk.makeDirectory(`/data/${folder}`);
+    (await at.disk.open(`/data/${folder}/file`, { create: true })).close();
+    await first.started();
+    await first.close();
+    // A single node of an older release has no copy.
+    await at.disk.remove("/data/identity.copy.json");
+    await assert.rejects(at.open({ raftGroupCount: 8 }), /start it with --raft-group-count 64/);
+    await at.disk.remove("/data/identity.json");
+    for (const raftGroupCount of [8, 64]) {
+      await assert.rejects(
+        at.open({ raftGroupCount }),
+        /copy \/data\/identity.copy.json to \/data\/identity.json, .* --raft-group-count 64/,
+      );
+    }
+    await at.disk.rename("/data/identity.copy.json", "/data/identity.json");
+    const again = await at.open();
+    assert.deepEqual([namesOf(again), again.hasStarted], [namesOf(first), true]);
+  });
+}
+
+Deno.test("openStore() starts where a first start was killed before it had an identity", async () => {
+  const at = machine();
+  await at.disk.makeDirectory("/data/journal/lost+found");
+  await at.disk.makeDirectory("/data/snapshots/0");
+  (await at.disk.open("/data/identity.json.new", { create: true })).close();
+  assert.equal((await at.open()).hasStarted, false);
 });
 
 Deno.test("openStore() keeps to the cold backend that the data may refer to", async () => {

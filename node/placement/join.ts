@@ -9,6 +9,7 @@ import { formatHostPort, type LogLine, pause } from "../../io/mod.ts";
 import { causeOf, type PeerInfo } from "../../peer/mod.ts";
 import type { FormationProblem } from "../../protocol/mod.ts";
 import { type Identity, readIdentity } from "../../storage/identity.ts";
+import { checkHasNoData } from "../../storage/missing_identity.ts";
 import {
   type ClusterPeer,
   type Config,
@@ -189,6 +190,8 @@ export async function withKnownNodes(
     return { ...config, cluster: { ...cluster, peers: byId([...listed, ...others]) } };
   }
   const found = raftMemory ? undefined : await readIdentity(io.disk, dataDir);
+  // Refuse before the cluster is asked, or it would add this node under a new id.
+  if (found === undefined && !raftMemory) await checkHasNoData(io.disk, dataDir);
   const storeId = found?.storeId ?? newId(io);
   const isKnown = found?.formation !== undefined && known !== undefined;
   const recovers = config.recover !== undefined && !raftMemory;

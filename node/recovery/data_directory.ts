@@ -5,6 +5,7 @@ import { type ColdStore, FsColdStore } from "../../storage/cold/mod.ts";
 import { FORMATION_LETTERS } from "../../storage/formation_id.ts";
 import { type Identity, lockDirectory, readIdentity } from "../../storage/identity.ts";
 import { recover as readJournal } from "../../storage/journal/recovery.ts";
+import { checkHasNoData } from "../../storage/missing_identity.ts";
 import { RaftSnapshots } from "../../storage/raft_snapshots/mod.ts";
 import type { StoredGroup } from "../../storage/types.ts";
 import { decode, GroupState, newSlab } from "../../stream/mod.ts";
@@ -66,7 +67,10 @@ export class DataDirectory implements RecoverySource {
   ): Promise<DataDirectory | undefined> {
     const disk = new ReadOnlyDisk(io.disk);
     const identity = await readIdentity(disk, path);
-    if (identity === undefined) return undefined;
+    if (identity === undefined) {
+      await checkHasNoData(disk, path);
+      return undefined;
+    }
     if (identity.formation === undefined) throw new Error(`${path} has no data of a cluster`);
     const own = `${path}/cold`;
     const hasObjects = (await disk.list(own)).length > 0;
