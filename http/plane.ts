@@ -194,6 +194,12 @@ export class ClientPlane {
       traffic: { responses: traffic.responses, durations: traffic.durations },
       failures: traffic.failures.list(clock.monotonicMs()),
       liveReaders: { now: readers.count, max: readers.max, refused: readers.refused },
+      readersRefusedFor: {
+        handles: readers.refusedFor.handles,
+        memory: this.#options.settings.memoryLimitsReaders
+          ? readers.refused - readers.refusedFor.handles
+          : readers.refusedFor.memory,
+      },
       bodies: {
         now: bodies.budget.bytes,
         max: bodies.budget.bytesMax,

@@ -46,6 +46,8 @@ export interface HttpSettings {
   readonly waitingBytesMax: number;
   /** Maximum number of live reads in a shard. Above it, requests get `overloaded`. */
   readonly liveReadersMax: number;
+  /** Whether the node's memory has set `liveReadersMax`, below `--max-live-readers`. */
+  readonly memoryLimitsReaders?: boolean;
   readonly webhooks: {
     /** Addresses that webhooks can reach although they aren't public. */
     readonly allow: WebhookAllowList;

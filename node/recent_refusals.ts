@@ -46,16 +46,23 @@ export class RecentRefusals {
 }
 
 function countsOf(
-  { hotBytes, memory, disk, writes, plane, kept, groups, cold }: Counted,
+  { hotBytes, memory, disk, writes, writesRefusedAsFull = 0, plane, kept, groups, cold }: Counted,
 ): Record<RefusedFor, number> {
+  // Some counters have several causes. Each cause gets its own share, to be named in the warning.
+  const readers = plane?.readersRefusedFor ?? { memory: 0, handles: 0 };
+  const { refusedAsLow = 0 } = disk;
   return {
     hot_bytes: hotBytes.refused,
     state_bytes: memory?.refused ?? 0,
     memory_room: plane?.room?.refused ?? 0,
-    disk_free_bytes: disk.refused,
-    writes_in_flight: writes.refused,
+    disk_free_bytes: disk.refused - refusedAsLow,
+    own_disk: refusedAsLow,
+    writes_in_flight: writes.refused - writesRefusedAsFull,
+    write_queue: writesRefusedAsFull,
     body_bytes_in_flight: plane?.bodies.refused ?? 0,
-    live_readers: plane?.liveReaders.refused ?? 0,
+    live_readers: (plane?.liveReaders.refused ?? 0) - readers.memory - readers.handles,
+    reader_memory: readers.memory,
+    reader_handles: readers.handles,
     bootstrap_kept_bytes: kept.refused,
     proposals_in_flight: groups.reduce((sum, { overloads }) => sum + overloads, 0),
     cold_backlog: cold?.refusals ?? 0,

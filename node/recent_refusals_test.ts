@@ -36,3 +36,24 @@ Deno.test("RecentRefusals notices when something was refused, even if nobody ask
   assert.deepEqual(refusals.refresh(), []);
   refusals.stop();
 });
+
+Deno.test("RecentRefusals tells apart the limits that share a counter", () => {
+  const none = { now: 0, max: 9, refused: 0 };
+  const one = { ...none, refused: 1 };
+  const traffic = { responses: new Float64Array(0), durations: new Float64Array(0) };
+  const plane = { liveReaders: one, bodies: none, traffic };
+  const { disk } = shardFacts();
+  const rows: [Parameters<typeof shardFacts>[0], string][] = [
+    [{ plane }, "live_readers"],
+    [{ plane: { ...plane, readersRefusedFor: { memory: 1, handles: 0 } } }, "reader_memory"],
+    [{ plane: { ...plane, readersRefusedFor: { memory: 0, handles: 1 } } }, "reader_handles"],
+    [{ writes: one, writesRefusedAsFull: 1 }, "write_queue"],
+    [{ disk: { ...disk, refused: 1 } }, "disk_free_bytes"],
+    [{ disk: { ...disk, refused: 1, refusedAsLow: 1 } }, "own_disk"],
+  ];
+  for (const [more, reason] of rows) {
+    const refusals = new RecentRefusals(new SimClock(), () => shardFacts(more), assert.fail);
+    assert.deepEqual(refusals.refresh(), [reason]);
+    refusals.stop();
+  }
+});

@@ -62,6 +62,7 @@ export function settingsOf(
     trustedProxies: config.trustedProxies,
     proxyAllow: config.proxyAllow,
     liveReadersMax: Math.ceil(memory.liveReaders / shards),
+    memoryLimitsReaders: memory.liveReaders < config.maxLiveReaders,
   };
 }
 

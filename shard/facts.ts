@@ -108,6 +108,8 @@ export interface BoundFacts {
 /** Status of a shard's server for clients. */
 export interface PlaneFacts {
   readonly liveReaders: BoundFacts;
+  /** How many of the rejected live readers lacked memory or file handles. */
+  readonly readersRefusedFor?: { readonly memory: number; readonly handles: number };
   /** Bytes of request bodies. */
   readonly bodies: BoundFacts;
   /**
@@ -291,6 +293,8 @@ export interface ShardOwnFacts {
   readonly memory?: MemoryFacts;
   /** The number of writes in flight, their limit, and how many admission control has rejected. */
   readonly writes: BoundFacts;
+  /** How many of the rejected writes found their queue full. The others waited too long. */
+  readonly writesRefusedAsFull?: number;
   /**
    * Trimmed bytes in memory for bootstraps, and bootstraps that were ended because of the limit.
    */
@@ -304,6 +308,8 @@ export interface ShardOwnFacts {
     readonly low: boolean;
     readonly full: boolean;
     readonly refused: number;
+    /** How many of the refusals were for this disk. The others were for the disks of other nodes. */
+    readonly refusedAsLow?: number;
   };
   /** Appends to groups that the shard leads; a batch or a JSON array counts once. */
   readonly appends: number;
@@ -365,9 +371,13 @@ export type RefusedFor =
   | "state_bytes"
   | "memory_room"
   | "disk_free_bytes"
+  | "own_disk"
   | "writes_in_flight"
+  | "write_queue"
   | "body_bytes_in_flight"
   | "live_readers"
+  | "reader_memory"
+  | "reader_handles"
   | "bootstrap_kept_bytes"
   | "proposals_in_flight"
   | "cold_backlog";

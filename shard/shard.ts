@@ -118,6 +118,7 @@ export class Shard {
   /** Limits how many writes of this shard's clients are in progress. */
   readonly admission: Admission;
   #diskRefusals = 0;
+  #ownDiskRefusals = 0;
   /** Groups that this shard leads, and in which no majority of the voters has free disk space. */
   #groupsOutOfDisk: ReadonlySet<number> = new Set();
   /** Whether some group may be too full to accept writes, as of the last tick. */
@@ -368,6 +369,7 @@ export class Shard {
       hotBytes: { now, max, refused },
       memory: this.memory.facts(this.#groups.values().map(({ state }) => state)),
       writes: this.admission.facts(),
+      writesRefusedAsFull: this.admission.refusedAsFull,
       kept: { now: kept.bytes, max: kept.bytesMax, refused: kept.brokenOff },
       disk: {
         freeBytes: this.#disk?.freeBytes,
@@ -375,6 +377,7 @@ export class Shard {
         low: this.#diskLow,
         full: this.#disk?.full ?? false,
         refused: this.#diskRefusals,
+        refusedAsLow: this.#ownDiskRefusals,
       },
       cold: this.cold?.facts(),
       coldTrouble: this.cold?.trouble ?? NO_TROUBLE,
@@ -507,6 +510,7 @@ export class Shard {
    */
   refusal(group: number, isSpared: boolean = false): Unavailable | undefined {
     const isDiskFull = this.#diskLow || this.#groupsOutOfDisk.has(group);
+    if (this.#diskLow) this.#ownDiskRefusals++;
     if (isDiskFull) this.#diskRefusals++;
     else if (this.#hot.overloaded && !isSpared) this.#hot.refused++;
     else return undefined;

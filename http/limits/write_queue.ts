@@ -149,6 +149,7 @@ export class WriteQueue {
     this.#lastCaller = caller;
     if (this.#waiting.add(caller, write)) return this.#schedule();
     write.exchange.delayReply(REJECTION_DELAY_MS);
+    this.#options.admission.refusedAsFull++;
     this.#reject(write, "the queue for writes is full");
   }
 

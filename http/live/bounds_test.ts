@@ -8,6 +8,7 @@ import { fanOutOf } from "../../tests/fixtures/fan_out.ts";
 import type { Reply } from "../reply.ts";
 import type { HttpContext } from "../plane_context.ts";
 import type { Exchange } from "../exchange.ts";
+import { FileHandleMonitor } from "../transport/handle_monitor.ts";
 import { Outgoing } from "../transport/outgoing.ts";
 import { RecentReads } from "../transport/shared_body.ts";
 import { StalledClients } from "../transport/stalled_clients.ts";
@@ -169,3 +170,16 @@ for (const [name, path] of Object.entries(SLOW_READS)) {
     await close();
   });
 }
+
+Deno.test("LiveReaders counts why it refuses a read", () => {
+  const clock = new SimClock();
+  const refusalOf = (streams: number, open: number) => {
+    const handles = new FileHandleMonitor(clock, () => ({ open, max: 100 }));
+    const readers = new LiveReaders(clock, fanOutOf(clock), 10, handles, () => 0.5);
+    assert.equal(readers.admits(undefined, undefined, streams), false);
+    return { all: readers.refused, ...readers.refusedFor };
+  };
+  assert.deepEqual(refusalOf(1, 99), { all: 1, memory: 0, handles: 1 });
+  assert.deepEqual(refusalOf(6, 0), { all: 1, memory: 1, handles: 0 });
+  assert.deepEqual(refusalOf(11, 0), { all: 1, memory: 0, handles: 0 });
+});

@@ -58,6 +58,7 @@ export class LiveReaders {
   #cursor: Cursor = 0;
   #closed = false;
   #refused = 0;
+  readonly #refusedFor = { memory: 0, handles: 0 };
   /**
    * How many streams each caller follows. Only computed when the shard has reached its limit
    * of live reads, and then cached until the next periodic check.
@@ -122,6 +123,11 @@ export class LiveReaders {
     return this.#refused;
   }
 
+  /** How many of the refusals were for lack of memory or file handles, and not because of `max`. */
+  get refusedFor(): { readonly memory: number; readonly handles: number } {
+    return this.#refusedFor;
+  }
+
   /**
    * Whether there is capacity for another live read. Call again with the feed once it is open,
    * as other reads may have started meanwhile. At capacity, this evicts reads of a caller that has
@@ -133,7 +139,7 @@ export class LiveReaders {
     if (!this.#closed && (hasRoom || this.#makeRoom(usage?.share, Math.max(1, lacking)))) {
       return true;
     }
-    if (!this.#closed) this.#refused++;
+    if (!this.#closed) this.#countRefusal(this.#streams + streams);
     feed?.cancel();
     return false;
   }
@@ -191,6 +197,13 @@ export class LiveReaders {
     for (const { index, item } of this.#readers.seats()) {
       if (index >= 0) item.reader.onShutdown("shutting_down");
     }
+  }
+
+  /** @param wanted the number of streams, including those of the refused read */
+  #countRefusal(wanted: number): void {
+    this.#refused++;
+    if (wanted <= this.max) this.#refusedFor.handles++;
+    else if (wanted <= this.#max) this.#refusedFor.memory++;
   }
 
   /**

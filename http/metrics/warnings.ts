@@ -58,6 +58,11 @@ function refusalsOf({ shards, groups }: NodeFacts): Warning[] {
         ? `rejects writes because its disk is almost full: ${sizeOf(free)} free`
         : "rejects writes because the disks of too many nodes are almost full",
     ]);
+  } else if (lately.has("own_disk")) {
+    warnings.push([
+      "disk",
+      "rejected writes within the last minute, because its disk was almost full",
+    ]);
   }
   const full = shards.find(({ hotBytes }) => hotBytes.max > 0 && hotBytes.now > hotBytes.max);
   if (full !== undefined || lately.has("hot_bytes")) {
@@ -74,16 +79,25 @@ function refusalsOf({ shards, groups }: NodeFacts): Warning[] {
     warnings.push(["cold_backlog", `rejects writes${where} because ${why}`]);
   }
   for (const [reason, message] of Object.entries(REFUSED_LATELY)) {
-    if (lately.has(reason as RefusedFor)) warnings.push([reason, message]);
+    if (lately.has(reason as RefusedFor)) warnings.push([BOUND_OF[reason] ?? reason, message]);
   }
   return warnings;
 }
+
+/** For limits that share the counter of a bound in the metrics: that bound, their warning's code. */
+const BOUND_OF: Readonly<Record<string, string>> = {
+  write_queue: "writes_in_flight",
+  reader_memory: "live_readers",
+  reader_handles: "live_readers",
+};
 
 /** The warning for each limit that has rejected a request within the last minute. */
 const REFUSED_LATELY: Partial<Readonly<Record<RefusedFor, string>>> = {
   writes_in_flight:
     "rejected writes within the last minute, because they would have waited too long " +
     "(--max-append-wait)",
+  write_queue:
+    "rejected writes within the last minute, because the memory for waiting writes was full",
   proposals_in_flight:
     "rejected writes within the last minute, because too many wait for other nodes, or too few " +
     "nodes have room for them",
@@ -92,6 +106,12 @@ const REFUSED_LATELY: Partial<Readonly<Record<RefusedFor, string>>> = {
     "(--max-body-bytes-in-flight)",
   live_readers:
     "rejected live readers within the last minute, because there are too many (--max-live-readers)",
+  reader_memory:
+    "rejected live readers within the last minute, because it has no memory for more; give it " +
+    "more memory, or add a node",
+  reader_handles:
+    "rejected live readers within the last minute, because it is short of file descriptors; " +
+    "raise ulimit -n",
   bootstrap_kept_bytes:
     "ended bootstraps within the last minute, because they keep too much deleted data in memory",
 };

@@ -42,6 +42,10 @@ Deno.test("warningsOf() explains why writes are refused", () => {
     [{ refusedLately: ["writes_in_flight"] }, /rejected writes.*--max-append-wait/],
     [{ refusedLately: ["proposals_in_flight"] }, /rejected writes/],
     [{ refusedLately: ["live_readers"] }, /--max-live-readers/],
+    [{ refusedLately: ["reader_memory"] }, /^live_readers: .*no memory for more[^-]*$/],
+    [{ refusedLately: ["reader_handles"] }, /^live_readers: .*file descriptors; raise ulimit -n$/],
+    [{ refusedLately: ["write_queue"] }, /^writes_in_flight: .*waiting writes was full$/],
+    [{ refusedLately: ["own_disk"] }, /^disk: .*its disk was almost full$/],
     [{ refusedLately: ["body_bytes_in_flight"] }, /--max-body-bytes-in-flight/],
     [{ refusedLately: ["bootstrap_kept_bytes"] }, /ended bootstraps/],
   ];

@@ -336,6 +336,8 @@ export class BodyReader {
     if (this.budget.fits(bytes, heldBytes)) {
       if (need.hasRoom()) return undefined;
       this.refusedForRoom++;
+    } else if (this.budget.isWithinLimit(bytes, heldBytes)) {
+      this.refusedForRoom++;
     }
     this.refused++;
     return "overloaded";

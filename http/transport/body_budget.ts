@@ -84,6 +84,11 @@ export class BodyBudget {
     return 1024 * (Atomics.load(this.#shared, ALL) - sharedKiB(held)) <= assured;
   }
 
+  /** Whether a body is within `bytesMax`. If it doesn't fit all the same, free memory is short. */
+  isWithinLimit(length: number, held: number): boolean {
+    return this.bytes - held + length <= this.bytesMax;
+  }
+
   /**
    * Whether an arriving body, of which `held` bytes are counted, may exceed the limit in its turn.
    * That is so if the limit is taken by other arriving bodies, which are only in memory once.

@@ -49,6 +49,8 @@ export class Admission {
   inFlight = 0;
   /** How many writes the queue has rejected. */
   refused = 0;
+  /** How many of these it has rejected because it was full. */
+  refusedAsFull = 0;
   /** Whether requests had to wait at the last tick, for the event loop or for many other writes. */
   isBusy = false;
   /** The value of `--max-append-wait`. */

@@ -36,7 +36,7 @@ export const BOUND_METRICS: Section = {
     "- `state_bytes`: memory for streams, subscriptions and all else that stays until it is deleted",
     "- `writes_in_flight`: writes in progress, and those that their queue has rejected (`--max-append-wait`)",
     "- `body_bytes_in_flight`: memory for request bodies (`--max-body-bytes-in-flight`)",
-    "- `live_readers`: SSE and long-poll readers (`--max-live-readers`)",
+    "- `live_readers`: SSE and long-poll readers, limited by `--max-live-readers`, memory and file descriptors",
     "- `bootstrap_kept_bytes`: deleted data that running bootstraps still need",
     "- `proposals_in_flight`, `proposal_bytes_in_flight`: writes that wait for a quorum, in the " +
     "group that has the most",
