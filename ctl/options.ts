@@ -36,6 +36,14 @@ export function parseBytes(text: string): Amount {
   return { value, hasUnit: true };
 }
 
+/** A retention limit, or `inherit` to remove the setting. */
+export type Limit = Amount | "inherit";
+
+/** Returns a parser that also accepts `inherit`. */
+export function orInherit(parse: (text: string) => Amount): (text: string) => Limit {
+  return (text) => text === "inherit" ? text : parse(text);
+}
+
 /** Checks a time, such as `2030-01-31T14:05:00Z` or `10m`. */
 export function checkSince(text: string): string {
   const time = withZuluZone(text);

@@ -6,6 +6,7 @@ import { long } from "./long_command.ts";
 import type { Machine } from "./machine.ts";
 import {
   checkSince,
+  orInherit,
   parseAge,
   parseBytes,
   parseCount,
@@ -425,14 +426,16 @@ export function buildProgram(
     [
       flag(
         "--max-age <s>",
-        "retention by age: delete messages after this time, such as 7d; 0 disables it",
+        "retention by age: delete messages after this time, such as 7d; 0 keeps them at any age, " +
+          "and inherit makes a stream follow its bucket",
       )
-        .argParser(parseAge),
+        .argParser(orInherit(parseAge)),
       flag(
         "--max-bytes <n>",
-        "retention by size: keep this much of each stream, such as 10MB; 0 disables it",
+        "retention by size: keep this much of each stream, such as 10MB; 0 keeps any size, " +
+          "and inherit makes a stream follow its bucket",
       )
-        .argParser(parseBytes),
+        .argParser(orInherit(parseBytes)),
       flag(
         "--default-ttl <s>",
         "for a bucket: delete new streams after this idle time; 0 removes it",
@@ -440,7 +443,8 @@ export function buildProgram(
         .argParser(parseAge),
       flag(
         "--folder-quota <n>",
-        "for a bucket, or a folder such as /users/kim/: the storage quota per folder; 0 removes it",
+        "for a bucket, or a folder such as /users/kim/: the storage quota per folder; " +
+          "0 removes it, so that a folder has its bucket's",
       )
         .argParser(parseBytes),
       flag("--yes", "don't ask before a number without a unit deletes messages"),

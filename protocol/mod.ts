@@ -22,6 +22,7 @@ export * from "./copy_state.ts";
 export * from "./decimal.ts";
 export * from "./admin/duration.ts";
 export * from "./errors.ts";
+export * from "./exemption.ts";
 export * from "./gateways.ts";
 export * from "./log_position.ts";
 export * from "./loopback.ts";

@@ -1,6 +1,10 @@
 import type { RequestFields } from "../transport/request.ts";
 
-/** A retention policy by age and size. A value of 0 removes a setting. */
+/**
+ * A retention policy by age and size. A value of 0 removes a setting, so that a stream has that of
+ * its bucket. To exempt a stream from its bucket's policy, give it the largest limits:
+ * `maxAgeSeconds: 3_155_760_000` (100 years) and `maxBytes: Number.MAX_SAFE_INTEGER`.
+ */
 export interface Retention {
   /** Delete messages after this many seconds. */
   readonly maxAgeSeconds?: number | undefined;

@@ -4,6 +4,7 @@
  * @module
  */
 
+import type { Limits } from "../text/retention.ts";
 import type { Batch, LastOptions, Stream } from "../../client/mod.ts";
 import { isJson } from "../../client/encoding/content.ts";
 import * as paths from "../../client/encoding/path.ts";
@@ -43,6 +44,8 @@ export interface StreamFacts {
   /** In seconds. */
   readonly ttl: string | null;
   readonly expiresAt: string | null;
+  /** Its retention limits, including those of its bucket. */
+  readonly limits: Limits;
   /** The offset of the first message. A snapshot has replaced earlier ones. */
   readonly earliest: number;
   readonly snapshot: string | null;
@@ -157,6 +160,14 @@ export async function readListed(
   return streams.find(({ stream_id }) => stream_id === stream);
 }
 
+/** Returns the settings of a bucket that delete data. Times are in seconds. */
+export function readBucketPolicy(
+  bucket: string,
+  signal: AbortSignal,
+): Promise<Limits & { readonly default_ttl?: number }> {
+  return sendForJson(`/${encodeURIComponent(bucket)}`, { signal });
+}
+
 /** Returns information about a stream without its messages. */
 export async function readFacts(name: StreamName, signal: AbortSignal): Promise<StreamFacts> {
   const { headers } = await send(streamPath(name), { method: "HEAD", signal });
@@ -168,6 +179,10 @@ export async function readFacts(name: StreamName, signal: AbortSignal): Promise<
     incarnation: headers.get("stream-incarnation") ?? "",
     ttl: headers.get("stream-ttl"),
     expiresAt: headers.get("stream-expires-at"),
+    limits: {
+      max_age: Number(headers.get("stream-max-age")) || undefined,
+      max_bytes: Number(headers.get("stream-max-bytes")) || undefined,
+    },
     earliest: Number(headers.get("stream-earliest-offset") ?? 0),
     snapshot: headers.get("stream-snapshot-offset"),
     seq: headers.get("stream-seq"),

@@ -1,6 +1,8 @@
 import { useState } from "preact/hooks";
-import { clientStream, streamPath, typedPath } from "../api/streams.ts";
+import { clientStream, readBucketPolicy, streamPath, typedPath } from "../api/streams.ts";
 import { goTo } from "../route.ts";
+import { formatSeconds } from "../text/retention.ts";
+import { useLoaded } from "../ui/loaded.ts";
 import { Command } from "../ui/command.tsx";
 import { Dialog, Field } from "../ui/dialog.tsx";
 import { NameInput } from "../ui/name_input.tsx";
@@ -18,6 +20,10 @@ export function CreateStream({ bucket, onClose }: { bucket: string; onClose: () 
   const [stream, setStream] = useState("");
   const [contentType, setContentType] = useState("application/json");
   const [ttl, setTtl] = useState("");
+  const { value: policy } = useLoaded((signal) => readBucketPolicy(bucket, signal), [bucket]);
+  const ifEmpty = policy?.default_ttl === undefined
+    ? "Optional."
+    : `If empty, the bucket's default applies: ${formatSeconds(policy.default_ttl)}.`;
   const create = async () => {
     await clientStream({ bucket, stream }).create({
       contentType,
@@ -35,7 +41,7 @@ export function CreateStream({ bucket, onClose }: { bucket: string; onClose: () 
       </Field>
       <Field
         label="Time to live"
-        hint="Delete the stream after this many seconds without a read or an append. Optional."
+        hint={`Delete the stream after this many seconds without a read or an append. ${ifEmpty}`}
       >
         <input
           inputMode="numeric"

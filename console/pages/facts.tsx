@@ -1,8 +1,15 @@
 import { useMemo } from "preact/hooks";
 import { readBusy } from "../api/cluster.ts";
 import { isForOperators } from "../api/server.ts";
-import { readListed, resourcePath, type StreamFacts, type StreamName } from "../api/streams.ts";
+import {
+  readBucketPolicy,
+  readListed,
+  resourcePath,
+  type StreamFacts,
+  type StreamName,
+} from "../api/streams.ts";
 import { formatBytes, formatCount, formatGrowth, formatTime, plural } from "../text/numbers.ts";
+import { formatLimit, type Limits } from "../text/retention.ts";
 import { visibleLine } from "../text/visible.ts";
 import { AsideHeader } from "../ui/aside_header.tsx";
 import { Command } from "../ui/command.tsx";
@@ -28,7 +35,7 @@ export function FactsView(
 ) {
   const sights = useMemo(() => new Growth(), []);
   const growth = useMemo(() => sights.see(facts.incarnation, facts.bytes), [facts]);
-  const { contentType, tail, isClosed, ttl, expiresAt, earliest, snapshot, seq } = facts;
+  const { contentType, tail, isClosed, ttl, expiresAt, limits, earliest, snapshot, seq } = facts;
   return (
     <>
       <AsideHeader title="Stream" isClosedByPhones onClose={onClose} />
@@ -46,6 +53,9 @@ export function FactsView(
         {expiresAt === null
           ? null
           : <Fact name="Expires">{formatTime(Date.parse(expiresAt))}</Fact>}
+        {(limits.max_age ?? limits.max_bytes) === undefined
+          ? null
+          : <RetentionFacts bucket={name.bucket} limits={limits} />}
         {seq === null ? null : <Fact name="Last Stream-Seq">{visibleLine(seq)}</Fact>}
         <Fact name="Incarnation">{visibleLine(facts.incarnation)}</Fact>
       </dl>
@@ -58,6 +68,22 @@ export function FactsView(
       {isForOperators ? <Readers name={name} /> : null}
       <FoldFacts name={name} tail={tail} onOpen={onOpenState} />
       <Programs name={name} />
+    </>
+  );
+}
+
+/** The limits that delete a stream's old messages, and where they come from. */
+function RetentionFacts({ bucket, limits }: { bucket: string; limits: Limits }) {
+  const { value } = useLoaded(
+    (signal) => readBucketPolicy(bucket, signal),
+    [bucket, limits.max_age, limits.max_bytes],
+  );
+  const age = formatLimit("max_age", limits, value);
+  const size = formatLimit("max_bytes", limits, value);
+  return (
+    <>
+      {age === undefined ? null : <Fact name="Maximum age">{age}</Fact>}
+      {size === undefined ? null : <Fact name="Maximum size">{size}</Fact>}
     </>
   );
 }

@@ -1,5 +1,5 @@
 import { createHash } from "node:crypto";
-import type { CopiedSettings } from "../../protocol/mod.ts";
+import { type CopiedSettings, EXEMPT } from "../../protocol/mod.ts";
 import { skipping } from "./pieces.ts";
 import { isCopyOf, sharedLength } from "./plan.ts";
 import { progressOf } from "./progress.ts";
@@ -36,7 +36,7 @@ export async function compareCopy(
     : tail < original.tail_position;
   if (isBehind && !original.has_wakes) return "the source has got more messages since the copy";
   const keepsAsMuch = (["max_age", "max_bytes"] as const)
-    .every((name) => (present[name] ?? Infinity) >= (original[name] ?? Infinity));
+    .every((name) => (present[name] ?? EXEMPT[name]) >= (original[name] ?? EXEMPT[name]));
   const foldOf = ({ fold }: CopiedSettings): string => `${[fold?.builtin, fold?.trim]}`;
   return keepsAsMuch && foldOf(present) === foldOf(original)
     ? undefined

@@ -4,13 +4,13 @@
  * @module
  */
 
-import type { CopiedSettings } from "../../protocol/mod.ts";
+import { type CopiedSettings, EXEMPT } from "../../protocol/mod.ts";
 import type { SourceDescription } from "./source.ts";
 
 /**
  * - `source`: use the source's limits
  * - `longer`: the same, but a larger limit of the target's bucket replaces an inherited one
- * - `drop`: give the stream no limits of its own
+ * - `drop`: give the stream no limits of its own, but keep its exemptions
  */
 export type RetentionRule = "source" | "longer" | "drop";
 
@@ -28,6 +28,7 @@ export function ownLimitsOf(
 ): Limits {
   const limitOf = (name: keyof Limits): number | undefined => {
     const wanted = source[name], inherited = bucket[name];
+    if (wanted === EXEMPT[name] && source[`has_own_${name}`]) return wanted;
     if (wanted === undefined || rule === "drop") return undefined;
     if (source[`has_own_${name}`] || inherited === undefined) return wanted;
     return inherited === wanted || rule === "longer" && inherited > wanted ? undefined : wanted;

@@ -1,8 +1,28 @@
-import { type ListedStream, type Ursula, UrsulaError } from "../../client/mod.ts";
+import { bucketPath } from "../../client/encoding/path.ts";
+import {
+  type ListedStream,
+  type Retention,
+  type StreamInfo,
+  type Ursula,
+  UrsulaError,
+} from "../../client/mod.ts";
+import { bucketOf, type CapturedStream } from "../../protocol/mod.ts";
+import { CallError } from "../client.ts";
 import type { Context } from "../context.ts";
+import { Remote, unless } from "../copy/remote.ts";
+import type { SourceBucket } from "../copy/source.ts";
+import { capturePath } from "../copy/ursula_reader.ts";
 import { CliError, UsageError } from "../errors.ts";
-import type { Amount } from "../options.ts";
+import type { Amount, Limit } from "../options.ts";
 import { plural, sizeText } from "../output.ts";
+import {
+  bucketPolicy,
+  type LimitChanges,
+  type Policy,
+  policyText,
+  settingOf,
+  streamPolicy,
+} from "../retention_policy.ts";
 
 /**
  * Messages that would expire within this time count as deleted. This catches a typical number of
@@ -12,96 +32,199 @@ const IMMINENT_MS = 15 * 60_000;
 
 /** Options of {@linkcode retain}. */
 export interface RetainOptions {
-  readonly maxAge?: Amount;
-  readonly maxBytes?: Amount;
+  readonly maxAge?: Limit;
+  readonly maxBytes?: Limit;
   readonly defaultTtl?: Amount;
   readonly folderQuota?: Amount;
   readonly dryRun?: boolean;
   readonly yes?: boolean;
 }
 
-/** Changes how much is kept of a stream, or of all streams in a bucket. */
+/** The requested changes, in seconds and bytes. */
+interface Changes extends LimitChanges {
+  readonly default_ttl: number | undefined;
+  readonly folder_quota: number | undefined;
+}
+
+/** A change to make at one place. */
+interface Job {
+  readonly ursula: Ursula;
+  readonly remote: Remote;
+  /** The place, without slashes around it. */
+  readonly key: string;
+  readonly changes: Changes;
+  readonly dryRun: boolean;
+}
+
+/** What applies after a change. */
+interface Outcome {
+  readonly policy?: Policy;
+  readonly lines: readonly string[];
+}
+
+type BucketSettings = Pick<SourceBucket, "max_age" | "max_bytes" | "folder_quota">;
+
+/** Changes how much is kept of a stream, or of all streams in a bucket, and shows the result. */
 export async function retain(
   context: Context,
   place: string,
   options: RetainOptions,
 ): Promise<void> {
-  const { screen } = context, { dryRun = false, yes = false } = options;
-  const maxAge = options.maxAge?.value, maxBytes = options.maxBytes?.value;
-  const ttl = options.defaultTtl?.value, folderQuota = options.folderQuota?.value;
-  if ((maxAge ?? maxBytes ?? ttl ?? folderQuota) === undefined) {
-    throw new UsageError(
-      "--max-age or --max-bytes is required, or --default-ttl or --folder-quota",
-    );
-  }
+  const { screen } = context;
+  const { dryRun = false, yes = false } = options;
   const key = place.replace(/^\//, "").replace(/\/$/, "");
-  const [maxAgeSeconds, defaultTtlSeconds] = [maxAge, ttl].map((ms) => ms && Math.ceil(ms / 1_000));
-  const limits = { maxAgeSeconds, maxBytes }, [name = "", folder, ...below] = key.split("/");
-  if (folder !== undefined && ttl !== undefined) {
-    throw new UsageError("--default-ttl: only for a bucket");
-  }
-  const isForFolder = folder !== undefined && folderQuota !== undefined;
-  if (isForFolder && (below.length > 0 || (maxAge ?? maxBytes) !== undefined)) {
-    throw new UsageError(
-      "--folder-quota: only for a bucket, or alone for a folder such as /users/kim/",
-    );
-  }
+  const changes = changesOf(options);
+  const change = changerOf(key, changes);
   const ursula = await context.streams();
   const warning = !dryRun && !yes && screen.canAsk &&
     await missingUnitWarning(ursula, key, options);
   if (warning && !await screen.confirm(`${warning} Continue?`)) {
     throw new CliError("nothing was changed; add a unit, such as 7d or 10MB");
   }
-  if (folder !== undefined && !isForFolder) {
-    const stream = ursula.stream(key);
-    if (!dryRun) await stream.retain(limits);
-    else if (await stream.info() === undefined) throw new CliError(`there is no stream /${key}`);
-  } else {
-    const bucket = ursula.bucket(name);
-    // Fail if the bucket is missing. `create()` would create it, which only makes sense for
-    // settings that must precede its streams.
-    if (isForFolder || !(ttl || folderQuota)) await bucket.streams().next();
-    if (!dryRun && isForFolder) await bucket.setQuota(folder, folderQuota);
-    else if (!dryRun && await bucket.create({ ...limits, defaultTtlSeconds, folderQuota })) {
-      await screen.line(`/${name} didn't exist, and was created`);
-    }
+  const urls = (await context.addresses()).map(({ httpUrl }) => httpUrl);
+  const remote = new Remote(urls, context.token);
+  const { policy, lines } = await change({ ursula, remote, key, changes, dryRun });
+  await screen.result({ place: `/${key}`, ...changes, policy, dry_run: dryRun });
+  for (const line of lines) await screen.line(line);
+}
+
+function changesOf({ maxAge, maxBytes, defaultTtl, folderQuota }: RetainOptions): Changes {
+  const secondsOf = (age?: Amount) => age && Math.ceil(age.value / 1_000);
+  return {
+    max_age: maxAge === "inherit" ? maxAge : secondsOf(maxAge),
+    max_bytes: maxBytes === "inherit" ? maxBytes : maxBytes?.value,
+    default_ttl: secondsOf(defaultTtl),
+    folder_quota: folderQuota?.value,
+  };
+}
+
+/** Selects the function for a bucket, a folder or a stream. Rejects changes that don't fit it. */
+function changerOf(key: string, changes: Changes): (job: Job) => Promise<Outcome> {
+  if (Object.values(changes).every((change) => change === undefined)) {
+    throw new UsageError(
+      "--max-age or --max-bytes is required, or --default-ttl or --folder-quota",
+    );
   }
-  await screen.result({
-    place: `/${key}`,
-    max_age: maxAgeSeconds,
-    max_bytes: maxBytes,
-    default_ttl: defaultTtlSeconds,
-    folder_quota: folderQuota,
-    dry_run: dryRun,
+  const depth = key.split("/").length;
+  if (depth === 1) return changeBucket;
+  if (changes.default_ttl !== undefined) throw new UsageError("--default-ttl: only for a bucket");
+  if (changes.folder_quota === undefined) return changeStream;
+  if (depth === 2 && (changes.max_age ?? changes.max_bytes) === undefined) return changeFolder;
+  throw new UsageError(
+    "--folder-quota: only for a bucket, or alone for a folder such as /users/kim/",
+  );
+}
+
+async function changeStream({ ursula, remote, key, changes, dryRun }: Job): Promise<Outcome> {
+  const stream = ursula.stream(key);
+  if (!dryRun) await stream.retain(retentionOf(changes, true));
+  const info = await stream.info().catch((error) => {
+    // A token may be allowed to change a stream that it can't read.
+    if (dryRun || !(error instanceof UrsulaError) || error.status !== 403) throw error;
+    return undefined;
   });
+  if (dryRun && info === undefined) throw new CliError(`there is no stream /${key}`);
+  const captured = (await ifReadable(remote, () => capturePath(remote, key, {}, false)))?.stream;
+  const limits = info && { max_age: info.maxAgeSeconds, max_bytes: info.maxBytes };
+  const policy = streamPolicy(changes, {
+    stream: limits,
+    isOwn: captured
+      ? { max_age: captured.has_own_max_age, max_bytes: captured.has_own_max_bytes }
+      : undefined,
+    bucket: await bucketSettings(remote, bucketOf(key)),
+    inherited: dryRun ? undefined : limits,
+  });
+  const kept = policyText(policy, changes, bucketOf(key));
+  const first = `/${key} ${dryRun ? "would keep" : "keeps"} its newest messages ${kept}`;
+  return { policy, lines: [first, ...otherDeletions(info, captured ?? undefined)] };
+}
+
+/** Describes what deletes a stream's messages regardless of its retention policy. */
+function otherDeletions(info?: StreamInfo, captured?: CapturedStream): string[] {
+  const lines: string[] = [];
+  if (info?.ttlSeconds !== undefined) {
+    const origin = captured?.has_default_ttl ? "the default TTL of its bucket" : "its TTL";
+    lines.push(`the whole stream is still deleted after ${info.ttlSeconds} idle s (${origin})`);
+  }
+  if (info?.expiresAt !== undefined) {
+    lines.push(`the whole stream is still deleted at ${info.expiresAt.toISOString()} (its expiry)`);
+  }
+  if (captured?.fold?.trim) {
+    const fold = captured.has_own_fold ? "its fold" : "the fold of its bucket";
+    lines.push(`${fold} still deletes the messages that it has folded`);
+  }
+  return lines;
+}
+
+async function changeFolder({ ursula, remote, key, changes, dryRun }: Job): Promise<Outcome> {
+  const [name = "", folder = ""] = key.split("/");
+  const { folder_quota: quota = 0 } = changes;
+  const bucket = ursula.bucket(name);
+  // Fail if the bucket is missing.
+  await bucket.streams().next();
+  if (!dryRun) await bucket.setQuota(folder, quota);
+  const start = `/${key}/ ${dryRun ? "would have" : "has"}`;
+  if (quota > 0) return { lines: [`${start} ${quotaText(quota)}`] };
+  const settings = await bucketSettings(remote, name);
+  const inherited = settings?.folder_quota ? sizeText(settings.folder_quota) : "none";
+  return { lines: [`${start} the quota of its bucket${settings ? `: ${inherited}` : ""}`] };
+}
+
+async function changeBucket({ ursula, remote, key, changes, dryRun }: Job): Promise<Outcome> {
+  const { default_ttl: ttl, folder_quota: quota } = changes;
+  const bucket = ursula.bucket(key);
+  const lines: string[] = [];
+  // Fail if the bucket is missing. `create()` would create it, which only makes sense for
+  // settings that must precede its streams.
+  if (!(ttl || quota)) await bucket.streams().next();
+  const settings = { ...retentionOf(changes, false), defaultTtlSeconds: ttl, folderQuota: quota };
+  if (!dryRun && await bucket.create(settings)) lines.push(`/${key} didn't exist, and was created`);
   const has = dryRun ? "would have" : "has";
   if (ttl !== undefined) {
-    await screen.line(
-      `each new stream of /${key} ${has} ${
-        ttl ? `a TTL of ${defaultTtlSeconds} s` : "no TTL"
-      } by default`,
-    );
+    const lifetime = ttl ? `a TTL of ${ttl} s` : "no TTL";
+    lines.push(`each new stream of /${key} ${has} ${lifetime} by default`);
+    lines.push("existing streams keep the TTL that they have");
   }
-  if (folderQuota !== undefined) {
-    const quota = folderQuota
-      ? `a quota of ${sizeText(folderQuota)}`
-      : isForFolder
-      ? "the quota of its bucket"
-      : "no quota";
-    await screen.line(
-      isForFolder
-        ? `/${key}/ ${has} ${quota}`
-        : `each folder of /${key} ${has} ${quota} by default`,
-    );
+  if (quota !== undefined) {
+    lines.push(`each folder of /${key} ${has} ${quotaText(quota)} by default`);
   }
-  if ((maxAge ?? maxBytes) === undefined) return;
-  const changes = [
-    ...maxAge === undefined ? [] : [maxAge === 0 ? "at any age" : `for ${maxAgeSeconds} s`],
-    ...maxBytes === undefined ? [] : [maxBytes === 0 ? "of any size" : `up to ${maxBytes} bytes`],
-  ];
-  await screen.line(
-    `/${key} ${dryRun ? "would keep" : "keeps"} its newest messages ${changes.join(" and ")}`,
-  );
+  const policy = bucketPolicy(changes, await bucketSettings(remote, key));
+  const kept = policyText(policy, changes);
+  if (kept !== "") {
+    lines.push(`/${key} ${dryRun ? "would keep" : "keeps"} its newest messages ${kept}`);
+  }
+  if (settings.maxAgeSeconds === 0 || settings.maxBytes === 0) {
+    lines.push("streams with a limit of their own still lose messages to that");
+  }
+  return { policy, lines };
+}
+
+function retentionOf(changes: LimitChanges, isStream: boolean): Retention {
+  return {
+    maxAgeSeconds: settingOf("max_age", changes, isStream),
+    maxBytes: settingOf("max_bytes", changes, isStream),
+  };
+}
+
+function quotaText(bytes: number): string {
+  return bytes > 0 ? `a quota of ${sizeText(bytes)}` : "no quota";
+}
+
+/** Returns a bucket's settings; none if it doesn't exist, and undefined if they can't be read. */
+function bucketSettings(remote: Remote, name: string): Promise<BucketSettings | undefined> {
+  const read = () => remote.json<BucketSettings>(bucketPath(name)).catch(unless(404));
+  return ifReadable(remote, async () => await read() ?? {});
+}
+
+/**
+ * Returns undefined if the request fails, as it does for a limited token or an older release. That
+ * must not fail a change that has been made, so the output says what is unknown.
+ */
+function ifReadable<T>(remote: Remote, read: () => Promise<T>): Promise<T | undefined> {
+  return remote.atAnyNode(read).catch((error) => {
+    if (error instanceof CallError) return undefined;
+    throw error;
+  });
 }
 
 /**
@@ -115,8 +238,8 @@ async function missingUnitWarning(
   if (defaultTtl?.hasUnit === false && defaultTtl.value > 0) {
     return `Without a unit, --default-ttl means ${plural(defaultTtl.value / 1_000, "second")}.`;
   }
-  const ms = maxAge?.hasUnit === false ? maxAge.value : 0;
-  const bytes = maxBytes?.hasUnit === false ? maxBytes.value : 0;
+  const ms = valueWithoutUnit(maxAge);
+  const bytes = valueWithoutUnit(maxBytes);
   const meanings = [
     ...ms > 0 ? [`--max-age means ${plural(ms / 1_000, "second")}`] : [],
     ...bytes > 0 ? [`--max-bytes means ${plural(bytes, "byte")}`] : [],
@@ -148,4 +271,8 @@ async function mayHave(
     if (error instanceof UrsulaError && error.status === 403) return true;
     throw error;
   }
+}
+
+function valueWithoutUnit(limit: Limit | undefined): number {
+  return typeof limit === "object" && !limit.hasUnit ? limit.value : 0;
 }

@@ -28,7 +28,7 @@ import type { HttpHeaders } from "../request.ts";
 import { incarnationOf } from "./read_request.ts";
 import { unexpectedResult } from "./write_reply.ts";
 
-/** The header value that removes a limit. */
+/** The header value that removes a limit. A stream then has that of its bucket. */
 const NONE = "none";
 
 /** `PATCH`: changes the limits of a stream. */

@@ -113,16 +113,16 @@ export const SET_RETENTION: readonly Parameter[] = [
   header(
     "Stream-Max-Age",
     text(
-      "Deletes messages after this many seconds, or a time such as `7d`. `none` disables " +
-        "retention by age.",
+      "Deletes messages after this many seconds, or a time such as `7d`. `none` removes the " +
+        "setting, so that a stream has its bucket's. The largest value, `3155760000`, exempts it.",
       amountOr("none"),
     ),
   ),
   header(
     "Stream-Max-Bytes",
     text(
-      "Deletes the oldest messages above this size, such as `10MB`. `none` disables retention by " +
-        "size.",
+      "Deletes the oldest messages above this size, such as `10MB`. `none` removes the setting, " +
+        "so that a stream has its bucket's. The largest value, `9007199254740991`, exempts it.",
       amountOr("none"),
     ),
   ),

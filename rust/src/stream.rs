@@ -94,12 +94,14 @@ impl<F: Format> DurableStream<F> {
         }))
     }
 
-    /// Changes the retention by age. `None` removes it.
+    /// Changes the retention by age. `None` removes the setting, and the bucket's then applies.
+    /// To exempt the stream, set the largest age, `Duration::from_secs(3_155_760_000)`.
     pub async fn set_max_age(&self, age: impl Into<Option<Duration>>) -> Result<()> {
         self.set_limit("stream-max-age", age.into().map(seconds)).await
     }
 
-    /// Changes the retention by size. `None` removes it.
+    /// Changes the retention by size. `None` removes the setting, and the bucket's then applies.
+    /// To exempt the stream, set the largest size, `(1 << 53) - 1`.
     pub async fn set_max_bytes(&self, bytes: impl Into<Option<u64>>) -> Result<()> {
         self.set_limit("stream-max-bytes", bytes.into()).await
     }

@@ -182,6 +182,24 @@ Deno.test("restore stops before it writes what retention would delete, and its a
   assert.deepEqual([(await restore("/logs")).code, await textAt(node, "/logs/a")], [0, "[1]"]);
 });
 
+Deno.test("an exemption from retention survives a backup, a restore and a copy", async () => {
+  await using site = await given();
+  const { node, json, backUp, restore } = site;
+  await must(node, "PUT", "/v1/stream/logs/a", JSON_TYPE, "[1,2]");
+  await json("retain", "/logs/a", "--max-age", "0", "--max-bytes", "0");
+  await json("retain", "/logs", "--max-age", "1s", "--max-bytes", "1B");
+  await backUp();
+  assert.equal((await restore("/logs/a", "--as", "/logs/b")).code, 0);
+  assert.equal((await restore("/logs/a", "--as", "/logs/c", "--retention", "drop")).code, 0);
+  await json("copy", "/logs/a", `${node.url}/logs/d`);
+  for (const name of ["a", "b", "c", "d"]) {
+    const { headers } = await must(node, "HEAD", `/logs/${name}`);
+    const limits = [headers.get("stream-max-age"), headers.get("stream-max-bytes")];
+    assert.deepEqual(limits, ["3155760000", "9007199254740991"], name);
+    assert.equal(await textAt(node, `/logs/${name}`), "[1,2]");
+  }
+});
+
 Deno.test("a restored subscription gets the open jobs of streams that still exist", async () => {
   await using site = await given();
   const { node, json, backUp, restore } = site, app = new JobApp(node);

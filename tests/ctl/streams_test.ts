@@ -468,6 +468,38 @@ Deno.test("retain changes the limits of a stream or bucket", async () => {
   assert.match((await run("retain", "/kept/missing", ["--max-age", "1"])).stderr, /does not exist/);
 });
 
+Deno.test("retain exempts a stream with 0, and says which policy results", async () => {
+  await appended("/exempt/a", "text", "--content-type", "text/plain");
+  const retain = (place: string, line: string) => printed(run("retain", place, line.split(" ")));
+  const limits = async () => {
+    const { headers } = await fetch(`${server().url}/exempt/a`, { method: "HEAD" });
+    return [headers.get("stream-max-age"), headers.get("stream-max-bytes")];
+  };
+  await retain("/exempt", "--max-age 1h");
+  assert.match(await retain("/exempt", "--max-bytes 1kB"), /for 3600 s and up to 1000 bytes\n$/);
+  const exempt = "its newest messages at any age (exempt from the policy of /exempt) and " +
+    "up to 1000 bytes (inherited from /exempt)\n";
+  assert.equal(
+    await retain("/exempt/a", "--max-age 0 --dry-run"),
+    `/exempt/a would keep ${exempt}`,
+  );
+  assert.deepEqual(await limits(), ["3600", "1000"]);
+  assert.equal(await retain("/exempt/a", "--max-age 0"), `/exempt/a keeps ${exempt}`);
+  assert.match(await retain("/exempt/a", "--max-bytes 0"), /any age \(exempt.* any size \(exempt/);
+  assert.deepEqual(await limits(), ["3155760000", "9007199254740991"]);
+  for (const more of [" --dry-run", ""]) {
+    const { policy } = JSON.parse(await retain("/exempt/a", `--max-age inherit --json${more}`));
+    assert.deepEqual(policy, {
+      max_age: { limit: 3600, from: "bucket" },
+      max_bytes: { limit: null, from: "stream" },
+    });
+  }
+  assert.deepEqual(await limits(), ["3600", "9007199254740991"]);
+  await retain("/exempt", "--default-ttl 1d");
+  await appended("/exempt/b", "text", "--content-type", "text/plain");
+  assert.match(await retain("/exempt/b", "--max-age 0"), /still deleted .* default TTL of its/);
+});
+
 Deno.test("in a terminal, retain asks before a number without a unit deletes messages", async () => {
   await appended("/asked/ab", "a message of 21 bytes");
   await fetch(`${server().url}/asked/a`, { method: "PUT" }).then((one) => one.text());

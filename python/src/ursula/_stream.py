@@ -123,7 +123,11 @@ class AsyncStream(Generic[T]):
     async def retain(
         self, *, max_age: timedelta | None = None, max_bytes: int | None = None
     ) -> None:
-        """Changes the stream's retention policy. Zero removes a setting."""
+        """Changes the stream's retention policy.
+
+        Zero removes a setting, and the bucket's then applies. To exempt the stream, give it the
+        largest limits: `max_age=timedelta(days=36_525)` and `max_bytes=2**53 - 1`.
+        """
         headers = _headers_for({"max_age": max_age, "max_bytes": max_bytes})
         await self._connection.send("PATCH", self._paths.flat, headers=headers)
 
