@@ -185,6 +185,7 @@ export const ALLOWED_REQUEST_HEADERS: readonly string[] = [
   "authorization",
   CACHE_CONTROL,
   IF_MATCH,
+  STREAM_EXPECTED_OFFSET,
   IF_NONE_MATCH,
   LAST_EVENT_ID,
   PREFER,

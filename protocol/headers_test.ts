@@ -15,6 +15,7 @@ Deno.test("EXPOSED_HEADERS contains all protocol headers of responses", () => {
     headers.STREAM_DELAY,
     headers.STREAM_MESSAGE_KEY,
     headers.STREAM_HELD,
+    headers.STREAM_EXPECTED_OFFSET,
   ]);
   for (const name of Object.values(headers)) {
     if (typeof name !== "string" || !/^(stream|producer)-/.test(name)) continue;
