@@ -14,12 +14,12 @@ import { Awareness } from "y-protocols/awareness";
 import type * as Y from "yjs";
 import { isGone, isProgramError } from "./errors.ts";
 import { Author } from "./yjs_author.ts";
-import { cacheOf, type DocumentCache, type OpenCacheStore } from "./yjs_cache.ts";
+import { cacheOf, type DocumentCache, type KeptCopy, type OpenCacheStore } from "./yjs_cache.ts";
 import { shareCursors } from "./yjs_cursors.ts";
 import { SaveState } from "./yjs_save_state.ts";
 import { Sync } from "./yjs_sync.ts";
 
-export type { CacheStore, OpenCacheStore } from "./yjs_cache.ts";
+export type { CacheStore, KeptCopy, OpenCacheStore } from "./yjs_cache.ts";
 
 /** Options of {@linkcode UrsulaProvider}. */
 export interface ProviderOptions {
@@ -59,10 +59,12 @@ export interface ProviderEvents {
   /** {@linkcode UrsulaProvider.loaded} has become true. */
   readonly loaded: true;
   /**
-   * The document was deleted or replaced. The provider has disconnected, and cleared its cache. To
-   * open the current document, use a new `Y.Doc`.
+   * The document was deleted or replaced. The provider has disconnected, and cleared its cache
+   * unless that has unsent edits. To open the current document, use a new `Y.Doc`.
    */
   readonly outdated: Error;
+  /** {@linkcode UrsulaProvider.kept} has changed. */
+  readonly kept: readonly KeptCopy[];
   /**
    * A request failed and will be retried, or the cache has failed. If the document was deleted, or
    * unsent edits would be saved for another user, the provider disconnects instead. After
@@ -106,6 +108,7 @@ export class UrsulaProvider {
   readonly #saveState: SaveState;
   readonly #ownsAwareness: boolean;
   #awareness: Awareness | undefined;
+  #kept: readonly KeptCopy[] = [];
   #loaded = false;
   #synced = false;
   #isDestroyed = false;
@@ -143,6 +146,7 @@ export class UrsulaProvider {
     this.#observe();
     this.#cache = options.cache && cacheOf(doc, name, options.cache);
     this.#cacheRead = this.#cache?.loaded.then((hasContent) => {
+      void this.#findKept();
       if (hasContent) this.#setLoaded();
     }, this.#onError);
     if (options.connect !== false) this.connect();
@@ -191,6 +195,14 @@ export class UrsulaProvider {
    */
   get saved(): boolean {
     return this.#saveState.saved;
+  }
+
+  /**
+   * The deleted or replaced documents of this name that the `cache` keeps, oldest first, because the
+   * server hasn't confirmed all their edits. Show them to the user: each stays until it is discarded.
+   */
+  get kept(): readonly KeptCopy[] {
+    return this.#kept;
   }
 
   /** Calls the listener for each event with this name. */
@@ -284,6 +296,7 @@ export class UrsulaProvider {
   };
 
   #startSync(): Sync {
+    const cache = this.#cache;
     return new Sync({
       doc: this.doc,
       origin: this,
@@ -296,10 +309,11 @@ export class UrsulaProvider {
       onConnected: () => this.#setStatus("connected"),
       onIncarnation: (incarnation) => {
         sources.set(this.doc, { name: this.#name, incarnation });
-        this.#cache?.keep(incarnation).catch(this.#onError);
+        cache?.keep(incarnation).then(() => this.#findKept(), this.#onError);
       },
       onSynced: () => this.#onSynced(),
       onStored: (isStored) => this.#saveState.set(isStored),
+      onConfirmed: cache && ((version) => void cache.confirm(version).catch(this.#onError)),
       onReadError: (error) => this.#onReadError(error),
       onError: this.#onError,
       onStop: (error) => void this.#onStop(error),
@@ -327,8 +341,18 @@ export class UrsulaProvider {
     this.disconnect();
     if (!isGone(error)) return this.#onError(error);
     this.#onReadError(error);
-    await this.#cache?.clear().catch(this.#onError);
+    await this.#cache?.retire().then(() => this.#findKept(), this.#onError);
     if (!this.#isDestroyed) this.#emit("outdated", error);
+  }
+
+  async #findKept(): Promise<void> {
+    const copies = await this.#cache?.keptCopies().catch(this.#onError);
+    if (!copies || copies.length + this.#kept.length === 0) return;
+    this.#kept = copies.map(({ doc, discard }) => ({
+      doc,
+      discard: () => discard().then(() => this.#findKept()),
+    }));
+    if (!this.#isDestroyed) this.#emit("kept", this.#kept);
   }
 
   #shareCursors(): void {

@@ -23,6 +23,7 @@ import { retryDelayMs } from "./retry.ts";
 import type { Author } from "./yjs_author.ts";
 import { updatesIn } from "./yjs_frames.ts";
 import { Outbox } from "./yjs_outbox.ts";
+import { raiseClocks } from "./yjs_versions.ts";
 
 /** How long the last edits are tried. That outlasts a failover, and can delay a program's exit. */
 const FINISH_MS_MAX = 10_000;
@@ -32,7 +33,10 @@ const COPY = "copy";
 type DocumentStream = Stream<Uint8Array, Uint8Array>;
 type DocumentBatch = Batch<Uint8Array, Uint8Array>;
 
-/** What a {@linkcode Sync} needs. After `finish()`, it only calls `onStored` and `onError`. */
+/**
+ * What a {@linkcode Sync} needs. After `finish()`, it only calls `onStored`, `onConfirmed` and
+ * `onError`.
+ */
 export interface SyncOptions {
   readonly doc: Y.Doc;
   /** The origin of the server's changes to `doc`. */
@@ -54,6 +58,8 @@ export interface SyncOptions {
   readonly onSynced: () => void;
   /** Says whether the server has all edits. */
   readonly onStored: (isStored: boolean) => void;
+  /** The server has this version of `doc`. Without this callback, no version is computed. */
+  readonly onConfirmed: ((version: Y.Snapshot) => void) | undefined;
   readonly onReadError: (error: Error) => void;
   readonly onError: (error: Error) => void;
   /** It has stopped, because the stream is gone or the user has changed. */
@@ -74,6 +80,8 @@ export class Sync {
   #hasOtherUser = false;
   /** Whether there are edits from after `finish()`, which it doesn't send. */
   #hasLaterEdits = false;
+  /** With `readOnly`, the state vector of what the server has sent, since `doc` can have more. */
+  readonly #receivedClocks = new Map<number, number>();
 
   constructor(options: SyncOptions) {
     this.#options = options;
@@ -156,6 +164,7 @@ export class Sync {
       apply(doc, batch, this.#state === "running" ? this.#options.origin : COPY);
       // A listener of the document may have disconnected.
       platform.throwIfAborted(signal);
+      this.#noteReceived(batch);
       if (!batch.upToDate || !isLoading) continue;
       const outbox = this.#outbox ?? this.#openOutbox(doc, session);
       if (copy !== undefined && !Y.equalSnapshots(Y.snapshot(copy), Y.snapshot(doc))) {
@@ -218,6 +227,23 @@ export class Sync {
     if (this.#state === "running") this.#options.onIncarnation(incarnation);
   }
 
+  /** What comes from the server needs no confirmation, and must not count as a local edit. */
+  #noteReceived(batch: DocumentBatch): void {
+    if (this.#options.onConfirmed === undefined) return;
+    for (const update of this.#options.readOnly ? updatesOf(batch) : []) {
+      raiseClocks(this.#receivedClocks, Y.parseUpdateMeta(update).to);
+    }
+    if (this.#outbox?.isEmpty) this.#confirm();
+  }
+
+  /** Reports the present version of `doc`. Call it only if nothing is left to send. */
+  #confirm(): void {
+    const { doc, onConfirmed, readOnly } = this.#options;
+    if (onConfirmed === undefined || this.#hasLaterEdits) return;
+    const { ds, sv } = Y.snapshot(doc);
+    onConfirmed(Y.createSnapshot(ds, readOnly ? this.#receivedClocks : sv));
+  }
+
   #openOutbox(doc: Y.Doc, session: AbortController): Outbox {
     const { author, openStream, readOnly } = this.#options;
     // The user may have logged in since `connect()`.
@@ -244,6 +270,7 @@ export class Sync {
   #onAllStored(): void {
     if (this.#state === "finishing") this.stop();
     this.#options.author.release();
+    this.#confirm();
     this.#options.onStored(!this.#hasLaterEdits);
   }
 

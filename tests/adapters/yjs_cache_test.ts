@@ -53,9 +53,34 @@ class Note {
     await this.write(text);
   }
 
+  /** Opens it without a network, and waits for the cache. */
+  async offline(options?: EditorOptions): Promise<Editor> {
+    const editor = this.open({ connect: false, ...options });
+    await eventually(() => editor.provider.loaded, "the cache is loaded", SYNC_MS_MAX);
+    return editor;
+  }
+
+  /** Connects until the document is outdated, and returns the texts that are kept. */
+  async outdate(editor: Editor = this.open()): Promise<string[]> {
+    using _ = editor;
+    editor.provider.connect();
+    await eventually(() => editor.isOutdated, "it is outdated", SYNC_MS_MAX);
+    return keptBy(editor);
+  }
+
+  /** Returns how many incarnations the device has a database for. */
+  async databaseCount(): Promise<number> {
+    const names = (await indexedDB.databases()).map(({ name }) => `${name}`);
+    return names.filter((name) => name.startsWith(`${this.name}//`)).length - 1;
+  }
+
   stored(): Promise<string | undefined> {
     return storedText(node().url, this.name);
   }
+}
+
+function keptBy({ provider }: Editor): string[] {
+  return provider.kept.map(({ doc }) => `${doc.getText()}`);
 }
 
 Deno.test("offline edits come from the cache, and merge with those of others", async () => {
@@ -125,6 +150,121 @@ for (const isClosed of [false, true]) {
       SYNC_MS_MAX,
     );
     assert.deepEqual([await note.stream.info(), editor.provider.saved], [before, false]);
+  });
+}
+
+Deno.test("unconfirmed edits stay through reloads and failovers until they are discarded", async () => {
+  const note = await Note.cached("tea");
+  const first = await note.offline();
+  first.type(" typed");
+  await note.replace("standby");
+  assert.deepEqual(await note.outdate(first), ["tea typed"]);
+  using second = await note.open().settled();
+  await eventually(() => note.hasCached("standby"), "it is cached");
+  assert.deepEqual([keptBy(second), await note.stored()], [["tea typed"], "standby"]);
+
+  second.provider.disconnect();
+  second.doc.getText().delete(0, 5);
+  await note.stream.delete();
+  assert.deepEqual(await note.outdate(second), ["tea typed", "by"]);
+  using third = note.open({ connect: false });
+  await eventually(() => third.provider.kept.length === 2, "both are offered", SYNC_MS_MAX);
+  await third.provider.kept[0]?.discard();
+  assert.deepEqual(keptBy(third), ["by"]);
+  await third.provider.kept[0]?.discard();
+  assert.deepEqual([keptBy(third), await note.databaseCount(), third.errors], [[], 0, []]);
+});
+
+for (const readOnly of [false, true]) {
+  Deno.test(`a cache with only confirmed edits is deleted, readOnly: ${readOnly}`, async () => {
+    const note = await Note.cached("tea");
+    {
+      using editor = await note.open({ readOnly }).settled();
+      if (!readOnly) editor.type("!");
+      await editor.settled();
+      await note.write(" and cake");
+      await eventually(() => editor.text.endsWith("cake"), "it has arrived", SYNC_MS_MAX);
+    }
+    await note.stream.delete();
+    assert.deepEqual([await note.outdate(), await note.databaseCount()], [[], 0]);
+  });
+}
+
+Deno.test("edits that are confirmed after the editor has closed don't keep a cache", async () => {
+  const note = await Note.cached("tea");
+  const editor = await note.open().settled();
+  editor.type("!");
+  editor.doc.destroy();
+  await eventually(() => editor.provider.saved, "it is saved", SYNC_MS_MAX);
+  await note.stream.delete();
+  assert.deepEqual([await note.outdate(), await note.databaseCount()], [[], 0]);
+});
+
+Deno.test("a tab's confirmation doesn't cover the edits of a tab that was killed", async () => {
+  const note = await Note.cached("tea");
+  const online = await note.open().settled();
+  {
+    // Nothing but the edit itself reaches the store.
+    const mute: OpenCacheStore = (key, doc) =>
+      Object.assign(cache(key, doc), { set: () => new Promise(() => {}) });
+    using killed = await note.offline({ cache: mute });
+    killed.doc.getText().insert(0, "green ");
+  }
+  online.type("!");
+  await online.settled();
+  await note.stream.delete();
+  assert.deepEqual(await note.outdate(online), ["green tea!"]);
+});
+
+Deno.test("a tab keeps its edits although another tab has deleted the cache", async () => {
+  const note = await Note.cached("tea");
+  const [idle, late] = [await note.offline(), await note.offline()];
+  await note.stream.delete();
+  assert.deepEqual([await note.outdate(), await note.outdate(idle)], [[], []]);
+  // `y-indexeddb` can't write to its closed database.
+  assert.throws(() => late.type("!"), { name: "InvalidStateError" });
+  assert.deepEqual(await note.outdate(late), ["tea!"]);
+});
+
+Deno.test("discarding spares the edits that another tab has added since", async () => {
+  const note = await Note.cached("tea");
+  using other = await note.offline();
+  other.type("!");
+  await note.stream.delete();
+  await note.outdate();
+  using editor = note.open();
+  const copy = await eventually(() => editor.provider.kept[0], "it is offered", SYNC_MS_MAX);
+  other.type("?");
+  await copy.discard();
+  assert.deepEqual(keptBy(editor), ["tea!?"]);
+});
+
+Deno.test("a viewer doesn't confirm the unsent edits of an earlier visit", async () => {
+  const note = await Note.cached("tea");
+  {
+    using offline = await note.offline();
+    offline.type("!");
+  }
+  const viewer = await note.open({ readOnly: true }).settled();
+  await note.stream.delete();
+  assert.deepEqual(await note.outdate(viewer), ["tea!"]);
+});
+
+for (const hasSynced of [false, true]) {
+  Deno.test(`a cache of 0.9.0 is kept until its first sync, synced: ${hasSynced}`, async () => {
+    const note = new Note();
+    await note.write("tea");
+    const incarnation = `${(await note.stream.info())?.incarnation}`;
+    {
+      using old = await note.open({ cache: undefined }).settled();
+      await cache(`${note.name}//${incarnation}`, old.doc).whenSynced;
+      const empty = new Y.Doc();
+      await cache(`${note.name}//index`, empty).set("incarnation", incarnation);
+      empty.destroy();
+    }
+    const editor = hasSynced ? await note.open().settled() : await note.offline();
+    await note.stream.delete();
+    assert.deepEqual(await note.outdate(editor), hasSynced ? [] : ["tea"]);
   });
 }
 

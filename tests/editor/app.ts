@@ -123,12 +123,14 @@ export class EditorApp implements AsyncDisposable {
 
 /** The text of the editor without the names at the cursors, or null without an editor. */
 const TEXT = `(() => {
-  const copy = document.querySelector(".tiptap")?.cloneNode(true);
+  const copy = document.querySelector(".tiptap:not(aside *)")?.cloneNode(true);
   copy?.querySelectorAll(".collaboration-carets__caret").forEach((caret) => caret.remove());
   return copy ? [...copy.children].map((block) => block.textContent).join("\\n") : null;
 })()`;
 const CURSORS = `[...document.querySelectorAll(".collaboration-carets__label")]
   .map((label) => label.textContent).join()`;
+const KEPT =
+  `[...document.querySelectorAll("aside .tiptap")].map((copy) => copy.textContent).join()`;
 const STATUS = `document.querySelector("output")?.textContent`;
 
 /** What a user sees and does. */
@@ -146,6 +148,11 @@ export class Tab {
 
   showsCursorsOf(...users: string[]): Promise<void> {
     return this.#until(CURSORS, `=== ${JSON.stringify(users.join())}`);
+  }
+
+  /** Waits for the texts of the outdated copies. */
+  offers(...texts: string[]): Promise<void> {
+    return this.#until(KEPT, `=== ${JSON.stringify(texts.join())}`);
   }
 
   says(status: RegExp): Promise<void> {

@@ -90,6 +90,24 @@ Deno.test("the editor of docs/editors.md", browserOptions, async (test) => {
     await ada.page.close();
   });
 
+  await test.step("what was typed before a failover is offered until it is discarded", async () => {
+    await kim.offers();
+    app.link.break();
+    await kim.type("end", " typed");
+    await stream.delete();
+    await createDocument(NAME, TEMPLATE);
+    app.link.heal();
+    await kim.offers("Agenda typed");
+    await kim.shows("Agenda");
+    await kim.page.reload();
+    await kim.offers("Agenda typed");
+    await kim.shows("Agenda");
+    await kim.says(SAVED);
+    await kim.page.click("aside button");
+    await kim.offers();
+    assert.equal(await readDocument(NAME), "<paragraph>Agenda</paragraph>");
+  });
+
   await test.step("an erased document stays erased, and leaves the devices", async () => {
     await stream.delete();
     for (const tab of [kim, await app.open("Lee", NAME)]) {
