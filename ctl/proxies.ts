@@ -14,6 +14,7 @@ export type ProxyProblem =
   | "visitor's address"
   | "query"
   | "caching"
+  | "HEAD requests"
   | "large bodies"
   | "buffering"
   | "time limit";
@@ -29,6 +30,7 @@ const REMEDIES: Readonly<Record<ProxyProblem, string>> = {
   "visitor's address": "have the proxy set X-Forwarded-For, and name it in --trusted-proxy",
   query: "pass on the whole query, and make it a part of the cache key",
   caching: "turn the cache off, or let it respect Cache-Control",
+  "HEAD requests": "let HEAD requests bypass the cache, or update all clients",
   "large bodies": "allow bodies of 32 MiB",
   buffering: "turn off buffering and compression of responses",
   "time limit": "allow responses that last for minutes, with up to 20 seconds of silence",
@@ -77,6 +79,7 @@ const PROXIES: readonly Proxy[] = [
       "visitor's address":
         "proxy_set_header X-Forwarded-For $proxy_add_x_forwarded_for; and name nginx in --trusted-proxy",
       caching: "proxy_cache off;",
+      "HEAD requests": "proxy_cache_convert_head off; and add $request_method to proxy_cache_key",
       query: "use $request_uri in proxy_pass and proxy_cache_key",
       "large bodies": "client_max_body_size 32m;",
       buffering: "proxy_buffering off; gzip off;",

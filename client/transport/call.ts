@@ -22,6 +22,7 @@ import {
   entriesOf,
   isWrite,
   type Parse,
+  queryOf,
   type RequestFields,
   type ServerRequest,
 } from "./request.ts";
@@ -67,7 +68,7 @@ export class Call<T> {
       const writes = isWrite(request) || connection.isForWrites;
       this.#author = request.author ?? (writes ? connection.author() : undefined);
     }
-    this.#query = request.query;
+    this.#query = queryOf(request);
     this.#budget = new RetryBudget(request, request.persistent ? Infinity : retryMs);
   }
 

@@ -214,7 +214,7 @@ Deno.test("requests have the current token", async () => {
   const ursula = new Ursula("http://one/prefix/", {
     token: () => Promise.resolve(tokens.shift() ?? ""),
     fetch: (url, init) => {
-      assert.equal(url, "http://one/prefix/v1/stream/a/%C3%A4%20b");
+      assert.equal(url, "http://one/prefix/v1/stream/a/%C3%A4%20b?offset=now");
       seen.push(new Headers(init?.headers).get("authorization"));
       return Promise.resolve(found());
     },

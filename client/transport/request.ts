@@ -70,6 +70,14 @@ export function isWrite({ method = "GET", readOnly }: ServerRequest): boolean {
   return !readOnly && method !== "GET" && method !== "HEAD";
 }
 
+/**
+ * Returns the parameters of a request. Caches pass a HEAD on as a GET, which only has the same headers
+ * with `offset=now`.
+ */
+export function queryOf({ method, query }: ServerRequest): RequestFields | undefined {
+  return method === "HEAD" ? { ...query, offset: query?.["offset"] ?? "now" } : query;
+}
+
 /** Returns the fields that have a value, as text. */
 export function entriesOf(fields: RequestFields = {}): [string, string][] {
   return Object.entries(fields).filter(([, value]) => value != null).map((

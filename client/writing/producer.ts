@@ -164,10 +164,20 @@ export class Producer {
       collect: true,
     });
     // The token may only be allowed to append, or the stream has gone.
-    const reply = await ignoreErrors([403, 404, 410, 412], head);
-    const cutAt = reply?.header("stream-truncated-offset");
+    const cutAt = await ignoreErrors([403, 404, 410, 412], cutIn(head));
     this.#acknowledged = cutAt ? undefined : { ...last, identity, epoch: identity.epoch };
     if (cutAt) throw truncationError(cutAt);
+  }
+}
+
+/** Returns where the stream was cut, if it has lost the offset of this HEAD. */
+async function cutIn(head: Promise<Reply>): Promise<string | undefined> {
+  try {
+    return (await head).header("stream-truncated-offset");
+  } catch (error) {
+    // A cache has passed it on as a GET, which refuses an offset beyond the tail, and names the tail.
+    if (error instanceof UrsulaError && error.status === 400 && error.offset) return error.offset;
+    throw error;
   }
 }
 

@@ -74,7 +74,7 @@ Deno.test("append() fails once after a recovery that has lost earlier appends", 
         const headers = { "content-type": "text/plain", "stream-next-offset": "100" };
         const offset = new URL(request.url).searchParams.get("offset");
         if (request.method === "HEAD") {
-          if (offset === null) return new Response(null, { headers });
+          if (offset === "now") return new Response(null, { headers });
           asked.push(offset);
           return new Response(null, { headers: { ...headers, "stream-truncated-offset": "40" } });
         }

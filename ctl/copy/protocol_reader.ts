@@ -52,8 +52,11 @@ export async function openProtocolStream(
   path: string,
   beginning: string = "-1",
 ): Promise<SourceStream | undefined> {
+  // Caches pass a HEAD on as a GET, which would report the end of the first page as the tail.
   const { headers } =
-    await remote.send(uncached(path), { method: "HEAD" }).catch(unless(404, 410)) ?? {};
+    await remote.send(uncached(path, { offset: "now" }), { method: "HEAD" }).catch(
+      unless(404, 410),
+    ) ?? {};
   if (headers === undefined) return undefined;
   const tail = headers.get(STREAM_NEXT_OFFSET);
   if (tail === null) throw new CliError(`${remote.url}${path} is not a stream`);

@@ -30,6 +30,8 @@ interface Result {
   readonly check: ProxyProblem;
   /** Undefined if all is well. */
   readonly problem: string | undefined;
+  /** What only harms some clients, and doesn't fail the check. */
+  readonly warning?: string;
   readonly remedy: string | undefined;
 }
 
@@ -76,6 +78,12 @@ export async function checkUrl(
     await screen.line(`wrong  ${check}: ${problem}`, "red");
     await screen.line(`       ${remedy}`);
   };
+  const warn: Warn = async (check, { headers }, warning) => {
+    const remedy = remedyFor(check, headers);
+    results.push({ check, problem: undefined, warning, remedy });
+    await screen.line(`warn   ${check}: ${warning}`, "yellow");
+    await screen.line(`       ${remedy}`);
+  };
 
   const send = requestFunction(stream, context.token);
   const cleanUp = () => send("DELETE").then(() => {}, () => {});
@@ -85,6 +93,7 @@ export async function checkUrl(
   });
   if (await create(send, stream, note)) {
     try {
+      await checkHead(send, note, warn);
       const end = await writeAndRead(send, note);
       await checkVisitor(context, url.origin + prefixOf(parent), note);
       screen.progress(`waiting ${duration(open)}`);
@@ -126,6 +135,9 @@ type Note = (
   problem?: string,
   remedy?: string,
 ) => Promise<void>;
+
+/** Records and prints a warning. */
+type Warn = (check: ProxyProblem, response: Response, warning: string) => Promise<void>;
 
 /**
  * Checks which client address the server attributes our requests to.
@@ -180,6 +192,21 @@ async function create(send: Send, stream: string, note: Note): Promise<boolean> 
   const isRight = location === stream || location === new URL(stream).pathname;
   await note("address", response, isRight ? undefined : `the server calls the stream ${location}`);
   return true;
+}
+
+/** Warns if HEAD gets the response to a GET, which lacks the metadata unless it has `offset=now`. */
+async function checkHead(send: Send, note: Note, warn: Warn): Promise<void> {
+  const check = "HEAD requests";
+  const response = await send("HEAD");
+  const { ok, status, headers } = response;
+  if (!ok) {
+    return await note(check, response, `HEAD got status ${status}`, remedyFor("methods", headers));
+  }
+  // Only a read says whether it has reached the tail.
+  if (!headers.has("stream-up-to-date")) return await note(check, response);
+  const warning = "a cache turns HEAD into GET, so clients up to 0.9.0 get wrong offsets, " +
+    "and their workers with an output run nothing";
+  await warn(check, response, warning);
 }
 
 /** Checks short requests. Returns the end of the stream. */

@@ -73,7 +73,7 @@ impl<F: Format> DurableStream<F> {
 
     /// Describes the stream, or returns `None` if it doesn't exist.
     pub async fn info(&self) -> Result<Option<StreamInfo>> {
-        self.info_from(&self.remote.request(Method::HEAD)).await
+        self.info_from(&self.remote.head()).await
     }
 
     async fn info_from(&self, request: &Request) -> Result<Option<StreamInfo>> {
@@ -118,8 +118,7 @@ impl<F: Format> DurableStream<F> {
     async fn delete_incarnation(&self) -> Result<()> {
         // With the incarnation, a retry can't delete a stream that was created meanwhile.
         let author = Arc::default();
-        let incarnation = match self.info_from(&self.remote.request(Method::HEAD).by(&author)).await
-        {
+        let incarnation = match self.info_from(&self.remote.head().by(&author)).await {
             Ok(Some(info)) => info.end.incarnation,
             Ok(None) => return Ok(()),
             Err(error) if error.code() == "forbidden" => None,
@@ -177,6 +176,12 @@ pub(crate) struct Remote {
 impl Remote {
     pub fn request(&self, method: Method) -> Request {
         Request::new(method, &self.paths.stream)
+    }
+
+    /// A request for the stream's metadata. Caches pass a HEAD on as a GET, which only has the same
+    /// headers with `offset=now`.
+    pub fn head(&self) -> Request {
+        self.request(Method::HEAD).query("offset", Some("now"))
     }
 
     /// A request for a resource of the stream, such as `state`.

@@ -56,6 +56,13 @@ export function withToken(token: string): Handler {
     forward({ ...request, headers: { ...request.headers, authorization: `Bearer ${token}` } });
 }
 
+/** Passes a HEAD on as a GET, as caches do, and responds with the headers. */
+export const headAsGet: Handler = async (request, forward) => {
+  const response = await forward({ ...request, method: "GET" });
+  await bodyOf(response);
+  return { ...response, body: [] };
+};
+
 /** Breaks the connection in the middle of the response's body. */
 export const cutConnection: Handler = async (request, forward) => {
   const response = await forward(request);

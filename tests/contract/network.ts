@@ -16,6 +16,7 @@ export const anyRequest: Match = () => true;
 export const multiWrites: Match = ({ path }) => path === "/__ursula/writes";
 export const sharedReads: Match = ({ path }) => path === "/__ursula/live";
 export const reads: Match = (request) => request.method === "GET" || sharedReads(request);
+export const heads: Match = ({ method }) => method === "HEAD";
 export const writes: Match = (request) => request.method !== "HEAD" && !reads(request);
 export const claims: Match = ({ path }) => path.endsWith("/claim");
 export const acknowledgements: Match = ({ path }) => path.endsWith("/ack");

@@ -7,8 +7,8 @@ import { ctl } from "./ctl.ts";
 import { Front, type Spoil } from "./front.ts";
 
 const CHECKS = [
-  ...["methods", "address", "request headers", "response headers", "query", "caching"],
-  ...["large bodies", "visitor's address", "buffering", "time limit"],
+  ...["methods", "address", "HEAD requests", "request headers", "response headers", "query"],
+  ...["caching", "large bodies", "visitor's address", "buffering", "time limit"],
 ];
 
 /** A cache that ignores `Cache-Control`. */
@@ -97,6 +97,19 @@ Deno.test("check-url names what a proxy does wrong, and leaves no stream", async
   assert.ok((await check(server.url, withoutQuery)).wrong.includes("query"));
   const { streams } = await (await fetch(`${server.url}/_default/streams`)).json();
   assert.deepEqual(streams, []);
+});
+
+Deno.test("check-url warns of a cache that turns HEAD into GET", async () => {
+  await using server = await start({ env: SMALL, memory: true });
+  for (const converts of [false, true]) {
+    await using front = new Front(server.url, ({ method, url }, pass) => {
+      const { pathname, search } = new URL(url);
+      return converts && method === "HEAD" ? fetch(server.url + pathname + search) : pass();
+    });
+    const { stdout } = await ctl(["check-url", front.url, "--open", "1s"]);
+    const line = converts ? /^warn +HEAD requests: a cache turns HEAD/m : /^ok +HEAD requests$/m;
+    assert.match(stdout, line);
+  }
 });
 
 Deno.test("check-url says what the server refuses, and what can't be reached", async () => {

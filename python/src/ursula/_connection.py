@@ -128,6 +128,9 @@ class Connection:
         started = time.monotonic()
         retry_for = self._retry_for if retry_for is None else retry_for
         fields = {k: to_text(v) for k, v in (query or {}).items() if v is not None}
+        if method == "HEAD":
+            # Caches pass it on as a GET, which only has the same headers at this offset.
+            fields.setdefault("offset", "now")
         own = {k: to_header(k, v) for k, v in (headers or {}).items() if v is not None}
         maybe_applied = False
         for count in itertools.count(1):

@@ -350,14 +350,25 @@ class Producer:
             return
         lost_after = None
         with ignoring("forbidden", "unauthorized", *GONE):
-            head = await self._connection.send(
-                "HEAD", self._paths.flat, query=self._last, author=self._author
-            )
-            lost_after = head.headers.get("stream-truncated-offset")
+            lost_after = await self._find_cut()
         self._is_sure = True
         if lost_after:
             self._last = None
             raise truncated(lost_after)
+
+    async def _find_cut(self) -> str | None:
+        """Returns where the stream was cut, if it has lost the last append."""
+        try:
+            head = await self._connection.send(
+                "HEAD", self._paths.flat, query=self._last, author=self._author
+            )
+        except UrsulaError as error:
+            # A cache has passed it on as a GET, which refuses an offset beyond the tail.
+            if error.status == 400 and error.offset:
+                return error.offset
+            raise
+        cut: str | None = head.headers.get("stream-truncated-offset")
+        return cut
 
 
 class Producers:

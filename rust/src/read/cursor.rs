@@ -56,7 +56,7 @@ impl Cursor {
         let remote = settings.remote.clone();
         let start = match start {
             Some(position) => position,
-            None => remote.send(&remote.request(Method::HEAD)).await?.end()?,
+            None => remote.send(&remote.head()).await?.end()?,
         };
         let mut cursor = Self {
             settings,
@@ -123,7 +123,7 @@ impl Cursor {
                 Err(error) if error.code() == "offset_trimmed" => {}
                 result => return result,
             }
-            let head = self.send(call, self.request(Method::HEAD, self.position.offset)).await?;
+            let head = self.head(call).await?;
             if let Some(cut) = head.cut()?.filter(|cut| cut.offset < self.position.offset) {
                 self.position = self.position.moved_to(cut.offset);
                 self.fetched.notices.push((Event::Truncated(cut), self.position.clone()));
@@ -140,6 +140,18 @@ impl Cursor {
         let mut error = Error::new("offset_trimmed", "the beginning of the stream keeps moving");
         error.0.is_transient = true;
         Err(error)
+    }
+
+    /// Asks where the stream begins, and whether a recovery has cut it before the position.
+    async fn head(&mut self, call: &mut Call<'_>) -> Result<Response> {
+        if self.position.offset.is_some() {
+            match self.send(call, self.request(Method::HEAD, self.position.offset)).await {
+                // A cache may have passed it on as a GET, which refuses a trimmed offset.
+                Err(error) if error.status() == Some(410) => {}
+                result => return result,
+            }
+        }
+        self.send(call, self.settings.remote.head()).await
     }
 
     async fn load_snapshot(&mut self, call: &mut Call<'_>, offset: u64) -> Result<()> {

@@ -139,7 +139,7 @@ impl Session {
                 if options.content_type.is_some() {
                     return Err(error);
                 }
-                let head = self.remote.send(&self.request(Method::HEAD)).await;
+                let head = self.remote.send(&self.remote.head().by(&self.author)).await;
                 let found: String =
                     head.map_err(|cause| error.caused_by(cause))?.required("content-type")?;
                 check_format(&found, false)?;
@@ -223,6 +223,10 @@ impl Session {
                 .filter(|tail| tail.incarnation == last.incarnation)
                 .filter(|tail| tail.offset < last.offset || tail.recoveries() > last.recoveries())
                 .map(|_| last.moved_to(None)),
+            // A cache has passed it on as a GET, which refuses an offset beyond the tail.
+            Err(error) if error.status() == Some(400) && error.position().is_some() => {
+                error.position().cloned()
+            }
             response => response?.cut()?,
         };
         let Some(cut) = cut else { return Ok(()) };

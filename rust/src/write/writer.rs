@@ -70,7 +70,7 @@ impl<F: Format> DurableStream<F> {
         match last {
             Some(position) => Ok(position),
             None => {
-                let head = self.remote.request(Method::HEAD).by(&Arc::default());
+                let head = self.remote.head().by(&Arc::default());
                 self.remote.send(&head).await?.end()
             }
         }

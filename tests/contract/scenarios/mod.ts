@@ -7,6 +7,7 @@
 import type { Scenario } from "../scenario.ts";
 import { ARGUMENTS } from "./arguments.ts";
 import { BUCKETS } from "./buckets.ts";
+import { CACHES } from "./caches.ts";
 import { CALLERS } from "./callers.ts";
 import { CRASHES } from "./crashes.ts";
 import { DEAD_LETTERS } from "./dead_letters.ts";
@@ -46,6 +47,7 @@ const GROUPS = {
   gaps: GAPS,
   reads: READS,
   callers: CALLERS,
+  caches: CACHES,
   "malformed events": MALFORMED_EVENTS,
   malformed: MALFORMED,
   webhooks: WEBHOOKS,
