@@ -85,6 +85,12 @@ export function policyText(policy: Policy, changes: LimitChanges, bucket?: strin
   }).join(" and ");
 }
 
+/** Completes the sentence "it keeps its newest messages", with both limits of a bucket. */
+export function limitsText(limits: Limits): string {
+  const policy = bucketPolicy({}, limits);
+  return NAMES.map((name) => limitText(name, policy[name])).join(" and ");
+}
+
 function limitOf(name: LimitName, value: number | undefined): number | null {
   return !value || value === EXEMPT[name] ? null : value;
 }

@@ -274,20 +274,22 @@ export class CopyJob {
         ]);
       // If all buckets are copied into one, leave that bucket's settings alone. Each stream gets
       // the settings of its source bucket instead.
-      if (!found || isDry || !from.bucket && to.bucket) return text;
+      if (!found || !from.bucket && to.bucket) return text;
       const limits = retention === "drop" && { max_age: undefined, max_bytes: undefined };
       const there = bucketOf(renaming.targetOf(`${id}/`)), isWhole = from.prefix + to.prefix === "";
       // Between a primary and a standby, overwrite the bucket's settings even the first time,
       // because they may have changed while no copy was running.
       const isMirror = mirrors && (before !== undefined || isPair);
       const when = !isWhole ? "new" : isMirror ? "always" : "empty";
-      const preparing = text !== before
-        ? target.prepareBucket(there, { ...found, ...limits }, when)
-        : isWhole
-        ? target.copyQuotas(there, found, true)
-        : undefined;
       // Ignore 403: a token that is limited to some streams may not have access to their bucket.
-      await preparing?.catch(unless(403));
+      if (text !== before) {
+        const changed = await target.prepareBucket(there, { ...found, ...limits }, when, isDry)
+          .catch(unless(403));
+        if (changed !== undefined) this.options.report.policies.set(there, changed);
+      } else if (isWhole && !isDry) {
+        await target.copyQuotas(there, found, true).catch(unless(403));
+      }
+      if (isDry) return text;
       if (when === "empty" && await target.lacksPolicy(there, found).catch(unless(403))) {
         const remark =
           "it already has streams, so it doesn't get the source's default TTL and quotas; set them with ursulactl retain";

@@ -1,7 +1,9 @@
 import { bucketOf } from "../../protocol/mod.ts";
 import { CliError } from "../errors.ts";
 import { plural, type Screen, sizeText } from "../output.ts";
+import { limitsText } from "../retention_policy.ts";
 import { repeatAdvice } from "./advice.ts";
+import type { Limits } from "./retention.ts";
 import type { ConflictKind } from "./source.ts";
 
 /** How many stream names a dry run prints. Streams with problems are always printed. */
@@ -84,6 +86,8 @@ export class Report {
   readonly subscriptions: Map<string, SubscriptionOutcome> = new Map();
   /** Descriptions of data that the source doesn't expose, and that was therefore not copied. */
   readonly omissions: Set<string> = new Set();
+  /** The new retention of each target bucket that has got it from the source. */
+  readonly policies: Map<string, Limits> = new Map();
   /** The error that currently blocks progress, if any. */
   trouble: string | undefined;
   /** Whether the command has `--overwrite`. */
@@ -176,6 +180,7 @@ export class Report {
       omitted: [...this.omissions],
       replaced,
       offsets_changed: isDry ? undefined : otherOffsets,
+      ...this.policies.size > 0 && { retention: Object.fromEntries(this.policies) },
       remarks,
       conflicts,
       failures,
@@ -188,6 +193,12 @@ export class Report {
     for (const name of replaced) {
       const loss = lossText(this.#outcomes.get(name.slice(1))?.loss);
       await screen.line(`${name}: ${isDry ? "would be" : "was"} replaced${loss}`);
+    }
+    for (const [bucket, limits] of this.policies) {
+      const keeps = isDry ? "would keep" : "now keeps";
+      await screen.line(
+        `/${bucket} ${keeps} its newest messages ${limitsText(limits)}, as in the source`,
+      );
     }
     for (const { stream, message } of [...remarks, ...conflicts, ...failures]) {
       await screen.line(`${stream}: ${message}`);

@@ -19,6 +19,7 @@ import {
   type WorkState,
 } from "../../protocol/mod.ts";
 import { type Call, type Remote, unless } from "./remote.ts";
+import type { Limits } from "./retention.ts";
 import { FatalCopyError, type SourceBucket, type SourceStream } from "./source.ts";
 import { capturePath, scheduledOf, ursulaBucket } from "./ursula_reader.ts";
 
@@ -88,19 +89,24 @@ export class Target {
    *
    * @param when `new`: only if the bucket is missing. `empty`: also fill in the unset settings of
    *   an empty bucket. `always`: overwrite all settings.
+   * @returns the bucket's new retention, if that changes
    */
   async prepareBucket(
     id: string,
     source: SourceBucket,
     when: "new" | "empty" | "always",
-  ): Promise<void> {
+    isDry: boolean = false,
+  ): Promise<Limits | undefined> {
     if (!isRegularBucketId(id)) return;
     const found = await ursulaBucket(this.remote, id), isMirror = when === "always";
     if (found !== undefined && !isMirror && (found.streams > 0 || when === "new")) return;
-    const limitOf = (
-      name: "max_age" | "max_bytes" | "default_ttl" | "folder_quota",
-    ): number | string | undefined =>
-      isMirror ? source[name] ?? "none" : found?.[name] ?? source[name];
+    type Name = "max_age" | "max_bytes" | "default_ttl" | "folder_quota";
+    const valueOf = (name: Name) => isMirror ? source[name] : found?.[name] ?? source[name];
+    const limitOf = (name: Name) => valueOf(name) ?? (isMirror ? "none" : undefined);
+    const limits = { max_age: valueOf("max_age"), max_bytes: valueOf("max_bytes") };
+    const isSame = limits.max_age === found?.max_age && limits.max_bytes === found?.max_bytes;
+    const changed = isSame ? undefined : limits;
+    if (isDry) return changed;
     const headers = {
       [STREAM_MAX_AGE]: limitOf("max_age"),
       [STREAM_MAX_BYTES]: limitOf("max_bytes"),
@@ -115,6 +121,7 @@ export class Target {
     }
     this.forgetBucket(id);
     await this.copyQuotas(id, source, isMirror);
+    return changed;
   }
 
   /** Whether the target's bucket lacks a default TTL or a quota that the source's bucket has. */

@@ -8,6 +8,8 @@ import { Remote } from "../copy/remote.ts";
 import { Report } from "../copy/report.ts";
 import { checkRestore } from "../copy/restore_check.ts";
 import { choiceAfter } from "../copy/restore_record.ts";
+import type { Limits } from "../copy/retention.ts";
+import { limitsText } from "../retention_policy.ts";
 import { Target } from "../copy/target.ts";
 import { forgetRestore, storeTransfer, transfersIn } from "../copy/transfers.ts";
 import { UsageError } from "../errors.ts";
@@ -89,6 +91,7 @@ export async function restore(
   });
   job.beganMs = beganMs;
   await runJob(context, report, () => checkRestore(job, overwrite, options.retention === "keep"));
+  const limitsBefore = await ask(() => target.bucketOf(renaming.to.text));
   const remember = async (): Promise<void> => {
     if (isDry) return;
     await storeTransfer(target.remote, record);
@@ -110,6 +113,11 @@ export async function restore(
     verb: "restored",
     fields,
   });
+  if (options.retention !== undefined) {
+    const { bucket = "" } = renaming.to;
+    const limits = report.policies.get(bucket) ?? limitsBefore;
+    await screen.line(retentionLine(options.retention, bucket, limits));
+  }
   if (isDry) {
     const which = options.backup === undefined ? `--backup ${id} ` : "";
     await screen.line(`nothing was changed; to restore, add ${which}--yes`);
@@ -119,4 +127,13 @@ export async function restore(
   if (isDry) return;
   await release(record);
   await withRetries(job.options, () => forgetRestore(target.remote, record));
+}
+
+/** Says which retention applies to the restored streams. @param limits those of their bucket */
+function retentionLine(choice: "keep" | "drop", bucket: string, limits: Limits): string {
+  const own = choice === "keep"
+    ? "the limits that they had in the backup"
+    : "only their exemptions";
+  return `restored streams keep ${own}; otherwise the policy of /${bucket} applies, which keeps ` +
+    `the newest messages ${limitsText(limits)}`;
 }

@@ -200,6 +200,22 @@ Deno.test("an exemption from retention survives a backup, a restore and a copy",
   }
 });
 
+Deno.test("restore and copy say which retention they cause, also in a dry run", async () => {
+  await using site = await given();
+  const { node, json, run, backUp } = site;
+  await must(node, "PUT", "/v1/stream/logs/a", JSON_TYPE, "1");
+  await json("retain", "/logs", "--max-age", "1h");
+  await backUp();
+  const policy = "newest messages for 3600 s and of any size";
+  const from = ["--from", `${node.dataDir}/../backups`];
+  const dry = await run("restore", "/logs", "--as", "/other", "--retention", "keep", ...from);
+  assert.match(dry.stdout, new RegExp(`/other would keep its ${policy}, as in the source`));
+  assert.match(dry.stdout, new RegExp(`the policy of /other applies, which keeps the ${policy}`));
+  assert.equal((await ask(node, "GET", "/other")).status, 404);
+  const { stdout } = await run("copy", "/logs", `${node.url}/other`);
+  assert.match(stdout, new RegExp(`/other now keeps its ${policy}`));
+});
+
 Deno.test("a restored subscription gets the open jobs of streams that still exist", async () => {
   await using site = await given();
   const { node, json, backUp, restore } = site, app = new JobApp(node);
