@@ -170,7 +170,8 @@ export function readBucketPolicy(
 
 /** Returns information about a stream without its messages. */
 export async function readFacts(name: StreamName, signal: AbortSignal): Promise<StreamFacts> {
-  const { headers } = await send(streamPath(name), { method: "HEAD", signal });
+  // With this offset, the headers are the same if a cache passes the request on as a GET.
+  const { headers } = await send(`${streamPath(name)}?offset=now`, { method: "HEAD", signal });
   return {
     contentType: headers.get("content-type") ?? "application/octet-stream",
     tail: Number(headers.get("stream-next-offset")),
