@@ -164,7 +164,7 @@ export class Sync {
       apply(doc, batch, this.#state === "running" ? this.#options.origin : COPY);
       // A listener of the document may have disconnected.
       platform.throwIfAborted(signal);
-      this.#noteReceived(batch);
+      this.#noteReceived(batch, copy);
       if (!batch.upToDate || !isLoading) continue;
       const outbox = this.#outbox ?? this.#openOutbox(doc, session);
       if (copy !== undefined && !Y.equalSnapshots(Y.snapshot(copy), Y.snapshot(doc))) {
@@ -227,9 +227,15 @@ export class Sync {
     if (this.#state === "running") this.#options.onIncarnation(incarnation);
   }
 
-  /** What comes from the server needs no confirmation, and must not count as a local edit. */
-  #noteReceived(batch: DocumentBatch): void {
-    if (this.#options.onConfirmed === undefined) return;
+  /**
+   * What comes from the server needs no confirmation, and must not count as a local edit.
+   *
+   * @param copy what the server has sent so far, while a document with content is loading
+   */
+  #noteReceived(batch: DocumentBatch, copy: Y.Doc | undefined): void {
+    const { onConfirmed } = this.#options;
+    if (onConfirmed === undefined) return;
+    if (copy !== undefined) onConfirmed(Y.snapshot(copy));
     for (const update of this.#options.readOnly ? updatesOf(batch) : []) {
       raiseClocks(this.#receivedClocks, Y.parseUpdateMeta(update).to);
     }

@@ -190,6 +190,22 @@ for (const readOnly of [false, true]) {
   });
 }
 
+Deno.test("others' edits don't keep a cache that is erased while the document loads", async () => {
+  const note = await Note.cached("tea");
+  await note.write(" and cake");
+  await note.stream.state();
+  const editor = await note.offline();
+  const erased = Promise.withResolvers<void>();
+  // The state arrives, but the read of the messages after it doesn't.
+  editor.doc.once("update", () => editor.readGate = erased.promise);
+  editor.provider.connect();
+  await eventually(() => editor.text.endsWith("cake"), "the state has arrived", SYNC_MS_MAX);
+  assert.equal(editor.provider.synced, false);
+  await note.stream.delete();
+  erased.resolve();
+  assert.deepEqual([await note.outdate(editor), await note.databaseCount()], [[], 0]);
+});
+
 Deno.test("edits that are confirmed after the editor has closed don't keep a cache", async () => {
   const note = await Note.cached("tea");
   const editor = await note.open().settled();
