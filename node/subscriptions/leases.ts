@@ -144,7 +144,11 @@ export class StreamLeases {
     if (acks.length === 0) return { hasMore: false };
     const result = await this.#submit(group, { ...ack, acks, turn: turn?.number });
     const isAcked = "ok" in result && result.ok === "acked";
-    return isAcked || isFenced(result) ? { hasMore: false } : await this.#reject(id, lease, result);
+    if (isAcked) return { hasMore: false };
+    if (!isFenced(result)) return await this.#reject(id, lease, result);
+    // Either the stream has ended, or the lease expired while the acks were on their way.
+    const held = await this.#lease(id, "extend", generation, wakeId);
+    return "created" in held ? { hasMore: false } : held;
   }
 
   /**

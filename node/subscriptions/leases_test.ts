@@ -126,6 +126,22 @@ Deno.test("heartbeat() with acks extends the lease, and keeps the stream", async
   assert.equal(await claim(ID), "subscription_idle");
 });
 
+Deno.test("heartbeat() is fenced if the lease expires before its acks are recorded", async () => {
+  const { clock, access, subscriptions, subscribe, write, claim } = await givenSubscriptions();
+  await subscribe(ID, PARALLEL);
+  await write("demo/a");
+  const work = workOf(await claim(ID));
+  // The home extends the lease. The acks then take longer than the lease lasts.
+  access.delayMs = (_, command) =>
+    command.type === "ack" && command.acks.length > 0 ? 3 * LEASE_MS : 0;
+  const beat = subscriptions.leases.heartbeat(ID, lease(work), allOf(work));
+  await clock.run(2 * LEASE_MS);
+  await clock.until(subscriptions.leases.expire(ID, lease(work)));
+  const result = await clock.until(beat);
+  assert.equal("refused" in result && result.refused, "subscription_fenced");
+  assert.deepEqual(keysOf(workOf(await claim(ID))), ["demo/a"]);
+});
+
 Deno.test("expire() gives the stream to another worker, as one more attempt", async () => {
   const given = await givenSubscriptions();
   const { clock, subscriptions, subscribe, write, claim } = given;
