@@ -1,32 +1,15 @@
 /**
- * Tells whether two clients stand for the same user of the same server. The results only decide when
- * data is loaded anew, so tokens aren't verified.
+ * Short ids for the holders of tokens, which can be stored and logged. The client's `users.ts` decides
+ * who the holder is.
  *
  * @module
  */
 
-import type { Access } from "@ursula/client";
-
-/** The claims that change when a JWT is renewed. */
-const RENEWED_CLAIMS = ["iat", "nbf", "exp", "jti"];
-
-/** Identifies the user of a token: by the subject or the lasting claims of a JWT, or by its text. */
-export function userOf(token: string): string {
-  // Outside the `try`, so that a missing function doesn't look like a token that isn't a JWT.
-  const decode = atob;
-  try {
-    const [, payload = ""] = token.split(".");
-    const claims = JSON.parse(decode(payload.replaceAll("-", "+").replaceAll("_", "/")));
-    for (const name of RENEWED_CLAIMS) delete claims[name];
-    return JSON.stringify(claims.sub === undefined ? claims : [claims.iss, claims.sub]);
-  } catch {
-    return token;
-  }
-}
+import { type Access, platform } from "@ursula/client";
 
 /** Identifies a server and the user of a fixed token. All token functions count as one user. */
 export function identityOf({ urls, token }: Access): string {
-  const user = typeof token === "function" ? "function" : hashOf(userOf(token ?? ""));
+  const user = typeof token === "function" ? "function" : hashOf(platform.holderOf(token ?? ""));
   return `${[...urls].sort().join()} ${user}`;
 }
 
@@ -35,8 +18,13 @@ export const SUBJECT = "subject ";
 
 /** Identifies the user of a token in a form that can be stored. */
 export function ownerOf(token = ""): string {
-  const user = userOf(token);
-  return `${user !== token && user.startsWith("[") ? SUBJECT : ""}${hashOf(user)}`;
+  return (platform.userOf(token) ? SUBJECT : "") + hashOf(platform.holderOf(token));
+}
+
+/** Like {@linkcode ownerOf}, as 0.9.0 has stored it. */
+export function formerOwnerOf(token = ""): string {
+  const holder = platform.formerHolderOf(token);
+  return (holder !== token && holder.startsWith("[") ? SUBJECT : "") + hashOf(holder);
 }
 
 /** FNV-1a, which keeps tokens out of ids that other libraries may log. */

@@ -13,7 +13,7 @@ import type { Stream, StreamOptions, Ursula } from "@ursula/client";
 import { Awareness } from "y-protocols/awareness";
 import type * as Y from "yjs";
 import { isGone, isProgramError } from "./errors.ts";
-import { Author } from "./yjs_author.ts";
+import { EditOwner } from "./yjs_edit_owner.ts";
 import { cacheOf, type DocumentCache, type KeptCopy, type OpenCacheStore } from "./yjs_cache.ts";
 import { shareCursors } from "./yjs_cursors.ts";
 import { SaveState } from "./yjs_save_state.ts";
@@ -99,7 +99,7 @@ export class UrsulaProvider {
   readonly #stream: Stream<Uint8Array, Uint8Array>;
   readonly #readOnly: boolean;
   readonly #create: boolean;
-  readonly #author: Author;
+  readonly #owner: EditOwner;
   readonly #cache: DocumentCache | undefined;
   /** Resolves when the cache has loaded or failed. */
   readonly #cacheRead: Promise<void> | undefined;
@@ -137,7 +137,7 @@ export class UrsulaProvider {
     this.#openStream = (more) =>
       ursula.stream(name, { contentType: CONTENT_TYPE, whole: true, ...more });
     this.#stream = this.#openStream();
-    this.#author = new Author(ursula.access);
+    this.#owner = new EditOwner(ursula.access);
     this.#saveState = new SaveState(doc, {
       readOnly: this.#readOnly,
       onChange: (saved) => this.#emit("saved", saved),
@@ -302,7 +302,7 @@ export class UrsulaProvider {
       origin: this,
       stream: this.#stream,
       openStream: this.#openStream,
-      author: this.#author,
+      owner: this.#owner,
       readOnly: this.#readOnly,
       create: this.#create,
       findIncarnation: () => this.#findIncarnation(),

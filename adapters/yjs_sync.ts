@@ -20,7 +20,7 @@ import * as Y from "yjs";
 import { asUrsulaError, isGone, isMissing, isRefusal } from "./errors.ts";
 import { pause, untilAborted } from "./pause.ts";
 import { retryDelayMs } from "./retry.ts";
-import type { Author } from "./yjs_author.ts";
+import type { EditOwner } from "./yjs_edit_owner.ts";
 import { updatesIn } from "./yjs_frames.ts";
 import { Outbox } from "./yjs_outbox.ts";
 import { raiseClocks } from "./yjs_versions.ts";
@@ -44,7 +44,7 @@ export interface SyncOptions {
   readonly stream: DocumentStream;
   /** Returns another object for that stream. */
   readonly openStream: (options: StreamOptions) => DocumentStream;
-  readonly author: Author;
+  readonly owner: EditOwner;
   readonly readOnly: boolean;
   /** Whether to create a missing stream. */
   readonly create: boolean;
@@ -86,7 +86,7 @@ export class Sync {
   constructor(options: SyncOptions) {
     this.#options = options;
     this.#stream = options.stream;
-    if (!options.readOnly) void options.author.identify();
+    if (!options.readOnly) void options.owner.identify();
     void this.#run(options.doc, this.#reading.signal);
   }
 
@@ -94,7 +94,7 @@ export class Sync {
   add(update: Uint8Array): void {
     if (this.#state !== "running") this.#hasLaterEdits = true;
     else if (this.#outbox) this.#outbox.add(update);
-    else this.#options.author.bind();
+    else this.#options.owner.bind();
   }
 
   /** Leaves the document alone from now on, and stops once its present edits are stored. */
@@ -102,7 +102,7 @@ export class Sync {
     if (this.#state !== "running") return;
     if (this.#outbox?.isEmpty) return this.stop();
     this.#state = "finishing";
-    this.#options.author.bind();
+    this.#options.owner.bind();
     this.#reading.abort();
     this.#deadline = setTimeout(() => {
       const message = `the last edits weren't saved within ${FINISH_MS_MAX / 1000} seconds`;
@@ -251,12 +251,12 @@ export class Sync {
   }
 
   #openOutbox(doc: Y.Doc, session: AbortController): Outbox {
-    const { author, openStream, readOnly } = this.#options;
+    const { owner, openStream, readOnly } = this.#options;
     // The user may have logged in since `connect()`.
-    if (!readOnly && !author.isKnown && this.#state === "running") void author.identify();
+    if (!readOnly && !owner.isKnown && this.#state === "running") void owner.identify();
     const incarnation = this.#incarnation;
     const acceptsToken = (token: string | undefined): boolean => {
-      const isAccepted = author.accepts(token, this.#state !== "running");
+      const isAccepted = owner.accepts(token, this.#state !== "running");
       this.#hasOtherUser ||= !isAccepted;
       return isAccepted;
     };
@@ -275,7 +275,7 @@ export class Sync {
 
   #onAllStored(): void {
     if (this.#state === "finishing") this.stop();
-    this.#options.author.release();
+    this.#options.owner.release();
     this.#confirm();
     this.#options.onStored(!this.#hasLaterEdits);
   }

@@ -18,3 +18,4 @@ export {
   reasonOf,
   throwIfAborted,
 } from "./runtime.ts";
+export { formerHolderOf, holderOf, isOtherUser, userOf } from "./users.ts";

@@ -9,7 +9,7 @@
  */
 
 import type { Access } from "@ursula/client";
-import { ownerOf, SUBJECT } from "../identity.ts";
+import { formerOwnerOf, ownerOf, SUBJECT } from "../identity.ts";
 import type { Entry } from "./outbox.ts";
 import {
   type ChatStorage,
@@ -100,6 +100,7 @@ export class SavedChanges {
     if (this.#storage) usedStorages.add(this.#storage);
     const current = typeof token === "function" ? await token() : token;
     const owner = ownerOf(current ?? undefined);
+    this.#renameOwner(formerOwnerOf(current ?? undefined), owner);
     // The user may be back in a moment, and must not lose anything. But a function for a server
     // without tokens may always return an empty one.
     const isAnonymous = current === "" && !this.#hasOtherOwner(owner);
@@ -147,6 +148,16 @@ export class SavedChanges {
       for (const { change, owner } of store?.read(this.#stream) ?? []) {
         if (!owner || !keepsOwned) store?.remove(this.#stream, change.id);
       }
+    }
+  }
+
+  /** Gives what 0.9.0 has saved in the tab the present id of its owner. */
+  #renameOwner(former: string, owner: string): void {
+    const tab = this.#tab;
+    if (!tab || former === owner) return;
+    for (const stream of tab.streams()) {
+      const own = tab.read(stream).filter((saved) => saved.owner === former);
+      for (const saved of own) tab.put(stream, { ...saved, owner });
     }
   }
 

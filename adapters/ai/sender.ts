@@ -5,9 +5,8 @@
  * @module
  */
 
-import type { Access } from "@ursula/client";
+import { type Access, platform } from "@ursula/client";
 import { generateId } from "ai";
-import { ownerOf, SUBJECT, userOf } from "../identity.ts";
 import { pause } from "../pause.ts";
 import { tabId } from "./saved.ts";
 
@@ -25,9 +24,10 @@ export async function senderOf({ token }: Access, sessionId: string): Promise<st
   const value = await currentToken(token);
   // The user is unknown, so this request gets an id that no other has.
   if (value === undefined) return `request-${generateId()}`;
-  const user = userOf(value);
-  if (ownerOf(value).startsWith(SUBJECT)) return USER + hashOf(user);
-  return `tab-${hashOf(`${tabId() ?? sessionId} ${user}`)}`;
+  // Chats store these ids with their queued questions, so they keep the form of 0.9.0.
+  const holder = platform.formerHolderOf(value);
+  if (platform.userOf(value)) return USER + hashOf(holder);
+  return `tab-${hashOf(`${tabId() ?? sessionId} ${holder}`)}`;
 }
 
 /** Returns undefined if the token function fails or hangs. */

@@ -10,10 +10,10 @@
  * @module
  */
 
-import type { Access } from "@ursula/client";
+import { type Access, platform } from "@ursula/client";
 // @ts-types="@types/react"
 import { useState } from "react";
-import { identityOf, userOf } from "../identity.ts";
+import { identityOf } from "../identity.ts";
 import { pause } from "../pause.ts";
 import { useCommitEffect } from "./commit.ts";
 
@@ -129,5 +129,5 @@ async function resolveUser(token: Token): Promise<string | undefined> {
     // The hook's reader calls the same function, and reports its error.
     return undefined;
   }
-  return userOf(current ?? "");
+  return platform.holderOf(current ?? "");
 }

@@ -4,7 +4,8 @@
  * @module
  */
 
-import { claimsOf, userOf } from "../encoding/jwt.ts";
+import { claimsOf } from "../encoding/jwt.ts";
+import { lastingClaims, tenantUserOf } from "../users.ts";
 
 /**
  * Headers that identify no user, and that differ between a request, its retry, and the `GET` that
@@ -21,12 +22,6 @@ const NO_CREDENTIAL = new RegExp(`^(${
 
 /** TanStack AI adds these parameters to resume a run. Any other one can be an API key. */
 const OF_RESUMING = ["runId", "offset"];
-
-/** The claims with a caller's rights or tenant. One subject, such as a backend, can have several. */
-const OF_TENANT = /^(ursula_.+|org_id|tenant(_id)?|tid)$/;
-
-/** The only claims that release 0.8 ignores. */
-const OF_ISSUING = ["iat", "nbf", "exp", "jti"];
 
 /**
  * Returns a text that is only equal for requests to the same origin with the same credentials. It
@@ -51,20 +46,9 @@ export function exactCallerOf(request: Request, token: string): string {
 
 /** Like {@linkcode callerOf}, as release 0.8 has saved it for a JWT. */
 export function formerCallerOf(request: Request, token: string): string {
-  const claims = Object.entries(claimsOf(token) ?? {})
-    .filter(([name]) => !OF_ISSUING.includes(name))
+  const claims = Object.entries(lastingClaims(claimsOf(token) ?? {}))
     .sort(([one], [other]) => one < other ? -1 : 1);
   return credentialsOf(request, claims);
-}
-
-/** Identifies a JWT's user, rights and tenant. Returns undefined for a token that names no user. */
-function tenantUserOf(token: string): string | undefined {
-  const user = userOf(token);
-  const claims = claimsOf(token) ?? {};
-  const names = Object.keys(claims).filter((name) => OF_TENANT.test(name)).sort();
-  // Clerk has the organization in `o`, beside fields that a renewal can change.
-  return user &&
-    JSON.stringify([user, Object(claims.o).id, names.map((name) => [name, claims[name]])]);
 }
 
 function credentialsOf(

@@ -5,10 +5,10 @@
  */
 
 import { toText } from "../encoding/content.ts";
-import { userOf } from "../encoding/jwt.ts";
 import { UrsulaError } from "../errors.ts";
 import { isPage, newId, throwIfAborted, wasNotSent } from "../runtime.ts";
 import { discard } from "../transport/body.ts";
+import { userOf } from "../users.ts";
 import { callerOf, exactCallerOf, formerCallerOf } from "./callers.ts";
 import { idIn } from "./chats.ts";
 import { Exchange, type Exchanges } from "./exchange.ts";

@@ -5,7 +5,8 @@
  */
 
 import { revalidation, revalidationHeaders } from "../runtime.ts";
-import { type Author, isOtherUser } from "./author.ts";
+import { isOtherUser } from "../users.ts";
+import type { Author } from "./author.ts";
 import { discard } from "./body.ts";
 import { isPageClosing, tokenForGoodbye } from "./closing_page.ts";
 import type { Connection } from "./connection.ts";

@@ -7,8 +7,8 @@
  * @module
  */
 
-import { userOf } from "../encoding/jwt.ts";
 import { UrsulaError } from "../errors.ts";
+import { isOtherUser } from "../users.ts";
 
 /** Where a token that the server has accepted is noted. It is never sent from here. */
 export interface TokenRecord {
@@ -78,11 +78,4 @@ export class Author {
 export function userChangeError(cause: unknown): UrsulaError {
   const message = "the user has changed while a write waited for a token";
   return new UrsulaError("unauthorized", message, { cause });
-}
-
-/** Whether both tokens name a user, and not the same one. */
-export function isOtherUser(one: string | undefined, other: string | undefined): boolean {
-  if (one === undefined || one === other) return false;
-  const [first, second] = [userOf(one), userOf(other)];
-  return first !== undefined && second !== undefined && first !== second;
 }

@@ -25,7 +25,8 @@ import {
   throwIfAborted,
 } from "../runtime.ts";
 import { tryToken } from "../sharing/by_token.ts";
-import { type Author, isOtherUser } from "../transport/author.ts";
+import type { Author } from "../transport/author.ts";
+import { isOtherUser } from "../users.ts";
 import { BATCH_ITEMS_MAX, sendBatch } from "./batch.ts";
 import { type ContentType, mayBeWrongType } from "./content_type.ts";
 import { authorOf, knownOf } from "./known.ts";

@@ -7,13 +7,12 @@
  * @module
  */
 
-import type { Access } from "@ursula/client";
-import { ownerOf, SUBJECT } from "./identity.ts";
+import { type Access, platform } from "@ursula/client";
 
 /** The user whose edits a provider sends. */
-export class Author {
+export class EditOwner {
   readonly #token: Access["token"];
-  /** The result of `ownerOf()` for the latest token, or for that of the edits that wait. */
+  /** The latest token, or that of the edits that wait. */
   #owner: string | undefined;
   /** Whether edits wait, so that the user must not change. */
   #isBound = false;
@@ -34,7 +33,7 @@ export class Author {
     this.#owner = undefined;
     try {
       const token = await ask();
-      if (token) this.#owner ??= ownerOf(token);
+      if (token) this.#owner ??= token;
     } catch {
       // The requests have the same problem, and report it.
     }
@@ -58,14 +57,14 @@ export class Author {
    * tokens once they change.
    */
   accepts(token: string | undefined, needsProof: boolean): boolean {
-    const offered = token && ownerOf(token);
-    if (offered && !(this.#isBound && this.isKnown)) this.#owner = offered;
+    const owner = this.#isBound ? this.#owner : undefined;
     this.bind();
-    if (!offered || offered === this.#owner) return true;
-    if (needsProof || (offered.startsWith(SUBJECT) && this.#owner?.startsWith(SUBJECT))) {
-      return false;
+    if (!token) return true;
+    if (owner !== undefined) {
+      if (platform.isOtherUser(owner, token)) return false;
+      if (needsProof && platform.holderOf(owner) !== platform.holderOf(token)) return false;
     }
-    this.#owner = offered;
+    this.#owner = token;
     return true;
   }
 }
