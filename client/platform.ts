@@ -18,4 +18,5 @@ export {
   reasonOf,
   throwIfAborted,
 } from "./runtime.ts";
+export { isOutage } from "./token_errors.ts";
 export { formerHolderOf, holderOf, isOtherUser, userOf } from "./users.ts";

@@ -31,11 +31,14 @@ const RENEW_BEFORE_SHARE = 1 / 4;
 const UNKNOWN_RENEW_MS = 60_000;
 /** The pause between two renewals of one token. */
 const RENEW_AGAIN_MS = 5_000;
+/** The pause between two renewals after a 403, which most new tokens get, too. */
+const FORBIDDEN_RENEW_MS = 30_000;
 /** An older fetch may hang, so new calls start another. Requests ask again after three seconds. */
 const SHARE_MS = 2_500;
 
 /** Also works between two copies of the client in one program. */
 const FORGET = Symbol.for("ursula.forgetToken");
+const RENEW = Symbol.for("ursula.renewToken");
 
 /**
  * Wraps a function that fetches a token, so that it isn't called for each request:
@@ -46,17 +49,18 @@ const FORGET = Symbol.for("ursula.forgetToken");
  * auth.onChange(() => token.clear());
  * ```
  *
- * It renews the token shortly before it expires, and after a 401; see
+ * It renews the token shortly before it expires, and after a 401 or 403; see
  * `docs/reference/client-behavior.md#token-caches`.
  *
  * A cache is for one user at a time, so call `clear()` after a logout or a change of user. Pass the
- * result itself as `token`: from within another function, it doesn't learn of a 401.
+ * result itself as `token`: from within another function, it doesn't learn of those.
  */
 export function cacheToken(fetchToken: TokenFunction): CachedToken {
   const cache = new TokenCache(fetchToken);
   return Object.assign(() => cache.get(), {
     clear: () => cache.clear(),
     [FORGET]: (token: string) => cache.forget(token),
+    [RENEW]: (token: string) => cache.renew(token),
   });
 }
 
@@ -70,6 +74,11 @@ export function forgetToken(source: unknown, token: string): boolean {
   const forget = Object(source)[FORGET];
   forget?.(token);
   return forget !== undefined;
+}
+
+/** Tells a cache that a token has got 403. A new one may have more rights. */
+export function renewToken(source: unknown, token: string | undefined): void {
+  if (token) Object(source)[RENEW]?.(token);
 }
 
 /** A token, with times that count from its fetch. */
@@ -95,6 +104,8 @@ class TokenCache {
   #started = 0;
   #settled = 0;
   #cleared = 0;
+  /** The time since a 403 has last started a renewal. */
+  #sinceForbiddenMs: (() => number) | undefined;
 
   constructor(fetchToken: TokenFunction) {
     this.#fetchToken = fetchToken;
@@ -116,6 +127,14 @@ class TokenCache {
     this.#cleared = this.#started;
     this.#kept = undefined;
     this.#fetch = undefined;
+    this.#sinceForbiddenMs = undefined;
+  }
+
+  renew(token: string): void {
+    if (this.#kept?.token !== token) return;
+    if (this.#sinceForbiddenMs && this.#sinceForbiddenMs() < FORBIDDEN_RENEW_MS) return;
+    this.#sinceForbiddenMs = stopwatch();
+    this.#sharedFetch().catch(() => {});
   }
 
   forget(token: string): void {

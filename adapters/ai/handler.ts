@@ -4,7 +4,7 @@
  * @module
  */
 
-import { hasCode, isRetryable } from "@ursula/client";
+import { hasCode, platform } from "@ursula/client";
 import type { UIMessage } from "ai";
 import { appendStep, type Change, dueIn, hasToWait, type Receipt, stepsOf } from "./changes.ts";
 import { INTERRUPTED, NO_SPACE, STOPPED } from "./chunks.ts";
@@ -232,7 +232,7 @@ class Backend {
 function responseFor(error: unknown): Response {
   if (hasCode(error, "bucket_full")) return refusal(507, NO_SPACE.text);
   if (hasCode(error, "payload_too_large")) return refusal(413, "This message is too large.");
-  if (!isRetryable(error)) throw error;
+  if (!platform.isOutage(error)) throw error;
   console.error(error);
   return refusal(503, "The chat can't be stored at the moment.");
 }

@@ -11,7 +11,8 @@ import { markTokenFailure, SetupError } from "../error_kinds.ts";
 import { type UrsulaError, withMaybeApplied } from "../errors.ts";
 import { backoffMs, isRetryable, retryAfterMs } from "../retry.ts";
 import { isNetworkError, isPage, throwIfAborted } from "../runtime.ts";
-import { forgetToken } from "../token_cache.ts";
+import { forgetToken, renewToken } from "../token_cache.ts";
+import { noteTokenError, unwrapTokenError } from "../token_errors.ts";
 import { Attempt } from "./attempt.ts";
 import { type Author, userChangeError } from "./author.ts";
 import { checkRetryMs, type NoResult, RETRY_MS, RetryBudget } from "./budget.ts";
@@ -162,7 +163,8 @@ export class Call<T> {
     const { once, onWait, method } = this.#request;
     const { kind, error } = failure;
     this.#note(attempt, error);
-    if (kind === "token") this.#tokenFailure = error.cause;
+    if (kind === "token") this.#noteTokenFailure(error);
+    if (error.status === 403) renewToken(this.#connection.options.token, attempt.token);
     if (AFTER_AUTHENTICATION.includes(error.status)) this.#noteAccepted(attempt);
     const isCacheOutdated = error.status === 401 && this.#forgetToken(attempt);
     const canRetry = this.#canRetry(attempt, failure);
@@ -219,6 +221,12 @@ export class Call<T> {
     return true;
   }
 
+  #noteTokenFailure(error: UrsulaError): void {
+    this.#tokenFailure = error.cause;
+    // A worker's own requests only ever see an outage.
+    if (!this.#connection.isEstablished) noteTokenError(error);
+  }
+
   #noteAccepted({ token }: Attempt): void {
     if (!token || !this.#usesFunction) return;
     this.#connection.tokenRecord.acceptedToken = token;
@@ -241,7 +249,8 @@ export class Call<T> {
   /** Returns the error for the caller, whose `maybeApplied` covers all attempts. */
   #giveUp(error: UrsulaError): unknown {
     this.#dropAllBut(0);
-    return withMaybeApplied(error, this.#maybeApplied);
+    withMaybeApplied(error, this.#maybeApplied);
+    return this.#request.keepsTokenError ? error : unwrapTokenError(error);
   }
 
   /** Aborts the open attempts, except for the newest ones. */

@@ -56,6 +56,8 @@ export interface ServerRequest {
   readonly persistent?: boolean;
   /** Who it writes for. A read that is part of a write needs one to wait for a token, too. */
   readonly author?: Author | undefined;
+  /** Whether the caller calls `unwrapTokenError()`, once it knows the outcome of the whole write. */
+  readonly keepsTokenError?: boolean;
   readonly onWait?: OnWait | undefined;
 }
 

@@ -8,6 +8,7 @@ import { after } from "../abort.ts";
 import { ignoreErrors, mayBeApplied, UrsulaError } from "../errors.ts";
 import type { StreamRef } from "../resources/stream_ref.ts";
 import { abort, throwIfAborted } from "../runtime.ts";
+import { hasWaitedForToken } from "../token_errors.ts";
 import { runAsJob, type RunningJob } from "../transport/job_context.ts";
 
 /** How often to look for the stream while a handler runs. Shorter jobs cost no request. */
@@ -83,7 +84,7 @@ export class Cancellation implements RunningJob {
       // The next check shows whether it was the job's stream. A bucket's streams may end later.
       this.#deletions++;
       return path !== flat;
-    }, mayBeApplied);
+    }, (error) => !hasWaitedForToken(error) && mayBeApplied(error));
     this.#isExempt = this.#isExempt.then((isExempt) => isExempt || isOwn);
   }
 

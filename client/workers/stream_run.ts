@@ -8,7 +8,7 @@ import { abortable } from "../abort.ts";
 import { hasCode, hasStatus, ignoreErrors, STREAM_DELETED, UrsulaError } from "../errors.ts";
 import { type StreamRef, streamRef } from "../resources/stream_ref.ts";
 import { headOf } from "../resources/stream_settings.ts";
-import { isRetryable } from "../retry.ts";
+import { isOutage } from "../token_errors.ts";
 import { throwIfAborted } from "../runtime.ts";
 import { Answers } from "./answer.ts";
 import { Cancellation } from "./cancellation.ts";
@@ -340,12 +340,12 @@ export class StreamRun {
     const decision = origin === "handler" ? this.#decisionIn(reason) : undefined;
     // What is too much for a size limit or a rate limit can pass singly.
     const isTooMuch = !isSingle &&
-      (origin === "output" ? hasStatus(reason, 413) : isRetryable(reason));
+      (origin === "output" ? hasStatus(reason, 413) : isOutage(reason));
     if (!isTooMuch && !decision && !this.#isEventsFault(reason, origin)) {
       const { worker, processor, options } = this.#claim;
       // A worker retries this without counting attempts, so nothing else would show it.
       const isHidden = worker && processor.isPerEvent && origin === "handler" &&
-        isRetryable(reason);
+        isOutage(reason);
       if (isHidden) reportTo(options, reason);
       throw reason;
     }
@@ -374,7 +374,7 @@ export class StreamRun {
   /** Whether an error only concerns the event, and not the server or this program. */
   #isEventsFault(reason: unknown, origin: Origin): boolean {
     const { isPerStream, stopping } = this.#claim;
-    if (!isPerStream || stopping.aborted || isRetryable(reason)) return false;
+    if (!isPerStream || stopping.aborted || isOutage(reason)) return false;
     // With an invalid token or a broken proxy, the results of all other events would fail, too.
     const failsAll = hasStatus(reason, 401, 403) ||
       hasCode(reason, "unexpected_response", "upgrade_unfinished");

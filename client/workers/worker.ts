@@ -8,7 +8,8 @@
 import { after, linkAbort, onAbort, sleep } from "../abort.ts";
 import { subscriptionPath } from "../encoding/path.ts";
 import { hasCode } from "../errors.ts";
-import { backoffMs, isRetryable } from "../retry.ts";
+import { backoffMs } from "../retry.ts";
+import { isOutage } from "../token_errors.ts";
 import { abort, reasonOf } from "../runtime.ts";
 import type { Connection } from "../transport/connection.ts";
 import { type Claim, claimNext } from "./claim.ts";
@@ -163,7 +164,7 @@ export class PullWorker implements WorkerContext {
         await sleep(delayMs, signal);
         return await this.#drain();
       } catch (reason) {
-        if (signal.aborted || !isRetryable(reason)) throw reason;
+        if (signal.aborted || !isOutage(reason)) throw reason;
       }
     }
   }

@@ -28,6 +28,7 @@ import {
   UrsulaError,
 } from "../errors.ts";
 import { throwIfAborted } from "../runtime.ts";
+import { unwrapTokenError } from "../token_errors.ts";
 import type { Author } from "../transport/author.ts";
 import type { Reply } from "../transport/reply.ts";
 import type { ServerRequest } from "../transport/request.ts";
@@ -97,6 +98,8 @@ export async function sendBatch(
   const failed = results.find(isUrsulaError);
   if (!failed) return results as Appended[];
   const maybeApplied = results.some((result) => !isUrsulaError(result) || result.maybeApplied);
+  const own = maybeApplied ? failed : unwrapTokenError(failed);
+  if (own !== failed) throw own;
   throw new UrsulaError(failed.code, failed.message, { ...failed, maybeApplied, results });
 }
 

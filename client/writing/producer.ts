@@ -88,7 +88,8 @@ export class Producer {
     let reply: Reply;
     try {
       const headers = { ...request.headers, ...producerHeaders(identity) };
-      reply = await this.#stream.connection.send(path, { method: "POST", ...request, headers });
+      const post = { method: "POST", ...request, headers, keepsTokenError: true };
+      reply = await this.#stream.connection.send(path, post);
     } catch (error) {
       this.#noteFailure(error);
       this.failedBytes = toBytes(request.body ?? "").length;
@@ -162,6 +163,7 @@ export class Producer {
       signal,
       author,
       collect: true,
+      keepsTokenError: true,
     });
     // The token may only be allowed to append, or the stream has gone.
     const cutAt = await ignoreErrors([403, 404, 410, 412], cutIn(head));

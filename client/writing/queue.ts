@@ -24,6 +24,7 @@ import {
   reasonOf,
   throwIfAborted,
 } from "../runtime.ts";
+import { unwrapTokenError } from "../token_errors.ts";
 import { tryToken } from "../sharing/by_token.ts";
 import type { Author } from "../transport/author.ts";
 import { isOtherUser } from "../users.ts";
@@ -363,7 +364,7 @@ function abortWithLast(appends: QueuedAppend[], stop: AbortController): (() => v
 
 function settle({ appends }: Group, outcomes: readonly AppendOutcome[]): void {
   outcomes.forEach((outcome, at) => {
-    if ("error" in outcome) appends[at]?.reject(outcome.error);
+    if ("error" in outcome) appends[at]?.reject(unwrapTokenError(outcome.error));
     else appends[at]?.resolve(outcome);
   });
 }

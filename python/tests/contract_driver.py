@@ -63,6 +63,10 @@ class Call:
             print(json.dumps({"id": self.id, **fields}, default=bytes.decode), flush=True)
 
 
+class LoginDownError(Exception):
+    pass
+
+
 @dataclass
 class Token:
     value: str
@@ -71,7 +75,7 @@ class Token:
     async def get(self) -> str | None:
         self.calls += 1
         if self.value == "throw":
-            raise RuntimeError("the login is down")
+            raise LoginDownError("the login is down")
         if self.value == "hang":
             await done(Event().wait())
         return None if self.value == "none" else self.value
@@ -101,6 +105,9 @@ class Driver:
         except UrsulaError as error:
             details = {"code": error.code, "maybeApplied": error.maybe_applied}
             return {"error": {"kind": "client", "message": str(error), **details}}
+        except LoginDownError as error:
+            details = {"isTokenError": True, "maybeApplied": False}
+            return {"error": {"kind": "client", "message": repr(error), **details}}
         except Cancelled:
             return {"error": {"kind": "cancelled", "message": ""}}
         except Exception as error:

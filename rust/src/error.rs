@@ -31,7 +31,7 @@ impl Error {
     ///
     /// | Code | Meaning |
     /// | --- | --- |
-    /// | `unreachable` | No node responded in time, or the token provider failed. |
+    /// | `unreachable` | No node responded in time, or the token provider failed. Its error is the `source()`. |
     /// | `unexpected_response` | The response isn't from Ursula, or a proxy has damaged it. |
     /// | `invalid_input` | A URL, name, position or message is invalid. It wasn't sent. |
     /// | `source_failed` | The source of `try_append_all` yielded an error. |

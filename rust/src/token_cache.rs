@@ -26,6 +26,8 @@ const RENEW_BEFORE: Duration = Duration::from_secs(60);
 const UNKNOWN_RENEW: Duration = Duration::from_secs(60);
 /// The pause between two renewals of one token.
 const RENEW_AGAIN: Duration = Duration::from_secs(5);
+/// The pause between two renewals after a 403, which most new tokens get, too.
+const FORBIDDEN_RENEW: Duration = Duration::from_secs(30);
 /// An older fetch may hang, so new calls start another. Requests ask again after ten seconds.
 const SHARE_MAX: Duration = Duration::from_secs(9);
 
@@ -34,7 +36,8 @@ const SHARE_MAX: Duration = Duration::from_secs(9);
 /// Concurrent requests share one call. A JWT is renewed in the background shortly before it expires,
 /// even if the machine's clock is wrong. A token without `iat` and `exp` is renewed after a minute.
 /// If the provider fails or hangs, the old token is used while it is valid. If the provider returns
-/// an empty token, or the server responds with 401, the old one is forgotten.
+/// an empty token, or the server responds with 401, the old one is forgotten. A 403 starts a
+/// renewal, at most every 30 seconds.
 ///
 /// ```
 /// use ursula_client::{CachedToken, Client};
@@ -61,6 +64,8 @@ struct State {
     started: u64,
     settled: u64,
     cleared: u64,
+    /// When a 403 has last started a renewal.
+    forbidden: Option<Stopwatch>,
 }
 
 /// A token, with times that count from its fetch.
@@ -112,6 +117,17 @@ impl CachedToken {
         state.cleared = state.started;
         state.kept = None;
         state.fetch = None;
+        state.forbidden = None;
+    }
+
+    /// Renews a token that has got 403 in the background. A new one may have more rights.
+    pub(crate) fn renew(&self, token: &str) {
+        let mut state = lock(&self.state);
+        let is_kept = state.kept.as_ref().is_some_and(|kept| kept.token == token);
+        if is_kept && state.forbidden.is_none_or(|last| last.elapsed() >= FORBIDDEN_RENEW) {
+            state.forbidden = Some(Stopwatch::start());
+            drop(self.shared_fetch(&mut state));
+        }
     }
 
     /// Forgets a token that the server has rejected.

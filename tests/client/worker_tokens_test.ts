@@ -32,3 +32,36 @@ Deno.test("a worker without a token reports that, and can still be stopped", asy
   });
   assert.match(`${stop.signal.reason}`, /logged out/);
 });
+
+const THROWN = { "an error": new Error("log in"), "a string": "log in" };
+
+for (const [index, [what, thrown]] of Object.entries(THROWN).entries()) {
+  Deno.test(`a handler's write uses up no attempt if its token function throws ${what}`, async () => {
+    const bucket = `ended-${index}`;
+    const direct = new Ursula(server.url);
+    await direct.stream(`${bucket}/in`).create();
+    const jobs = direct.subscription(bucket);
+    await jobs.create({ pattern: `${bucket}/in`, concurrency: 1, maxAttempts: 1 });
+    await direct.stream(`${bucket}/in`).append(1);
+    let isLoggedIn = true;
+    const token = () => isLoggedIn ? "any" : Promise.reject(thrown);
+    const mails = new Ursula(server.url, { token, retryMs: 50 }).stream(`${bucket}/mails`);
+    await mails.create();
+    isLoggedIn = false;
+    await assert.rejects(mails.appendBatch([1, 2]), (error) => error === thrown);
+    const stop = new AbortController();
+    const errors: unknown[] = [];
+    const handler = async () => {
+      await mails.append("sent");
+      stop.abort();
+    };
+    const onError = (error: unknown) => {
+      errors.push(error);
+      isLoggedIn = true;
+    };
+    const signal = AbortSignal.any([stop.signal, AbortSignal.timeout(20_000)]);
+    await jobs.work(handler, { signal, onError });
+    assert.deepEqual(errors, [thrown]);
+    assert.deepEqual((await mails.last(5)).messages, ["sent"]);
+  });
+}

@@ -221,6 +221,8 @@ export interface Failure {
   readonly message: string;
   readonly code?: string;
   readonly maybeApplied?: boolean;
+  /** Whether it is the token function's own error. In Rust, that is its `source()`. */
+  readonly isTokenError?: boolean;
 }
 
 /** How a call has ended. */

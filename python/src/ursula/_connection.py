@@ -16,7 +16,7 @@ import httpx
 from ._author import Author, TokenRecord, in_write
 from ._collector import Collector
 from ._content import to_header, to_text
-from ._errors import UnreachableError, UrsulaError
+from ._errors import UnreachableError, UrsulaError, unwrap_token_error
 from ._http import NetworkError, Request, Response
 from ._multi_write import ITEM_HEADER
 from ._responses import READS, is_from_server, refusal, retry_after
@@ -107,6 +107,7 @@ class Connection:
         collect: bool = False,
         is_of_writer: bool = False,
         author: Author | None = None,
+        keeps_token_error: bool = False,
     ) -> Response:
         """Sends a request until there is a definite response, so repeating it must do no harm.
 
@@ -117,6 +118,8 @@ class Connection:
             collect: Whether it can be an item of a multi-write.
             is_of_writer: See `Collector.send()`.
             author: Who it writes for. A read that is part of a write needs one to wait for a token.
+            keeps_token_error: Whether the caller calls `unwrap_token_error()`, once it knows the
+                outcome of the whole write.
         """
         awaits_token = callable(self.token) and (retry_for == math.inf or in_worker.get())
         tokens = TokenCalls(self.token or "")
@@ -176,6 +179,9 @@ class Connection:
                 ):
                     raise failure.cause from failure.cause.__cause__
                 error = _unreachable("the function for the token", failure.cause)
+                # Callers would take an `UrsulaError` for the response to their own request.
+                is_own = not is_of_network and not isinstance(failure.cause, UrsulaError)
+                error._lacks_token = is_own and not awaits_token
                 pause = _backoff(count)
             else:
                 response.method = method
@@ -200,6 +206,8 @@ class Connection:
                         if not has_forgotten_token:
                             has_forgotten_token = True
                             continue
+                if error.status == 403 and isinstance(self.token, AsyncCachedToken):
+                    self.token._renew(token)
                 pause = max(_backoff(count), retry_after(response))
             maybe_applied = error.maybe_applied = maybe_applied or error.maybe_applied
             if not error.is_transient:
@@ -212,7 +220,7 @@ class Connection:
             # The requests and writes of an author don't take turns at waiting for a token.
             since = min(started, author.since) if author and author.since else started
             if time.monotonic() + pause > since + retry_for:
-                raise error
+                raise error if keeps_token_error else unwrap_token_error(error)
             if on_wait:
                 await on_wait(error)
             await sleep(pause)

@@ -38,6 +38,8 @@ class UrsulaError(BaseError):
         self.incarnation = incarnation
         self._is_outage = False
         """Set if the circumstances make the error transient, whatever its code is."""
+        self._lacks_token = False
+        """Set if the program should get the cause, which its function for the token has raised."""
 
     def _field_defaults(self) -> dict[str, object]:
         return vars(UrsulaError(self._default_code, Exception.__str__(self)))
@@ -144,6 +146,24 @@ def truncated(offset: str) -> StreamTruncatedError:
     why = "the cluster was recovered from a backup, or its disk was put back to an earlier state"
     message = f"messages after offset {offset} are lost: {why}"
     return StreamTruncatedError("stream_truncated", message, offset=offset)
+
+
+WAITED = "_ursula_waited_for_token"
+
+
+def unwrap_token_error(error: Exception) -> Exception:
+    """Returns the token function's own error, unless only the client's can say "maybe applied"."""
+    if not isinstance(error, UrsulaError) or not error._lacks_token or error.maybe_applied:
+        return error
+    if not isinstance(cause := error.__cause__, Exception):
+        return error
+    vars(cause)[WAITED] = True
+    return cause
+
+
+def has_waited_for_token(error: BaseException) -> bool:
+    """Whether this is a token function's error, after a write has waited for it in vain."""
+    return WAITED in vars(error)
 
 
 @contextmanager

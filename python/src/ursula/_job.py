@@ -8,7 +8,7 @@ from dataclasses import replace
 from ._answers import Answers, RefusedWrite
 from ._cancellation import Cancellation
 from ._decisions import GiveUp, RetryLater, report_on
-from ._errors import DELETED, UrsulaError, ignoring
+from ._errors import DELETED, UrsulaError, has_waited_for_token, ignoring
 from ._event_page import EventPage, PageReader
 from ._exits import HandlerExitError, exit_in
 from ._handler_call import HandlerCall
@@ -336,9 +336,10 @@ class Job:
             failure.is_fatal = True
             raise failure from error
         # What is too much for a rate limit or a size limit can pass singly.
-        is_too_much = isinstance(error, UrsulaError) and (
-            error.is_transient if is_of_handler else error.status == 413
-        )
+        if isinstance(error, UrsulaError):
+            is_too_much = error.is_transient if is_of_handler else error.status == 413
+        else:
+            is_too_much = is_of_handler and has_waited_for_token(error)
         if not (self._is_fault(error, is_of_handler) or (is_too_much and not is_single)):
             raise error
         # A handler that wants a pause must not be called again at once.
@@ -352,7 +353,7 @@ class Job:
         if self._pending.attempt is None or self._cancellation.has_happened.is_set():
             return False
         if not isinstance(error, UrsulaError):
-            return True
+            return not has_waited_for_token(error)
         # With an invalid token or a broken proxy, this program can't get the next events, either.
         is_lasting = error.code in ("unexpected_response", "upgrade_unfinished")
         is_of_worker = is_lasting or error.status in (401, 403)

@@ -107,7 +107,7 @@ async def delete_streams(
             found = stream_of(stream.name)
             try:
                 with suppress(StreamNotFoundError), found._deleting():
-                    await connection.send("DELETE", found._paths.flat)
+                    await connection.send("DELETE", found._paths.flat, keeps_token_error=True)
                 deleted += 1
             except UrsulaError as error:
                 if error.is_transient:
@@ -125,6 +125,7 @@ async def delete_streams(
                 raise refusals[0]
             left = await find()
     except UrsulaError as error:
+        # Other deletions may have been in flight, so even a missing token keeps this error.
         error.maybe_applied |= deleted > 0 or error.is_transient
         raise
     about = {}

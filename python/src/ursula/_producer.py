@@ -12,7 +12,7 @@ from dataclasses import dataclass, field
 from ._author import Author, TokenRecord
 from ._connection import Connection, Fields
 from ._content import JSON_TYPE, Message, is_json, json_array, to_offset
-from ._errors import GONE, UnreachableError, UrsulaError, ignoring, truncated
+from ._errors import GONE, UnreachableError, UrsulaError, ignoring, truncated, unwrap_token_error
 from ._http import Response
 from ._jwt import is_other_user
 from ._paths import Paths
@@ -242,7 +242,8 @@ class Producer:
                 await self._send(appends[: len(appends) // 2])
                 await self._send(appends[len(appends) // 2 :])
                 return
-            _fail(appends, error)
+            # Only the writer of a series knows whether a part of it is stored.
+            _fail(appends, error if series else unwrap_token_error(error))
         else:
             for append, stored in zip(appends, results, strict=True):
                 resolve(append.result, stored)
@@ -253,7 +254,12 @@ class Producer:
             # Without a producer, because the stream may already be closed.
             headers = {"stream-closed": "true", **_pin(first.series)}
             response = await self._connection.send(
-                "POST", self._paths.flat, headers=headers, collect=True, author=self._author
+                "POST",
+                self._paths.flat,
+                headers=headers,
+                collect=True,
+                author=self._author,
+                keeps_token_error=True,
             )
             return [Stored(offset_of(response), response)]
         if first.content_type:
@@ -320,6 +326,7 @@ class Producer:
                 collect=True,
                 is_of_writer=is_of_writer,
                 author=self._author,
+                keeps_token_error=True,
             )
         except UrsulaError as error:
             if error.code in PROOFS:
@@ -360,7 +367,11 @@ class Producer:
         """Returns where the stream was cut, if it has lost the last append."""
         try:
             head = await self._connection.send(
-                "HEAD", self._paths.flat, query=self._last, author=self._author
+                "HEAD",
+                self._paths.flat,
+                query=self._last,
+                author=self._author,
+                keeps_token_error=True,
             )
         except UrsulaError as error:
             # A cache has passed it on as a GET, which refuses an offset beyond the tail.

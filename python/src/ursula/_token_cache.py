@@ -21,6 +21,8 @@ UNKNOWN_RENEW = 60.0
 """How often a token without a known lifetime is renewed."""
 RENEW_AGAIN = 5.0
 """The pause between two renewals of one token."""
+FORBIDDEN_RENEW = 30.0
+"""The pause between two renewals after a 403, which most new tokens get, too."""
 SHARE_MAX = 2.5
 """An older fetch may hang, so new calls start another. Requests ask again after three seconds."""
 
@@ -55,10 +57,11 @@ class AsyncCachedToken:
     Concurrent requests share one call. A JWT is renewed in the background shortly before it
     expires, even if the machine's clock is wrong. A token without `iat` and `exp` is renewed after
     a minute. If your function raises or hangs, the old token is used while it is valid. If it
-    returns no token, or the server responds with 401, the old one is forgotten.
+    returns no token, or the server responds with 401, the old one is forgotten. A 403 starts a
+    renewal, at most every 30 seconds.
 
     A cache is for one user at a time. Pass it as `token` itself: from within another function, it
-    doesn't learn of a 401.
+    doesn't learn of a 401 or 403.
     """
 
     def __init__(self, fetch: TokenFunction) -> None:
@@ -69,6 +72,8 @@ class AsyncCachedToken:
         self._numbers = itertools.count(1)
         self._settled = 0
         self._cleared = 0
+        self._forbidden: Start | None = None
+        """When a 403 has last started a renewal."""
 
     async def __call__(self) -> str | None:
         """Returns the token, or None if there is none."""
@@ -92,6 +97,15 @@ class AsyncCachedToken:
         The result of a fetch in flight only goes to the calls that wait for it.
         """
         self._cleared = next(self._numbers)
+        self._forbidden = None
+
+    def _renew(self, token: str) -> None:
+        """Renews a token that has got 403 in the background. A new one may have more rights."""
+        kept, last = self._current(), self._forbidden
+        if not kept or kept.token.strip() != token or (last and last.age < FORBIDDEN_RENEW):
+            return
+        self._forbidden = Start(kept.start.number)
+        self._shared_fetch()
 
     def _forget(self, token: str) -> None:
         """Forgets a token that the server has rejected."""

@@ -11,7 +11,7 @@ from typing import Protocol
 
 from ._connection import Connection, in_worker
 from ._content import JSON_HEADERS, to_json
-from ._errors import UrsulaError
+from ._errors import UrsulaError, has_waited_for_token
 from ._exits import HandlerExitError, exit_in
 from ._isolation import ALONE_MAX, POLL, isolation
 from ._job import EventFailedError
@@ -172,7 +172,14 @@ class Worker:
             if error.code == "FENCED":
                 log.warning("a lease of %s has ended, so its events may come again", self._path)
             elif error.is_transient:
-                log.warning("events of %s will come again after %s", self._path, error)
-                await sleep(random.random() * PAUSE_MAX)
+                await self._pause_after(error)
             else:
                 raise
+        except Exception as error:
+            if not has_waited_for_token(error):
+                raise
+            await self._pause_after(error)
+
+    async def _pause_after(self, outage: Exception) -> None:
+        log.warning("events of %s will come again after %s", self._path, outage)
+        await sleep(random.random() * PAUSE_MAX)

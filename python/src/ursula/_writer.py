@@ -16,6 +16,7 @@ from ._errors import (
     StreamReplacedError,
     UrsulaError,
     closed,
+    unwrap_token_error,
 )
 from ._paths import Paths
 from ._producer import Append, Producer, Series, Stored
@@ -126,11 +127,15 @@ class AsyncWriter(Generic[T]):
     async def _close_stream(self) -> None:
         """Closes this incarnation of the stream, if all messages are stored."""
         await self.flush()
-        await self._producer().store(Append(None, series=self._series))
+        try:
+            await self._producer().store(Append(None, series=self._series))
+        except UrsulaError:
+            self._check()
+            raise
 
     def _check(self) -> None:
-        if self._series.error:
-            raise self._series.error.with_traceback(None)
+        if error := self._series.error:
+            raise (error if self._has_stored else unwrap_token_error(error)).with_traceback(None)
 
     def _on_result(self, result: Future[Stored]) -> None:
         self._pending_bytes -= self._pending.pop(result, 0)

@@ -86,6 +86,9 @@ impl<'a> Call<'a> {
             has_responded.store(true, Relaxed);
             return Ok(response);
         }
+        if let (403, Some(Token::Cached(cache))) = (response.status, &self.transport.token) {
+            cache.renew(&token);
+        }
         let mut error = response.to_error(request);
         error.0.is_transient |= match response.status {
             // A network's login page, or an ingress without a backend. Before the first success,

@@ -163,7 +163,7 @@ export class TypeScriptDriver {
     const current = this.#token = { value: token, calls: 0 };
     const getToken = () => {
       current.calls++;
-      if (current.value === "throw") throw new Error("the login is down");
+      if (current.value === "throw") throw new LoginDown("the login is down");
       if (current.value === "none") return null;
       return current.value === "hang" ? new Promise<string>(() => {}) : current.value;
     };
@@ -274,6 +274,9 @@ function toPlain(message: unknown): unknown {
 
 function failureOf(error: unknown, signal: AbortSignal): Failure {
   const message = String(error);
+  if (error instanceof LoginDown) {
+    return { kind: "client", message, isTokenError: true, maybeApplied: false };
+  }
   if (error instanceof UrsulaError) {
     return { kind: "client", message, code: error.code, maybeApplied: error.maybeApplied };
   }
@@ -284,3 +287,6 @@ function failureOf(error: unknown, signal: AbortSignal): Failure {
 function isReasonOf(signal: AbortSignal, error: unknown): boolean {
   return "reason" in signal ? error === signal.reason : Object(error).name === "AbortError";
 }
+
+/** What the token function throws. */
+class LoginDown extends Error {}

@@ -1,6 +1,7 @@
 /** Writers outlast a moment without a token, but not a change of user. */
 
 import assert from "node:assert/strict";
+import { eventually } from "../../http/expect.ts";
 import type { Call } from "../call.ts";
 import { delay, pass, refuse, withToken } from "../faults.ts";
 import { anyRequest, containing } from "../network.ts";
@@ -119,6 +120,62 @@ export const TOKEN_TROUBLE: Scenario[] = [
       },
     },
   ]),
+  {
+    name: "each write fails with the token function's own error after its wait",
+    settings: { ...AS_KIM, token: TOKENS.valid, retryMs: SHORT_RETRY_MS },
+    async run({ client, server, stream }) {
+      await client.run({ op: "create", stream });
+      await client.run({ op: "append", stream, message: 1 });
+      await client.run({ op: "setToken", token: "throw" });
+      const commands: Command[] = [
+        { op: "append", stream, message: 2 },
+        { op: "appendSource", stream, messages: [3] },
+        { op: "create", stream: `${stream}-other` },
+        { op: "close", stream },
+        { op: "delete", stream },
+      ];
+      for (const command of commands) {
+        await client.start(command).fails({ isTokenError: true, maybeApplied: false });
+      }
+      await client.run({ op: "setToken", token: TOKENS.fresh });
+      await client.run({ op: "append", stream, message: 4 });
+      assert.deepEqual(await server.messages(stream), [1, 4]);
+    },
+  },
+  ...forEach(
+    { "is stored in part": pass, "is in doubt": refuse(502, "bad_gateway") },
+    (what, end) => ({
+      name: `a write that ${what} says so, although the token function throws`,
+      settings: { ...AS_KIM, retryMs: SHORT_RETRY_MS },
+      async run({ client, network, stream }) {
+        await client.run({ op: "create", stream });
+        network.inject(containing('"m0"'), async (request, forward) => {
+          await client.run({ op: "setToken", token: "throw" });
+          return end(request, forward);
+        }, 1);
+        const answer = client.start({ op: "appendSource", stream, messages: numbered("m", 50) });
+        await answer.fails({ code: "unreachable", maybeApplied: true });
+      },
+    }),
+  ),
+  {
+    name: "a cache renews its token after a 403, but not after each",
+    settings: { ...AS_KIM, cachesToken: true },
+    async run({ client, network, stream }) {
+      const read: Command = { op: "read", stream, live: false };
+      await client.run({ op: "create", stream });
+      await client.run({ op: "setToken", token: TOKENS.kimRenewed });
+      network.inject(
+        ({ headers }) => headers.authorization === `Bearer ${TOKENS.kim}`,
+        refuse(403, "forbidden"),
+      );
+      await eventually(async () => !(await client.start(read).ended()).error, "the new token");
+      network.inject(anyRequest, refuse(403, "forbidden"));
+      await client.start(read).fails({ code: "forbidden" });
+      await client.start(read).fails({ code: "forbidden" });
+      assert.equal(await client.run({ op: "tokenCalls" }), 1);
+    },
+  },
   ...forEach({ "a function": false, "a cache": true }, (what, cachesToken) => ({
     name: `a write fails at once if the first token of ${what} is wrong`,
     settings: { ...AS_KIM, token: TOKENS.kimExpired, cachesToken },

@@ -2,6 +2,8 @@
 
 use std::{
     collections::HashMap,
+    error::Error as _,
+    fmt,
     future::pending,
     sync::{Arc, Mutex},
     time::Duration,
@@ -78,6 +80,7 @@ fn outcome(result: Result<Value>) -> Value {
             "message": format!("{error:?}"),
             "code": error.code(),
             "maybeApplied": error.maybe_applied(),
+            "isTokenError": error.source().is_some_and(|source| source.is::<LoginDown>()),
         } }),
     }
 }
@@ -154,9 +157,20 @@ impl Driver {
     }
 }
 
-async fn provide(token: String) -> Result<String, &'static str> {
+#[derive(Debug)]
+struct LoginDown(&'static str);
+
+impl fmt::Display for LoginDown {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(self.0)
+    }
+}
+
+impl std::error::Error for LoginDown {}
+
+async fn provide(token: String) -> Result<String, LoginDown> {
     match &*token {
-        "throw" => Err("the login is down"),
+        "throw" => Err(LoginDown("the login is down")),
         "hang" => pending().await,
         "none" => Ok(String::new()),
         _ => Ok(token),
