@@ -5,7 +5,7 @@
  * @module
  */
 
-import type { Stream, Ursula } from "@ursula/client";
+import { platform, type Stream, type Ursula } from "@ursula/client";
 import { gapError } from "./errors.ts";
 
 /** A message of the protocol, in the types of the SDK. */
@@ -57,8 +57,8 @@ export function createEventStore(
   sessionId: string = crypto.randomUUID(),
   { ttlSeconds = 3_600 }: EventStoreOptions = {},
 ): McpEventStore {
-  /** By stream: the last write or replay that is under way. */
-  const pending = new Map<string, Promise<unknown>>();
+  /** The events of a stream stay in order, and none gets between a replay and what follows it. */
+  const turns = new platform.Turns();
   /** The streams whose events this session's transport sends by itself. */
   const own = new Set<string>();
   const parse = (eventId: string) => /^([^/]+)\/(\d+)$/.exec(eventId) ?? [];
@@ -71,24 +71,13 @@ export function createEventStore(
     return ursula.stream<string>(name, { json: "text" });
   }
 
-  /** The events of a stream stay in order, and none gets between a replay and what follows it. */
-  async function inTurn<T>(streamId: string, work: () => Promise<T>): Promise<T> {
-    const result = Promise.resolve(pending.get(streamId)).then(work, work);
-    pending.set(streamId, result);
-    try {
-      return await result;
-    } finally {
-      if (pending.get(streamId) === result) pending.delete(streamId);
-    }
-  }
-
   return {
     storeEvent(streamId, message) {
       if (beginsSession(message) && ++sessions > 1) {
         console.error("Several MCP sessions have the same event store, so it refuses all events.");
       }
       own.add(streamId);
-      return inTurn(streamId, async () => {
+      return turns.run(streamId, async () => {
         const events = eventsOf(streamId);
         await events.create({ ttlSeconds });
         const { offset } = await events.append(JSON.stringify(message));
@@ -99,7 +88,7 @@ export function createEventStore(
     getStreamIdForEventId: (eventId) => Promise.resolve(parse(eventId)[1]),
     replayEventsAfter(lastEventId, { send }) {
       const [, streamId = "", from] = parse(lastEventId);
-      return inTurn(streamId, async () => {
+      return turns.run(streamId, async () => {
         const replay = { events: eventsOf(streamId), streamId, send, offset: from, isOver: false };
         followers.get(ursula)?.get(replay.events.name)?.abort();
         await sendEvents(replay, { live: false });

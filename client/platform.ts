@@ -7,16 +7,19 @@
 
 export { linkAbort, onAbort, onPageReturn } from "./abort.ts";
 export { isTokenFailure } from "./error_kinds.ts";
+export { Heartbeat } from "./heartbeat.ts";
 export {
   abort,
   headerValueOf,
   isApp,
   isNetworkError,
   isPage,
+  isPlatformLimit,
   newId,
   readResponse,
   reasonOf,
   throwIfAborted,
 } from "./runtime.ts";
 export { isOutage } from "./token_errors.ts";
+export { Turns } from "./turns.ts";
 export { formerHolderOf, holderOf, isOtherUser, userOf } from "./users.ts";

@@ -44,6 +44,12 @@ export function isNetworkError(reason: unknown): boolean {
   return name === "TypeError" || (isApp() && /^fetch failed: /.test(message));
 }
 
+/** Whether an invocation has used up its requests, as Cloudflare Workers report it. No retry helps. */
+export function isPlatformLimit(reason: unknown): boolean {
+  const { message } = Object(reason);
+  return typeof message === "string" && /\bToo many subrequests\b/.test(message);
+}
+
 /** Whether `fetch` has failed before there was a connection. */
 export function wasNotSent(reason: unknown): boolean {
   // Android repeats a request on a new connection, and only reports the last failure.

@@ -5,7 +5,7 @@
  * @module
  */
 
-import { hasCode, type Stream, type Ursula } from "@ursula/client";
+import { hasCode, platform, type Stream, type Ursula } from "@ursula/client";
 import { withUniqueId } from "./changes.ts";
 import { INTERRUPTED, isData, type Item, NO_SPACE, streamOfAttempt } from "./chunks.ts";
 import { endedOf, endingInChat } from "./endings.ts";
@@ -173,6 +173,7 @@ export class AttemptStream {
         if (chat?.incarnation !== incarnation) return;
       } catch (error) {
         if (isOver(error)) return;
+        if (platform.isPlatformLimit(error)) return console.error(error);
       }
     }
   }

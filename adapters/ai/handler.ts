@@ -215,7 +215,6 @@ class Backend {
     const chat = await readChat(this.#options.ursula, stream);
     const { attempt, isRunning } = chat;
     const isOverdue = change.type === "check" && dueIn(chat) !== undefined;
-    if (isOverdue) this.queues.dropIfStalled(stream);
     if (chat.queue?.length) this.queues.attend(stream, asker);
     if (isOverdue && this.queues.lacksSpace(stream, chat)) return refusal(507, NO_SPACE.text);
     if (hasToWait(chat, change) || isOverdue) return "busy";

@@ -4,9 +4,10 @@
  * @module
  */
 
-import { type Access, backoffMs, isRetryable } from "@ursula/client";
+import { type Access, backoffMs, isRetryable, platform } from "@ursula/client";
 import { isTemporary } from "../errors.ts";
 import { pause, untilAborted } from "../pause.ts";
+import { Running } from "./running.ts";
 
 /** How long an answer is kept while Ursula can't be reached. */
 export const OUTAGE_MS_MAX: number = 5 * 60_000;
@@ -18,7 +19,7 @@ const TIMER_MS_MAX = 2 ** 31 - 1;
 /** Runs tasks in the background until it is closed. */
 export class Lifecycle {
   readonly #waitUntil: ((promise: Promise<unknown>) => void) | undefined;
-  readonly #tasks = new Set<Promise<unknown>>();
+  readonly #tasks = new Running<Promise<unknown>, Promise<unknown>>();
   readonly #closing = new AbortController();
   readonly #lastCall = new AbortController();
   readonly #deadline = new AbortController();
@@ -49,8 +50,8 @@ export class Lifecycle {
 
   /** Lets work go on without its request. */
   keep(work: Promise<unknown>): void {
-    const task = work.catch(console.error).finally(() => this.#tasks.delete(task));
-    this.#tasks.add(task);
+    const task = work.catch(console.error).finally(() => release());
+    const release: () => void = this.#tasks.set(task, task);
     this.#waitUntil?.(task);
   }
 
@@ -61,6 +62,7 @@ export class Lifecycle {
       try {
         return await work();
       } catch (error) {
+        if (platform.isPlatformLimit(error)) throw error;
         // The reads in it fail at once without a token, and with the function's own error.
         const mayPass = typeof access.token === "function"
           ? isTemporary(error, access)
@@ -83,7 +85,7 @@ export class Lifecycle {
     const overdue = new AbortController(), givenUp = untilAborted(overdue.signal);
     if (graceMs > 0) timers.push(abortAfter(graceMs + STORE_MS, overdue));
     while (this.#tasks.size > 0 && !overdue.signal.aborted) {
-      await Promise.race([Promise.all(this.#tasks), givenUp]);
+      await this.#tasks.drain((task) => Promise.race([task, givenUp]));
     }
     for (const timer of timers) clearTimeout(timer);
   }

@@ -15,6 +15,7 @@ import { appendStep, dueIn } from "./changes.ts";
 import { INTERRUPTED } from "./chunks.ts";
 import type { Lifecycle } from "./lifecycle.ts";
 import type { Attempt, Queued, StoredConversation } from "./log.ts";
+import { Running } from "./running.ts";
 import { appendTo, readChat } from "./store.ts";
 import type { Asker, Writers } from "./writers.ts";
 
@@ -24,7 +25,6 @@ const HEAD_START_MS = 500;
 const HANDOVER_MS = 2_000;
 /** How long a due question blocks the queue before it is orphaned. Longer than a handover. */
 const ORPHAN_MS = 3_000;
-const STALLED_MS = 5_000;
 /** For how many chats a process keeps the requests of questions that wait for an approval or for space. */
 const PENDING_STREAMS_MAX = 1_000;
 
@@ -48,8 +48,6 @@ interface Run extends Requests {
   /** Ends the current wait. */
   waiting?: AbortController;
   done?: Promise<void>;
-  /** When it last read the log. */
-  readAtMs?: number;
 }
 
 /** The queues that one process attends to. */
@@ -57,7 +55,7 @@ export class Queues {
   readonly #ursula: Ursula;
   readonly #life: Lifecycle;
   readonly #writers: Writers;
-  readonly #runs = new Map<string, Run>();
+  readonly #runs = new Running<string, Run>();
   /** The requests of the queues that wait for a user, by their streams. */
   readonly #pendingRequests = new Map<string, Requests>();
   /** By stream: the end of the log at which a quota has refused the next message. */
@@ -69,7 +67,7 @@ export class Queues {
     this.#writers = writers;
     life.lastCall.addEventListener(
       "abort",
-      () => this.#runs.forEach((run) => run.waiting?.abort()),
+      () => this.#runs.values().forEach((run) => run.waiting?.abort()),
     );
   }
 
@@ -81,10 +79,14 @@ export class Queues {
    */
   attend(stream: string, asker?: Asker, ownId?: string): void {
     if (this.#life.lastCall.aborted) return;
-    const requests = this.#pendingRequests.get(stream) ?? { own: new Map(), bySender: new Map() };
+    const known = this.#runs.get(stream);
+    const requests = known ?? this.#pendingRequests.get(stream);
+    const { own = new Map(), bySender = new Map() } = requests ?? {};
     this.#pendingRequests.delete(stream);
-    const run: Run = this.#runs.get(stream) ?? { stream, ...requests, isStale: true };
-    this.#runs.set(stream, run);
+    // This invocation takes over from one that was cut off.
+    const run: Run = known && this.#runs.isAlive(stream)
+      ? known
+      : { stream, own, bySender, latest: known?.latest, isStale: true };
     run.isStale = true;
     run.latest = asker ?? run.latest;
     // The log has the body.
@@ -93,23 +95,17 @@ export class Queues {
     this.#life.keep(run.done ??= this.#drain(run));
   }
 
-  /** A message is overdue. A serverless platform may have ended the invocation that was waiting for it. */
-  dropIfStalled(stream: string): void {
-    const { readAtMs = Infinity } = this.#runs.get(stream) ?? {};
-    if (performance.now() - readAtMs > STALLED_MS) this.#runs.delete(stream);
-  }
-
   /** Whether the message that is due didn't fit at the last try. */
   lacksSpace(stream: string, { offset }: StoredConversation): boolean {
     return this.#full.get(stream) === offset;
   }
 
   async #drain(run: Run): Promise<void> {
+    const release = this.#runs.set(run.stream, run);
     const isCurrent = () => this.#runs.get(run.stream) === run;
     try {
       while (run.isStale && isCurrent() && !this.#life.lastCall.aborted) {
         run.isStale = false;
-        run.readAtMs = performance.now();
         const waiting = run.waiting = new AbortController();
         const advanced = this.#life.persist(
           this.#ursula.access,
@@ -118,7 +114,7 @@ export class Queues {
         if (await advanced.finally(() => waiting.abort())) run.isStale = true;
       }
     } finally {
-      if (isCurrent()) this.#runs.delete(run.stream);
+      release();
     }
   }
 

@@ -20,6 +20,7 @@ import {
 import { ModelCall } from "./model_call.ts";
 import type { ChatHandlerOptions, Question } from "./options.ts";
 import { promptOf, resentBy } from "./prompt.ts";
+import { Running } from "./running.ts";
 import { appendTo, readChat } from "./store.ts";
 import { withUserTurns } from "./turns.ts";
 
@@ -41,7 +42,7 @@ export class Writers {
   readonly #onQueue: (asker: Asker) => void;
   readonly #beatMs: number;
   /** By the keys of the attempts. */
-  readonly #stops = new Map<string, AbortController>();
+  readonly #stops = new Running<string, AbortController>();
 
   /** @param onQueue called after an attempt of this process has ended with messages behind it */
   constructor(options: ChatHandlerOptions, life: Lifecycle, onQueue: (asker: Asker) => void) {
@@ -51,7 +52,7 @@ export class Writers {
     this.#life = life;
     this.#onQueue = onQueue;
     this.#beatMs = silenceMs / BEATS_MISSED_MAX;
-    life.deadline.addEventListener("abort", () => this.#stops.forEach((stop) => stop.abort()));
+    life.deadline.addEventListener("abort", () => this.#stops.values().forEach(interrupt));
   }
 
   /** Appends a step, and asks the model if it says so. Returns false if the log has changed. */
@@ -68,7 +69,7 @@ export class Writers {
     const begin = () => {
       this.#life.keep(this.#write({ ...chat, ...apply(chat, begun) }, attempt, asker));
       if (!chat.isRunning || !chat.attempt) return;
-      this.#stops.get(chat.attempt.key)?.abort();
+      interrupt(this.#stops.get(chat.attempt.key));
       this.#life.keep(new AttemptStream(ursula, stream, chat.attempt).delete());
     };
     await answer.create();
@@ -83,10 +84,12 @@ export class Writers {
     return isStored;
   }
 
-  /** Whether the writer of an attempt is gone. Watches it for a while, unless it is in this process. */
+  /** Whether the writer of an attempt is gone. Watches it for a while, unless it runs in this process. */
   async isDead(stream: string, attempt: Attempt, signal: AbortSignal): Promise<boolean> {
-    return !this.#stops.has(attempt.key) &&
-      await new AttemptStream(this.#options.ursula, stream, attempt).isDead(signal);
+    if (this.#stops.isAlive(attempt.key)) return false;
+    const isSilent = await new AttemptStream(this.#options.ursula, stream, attempt).isDead(signal);
+    // The whole process may only have been paused.
+    return isSilent && !this.#stops.isAlive(attempt.key);
   }
 
   /**
@@ -97,7 +100,7 @@ export class Writers {
   async end(stream: string, attempt: Attempt, ending: Ending | undefined): Promise<boolean> {
     const answer = new AttemptStream(this.#options.ursula, stream, attempt);
     await answer.close(ending);
-    if (ending) this.#stops.get(attempt.key)?.abort();
+    if (ending) interrupt(this.#stops.get(attempt.key));
     const ended = await answer.store();
     if (!ended) return false;
     const stored = { stream, message: ended.message, ending: ended.ending };
@@ -122,7 +125,7 @@ export class Writers {
       abortSignal: stop.signal,
     };
     const call = new ModelCall(this.#options, question);
-    this.#stops.set(attempt.key, stop);
+    const release = this.#stops.set(attempt.key, stop);
     try {
       const { ursula } = this.#options;
       const answer = new AttemptStream(ursula, asker.stream, attempt);
@@ -131,7 +134,16 @@ export class Writers {
       const hasQueue = await this.#life.persist(ursula.access, end);
       if (hasQueue) this.#onQueue(asker);
     } finally {
-      this.#stops.delete(attempt.key);
+      release();
     }
+  }
+}
+
+/** Stops a writer sooner than its closed stream would. */
+function interrupt(stop: AbortController | undefined): void {
+  try {
+    stop?.abort();
+  } catch {
+    // On Cloudflare Workers, one invocation can't abort the signal of another.
   }
 }

@@ -5,7 +5,8 @@
  */
 
 import { after, onAbort } from "../abort.ts";
-import { abort, createResponse, reasonOf } from "../runtime.ts";
+import { Heartbeat } from "../heartbeat.ts";
+import { abort, createResponse, isCloudflare, reasonOf } from "../runtime.ts";
 import { begunIn, initOf, type ProxyClient, type ResponseState } from "./proxy.ts";
 import type { Known, Unfinished } from "./storage.ts";
 
@@ -38,6 +39,8 @@ export class Exchange {
   /** Aborted when the program has stopped the response. */
   readonly #stopped = new AbortController();
   readonly #forgetAbort: () => void;
+  /** Only Cloudflare Workers drop an invocation's response without cancelling it. */
+  readonly #heartbeat = isCloudflare() ? new Heartbeat() : undefined;
   #known: Known;
   #cancelStop: (() => void) | undefined;
 
@@ -51,6 +54,11 @@ export class Exchange {
 
   get known(): Known {
     return this.#known;
+  }
+
+  /** Whether its invocation still runs. */
+  get isAlive(): boolean {
+    return this.#heartbeat?.isAlive ?? true;
   }
 
   /** Remembers where the response is. */
@@ -106,6 +114,7 @@ export class Exchange {
   leave(): void {
     const { active } = this.#all;
     this.#forgetAbort();
+    this.#heartbeat?.stop();
     if (active.get(this.#options.name) === this) active.delete(this.#options.name);
   }
 

@@ -90,7 +90,7 @@ export class DurableRequests {
     throwIfAborted(signal);
     let replaced: Known | undefined;
     // The same request twice at a time is for two responses.
-    if (stored?.request === hash && !givenAttempt && !active.has(name)) {
+    if (stored?.request === hash && !givenAttempt && !active.get(name)?.isAlive) {
       const earlier = new Exchange(this.#all, { name, known: stored, signal });
       const state = await earlier.locate();
       if (state === "readable") return { response: earlier.read() };

@@ -5,6 +5,7 @@
  */
 
 import type { Ursula } from "../mod.ts";
+import { Turns } from "../turns.ts";
 
 /** A store, such as `sessionStorage`, that tracks unfinished responses. */
 export interface ResponseStorage {
@@ -59,8 +60,7 @@ export interface Known {
 /** Changes a storage in the order of the calls. If that fails, only a reload loses the response. */
 export class Unfinished {
   readonly #storage: ResponseStorage;
-  /** By name: the last change that is under way. */
-  readonly #changes = new Map<string, Promise<void>>();
+  readonly #changes = new Turns();
   /** What the storage has failed to forget. */
   readonly #ended = new Set<string>();
 
@@ -69,7 +69,7 @@ export class Unfinished {
   }
 
   async get(name: string): Promise<Known | undefined> {
-    await this.#changes.get(name);
+    await this.#changes.settled(name);
     const stored = await this.#stored(name);
     return stored && this.#ended.has(idOf(stored)) ? undefined : stored;
   }
@@ -98,12 +98,8 @@ export class Unfinished {
     return text ? JSON.parse(text) : undefined;
   }
 
-  #change(name: string, change: () => unknown): Promise<void> {
-    const done: Promise<void> = Promise.resolve(this.#changes.get(name)).then(change)
-      .catch(() => {})
-      .then(() => void (this.#changes.get(name) === done && this.#changes.delete(name)));
-    this.#changes.set(name, done);
-    return done;
+  async #change(name: string, change: () => unknown): Promise<void> {
+    await this.#changes.run(name, change).catch(() => {});
   }
 }
 

@@ -10,7 +10,7 @@
 import { markTokenFailure, SetupError } from "../error_kinds.ts";
 import { type UrsulaError, withMaybeApplied } from "../errors.ts";
 import { backoffMs, isRetryable, retryAfterMs } from "../retry.ts";
-import { isNetworkError, isPage, throwIfAborted } from "../runtime.ts";
+import { isNetworkError, isPage, isPlatformLimit, throwIfAborted } from "../runtime.ts";
 import { forgetToken, renewToken } from "../token_cache.ts";
 import { noteTokenError, unwrapTokenError } from "../token_errors.ts";
 import { Attempt } from "./attempt.ts";
@@ -175,7 +175,7 @@ export class Call<T> {
       if (kind === "token") throw markTokenFailure(error.cause);
       // A node that refuses a request because of its stream is healthy, and the next may be down.
       const isHealthy = error.status >= 404 && (kind === "server" || method === "HEAD");
-      if (!isHealthy) nodes.failOver(attempt.node);
+      if (!isHealthy && !isPlatformLimit(error.cause)) nodes.failOver(attempt.node);
       throw this.#giveUp(error);
     }
     nodes.failOver(attempt.node);
@@ -195,6 +195,7 @@ export class Call<T> {
     if (error.cause instanceof SetupError) return kind === "token" && this.#maybeApplied;
     switch (kind) {
       case "network":
+        return !isPlatformLimit(error.cause);
       case "body":
         return true;
       case "token":

@@ -8,12 +8,9 @@
  * @module
  */
 
+import { Heartbeat } from "../heartbeat.ts";
 import { isCloudflare } from "../runtime.ts";
 import type { WriteQueue } from "./queue.ts";
-
-const HEARTBEAT_MS = 1_000;
-/** After this time without a heartbeat, an invocation has ended. */
-const ENDED_MS = 60_000;
 
 /** Returns a function that returns the queue of its caller. Other runtimes have one for all. */
 export function queueOfCaller(create: () => WriteQueue): () => WriteQueue {
@@ -47,8 +44,7 @@ class InvocationQueue {
   readonly queue: WriteQueue;
   /** Invocations have no id, but only its creator can touch an I/O object. This one never connects. */
   readonly #socket: WebSocket | undefined;
-  #aliveMs = 0;
-  #heartbeat: ReturnType<typeof setInterval> | undefined;
+  #heartbeat: Heartbeat | undefined;
 
   constructor(queue: WriteQueue) {
     const { WebSocketPair } = globalThis as { WebSocketPair?: new () => [WebSocket] };
@@ -57,7 +53,7 @@ class InvocationQueue {
   }
 
   get hasEnded(): boolean {
-    return Date.now() - this.#aliveMs > ENDED_MS;
+    return this.#heartbeat?.hasEnded ?? false;
   }
 
   isCallers(): boolean {
@@ -70,12 +66,7 @@ class InvocationQueue {
 
   /** Shows that the invocation lives, for as long as its queue is busy. */
   keepAlive(): void {
-    this.#aliveMs = Date.now();
-    this.#heartbeat ??= setInterval(() => {
-      this.#aliveMs = Date.now();
-      if (this.queue.state === "busy") return;
-      clearInterval(this.#heartbeat);
-      this.#heartbeat = undefined;
-    }, HEARTBEAT_MS);
+    if (this.#heartbeat?.isStopped === false) return;
+    this.#heartbeat = new Heartbeat(() => this.queue.state === "busy");
   }
 }

@@ -46,6 +46,40 @@ async def test_settings(ursula: AsyncUrsula, bucket: str) -> None:
         await subscription.work(lambda _: asyncio.sleep(0))
 
 
+async def test_an_ended_session_in_a_handler_uses_up_no_attempt(
+    url: str, ursula: AsyncUrsula, bucket: str
+) -> None:
+    class LoginRequiredError(Exception):
+        pass
+
+    failures: list[Exception] = []
+    is_logged_in = True
+
+    def token() -> str:
+        if not is_logged_in:
+            raise LoginRequiredError
+        return "any"
+
+    async def handle(_: AsyncEvents[int]) -> None:
+        nonlocal is_logged_in
+        is_logged_in = bool(failures)
+        try:
+            await mails.append("sent")
+        except LoginRequiredError as error:
+            failures.append(error)
+            raise
+
+    settings = {"concurrency": 1, "max_attempts": 1, "dead_letter_stream": f"{bucket}/dead"}
+    subscription = await subscribe(ursula, bucket, {"a": [1]}, **settings)
+    async with AsyncUrsula(url, token=token, retry_for=timedelta(seconds=0.05)) as user:
+        mails = user.stream(f"{bucket}/mails")
+        await mails.create()
+        async with background(subscription.work(handle)):
+            await finished(subscription)
+    assert len(failures) == 1
+    assert await content(ursula.stream(mails.name)) == ["sent"]
+
+
 async def test_each_event_has_one_answer_however_often_workers_die(
     url: str, ursula: AsyncUrsula, bucket: str
 ) -> None:

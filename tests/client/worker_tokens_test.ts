@@ -41,7 +41,12 @@ for (const [index, [what, thrown]] of Object.entries(THROWN).entries()) {
     const direct = new Ursula(server.url);
     await direct.stream(`${bucket}/in`).create();
     const jobs = direct.subscription(bucket);
-    await jobs.create({ pattern: `${bucket}/in`, concurrency: 1, maxAttempts: 1 });
+    await jobs.create({
+      pattern: `${bucket}/in`,
+      concurrency: 1,
+      maxAttempts: 1,
+      deadLetterStream: `${bucket}/dead`,
+    });
     await direct.stream(`${bucket}/in`).append(1);
     let isLoggedIn = true;
     const token = () => isLoggedIn ? "any" : Promise.reject(thrown);

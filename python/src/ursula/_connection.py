@@ -180,8 +180,8 @@ class Connection:
                     raise failure.cause from failure.cause.__cause__
                 error = _unreachable("the function for the token", failure.cause)
                 # Callers would take an `UrsulaError` for the response to their own request.
-                is_own = not is_of_network and not isinstance(failure.cause, UrsulaError)
-                error._lacks_token = is_own and not awaits_token
+                is_own = failure.is_raised and not isinstance(failure.cause, UrsulaError)
+                error._lacks_token = is_own and not (is_of_network or awaits_token)
                 pause = _backoff(count)
             else:
                 response.method = method

@@ -17,8 +17,10 @@ CALL_MAX = 120.0
 class NoTokenError(Exception):
     """The function has failed, or has no result in time."""
 
-    def __init__(self, cause: Exception) -> None:
+    def __init__(self, cause: Exception, *, is_raised: bool = False) -> None:
         self.cause = cause
+        self.is_raised = is_raised
+        """Whether the function itself has raised the cause."""
 
 
 class TokenCalls:
@@ -53,7 +55,7 @@ class TokenCalls:
         try:
             token = self._token() if callable(self._token) else self._token
         except Exception as cause:
-            raise NoTokenError(cause) from None
+            raise NoTokenError(cause, is_raised=True) from None
         if isinstance(token, str) or not inspect.isawaitable(token):
             return token
         self._calls.add(call := spawn_quietly(_result_of(token)))
@@ -72,4 +74,4 @@ async def _result_of(token: Awaitable[str | None]) -> str | None:
     try:
         return await token
     except Exception as cause:
-        raise NoTokenError(cause) from None
+        raise NoTokenError(cause, is_raised=True) from None

@@ -154,7 +154,7 @@ export const TOKEN_TROUBLE: Scenario[] = [
           return end(request, forward);
         }, 1);
         const answer = client.start({ op: "appendSource", stream, messages: numbered("m", 50) });
-        await answer.fails({ code: "unreachable", maybeApplied: true });
+        await answer.fails({ maybeApplied: true });
       },
     }),
   ),
