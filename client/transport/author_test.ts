@@ -76,7 +76,8 @@ for (const [what, [trouble, message]] of Object.entries(TROUBLES)) {
     for (const [name, write] of Object.entries(WRITES)) {
       const { ursula, login } = await given();
       login.token = trouble;
-      const ms = await msToFail(time, write(ursula), { message, maybeApplied: false });
+      const kind = what === "throws" ? { name: "AssertionError" } : { maybeApplied: false };
+      const ms = await msToFail(time, write(ursula), { message, ...kind });
       assert.ok(ms >= RETRY_MS - 5_000 && ms <= RETRY_MS + 6_000, `${name}: ${ms} ms`);
     }
   });

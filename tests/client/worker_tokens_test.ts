@@ -57,15 +57,15 @@ for (const [index, [what, thrown]] of Object.entries(THROWN).entries()) {
     const stop = new AbortController();
     const errors: unknown[] = [];
     const handler = async () => {
-      await mails.append("sent");
+      await mails.append("sent").catch((error) => {
+        errors.push(error);
+        isLoggedIn = true;
+        throw error;
+      });
       stop.abort();
     };
-    const onError = (error: unknown) => {
-      errors.push(error);
-      isLoggedIn = true;
-    };
     const signal = AbortSignal.any([stop.signal, AbortSignal.timeout(20_000)]);
-    await jobs.work(handler, { signal, onError });
+    await jobs.work(handler, { signal });
     assert.deepEqual(errors, [thrown]);
     assert.deepEqual((await mails.last(5)).messages, ["sent"]);
   });
