@@ -76,7 +76,7 @@ function permissionsOf(credentials: Credentials): Permissions {
     buckets: buckets.map(({ texts }) => texts),
     streams: streams?.lists ?? null,
     upstreams: upstreams.map(({ texts }) => texts),
-    omissions,
+    omissions: omissions.map(({ why }) => why),
   };
 }
 

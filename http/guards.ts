@@ -55,6 +55,7 @@ export function guard<Context extends SharedContext>(
     const isRead = exchange.method === "GET" || exchange.method === "HEAD";
     exchange.isPrivate = typeof access === "function" || access.scopes.length > 0 || !isRead;
     exchange.hasSecretUrl = query.token !== undefined;
+    exchange.route = route;
   }
   if (typeof access === "function") {
     return void access(context, exchange, route)

@@ -18,6 +18,7 @@ import {
   STREAM_NEXT_OFFSET,
   STREAM_TRUNCATED_OFFSET,
 } from "../protocol/mod.ts";
+import type { Lack } from "./auth/mod.ts";
 import {
   lastCut,
   mediaType,
@@ -56,6 +57,8 @@ export interface Reply {
   readonly errorCode?: ErrorCode;
   /** The token or permission that the caller lacks, for the log. */
   readonly denial?: string;
+  /** The same as data, to find the claims that explain it. */
+  readonly lack?: Lack | undefined;
 }
 
 /** Creates a response. It takes ownership of `headers`, which are modified when it is sent. */

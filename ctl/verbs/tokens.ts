@@ -83,6 +83,7 @@ async function make(screen: Screen, name: string | undefined): Promise<void> {
   await screen.result({ token, entry });
   await screen.line(`token: ${token}`);
   await screen.line(`entry for "tokens" in the auth file: ${JSON.stringify(entry)}`);
+  await screen.note('this entry can only read; for a backend, add "write" to its scopes');
 }
 
 async function check(

@@ -78,7 +78,9 @@ export function createAdminHandler(options: AdminOptions): Handler {
       onError(reason);
       reply = respondUnexpected(reason);
     }
-    if (reply.denial !== undefined) options.gate?.logDenial(reply.denial, asking.credentials);
+    if (reply.denial !== undefined) {
+      options.gate?.logDenial(reply.denial, asking.credentials, reply.lack);
+    }
     if (audit !== undefined || requestLog !== undefined) {
       const { path, search } = partsOf(request.url);
       const sender = { ...whoOf(asking.credentials), ...whereOf(arrival) };
@@ -143,7 +145,8 @@ async function handleRequest(
     const refusal = visitor && refusalOf(visitor, [access.need]);
     if (refusal !== undefined) {
       const { message } = access;
-      return { ...respondError("forbidden", refusal.headers, { message }), denial: message };
+      const { headers, lack } = refusal;
+      return { ...respondError("forbidden", headers, { message }), denial: message, lack };
     }
   }
   const action = actionOf(match.route, request.method);

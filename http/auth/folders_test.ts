@@ -137,3 +137,45 @@ Deno.test("a caller can't flood the log with the names of buckets", async () => 
   await lee.status("GET", "/bucket-0/a");
   assert.equal(logged(), 17);
 });
+
+Deno.test("the log names an unusable claim for the refusals that it causes, and no others", async () => {
+  const org = "/v1/stream/orgs/acme/a";
+  const own = "/v1/stream/users/lee/a";
+  const other = `/v1/stream/${KIMS}/a`;
+  const orgs = {
+    streams: { "users/{sub}/*/**": ["read"], "orgs/{orgs}/*/**": ["read", "append"] },
+  };
+  const streams = { streams_claim: "acl" };
+  const buckets = { buckets_claim: "places", buckets: ["users"] };
+  const scopes = { scopes_claim: "may", scopes: ["read"] };
+  const rows: [issuer: object, claims: JWTPayload, request: string, cause?: RegExp][] = [
+    [orgs, { orgs: [] }, `GET ${org}`, /orgs claim is empty/],
+    [orgs, {}, "GET /orgs/streams", /no orgs claim/],
+    [orgs, { orgs: [{ id: "acme" }] }, `GET ${org}`, /orgs claim can't be/],
+    [orgs, { orgs: [] }, `GET ${other}`],
+    [orgs, { orgs: [] }, `POST ${own}`],
+    [orgs, { orgs: [] }, `DELETE ${org}`],
+    [orgs, { orgs: [] }, "GET /elsewhere/streams"],
+    [streams, {}, `GET ${own}`, /no acl claim/],
+    [streams, { acl: '{"users/**":["read"]}' }, `GET ${own}`, /acl claim isn't an object/],
+    [streams, { acl: { "users/le*": ["read"] } }, `GET ${own}`, /acl claim has an invalid/],
+    [streams, { acl: { "users/lee/*": "read" } }, `GET ${own}`, /acl claim has a pattern/],
+    [streams, { acl: { "users/lee/*": "read" } }, `GET ${other}`],
+    [{}, { ursula_streams: ["users/**"] }, `GET ${own}`, /ursula_streams claim isn't/],
+    [buckets, { places: 7 }, `GET ${own}`, /places claim isn't a list/],
+    [buckets, { places: 7 }, `GET ${org}`],
+    [scopes, { may: { read: true } }, `GET ${own}`, /may claim isn't a list/],
+    [scopes, {}, `POST ${own}`],
+  ];
+  await using node = await nodeWith();
+  for (const [at, [issuer, claims, request, cause]] of rows.entries()) {
+    node.allow({}, { streams: STREAMS, ...issuer });
+    await node.given.clock.run(60_000);
+    const [method = "", path = ""] = request.split(" ");
+    const lee = await userOf(node, { sub: "lee", ...claims });
+    const before = node.given.lines.length;
+    assert.equal(await lee.status(method, path, method === "POST" ? 1 : undefined), 403, `${at}`);
+    const line = node.given.lines.slice(before).find((line) => line.startsWith("refused")) ?? "";
+    assert.match(line, cause ?? /^refused[^;]*$/, `row ${at}: ${line}`);
+  }
+});

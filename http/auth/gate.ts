@@ -7,6 +7,7 @@ import { type Check, firstProblem, type Inspection } from "./checks.ts";
 import { FetchedKeys, type FetchedKeysOptions } from "./fetched_keys.ts";
 import { type Issuer, Issuers, type Place } from "./issuers.ts";
 import { parseKeySet } from "./key_sets.ts";
+import type { Lack } from "./omissions.ts";
 import type { AuthEntry, Credentials } from "./permissions.ts";
 import { RefusalLog } from "./refusal_log.ts";
 import { type AuthTexts, isSameAuth } from "./texts.ts";
@@ -156,10 +157,11 @@ export class Gate {
    * Logs that a request lacked a token or a permission.
    *
    * @param denial the message of the response
+   * @param lack adds the token's unusable claims that explain it
    */
-  logDenial(denial: string, credentials: Credentials | undefined): void {
-    const omissions = credentials?.omissions ?? [];
-    this.#refusals.write([denial, ...omissions].join("; "), credentials?.source);
+  logDenial(denial: string, credentials: Credentials | undefined, lack?: Lack): void {
+    const causes = credentials?.omissions?.filter((one) => lack && one.explains(lack)) ?? [];
+    this.#refusals.write([denial, ...causes.map(({ why }) => why)].join("; "), credentials?.source);
   }
 
   /**

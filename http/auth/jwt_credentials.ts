@@ -6,12 +6,15 @@
 
 import type { JWTPayload } from "jose";
 import { UrlPatterns, urlPatterns } from "../../io/egress/mod.ts";
+import { isObject } from "../../protocol/mod.ts";
+import { isPattern, Pattern } from "../../stream/mod.ts";
 import type { IssuerEntry } from "./auth_file.ts";
 import { claimIn } from "./claims.ts";
 import { AuthFileError } from "./field_reader.ts";
 import { readLimits, type TokenLimits, within } from "./limits.ts";
+import { canGive, type Lack, type Omission, whyUnusable } from "./omissions.ts";
 import { BucketPatterns, type Credentials, type Scope, SCOPES } from "./permissions.ts";
-import { StreamRights } from "./stream_rights.ts";
+import { RIGHTS, STREAM_PATTERNS_MAX, StreamRights } from "./stream_rights.ts";
 
 /** The maximum number of patterns in a list claim. A longer list is treated as empty. */
 const CLAIMED_MAX = 256;
@@ -44,17 +47,21 @@ export function credentialsOf(
     const scopes = new Set(entry.scopes.values().filter((scope) => scope === "read"));
     return { ...common, scopes, buckets, streams: streams?.only("read") };
   }
-  const needed = (claim: string): unknown => {
-    const value = claimIn(payload, claim);
-    if (value === undefined) omissions.push(`the token has no ${claim} claim`);
-    return value;
-  };
   if (bucketsClaim !== undefined) {
-    buckets.push(new BucketPatterns(patternsIn(needed(bucketsClaim))));
+    const claim = claimIn(payload, bucketsClaim);
+    const patterns = patternsIn(claim);
+    buckets.push(new BucketPatterns(patterns));
+    if (patterns.length === 0) omissions.push(withoutBuckets(entry, bucketsClaim, claim));
+  }
+  let { scopes } = entry;
+  if (scopesClaim !== undefined) {
+    const claim = claimIn(payload, scopesClaim);
+    scopes = scopesIn(claim, entry);
+    if (scopes.size === 0) omissions.push(withoutScopes(entry, scopesClaim, claim));
   }
   return {
     ...common,
-    scopes: scopesClaim === undefined ? entry.scopes : scopesIn(needed(scopesClaim), entry),
+    scopes,
     buckets,
     streams,
     readOnlyForks: entry.readOnlyForks,
@@ -67,7 +74,7 @@ function streamsOf(
   { streams: templates, streamsClaim }: IssuerEntry,
   payload: JWTPayload,
   isInUrl: boolean,
-): { streams: StreamRights | undefined; omissions: string[] } {
+): { streams: StreamRights | undefined; omissions: Omission[] } {
   const filled = templates?.fill(payload);
   const omissions = [...filled?.omissions ?? []];
   const name = streamsClaim ?? STREAMS_CLAIM;
@@ -76,10 +83,55 @@ function streamsOf(
     // A token in a URL is never unrestricted.
     const isNeeded = streamsClaim !== undefined || (isInUrl && filled === undefined);
     if (!isNeeded) return { streams: filled?.rights, omissions };
-    omissions.push(`the token has no ${name} claim`);
   }
+  omissions.push(...streamOmissions(name, claim));
   const claimed = StreamRights.claimed(claim);
   return { streams: filled?.rights.and(claimed) ?? claimed, omissions };
+}
+
+function withoutBuckets({ buckets }: IssuerEntry, name: string, claim: unknown): Omission {
+  const offered = new BucketPatterns(buckets);
+  return {
+    why: whyUnusable(name, claim, `a list of up to ${CLAIMED_MAX} buckets`),
+    // A route without a bucket, such as that of a subscription, reports them with its rights.
+    explains: (lack) =>
+      lack.type === "bucket"
+        ? offered.match(lack.bucket)
+        : lack.type === "right" && !lack.target?.bucket,
+  };
+}
+
+function withoutScopes({ scopes }: IssuerEntry, name: string, claim: unknown): Omission {
+  return {
+    why: whyUnusable(name, claim, "a list with a scope of its issuer"),
+    explains: (lack) => lack.type === "scope" && lack.scopes.some((scope) => scopes.has(scope)),
+  };
+}
+
+/** Returns what {@linkcode StreamRights.claimed} ignores of a claim. */
+function streamOmissions(name: string, claim: unknown): Omission[] {
+  const isRight = (lack: Lack) => lack.type === "right";
+  const entries = isObject(claim) ? Object.entries(claim) : [];
+  if (entries.length === 0 || entries.length > STREAM_PATTERNS_MAX) {
+    const expected = `an object with 1 to ${STREAM_PATTERNS_MAX} patterns`;
+    return [{ why: whyUnusable(name, claim, expected), explains: isRight }];
+  }
+  const omissions: Omission[] = [];
+  if (!entries.every(([text]) => isPattern(text))) {
+    omissions.push({ why: `the token's ${name} claim has an invalid pattern`, explains: isRight });
+  }
+  const unknown = entries.filter(([text, rights]) => isPattern(text) && !areRights(rights));
+  if (unknown.length > 0) {
+    omissions.push({
+      why: `the token's ${name} claim has a pattern without a list of known rights`,
+      explains: (lack) => unknown.some(([text]) => canGive(new Pattern(text), RIGHTS, lack)),
+    });
+  }
+  return omissions;
+}
+
+function areRights(value: unknown): boolean {
+  return Array.isArray(value) && value.every((right) => RIGHTS.includes(right));
 }
 
 /**

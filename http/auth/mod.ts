@@ -18,6 +18,7 @@
 export { parseAuthFile } from "./auth_file.ts";
 export { AuthFileError } from "./field_reader.ts";
 export { effectiveLimits, type Limits } from "./limits.ts";
+export type { Lack, Target } from "./omissions.ts";
 export { OWNER_LENGTH, ownerOf } from "./owner.ts";
 export {
   ADMIN_NEED,

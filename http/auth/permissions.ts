@@ -6,6 +6,7 @@
 
 import type { UrlPatterns } from "../../io/egress/mod.ts";
 import type { TokenLimits } from "./limits.ts";
+import type { Lack, Omission } from "./omissions.ts";
 import type { Right, StreamRights } from "./stream_rights.ts";
 
 /** Token scopes. No scope implies another. */
@@ -47,7 +48,7 @@ export interface Credentials {
   /** Per-stream permissions, which restrict the token further; undefined if unrestricted. */
   readonly streams: StreamRights | undefined;
   /** Why the token gets less than its issuer's entry offers. For operators only. */
-  readonly omissions?: readonly string[];
+  readonly omissions?: readonly Omission[];
   /**
    * The URLs that the token may request through the proxy. A URL must match each of these
    * pattern lists; undefined allows no URL.
@@ -138,6 +139,16 @@ export function missingPermission(credentials: Credentials, need: Need): string 
   }
   return credentials.streams &&
     (missingRight(credentials, credentials.streams, need) ?? missingToFork(credentials, need));
+}
+
+/** Returns which part of a need a token fails, given that it has a {@linkcode missingPermission}. */
+export function lackOf(credentials: Credentials, need: Need): Lack {
+  const { scopes, bucket, stream, isForked } = need;
+  if (!scopes.some((scope) => credentials.scopes.has(scope))) return { type: "scope", scopes };
+  if (bucket !== undefined && !coversBucket(credentials, bucket)) return { type: "bucket", bucket };
+  const mayReadSource = isForked && credentials.streams?.allow("read", stream ?? "");
+  const rights: readonly Right[] = mayReadSource ? ["delete"] : need.rights;
+  return { type: "right", target: { bucket, stream, rights } };
 }
 
 /**

@@ -7,7 +7,8 @@
 import { WWW_AUTHENTICATE } from "../../protocol/mod.ts";
 import { type Reply, respondError } from "../reply.ts";
 import type { AuthResult } from "./gate.ts";
-import { type Credentials, missingPermission, type Need } from "./permissions.ts";
+import type { Lack } from "./omissions.ts";
+import { type Credentials, lackOf, missingPermission, type Need } from "./permissions.ts";
 
 /** Why a request without a token is refused. */
 export const NO_TOKEN = "the access token is missing: send Authorization: Bearer TOKEN";
@@ -17,7 +18,7 @@ export function refusalOf(visitor: AuthResult, needs: readonly Need[]): Reply | 
   if (typeof visitor === "string") return needs.length === 0 ? undefined : respondUnknown(visitor);
   for (const need of needs) {
     const missing = missingPermission(visitor, need);
-    if (missing !== undefined) return respondForbidden(missing);
+    if (missing !== undefined) return respondForbidden(missing, lackOf(visitor, need));
   }
 }
 
@@ -38,9 +39,10 @@ function respondUnknown(visitor: Exclude<AuthResult, Credentials>): Reply {
  * Returns the 403 response for a valid token that lacks a permission.
  *
  * @param missing completes the sentence "the access token …"; see {@linkcode missingPermission}
+ * @param lack selects the claims that the log names. By default, a right for the route's streams
  */
-export function respondForbidden(missing: string): Reply {
+export function respondForbidden(missing: string, lack: Lack = { type: "right" }): Reply {
   const headers = { [WWW_AUTHENTICATE]: 'Bearer realm="ursula", error="insufficient_scope"' };
   const message = `the access token ${missing}`;
-  return { ...respondError("forbidden", headers, { message }), denial: message };
+  return { ...respondError("forbidden", headers, { message }), denial: message, lack };
 }

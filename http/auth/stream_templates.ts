@@ -1,5 +1,5 @@
 /**
- * An issuer's `streams`: patterns in which a claim fills a segment, such as `users/{sub}/**`.
+ * An issuer's `streams`: patterns in which a claim fills a segment, such as `{sub}`.
  *
  * @module
  */
@@ -8,6 +8,7 @@ import { DEFAULT_BUCKET, isObject, PROXY_BUCKET } from "../../protocol/mod.ts";
 import { isPattern, Pattern } from "../../stream/mod.ts";
 import { claimIn } from "./claims.ts";
 import { AuthFileError } from "./field_reader.ts";
+import { canGive, type Lack, type Omission, whyUnusable } from "./omissions.ts";
 import {
   isCovered,
   type Right,
@@ -40,8 +41,8 @@ interface Template {
 /** The permissions that the templates give one token. */
 export interface Filled {
   readonly rights: StreamRights;
-  /** Why templates or values were left out. These quote the auth file, but not the token. */
-  readonly omissions: readonly string[];
+  /** Why templates or values were left out. */
+  readonly omissions: readonly Omission[];
 }
 
 /** Patterns with claims in them, and their permissions. */
@@ -56,12 +57,12 @@ export class StreamTemplates {
     this.#sharedBuckets = new Set([DEFAULT_BUCKET, PROXY_BUCKET, ...named]);
   }
 
-  /** Parses `{"users/{sub}/**": ["read"]}`. @throws AuthFileError that says which pattern is wrong */
+  /** Parses patterns with their rights. @throws AuthFileError that says which pattern is wrong */
   static read(where: string, value: unknown): StreamTemplates {
     if (!isObject(value) || Object.keys(value).length > STREAM_PATTERNS_MAX) {
       const expected = `up to ${STREAM_PATTERNS_MAX} patterns with their rights`;
       throw new AuthFileError(
-        `${where}: expected ${expected}, such as {"users/{sub}/**": ["read"]}`,
+        `${where}: expected ${expected}, such as {"users/{sub}/*/**": ["read"]}`,
       );
     }
     return new StreamTemplates(
@@ -73,12 +74,15 @@ export class StreamTemplates {
 
   /** Returns the permissions of a token with these claims. */
   fill(payload: unknown): Filled {
-    const omissions: string[] = [];
+    const omissions: Omission[] = [];
     const rows = this.#templates.flatMap((template) => {
-      const omit = (why: string) => void omissions.push(`${template.text}: ${why}`);
-      return this.#patternsOf(template, payload, omit).map((text) =>
-        [text, template.rights] as const
-      );
+      const reasons: string[] = [];
+      const patterns = this.#patternsOf(template, payload, (why) => void reasons.push(why));
+      for (const why of reasons) {
+        const explains = (lack: Lack) => isLeftOut(template, patterns, lack);
+        omissions.push({ why: `${template.text}: ${why}`, explains });
+      }
+      return patterns.map((text) => [text, template.rights] as const);
     });
     return { rights: StreamRights.of(rows), omissions };
   }
@@ -113,7 +117,7 @@ export class StreamTemplates {
     for (const name of template.claims) {
       const values = this.#valuesOf(template, name, claimIn(payload, name), omit);
       if (patterns.length * values.length > FILLED_PATTERNS_MAX) {
-        omit(`the token's claims have more than ${FILLED_PATTERNS_MAX} values for it`);
+        omit(`the ${name} claim makes it more than ${FILLED_PATTERNS_MAX} patterns`);
         return [];
       }
       patterns = patterns.flatMap((segments) =>
@@ -130,7 +134,7 @@ export class StreamTemplates {
     omit: (why: string) => void,
   ): string[] {
     const given = [claim ?? []].flat();
-    if (given.length === 0) omit(`the token has no ${name} claim`);
+    if (given.length === 0) omit(whyUnusable(name, claim, "a path segment"));
     const valid = given.map(segmentOf).filter((value) => value !== undefined);
     if (valid.length < given.length) omit(`a value of the ${name} claim can't be a path segment`);
     const isBucket = isClaim(segments[0], name);
@@ -138,6 +142,14 @@ export class StreamTemplates {
     if (own.length < valid.length) omit(`a value of the ${name} claim names a shared bucket`);
     return [...new Set(own)];
   }
+}
+
+/** Whether other values could make a template give what is lacking, unlike these `filled` ones. */
+function isLeftOut({ segments, rights }: Template, filled: readonly string[], lack: Lack): boolean {
+  const gives = (text: string) => canGive(new Pattern(text), rights, lack);
+  if (!gives(widest(segments))) return false;
+  const isOneStream = lack.type === "right" && lack.target?.stream !== undefined;
+  return !(isOneStream && filled.some(gives));
 }
 
 function readTemplate(where: string, text: string, rights: unknown): Template {
@@ -153,7 +165,7 @@ function readTemplate(where: string, text: string, rights: unknown): Template {
       throw wrong("a segment is empty: leave out leading, trailing and double slashes");
     }
     if (claim === undefined && (/[{}]/.test(part) || !isPattern(part))) {
-      throw wrong("a {claim}, * or ** must be a whole segment, as in users/{sub}/**");
+      throw wrong("a {claim}, * or ** must be a whole segment, as in users/{sub}/*/**");
     }
     if (claim !== undefined) claims.add(claim);
     segments.push(claim === undefined ? part : { claim });

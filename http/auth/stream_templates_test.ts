@@ -57,10 +57,10 @@ Deno.test("StreamTemplates.fill() makes one pattern for each value of a claim", 
 Deno.test("StreamTemplates.fill() says what it has left out, without the token's values", () => {
   const templates = templatesOf("users/{sub}/**", "orgs/{o.id}/**", "groups/{g}/**");
   const g = Array.from({ length: FILLED_PATTERNS_MAX + 1 }, (_, at) => at);
-  assert.deepEqual(templates.fill({ sub: "a/b", g }).omissions, [
+  assert.deepEqual(templates.fill({ sub: "a/b", g }).omissions.map(({ why }) => why), [
     "users/{sub}/**: a value of the sub claim can't be a path segment",
     "orgs/{o.id}/**: the token has no o.id claim",
-    "groups/{g}/**: the token's claims have more than 1024 values for it",
+    "groups/{g}/**: the g claim makes it more than 1024 patterns",
   ]);
   const { rights, omissions } = templates.fill({ sub: "a", o: { id: "b" }, g: g.slice(1) });
   assert.deepEqual([rights.size, omissions], [FILLED_PATTERNS_MAX + 2, []]);

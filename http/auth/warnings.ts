@@ -38,7 +38,7 @@ function* issuerWarnings(
   }
   if (letsUsersMix(issuer)) {
     yield `${where} lets all its users reach each other's streams: give each a folder with ` +
-      '"streams": {"users/{sub}/**": ["read", "append", "create"]}, or set streams_claim';
+      '"streams": {"users/{sub}/*/**": ["read", "append", "create"]}, or set streams_claim';
   }
   const twin = earlier.findIndex((other) =>
     other.streams && streams?.sharesFoldersWith(other.streams)

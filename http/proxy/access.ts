@@ -160,7 +160,7 @@ export function refuseUrl(
   const at = upstreams.findIndex((patterns) => !patterns.matches(url));
   if (upstreams.length > 0 && at < 0) return undefined;
   const who = at > 0 ? "the token's claim ursula_upstreams doesn't" : IN_AUTH_FILE;
-  return why(`${who} allow ${shown}`);
+  return { ...why(`${who} allow ${shown}`), denial: `${who} allow the URL` };
 }
 
 const IN_AUTH_FILE = "the upstreams of the token or its issuer in the auth file don't";

@@ -44,7 +44,8 @@ export async function failed(
   if ("unavailable" in found) return respondFailure(found);
   const key = found.subscription?.settings.parallel?.deadLetters;
   if (key !== undefined && credentials?.streams?.allow("read", key) === false) {
-    return respondForbidden("lacks the right read for the dead_letter_stream");
+    const lack = { type: "right", target: { stream: key, rights: ["read"] } } as const;
+    return respondForbidden("lacks the right read for the dead_letter_stream", lack);
   }
   // Keep using the settings that were authorized above. Looking them up again could return
   // another dead-letter stream.

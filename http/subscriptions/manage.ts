@@ -71,10 +71,11 @@ export async function putSubscription(
   const command = parseSubscription(id, bucket, body.values, root, nowMs);
   if ("status" in command) return command;
   const failures = command.parallel?.deadLetters;
-  const missing = missingPermissionFor(credentials, bucket, command, command.links) ??
-    (command.wakeStream && missingWritePermission(credentials, command.wakeStream, true, false)) ??
-    (failures && missingWritePermission(credentials, failures, true, false));
+  const missing = missingPermissionFor(credentials, bucket, command, command.links);
   if (missing !== undefined) return respondForbidden(missing);
+  const unwritable = refuseOutput(credentials, command.wakeStream) ??
+    refuseOutput(credentials, failures);
+  if (unwritable !== undefined) return unwritable;
   const copied = await asCopy(context, exchange, route);
   if (copied !== undefined && "status" in copied) return copied;
   if (command.url !== undefined) {
@@ -178,10 +179,12 @@ export async function changeSubscription(
   const path = values["dead_letter_stream"];
   const failures = typeof path === "string" ? streamKeyOf(bucket, trimmed(path)) : undefined;
   if (failures !== undefined) {
-    const missing =
-      missingPermissionFor(credentials, bucket, { parallel: { deadLetters: failures } }, []) ??
-        missingWritePermission(credentials, failures, true, false);
+    const missing = missingPermissionFor(credentials, bucket, {
+      parallel: { deadLetters: failures },
+    }, []);
     if (missing !== undefined) return respondForbidden(missing);
+    const unwritable = refuseOutput(credentials, failures);
+    if (unwritable !== undefined) return unwritable;
     const unready = await createDeadLetterStream(context, exchange, bucket, failures);
     if (unready !== undefined) return unready;
   }
@@ -417,4 +420,14 @@ async function respondSubscription(
     description: settings.description ?? null,
     ...(ignored.length > 0 && { ignored_settings: ignored }),
   });
+}
+
+/** Refuses a wake stream or a dead-letter stream to which the token can't append. */
+function refuseOutput(
+  credentials: Credentials | undefined,
+  stream: string | undefined,
+): Reply | undefined {
+  const missing = stream && missingWritePermission(credentials, stream, true, false);
+  if (!missing) return undefined;
+  return respondForbidden(missing, { type: "right", target: { stream, rights: ["append"] } });
 }
