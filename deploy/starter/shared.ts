@@ -57,6 +57,16 @@ export function titleOf(messages: readonly UIMessage[]): string {
   return text.slice(0, TITLE_LENGTH_MAX);
 }
 
+/** The ID of the user with this name, in which `ü` is `.fc_`. It is safe in names of streams. */
+export function idOf(name: string): string {
+  return name.replace(/[^a-z0-9-]/gu, (letter) => `.${letter.codePointAt(0)?.toString(16)}_`);
+}
+
+/** The opposite of `idOf()`. */
+export function nameOf(user: string): string {
+  return user.replace(/\.([0-9a-f]+)_/g, (_, code) => String.fromCodePoint(parseInt(code, 16)));
+}
+
 /** The name of the stream with a user's list of chats. */
 export function listOf(user: string): string {
   return `users/${user}/list`;

@@ -1,4 +1,5 @@
 import { type MouseEvent, useState } from "react";
+import { nameOf } from "../shared.ts";
 import { type Account, changeAccount } from "./account.ts";
 import { newChat, useOpenChat } from "./address.ts";
 import { Chat } from "./Chat.tsx";
@@ -55,7 +56,7 @@ export function App({ account }: { account: Account }) {
           ))}
         </ul>
         <footer>
-          <span className="title">{account.user}</span>
+          <span className="title">{nameOf(account.user)}</span>
           <button type="button" className="quiet" onClick={logOut}>
             Log out
           </button>

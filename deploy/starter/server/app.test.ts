@@ -10,7 +10,7 @@ import { setTimeout } from "node:timers/promises";
 import { ChatSession, readChat } from "@ursula/adapters/ai";
 import { Ursula } from "@ursula/client";
 import { isToolUIPart } from "ai";
-import { chatOf, listOf, QUESTION_LENGTH_MAX, type Session } from "../shared.ts";
+import { chatOf, idOf, listOf, nameOf, QUESTION_LENGTH_MAX, type Session } from "../shared.ts";
 import { startApp } from "./app.ts";
 
 // The tests use the demo model.
@@ -77,6 +77,19 @@ test("a question gets an answer, which is stored", async (context) => {
     (await readChat(ursula, stream)).messages,
     chat.view.messages,
   );
+});
+
+test("any name logs in, and gets a folder of its own", async (context) => {
+  for (const name of ["kim müller", "*", "..", "kim/chats", "a:1", "the backend", "李"]) {
+    assert.equal(nameOf(idOf(name)), name);
+    const { ursula } = await open(name);
+    const streams = await Array.fromAsync(ursula.bucket("users").streams());
+    assert.deepEqual(streams.map((stream) => stream.name), [listOf(idOf(name))]);
+  }
+  const { chat } = await open("Kim Müller", chatOf(idOf("kim müller"), "first"));
+  context.after(chat.subscribe(() => {}));
+  await begin(chat, "Hello?");
+  assert.match(JSON.stringify(chat.view.messages[1]), /only a demo/);
 });
 
 test("users can't use the chats of others, or write answers", async () => {
@@ -148,7 +161,8 @@ test("the backend accepts the largest question that the page does", async (conte
 
 test("there is no token without a login", async () => {
   assert.equal((await logIn("kim", "wrong")).status, 401);
-  assert.equal((await logIn("*")).status, 400);
+  assert.equal((await logIn(" ")).status, 400);
+  assert.equal((await logIn("x".repeat(33))).status, 400);
   assert.equal((await fetch(`${app.url}/api/session`)).status, 401);
 });
 

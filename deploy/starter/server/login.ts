@@ -3,14 +3,15 @@ import { Hono } from "hono";
 import { bodyLimit } from "hono/body-limit";
 import { deleteCookie, setSignedCookie } from "hono/cookie";
 import { parseSigned } from "hono/utils/cookie";
-import { listOf, type Session } from "../shared.ts";
+import { idOf, listOf, type Session } from "../shared.ts";
 import type { Keys } from "./tokens.ts";
 
 const COOKIE = "chat_user";
 const LOGIN_SECONDS = 7 * 86_400;
+const NAME_LENGTH_MAX = 32;
 
 /**
- * A login for a demo: any name, with one password. Replace it with your own accounts. The name is part
+ * A login for a demo: any name, with one password. Replace it with your own accounts. The ID is part
  * of the names of streams, so use IDs without `/` and `*` that are never given to somebody else.
  */
 export function createLogin(
@@ -32,16 +33,14 @@ export function createLogin(
   const routes = new Hono()
     .post("/login", bodyLimit({ maxSize: 1_000 }), async (c) => {
       const form = new URLSearchParams(await c.req.text());
-      const user = (form.get("user") ?? "").trim().toLowerCase();
-      if (!/^[a-z0-9-]{1,32}$/.test(user)) {
-        return c.text(
-          "A name has up to 32 letters (a to z), digits and hyphens.",
-          400,
-        );
+      const name = (form.get("user") ?? "").trim().toLowerCase().normalize();
+      if (name === "" || name.length > NAME_LENGTH_MAX) {
+        return c.text(`A name has 1 to ${NAME_LENGTH_MAX} characters.`, 400);
       }
       if (form.get("password") !== password) {
         return c.text("The password is wrong.", 401);
       }
+      const user = idOf(name);
       await ursula.stream(listOf(user)).create();
       const value = `${user}:${Date.now() + LOGIN_SECONDS * 1000}`;
       const options = {

@@ -85,7 +85,7 @@ export async function loadKeys(dataDir: string): Promise<Keys> {
     authFile,
     cookieSecret: cookie,
     userToken(user) {
-      const streams = { [`users/${user}/**`]: ["read"], [listOf(user)]: ["read", "append"] };
+      const streams = { [`users/${user}/*/**`]: ["read"], [listOf(user)]: ["read", "append"] };
       return sign(USERS.issuer, user, streams, USER_LIMITS);
     },
     // No user can have this name.
