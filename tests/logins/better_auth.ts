@@ -1,5 +1,5 @@
 /**
- * Better Auth, with the code of `docs/access.md` in the backend and in the browser.
+ * Better Auth, with the claims of `docs/login.md`, and the code of `docs/access.md` in the browser.
  *
  * @module
  */
@@ -13,7 +13,7 @@ const ORGANIZATION_TABLES = ["organization", "member", "invitation"];
 /** Starts the app. */
 export async function startBetterAuth(): Promise<Login> {
   const library = await load("better-auth", "better-auth/plugins", "better-auth/adapters/memory");
-  const exposed = "Object.assign(globalThis, { auth, ursula, signOut });";
+  const exposed = "Object.assign(globalThis, { auth, ursula, signOut: () => auth.signOut() });";
   const app = await appOf(await example("browser") + exposed);
   let issued = 0;
   const server = Deno.serve({ hostname: "127.0.0.1", port: 0, onListen() {} }, (request) => {
@@ -26,14 +26,14 @@ export async function startBetterAuth(): Promise<Login> {
   const tables: Record<string, Untyped[]> = Object.fromEntries(
     [...TABLES, ...ORGANIZATION_TABLES].map((name) => [name, []]),
   );
-  const briefJwt = (options: Untyped) =>
-    library.jwt({ jwt: { ...options.jwt, expirationTime: `${TOKEN_SECONDS}s` } });
-  const backend = (await example("plugins")).replace(/^import .*|^export /gm, "");
-  const create = new Function(
-    "{ betterAuth, organization }, jwt, options",
-    `${backend}; const auth = betterAuth({ ...options, plugins }); return auth;`,
-  );
-  const auth: Untyped = create(library, briefJwt, {
+  const backend = await example("auth.ts", "docs/login.md");
+  const claims = backend.slice(backend.indexOf("type Member")).replace(/^export /gm, "");
+  const source = `export default (auth) => { ${claims}; return definePayload; }`;
+  const module = await import(`data:application/typescript,${encodeURIComponent(source)}`);
+  const definePayload = (session: Untyped) => module.default(auth)(session);
+  const jwt = { definePayload, expirationTime: `${TOKEN_SECONDS}s` };
+  const auth: Untyped = library.betterAuth({
+    plugins: [library.organization(), library.jwt({ jwt })],
     baseURL: origin,
     secret: crypto.randomUUID() + crypto.randomUUID(),
     database: library.memoryAdapter(tables),

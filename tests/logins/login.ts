@@ -29,10 +29,10 @@ export interface Login extends AsyncDisposable {
   rotate(): Promise<void>;
 }
 
-/** Returns the code block of `docs/access.md` that has this word after its language. */
-export async function example(word: string): Promise<string> {
+/** Returns the code block of a page that has this word after its language. */
+export async function example(word: string, page = "docs/access.md"): Promise<string> {
   const fence = new RegExp(`^\`\`\`\\w+ ${word}\\n([^]*?)^\`\`\`$`, "m");
-  return fence.exec(await readProjectFile("docs/access.md"))?.[1] ?? assert.fail(word);
+  return fence.exec(await readProjectFile(page))?.[1] ?? assert.fail(word);
 }
 
 /** Returns a page that runs this module, with the nodes that the test has put in `NODES`. */

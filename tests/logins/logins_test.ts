@@ -84,6 +84,7 @@ async function useApp(browser: Browser, login: Login, nodes: string[]): Promise<
   for (const call of ["last(1)", "create()", `append("x")`, "delete()"]) {
     assert.equal(await lee.with(notes, `await stream.${call}`), "forbidden", call);
   }
+  assert.equal(await kim.with(`users/${kim.id}`, "await stream.create()"), "forbidden");
   const listing = `Array.fromAsync(ursula.bucket("users").streams(), ({ name }) => name)`;
   assert.deepEqual(await kim.page.evaluate(listing), [notes]);
   assert.deepEqual(await lee.page.evaluate(listing), []);
@@ -91,6 +92,7 @@ async function useApp(browser: Browser, login: Login, nodes: string[]): Promise<
 
   for (const tab of [kim, lee]) await tab.untilReadFails(chat, "stream_not_found");
   await streamAcrossRotation(login, kim, lee, chat);
+  assert.equal(await lee.with(chat, "await stream.close()"), "forbidden");
 
   await login.removeMember(lee.id);
   await lee.untilReadFails(chat, "forbidden");
@@ -107,7 +109,11 @@ async function streamAcrossRotation(login: Login, writer: Tab, reader: Tab, name
   const oldKey = writer.keys.at(-1);
   const reading = reader.with(
     name,
-    "globalThis.words = []; for await (const word of stream.open()) words.push(word); return words",
+    `globalThis.words = [];
+    for await (const word of stream.open()) {
+      if (word === "end") return words;
+      words.push(word);
+    }`,
   );
   const writing = writer.with(
     name,
@@ -115,7 +121,7 @@ async function streamAcrossRotation(login: Login, writer: Tab, reader: Tab, name
     await stream.append(async function* () {
       while (!globalThis.isDone) yield await new Promise((done) => setTimeout(done, 50, count++));
     }());
-    await stream.close();
+    await stream.append("end");
     return count`,
   );
   const failure = Promise.race([reading, writing]).then((why) =>
