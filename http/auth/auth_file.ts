@@ -8,7 +8,7 @@ import { Buffer } from "node:buffer";
 import { UrlPatterns, urlPatterns } from "../../io/egress/mod.ts";
 import { duration } from "../../node/config/kinds.ts";
 import { DuplicateKey, parseJsonc, parseTimestamp, withZuluZone } from "../../protocol/mod.ts";
-import { readRequiredClaims, type RequiredClaims } from "./claims.ts";
+import { readRequiredClaims, type RequiredClaims, requiresAny } from "./claims.ts";
 import { AuthFileError, FieldReader } from "./field_reader.ts";
 import { readLimits, type TokenLimits } from "./limits.ts";
 import { type AuthEntry, type Scope, SCOPES } from "./permissions.ts";
@@ -228,7 +228,7 @@ function readIssuer(where: string, value: unknown): IssuerEntry {
       "audience",
       "the aud claim of the tokens, or a list of accepted values; without it, claims are needed",
       textOrList,
-      claims && [],
+      requiresAny(claims) ? [] : undefined,
     ),
     algorithms: algorithms ?? DEFAULT_ALGORITHMS,
     keys: readKeyPlace(fields),

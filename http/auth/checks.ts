@@ -113,7 +113,8 @@ function nbfProblem({ nbf }: JWTPayload, latestMs: number): string | undefined {
 
 function requiredClaim(payload: JWTPayload, name: string, accepted: readonly ClaimValue[]): Check {
   const found = claimIn(payload, name);
-  const isRight = [found].flat().some((value) => accepted.includes(value as ClaimValue));
+  const isAccepted = (value: unknown) => value !== null && accepted.includes(value as ClaimValue);
+  const isRight = found === undefined ? accepted.includes(null) : [found].flat().some(isAccepted);
   const wrong = found === undefined
     ? `has no ${name} claim`
     : `has a value in its ${name} claim that the server doesn't accept`;

@@ -6,8 +6,8 @@
 
 import { isObject } from "../../protocol/mod.ts";
 
-/** A value that a claim can be required to have. */
-export type ClaimValue = string | number | boolean;
+/** A value that a claim can be required to have. Null accepts a token without the claim. */
+export type ClaimValue = string | number | boolean | null;
 
 /**
  * The claims that a JWT must have: maps each claim's name to its accepted values.
@@ -45,15 +45,26 @@ export function readRequiredClaims(raw: unknown, depth: number = 0): RequiredCla
       ? [[name, Array.isArray(value) ? value : [value]] as const]
       : Array.from(inner, ([rest, values]) => [`${name}.${rest}`, values] as const);
     for (const [path, values] of rows) {
+      if (!areClaimValues(values)) return undefined;
       // Reject a claim that is listed twice (nested, and with a dotted name), because one
       // requirement would overwrite the other.
-      if (values.length === 0 || !values.every(isClaimValue) || claims.has(path)) return undefined;
+      if (claims.has(path)) return undefined;
       claims.set(path, values);
     }
   }
   return claims.size === 0 ? undefined : claims;
 }
 
-function isClaimValue(value: unknown): value is ClaimValue {
+/** Whether a token without any of these claims is refused. */
+export function requiresAny(claims: RequiredClaims | undefined): boolean {
+  return claims?.values().some((values) => !values.includes(null)) ?? false;
+}
+
+function areClaimValues(values: readonly unknown[]): values is readonly ClaimValue[] {
+  const present = values.filter((value) => value !== null);
+  return present.length > 0 && present.every(isPresentValue);
+}
+
+function isPresentValue(value: unknown): boolean {
   return typeof value === "string" ? value !== "" : ["number", "boolean"].includes(typeof value);
 }

@@ -30,6 +30,10 @@ Deno.test("claims can require true, false, numbers and nested values, each with 
     [{ is_anonymous: false }, { is_anonymous: false }, true],
     [{ is_anonymous: false }, {}, false],
     [{ is_anonymous: false }, { is_anonymous: 0 }, false],
+    [{ azp: ["app", null] }, { azp: "app" }, true],
+    [{ azp: ["app", null] }, {}, true],
+    [{ azp: ["app", null] }, { azp: "other" }, false],
+    [{ azp: ["app", null] }, { azp: ["other", null] }, false],
     [{ ver: [0, 2] }, { ver: 0 }, true],
     [{ ver: 2 }, { ver: "2" }, false],
     [{ "realm_access.roles": "chat" }, keycloak, true],
@@ -50,6 +54,8 @@ Deno.test("claims can require true, false, numbers and nested values, each with 
   ) {
     assert.throws(() => node.allow({}, { ...ALL, claims }), /claims: expected/);
   }
+  const untied = { ...ALL, audience: undefined, claims: { azp: ["app", null] } };
+  assert.throws(() => node.allow({}, untied), /audience: expected/);
 });
 
 Deno.test("scopes can have the names of Auth0, Cognito and Keycloak", async () => {
