@@ -39,8 +39,8 @@ export async function example(word: string, page = "docs/access.md"): Promise<st
 export async function appOf(code: string): Promise<string> {
   const folder = await Deno.makeTempDir();
   try {
-    await Deno.writeTextFile(`${folder}/app.js`, code.replace(`"${MANUAL_URL}"`, "NODES"));
-    const script = (await bundle(`${folder}/app.js`)).replaceAll("</script", "<\\/script");
+    await Deno.writeTextFile(`${folder}/app.ts`, code.replace(`"${MANUAL_URL}"`, "NODES"));
+    const script = (await bundle(`${folder}/app.ts`)).replaceAll("</script", "<\\/script");
     return `<!doctype html><meta charset="utf-8"><script type="module">${script}</script>`;
   } finally {
     await Deno.remove(folder, { recursive: true });
