@@ -11,6 +11,8 @@ const SWEEP_MS = 10_000;
 interface Entry<V> {
   readonly value: V;
   readonly heartbeat: platform.Heartbeat;
+  /** Whether the last sweep found the heartbeat silent. */
+  wasSilent?: boolean;
 }
 
 /** A map whose entries belong to the invocations that have set them. */
@@ -55,11 +57,14 @@ export class Running<K, V> {
     return this.#entries.size;
   }
 
+  /** An entry must be silent at two sweeps, because after a jump of the clock all seem to be. */
   #sweep(): void {
     if (Math.abs(Date.now() - this.#sweptMs) < SWEEP_MS) return;
     this.#sweptMs = Date.now();
-    for (const [key, { heartbeat }] of this.#entries) {
-      if (heartbeat.hasEnded) this.#entries.delete(key);
+    for (const [key, entry] of this.#entries) {
+      const isSilent = entry.heartbeat.hasEnded;
+      if (isSilent && entry.wasSilent) this.#entries.delete(key);
+      entry.wasSilent = isSilent;
     }
   }
 }
