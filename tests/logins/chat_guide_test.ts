@@ -212,15 +212,39 @@ Deno.test("the chat with a login works as its guide says", browserOptions, async
     assert.equal(await other.page.locator("output").textContent(), "");
   });
 
+  await test.step("an unsent first question survives a reload", async () => {
+    await kim.click("New chat: private");
+    await kim.page.route("**/api/chat", (route) => route.abort());
+    const request = kim.page.waitForRequest("**/api/chat");
+    await kim.send("Still there");
+    await request;
+    await kim.page.reload();
+    await kim.page.getByText("Still there").waitFor();
+    await kim.page.unroute("**/api/chat");
+    await kim.page.getByText("1 2 3").waitFor();
+  });
+
   await test.step("deleting an account leaves nothing, also of running answers", async () => {
     await kim.click("New chat: private");
     const question = await kim.ask("The last one");
     const others = (await stored()).filter((name) => !name.includes(kim.id));
+    await kim.json("auth/organization/create", { name: "Alone", slug: "alone" });
+    const { id: organizationId } = await lee.json("auth/organization/create", {
+      name: "Other",
+      slug: "other",
+    });
+    const invited = { organizationId, email: "kim@example.com", role: "member" };
+    await lee.json("auth/organization/invite-member", invited);
+    await kim.page.getByLabel("Confirm with your password").fill(PASSWORD);
     await kim.click("Delete account");
     await kim.page.getByLabel("Email").waitFor();
     assert.equal((await kim.call("POST", "chat", question)).status(), 401);
     // The answers have time to notice, and to write whatever they would.
     await new Promise((resolve) => setTimeout(resolve, 1_000));
     assert.deepEqual(await stored(), others);
+    assert.deepEqual(await lee.json("auth/organization/list-invitations"), []);
+    const isFree = async (slug: string) =>
+      (await lee.call("POST", "auth/organization/check-slug", { slug })).ok();
+    assert.deepEqual([await isFree("alone"), await isFree("acme")], [true, false]);
   });
 });
