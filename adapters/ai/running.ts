@@ -45,11 +45,10 @@ export class Running<K, V> {
     };
   }
 
-  /** Waits until the work of each entry has settled or was cut off, and deletes those entries. */
+  /** Waits until the work of each entry has settled or was cut off, and deletes the latter. */
   async drain(workOf: (value: V) => Promise<unknown>): Promise<void> {
     await Promise.all([...this.#entries].map(async ([key, { value, heartbeat }]) => {
-      await heartbeat.waitFor(workOf(value));
-      this.#entries.delete(key);
+      if (!await heartbeat.waitFor(workOf(value))) this.#entries.delete(key);
     }));
   }
 
