@@ -44,7 +44,12 @@ export function unwrapTokenError(error: unknown): unknown {
 
 /** Whether this is a token function's error, after a write has waited for it in vain. */
 export function hasWaitedForToken(error: unknown): boolean {
-  return WAITED in Object(error) || unmarkable.has(error);
+  try {
+    return WAITED in Object(error) || unmarkable.has(error);
+  } catch {
+    // A handler can throw anything, even a revoked proxy.
+    return false;
+  }
 }
 
 /** Whether work has failed because the server or the token was unavailable. */
