@@ -1,5 +1,6 @@
 /** A chat on a platform that cancels invocations, or limits their requests. */
 
+import type { UIMessage } from "ai";
 import assert from "node:assert/strict";
 import { mock } from "node:test";
 import { readChat } from "../../adapters/ai/store.ts";
@@ -7,7 +8,7 @@ import { Ursula } from "../../client/mod.ts";
 import { eventually } from "../http/expect.ts";
 import { api, App } from "./ai_app.ts";
 
-const QUESTION = { id: "q", role: "user", parts: [{ type: "text", text: "Hi" }] };
+const QUESTION: UIMessage = { id: "q", role: "user", parts: [{ type: "text", text: "Hi" }] };
 
 Deno.test("an answer without beats lives for as long as a timer of its invocation fires", async () => {
   using cleanup = new DisposableStack();

@@ -1,6 +1,8 @@
+/** State about running work, when the clock jumps or a timer stays silent. */
+
 import assert from "node:assert/strict";
 import { mock } from "node:test";
-import { Running } from "./running.ts";
+import { Running } from "../../adapters/ai/running.ts";
 
 Deno.test("a jump of the clock deletes no entry, but a timer that stays silent does", () => {
   using cleanup = new DisposableStack();
