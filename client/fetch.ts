@@ -7,7 +7,7 @@
  * const openai = new OpenAI({ fetch: createDurableFetch("http://127.0.0.1:4437") });
  * ```
  *
- * The server sends the request and stores the response (`docs/answers.md`). After a reload, the
+ * The server sends the request and stores the response (`docs/proxy.md`). After a reload, the
  * same request resumes the same response.
  *
  * @module

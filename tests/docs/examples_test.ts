@@ -26,6 +26,7 @@ const PAGES = [
   "docs/access.md",
   "docs/admin-api.md",
   "docs/answers.md",
+  "docs/answers-from-workers.md",
   "docs/client.md",
   "docs/cold-storage.md",
   "docs/embedding.md",

@@ -28,6 +28,7 @@ const PAGES = variants([
   "README.md",
   ...["install", "client", "access", "subscriptions", "answers", "folds", "later", "security"]
     .map((name) => `docs/${name}.md`),
+  "docs/answers-from-workers.md",
   ...["approval", "outbox", "personal-data", "tests"].map((name) => `docs/recipes/${name}.md`),
 ]);
 /** Pages with a server that they only save, and its file. */

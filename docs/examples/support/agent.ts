@@ -1,7 +1,8 @@
 /**
  * Stands in for a model, and yields its answer word by word. To use a real one, replace this function,
  * and also pass it the earlier questions and answers of the chat.
- * It has to throw if the model fails, which `textStream` of the AI SDK doesn't; see docs/answers.md.
+ * It has to throw if the model fails, which `textStream` of the AI SDK doesn't.
+ * See docs/answers-from-workers.md.
  */
 export async function* answer(
   question: string,
