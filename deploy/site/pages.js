@@ -42,17 +42,30 @@ export async function copyPages(folder) {
   }
 }
 
-/** Returns the sections of the manual's index, with the first link of each list item. */
+/** Returns the parts of the manual's index, each with its pages and its sections. */
 export async function sidebar() {
-  const [, ...sections] = (await markdownOf("docs/README.md")).split(/^## /m);
-  return sections.map((section, at) => ({
+  const [, ...parts] = (await markdownOf("docs/README.md")).split(/^## /m);
+  return parts.map((part) => {
+    const [start = "", ...sections] = part.split(/^### /m);
+    const { text, items } = groupOf(start);
+    const groups = sections.map((section) => ({ ...groupOf(section), collapsed: true }));
+    return { text, items: [...items, ...groups] };
+  });
+}
+
+/**
+ * Returns a section's heading, and the first link of each of its list items.
+ *
+ * @param {string} section starts with the text of its heading
+ */
+function groupOf(section) {
+  return {
     text: section.slice(0, section.indexOf("\n")),
-    collapsed: at > 0,
     items: Array.from(section.matchAll(/^- \[(.+?)\]\((.+?)\)/gm), ([, text, link = ""]) => ({
       text,
       link: `/${pageOf(posix.join("docs", link))}`.replace(/index\.md$/, ""),
     })),
-  }));
+  };
 }
 
 /** Returns where a file or folder of the checkout is in the site. @param {string} path */
