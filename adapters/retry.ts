@@ -7,7 +7,10 @@
 import { type Access, backoffMs, hasCode } from "@ursula/client";
 import { isGone, isRefusal } from "./errors.ts";
 
-/** A refusal lasts until somebody changes a right or a limit, so its backoff skips the first steps. */
+/**
+ * A refusal lasts until somebody changes a permission or a limit, so its backoff skips the first
+ * steps.
+ */
 const REFUSAL_STEPS_SKIPPED = 4;
 const REFUSAL_MS_MAX = 30_000;
 /** A user often waits for a missing stream, such as an answer, so its backoff grows slowly. */

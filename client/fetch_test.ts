@@ -227,7 +227,7 @@ Deno.test("callers with JWTs that the server can't tell apart or doesn't see sha
   }
 });
 
-Deno.test("JWTs with one subject share no response if their rights or tenants differ", async () => {
+Deno.test("JWTs with one subject share no response if their permissions or tenants differ", async () => {
   const claimsFor: ((name: string) => object)[] = [
     (name) => ({ ursula_streams: { [`${name}/**`]: ["read"] } }),
     (tenant) => ({ tenant }),

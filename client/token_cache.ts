@@ -76,7 +76,7 @@ export function forgetToken(source: unknown, token: string): boolean {
   return forget !== undefined;
 }
 
-/** Tells a cache that a token has got 403. A new one may have more rights. */
+/** Tells a cache that a token has got 403. A new one may have more permissions. */
 export function renewToken(source: unknown, token: string | undefined): void {
   if (token) Object(source)[RENEW]?.(token);
 }

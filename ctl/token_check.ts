@@ -22,14 +22,21 @@ import { printable, type Screen, table } from "./output.ts";
 /** Checks whose value is a time, in seconds since 1970. */
 const TIMES = ["exp", "nbf", "expires_at"];
 
+/** A pattern of streams, and the token's permissions for them. */
+interface PatternRow {
+  readonly pattern: string;
+  /** The permissions. Scripts read this name in the output of `--json`. */
+  readonly rights: readonly string[];
+}
+
 /** What a valid token allows. Where there are several lists, a request needs all of them. */
-interface Permissions {
+interface TokenPermissions {
   readonly entry: string;
   readonly subject: string | null;
   readonly scopes: readonly string[];
   readonly buckets: readonly (readonly string[])[];
   /** Null if the token has every permission for the streams of its buckets. */
-  readonly streams: readonly (readonly { pattern: string; rights: readonly string[] }[])[] | null;
+  readonly streams: readonly (readonly PatternRow[])[] | null;
   readonly upstreams: readonly (readonly string[])[];
   readonly omissions: readonly string[];
 }
@@ -67,14 +74,17 @@ export async function checkToken(
   );
 }
 
-function permissionsOf(credentials: Credentials): Permissions {
+function permissionsOf(credentials: Credentials): TokenPermissions {
   const { source, subject, scopes, buckets, streams, upstreams = [], omissions = [] } = credentials;
   return {
     entry: `${source.type} ${source.name}`,
     subject: subject ?? null,
     scopes: [...scopes],
     buckets: buckets.map(({ texts }) => texts),
-    streams: streams?.lists ?? null,
+    streams:
+      streams?.lists.map((list) =>
+        list.map(({ pattern, permissions }) => ({ pattern, rights: permissions }))
+      ) ?? null,
     upstreams: upstreams.map(({ texts }) => texts),
     omissions: omissions.map(({ why }) => why),
   };
@@ -98,7 +108,7 @@ function detailOf({ name, problem, found, accepted }: Check): string {
 
 async function printPermissions(
   screen: Screen,
-  { entry, subject, scopes, buckets, streams, upstreams, omissions }: Permissions,
+  { entry, subject, scopes, buckets, streams, upstreams, omissions }: TokenPermissions,
   checks: readonly Check[],
 ): Promise<void> {
   const listed = (items: readonly string[]) => items.join(", ") || "none";

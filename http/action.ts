@@ -14,7 +14,7 @@ import type { HttpHeaders } from "./request.ts";
 import type { Precondition } from "./streams/write_request.ts";
 
 /** The scopes and permissions that a token needs. If `scopes` is empty, no token is needed. */
-export type Access = Pick<Need, "scopes" | "rights">;
+export type Access = Pick<Need, "scopes" | "permissions">;
 
 /** What a method does on a path. `Context` is the part of the context that its handler uses. */
 export interface Action<Context> extends Handling<Context>, Documentation {}
@@ -90,38 +90,38 @@ export type Actions<Context> = { readonly [Method in typeof METHODS[number]]?: A
 /** A part of the routing table: maps each path pattern to its actions. */
 export type Routes<Context> = Readonly<Record<string, Actions<Context>>>;
 
-export const READ: Access = { scopes: ["read"], rights: ["read"] };
-export const APPEND: Access = { scopes: ["write"], rights: ["append"] };
+export const READ: Access = { scopes: ["read"], permissions: ["read"] };
+export const APPEND: Access = { scopes: ["write"], permissions: ["append"] };
 /**
  * Admits a token that may append or close. The handler then checks which of the two the
  * request needs, with `missingWritePermission()`.
  */
-export const APPEND_OR_CLOSE: Access = { scopes: ["write"], rights: ["append", "close"] };
+export const APPEND_OR_CLOSE: Access = { scopes: ["write"], permissions: ["append", "close"] };
 /**
  * For cancelling a scheduled message: admits a token that may append or delete. The group
  * then requires `delete` unless the caller wrote the message.
  */
-export const APPEND_OR_DELETE: Access = { scopes: ["write"], rights: ["append", "delete"] };
-export const CREATE: Access = { scopes: ["write"], rights: ["create"] };
+export const APPEND_OR_DELETE: Access = { scopes: ["write"], permissions: ["append", "delete"] };
+export const CREATE: Access = { scopes: ["write"], permissions: ["create"] };
 /** For routes whose handler decides whether a request needs the `create` or `read` permission. */
 export const CREATE_OR_READ: Access = {
   scopes: ["write", "read"],
-  rights: ["create", "read"],
+  permissions: ["create", "read"],
 };
-export const DELETE: Access = { scopes: ["write"], rights: ["delete"] };
-export const SNAPSHOT: Access = { scopes: ["write"], rights: ["snapshot"] };
+export const DELETE: Access = { scopes: ["write"], permissions: ["delete"] };
+export const SNAPSHOT: Access = { scopes: ["write"], permissions: ["snapshot"] };
 /**
  * For sending signals (transient messages to a stream's listeners). Nothing is stored, but the
  * `write` scope is needed because other clients receive them.
  */
-export const SIGNAL: Access = { scopes: ["write"], rights: ["signal"] };
-export const MANAGE: Access = { scopes: ["write"], rights: ["manage"] };
+export const SIGNAL: Access = { scopes: ["write"], permissions: ["signal"] };
+export const MANAGE: Access = { scopes: ["write"], permissions: ["manage"] };
 /** For routes that only need the `read` scope up front. Their handler checks each stream itself. */
-export const READ_CHECKED_BY_ROUTE: Access = { scopes: ["read"], rights: [] };
-export const WRITE_CHECKED_BY_ROUTE: Access = { scopes: ["write"], rights: [] };
+export const READ_CHECKED_BY_ROUTE: Access = { scopes: ["read"], permissions: [] };
+export const WRITE_CHECKED_BY_ROUTE: Access = { scopes: ["write"], permissions: [] };
 /**
  * Accepts tokens of readers and of operators. The route's handler must leave out the buckets that
  * the token has no access to.
  */
-export const READ_OR_ADMIN: Access = { scopes: ["read", "admin"], rights: ["read"] };
-export const EVERYBODY: Access = { scopes: [], rights: [] };
+export const READ_OR_ADMIN: Access = { scopes: ["read", "admin"], permissions: ["read"] };
+export const EVERYBODY: Access = { scopes: [], permissions: [] };

@@ -3,8 +3,8 @@
  * routes, so a route can't forget one:
  *
  * ```text
- * token ──► rights ──► limits ────────► origin ──► precondition ──► turn ──► handler
- * 401       403        429, 503, 507    403        400              503
+ * token ──► permissions ──► limits ────────► origin ──► precondition ──► turn ──► handler
+ * 401       403             429, 503, 507    403        400              503
  * ```
  *
  * `tests/http/guards_test.ts` tries all of them on every route.
@@ -96,11 +96,11 @@ export function needsFor(
   headers: HttpHeaders,
 ): Need[] {
   if (typeof access === "function" || access.scopes.length === 0) return [];
-  const { scopes, rights } = access;
+  const { scopes, permissions } = access;
   // `route.key` is usually a stream's key. Subscription routes have a key too, although it
   // doesn't name a stream.
   const stream = route.key || undefined;
-  const need = { scopes, bucket: route.bucket || undefined, rights, stream };
+  const need = { scopes, bucket: route.bucket || undefined, permissions, stream };
   // Forking needs permission to read the source. An invalid header is rejected later.
   const from = operation === OPERATION.create ? headers.get(STREAM_FORKED_FROM) : null;
   const source = from === null ? undefined : parseStreamReference(from);

@@ -219,8 +219,8 @@ export function refusalMessage(why: RefusalDetails, requested: RequestValues): s
     case "bucket_full":
       return "the folder of this stream has reached its quota: delete something there";
     case "forbidden":
-      return "the scheduled message is another caller's, and the access token lacks the right " +
-        "delete for this stream";
+      return "the scheduled message is another caller's, and the access token lacks the " +
+        "permission delete for this stream";
     case "stream_exists":
       return facts === undefined
         ? "a deleted stream holds this path until its last fork is deleted"

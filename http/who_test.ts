@@ -8,10 +8,10 @@ import { whereOf, whoOf } from "./who.ts";
 Deno.test("logs contain the issuer and the subject of a JWT, shortened and escaped", async () => {
   const { publicKey, privateKey } = await generateKeyPair("ES256");
   const entry = { name: "login", issuer: "https://login.example", audience: "ursula" };
-  const rights = { scopes: ["read"], buckets: ["*"], jwks_file: "keys.json" };
+  const permissions = { scopes: ["read"], buckets: ["*"], jwks_file: "keys.json" };
   const clock = new SimClock();
   const keys = JSON.stringify({ keys: [await exportJWK(publicKey)] });
-  const text = JSON.stringify({ issuers: [{ ...entry, ...rights }] });
+  const text = JSON.stringify({ issuers: [{ ...entry, ...permissions }] });
   const gate = new Gate({ text, keyFiles: new Map([["keys.json", keys]]) }, clock, assert.fail);
   const subject = `anna\n2031 error \u001b[2J${"x".repeat(1_000)}`;
   const token = await new SignJWT({ sub: subject }).setProtectedHeader({ alg: "ES256" })

@@ -135,7 +135,8 @@ export function clusterOf(incarnation = ""): string | undefined {
  */
 export async function removeIfUnused({ connection, path, created }: Target): Promise<void> {
   if (created === undefined) return;
-  // This deletes nothing, but fails without the right to. The output must not stay closed then.
+  // This deletes nothing, but fails without permission to delete. The output must not stay closed
+  // then.
   await deleteIncarnation(connection, path, "none");
   const headers = { "stream-closed": true, "if-match": toOffset(0), "stream-incarnation": created };
   const closing = connection.send(path, { method: "POST", headers });

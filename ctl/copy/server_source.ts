@@ -49,7 +49,7 @@ const BATCH_NAMES = 1_000;
  */
 const OLDER = ["not_found", "upgrade_unfinished"];
 const STATE = "producers, inputs, subscriptions and their open jobs";
-const WITHOUT_RIGHT =
+const WITHOUT_PERMISSION =
   `${STATE}, because the source's token lacks the scope write or the permission manage`;
 const WITHOUT_UPGRADE = `${STATE}, because the source runs an older release`;
 const WITHOUT_ROUTES = `the times of messages, ${STATE}, because the source doesn't show them`;
@@ -183,7 +183,7 @@ export class ServerSource implements Source {
     if (kind === "ursula") {
       const captured = await capturePath(remote, name, { since }).catch(unless(...OLDER));
       const { cluster, stream } = captured ?? await describeOlder(remote, name);
-      if (stream && !stream.work) omit(captured ? WITHOUT_RIGHT : WITHOUT_UPGRADE);
+      if (stream && !stream.work) omit(captured ? WITHOUT_PERMISSION : WITHOUT_UPGRADE);
       return {
         cluster,
         isExact: true,

@@ -7,7 +7,7 @@
 import * as fold from "../../folds/bounds.ts";
 import { TOKEN_LENGTH_MAX } from "../../http/auth/gate.ts";
 import { URL_TOKEN_MS_MAX } from "../../http/auth/checks.ts";
-import { STREAM_PATTERNS_MAX } from "../../http/auth/stream_rights.ts";
+import { STREAM_PATTERNS_MAX } from "../../http/auth/stream_permissions.ts";
 import { FILLED_PATTERNS_MAX } from "../../http/auth/stream_templates.ts";
 import { LATER_BYTES_MAX } from "../../http/later/request.ts";
 import { KEY_LENGTH_MAX } from "../../http/later/waiting.ts";

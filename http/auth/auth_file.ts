@@ -12,7 +12,7 @@ import { readRequiredClaims, type RequiredClaims, requiresAny } from "./claims.t
 import { AuthFileError, FieldReader } from "./field_reader.ts";
 import { readLimits, type TokenLimits } from "./limits.ts";
 import { type AuthEntry, type Scope, SCOPES } from "./permissions.ts";
-import { RIGHTS, StreamRights } from "./stream_rights.ts";
+import { PERMISSIONS, StreamPermissions } from "./stream_permissions.ts";
 import { StreamTemplates } from "./stream_templates.ts";
 
 const NAME_LENGTH_MAX = 128;
@@ -60,7 +60,7 @@ export interface EntryPermissions {
 /** A static token in the auth file. The file only stores the token's hash. */
 export interface TokenEntry extends EntryPermissions {
   /** Per-stream permissions, which restrict the token further. */
-  readonly streams: StreamRights | undefined;
+  readonly streams: StreamPermissions | undefined;
   /** The token's hash, 32 bytes. */
   readonly sha256: Uint8Array;
   readonly expiresAtMs: number | undefined;
@@ -163,13 +163,13 @@ function readToken(where: string, value: unknown): TokenEntry {
   const bytes = Uint8Array.from({ length: 32 }, (_, at) => parseInt(sha256.substr(2 * at, 2), 16));
   const streams = fields.optional(
     "streams",
-    `rights by pattern, such as {"chats/*": ["read"]}; they are ${RIGHTS.join(", ")}`,
-    StreamRights.parse,
+    `permissions by pattern, such as {"chats/*": ["read"]}; they are ${PERMISSIONS.join(", ")}`,
+    StreamPermissions.parse,
   );
-  const rights = readRights(fields, streams !== undefined);
+  const permissions = readEntryPermissions(fields, streams !== undefined);
   const id = sha256.slice(0, HASH_DIGITS).toLowerCase();
-  const source = sourceOf({ type: "token", name: rights.name, id }, value);
-  return { ...rights, source, streams, sha256: bytes, expiresAtMs };
+  const source = sourceOf({ type: "token", name: permissions.name, id }, value);
+  return { ...permissions, source, streams, sha256: bytes, expiresAtMs };
 }
 
 function readIssuer(where: string, value: unknown): IssuerEntry {
@@ -217,11 +217,11 @@ function readIssuer(where: string, value: unknown): IssuerEntry {
     named?.optional(scope, "its name in the tokens, or a list of names", textOrList) ?? [scope];
   const issuer = fields.needed("issuer", "the iss claim of the tokens", anyText);
   const streams = fields.object("streams", StreamTemplates.read);
-  const rights = readRights(fields, streams !== undefined);
+  const permissions = readEntryPermissions(fields, streams !== undefined);
   return {
-    ...rights,
+    ...permissions,
     streams,
-    source: sourceOf({ type: "issuer", name: rights.name, id: issuer }, value),
+    source: sourceOf({ type: "issuer", name: permissions.name, id: issuer }, value),
     claims: claims ?? new Map(),
     issuer,
     audience: fields.needed(
@@ -251,7 +251,10 @@ function sourceOf(what: Pick<AuthEntry, "type" | "name" | "id">, entry: unknown)
  *
  * @param isLimited whether the entry has `streams`, which makes scopes and buckets optional
  */
-function readRights(fields: FieldReader, isLimited = false): Omit<EntryPermissions, "source"> {
+function readEntryPermissions(
+  fields: FieldReader,
+  isLimited = false,
+): Omit<EntryPermissions, "source"> {
   const scope = (raw: unknown) => SCOPES.find((known) => known === raw);
   const scopes = fields.needed<readonly Scope[]>(
     "scopes",

@@ -150,7 +150,7 @@ Deno.test("parseAuthFile() only throws AuthFileError, whatever the file contains
 Deno.test("StaticTokens.find() only finds tokens by their whole hash", () => {
   const hash = fc.uint8Array({ minLength: 32, maxLength: 32 });
   const text = (bytes: Uint8Array) => String.fromCharCode(...bytes);
-  const rights = {
+  const permissions = {
     source: { type: "token" as const, name: "", id: "", text: "", isRemoved: false, usedMs: 0 },
     name: "",
     scopes: new Set<never>(),
@@ -164,7 +164,7 @@ Deno.test("StaticTokens.find() only finds tokens by their whole hash", () => {
     fc.nat(255),
     (hashes, other, bit) => {
       const tokens = new StaticTokens(
-        hashes.map((sha256, at) => ({ ...rights, sha256, name: String(at) })),
+        hashes.map((sha256, at) => ({ ...permissions, sha256, name: String(at) })),
       );
       hashes.forEach((sha256, at) => {
         assert.equal(tokens.find(text(sha256))?.name, String(at));

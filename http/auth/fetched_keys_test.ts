@@ -49,7 +49,7 @@ class Site {
   async status(token: string | Signer): Promise<number> {
     const text = typeof token === "string" ? token : await token.sign(LASTING);
     const visitor = await this.gate.identify(new Headers({ authorization: `Bearer ${text}` }));
-    return refusalOf(visitor, [{ scopes: ["read"], rights: [] }])?.status ?? 200;
+    return refusalOf(visitor, [{ scopes: ["read"], permissions: [] }])?.status ?? 200;
   }
 
   /** Resolves when the provider gets its next request. */

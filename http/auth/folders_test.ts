@@ -3,10 +3,10 @@
 import type { JWTPayload } from "jose";
 import assert from "node:assert/strict";
 import { GuardedNode } from "../../tests/http/guarded_node.ts";
-import { RIGHTS } from "./stream_rights.ts";
+import { PERMISSIONS } from "./stream_permissions.ts";
 
 const JSON_TYPE = { "content-type": "application/json" };
-const STREAMS = { "users/{sub}/**": RIGHTS, "orgs/{o.id}/**": ["read"] };
+const STREAMS = { "users/{sub}/**": PERMISSIONS, "orgs/{o.id}/**": ["read"] };
 const KIM = { sub: "auth0|kim", o: { id: "acme" } };
 const KIMS = "users/auth0%7Ckim";
 const LEES = "users/auth0%7Ckim2";
@@ -84,7 +84,7 @@ Deno.test("a token gets what both its issuer's streams and its own claim allow",
 
 Deno.test("a token in a URL only reads its user's streams, whatever it names", async () => {
   await using node = await nodeWith();
-  for (const more of [{}, { ursula_streams: { "**": RIGHTS } }]) {
+  for (const more of [{}, { ursula_streams: { "**": PERMISSIONS } }]) {
     const token = await node.sign({ ...KIM, ...more }, "ursula-url+jwt");
     const status = async (method: string, folder: string) =>
       (await node.read({ method, path: `/v1/stream/${folder}/a?token=${token}` })).status;
@@ -115,7 +115,7 @@ Deno.test("a live read of a pattern only gets its user's streams, until the entr
 Deno.test("the log says why a user lacks a folder, and the response only what is missing", async () => {
   await using node = await nodeWith();
   const lee = await userOf(node, { sub: "lee" });
-  const lacks = "the access token lacks the right read for this stream";
+  const lacks = "the access token lacks the permission read for this stream";
   for (let time = 0; time < 3; time++) {
     const { text } = await lee.send("GET", "/v1/stream/orgs/acme/a");
     assert.equal(JSON.parse(text).error.message, lacks);

@@ -30,8 +30,8 @@ Deno.test("without read_only_forks, a token only forks streams that it can delet
     [false, ["delete"], 403],
     [false, ["read", "delete"], 201],
   ];
-  for (const [read_only_forks, rights, status] of cases) {
-    const streams = { "users/17/**": ["create", "delete"], "docs/*": rights };
+  for (const [read_only_forks, permissions, status] of cases) {
+    const streams = { "users/17/**": ["create", "delete"], "docs/*": permissions };
     const entry = { scopes: ["read", "write"], buckets: ["*"], read_only_forks };
     node.allow({ kim: { ...entry, streams }, backend: entry }, entry);
     const jwt = await node.sign({ sub: "17", ursula_streams: streams });

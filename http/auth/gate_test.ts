@@ -291,10 +291,10 @@ Deno.test("tokens in URLs need their own type, are short-lived and can only read
   const inUrl = async (token: string, headers = {}) => {
     const visitor = await gate.identify(new Headers(headers), token);
     if (typeof visitor === "string") return kindOf(visitor);
-    const rights = (["read", "append"] as const).filter((right) =>
-      visitor.streams?.allow(right, "team-a/1")
+    const permissions = (["read", "append"] as const).filter((permission) =>
+      visitor.streams?.allow(permission, "team-a/1")
     );
-    return `${[...visitor.scopes].join(" ")}: ${rights.join(" ")}`;
+    return `${[...visitor.scopes].join(" ")}: ${permissions.join(" ")}`;
   };
   const exp = NOW_MS / 1000 + 3600;
   const claims = { ursula_streams: { "team-a/*": ["read", "append"] }, exp };
@@ -314,7 +314,7 @@ Deno.test("tokens in URLs need their own type, are short-lived and can only read
   assert.equal(await inUrl(good), "bad token");
 });
 
-Deno.test("rights for streams come from a claim, which an issuer can require", async () => {
+Deno.test("permissions for streams come from a claim, which an issuer can require", async () => {
   const ours = await signer("a");
   const reads = async (issuer: object, claims: JWTPayload) => {
     const visitor = await identify(withKeys([ours], issuer), await ours.sign(claims));
@@ -380,10 +380,10 @@ async function adminRefusal(gate: Gate, headers: Headers) {
 }
 
 Deno.test("the admin API needs the scope admin", async () => {
-  const rights = { buckets: ["*"] };
+  const permissions = { buckets: ["*"] };
   const text = authFileOf({
     operator: { scopes: ["admin"], buckets: [] },
-    client: { scopes: ["read", "write"], ...rights },
+    client: { scopes: ["read", "write"], ...permissions },
   });
   const gate = new Gate({ text, keyFiles: new Map() }, new HandClock(), () => {});
   const status = async (headers: Record<string, string>) =>
@@ -399,9 +399,9 @@ const PATH = "/v1/stream/team-a/s";
 const LATE_MS = 600;
 
 Deno.test("live reads end when their token expires", async () => {
-  const rights = { scopes: ["read", "write"], buckets: ["*"] };
+  const permissions = { scopes: ["read", "write"], buckets: ["*"] };
   const expires_at = new Date(await wallOfPlanes() + 5_000).toISOString();
-  const file = authFileOf({ lasting: rights, brief: { ...rights, expires_at } });
+  const file = authFileOf({ lasting: permissions, brief: { ...permissions, expires_at } });
   const given = await givenPlane({}, {}, undefined, file);
   const { clock } = given;
   const headers = { "content-type": "text/plain", ...bearer("lasting") };
@@ -432,8 +432,13 @@ Deno.test("live reads end when their token expires", async () => {
 });
 
 Deno.test("live reads only end if their own token is removed", async () => {
-  const rights = { scopes: ["read", "write"], buckets: ["*"] };
-  const given = await givenPlane({}, {}, undefined, authFileOf({ kept: rights, gone: rights }));
+  const permissions = { scopes: ["read", "write"], buckets: ["*"] };
+  const given = await givenPlane(
+    {},
+    {},
+    undefined,
+    authFileOf({ kept: permissions, gone: permissions }),
+  );
   const { clock } = given;
   await given.ask("PUT", PATH, undefined, { "content-type": "text/plain", ...bearer("kept") });
   const read = (name: string, live: string) =>
@@ -447,7 +452,7 @@ Deno.test("live reads only end if their own token is removed", async () => {
     await clock.until(end);
     return clock.monotonicMs() - startMs;
   };
-  const text = authFileOf({ kept: rights, other: rights });
+  const text = authFileOf({ kept: permissions, other: permissions });
   given.plane.context.gate?.reload({ text, keyFiles: new Map() });
   assert.ok(await tookMs(gone) < 50);
   assert.ok(await tookMs(goneWait) < 50);

@@ -96,8 +96,8 @@ export class Issuers {
     const issuer = this.#byOwners.find(([start]) => owner.startsWith(start))?.[1];
     if (issuer === undefined) return undefined;
     const { source, name, limits } = issuer;
-    const rights = { scopes: new Set<Scope>(), buckets: [], streams: undefined };
-    return { source, name, subject: owner, ...rights, limits, expiresAtMs: undefined };
+    const permissions = { scopes: new Set<Scope>(), buckets: [], streams: undefined };
+    return { source, name, subject: owner, ...permissions, limits, expiresAtMs: undefined };
   }
 
   #load(): Promise<Jose> {

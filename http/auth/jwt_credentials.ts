@@ -14,7 +14,7 @@ import { AuthFileError } from "./field_reader.ts";
 import { readLimits, type TokenLimits, within } from "./limits.ts";
 import { canGive, type Lack, type Omission, whyUnusable } from "./omissions.ts";
 import { BucketPatterns, type Credentials, type Scope, SCOPES } from "./permissions.ts";
-import { RIGHTS, STREAM_PATTERNS_MAX, StreamRights } from "./stream_rights.ts";
+import { PERMISSIONS, STREAM_PATTERNS_MAX, StreamPermissions } from "./stream_permissions.ts";
 
 /** The maximum number of patterns in a list claim. A longer list is treated as empty. */
 const CLAIMED_MAX = 256;
@@ -74,7 +74,7 @@ function streamsOf(
   { streams: templates, streamsClaim }: IssuerEntry,
   payload: JWTPayload,
   isInUrl: boolean,
-): { streams: StreamRights | undefined; omissions: Omission[] } {
+): { streams: StreamPermissions | undefined; omissions: Omission[] } {
   const filled = templates?.fill(payload);
   const omissions = [...filled?.omissions ?? []];
   const name = streamsClaim ?? STREAMS_CLAIM;
@@ -82,22 +82,22 @@ function streamsOf(
   if (claim === undefined) {
     // A token in a URL is never unrestricted.
     const isNeeded = streamsClaim !== undefined || (isInUrl && filled === undefined);
-    if (!isNeeded) return { streams: filled?.rights, omissions };
+    if (!isNeeded) return { streams: filled?.permissions, omissions };
   }
   omissions.push(...streamOmissions(name, claim));
-  const claimed = StreamRights.claimed(claim);
-  return { streams: filled?.rights.and(claimed) ?? claimed, omissions };
+  const claimed = StreamPermissions.claimed(claim);
+  return { streams: filled?.permissions.and(claimed) ?? claimed, omissions };
 }
 
 function withoutBuckets({ buckets }: IssuerEntry, name: string, claim: unknown): Omission {
   const offered = new BucketPatterns(buckets);
   return {
     why: whyUnusable(name, claim, `a list of up to ${CLAIMED_MAX} buckets`),
-    // A route without a bucket, such as that of a subscription, reports them with its rights.
+    // A route without a bucket, such as that of a subscription, reports them with its permissions.
     explains: (lack) =>
       lack.type === "bucket"
         ? offered.match(lack.bucket)
-        : lack.type === "right" && !lack.target?.bucket,
+        : lack.type === "permission" && !lack.target?.bucket,
   };
 }
 
@@ -108,30 +108,35 @@ function withoutScopes({ scopes }: IssuerEntry, name: string, claim: unknown): O
   };
 }
 
-/** Returns what {@linkcode StreamRights.claimed} ignores of a claim. */
+/** Returns what {@linkcode StreamPermissions.claimed} ignores of a claim. */
 function streamOmissions(name: string, claim: unknown): Omission[] {
-  const isRight = (lack: Lack) => lack.type === "right";
+  const isPermission = (lack: Lack) => lack.type === "permission";
   const entries = isObject(claim) ? Object.entries(claim) : [];
   if (entries.length === 0 || entries.length > STREAM_PATTERNS_MAX) {
     const expected = `an object with 1 to ${STREAM_PATTERNS_MAX} patterns`;
-    return [{ why: whyUnusable(name, claim, expected), explains: isRight }];
+    return [{ why: whyUnusable(name, claim, expected), explains: isPermission }];
   }
   const omissions: Omission[] = [];
   if (!entries.every(([text]) => isPattern(text))) {
-    omissions.push({ why: `the token's ${name} claim has an invalid pattern`, explains: isRight });
+    omissions.push({
+      why: `the token's ${name} claim has an invalid pattern`,
+      explains: isPermission,
+    });
   }
-  const unknown = entries.filter(([text, rights]) => isPattern(text) && !areRights(rights));
+  const unknown = entries.filter(([text, permissions]) =>
+    isPattern(text) && !arePermissions(permissions)
+  );
   if (unknown.length > 0) {
     omissions.push({
-      why: `the token's ${name} claim has a pattern without a list of known rights`,
-      explains: (lack) => unknown.some(([text]) => canGive(new Pattern(text), RIGHTS, lack)),
+      why: `the token's ${name} claim has a pattern without a list of known permissions`,
+      explains: (lack) => unknown.some(([text]) => canGive(new Pattern(text), PERMISSIONS, lack)),
     });
   }
   return omissions;
 }
 
-function areRights(value: unknown): boolean {
-  return Array.isArray(value) && value.every((right) => RIGHTS.includes(right));
+function arePermissions(value: unknown): boolean {
+  return Array.isArray(value) && value.every((permission) => PERMISSIONS.includes(permission));
 }
 
 /**

@@ -31,7 +31,7 @@ export {
   type Scope,
 } from "./permissions.ts";
 export { TokenDays } from "./token_days.ts";
-export type { Right } from "./stream_rights.ts";
+export type { Permission } from "./stream_permissions.ts";
 export { type AuthResult, Gate } from "./gate.ts";
 export { NO_TOKEN, refusalOf, respondForbidden } from "./refusals.ts";
 export { authFileWarnings } from "./warnings.ts";

@@ -7,21 +7,21 @@
 import { DEFAULT_BUCKET } from "../../protocol/mod.ts";
 import { pathIn, type Pattern } from "../../stream/mod.ts";
 import type { Scope } from "./permissions.ts";
-import type { Right } from "./stream_rights.ts";
+import type { Permission } from "./stream_permissions.ts";
 
 /** What a request is about. Without a stream, it is about many, in this bucket or in any. */
 export interface Target {
   readonly bucket?: string | undefined;
   readonly stream?: string | undefined;
   /** One of these permissions would do; undefined if that isn't known. */
-  readonly rights?: readonly Right[] | undefined;
+  readonly permissions?: readonly Permission[] | undefined;
 }
 
-/** What the token of a refused request lacks. A right's default target is that of the route. */
+/** What the token of a refused request lacks. The default `target` is that of the route. */
 export type Lack =
   | { readonly type: "scope"; readonly scopes: readonly Scope[] }
   | { readonly type: "bucket"; readonly bucket: string }
-  | { readonly type: "right"; readonly target?: Target | undefined };
+  | { readonly type: "permission"; readonly target?: Target | undefined };
 
 /** Why a token gets less than its issuer's entry offers. */
 export interface Omission {
@@ -39,10 +39,10 @@ export function whyUnusable(name: string, claim: unknown, expected: string): str
 }
 
 /** Whether a pattern with these permissions can give what is lacking. */
-export function canGive(pattern: Pattern, rights: readonly Right[], lack: Lack): boolean {
-  if (lack.type !== "right") return false;
-  const { bucket, stream, rights: needed = rights } = lack.target ?? {};
-  if (!needed.some((right) => rights.includes(right))) return false;
+export function canGive(pattern: Pattern, permissions: readonly Permission[], lack: Lack): boolean {
+  if (lack.type !== "permission") return false;
+  const { bucket, stream, permissions: needed = permissions } = lack.target ?? {};
+  if (!needed.some((permission) => permissions.includes(permission))) return false;
   if (stream !== undefined) return pattern.matches(pathIn("", stream) ?? stream);
   if (!bucket || pattern.first === undefined) return true;
   return bucket === (pattern.text.includes("/") ? pattern.first : DEFAULT_BUCKET);

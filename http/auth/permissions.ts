@@ -7,7 +7,7 @@
 import type { UrlPatterns } from "../../io/egress/mod.ts";
 import type { TokenLimits } from "./limits.ts";
 import type { Lack, Omission } from "./omissions.ts";
-import type { Right, StreamRights } from "./stream_rights.ts";
+import type { Permission, StreamPermissions } from "./stream_permissions.ts";
 
 /** Token scopes. No scope implies another. */
 export const SCOPES = ["read", "write", "admin"] as const;
@@ -46,7 +46,7 @@ export interface Credentials {
    */
   readonly buckets: readonly BucketPatterns[];
   /** Per-stream permissions, which restrict the token further; undefined if unrestricted. */
-  readonly streams: StreamRights | undefined;
+  readonly streams: StreamPermissions | undefined;
   /** Why the token gets less than its issuer's entry offers. For operators only. */
   readonly omissions?: readonly Omission[];
   /**
@@ -115,18 +115,18 @@ export interface Need {
    * A token with per-stream permissions needs at least one of these. If the list is empty,
    * the handler checks the per-stream permissions itself.
    */
-  readonly rights: readonly Right[];
-  /** The stream that `rights` apply to; undefined for all streams of the bucket or server. */
+  readonly permissions: readonly Permission[];
+  /** The stream that `permissions` apply to; undefined for all streams of the bucket or server. */
   readonly stream?: string | undefined;
   /** Whether `stream` is the source of a new fork. */
   readonly isForked?: boolean;
 }
 
 /** The permission that the admin address requires. */
-export const ADMIN_NEED: Need = { scopes: ["admin"], rights: [] };
+export const ADMIN_NEED: Need = { scopes: ["admin"], permissions: [] };
 
 /** Required besides {@linkcode ADMIN_NEED} for backup files, because they contain all streams. */
-export const BACKUP_NEED: Need = { scopes: ["read"], bucket: "", rights: ["read"] };
+export const BACKUP_NEED: Need = { scopes: ["read"], bucket: "", permissions: ["read"] };
 
 /** Returns the missing permission as a phrase ("lacks the scope …"), or undefined if allowed. */
 export function missingPermission(credentials: Credentials, need: Need): string | undefined {
@@ -138,7 +138,8 @@ export function missingPermission(credentials: Credentials, need: Need): string 
     return `does not cover ${bucket === "" ? "all buckets" : `the bucket ${bucket}`}`;
   }
   return credentials.streams &&
-    (missingRight(credentials, credentials.streams, need) ?? missingToFork(credentials, need));
+    (missingStreamPermission(credentials, credentials.streams, need) ??
+      missingToFork(credentials, need));
 }
 
 /** Returns which part of a need a token fails, given that it has a {@linkcode missingPermission}. */
@@ -147,8 +148,8 @@ export function lackOf(credentials: Credentials, need: Need): Lack {
   if (!scopes.some((scope) => credentials.scopes.has(scope))) return { type: "scope", scopes };
   if (bucket !== undefined && !coversBucket(credentials, bucket)) return { type: "bucket", bucket };
   const mayReadSource = isForked && credentials.streams?.allow("read", stream ?? "");
-  const rights: readonly Right[] = mayReadSource ? ["delete"] : need.rights;
-  return { type: "right", target: { bucket, stream, rights } };
+  const permissions: readonly Permission[] = mayReadSource ? ["delete"] : need.permissions;
+  return { type: "permission", target: { bucket, stream, permissions } };
 }
 
 /**
@@ -161,23 +162,28 @@ function missingToFork(
   { isForked, stream = "" }: Need,
 ): string | undefined {
   return isForked && readOnlyForks === false && streams?.allow("delete", stream) === false
-    ? "lacks the right delete for the source, which a fork needs because read_only_forks is false"
+    ? "lacks the permission delete for the source, which a fork needs " +
+      "because read_only_forks is false"
     : undefined;
 }
 
-function missingRight(
+function missingStreamPermission(
   { scopes }: Credentials,
-  streams: StreamRights,
-  { scopes: asked, rights, bucket = "", stream }: Need,
+  streams: StreamPermissions,
+  { scopes: asked, permissions, bucket = "", stream }: Need,
 ): string | undefined {
   // Skip the check if the request needs no per-stream permission, or if the scope `admin`
   // allows it. This lets operators see metrics whatever their per-stream permissions are.
-  if (rights.length === 0 || (asked.includes("admin") && scopes.has("admin"))) return undefined;
-  const isAllowed = (right: Right) =>
-    stream === undefined ? streams.allowAllIn(bucket, right, "**") : streams.allow(right, stream);
-  if (rights.some(isAllowed)) return undefined;
+  if (permissions.length === 0 || (asked.includes("admin") && scopes.has("admin"))) {
+    return undefined;
+  }
+  const isAllowed = (permission: Permission) =>
+    stream === undefined
+      ? streams.allowAllIn(bucket, permission, "**")
+      : streams.allow(permission, stream);
+  if (permissions.some(isAllowed)) return undefined;
   const what = stream !== undefined ? "this stream" : `all streams${bucket && " of the bucket"}`;
-  return `lacks the right ${rights.join(" or ")} for ${what}`;
+  return `lacks the permission ${permissions.join(" or ")} for ${what}`;
 }
 
 /** Returns the per-stream permission that a token lacks to append, close or delete, if any. */
@@ -190,12 +196,12 @@ export function missingWritePermission(
 ): string | undefined {
   const streams = credentials?.streams;
   if (streams === undefined) return undefined;
-  const right = appends && !streams.allow("append", stream)
+  const permission = appends && !streams.allow("append", stream)
     ? "append"
     : closes && !streams.allow("close", stream)
     ? "close"
     : deletes && !streams.allow("delete", stream)
     ? "delete"
     : undefined;
-  return right && `lacks the right ${right} for this stream`;
+  return permission && `lacks the permission ${permission} for this stream`;
 }

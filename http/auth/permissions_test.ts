@@ -10,7 +10,7 @@ import {
   type Need,
   SCOPES,
 } from "./permissions.ts";
-import { StreamRights } from "./stream_rights.ts";
+import { StreamPermissions } from "./stream_permissions.ts";
 
 Deno.test("BucketPatterns.match() compares whole names, and * matches any text", () => {
   const rows: [string, string[], string[]][] = [
@@ -55,17 +55,17 @@ function token(scopes: string, buckets = ["*"], streams?: object): Credentials {
   const fields: Partial<Credentials> = {
     scopes: new Set(SCOPES.filter((scope) => scopes.split(" ").includes(scope))),
     buckets: buckets.map((pattern) => new BucketPatterns([pattern])),
-    streams: streams && StreamRights.claimed(streams),
+    streams: streams && StreamPermissions.claimed(streams),
   };
   return fields as Credentials;
 }
 
-const READ: Need = { scopes: ["read"], rights: ["read"], bucket: "demo", stream: "demo/a" };
+const READ: Need = { scopes: ["read"], permissions: ["read"], bucket: "demo", stream: "demo/a" };
 
-Deno.test("missingPermission() needs a scope, the bucket in every list, and a right", () => {
+Deno.test("missingPermission() needs a scope, the bucket in every list, and a permission", () => {
   const owner = token("read admin", ["*"], { "demo/**": ["read"], "other/*": ["read"] });
-  const either: Need = { ...READ, scopes: ["write", "read"], rights: ["create", "read"] };
-  const metrics: Need = { scopes: ["read", "admin"], rights: ["read"] };
+  const either: Need = { ...READ, scopes: ["write", "read"], permissions: ["create", "read"] };
+  const metrics: Need = { scopes: ["read", "admin"], permissions: ["read"] };
   const rows: [Credentials, Need, string?][] = [
     [token("read"), READ],
     [token("write admin"), READ, "lacks the scope read"],
@@ -76,41 +76,41 @@ Deno.test("missingPermission() needs a scope, the bucket in every list, and a ri
     [token("read", ["*", "other"]), READ, "does not cover the bucket demo"],
     [token("read"), BACKUP_NEED],
     [token("read", ["demo"]), BACKUP_NEED, "does not cover all buckets"],
-    [owner, BACKUP_NEED, "lacks the right read for all streams"],
+    [owner, BACKUP_NEED, "lacks the permission read for all streams"],
     [owner, either],
-    [owner, { ...either, stream: "x/a" }, "lacks the right create or read for this stream"],
+    [owner, { ...either, stream: "x/a" }, "lacks the permission create or read for this stream"],
     [owner, { ...READ, bucket: "other", stream: "other/a" }],
     [owner, { ...READ, stream: undefined }],
     [
       owner,
       { ...READ, bucket: "other", stream: undefined },
-      "lacks the right read for all streams of the bucket",
+      "lacks the permission read for all streams of the bucket",
     ],
-    [owner, { ...READ, stream: "x/a", rights: [] }],
+    [owner, { ...READ, stream: "x/a", permissions: [] }],
     [owner, metrics],
-    [token("read", ["*"], {}), metrics, "lacks the right read for all streams"],
+    [token("read", ["*"], {}), metrics, "lacks the permission read for all streams"],
   ];
   for (const [at, [credentials, need, missing]] of rows.entries()) {
     assert.equal(missingPermission(credentials, need), missing, `row ${at}`);
   }
 });
 
-Deno.test("without read_only_forks, a fork needs the right to delete its source", () => {
-  const missing = (rights: string[], readOnlyForks?: boolean, isForked = true) =>
-    missingPermission({ ...token("read", ["*"], { "demo/a": rights }), readOnlyForks }, {
+Deno.test("without read_only_forks, a fork needs permission to delete its source", () => {
+  const missing = (permissions: string[], readOnlyForks?: boolean, isForked = true) =>
+    missingPermission({ ...token("read", ["*"], { "demo/a": permissions }), readOnlyForks }, {
       ...READ,
       isForked,
     });
-  assert.match(missing(["read"], false) ?? "", /lacks the right delete for the source/);
+  assert.match(missing(["read"], false) ?? "", /lacks the permission delete for the source/);
   assert.equal(missing(["read", "delete"], false), undefined);
   assert.equal(missing(["read"]), undefined);
   assert.equal(missing(["read"], false, false), undefined);
 });
 
-Deno.test("missingWritePermission() needs the right for each effect of a write, and no other", () => {
-  const rights = ["append", "close", "delete"];
-  for (const has of rights) {
-    for (const needs of rights) {
+Deno.test("missingWritePermission() needs the permission for each effect of a write, and no other", () => {
+  const permissions = ["append", "close", "delete"];
+  for (const has of permissions) {
+    for (const needs of permissions) {
       const effects = [
         needs === "append",
         needs === "close",
@@ -120,7 +120,7 @@ Deno.test("missingWritePermission() needs the right for each effect of a write, 
         missingWritePermission(credentials, "demo/a", ...effects);
       assert.equal(
         missing(token("write", ["*"], { "demo/a": [has] })),
-        has === needs ? undefined : `lacks the right ${needs} for this stream`,
+        has === needs ? undefined : `lacks the permission ${needs} for this stream`,
       );
       assert.deepEqual([missing(token("write")), missing()], [undefined, undefined]);
     }

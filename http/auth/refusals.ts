@@ -39,9 +39,10 @@ function respondUnknown(visitor: Exclude<AuthResult, Credentials>): Reply {
  * Returns the 403 response for a valid token that lacks a permission.
  *
  * @param missing completes the sentence "the access token …"; see {@linkcode missingPermission}
- * @param lack selects the claims that the log names. By default, a right for the route's streams
+ * @param lack selects the claims that the log names. By default, a permission for the
+ *   route's streams
  */
-export function respondForbidden(missing: string, lack: Lack = { type: "right" }): Reply {
+export function respondForbidden(missing: string, lack: Lack = { type: "permission" }): Reply {
   const headers = { [WWW_AUTHENTICATE]: 'Bearer realm="ursula", error="insufficient_scope"' };
   const message = `the access token ${missing}`;
   return { ...respondError("forbidden", headers, { message }), denial: message, lack };

@@ -11,11 +11,11 @@ import { AuthFileError } from "./field_reader.ts";
 import { canGive, type Lack, type Omission, whyUnusable } from "./omissions.ts";
 import {
   isCovered,
-  type Right,
-  RIGHTS,
+  type Permission,
+  PERMISSIONS,
   STREAM_PATTERNS_MAX,
-  StreamRights,
-} from "./stream_rights.ts";
+  StreamPermissions,
+} from "./stream_permissions.ts";
 
 /** The most patterns that one template can give a token. Each request is matched against them. */
 export const FILLED_PATTERNS_MAX = 1024;
@@ -35,12 +35,12 @@ interface Template {
   readonly segments: readonly Segment[];
   /** The claims in the segments, each once. */
   readonly claims: readonly string[];
-  readonly rights: readonly Right[];
+  readonly permissions: readonly Permission[];
 }
 
 /** The permissions that the templates give one token. */
 export interface Filled {
-  readonly rights: StreamRights;
+  readonly permissions: StreamPermissions;
   /** Why templates or values were left out. */
   readonly omissions: readonly Omission[];
 }
@@ -57,17 +57,21 @@ export class StreamTemplates {
     this.#sharedBuckets = new Set([DEFAULT_BUCKET, PROXY_BUCKET, ...named]);
   }
 
-  /** Parses patterns with their rights. @throws AuthFileError that says which pattern is wrong */
+  /**
+   * Parses patterns with their permissions.
+   *
+   * @throws AuthFileError that says which pattern is wrong
+   */
   static read(where: string, value: unknown): StreamTemplates {
     if (!isObject(value) || Object.keys(value).length > STREAM_PATTERNS_MAX) {
-      const expected = `up to ${STREAM_PATTERNS_MAX} patterns with their rights`;
+      const expected = `up to ${STREAM_PATTERNS_MAX} patterns with their permissions`;
       throw new AuthFileError(
         `${where}: expected ${expected}, such as {"users/{sub}/*/**": ["read"]}`,
       );
     }
     return new StreamTemplates(
-      Object.entries(value).map(([text, rights], at) =>
-        readTemplate(`${where}, pattern ${at + 1}`, text, rights)
+      Object.entries(value).map(([text, permissions], at) =>
+        readTemplate(`${where}, pattern ${at + 1}`, text, permissions)
       ),
     );
   }
@@ -82,9 +86,9 @@ export class StreamTemplates {
         const explains = (lack: Lack) => isLeftOut(template, patterns, lack);
         omissions.push({ why: `${template.text}: ${why}`, explains });
       }
-      return patterns.map((text) => [text, template.rights] as const);
+      return patterns.map((text) => [text, template.permissions] as const);
     });
-    return { rights: StreamRights.of(rows), omissions };
+    return { permissions: StreamPermissions.of(rows), omissions };
   }
 
   /** Whether there are folders for users, and no pattern for everybody opens them. */
@@ -145,17 +149,24 @@ export class StreamTemplates {
 }
 
 /** Whether other values could make a template give what is lacking, unlike these `filled` ones. */
-function isLeftOut({ segments, rights }: Template, filled: readonly string[], lack: Lack): boolean {
-  const gives = (text: string) => canGive(new Pattern(text), rights, lack);
+function isLeftOut(
+  { segments, permissions }: Template,
+  filled: readonly string[],
+  lack: Lack,
+): boolean {
+  const gives = (text: string) => canGive(new Pattern(text), permissions, lack);
   if (!gives(widest(segments))) return false;
-  const isOneStream = lack.type === "right" && lack.target?.stream !== undefined;
+  const isOneStream = lack.type === "permission" && lack.target?.stream !== undefined;
   return !(isOneStream && filled.some(gives));
 }
 
-function readTemplate(where: string, text: string, rights: unknown): Template {
+function readTemplate(where: string, text: string, permissions: unknown): Template {
   const wrong = (why: string) => new AuthFileError(`${where}: ${why}`);
-  if (!Array.isArray(rights) || !rights.every((right) => RIGHTS.includes(right))) {
-    throw wrong(`expected a list with any of ${RIGHTS.join(", ")}`);
+  if (
+    !Array.isArray(permissions) ||
+    !permissions.every((permission) => PERMISSIONS.includes(permission))
+  ) {
+    throw wrong(`expected a list with any of ${PERMISSIONS.join(", ")}`);
   }
   const segments: Segment[] = [];
   const claims = new Set<string>();
@@ -170,7 +181,7 @@ function readTemplate(where: string, text: string, rights: unknown): Template {
     if (claim !== undefined) claims.add(claim);
     segments.push(claim === undefined ? part : { claim });
   }
-  return { text, segments, claims: [...claims], rights };
+  return { text, segments, claims: [...claims], permissions };
 }
 
 function isClaim(segment: Segment | undefined, name: string): boolean {

@@ -1,7 +1,7 @@
 import fc from "fast-check";
 import assert from "node:assert/strict";
 import { parsePath, streamKeyOf } from "../../protocol/mod.ts";
-import { StreamRights } from "./stream_rights.ts";
+import { StreamPermissions } from "./stream_permissions.ts";
 import { FILLED_PATTERNS_MAX, StreamTemplates } from "./stream_templates.ts";
 
 function templatesOf(...patterns: string[]): StreamTemplates {
@@ -10,7 +10,7 @@ function templatesOf(...patterns: string[]): StreamTemplates {
 }
 
 function patternsOf(template: string, claims: object): string[] {
-  return templatesOf(template).fill(claims).rights.lists.flat().map(({ pattern }) => pattern);
+  return templatesOf(template).fill(claims).permissions.lists.flat().map(({ pattern }) => pattern);
 }
 
 Deno.test("StreamTemplates.read() says which pattern is wrong, and why", () => {
@@ -25,8 +25,11 @@ Deno.test("StreamTemplates.read() says which pattern is wrong, and why", () => {
   for (const pattern of ["a//{sub}", "/a/{sub}", "a/{sub}/"]) {
     assert.throws(() => templatesOf(pattern), /pattern 1: a segment is empty/);
   }
-  for (const rights of ["read", ["write"]]) {
-    assert.throws(() => StreamTemplates.read("s", { a: rights }), /pattern 1: expected a list/);
+  for (const permissions of ["read", ["write"]]) {
+    assert.throws(
+      () => StreamTemplates.read("s", { a: permissions }),
+      /pattern 1: expected a list/,
+    );
   }
   for (const value of [[], "a/{sub}", null]) {
     assert.throws(() => StreamTemplates.read("s", value), /s: expected up to 256 patterns/);
@@ -62,14 +65,17 @@ Deno.test("StreamTemplates.fill() says what it has left out, without the token's
     "orgs/{o.id}/**: the token has no o.id claim",
     "groups/{g}/**: the g claim makes it more than 1024 patterns",
   ]);
-  const { rights, omissions } = templates.fill({ sub: "a", o: { id: "b" }, g: g.slice(1) });
-  assert.deepEqual([rights.size, omissions], [FILLED_PATTERNS_MAX + 2, []]);
+  const { permissions, omissions } = templates.fill({ sub: "a", o: { id: "b" }, g: g.slice(1) });
+  assert.deepEqual([permissions.size, omissions], [FILLED_PATTERNS_MAX + 2, []]);
 });
 
 Deno.test("a claim never names a bucket with other users' streams", () => {
   const templates = templatesOf("{org}/**", "users/{sub}/**");
-  const { rights } = templates.fill({ org: ["acme", "users", "proxy", "_default"], sub: "proxy" });
-  const patterns = rights.lists.flat().map(({ pattern }) => pattern);
+  const { permissions } = templates.fill({
+    org: ["acme", "users", "proxy", "_default"],
+    sub: "proxy",
+  });
+  const patterns = permissions.lists.flat().map(({ pattern }) => pattern);
   assert.deepEqual(patterns, ["acme/**", "users/proxy/**"]);
 });
 
@@ -83,11 +89,11 @@ Deno.test("no claim value ever reaches a stream outside its folder", () => {
   const text = fc.array(piece, { minLength: 1, maxLength: 3 }).map((pieces) => pieces.join(""));
   const claim = fc.oneof(text, text, fc.array(text, { maxLength: 3 }), fc.jsonValue(), fc.nat(20));
   const templates = templatesOf("users/{sub}/**", "orgs/{o.id}/**");
-  const everything = StreamRights.claimed({ "**": ["read"] });
+  const everything = StreamPermissions.claimed({ "**": ["read"] });
   let reached = 0;
   const property = fc.property(claim, claim, fc.array(text), (sub, id, others) => {
     const own = { users: [sub].flat(), orgs: [id].flat() };
-    const { rights } = templates.fill({ sub, o: { id } });
+    const { permissions } = templates.fill({ sub, o: { id } });
     const texts = [...own.users, ...own.orgs].filter((value) => typeof value !== "object").map(
       String,
     );
@@ -102,9 +108,9 @@ Deno.test("no claim value ever reaches a stream outside its folder", () => {
         const keys = [streamKeyOf(bucket, `${name}/chat`), typeof route === "object" && route.key];
         for (const key of keys) {
           if (!key) continue;
-          const isAllowed = rights.allow("read", key);
-          assert.equal(rights.and(everything).allow("read", key), isAllowed);
-          assert.ok(!rights.allow("append", key));
+          const isAllowed = permissions.allow("read", key);
+          assert.equal(permissions.and(everything).allow("read", key), isAllowed);
+          assert.ok(!permissions.allow("append", key));
           if (!isAllowed) continue;
           assert.ok(isOwn(key.split("/")[1]), `${JSON.stringify(folders)} reaches ${key}`);
           reached++;
@@ -112,9 +118,9 @@ Deno.test("no claim value ever reaches a stream outside its folder", () => {
       }
       // Subscriptions and listings ask about many streams at once.
       for (const pattern of ["**", "*/**", "*/chat", "*"]) {
-        assert.ok(!rights.allowAllIn(bucket, "read", pattern));
+        assert.ok(!permissions.allowAllIn(bucket, "read", pattern));
       }
-      if (folders.length === 0) assert.equal(rights.prefixIn(bucket), undefined);
+      if (folders.length === 0) assert.equal(permissions.prefixIn(bucket), undefined);
     }
   });
   fc.assert(property, { seed: 1, numRuns: 2_000 });

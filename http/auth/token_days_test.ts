@@ -8,14 +8,14 @@ import { Gate } from "./gate.ts";
 import { TokenDays } from "./token_days.ts";
 
 const DAY_MS = 86_400_000;
-const RIGHTS = { scopes: ["read"], buckets: ["*"] };
+const PERMISSIONS = { scopes: ["read"], buckets: ["*"] };
 
 Deno.test("TokenDays remembers the day of each token's last use, also after a restart", async () => {
   const clock = new SimClock();
   const disk = new SimDisk({ random: new SimRandom(1) });
   await disk.makeDirectory("/data");
   const textOf = (...names: string[]) =>
-    authFileOf(Object.fromEntries(names.map((name) => [name, RIGHTS])));
+    authFileOf(Object.fromEntries(names.map((name) => [name, PERMISSIONS])));
   const onError = (reason: unknown) => assert.fail(String(reason));
   const start = async () => {
     const gate = new Gate({ text: textOf("a", "b"), keyFiles: new Map() }, clock, assert.fail);

@@ -34,7 +34,7 @@ export async function createDraft(
   { key }: Route,
 ): Promise<Reply> {
   if (credentials?.streams?.allow("create", key) === false) {
-    return respondForbidden("lacks the right create for this stream");
+    return respondForbidden("lacks the permission create for this stream");
   }
   if (!isMediaType(contentType)) {
     return respondError("invalid_content_type", {}, contentTypeProblem(contentType));

@@ -35,9 +35,9 @@ import {
   respondFailure,
   respondJson,
 } from "../reply.ts";
-import { missingPermissionToUse } from "../subscriptions/rights.ts";
+import { missingPermissionToUse } from "../subscriptions/permissions.ts";
 import type { CopiesContext } from "./context.ts";
-import { coversPrefix, hasRight, mayManage } from "./rights.ts";
+import { coversPrefix, hasPermission, mayManage } from "./permissions.ts";
 
 /**
  * The maximum size of the record that describes a transfer of streams. It has room for the
@@ -82,7 +82,7 @@ export function forPrefix(needs: "nothing" | "manage", handle: Handler<string>):
     if (
       needs === "manage" && !(coversPrefix(credentials, prefix) && mayManage(credentials, prefix))
     ) {
-      return respondForbidden("lacks the right manage for all these streams");
+      return respondForbidden("lacks the permission manage for all these streams");
     }
     if (context.copies.hasOlderNodes()) return respondError("upgrade_unfinished");
     return await handle(context, exchange, prefix, query);
@@ -109,7 +109,7 @@ export const listChanges: Handler<string> = async ({ access }, { credentials }, 
 };
 
 function mayRead(credentials: Credentials | undefined, prefix: string): boolean {
-  return coversPrefix(credentials, prefix) && hasRight(credentials, "read", prefix);
+  return coversPrefix(credentials, prefix) && hasPermission(credentials, "read", prefix);
 }
 
 /** `GET …/subscriptions`: describes the subscriptions of a prefix, so they can be copied. */
@@ -171,7 +171,7 @@ export const resume: Handler<string> = async (context, { credentials, method }, 
 export const listQuotas: Handler<string> = async ({ access }, { credentials }, prefix) => {
   const bucket = bucketOf(prefix);
   if (!mayRead(credentials, bucket && `${bucket}/`)) {
-    return respondForbidden("lacks the right read for all streams of the bucket");
+    return respondForbidden("lacks the permission read for all streams of the bucket");
   }
   const found = await access.ask(groupOf(bucket, access.groupCount), "quotas", { bucket });
   return "unavailable" in found ? respondFailure(found) : respondJson(200, found);

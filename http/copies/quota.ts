@@ -5,7 +5,7 @@ import type { Exchange } from "../exchange.ts";
 import { type Reply, respondFailure } from "../reply.ts";
 import { bodyBytesMaxOf } from "../settings.ts";
 import type { CopiesContext } from "./context.ts";
-import { mayManage } from "./rights.ts";
+import { mayManage } from "./permissions.ts";
 
 type Handler = (
   context: CopiesContext,

@@ -34,10 +34,10 @@ import {
 } from "../reply.ts";
 import { isRecoveryId } from "../streams/stream_input.ts";
 import { contentTypeProblem, isMediaType } from "../streams/write_request.ts";
-import { refusalFor } from "../subscriptions/rights.ts";
+import { refusalFor } from "../subscriptions/permissions.ts";
 import type { CopiesContext } from "./context.ts";
 import { keyOrDraft } from "./drafts.ts";
-import { mayManage } from "./rights.ts";
+import { mayManage } from "./permissions.ts";
 import { copiedBytesMax, messagesIn, respondTail } from "./writing.ts";
 
 const MANIFEST_BYTES_MAX = 16 << 20;
@@ -178,10 +178,10 @@ function missingPermissionFor(
 ): string | undefined {
   const steersWorkers = cursors?.length || lineage?.length;
   if (steersWorkers && credentials?.streams?.allow("subscribe", key) === false) {
-    return "lacks the right subscribe for this stream";
+    return "lacks the permission subscribe for this stream";
   }
   if (publish && credentials?.streams?.allow("create", key) === false) {
-    return "lacks the right create for this stream";
+    return "lacks the permission create for this stream";
   }
   // Scheduling a message also needs the permission `delete`, because it can replace another
   // caller's scheduled message with the same key.

@@ -206,14 +206,14 @@ Deno.test("each item of a multi-write has its own time and key", async () => {
   assert.equal(await it.read(), "[1,2,3]");
 });
 
-Deno.test("the message of another sender needs the right to delete", async () => {
+Deno.test("the message of another sender needs permission to delete", async () => {
   const tokens = Object.entries({ all: [], ada: ["append"], bob: ["append"], boss: ["delete"] })
-    .map(([name, rights]) => ({
+    .map(([name, permissions]) => ({
       name,
       sha256: hash("sha256", name),
       scopes: ["read", "write"],
       buckets: ["*"],
-      ...rights.length > 0 && { streams: { "demo/a": rights } },
+      ...permissions.length > 0 && { streams: { "demo/a": permissions } },
     }));
   await using it = await given({}, JSON.stringify({ tokens }));
   const as = (name: string) => ({ authorization: `Bearer ${name}` });

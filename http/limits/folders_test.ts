@@ -6,7 +6,7 @@ import { bearer } from "../../tests/fixtures/tokens.ts";
 import { GuardedNode } from "../../tests/http/guarded_node.ts";
 
 const TEXT = { "content-type": "text/plain" };
-const RIGHTS = ["create", "append", "read", "delete"];
+const PERMISSIONS = ["create", "append", "read", "delete"];
 const x = (length: number) => "x".repeat(length);
 
 async function given(bytes: number = 100) {
@@ -16,7 +16,7 @@ async function given(bytes: number = 100) {
   allow(bytes);
   /** Returns a function that sends requests of a user, and resolves with their status. */
   const user = async (sub: string, patterns = [`users/${sub}/**`], more = {}) => {
-    const streams = Object.fromEntries(patterns.map((pattern) => [pattern, RIGHTS]));
+    const streams = Object.fromEntries(patterns.map((pattern) => [pattern, PERMISSIONS]));
     const token = await node.sign({ sub, ursula_streams: streams, ...more });
     return async (method: string, name: string, body?: string, others = {}) => {
       const headers = { ...TEXT, authorization: `Bearer ${token}`, ...others };
@@ -63,7 +63,7 @@ Deno.test("outside of their folder, users share the bucket, and can't make up fo
 
 Deno.test("a token of the auth file has the folder with its name", async () => {
   await using node = await GuardedNode.start({ limits: { bucketBytes: 100 } });
-  node.allow({ kim: { streams: { "users/kim/**": RIGHTS } } });
+  node.allow({ kim: { streams: { "users/kim/**": PERMISSIONS } } });
   await node.prepare("PUT", "/v1/stream/users/sam/a", TEXT, x(500));
   const put = (body: string) => {
     const headers = { ...TEXT, ...bearer("kim") };

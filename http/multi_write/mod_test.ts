@@ -143,7 +143,7 @@ Deno.test("a request that isn't valid as a whole changes nothing", async () => {
   assert.equal((await node.alone({ method: "HEAD", path: A })).status, 404);
 });
 
-Deno.test("each item needs the rights for its own stream", async () => {
+Deno.test("each item needs the permissions for its own stream", async () => {
   await using node = await given(
     {},
     authFileOf({

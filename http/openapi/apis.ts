@@ -99,6 +99,8 @@ function onOtherNode(): Alias {
 function needsOf(access: Action<never>["access"]): string | undefined {
   if (typeof access === "function" || access.scopes.length === 0) return undefined;
   const either = (names: readonly string[]) => names.map((name) => `\`${name}\``).join(" or ");
-  const rights = access.rights.length === 0 ? "" : `, and the permission ${either(access.rights)}`;
-  return `A token needs the scope ${either(access.scopes)}${rights}.`;
+  const perStream = access.permissions.length === 0
+    ? ""
+    : `, and the permission ${either(access.permissions)}`;
+  return `A token needs the scope ${either(access.scopes)}${perStream}.`;
 }

@@ -104,7 +104,7 @@ export function needFor(credentials: Credentials, access: Access, id: string): N
   const isOwn = credentials.upstreams !== undefined && credentials.subject !== undefined &&
     ownerIn(id) === ownerOf(credentials);
   return isOwn
-    ? { ...access, rights: [] }
+    ? { ...access, permissions: [] }
     : { ...access, bucket: PROXY_BUCKET, stream: keyOf(publicIdOf(id)) };
 }
 

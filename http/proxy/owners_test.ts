@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { bearer } from "../../tests/fixtures/tokens.ts";
 import { ASKING, GuardedNode, locationIn, UPSTREAMS } from "../../tests/http/guarded_node.ts";
 
-/** Users have no rights for the bucket `proxy`. */
+/** Users have no permissions for the bucket `proxy`. */
 const USERS = { scopes: ["read", "write"], buckets: ["users"], upstreams: UPSTREAMS };
 const bare = (url: string) => url.split("?")[0] ?? "";
 
@@ -163,7 +163,7 @@ Deno.test("the id of an unnamed answer is a UUID, which a backend can use withou
   assert.equal((await node.prepare("DELETE", path)).status, 204);
 });
 
-Deno.test("the owner in a signature gives no rights, and can't be changed", async () => {
+Deno.test("the owner in a signature gives no permissions, and can't be changed", async () => {
   await using node = await given();
   const kim = await userOf(node, "kim"), sam = await userOf(node, "sam");
   const url = locationIn(await kim.ask());

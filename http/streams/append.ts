@@ -103,7 +103,7 @@ function paramsOf(
   const mayHold = !later.isHeld || credentials?.streams?.allow("manage", key) !== false;
   return mayHold
     ? { ...params, later }
-    : respondForbidden("lacks the right manage for this stream");
+    : respondForbidden("lacks the permission manage for this stream");
 }
 
 /** Submits the append command if the caller's token allows it, and otherwise sends an error. */

@@ -16,7 +16,7 @@ import {
 import { TimeSlices } from "../../shard/mod.ts";
 import type { PolicyChange } from "../../stream/mod.ts";
 import { respondForbidden } from "../auth/mod.ts";
-import { hasRight } from "../copies/rights.ts";
+import { hasPermission } from "../copies/permissions.ts";
 import type { Exchange } from "../exchange.ts";
 import {
   type Reply,
@@ -73,8 +73,8 @@ export async function describeFolder(
 ): Promise<Reply> {
   const folder = folderIn(bucket, query);
   if (folder === undefined) return respondError(NO_FOLDER.error, {}, NO_FOLDER);
-  if (!hasRight(credentials, "read", folder)) {
-    return respondForbidden("lacks the right read for all streams of the folder");
+  if (!hasPermission(credentials, "read", folder)) {
+    return respondForbidden("lacks the permission read for all streams of the folder");
   }
   const found = await listings.usageOf(folder, new TimeSlices(clock));
   if ("unavailable" in found) return respondFailure(found);

@@ -19,7 +19,7 @@ import type { Exchange } from "../exchange.ts";
 import { type Reply, respondFailure, respondJson } from "../reply.ts";
 import type { SubscriptionsContext } from "./context.ts";
 import { NOT_VALID, readJson, refuse } from "./requests.ts";
-import { refusalFor } from "./rights.ts";
+import { refusalFor } from "./permissions.ts";
 
 const INVALID_FROM = "from must be an offset in the dead_letter_stream";
 
@@ -44,8 +44,8 @@ export async function failed(
   if ("unavailable" in found) return respondFailure(found);
   const key = found.subscription?.settings.parallel?.deadLetters;
   if (key !== undefined && credentials?.streams?.allow("read", key) === false) {
-    const lack = { type: "right", target: { stream: key, rights: ["read"] } } as const;
-    return respondForbidden("lacks the right read for the dead_letter_stream", lack);
+    const lack = { type: "permission", target: { stream: key, permissions: ["read"] } } as const;
+    return respondForbidden("lacks the permission read for the dead_letter_stream", lack);
   }
   // Keep using the settings that were authorized above. Looking them up again could return
   // another dead-letter stream.

@@ -6,7 +6,7 @@ import type { Exchange } from "../exchange.ts";
 import { type Reply, respondFailure, respondJson } from "../reply.ts";
 import type { SubscriptionsContext } from "./context.ts";
 import { parallelOf } from "./requests.ts";
-import { missingPermissionFor, missingPermissionToUse } from "./rights.ts";
+import { missingPermissionFor, missingPermissionToUse } from "./permissions.ts";
 
 /** `GET …/__ds/subscriptions`: returns the subscriptions whose streams the token covers. */
 export async function listSubscriptions(

@@ -53,7 +53,7 @@ import {
   missingPermissionToUse,
   refusalFor,
   refusalToUse,
-} from "./rights.ts";
+} from "./permissions.ts";
 import { describeConflict, ignoredIn, parseChange, parseSubscription } from "./settings.ts";
 
 /** PUT: creates a subscription, or confirms that it already exists with the same settings. */
@@ -429,5 +429,8 @@ function refuseOutput(
 ): Reply | undefined {
   const missing = stream && missingWritePermission(credentials, stream, true, false);
   if (!missing) return undefined;
-  return respondForbidden(missing, { type: "right", target: { stream, rights: ["append"] } });
+  return respondForbidden(missing, {
+    type: "permission",
+    target: { stream, permissions: ["append"] },
+  });
 }

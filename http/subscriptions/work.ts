@@ -35,7 +35,7 @@ import {
   trimmed,
   type Values,
 } from "./requests.ts";
-import { refusalFor } from "./rights.ts";
+import { refusalFor } from "./permissions.ts";
 
 /**
  * Bounds for `retry_after_ms`. The minimum keeps a failing worker out of a busy loop. The maximum

@@ -321,7 +321,7 @@ async def test_the_letters_of_an_older_server_are_open(
     assert letters == [(ids[0], "open"), (ids[1], "open")]
 
 
-async def test_a_known_wake_stream_needs_no_right_to_create_it(
+async def test_a_known_wake_stream_needs_no_permission_to_create_it(
     url: str, ursula: AsyncUrsula, bucket: str
 ) -> None:
     async def guard(request: httpx.Request, forward: Forward) -> httpx.Response:

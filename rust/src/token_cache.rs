@@ -120,7 +120,7 @@ impl CachedToken {
         state.forbidden = None;
     }
 
-    /// Renews a token that has got 403 in the background. A new one may have more rights.
+    /// Renews a token that has got 403 in the background. A new one may have more permissions.
     pub(crate) fn renew(&self, token: &str) {
         let mut state = lock(&self.state);
         let is_kept = state.kept.as_ref().is_some_and(|kept| kept.token == token);

@@ -7,10 +7,10 @@ import { start } from "../http/client.ts";
 
 Deno.test("a token that can only append is enough for append()", async () => {
   const file = await Deno.makeTempFile({ suffix: ".json" });
-  const entry = (name: string, rights: readonly string[]) => ({
+  const entry = (name: string, permissions: readonly string[]) => ({
     name,
     sha256: createHash("sha256").update(name).digest("hex"),
-    streams: { "inbox/**": rights },
+    streams: { "inbox/**": permissions },
   });
   const tokens = [entry("owner", ["create", "read"]), entry("guest", ["append"])];
   await Deno.writeTextFile(file, JSON.stringify({ tokens }));

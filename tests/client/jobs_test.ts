@@ -173,7 +173,7 @@ Deno.test("the output of a cancelled job is deleted, unless it has other answers
 });
 
 Deno.test("an output that a worker may not delete stays open, and the worker says so", async () => {
-  const refusal = { error: { code: "forbidden", message: "no right to delete" } };
+  const refusal = { error: { code: "forbidden", message: "no permission to delete" } };
   const client = new Ursula(server.url, {
     fetch: (url, init) =>
       init?.method === "DELETE"

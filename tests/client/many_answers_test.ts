@@ -110,8 +110,12 @@ Deno.test("silent answers share one watch, and each stops as soon as its stream 
 
 Deno.test("a silent answer is only watched with the token of its own user", async () => {
   const user = new AsyncLocalStorage<string>();
-  const rights = (bucket: string) => ({ scopes: ["read", "write"], buckets: [bucket] });
-  const authFile = authFileOf({ all: rights("*"), user0: rights("user0"), user1: rights("user1") });
+  const permissions = (bucket: string) => ({ scopes: ["read", "write"], buckets: [bucket] });
+  const authFile = authFileOf({
+    all: permissions("*"),
+    user0: permissions("user0"),
+    user1: permissions("user1"),
+  });
   await using node = await given({ token: () => tokenOf(user.getStore() ?? "") }, {}, authFile);
   await node.run(async () => {
     const nameOf = (at: number) => `user${at % 2}/${at}`;

@@ -79,6 +79,15 @@ Deno.test("tokens check takes static tokens and the variable, and prints JSON", 
   assert.match((await check({ stream: {} }, ["a"])).stderr, /unknown field; did you mean streams/);
 });
 
+Deno.test("tokens check --json lists each pattern's permissions under the key rights", async () => {
+  const token = await key.sign({ ...LATER, sub: "kim" });
+  const streams = { "team-a/{sub}/**": ["read", "append"] };
+  const { permissions } = JSON.parse((await check({ streams }, ["--json", token])).stdout);
+  assert.deepEqual(permissions.streams, [
+    [{ pattern: "team-a/kim/**", rights: ["read", "append"] }],
+  ]);
+});
+
 Deno.test("tokens check fetches the issuer's keys, or says why it can't", async () => {
   await using provider = Deno.serve(
     { hostname: "127.0.0.1", port: 0, onListen() {} },

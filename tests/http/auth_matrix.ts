@@ -10,7 +10,7 @@
 
 import { createAdminHandler } from "../../http/admin/plane.ts";
 import { ADMIN_ROUTES } from "../../http/admin/routes.ts";
-import { RIGHTS } from "../../http/auth/stream_rights.ts";
+import { PERMISSIONS } from "../../http/auth/stream_permissions.ts";
 import { responseOf } from "../../http/transport/response.ts";
 import { table } from "../../ctl/output.ts";
 import { bearer, type GivenToken } from "../fixtures/tokens.ts";
@@ -28,9 +28,11 @@ const TOKENS: Readonly<Record<string, GivenToken>> = {
   scope_write: { ...STREAMS, scopes: ["write"] },
   scope_admin: { scopes: ["admin"], buckets: [] },
   other_bucket: { ...STREAMS, buckets: ["other"] },
-  ...Object.fromEntries(RIGHTS.map((right) => [right, { streams: { "orders/**": [right] } }])),
-  all_rights: { streams: { "orders/**": RIGHTS } },
-  other_stream: { streams: { "orders/2/**": RIGHTS } },
+  ...Object.fromEntries(
+    PERMISSIONS.map((permission) => [permission, { streams: { "orders/**": [permission] } }]),
+  ),
+  all_permissions: { streams: { "orders/**": PERMISSIONS } },
+  other_stream: { streams: { "orders/2/**": PERMISSIONS } },
   upstreams: { scopes: ["write"], buckets: [], upstreams: UPSTREAMS },
 };
 const NAMES = ["none", ...Object.keys(TOKENS)];
@@ -42,7 +44,10 @@ const USERS = { own_folder: "1", other_folder: "2" };
 /** Returns the table as text. */
 export async function authMatrix(): Promise<string> {
   await using node = await GuardedNode.start();
-  node.allow(TOKENS, { ...STREAMS, streams: { "{in}/{sub}/**": RIGHTS, "{all}/**": RIGHTS } });
+  node.allow(TOKENS, {
+    ...STREAMS,
+    streams: { "{in}/{sub}/**": PERMISSIONS, "{all}/**": PERMISSIONS },
+  });
   const { runtime, plane: { context, handleAdmin } } = node.given;
   const admin = createAdminHandler({
     serving: () => ({ nodeId: 1, node: runtime, context, streams: handleAdmin }),
@@ -97,7 +102,7 @@ async function cellsOf(
   };
   for (const name of NAMES) await fill(ask(name === "none" ? {} : bearer(name), ""));
   const token = await node.sign(
-    { all: "orders", ursula_streams: { "orders/**": RIGHTS } },
+    { all: "orders", ursula_streams: { "orders/**": PERMISSIONS } },
     "ursula-url+jwt",
   );
   await fill(ask({}, `?token=${token}`));

@@ -38,7 +38,7 @@ async function given(work: (ask: Ask, plane: GivenPlane) => Promise<void>): Prom
   await plane.close();
 }
 
-const LACKS = "403 the access token lacks the right";
+const LACKS = "403 the access token lacks the permission";
 
 Deno.test("a page can only read and write its own chat", () =>
   given(async (ask) => {
@@ -54,10 +54,10 @@ Deno.test("a page can only read and write its own chat", () =>
       ["GET", "chats/none", "read"],
       ["DELETE", "chats/1/input", "delete"],
     ] as const;
-    for (const [method, path, right] of refused) {
+    for (const [method, path, permission] of refused) {
       const body = method === "POST" ? "x" : undefined;
       const answer = await ask("page", method, `/v1/stream/${path}`, body);
-      assert.equal(answer, `${LACKS} ${right} for this stream`);
+      assert.equal(answer, `${LACKS} ${permission} for this stream`);
     }
     const { streams } = JSON.parse((await ask("page", "GET", "/chats/streams")).slice(4));
     const ids = streams.map(({ stream_id }: { stream_id: string }) => stream_id);
@@ -113,15 +113,21 @@ Deno.test("creating a stream with messages or a source needs permission for both
       `${LACKS} delete for this stream`,
     );
     const closed = { ...TEXT, "stream-closed": "true" };
-    assert.match(await ask("maker", "PUT", "/v1/stream/chats/4", undefined, closed), /right close/);
+    assert.match(
+      await ask("maker", "PUT", "/v1/stream/chats/4", undefined, closed),
+      /permission close/,
+    );
     assert.equal(await ask("maker", "PUT", "/v1/stream/made/1", "x", closed), "201");
     assert.match(
       await ask("maker", "PUT", "/v1/stream/made/2", undefined, fork("/secret/1")),
-      /right read/,
+      /permission read/,
     );
-    assert.match(await ask("maker", "PUT", "/made"), /right manage for all streams of the bucket/);
+    assert.match(
+      await ask("maker", "PUT", "/made"),
+      /permission manage for all streams of the bucket/,
+    );
     assert.equal(await ask("notes", "PUT", "/v1/stream/bob/notes"), "201");
-    assert.match(await ask("notes", "PUT", "/v1/stream/bob/other"), /right create/);
+    assert.match(await ask("notes", "PUT", "/v1/stream/bob/other"), /permission create/);
   }));
 
 Deno.test("a subscription needs permission for everything that its pattern can match", () =>
@@ -140,7 +146,7 @@ Deno.test("a subscription needs permission for everything that its pattern can m
     for (const pattern of ["**", "jobs/**", "*/1", "other/*"]) {
       assert.match(await put(pattern), /^403 .*subscribe for all streams of the subscription/);
     }
-    assert.match(await put("jobs/*", "jobs/wakes"), /^403 .*right append/);
+    assert.match(await put("jobs/*", "jobs/wakes"), /^403 .*permission append/);
     assert.match(await put("jobs/*"), /^201/);
     const list = async (token: string) => {
       const answer = await ask(token, "GET", "/v1/stream/__ds/subscriptions");
@@ -207,7 +213,7 @@ Deno.test("a listing only names the source of a fork to those who can read it", 
     assert.deepEqual(await originFor("page"), ["1/copy", undefined, undefined]);
   }));
 
-Deno.test("a token has the same rights below /v1/state", () =>
+Deno.test("a token has the same permissions below /v1/state", () =>
   given(async (ask) => {
     for (const id of [1, 2]) await ask("all", "PUT", `/v1/state/chats/${id}/output`, "hello");
     assert.equal(await ask("page", "GET", "/v1/state/chats/1/output"), "200 hello");

@@ -1,7 +1,7 @@
 /** What the routes for drafts, states and prefixes show and accept. `ursulactl` is their only client. */
 
 import assert from "node:assert/strict";
-import { RIGHTS } from "../../http/auth/stream_rights.ts";
+import { PERMISSIONS } from "../../http/auth/stream_permissions.ts";
 import { COPY_DRAFT, COPY_PATHS, type CopyStep } from "../../protocol/mod.ts";
 import { beginExport } from "../fixtures/parking.ts";
 import { bearer } from "../fixtures/tokens.ts";
@@ -23,10 +23,10 @@ async function given() {
     reader: { scopes: ["read"], buckets: ["users"] },
     bucket: { scopes: ["read", "write"], buckets: ["users"] },
     small: { scopes: ["read", "write"], buckets: ["users"], limits: { bucket_bytes: 10_000 } },
-    folder: { streams: { "users/kim/**": RIGHTS } },
+    folder: { streams: { "users/kim/**": PERMISSIONS } },
     ...Object.fromEntries(
-      RIGHTS.map((right) => [`no-${right}`, {
-        streams: { "users/**": RIGHTS.filter((one) => one !== right) },
+      PERMISSIONS.map((permission) => [`no-${permission}`, {
+        streams: { "users/**": PERMISSIONS.filter((one) => one !== permission) },
       }]),
     ),
   });
@@ -186,7 +186,7 @@ Deno.test("only a token that may manage a stream gets its producers and senders"
   }
 });
 
-Deno.test("a step needs the rights for all that it does", async () => {
+Deno.test("a step needs the permissions for all that it does", async () => {
   await using site = await given();
   const rows: [string, Partial<CopyStep>][] = [
     ["close", { closed: true }],
@@ -197,9 +197,9 @@ Deno.test("a step needs the rights for all that it does", async () => {
     ["delete", { publish: { replaces: { incarnation: "a", tail: 0, written_ms: 0 } } }],
     ["create", { publish: {} }],
   ];
-  for (const [right, more] of rows) {
-    assert.equal(await site.step(`no-${right}`, KIM, {}), 204);
-    assert.equal(await site.step(`no-${right}`, KIM, more), 403, JSON.stringify(more));
+  for (const [permission, more] of rows) {
+    assert.equal(await site.step(`no-${permission}`, KIM, {}), 204);
+    assert.equal(await site.step(`no-${permission}`, KIM, more), 403, JSON.stringify(more));
   }
 });
 

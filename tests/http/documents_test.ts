@@ -240,7 +240,7 @@ Deno.test("an update that isn't whole is refused with its cause, and nothing is 
   assertStatus(await api.post(path, BYTES, whole), 204);
 });
 
-/** Without cursors, which need another right. */
+/** Without cursors, which need another permission. */
 const ALONE = { awareness: undefined };
 
 Deno.test("who can only read a document can open it, but not create one", options, async () => {

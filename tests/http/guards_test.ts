@@ -1,7 +1,7 @@
 /**
  * Tries every guard on every route, with the requests in `route_requests.ts`. What a route must do
- * follows from how it behaves, so a wrong row in the table of routes fails, too. The rights are in
- * `auth_matrix.txt`.
+ * follows from how it behaves, so a wrong row in the table of routes fails, too. The permissions
+ * are in `auth_matrix.txt`.
  */
 
 import assert from "node:assert/strict";

@@ -210,7 +210,7 @@ file.test("only tokens with a URL can send a request there", async () => {
   asked.response.end();
 });
 
-file.test("a signed URL reads and stops one answer, and a token needs rights for it", async () => {
+file.test("a signed URL reads and stops one answer, and a token needs permissions for it", async () => {
   await using upstream = await givenUpstream();
   const one = await begin(guarded, upstream, bearer("page"));
   const other = await begin(guarded, upstream, bearer("page"));

@@ -1,11 +1,11 @@
 /**
- * A user with all rights for one folder, and a quota of some kind.
+ * A user with all permissions for one folder, and a quota of some kind.
  *
  * @module
  */
 
 import assert from "node:assert/strict";
-import { RIGHTS } from "../../http/auth/stream_rights.ts";
+import { PERMISSIONS } from "../../http/auth/stream_permissions.ts";
 import { bearer } from "../fixtures/tokens.ts";
 import { GuardedNode, type Sent, UPSTREAMS } from "./guarded_node.ts";
 
@@ -46,7 +46,11 @@ export class QuotaUser implements AsyncDisposable {
     const pattern = kind === "bucket_bytes for a bucket" ? "users/**" : "users/kim/**";
     const limits = isSetting ? {} : { bucket_bytes: QUOTA };
     node.allow({
-      kim: { streams: { [pattern]: RIGHTS, "proxy/**": RIGHTS }, limits, upstreams: UPSTREAMS },
+      kim: {
+        streams: { [pattern]: PERMISSIONS, "proxy/**": PERMISSIONS },
+        limits,
+        upstreams: UPSTREAMS,
+      },
     });
     await node.prepare("PUT", "/users", isSetting ? { "stream-folder-quota": `${QUOTA}` } : {});
     return new QuotaUser(node);

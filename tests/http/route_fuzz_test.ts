@@ -9,7 +9,7 @@ import assert from "node:assert/strict";
 import process from "node:process";
 import fc from "fast-check";
 import type { JWTPayload } from "jose";
-import { RIGHTS } from "../../http/auth/stream_rights.ts";
+import { PERMISSIONS } from "../../http/auth/stream_permissions.ts";
 import { bearer } from "../fixtures/tokens.ts";
 import { isLong } from "../long.ts";
 import { GuardedNode, type Sent, UPSTREAMS } from "./guarded_node.ts";
@@ -111,7 +111,9 @@ const claims = fc.record({
   ursula_streams: fc.oneof(
     value,
     fc.array(text, { maxLength: 4 }).map((patterns) =>
-      Object.fromEntries(patterns.map((pattern) => [`orders/${pattern.slice(0, 999)}`, RIGHTS]))
+      Object.fromEntries(
+        patterns.map((pattern) => [`orders/${pattern.slice(0, 999)}`, PERMISSIONS]),
+      )
     ),
   ),
   ursula_upstreams: value,
@@ -136,9 +138,9 @@ Deno.test("no damaged request causes an internal error, or takes longer than its
   console.log(`seed ${SEED}, ${ROUNDS} rounds`);
   const limits = { connections: 100, bucketBytes: 2 ** 40 };
   await using node = await GuardedNode.start({ limits, longPollTimeoutMs: 20 });
-  const rights = { buckets: ["orders", "proxy"], upstreams: UPSTREAMS };
-  const streams = { "orders/**": RIGHTS, "proxy/**": RIGHTS };
-  node.allow({ user: { ...rights, streams } }, { ...rights, scopes: ["read", "write"] });
+  const permissions = { buckets: ["orders", "proxy"], upstreams: UPSTREAMS };
+  const streams = { "orders/**": PERMISSIONS, "proxy/**": PERMISSIONS };
+  node.allow({ user: { ...permissions, streams } }, { ...permissions, scopes: ["read", "write"] });
   const damages = fc.array(damage, { minLength: 1, maxLength: 2 });
   const round = fc.tuple(
     fc.constantFrom(...routeRequests()),

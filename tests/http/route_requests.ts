@@ -1,6 +1,6 @@
 /**
- * Requests that succeed, for every route. The table of rights, the test of guards and the fuzzer all send
- * these, and fail for a route that has none.
+ * Requests that succeed, for every route. The table of permissions, the test of guards and the
+ * fuzzer all send these, and fail for a route that has none.
  *
  * @module
  */

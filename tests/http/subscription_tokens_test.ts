@@ -11,8 +11,8 @@ const ISSUER = { issuer: "https://server.example", audience: "ursula" };
 Deno.test("a subscription's token isn't accepted as a JWT, even if an issuer has the same key", async () => {
   const key = createSigningKey({ bytes: randomBytes });
   const keys = new KeyRing([key]);
-  const rights = { name: "server", scopes: ["read", "write", "admin"], buckets: ["*"] };
-  const text = JSON.stringify({ issuers: [{ ...ISSUER, ...rights, jwks_file: "jwks.json" }] });
+  const permissions = { name: "server", scopes: ["read", "write", "admin"], buckets: ["*"] };
+  const text = JSON.stringify({ issuers: [{ ...ISSUER, ...permissions, jwks_file: "jwks.json" }] });
   const jwks = JSON.stringify(keys.publicKeys(Date.now()));
   const gate = new Gate(
     { text, keyFiles: new Map([["jwks.json", jwks]]) },

@@ -76,8 +76,8 @@ async function setUpIssuer(folder: string): Promise<string> {
   const keys = [await exportJWK(publicKey)];
   await Deno.writeTextFile(`${folder}/keys.json`, JSON.stringify({ keys }));
   const issuer = { name: "login", issuer: "login", audience: "ursula", jwks_file: "keys.json" };
-  const rights = { scopes: ["read", "write", "admin"], buckets: ["*"] };
-  await Deno.writeTextFile(`${folder}/auth.json`, authFileOf({}, [{ ...issuer, ...rights }]));
+  const permissions = { scopes: ["read", "write", "admin"], buckets: ["*"] };
+  await Deno.writeTextFile(`${folder}/auth.json`, authFileOf({}, [{ ...issuer, ...permissions }]));
   return await new SignJWT({ iss: "login", aud: "ursula", sub: "kim" })
     .setProtectedHeader({ alg: "ES256" }).setExpirationTime("1h").sign(privateKey);
 }

@@ -58,7 +58,7 @@ Deno.test("a pattern only brings streams that the token covers", async () => {
   await node.close();
 });
 
-Deno.test("streams that a client claims to know need the same rights", async () => {
+Deno.test("streams that a client claims to know need the same permissions", async () => {
   const { node, open } = await given({ all: ALL, some: SOME });
   const known = ["shut/1", "none", "open/1"].map((name) => `stream=demo/${name}&from=0~x`);
   const read = await open(`pattern=demo/**&ids=first&id=~&${known.join("&")}`);

@@ -6,7 +6,7 @@ import type { Credentials } from "../../auth/mod.ts";
 import { joinAll } from "../sse_events.ts";
 import type { MultiplexContext } from "./context.ts";
 import { controlEvent, errorOf } from "./events.ts";
-import { mayRead } from "./rights.ts";
+import { mayRead } from "./permissions.ts";
 import type { EventWriter } from "./writer.ts";
 
 /** Separates a stream name from a channel name. Stream names can't contain it. */

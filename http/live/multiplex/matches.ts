@@ -3,7 +3,7 @@ import type { Credentials } from "../../auth/mod.ts";
 import { covered } from "../../streams/buckets.ts";
 import type { MultiplexContext } from "./context.ts";
 import { knownHashOf, type ResumePoints } from "./resume_points.ts";
-import { mayRead } from "./rights.ts";
+import { mayRead } from "./permissions.ts";
 
 /**
  * Limits how many streams patterns can add to a response. The limits are needed because

@@ -32,7 +32,7 @@ import { shortMark } from "./resume_points.ts";
 import type { Wanted } from "./reader.ts";
 import { BODY_STREAMS_MAX, parseLiveParams, URL_STREAMS_MAX } from "./request.ts";
 import { EventList, EventStream } from "./response.ts";
-import { mayRead } from "./rights.ts";
+import { mayRead } from "./permissions.ts";
 
 /**
  * The maximum size of a POST body. It fits a thousand URL-encoded stream names of maximum

@@ -25,7 +25,7 @@ import type { MultiplexContext } from "./context.ts";
 import { type Control, controlEvent, dataEvent, errorOf, LongEvent, placeText } from "./events.ts";
 import { FollowedStream, type FollowedStreams, type NamedStream } from "./followed.ts";
 import { findMatches, type MatchesReader, nameOf, type Search } from "./matches.ts";
-import { mayRead } from "./rights.ts";
+import { mayRead } from "./permissions.ts";
 import { StreamSet } from "./stream_set.ts";
 import { EventWriter, type Outlet } from "./writer.ts";
 

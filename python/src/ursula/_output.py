@@ -153,7 +153,8 @@ class Target:
         """Deletes an output that was created for a cancelled job, unless another one uses it."""
         if not self.created:
             return
-        # This deletes nothing, but fails without the right to. The output must not stay closed.
+        # This deletes nothing, but fails without permission to delete. The output must not stay
+        # closed.
         await delete_incarnation(self.stream, "none")
         # Only closing a stream can depend on its end, so that comes first.
         headers = {

@@ -100,7 +100,7 @@ class AsyncCachedToken:
         self._forbidden = None
 
     def _renew(self, token: str) -> None:
-        """Renews a token that has got 403 in the background. A new one may have more rights."""
+        """Renews a token that has got 403 in the background. A new one may allow more."""
         kept, last = self._current(), self._forbidden
         if not kept or kept.token.strip() != token or (last and last.age < FORBIDDEN_RENEW):
             return

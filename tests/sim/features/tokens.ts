@@ -9,7 +9,7 @@ import { createHash } from "node:crypto";
 const ALL = { scopes: ["read", "write"], buckets: ["*"] };
 
 /** What each token may do. A token is its own name. */
-const RIGHTS = {
+const PERMISSIONS = {
   operator: { ...ALL, scopes: ["read", "write", "admin"] },
   owner: ALL,
   writer: { ...ALL, limits: { requests: "10/s", bytes: "4KiB/1s" } },
@@ -26,7 +26,7 @@ const RIGHTS = {
 };
 
 /** The token `operator` may do everything. */
-export type Token = keyof typeof RIGHTS;
+export type Token = keyof typeof PERMISSIONS;
 
 /** Number of tokens that can be revoked, one after the other. */
 const GUESTS = 8;
@@ -41,8 +41,8 @@ export function authFileFor(firstGuest: number): string {
   const guests = Array.from({ length: GUESTS }, (_, number) => guestToken(number)).slice(firstGuest)
     .map((name) => [name, { ...ALL, scopes: ["read"] }] as const);
   return JSON.stringify({
-    tokens: [...Object.entries(RIGHTS), ...guests].map(([name, rights]) => (
-      { name, sha256: createHash("sha256").update(name).digest("hex"), ...rights }
+    tokens: [...Object.entries(PERMISSIONS), ...guests].map(([name, permissions]) => (
+      { name, sha256: createHash("sha256").update(name).digest("hex"), ...permissions }
     )),
   });
 }

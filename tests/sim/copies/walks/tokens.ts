@@ -8,15 +8,15 @@ import { createHash } from "node:crypto";
 import type { Site } from "../../operator/site.ts";
 
 /** A token is its own name. */
-const RIGHTS = {
+const PERMISSIONS = {
   operator: { scopes: ["read", "write", "admin"], buckets: ["*"] },
   results: { scopes: ["read", "write"], buckets: ["results"] },
 };
 
 /** Makes new machines require tokens, and adds `operator` to each request that has none. */
 export function requireTokens(site: Site): Disposable {
-  const tokens = Object.entries(RIGHTS).map(([name, rights]) => (
-    { name, sha256: createHash("sha256").update(name).digest("hex"), ...rights }
+  const tokens = Object.entries(PERMISSIONS).map(([name, permissions]) => (
+    { name, sha256: createHash("sha256").update(name).digest("hex"), ...permissions }
   ));
   site.files.set("/auth.json", JSON.stringify({ tokens }));
   site.options = { ...site.options, authFile: "/auth.json" };

@@ -5,7 +5,7 @@ import { isPattern, pathIn, Pattern } from "../../stream/mod.ts";
  * Per-stream permissions. None implies another. Never rename them, because issued tokens
  * contain these names.
  */
-export const RIGHTS = [
+export const PERMISSIONS = [
   "read",
   "append",
   "signal",
@@ -17,15 +17,15 @@ export const RIGHTS = [
   "manage",
 ] as const;
 
-/** One of {@linkcode RIGHTS}. */
-export type Right = typeof RIGHTS[number];
+/** One of {@linkcode PERMISSIONS}. */
+export type Permission = typeof PERMISSIONS[number];
 
 /** Maximum number of patterns in a token. */
 export const STREAM_PATTERNS_MAX = 256;
 
 interface Row {
   readonly pattern: Pattern;
-  readonly rights: readonly Right[];
+  readonly permissions: readonly Permission[];
 }
 
 /** An access control list. It allows what any of its rows allows. */
@@ -35,7 +35,7 @@ type Acl = readonly Row[];
  * A token's per-stream permissions. Each applies to the streams that match a pattern,
  * which has the same syntax as a subscription's pattern.
  */
-export class StreamRights {
+export class StreamPermissions {
   /** A permission needs all of these lists: the auth file's and the token's, if both exist. */
   readonly #acls: readonly Acl[];
 
@@ -44,34 +44,35 @@ export class StreamRights {
   }
 
   /** Returns the permissions of these rows. Each pattern must be valid. */
-  static of(rows: readonly (readonly [string, readonly Right[]])[]): StreamRights {
-    return new StreamRights([
-      rows.map(([text, rights]) => ({ pattern: new Pattern(text), rights })),
+  static of(rows: readonly (readonly [string, readonly Permission[]])[]): StreamPermissions {
+    return new StreamPermissions([
+      rows.map(([text, permissions]) => ({ pattern: new Pattern(text), permissions })),
     ]);
   }
 
   /** Parses `{"chats/*": ["read"]}` in the auth file. Returns undefined if any part isn't valid. */
-  static parse(value: unknown): StreamRights | undefined {
+  static parse(value: unknown): StreamPermissions | undefined {
     if (!isObject(value)) return undefined;
     const entries = Object.entries(value);
     const isValid = entries.length <= STREAM_PATTERNS_MAX &&
-      entries.every(([text, rights]) =>
-        isPattern(text) && Array.isArray(rights) && rights.every((right) => RIGHTS.includes(right))
+      entries.every(([text, permissions]) =>
+        isPattern(text) && Array.isArray(permissions) &&
+        permissions.every((permission) => PERMISSIONS.includes(permission))
       );
-    return isValid ? StreamRights.claimed(value) : undefined;
+    return isValid ? StreamPermissions.claimed(value) : undefined;
   }
 
   /**
    * Parses the same format in a JWT claim. Ignores invalid parts, so that tokens can contain
    * permissions that only later releases know.
    */
-  static claimed(value: unknown): StreamRights {
+  static claimed(value: unknown): StreamPermissions {
     const entries = isObject(value) ? Object.entries(value) : [];
-    if (entries.length > STREAM_PATTERNS_MAX) return StreamRights.of([]);
-    return StreamRights.of(
-      entries.flatMap(([text, rights]) =>
-        isPattern(text) && Array.isArray(rights)
-          ? [[text, RIGHTS.filter((right) => rights.includes(right))] as const]
+    if (entries.length > STREAM_PATTERNS_MAX) return StreamPermissions.of([]);
+    return StreamPermissions.of(
+      entries.flatMap(([text, permissions]) =>
+        isPattern(text) && Array.isArray(permissions)
+          ? [[text, PERMISSIONS.filter((permission) => permissions.includes(permission))] as const]
           : []
       ),
     );
@@ -83,30 +84,32 @@ export class StreamRights {
   }
 
   /** Each list's patterns with their permissions. A request needs every list to allow it. */
-  get lists(): { pattern: string; rights: readonly Right[] }[][] {
+  get lists(): { pattern: string; permissions: readonly Permission[] }[][] {
     return this.#acls.map((acl) =>
-      acl.map(({ pattern, rights }) => ({ pattern: pattern.text, rights }))
+      acl.map(({ pattern, permissions }) => ({ pattern: pattern.text, permissions }))
     );
   }
 
   /** Returns the permissions that both allow. */
-  and(other: StreamRights): StreamRights {
-    return new StreamRights([...this.#acls, ...other.#acls]);
+  and(other: StreamPermissions): StreamPermissions {
+    return new StreamPermissions([...this.#acls, ...other.#acls]);
   }
 
   /** Returns a copy that keeps only the permission `most`, and drops all others. */
-  only(most: Right): StreamRights {
-    return new StreamRights(
+  only(most: Permission): StreamPermissions {
+    return new StreamPermissions(
       this.#acls.map((acl) =>
-        patternsOf(acl, most).map((pattern) => ({ pattern, rights: [most] }))
+        patternsOf(acl, most).map((pattern) => ({ pattern, permissions: [most] }))
       ),
     );
   }
 
-  allow(right: Right, key: string): boolean {
+  allow(permission: Permission, key: string): boolean {
     const path = pathIn("", key) ?? key;
     return this.#acls.every((acl) =>
-      acl.some(({ pattern, rights }) => rights.includes(right) && pattern.matches(path))
+      acl.some(({ pattern, permissions }) =>
+        permissions.includes(permission) && pattern.matches(path)
+      )
     );
   }
 
@@ -115,8 +118,8 @@ export class StreamRights {
    *
    * @param bucket empty if the pattern begins with the bucket
    */
-  allowAllIn(bucket: string, right: Right, pattern: string): boolean {
-    return this.#acls.every((acl) => isCoveredIn(bucket, pattern, patternsOf(acl, right)));
+  allowAllIn(bucket: string, permission: Permission, pattern: string): boolean {
+    return this.#acls.every((acl) => isCoveredIn(bucket, pattern, patternsOf(acl, permission)));
   }
 
   /**
@@ -147,8 +150,10 @@ export class StreamRights {
   }
 }
 
-function patternsOf(acl: Acl, right: Right): Pattern[] {
-  return acl.filter(({ rights }) => rights.includes(right)).map(({ pattern }) => pattern);
+function patternsOf(acl: Acl, permission: Permission): Pattern[] {
+  return acl.filter(({ permissions }) => permissions.includes(permission)).map(({ pattern }) =>
+    pattern
+  );
 }
 
 /** Like {@linkcode isCovered}, for a pattern within a bucket. An empty bucket stands for all. */

@@ -69,7 +69,7 @@ export function missingPermissionFor(
   const isAllowed = streams === undefined ||
     (links.every((key) => streams.allow("subscribe", key)) &&
       (pattern === undefined || streams.allowAllIn(bucket, "subscribe", pattern)));
-  if (!isAllowed) return "lacks the right subscribe for all streams of the subscription";
+  if (!isAllowed) return "lacks the permission subscribe for all streams of the subscription";
   if (bucket !== "") return undefined;
   const keys = [parallel?.deadLetters, ...links].filter((key) => key !== undefined);
   const buckets = keys.map(bucketOf);

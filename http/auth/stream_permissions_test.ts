@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import fc from "fast-check";
 import { Pattern } from "../../stream/mod.ts";
-import { isCovered, StreamRights } from "./stream_rights.ts";
+import { isCovered, StreamPermissions } from "./stream_permissions.ts";
 
 function covers(covering: readonly string[], pattern: string): boolean {
   return isCovered(pattern, covering.map((text) => new Pattern(text)));
@@ -51,27 +51,27 @@ Deno.test("patterns with many ** take limited time", () => {
   assert.ok(performance.now() - startMs < 10_000);
 });
 
-Deno.test("StreamRights has each right for its own patterns", () => {
-  const rights = StreamRights.parse({
+Deno.test("StreamPermissions has each permission for its own patterns", () => {
+  const permissions = StreamPermissions.parse({
     "chats/1/**": ["read"],
     "chats/1/input": ["append"],
     "lone": ["read"],
   });
-  assert.ok(rights !== undefined);
-  assert.ok(rights.allow("read", "chats/1/output"));
-  assert.ok(rights.allow("append", "chats/1/input"));
-  assert.ok(rights.allow("read", "_default/lone"));
-  assert.equal(rights.allow("append", "chats/1/output"), false);
-  assert.equal(rights.allow("read", "chats/2"), false);
-  assert.equal(rights.allow("read", "chats/lone"), false);
-  assert.equal(rights.prefixIn("chats"), "1/");
-  assert.equal(rights.prefixIn("_default"), "lone");
-  assert.equal(rights.prefixIn("other"), undefined);
+  assert.ok(permissions !== undefined);
+  assert.ok(permissions.allow("read", "chats/1/output"));
+  assert.ok(permissions.allow("append", "chats/1/input"));
+  assert.ok(permissions.allow("read", "_default/lone"));
+  assert.equal(permissions.allow("append", "chats/1/output"), false);
+  assert.equal(permissions.allow("read", "chats/2"), false);
+  assert.equal(permissions.allow("read", "chats/lone"), false);
+  assert.equal(permissions.prefixIn("chats"), "1/");
+  assert.equal(permissions.prefixIn("_default"), "lone");
+  assert.equal(permissions.prefixIn("other"), undefined);
 });
 
 Deno.test("a token only sees buckets in its patterns", () => {
   const of = (...patterns: string[]) =>
-    StreamRights.claimed(Object.fromEntries(patterns.map((pattern) => [pattern, ["read"]])));
+    StreamPermissions.claimed(Object.fromEntries(patterns.map((pattern) => [pattern, ["read"]])));
   assert.equal(of("*/notes").prefixIn("bob"), undefined);
   assert.equal(of("**").prefixIn("bob"), "");
   assert.equal(of("*/**").prefixIn("bob"), "");
@@ -79,13 +79,13 @@ Deno.test("a token only sees buckets in its patterns", () => {
   assert.equal(of("bob").prefixIn("bob"), undefined, "a stream of the default bucket");
 });
 
-Deno.test("invalid rights are an error in the auth file, and ignored in claims", () => {
+Deno.test("invalid permissions are an error in the auth file, and ignored in claims", () => {
   const values = [{ "a*": ["read"] }, { a: ["reed"] }, { a: "read" }, [], "a", { "/a": ["read"] }];
   for (const value of values) {
-    assert.equal(StreamRights.parse(value), undefined, JSON.stringify(value));
-    assert.equal(StreamRights.claimed(value).allow("read", "_default/a"), false);
+    assert.equal(StreamPermissions.parse(value), undefined, JSON.stringify(value));
+    assert.equal(StreamPermissions.claimed(value).allow("read", "_default/a"), false);
   }
-  const later = StreamRights.claimed({ a: ["rename", "read"], "b*": ["read"] });
+  const later = StreamPermissions.claimed({ a: ["rename", "read"], "b*": ["read"] });
   assert.ok(later.allow("read", "_default/a"));
 });
 
@@ -120,40 +120,43 @@ Deno.test("an invalid part makes the auth file fail, and grants nothing in a cla
   const many = (count: number) =>
     Object.fromEntries(Array.from({ length: count }, (_, at) => [`demo/${at}`, ["read"]]));
   for (const wrong of [{ "a/*": ["read", "fly"] }, { "a/*": 1 }, many(257)]) {
-    assert.equal(StreamRights.parse({ ...many(1), ...wrong }), undefined);
+    assert.equal(StreamPermissions.parse({ ...many(1), ...wrong }), undefined);
   }
-  assert.equal(StreamRights.parse(many(256))?.allow("read", "demo/0"), true);
+  assert.equal(StreamPermissions.parse(many(256))?.allow("read", "demo/0"), true);
   for (const claim of [many(257), { "demo/0": 1 }]) {
-    assert.equal(StreamRights.claimed(claim).allow("read", "demo/0"), false);
+    assert.equal(StreamPermissions.claimed(claim).allow("read", "demo/0"), false);
   }
 });
 
-Deno.test("StreamRights.only() keeps one right, where the token had it", () => {
-  const rights = StreamRights.claimed({ "a/*": ["read", "append"], "b/*": ["append"] }).only(
-    "read",
-  );
+Deno.test("StreamPermissions.only() keeps one permission, where the token had it", () => {
+  const permissions = StreamPermissions.claimed({ "a/*": ["read", "append"], "b/*": ["append"] })
+    .only(
+      "read",
+    );
   const found = [
-    rights.allow("read", "a/1"),
-    rights.allow("append", "a/1"),
-    rights.allow("read", "b/1"),
+    permissions.allow("read", "a/1"),
+    permissions.allow("append", "a/1"),
+    permissions.allow("read", "b/1"),
   ];
   assert.deepEqual(found, [true, false, false]);
 });
 
-Deno.test("StreamRights.allowAllIn() needs that very right for every path of the bucket", () => {
-  const rights = StreamRights.claimed({
+Deno.test("StreamPermissions.allowAllIn() needs that very permission for every path of the bucket", () => {
+  const permissions = StreamPermissions.claimed({
     "a/**": ["read"],
     "b/**": ["append"],
     "_default/**": ["read"],
   });
   const buckets = ["a", "b", "_default", ""];
-  assert.deepEqual(buckets.filter((bucket) => rights.allowAllIn(bucket, "read", "**")), ["a"]);
-  assert.ok(rights.allowAllIn("", "read", "a/*"));
-  assert.equal(StreamRights.claimed({ "*/*": ["read"] }).prefixIn("a"), undefined);
+  assert.deepEqual(buckets.filter((bucket) => permissions.allowAllIn(bucket, "read", "**")), ["a"]);
+  assert.ok(permissions.allowAllIn("", "read", "a/*"));
+  assert.equal(StreamPermissions.claimed({ "*/*": ["read"] }).prefixIn("a"), undefined);
 });
 
-Deno.test("StreamRights.foldersNamed() only finds whole segments", () => {
+Deno.test("StreamPermissions.foldersNamed() only finds whole segments", () => {
   const patterns = ["users/17/chats/*", "users/17/**", "17/**", "users/170/**", "users/217/**"];
-  const rights = StreamRights.claimed(Object.fromEntries(patterns.map((one) => [one, ["read"]])));
-  assert.deepEqual(rights.foldersNamed("17"), ["users/17/", "17/"]);
+  const permissions = StreamPermissions.claimed(
+    Object.fromEntries(patterns.map((one) => [one, ["read"]])),
+  );
+  assert.deepEqual(permissions.foldersNamed("17"), ["users/17/", "17/"]);
 });
