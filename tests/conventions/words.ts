@@ -21,6 +21,12 @@ const BANNED_WORDS: readonly BannedWord[] = [
     instead: "say what it does",
     inComments: false,
   },
+  // "Right" alone usually means "correct", so only look for the forms that can't.
+  {
+    pattern: /\b(?:lacks the right|access rights)\b/g,
+    instead: 'write "permission", as the manual does',
+    inComments: true,
+  },
   { pattern: /["']jsr:/g, instead: "use a package of npm", inComments: false },
   { pattern: /\bdeno\.land\b/g, instead: "use a package of npm", inComments: false },
   {

@@ -15,6 +15,7 @@ Deno.test("wrongWords() complains about each banned word", () => {
     "// TODO later",
     "/* FIXME */",
     "class LinkManager {}",
+    'refuse("lacks the right read for this stream");',
     'import a from "jsr:@std/cli";',
     'import a from "https://deno.land/x/a.ts";',
     "// @ts-ignore: because",
