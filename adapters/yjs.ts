@@ -13,13 +13,13 @@ import type { Stream, StreamOptions, Ursula } from "@ursula/client";
 import { Awareness } from "y-protocols/awareness";
 import type * as Y from "yjs";
 import { isGone, isProgramError } from "./errors.ts";
-import { EditOwner } from "./yjs_edit_owner.ts";
-import { cacheOf, type DocumentCache, type KeptCopy, type OpenCacheStore } from "./yjs_cache.ts";
-import { shareCursors } from "./yjs_cursors.ts";
-import { SaveState } from "./yjs_save_state.ts";
-import { Sync } from "./yjs_sync.ts";
+import { EditOwner } from "./yjs/edit_owner.ts";
+import { cacheOf, type DocumentCache, type KeptCopy, type OpenCacheStore } from "./yjs/cache.ts";
+import { shareCursors } from "./yjs/cursors.ts";
+import { SaveState } from "./yjs/save_state.ts";
+import { Sync } from "./yjs/sync.ts";
 
-export type { CacheStore, KeptCopy, OpenCacheStore } from "./yjs_cache.ts";
+export type { CacheStore, KeptCopy, OpenCacheStore } from "./yjs/cache.ts";
 
 /** Options of {@linkcode UrsulaProvider}. */
 export interface ProviderOptions {

@@ -10,7 +10,7 @@ const currentNow = (): number => Date.now === currentNow ? realNow() : Date.now(
 Date.now = currentNow;
 const { Awareness } = await import("y-protocols/awareness");
 const { Doc } = await import("yjs");
-const { shareCursors } = await import("../../adapters/yjs_cursors.ts");
+const { shareCursors } = await import("../../adapters/yjs/cursors.ts");
 Date.now = realNow;
 
 const MINUTE_MS = 60_000;

@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import fc from "fast-check";
 import * as Y from "yjs";
-import { ErasableUpdate, halvesOf } from "../../adapters/yjs_updates.ts";
+import { ErasableUpdate, halvesOf } from "../../adapters/yjs/updates.ts";
 
 const STEPS = ["type", "cut", "nest", "remove", "set", "undo", "redo", "send", "merge"] as const;
 

@@ -7,7 +7,7 @@
 import { exportJWK, generateKeyPair, SignJWT } from "jose";
 import assert from "node:assert/strict";
 import * as Y from "yjs";
-import { framed } from "../../adapters/yjs_frames.ts";
+import { framed } from "../../adapters/yjs/frames.ts";
 import { findCommit } from "../../io/commit.ts";
 import { s3Flags, startS3 } from "../cold/s3_servers.ts";
 import { certify, makeAuthority, writeCertified } from "../fixtures/certificates.ts";

@@ -15,7 +15,7 @@
  */
 
 import * as Y from "yjs";
-import { decodeVersion, encodeVersion, hasEditsBeyond, unionOf } from "./yjs_versions.ts";
+import { decodeVersion, encodeVersion, hasEditsBeyond, unionOf } from "./versions.ts";
 
 /** A store for a document, such as the `IndexeddbPersistence` of `y-indexeddb`. */
 export interface CacheStore {

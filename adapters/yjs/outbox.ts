@@ -9,11 +9,11 @@
 
 import { hasCode, type Stream } from "@ursula/client";
 import type * as Y from "yjs";
-import { asUrsulaError } from "./errors.ts";
-import { pause } from "./pause.ts";
-import { retryDelayMs } from "./retry.ts";
-import { framed } from "./yjs_frames.ts";
-import { ErasableUpdate, halvesOf } from "./yjs_updates.ts";
+import { asUrsulaError } from "../errors.ts";
+import { pause } from "../pause.ts";
+import { retryDelayMs } from "../retry.ts";
+import { framed } from "./frames.ts";
+import { ErasableUpdate, halvesOf } from "./updates.ts";
 
 /** Most bytes of updates in one request, unless it only has one or a quota was reached. */
 const REQUEST_BYTES = 256 * 1024;

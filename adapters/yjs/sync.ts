@@ -17,13 +17,13 @@ import {
   UrsulaError,
 } from "@ursula/client";
 import * as Y from "yjs";
-import { asUrsulaError, isGone, isMissing, isRefusal } from "./errors.ts";
-import { pause, untilAborted } from "./pause.ts";
-import { retryDelayMs } from "./retry.ts";
-import type { EditOwner } from "./yjs_edit_owner.ts";
-import { updatesIn } from "./yjs_frames.ts";
-import { Outbox } from "./yjs_outbox.ts";
-import { raiseClocks } from "./yjs_versions.ts";
+import { asUrsulaError, isGone, isMissing, isRefusal } from "../errors.ts";
+import { pause, untilAborted } from "../pause.ts";
+import { retryDelayMs } from "../retry.ts";
+import type { EditOwner } from "./edit_owner.ts";
+import { updatesIn } from "./frames.ts";
+import { Outbox } from "./outbox.ts";
+import { raiseClocks } from "./versions.ts";
 
 /** How long the last edits are tried. That outlasts a failover, and can delay a program's exit. */
 const FINISH_MS_MAX = 10_000;

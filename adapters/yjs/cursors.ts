@@ -14,11 +14,11 @@ import {
   encodeAwarenessUpdate,
   removeAwarenessStates,
 } from "y-protocols/awareness";
-import { isProgramError } from "./errors.ts";
-import { pause } from "./pause.ts";
-import { retryDelayMs } from "./retry.ts";
-import { framed, updatesIn } from "./yjs_frames.ts";
-import { Heartbeat } from "./yjs_heartbeat.ts";
+import { isProgramError } from "../errors.ts";
+import { pause } from "../pause.ts";
+import { retryDelayMs } from "../retry.ts";
+import { framed, updatesIn } from "./frames.ts";
+import { Heartbeat } from "./heartbeat.ts";
 
 const NO_STATES = Uint8Array.of(0);
 
