@@ -73,7 +73,7 @@ function Page({ to }: { to: Route }) {
     case "busy":
       return <BusyPage key="streams" of="streams" />;
     case "senders":
-      return <BusyPage key="senders" of="senders" />;
+      return <BusyPage key="callers" of="callers" />;
     case "cluster":
       return <ClusterPage />;
     case "groups":

@@ -88,12 +88,12 @@ export function changeOf(
   method: string,
   path: string,
   { status, body }: Pick<Reply, "status" | "body">,
-  sender: LogFields,
+  caller: LogFields,
 ): LogFields {
   const code = typeof body === "string" && status >= 400
     ? /"code":"(\w+)"/.exec(body)?.[1]
     : undefined;
-  return { method, path, status, ...(code === undefined ? {} : { error: code }), ...sender };
+  return { method, path, status, ...(code === undefined ? {} : { error: code }), ...caller };
 }
 
 /** Appends text to a file, and syncs it. @throws if the write or the sync fails */

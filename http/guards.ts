@@ -35,7 +35,7 @@ import { handleInTurn } from "./turns.ts";
  * A multi-write calls this for each of its items, with a separate exchange.
  *
  * @param row the request's row in the table of routes
- * @param sender the caller, if already authenticated; otherwise the token is checked
+ * @param authenticated the caller, if already known; otherwise the token is checked
  */
 export function guard<Context extends SharedContext>(
   context: Context,
@@ -43,7 +43,7 @@ export function guard<Context extends SharedContext>(
   route: Route,
   query: Query,
   row: Handling<Context>,
-  sender?: AuthResult,
+  authenticated?: AuthResult,
 ): void {
   const { variant } = row;
   const action = variant?.isAsked(query, exchange.request.headers) ? variant : row;
@@ -71,7 +71,7 @@ export function guard<Context extends SharedContext>(
     const refusal = refusalOf(visitor, needsFor(action, route, headers));
     limit(context, exchange, route, query, action, refusal);
   };
-  const visitor = sender ?? gate.identify(headers, query.token);
+  const visitor = authenticated ?? gate.identify(headers, query.token);
   if (!(visitor instanceof Promise)) return judge(visitor);
   visitor.then(judge).catch((reason) => exchange.fail(reason));
 }
@@ -125,9 +125,9 @@ function limit<Context extends SharedContext>(
   const { limiter } = context;
   const { open, stores } = action;
   const staysOpen = open === "long" || (open === "if live" && query.live !== undefined);
-  const needsSender = staysOpen || stores === "elsewhere";
+  const needsCaller = staysOpen || stores === "elsewhere";
   const isCarrier = action.limits === "items" && refusal === undefined;
-  if (limiter === undefined || isCarrier || !(needsSender || limiter.appliesTo(exchange))) {
+  if (limiter === undefined || isCarrier || !(needsCaller || limiter.appliesTo(exchange))) {
     return refusal ? exchange.reply(refusal) : serve(context, exchange, route, query, action);
   }
   if (refusal !== undefined) {

@@ -93,7 +93,7 @@ function preflight(cors: Cors, exchange: Exchange): void {
 /**
  * Looks up a request's route, and passes the request to the guards and the handler.
  *
- * @param sender the caller's credentials, if already authenticated
+ * @param credentials the caller's credentials, if already authenticated
  */
 function dispatch(
   context: HttpContext,
@@ -101,7 +101,7 @@ function dispatch(
   exchange: Exchange,
   url: string,
   pathStart: number,
-  sender?: Credentials,
+  credentials?: Credentials,
 ): void {
   let pathEnd = url.indexOf("?", pathStart);
   let query: Query = EMPTY_QUERY;
@@ -127,7 +127,7 @@ function dispatch(
   if (context.tracer !== undefined) {
     trace(context.tracer, context, exchange, route, operationOf(action, query.live));
   }
-  guard(context, exchange, route, query, action, sender);
+  guard(context, exchange, route, query, action, credentials);
 }
 
 const APPENDS: readonly number[] = [OPERATION.append, OPERATION.append_batch];

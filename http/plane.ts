@@ -179,8 +179,9 @@ export class ClientPlane {
     return {
       facts: () => this.#facts(),
       busy: (askedMs) => {
-        const streams = runtime.streams.busy.report(askedMs), senders = this.#limiter.report();
-        return streams && senders && { streams, senders };
+        const streams = runtime.streams.busy.report(askedMs);
+        const callers = this.#limiter.report();
+        return streams && callers && { streams, senders: callers };
       },
       operate: (request) =>
         handleForwarded({ nodeId, node: runtime, context: this.context }, request, onError),

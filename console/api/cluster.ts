@@ -77,7 +77,7 @@ export async function readNodes(signal: AbortSignal): Promise<readonly ClusterNo
   }));
 }
 
-/** Returns the busiest streams and senders first, for the clients of all nodes that respond. */
+/** Returns the busiest streams and callers first, for the clients of all nodes that respond. */
 export async function readBusy(signal: AbortSignal): Promise<Required<BusyStreamList>> {
   const { nodes } = await sendForJson<NodeList>(ADMIN_PATHS.nodes, { signal });
   const reachable = nodes.filter(({ reachable }) => reachable);

@@ -1,6 +1,6 @@
 import { ADMIN_PATHS } from "../../protocol/admin/api.ts";
 import { describeRefusals, refusalsOf } from "../../protocol/admin/busy.ts";
-import type { BusySender, BusyStreamStatus } from "../../protocol/admin/schemas/monitoring.ts";
+import type { BusyCaller, BusyStreamStatus } from "../../protocol/admin/schemas/monitoring.ts";
 import { readBusy } from "../api/cluster.ts";
 import { goTo, hashOf, routeOfStream } from "../route.ts";
 import { formatBytes, formatCount } from "../text/numbers.ts";
@@ -29,7 +29,7 @@ const STREAMS: readonly Column<BusyStreamStatus>[] = [
   figure("Live readers", ({ live_readers }) => live_readers),
 ];
 
-const SENDERS: readonly Column<BusySender>[] = [
+const CALLERS: readonly Column<BusyCaller>[] = [
   {
     title: "Caller",
     class: "name",
@@ -42,7 +42,7 @@ const SENDERS: readonly Column<BusySender>[] = [
   {
     title: "Rejected",
     value: refusalsOf,
-    cell: (sender) => <span title={describeRefusals(sender)}>{describeRefusals(sender)}</span>,
+    cell: (caller) => <span title={describeRefusals(caller)}>{describeRefusals(caller)}</span>,
   },
 ];
 
@@ -50,8 +50,8 @@ function figure<T>(title: string, value: (row: T) => number, format = formatCoun
   return { title, value, cell: (row) => format(value(row)) };
 }
 
-/** The streams, or the senders, that keep the cluster busiest. */
-export function BusyPage({ of }: { of: "streams" | "senders" }) {
+/** The streams, or the callers, that keep the cluster busiest. */
+export function BusyPage({ of }: { of: "streams" | "callers" }) {
   const { value, error } = useLoaded(readBusy, [], { everyMs: REFRESH_MS, keep: "busy" });
   const placeholder = (text: string) => (
     <Placeholder error={value === undefined ? error : undefined} isLoading={value === undefined}>
@@ -75,7 +75,7 @@ export function BusyPage({ of }: { of: "streams" | "senders" }) {
           </SortedList>
         )
         : (
-          <SortedList label="Callers" name="senders" columns={SENDERS} rows={value?.senders ?? []}>
+          <SortedList label="Callers" name="callers" columns={CALLERS} rows={value?.senders ?? []}>
             {placeholder("There are no requests at the moment.")}
           </SortedList>
         )}

@@ -4,7 +4,7 @@ import { numberList, sizeText, table } from "../output.ts";
 import { askInTurn } from "../turns.ts";
 
 const HEAD = ["STREAM", "APPENDS/S", "LIVE READERS", "BYTES/S"];
-const SENDERS_HEAD = ["CALLER", "CONNECTIONS", "REQUESTS/S", "BYTES/S", "REJECTED"];
+const CALLERS_HEAD = ["CALLER", "CONNECTIONS", "REQUESTS/S", "BYTES/S", "REJECTED"];
 /** The interval between the two samples of bucket sizes that give the growth rate. */
 const GROWTH_MS = 2_000;
 
@@ -26,12 +26,12 @@ export async function busy(
       return { streams: [] };
     }
   }));
-  const { streams, senders } = mergeBusy(found);
-  await screen.result({ streams, senders, silent_nodes: silent });
+  const { streams, senders: callers } = mergeBusy(found);
+  await screen.result({ streams, senders: callers, silent_nodes: silent });
   const lines = options.senders
     ? table(
-      SENDERS_HEAD,
-      senders.map((one) => [
+      CALLERS_HEAD,
+      callers.map((one) => [
         one.sender,
         String(one.connections),
         String(one.requests_per_second),

@@ -83,15 +83,15 @@ export function createAdminHandler(options: AdminOptions): Handler {
     }
     if (audit !== undefined || requestLog !== undefined) {
       const { path, search } = partsOf(request.url);
-      const sender = { ...whoOf(asking.credentials), ...whereOf(arrival) };
+      const caller = { ...whoOf(asking.credentials), ...whereOf(arrival) };
       const what = asking.match?.route.auditsQuery ? path + search : path;
       const { status, body } = reply;
       if (asking.isKnown && isAudited(request.method, asking.match)) {
-        await audit?.add(changeOf(request.method, what, { status, body }, sender));
+        await audit?.add(changeOf(request.method, what, { status, body }, caller));
       }
       if (requestLog !== undefined && !asking.isForStreams) {
         const ms = Math.round((requestLog.clock.monotonicMs() - beganMs) * 1000) / 1000;
-        requestLog.write({ method: request.method, path, status, ms, ...sender });
+        requestLog.write({ method: request.method, path, status, ms, ...caller });
       }
     }
     const { status, headers, body } = reply;

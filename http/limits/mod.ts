@@ -2,7 +2,7 @@
  * Rate limits, quotas and fairness between callers. After authentication, a request passes:
  *
  * ```text
- * senders.ts ───► sender.ts ───► fairness.ts ───► reports.ts ───► bucket_sizes.ts ───► its route
+ * callers.ts ───► caller.ts ───► fairness.ts ───► reports.ts ───► bucket_sizes.ts ───► its route
  * who is it?      its rates      its turn         live reads      writes
  *                 429            503              429             507
  * ```
@@ -23,7 +23,7 @@ import { type Area, BucketSizes } from "../../node/streams/bucket_sizes.ts";
 import type { Listings } from "../../node/streams/listing.ts";
 import { countSubscriptions, storedCreator } from "../../node/subscriptions/creators.ts";
 import {
-  type BusySender,
+  type BusyCaller,
   type LimitName,
   parseDecimal,
   RETRY_AFTER,
@@ -35,10 +35,10 @@ import type { Exchange } from "../exchange.ts";
 import { type Reply, respondError } from "../reply.ts";
 import type { BodyReader } from "../transport/body.ts";
 import { Addresses } from "./address.ts";
+import type { Caller } from "./caller.ts";
+import { Callers } from "./callers.ts";
 import { BYTES_PER_COST, Fairness, type Share } from "./fairness.ts";
 import { Reports } from "./reports.ts";
-import type { Sender } from "./sender.ts";
-import { Senders } from "./senders.ts";
 import { canOnlyClose, headerBytesOf, inputBytesOf } from "./stored_headers.ts";
 import { type Addition, SubscriptionSizes } from "./subscription_sizes.ts";
 import { SubscriptionSlots } from "./subscriptions.ts";
@@ -112,10 +112,10 @@ export class Limiter {
   constructor(options: LimiterOptions) {
     const { access, clock, onError } = this.#options = options;
     const fairness = new Fairness(clock, options.fanOut, options.waitingReadsMax);
-    const senders = new Senders(clock, options.limits);
-    const reports = new Reports(options, () => senders.all(), onError);
+    const callers = new Callers(clock, options.limits);
+    const reports = new Reports(options, () => callers.all(), onError);
     const sizes = new BucketSizes(clock, options.listings);
-    this.#counters = { clock, senders, reports, sizes, fairness };
+    this.#counters = { clock, callers, reports, sizes, fairness };
     this.addresses = new Addresses(options.trustedProxies);
     this.#subscriptionSizes = new SubscriptionSizes(access, clock);
     this.#places = new SubscriptionSlots((...asked) => countSubscriptions(access, clock, ...asked));
@@ -123,10 +123,11 @@ export class Limiter {
 
   /**
    * Names the caller that takes turns with others. Many clients can use one token, so each address
-   * is a caller, unless the token belongs to one user.
+   * is a caller, unless the token belongs to one user. Rate limits differ: by default, all clients
+   * of a static token are one {@linkcode Caller}.
    */
   callerOf({ credentials, request, arrival }: Exchange): string {
-    const { name, isUser, isPerAddress } = this.#counters.senders.identityOf(credentials);
+    const { name, isUser, isPerAddress } = this.#counters.callers.identityOf(credentials);
     if (isUser && !isPerAddress) return name;
     const address = this.addresses.networkOf(request.headers, arrival);
     return credentials === undefined ? address : `${name} at ${address}`;
@@ -134,22 +135,22 @@ export class Limiter {
 
   /** Whether a short-lived request must pass {@linkcode Limiter.admit}. This check is cheap. */
   appliesTo(exchange: Exchange): boolean {
-    const { senders } = this.#counters;
-    return senders.identityOf(exchange.credentials).isLimited || this.#isBusy(exchange.startMs) ||
-      senders.requests.isCounting;
+    const { callers } = this.#counters;
+    return callers.identityOf(exchange.credentials).isLimited || this.#isBusy(exchange.startMs) ||
+      callers.requests.isCounting;
   }
 
   /** Calls `goOn` once the request may be handled, or replies with a rejection. */
   admit(exchange: Exchange, purpose: Purpose, goOn: () => void): void {
     const { request, arrival, startMs: nowMs } = exchange;
-    const { fairness, senders } = this.#counters;
-    const identity = senders.identityOf(exchange.credentials);
+    const { fairness, callers } = this.#counters;
+    const identity = callers.identityOf(exchange.credentials);
     const isBusy = this.#isBusy(nowMs);
     const address = identity.isPerAddress ? this.addresses.networkOf(request.headers, arrival) : "";
-    const sender = senders.of(identity, address, nowMs);
+    const caller = callers.of(identity, address, nowMs);
     const share = isBusy || purpose.staysOpen ? this.#shareOf(exchange, purpose) : undefined;
-    const usage = exchange.usage = new Usage(this.#counters, identity, sender, share);
-    const needsLength = isBusy || sender.bytes !== undefined || senders.bytes.isCounting ||
+    const usage = exchange.usage = new Usage(this.#counters, identity, caller, share);
+    const needsLength = isBusy || caller.bytes !== undefined || callers.bytes.isCounting ||
       (purpose.target !== undefined && identity.limits.bucketBytes !== undefined);
     const bytes = needsLength ? this.#lengthOf(exchange, usage, purpose) : 0;
     const refusal = purpose.isFree ? undefined : this.#checkRates(usage, bytes ?? 0, nowMs);
@@ -211,7 +212,7 @@ export class Limiter {
     const result = await this.#places.take(id, creator, subscriptionsMax, () => create(creator));
     if (typeof result !== "string") return result;
     if (result === "subscriptions") return this.#refuse(usage, result);
-    this.#count(usage.sender, result);
+    this.#count(usage.caller, result);
     const message = `there are too many subscriptions, and ${whoOf(usage)} has more than others`;
     return respondError("subscription_limit", {}, { message });
   }
@@ -228,7 +229,7 @@ export class Limiter {
     const creator = this.#creatorOf(exchange, usage, name);
     const reply = await this.#subscriptionSizes.add(usage.identity, creator, addition, change);
     if (reply !== undefined) return reply;
-    this.#count(usage.sender, "bucket_bytes");
+    this.#count(usage.caller, "bucket_bytes");
     const message = `the subscriptions of ${
       whoOf(usage)
     } have filled its quota: delete one, or remove streams from one`;
@@ -242,8 +243,8 @@ export class Limiter {
   }
 
   /** Returns the busiest callers, or undefined until requests have been counted for a second. */
-  report(): BusySender[] | undefined {
-    return this.#counters.senders.report();
+  report(): BusyCaller[] | undefined {
+    return this.#counters.callers.report();
   }
 
   close(): void {
@@ -289,9 +290,9 @@ export class Limiter {
 
   /** Charges a request to the caller's rate limits. Returns a rejection if it exceeds them. */
   #checkRates(usage: Usage, bytes: number, nowMs: number): Reply | undefined {
-    const { sender } = usage;
-    const requestsMs = sender.requests?.waitMs(1, nowMs) ?? 0;
-    const bytesMs = sender.bytes?.waitMs(bytes, nowMs) ?? 0;
+    const { caller } = usage;
+    const requestsMs = caller.requests?.waitMs(1, nowMs) ?? 0;
+    const bytesMs = caller.bytes?.waitMs(bytes, nowMs) ?? 0;
     if (requestsMs > bytesMs) return this.#refuse(usage, "requests", requestsMs);
     if (bytesMs > 0) return this.#refuse(usage, "bytes", bytesMs);
     usage.addRequest(bytes, nowMs);
@@ -305,12 +306,12 @@ export class Limiter {
     bytes: number | undefined,
     goOn: () => void,
   ): void {
-    const { sender } = usage;
+    const { caller } = usage;
     const { bucketBytes } = usage.identity.limits;
     const { reports } = this.#counters;
     let hasRoom: MaybePromise<boolean>, area: Area | undefined;
     if (isConnection) {
-      hasRoom = reports.open(sender, exchange.startMs);
+      hasRoom = reports.open(caller, exchange.startMs);
     } else if (target === undefined || bucketBytes === undefined) {
       return goOn();
     } else {
@@ -333,8 +334,8 @@ export class Limiter {
     else decide(hasRoom);
   }
 
-  #count(sender: Sender, limit: LimitName): void {
-    const refused = sender.refused ??= {};
+  #count(caller: Caller, limit: LimitName): void {
+    const refused = caller.refused ??= {};
     refused[limit] = (refused[limit] ?? 0) + 1;
     this.refused[limit]++;
   }
@@ -345,7 +346,7 @@ export class Limiter {
    * @param area the bucket or folder that is full, if `limit` is `bucket_bytes`
    */
   #refuse(usage: Usage, limit: LimitName, waitMs = 0, area: Area = ""): Reply {
-    this.#count(usage.sender, limit);
+    this.#count(usage.caller, limit);
     const reply = refusalOf(usage, limit, area);
     if (waitMs > 0) reply.headers[RETRY_AFTER] = String(Math.ceil(waitMs / 1_000));
     return reply;
@@ -356,8 +357,8 @@ export class Limiter {
  * Describes the caller for an error message, as "this user" or similar. Omits the caller's
  * name, which is untrusted and would end up in logs.
  */
-function whoOf({ sender }: Usage): string {
-  return `this ${sender.name.split(" ", 1)[0]}`.replace("issuer", "token");
+function whoOf({ caller }: Usage): string {
+  return `this ${caller.name.split(" ", 1)[0]}`.replace("issuer", "token");
 }
 
 function refusalOf(usage: Usage, limit: LimitName, area: Area): Reply {

@@ -33,7 +33,7 @@ async function given(settings: Partial<HttpSettings>, authFile?: string) {
   return { ...node, begin, ask, outcome, [Symbol.asyncDispose]: close };
 }
 
-Deno.test("a sender gets 429 beyond its requests, until Retry-After is over", async () => {
+Deno.test("a caller gets 429 beyond its requests, until Retry-After is over", async () => {
   await using node = await given({ limits: { requests: { amount: 3, periodMs: 60_000 } } });
   for (let n = 0; n < 3; n++) assert.equal(await node.outcome("a", "GET", S), 200);
   const refused = await node.ask("a", "POST", S, "x");
@@ -51,7 +51,7 @@ Deno.test("a sender gets 429 beyond its requests, until Retry-After is over", as
   assert.equal(await node.outcome("a", "GET", S), "request_limit");
 });
 
-Deno.test("a sender that keeps exactly to its rate is never refused", async () => {
+Deno.test("a caller that keeps exactly to its rate is never refused", async () => {
   await using node = await given({ limits: { requests: perSecond(50) } });
   for (let n = 0; n < 500; n++) {
     assert.equal(await node.outcome("a", "HEAD", S), 200, `request ${n}`);
@@ -70,7 +70,7 @@ Deno.test("bytes count in both directions, also without an announced length", as
   assert.equal((await node.ask("c", "GET", S)).headers.get("retry-after"), "2");
 });
 
-Deno.test("live reads end when their sender has got too many bytes", async () => {
+Deno.test("live reads end when their caller has got too many bytes", async () => {
   for (const path of [`${S}?offset=-1&live=sse`, "/__ursula/live?stream=demo/a&live=sse"]) {
     await using node = await given({ limits: { bytes: perSecond(2_000) } });
     const events = (await node.ask("reader", "GET", path)).text();
@@ -150,7 +150,7 @@ Deno.test("tokens have their own limits, and refused tokens count for their addr
   );
 });
 
-Deno.test("a sender that has all live reads gives some up for others", async () => {
+Deno.test("a caller that has all live reads gives some up for others", async () => {
   await using node = await given({ liveReadersMax: 10 });
   const path = `${S}?offset=-1&live=sse`;
   let ended = 0;
@@ -163,7 +163,7 @@ Deno.test("a sender that has all live reads gives some up for others", async () 
   assert.equal(ended, 3);
 });
 
-Deno.test("under overload, the sender with the most requests waits, unless it is alone", async () => {
+Deno.test("under overload, the caller with the most requests waits, unless it is alone", async () => {
   await using node = await given({});
   const burst = async (hasCompany: boolean) => {
     node.runtime.admission.isBusy = true;
@@ -187,7 +187,7 @@ Deno.test("under overload, the sender with the most requests waits, unless it is
   assert.ok(before <= 300, `${before} requests came first`);
 });
 
-/** An overloaded node on which the sender `heavy` has to wait for its turns. */
+/** An overloaded node on which the caller `heavy` has to wait for its turns. */
 async function contested(settings: Partial<HttpSettings> = {}) {
   const node = await given(settings);
   Object.defineProperty(node.runtime.admission, "isBusy", { get: () => true, set() {} });
@@ -276,7 +276,7 @@ Deno.test("a flood of bad tokens only gets a few responses in each turn of the e
   assert.ok(turns >= 100, `${turns} turns`);
 });
 
-Deno.test("a slow upload doesn't hold up the other requests of its sender for long", async () => {
+Deno.test("a slow upload doesn't hold up the other requests of its caller for long", async () => {
   await using node = await contested();
   const { readable, writable } = new TransformStream();
   const upload = node.begin("heavy", "POST", S, readable, { "content-length": `${8 << 20}` });
@@ -377,14 +377,14 @@ Deno.test("operators see who uses the most, and who was refused", async () => {
   assert.equal(node.runtime.plane?.busy(node.clock.wallMs()), undefined);
   for (let n = 0; n < 12; n++) await node.ask("writer", "POST", `${S}-missing`, "x".repeat(100));
   await node.clock.run(1_000);
-  const { senders = [] } = await node.runtime.busy() ?? {};
+  const { senders: callers = [] } = await node.runtime.busy() ?? {};
   assert.deepEqual(
-    senders.map(({ sender, connections, refused }) => [sender, connections, refused]),
+    callers.map(({ sender, connections, refused }) => [sender, connections, refused]),
     [
       ["address writer", 0, { requests: 2 }],
       ["address reader", 1, {}],
     ],
   );
-  const { requests_per_second = 0, bytes_per_second = 0 } = senders[0] ?? {};
+  const { requests_per_second = 0, bytes_per_second = 0 } = callers[0] ?? {};
   assert.deepEqual([Math.round(requests_per_second), Math.round(bytes_per_second / 100)], [10, 10]);
 });

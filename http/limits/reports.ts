@@ -2,7 +2,7 @@ import { type Clock, pause, type Random, type Timer } from "../../io/mod.ts";
 import { newId } from "../../node/formation/store.ts";
 import { isUnavailable } from "../../node/routing/cluster.ts";
 import type { GroupAccess, MaybePromise, Total, Use } from "../../shard/mod.ts";
-import type { Sender } from "./sender.ts";
+import type { Caller } from "./caller.ts";
 
 /** How often a shard reports its callers' usage to the cluster while no caller is near a limit. */
 const REPORT_MS = 1_000;
@@ -33,13 +33,13 @@ export class Reports {
   readonly #clock: Clock;
   readonly #random: Random;
   readonly #access: Pick<GroupAccess, "ask">;
-  readonly #all: () => Iterable<Sender>;
+  readonly #all: () => Iterable<Caller>;
   readonly #onError: (reason: unknown) => void;
   #from: string | undefined;
   /** Callers with unreported usage. */
-  readonly #changed = new Set<Sender>();
+  readonly #changed = new Set<Caller>();
   /** Live reads that wait for permission to open, by caller. The next report asks for it. */
-  readonly #wanted = new Map<Sender, Set<Grant>>();
+  readonly #wanted = new Map<Caller, Set<Grant>>();
   /** Open connections that count against a limit. While nonzero, the shard keeps reporting. */
   #connections = 0;
   #timer: Timer | undefined;
@@ -51,7 +51,7 @@ export class Reports {
   /** @param all returns all callers that the shard knows */
   constructor(
     { clock, random, access }: { clock: Clock; random: Random; access: Pick<GroupAccess, "ask"> },
-    all: () => Iterable<Sender>,
+    all: () => Iterable<Caller>,
     onError: (reason: unknown) => void,
   ) {
     this.#clock = clock;
@@ -62,27 +62,27 @@ export class Reports {
   }
 
   /** Marks a caller as having unreported usage, and schedules a report. */
-  note(sender: Sender, isUrgent: boolean, nowMs: number): void {
-    if (sender.unreportedSinceMs === undefined) {
-      sender.unreportedSinceMs = nowMs;
-      this.#changed.add(sender);
+  note(caller: Caller, isUrgent: boolean, nowMs: number): void {
+    if (caller.unreportedSinceMs === undefined) {
+      caller.unreportedSinceMs = nowMs;
+      this.#changed.add(caller);
     }
     if (this.#timer === undefined || (isUrgent && !this.#isUrgent)) this.#schedule(isUrgent);
   }
 
   /** Counts a new live read. Returns false if the caller has reached its connection limit. */
-  open(sender: Sender, nowMs: number): MaybePromise<boolean> {
-    const { connections, elsewhere, heardMs, limits: { connections: most = Infinity } } = sender;
+  open(caller: Caller, nowMs: number): MaybePromise<boolean> {
+    const { connections, elsewhere, heardMs, limits: { connections: most = Infinity } } = caller;
     if (connections >= most) return false;
     const isFarBelow = nowMs - heardMs < 2 * REPORT_MS && connections + elsewhere < most / 2;
-    if (most < Infinity && !isFarBelow) return this.#askTwice(sender);
-    this.#count(sender, 1);
+    if (most < Infinity && !isFarBelow) return this.#askTwice(caller);
+    this.#count(caller, 1);
     return true;
   }
 
   /** Releases a connection that `open` has counted. */
-  leave(sender: Sender): void {
-    this.#count(sender, -1);
+  leave(caller: Caller): void {
+    this.#count(caller, -1);
   }
 
   close(): void {
@@ -90,36 +90,36 @@ export class Reports {
     this.#timer?.cancel();
   }
 
-  #count(sender: Sender, change: number): void {
-    sender.connections += change;
-    if (sender.limits.connections === undefined) return;
+  #count(caller: Caller, change: number): void {
+    caller.connections += change;
+    if (caller.limits.connections === undefined) return;
     this.#connections += change;
-    this.note(sender, true, this.#clock.monotonicMs());
+    this.note(caller, true, this.#clock.monotonicMs());
   }
 
-  async #askTwice(sender: Sender): Promise<boolean> {
-    if (await this.#ask(sender)) return true;
+  async #askTwice(caller: Caller): Promise<boolean> {
+    if (await this.#ask(caller)) return true;
     await pause(this.#clock, MOVE_MS);
-    return await this.#ask(sender);
+    return await this.#ask(caller);
   }
 
-  #ask(sender: Sender): Promise<boolean> {
+  #ask(caller: Caller): Promise<boolean> {
     return new Promise((resolve) => {
       let isDecided = false;
       const grant: Grant = (isGranted) => {
         if (isDecided) return;
         isDecided = true;
         timer.cancel();
-        this.#wanted.get(sender)?.delete(grant);
-        const isOpen = isGranted && sender.connections < (sender.limits.connections ?? Infinity);
-        if (isOpen) this.#count(sender, 1);
+        this.#wanted.get(caller)?.delete(grant);
+        const isOpen = isGranted && caller.connections < (caller.limits.connections ?? Infinity);
+        if (isOpen) this.#count(caller, 1);
         resolve(isOpen);
       };
       // Allow the connection if the cluster doesn't reply in time: the caller's other
       // connections may have been on the node that doesn't respond.
       const timer = this.#clock.setTimer(GRANT_MS_MAX, () => grant(true));
-      this.#wanted.set(sender, (this.#wanted.get(sender) ?? new Set()).add(grant));
-      this.note(sender, true, this.#clock.monotonicMs());
+      this.#wanted.set(caller, (this.#wanted.get(caller) ?? new Set()).add(grant));
+      this.note(caller, true, this.#clock.monotonicMs());
     });
   }
 
@@ -144,36 +144,36 @@ export class Reports {
   async #report(): Promise<void> {
     const nowMs = this.#reportedMs = this.#clock.monotonicMs();
     // Callers with pending connection requests go first.
-    const senders = new Set(this.#wanted.keys().take(USES_MAX));
-    for (const sender of this.#changed.values().take(USES_MAX - senders.size)) senders.add(sender);
-    const asked = Array.from(senders, (sender) => this.#takeUse(sender, nowMs));
+    const callers = new Set(this.#wanted.keys().take(USES_MAX));
+    for (const caller of this.#changed.values().take(USES_MAX - callers.size)) callers.add(caller);
+    const asked = Array.from(callers, (caller) => this.#takeUse(caller, nowMs));
     if (this.#changed.size > 0) this.#isUrgent = true;
     const from = this.#from ??= newId({ random: this.#random });
     const result = await this.#access.ask(0, "usage", { from, uses: asked.map(({ use }) => use) });
     const totals = isUnavailable(result) ? [] : result.totals;
     for (const [at, one] of asked.entries()) this.#learn(one, totals[at]);
     if (isUnavailable(result) || !result.isFirst) return;
-    for (const sender of this.#all()) {
-      const isCounted = sender.connections > 0 && sender.limits.connections !== undefined;
-      if (isCounted) this.note(sender, true, nowMs);
+    for (const caller of this.#all()) {
+      const isCounted = caller.connections > 0 && caller.limits.connections !== undefined;
+      if (isCounted) this.note(caller, true, nowMs);
     }
   }
 
-  #takeUse(sender: Sender, nowMs: number): ReportedSender {
-    const grants = [...this.#wanted.get(sender) ?? []];
+  #takeUse(caller: Caller, nowMs: number): ReportedCaller {
+    const grants = [...this.#wanted.get(caller) ?? []];
     const use = {
-      id: sender.id,
-      requestsUs: sender.requests?.report() ?? 0,
-      bytesUs: sender.bytes?.report() ?? 0,
-      ageMs: Math.max(0, Math.ceil(nowMs - (sender.unreportedSinceMs ?? nowMs))),
-      connections: sender.limits.connections === undefined ? 0 : sender.connections,
+      id: caller.id,
+      requestsUs: caller.requests?.report() ?? 0,
+      bytesUs: caller.bytes?.report() ?? 0,
+      ageMs: Math.max(0, Math.ceil(nowMs - (caller.unreportedSinceMs ?? nowMs))),
+      connections: caller.limits.connections === undefined ? 0 : caller.connections,
       wanted: grants.length,
-      most: sender.limits.connections ?? 0,
+      most: caller.limits.connections ?? 0,
     };
-    sender.unreportedSinceMs = undefined;
-    this.#changed.delete(sender);
-    this.#wanted.delete(sender);
-    return { sender, use, grants };
+    caller.unreportedSinceMs = undefined;
+    this.#changed.delete(caller);
+    this.#wanted.delete(caller);
+    return { caller, use, grants };
   }
 
   /**
@@ -181,24 +181,24 @@ export class Reports {
    *
    * @param total undefined if the report got no reply
    */
-  #learn({ sender, use, grants }: ReportedSender, total: Total | undefined): void {
+  #learn({ caller, use, grants }: ReportedCaller, total: Total | undefined): void {
     const nowMs = this.#clock.monotonicMs();
     for (const [at, grant] of grants.entries()) grant(at < (total?.granted ?? Infinity));
     // Schedule another report if the cluster's count of this caller's connections may now be
     // wrong: the report got no reply, or the cluster has just granted new connections.
     const isUnsure = total === undefined ? use.most > 0 : total.granted > 0;
-    if (isUnsure) this.note(sender, false, nowMs);
+    if (isUnsure) this.note(caller, false, nowMs);
     if (total === undefined) return;
-    sender.requests?.learn(total.requestsUs, nowMs);
-    sender.bytes?.learn(total.bytesUs, nowMs);
-    sender.elsewhere = total.elsewhere;
-    sender.heardMs = nowMs;
+    caller.requests?.learn(total.requestsUs, nowMs);
+    caller.bytes?.learn(total.bytesUs, nowMs);
+    caller.elsewhere = total.elsewhere;
+    caller.heardMs = nowMs;
   }
 }
 
 /** A caller's entry in a report, with its pending connection requests. */
-interface ReportedSender {
-  readonly sender: Sender;
+interface ReportedCaller {
+  readonly caller: Caller;
   readonly use: Use;
   readonly grants: readonly Grant[];
 }

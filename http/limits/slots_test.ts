@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { hasFairSlot } from "./slots.ts";
 
-Deno.test("hasFairSlot() gives one sender all usual places, and those that come later a part of the reserve", () => {
+Deno.test("hasFairSlot() gives one caller all usual places, and those that come later a part of the reserve", () => {
   let taken = 0;
   const shares = Array.from({ length: 1_000 }, () => {
     let own = 0;

@@ -10,7 +10,7 @@ import { countSubscriptions } from "../../node/subscriptions/creators.ts";
 import { bucketOf } from "../../protocol/mod.ts";
 import { type GroupAccess, groupOf } from "../../shard/mod.ts";
 import { folderOf, FREE_OVERHEAD_BYTES } from "../../stream/mod.ts";
-import type { Identity } from "./senders.ts";
+import type { Identity } from "./callers.ts";
 
 /** The bytes that a request adds to a subscription. */
 export interface Addition {

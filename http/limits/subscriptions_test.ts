@@ -3,7 +3,7 @@ import fc from "fast-check";
 import { SUBSCRIPTIONS_MAX } from "../../stream/subscriptions/subscriptions.ts";
 import { bearer } from "../../tests/fixtures/tokens.ts";
 import { GuardedNode } from "../../tests/http/guarded_node.ts";
-import { Senders } from "./senders.ts";
+import { Callers } from "./callers.ts";
 import { SubscriptionSlots } from "./subscriptions.ts";
 
 const ALL = { scopes: ["read", "write"], buckets: ["*"] };
@@ -97,7 +97,7 @@ Deno.test("only users have a limit of subscriptions by default, and none lifts i
   const limitOf = async (token: string) => {
     const credentials = await gate?.identify(new Headers({ authorization: token }));
     assert.ok(typeof credentials === "object");
-    const { subscriptionsMax, isLimited } = new Senders(clock, {}).identityOf(credentials);
+    const { subscriptionsMax, isLimited } = new Callers(clock, {}).identityOf(credentials);
     assert.equal(isLimited, false, "appends don't have to pass the limiter");
     return subscriptionsMax;
   };
@@ -108,7 +108,7 @@ Deno.test("only users have a limit of subscriptions by default, and none lifts i
   assert.equal(await limitOf(`Bearer ${await node.sign({ sub: "kim" })}`), Infinity);
 });
 
-Deno.test("a sender that has filled a group doesn't get the places that are left for others", async () => {
+Deno.test("a caller that has filled a group doesn't get the places that are left for others", async () => {
   const places = new SubscriptionSlots((_id, creator) => {
     const own = creator === "greedy" ? SUBSCRIPTIONS_MAX : 0;
     return Promise.resolve({ exists: false, own, home: { own, all: SUBSCRIPTIONS_MAX } });

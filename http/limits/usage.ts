@@ -2,15 +2,15 @@ import type { Clock } from "../../io/mod.ts";
 import type { Area, BucketSizes, Release } from "../../node/streams/bucket_sizes.ts";
 import type { Route } from "../../protocol/mod.ts";
 import type { MaybePromise } from "../../shard/mod.ts";
+import type { Caller } from "./caller.ts";
+import type { Callers, Identity } from "./callers.ts";
 import { BYTES_PER_COST, type Fairness, SENT_BYTES_PER_COST, type Share } from "./fairness.ts";
 import type { Reports } from "./reports.ts";
-import type { Sender } from "./sender.ts";
-import type { Identity, Senders } from "./senders.ts";
 
 /** The accounting state that all requests of a shard share. */
 export interface Counters {
   readonly clock: Clock;
-  readonly senders: Senders;
+  readonly callers: Callers;
   readonly reports: Reports;
   readonly sizes: BucketSizes;
   readonly fairness: Fairness;
@@ -19,7 +19,7 @@ export interface Counters {
 /** Tracks the resources that one request uses, until its response ends. */
 export class Usage {
   readonly identity: Identity;
-  readonly sender: Sender;
+  readonly caller: Caller;
   /** The caller's account for fair queueing. Only set for live reads, or during overload. */
   readonly share: Share | undefined;
   /** Whether a live reader writes the response, and counts the bytes itself. */
@@ -38,30 +38,30 @@ export class Usage {
   constructor(
     counters: Counters,
     identity: Identity,
-    sender: Sender,
+    caller: Caller,
     share: Share | undefined,
   ) {
     this.identity = identity;
     this.#counters = counters;
-    this.sender = sender;
+    this.caller = caller;
     this.share = share;
   }
 
   /** Counts the request and its declared body size against the rate limits. */
   addRequest(bytes: number, nowMs: number): void {
-    const { sender } = this;
-    const isUrgent = sender.requests?.add(1, nowMs);
-    if (isUrgent !== undefined) this.#counters.reports.note(sender, isUrgent, nowMs);
-    this.#counters.senders.requests.add(sender.name, 1);
+    const { caller } = this;
+    const isUrgent = caller.requests?.add(1, nowMs);
+    if (isUrgent !== undefined) this.#counters.reports.note(caller, isUrgent, nowMs);
+    this.#counters.callers.requests.add(caller.name, 1);
     if (bytes > 0) this.addBytes(bytes, nowMs);
   }
 
   /** Counts bytes received from or sent to the caller. */
   addBytes(bytes: number, nowMs: number): void {
-    const { sender } = this;
-    const isUrgent = sender.bytes?.add(bytes, nowMs);
-    if (isUrgent !== undefined) this.#counters.reports.note(sender, isUrgent, nowMs);
-    this.#counters.senders.bytes.add(sender.name, bytes);
+    const { caller } = this;
+    const isUrgent = caller.bytes?.add(bytes, nowMs);
+    if (isUrgent !== undefined) this.#counters.reports.note(caller, isUrgent, nowMs);
+    this.#counters.callers.bytes.add(caller.name, bytes);
   }
 
   /** Counts a chunk of a body that has no `Content-Length`. */
@@ -106,7 +106,7 @@ export class Usage {
 
   /** Whether the caller has exceeded its byte rate limit, so that its live reads must end. */
   isOverLimit(nowMs: number): boolean {
-    return (this.sender.bytes?.waitMs(0, nowMs) ?? 0) > 0;
+    return (this.caller.bytes?.waitMs(0, nowMs) ?? 0) > 0;
   }
 
   /** Counts a response with a body of `bytes`, and releases the request's reservations. */
@@ -124,7 +124,7 @@ export class Usage {
   release(): void {
     if (this.#refCount === 0) return;
     this.#refCount--;
-    if (this.#refCount === 0) this.#counters.reports.leave(this.sender);
+    if (this.#refCount === 0) this.#counters.reports.leave(this.caller);
   }
 
   /** Counts bytes that were unknown when the request was admitted. */

@@ -1,4 +1,4 @@
-/** Attempts that their senders have named. */
+/** Attempts that their callers have named. */
 
 import assert from "node:assert/strict";
 import { PassThrough } from "node:stream";
@@ -39,7 +39,7 @@ async function given(limits: object = {}) {
       calls.push({ body, respond });
     });
 
-  function senderOf(token: object, name = "question 1") {
+  function callerOf(token: object, name = "question 1") {
     const headers = { ...token, "stream-attempt": name };
     return {
       /** Returns when the request has got as far as it can. */
@@ -59,9 +59,9 @@ async function given(limits: object = {}) {
     node,
     clock,
     calls,
-    senderOf,
+    callerOf,
     userOf: async (sub: string, name?: string, claims = {}) =>
-      senderOf({ authorization: `Bearer ${await node.sign({ sub, ...claims })}` }, name),
+      callerOf({ authorization: `Bearer ${await node.sign({ sub, ...claims })}` }, name),
     [Symbol.asyncDispose]: () => node[Symbol.asyncDispose](),
   };
 }
@@ -156,7 +156,7 @@ Deno.test("if a node fails before there is a response, the next request asks the
   assert.ok(typeof visitor === "object");
   const stalled = { ...clock, setTimer: () => ({ cancel() {} }) } as unknown as typeof clock;
   await clock.until(new Attempt(streams, idFor(visitor, name)).claim(stalled));
-  const response = await test.senderOf(bearer("pages"), name).ask();
+  const response = await test.callerOf(bearer("pages"), name).ask();
   assert.equal(calls.length, 0);
   await clock.run(6_000);
   calls[0]?.respond();
@@ -182,8 +182,8 @@ Deno.test("no user can find, take, stop or block the attempt of another", async 
   assert.equal((await sam.send("GET", bare(locationIn(await response())))).status, 403);
   assert.equal((await (await test.userOf("lou")).find()).status, 404);
   // Many pages may have this token.
-  assert.equal(codeOf(await test.senderOf(bearer("pages"), "1").find()), "400 INVALID_ATTEMPT");
-  assert.equal((await test.senderOf(bearer("mute"), "a".repeat(16)).stop()).status, 403);
+  assert.equal(codeOf(await test.callerOf(bearer("pages"), "1").find()), "400 INVALID_ATTEMPT");
+  assert.equal((await test.callerOf(bearer("mute"), "a".repeat(16)).stop()).status, 403);
   for (const name of ["", "\xe4", "a".repeat(257)]) {
     assert.equal((await (await (await test.userOf("kim", name)).ask())()).status, 400);
   }
@@ -205,14 +205,14 @@ Deno.test("a user at a limit can still find and stop an attempt", async () => {
 Deno.test("a refusal names the URL without its secrets, and who doesn't allow it", async () => {
   await using test = await given();
   const kim = await test.userOf("kim", "a", { ursula_upstreams: ["http://localhost:1/other"] });
-  const messageOf = async (sender: typeof kim, url: string) =>
-    (await (await (await sender.ask({ "upstream-url": url }))()).json()).error.message;
+  const messageOf = async (caller: typeof kim, url: string) =>
+    (await (await (await caller.ask({ "upstream-url": url }))()).json()).error.message;
   assert.equal(
     await messageOf(kim, "https://models.example/v1?key=secret"),
     "the server's --proxy-allow doesn't allow https://models.example/v1?...",
   );
   const url = ASKING["upstream-url"];
   assert.match(await messageOf(kim, url), /claim ursula_upstreams doesn't allow .*:1\/model$/);
-  assert.match(await messageOf(test.senderOf(bearer("mute")), url), /in the auth file .*\/model$/);
+  assert.match(await messageOf(test.callerOf(bearer("mute")), url), /in the auth file .*\/model$/);
   assert.doesNotMatch(await messageOf(kim, "http://me:secret@localhost:1/other"), /secret/);
 });

@@ -14,7 +14,7 @@ async function given(limits: object = {}): Promise<GuardedNode> {
   return node;
 }
 
-function senderOf(node: GuardedNode, token: object) {
+function callerOf(node: GuardedNode, token: object) {
   const send = (method: string, path: string, more = {}) =>
     node.read({ method, path, headers: { ...token, ...more } });
   return {
@@ -25,7 +25,7 @@ function senderOf(node: GuardedNode, token: object) {
 }
 
 async function userOf(node: GuardedNode, sub: string | undefined, claims = {}) {
-  return senderOf(node, { authorization: `Bearer ${await node.sign({ sub, ...claims })}` });
+  return callerOf(node, { authorization: `Bearer ${await node.sign({ sub, ...claims })}` });
 }
 
 async function interrupt(node: GuardedNode): Promise<void> {
@@ -54,8 +54,8 @@ Deno.test("users can read, replace and delete their own answers, and no others",
 Deno.test("tokens without a user, and those that can't use the proxy, own no answers", async () => {
   await using node = await given();
   node.allow({ pages: USERS });
-  for (const sender of [await userOf(node, undefined), senderOf(node, bearer("pages"))]) {
-    assert.equal(await sender.status("DELETE", bare(locationIn(await sender.ask()))), 403);
+  for (const caller of [await userOf(node, undefined), callerOf(node, bearer("pages"))]) {
+    assert.equal(await caller.status("DELETE", bare(locationIn(await caller.ask()))), 403);
   }
   const path = bare(locationIn(await (await userOf(node, "kim")).ask()));
   node.allow({}, { ...USERS, upstreams: undefined });
@@ -155,7 +155,7 @@ Deno.test("the id of an unnamed answer is a UUID, which a backend can use withou
   const [{ stream_id }] = JSON.parse((await node.prepare("GET", "/proxy/streams")).text).streams;
   const other = `${stream_id.slice(0, 10)}${"-".repeat(13)}${crypto.randomUUID()}`;
   await node.prepare("PUT", `/v1/stream/proxy/${other}`);
-  assert.equal((await senderOf(node, {}).send("GET", url)).text, "Hello");
+  assert.equal((await callerOf(node, {}).send("GET", url)).text, "Hello");
   assert.equal((await node.prepare("GET", path)).text, "Hello");
   assert.equal((await node.prepare("HEAD", path)).status, 200);
   assert.equal((await node.prepare("DELETE", path)).status, 204);

@@ -63,7 +63,7 @@ export class UpstreamProxy {
    * @param area the key prefix of the caller's stored answers
    */
   acquireSlot(usage: Usage | undefined, area: Area): ConnectionSlot | undefined {
-    const name = usage?.sender.name ?? "";
+    const name = usage?.caller.name ?? "";
     if (!hasFairSlot(this.#takenBy.get(name) ?? 0, this.#taken, CONNECTIONS_MAX)) return undefined;
     this.#count(name, 1);
     return new ConnectionSlot(this.#clock, usage, area, () => this.#count(name, -1));

@@ -94,13 +94,13 @@ export async function describeBucket(
 /** `DELETE /{bucket}`: only works for empty buckets. */
 export async function deleteBucket(
   context: BucketsContext,
-  { method, request, senderFields }: Exchange,
+  { method, request, callerFields }: Exchange,
   { bucket }: Route,
 ): Promise<Reply> {
   const result = await context.buckets.delete(bucket);
   const failed = "refused" in result || "unavailable" in result;
   const reply = failed ? respondFailure(result) : respond(204, {});
-  await context.audit?.add(changeOf(method, pathOf(request.url), reply, senderFields));
+  await context.audit?.add(changeOf(method, pathOf(request.url), reply, callerFields));
   return reply;
 }
 

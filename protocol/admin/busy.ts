@@ -1,4 +1,4 @@
-import type { BusySender, BusyStreamList } from "./schemas/monitoring.ts";
+import type { BusyCaller, BusyStreamList } from "./schemas/monitoring.ts";
 
 /**
  * The limits for which a caller's requests can be rejected. `fair_share` applies when a caller uses
@@ -22,14 +22,14 @@ const BYTES_PER_REQUEST = 4_096;
 /** Adds up what several nodes or shards report. The busiest come first. */
 export function mergeBusy(lists: readonly BusyStreamList[]): Required<BusyStreamList> {
   const streams = sums(lists.flatMap(({ streams }) => streams), ({ stream }) => stream);
-  const senders = sums(lists.flatMap(({ senders = [] }) => senders), ({ sender }) => sender);
+  const callers = sums(lists.flatMap(({ senders = [] }) => senders), ({ sender }) => sender);
   const work = (perSecond: number, bytes = 0) => perSecond + bytes / BYTES_PER_REQUEST;
   return {
     streams: streams.sort((one, other) =>
       work(other.appends_per_second, other.bytes_per_second) -
         work(one.appends_per_second, one.bytes_per_second) || other.live_readers - one.live_readers
     ),
-    senders: senders.sort((one, other) =>
+    senders: callers.sort((one, other) =>
       refusalsOf(other) - refusalsOf(one) ||
       work(other.requests_per_second + other.connections, other.bytes_per_second) -
         work(one.requests_per_second + one.connections, one.bytes_per_second)
@@ -38,12 +38,12 @@ export function mergeBusy(lists: readonly BusyStreamList[]): Required<BusyStream
 }
 
 /** Returns the total number of a caller's rejected requests. */
-export function refusalsOf({ refused }: BusySender): number {
+export function refusalsOf({ refused }: BusyCaller): number {
   return Object.values(refused).reduce((sum, count) => sum + count, 0);
 }
 
 /** Formats a caller's rejections, such as `12 (requests), 1 (connections)`. */
-export function describeRefusals({ refused }: BusySender): string {
+export function describeRefusals({ refused }: BusyCaller): string {
   return Object.entries(refused).map(([limit, count]) => `${count} (${limit})`).join(", ");
 }
 

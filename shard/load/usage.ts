@@ -76,7 +76,7 @@ export const totals: Field<Totals> = record({
 /** The connections of a shard no longer count if it hasn't reported for this long. */
 const SILENT_MS_MAX = 3_000;
 /** Maximum number of tracked callers. Further ones are only limited locally by each shard. */
-const SENDERS_MAX = 500_000;
+const CALLERS_MAX = 500_000;
 /**
  * How many tracked callers each report checks for eviction: a fixed number, plus
  * `SCANNED_PER_USE` for each caller in the report.
@@ -133,7 +133,7 @@ export class UsageLedger {
     let account = this.#accounts.get(use.id);
     if (account === undefined) {
       account = { requestsUntilMs: -Infinity, bytesUntilMs: -Infinity, connections: 0 };
-      if (this.#accounts.size < SENDERS_MAX) this.#accounts.set(use.id, account);
+      if (this.#accounts.size < CALLERS_MAX) this.#accounts.set(use.id, account);
     }
     const madeMs = nowMs - use.ageMs;
     account.requestsUntilMs = Math.max(account.requestsUntilMs, madeMs) + use.requestsUs / 1000;

@@ -22,7 +22,7 @@ const TENANT: GivenToken = {
 const BRIEF_MS = 2_000;
 const HOUR_MS = 3_600_000;
 
-/** One request, from a sender that has sent nothing yet. */
+/** One request, from a caller that has sent nothing yet. */
 class Trial {
   readonly node: GuardedNode;
   readonly request: RouteRequest;
@@ -42,15 +42,15 @@ class Trial {
     return this.#follow({ ...this.sent, ...changes }, this.request.statusIn);
   }
 
-  /** Sends another request of the same sender. A token is the same sender at any address. */
+  /** Sends another request of the same caller. A token is the same caller at any address. */
   sendOther(method: string, path: string, more: Partial<Sent> = {}): Promise<Followed> {
-    const sender = this.request.isPublic
+    const caller = this.request.isPublic
       ? { address: this.sent.address }
       : { address: "10.255.0.1", headers: { ...more.headers, ...bearer(this.tokenName) } };
-    return this.#follow({ method, path, ...more, ...sender });
+    return this.#follow({ method, path, ...more, ...caller });
   }
 
-  /** Opens a live read of the same sender. */
+  /** Opens a live read of the same caller. */
   async openOther(): Promise<Followed> {
     if (!this.request.isPublic) return await this.sendOther("GET", "/orders/2?offset=now&live=sse");
     const { headers } = await this.node.prepare("POST", "/v1/proxy", ASKING);
@@ -111,7 +111,7 @@ async function tryAll(
 ): Promise<void> {
   const failures: string[] = [];
   for (const request of requests) {
-    const count = ++senders;
+    const count = ++callers;
     const name = `tenant-${count}`, address = `10.1.${count >> 8}.${count & 255}`;
     node.allow({ [name]: TENANT });
     const sent = { ...await prepared(node, request, bearer(name)), address };
@@ -122,7 +122,7 @@ async function tryAll(
   assert.deepEqual(failures, []);
 }
 
-let senders = 0;
+let callers = 0;
 
 /**
  * Returns one of `count` shares of a list, to deal out variants among the requests. In
@@ -436,7 +436,7 @@ function storedBy({ given: { groups } }: GuardedNode): Record<string, number> {
   return stored;
 }
 
-Deno.test("no request stores more for a sender that has no room", async () => {
+Deno.test("no request stores more for a caller that has no room", async () => {
   await using node = await limited({ bucketBytes: 1 });
   // Workers get the events of others, and the node writes to their wake stream.
   const requests = routeRequests().filter(({ name }) => !/\/(claim|release)$/.test(name));

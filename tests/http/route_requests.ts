@@ -23,7 +23,7 @@ export interface Example extends Parts {
   readonly before?: (node: GuardedNode) => Promise<Parts | unknown>;
   /** Its status, if it can't succeed. */
   readonly status?: number;
-  /** Whether it needs no token of the auth file, so that its sender is an address. */
+  /** Whether it needs no token of the auth file, so that its caller is an address. */
   readonly isPublic?: true;
   /** Whether its work goes on after its response. */
   readonly outlasts?: true;
@@ -431,7 +431,7 @@ export function routeRequests(): RouteRequest[] {
 /**
  * Creates the data for a request, which earlier ones may have changed, and returns it.
  *
- * @param token the headers with the token of its sender, unless it is public
+ * @param token the headers with the token of its caller, unless it is public
  */
 export async function prepared(
   node: GuardedNode,

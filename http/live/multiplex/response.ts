@@ -25,7 +25,7 @@ abstract class LiveBody implements Outlet {
   readonly body: ReadableStream<Uint8Array<ArrayBuffer>>;
   protected readonly context: MultiplexContext;
   protected readonly reader: StreamsReader;
-  readonly #sender: Pick<Wanted, "credentials" | "usage">;
+  readonly #caller: Pick<Wanted, "credentials" | "usage">;
   readonly #beganMs: number;
   readonly #expiresAtMs: number;
   readonly #queue: EventQueue;
@@ -33,7 +33,7 @@ abstract class LiveBody implements Outlet {
 
   constructor(context: MultiplexContext, wanted: Wanted) {
     this.context = context;
-    this.#sender = { credentials: wanted.credentials, usage: wanted.usage };
+    this.#caller = { credentials: wanted.credentials, usage: wanted.usage };
     this.#beganMs = this.#lastSentMs = context.clock.monotonicMs();
     this.#expiresAtMs = this.#beganMs + msUntilTokenExpires(wanted, context.clock);
     this.#queue = new EventQueue(context, wanted.queue, () => this.reader.leave());
@@ -80,12 +80,12 @@ abstract class LiveBody implements Outlet {
   }
 
   protected isRevoked(nowMs: number): boolean {
-    return isRevoked(this.#sender, nowMs);
+    return isRevoked(this.#caller, nowMs);
   }
 
   protected send(bytes: Uint8Array): void {
     this.#lastSentMs = this.context.liveReaders.nowMs;
-    this.#sender.usage?.addBytes(bytes.length, this.#lastSentMs);
+    this.#caller.usage?.addBytes(bytes.length, this.#lastSentMs);
     this.#queue.add(bytes);
   }
 
@@ -93,7 +93,7 @@ abstract class LiveBody implements Outlet {
     this.reader.leave();
     const last = this.last(isOld);
     if (last.length === 0) return this.#queue.close();
-    this.#sender.usage?.addBytes(last.length, this.context.liveReaders.nowMs);
+    this.#caller.usage?.addBytes(last.length, this.context.liveReaders.nowMs);
     this.#queue.close(last);
   }
 }

@@ -52,9 +52,9 @@ export const BUSY_STREAM_STATUS = object({
 });
 
 /** The load from one caller: a user, a token or an address. */
-export type BusySender = Infer<typeof BUSY_SENDER>;
-export const BUSY_SENDER = object({
-  sender: text("A user, token or address."),
+export type BusyCaller = Infer<typeof BUSY_CALLER>;
+export const BUSY_CALLER = object({
+  sender: text("The caller: a user, token or address."),
   connections: integer("Its live reads."),
   requests_per_second: number(),
   bytes_per_second: number(),
@@ -67,7 +67,7 @@ export const BUSY_STREAM_LIST = named(
   "BusyStreams",
   object({
     streams: list(BUSY_STREAM_STATUS),
-    senders: added(list(BUSY_SENDER)),
+    senders: added(list(BUSY_CALLER)),
   }),
 );
 

@@ -1,15 +1,15 @@
 import type { Clock } from "../../io/mod.ts";
-import type { BusySender, LimitName } from "../../protocol/mod.ts";
+import type { BusyCaller, LimitName } from "../../protocol/mod.ts";
 import { largestKeysOf, Rates } from "../../shard/mod.ts";
 import { SUBSCRIPTIONS_MAX } from "../../stream/subscriptions/subscriptions.ts";
 import { type Credentials, effectiveLimits, type Limits } from "../auth/mod.ts";
-import { Sender } from "./sender.ts";
+import { Caller } from "./caller.ts";
 
 /**
  * Above this many callers, those without live reads are evicted, even if that forgets usage
  * that still counts against their rate limits.
  */
-const SENDERS_MAX = 100_000;
+const CALLERS_MAX = 100_000;
 /** How many callers are checked for eviction each time a new one is added. */
 const EVICTION_CHECKS = 4;
 const IDLE_MS = 60_000;
@@ -38,14 +38,14 @@ export interface Identity {
 }
 
 /** Tracks the callers of a shard, and reports the busiest ones. */
-export class Senders {
+export class Callers {
   readonly #clock: Clock;
   readonly #options: Limits | undefined;
   readonly #anonymous: Identity;
   readonly #identities = new WeakMap<Credentials, Identity>();
   /** Callers by id. Anonymous callers are keyed by address, which avoids building a string. */
-  readonly #senders = new Map<string, Sender>();
-  #evictionCursor = this.#senders.entries();
+  readonly #callers = new Map<string, Caller>();
+  #evictionCursor = this.#callers.entries();
   readonly requests: Rates;
   readonly bytes: Rates;
 
@@ -69,29 +69,29 @@ export class Senders {
   }
 
   /** Finds or creates a caller. @param address only used if `identity.isPerAddress` */
-  of(identity: Identity, address: string, nowMs: number): Sender {
+  of(identity: Identity, address: string, nowMs: number): Caller {
     const { id, name, limits, isPerAddress } = identity;
     const isAnonymous = identity === this.#anonymous;
     const key = isAnonymous ? address : isPerAddress ? `${id} ${address}` : id;
-    let sender = this.#senders.get(key);
-    if (sender === undefined) {
+    let caller = this.#callers.get(key);
+    if (caller === undefined) {
       this.#evictIdle(nowMs);
       const where = `${isAnonymous ? " " : " at "}${address || "unknown"}`;
-      sender = isPerAddress
-        ? new Sender(`${id} ${address}`, name + where, limits)
-        : new Sender(id, name, limits);
-      this.#senders.set(key, sender);
+      caller = isPerAddress
+        ? new Caller(`${id} ${address}`, name + where, limits)
+        : new Caller(id, name, limits);
+      this.#callers.set(key, caller);
     }
-    sender.usedMs = nowMs;
-    return sender;
+    caller.usedMs = nowMs;
+    return caller;
   }
 
-  all(): Iterable<Sender> {
-    return this.#senders.values();
+  all(): Iterable<Caller> {
+    return this.#callers.values();
   }
 
   /** Returns the busiest callers, or undefined until requests have been counted for a second. */
-  report(): BusySender[] | undefined {
+  report(): BusyCaller[] | undefined {
     const requests = this.requests.report(), bytes = this.bytes.report();
     if (requests === undefined || bytes === undefined) return undefined;
     const sinceMs = this.#clock.monotonicMs() - REFUSED_MS;
@@ -107,12 +107,12 @@ export class Senders {
       }
       reasons.set(name, sums);
     }
-    return Array.from(largestKeysOf(requests, bytes, connections, refusals), (sender) => ({
-      sender,
-      connections: connections.get(sender) ?? 0,
-      requests_per_second: requests.get(sender) ?? 0,
-      bytes_per_second: bytes.get(sender) ?? 0,
-      refused: reasons.get(sender) ?? {},
+    return Array.from(largestKeysOf(requests, bytes, connections, refusals), (name) => ({
+      sender: name,
+      connections: connections.get(name) ?? 0,
+      requests_per_second: requests.get(name) ?? 0,
+      bytes_per_second: bytes.get(name) ?? 0,
+      refused: reasons.get(name) ?? {},
     }));
   }
 
@@ -121,13 +121,13 @@ export class Senders {
     for (let checks = 0; checks < EVICTION_CHECKS; checks++) {
       const { done, value } = this.#evictionCursor.next();
       if (done) {
-        this.#evictionCursor = this.#senders.entries();
+        this.#evictionCursor = this.#callers.entries();
         return;
       }
-      const [key, sender] = value;
-      const isIdle = nowMs - sender.usedMs > (sender.refused ? REFUSED_MS : IDLE_MS);
-      const hasToGo = this.#senders.size > SENDERS_MAX && sender.connections === 0;
-      if (hasToGo || (isIdle && !sender.isInUse(nowMs))) this.#senders.delete(key);
+      const [key, caller] = value;
+      const isIdle = nowMs - caller.usedMs > (caller.refused ? REFUSED_MS : IDLE_MS);
+      const hasToGo = this.#callers.size > CALLERS_MAX && caller.connections === 0;
+      if (hasToGo || (isIdle && !caller.isInUse(nowMs))) this.#callers.delete(key);
     }
   }
 }

@@ -59,7 +59,7 @@ export class Debt {
 }
 
 /** A caller (a user, token or address) and its usage. */
-export class Sender {
+export class Caller {
   /**
    * Identifies the caller on all nodes. It includes the caller's limits, so that usage is
    * counted from zero when they change.
