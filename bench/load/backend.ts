@@ -70,7 +70,7 @@ async function inPython(): Promise<Backend> {
 readers.send(backend.names);
 await once(readers, "message");
 await backend.write(plan.warmSeconds, false);
-const window = new Window(plan.pids);
+const window = new Window(plan.pid);
 const readersBeforeMs = cpuMs(readers.pid ?? 0);
 const writerBeforeMs = cpuMs(backend.pid);
 const count = await backend.write(plan.seconds, true);

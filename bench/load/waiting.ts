@@ -33,7 +33,7 @@ const warmAppends = Math.min(plan.streams * WARM_APPENDS_PER_STREAM, WARM_APPEND
 while (count < warmAppends) await setTimeout(100);
 latencies.clear();
 count = 0;
-const window = new Window(plan.pids);
+const window = new Window(plan.pid);
 await setTimeout(plan.seconds * 1000);
 const { serverCpuMs, loadShare, wallMs, othersShare } = window.end();
 answer(

@@ -37,8 +37,8 @@ export async function createWriters(plan: BackendPlan): Promise<[string, Writer]
 type Client = (plan: BackendPlan, url: string) => (name: string) => Promise<Writer>;
 
 const CLIENTS: Record<BackendPlan["client"], Client> = {
-  ursula({ collect }, url) {
-    const ursula = new Ursula(url, { collect });
+  ursula(_plan, url) {
+    const ursula = new Ursula(url);
     return async (name) => {
       const stream = ursula.stream(name);
       await stream.create();

@@ -33,9 +33,9 @@ function official(name: string, settings: string[]): RestartablePeer {
 export const officialMemory: RestartablePeer = official("memory", ["--durability", "memory"]);
 
 /** It acknowledges what one `fdatasync` for all appends of a shard made durable. */
-export function officialOnShards(shards: number): RestartablePeer {
-  return official("WAL", ["--durability", "wal", "--wal-shards", String(shards)]);
-}
-
-/** On one shard. */
-export const officialWal: RestartablePeer = officialOnShards(1);
+export const officialWal: RestartablePeer = official("WAL", [
+  "--durability",
+  "wal",
+  "--wal-shards",
+  "1",
+]);

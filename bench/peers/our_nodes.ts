@@ -35,17 +35,12 @@ export interface GroupReport {
 
 /** What is not as usual. */
 interface NodesOptions {
-  readonly memory?: boolean;
   /** @default "Deno" */
   readonly runtime?: "Deno" | "Node";
   /** Raft groups; left out for the server's default. */
   readonly groups?: number | undefined;
   /** Shards of each node. With several, nodes start on all cores. @default 1 */
   readonly shards?: number;
-  /** How many there are. */
-  readonly nodes?: number;
-  /** Nodes that have each group; left out for all. */
-  readonly replicas?: number | undefined;
   /** More flags for each node, and their secrets. */
   readonly flags?: readonly string[];
   readonly env?: Readonly<Record<string, string>> | undefined;
@@ -59,10 +54,8 @@ export class OurNodes implements RunningNodes {
   readonly #peerPorts: readonly number[];
   readonly #scratch: string;
   readonly #groups: number | undefined;
-  readonly #memory: boolean;
   readonly #shards: number;
   readonly #runtime: NodesOptions["runtime"];
-  readonly #replicas: number | undefined;
   readonly #flags: readonly string[];
   readonly #env: NodesOptions["env"];
   /** By place: how each node was when it was looked at last. */
@@ -70,19 +63,16 @@ export class OurNodes implements RunningNodes {
 
   private constructor(
     scratch: string,
-    { groups, memory = false, nodes = NODES, replicas, runtime, flags = [], env, shards = 1 }:
-      NodesOptions,
+    { groups, runtime, flags = [], env, shards = 1 }: NodesOptions,
   ) {
     this.#scratch = scratch;
     this.#groups = groups;
-    this.#memory = memory;
     this.#shards = shards;
     this.#runtime = runtime;
-    this.#replicas = replicas;
     this.#flags = flags;
     this.#env = env;
-    this.#ports = Array.from({ length: nodes }, freePort);
-    this.#peerPorts = Array.from({ length: nodes }, freePort);
+    this.#ports = Array.from({ length: NODES }, freePort);
+    this.#peerPorts = Array.from({ length: NODES }, freePort);
   }
 
   /** Starts one, and waits until every node leads its share of the groups. */
@@ -128,8 +118,7 @@ export class OurNodes implements RunningNodes {
         ...["--cluster-listen", `127.0.0.1:${this.#peerPorts[at]}`],
         ...["--raft-node-id", String(at + 1), ...peers, "--raft-init-membership"],
         ...["--core-count", String(this.#shards)],
-        ...(this.#replicas === undefined ? [] : ["--replicas", String(this.#replicas)]),
-        ...(this.#memory ? ["--raft-memory"] : ["--data-dir", `${this.#scratch}/${at}`]),
+        ...["--data-dir", `${this.#scratch}/${at}`],
         ...(this.#groups === undefined ? [] : ["--raft-group-count", String(this.#groups)]),
         ...this.#flags,
       ],
@@ -178,14 +167,13 @@ export class OurNodes implements RunningNodes {
   }
 
   /**
-   * Whether every node is ready, groups have as many nodes as they should, and each node leads as many
+   * Whether every node is ready, all nodes are voters of each group, and each node leads as many
    * groups as the others, give or take one.
    */
   async #isSpread(): Promise<boolean> {
     const reports = await Promise.all(this.#ports.map((_, at) => this.groups(at)));
-    const voters = this.#replicas ?? this.#ports.length;
     const led = reports.map((groups, at) =>
-      groups?.filter((group) => group.leader_id === at + 1 && group.voters.length === voters)
+      groups?.filter((group) => group.leader_id === at + 1 && group.voters.length === NODES)
         .length ?? -1
     );
     const count = led.reduce((sum, groups) => sum + groups);

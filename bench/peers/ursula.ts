@@ -12,13 +12,13 @@ const CRATE = "ursula --version 0.11.5 --locked";
 const BUCKET = "bench";
 
 /** The settings that the three-node comparison uses too, with one voter. */
-function configuration(port: number, data: string, fsync: string, shards: number): string {
+function configuration(port: number, data: string, fsync: string): string {
   return `[server]
 listen = "127.0.0.1:${port}"
 admin_listen = "127.0.0.1:${freePort()}"
 cluster_id = "bench"
 [runtime]
-core_count = ${shards}
+core_count = 1
 cpu_affinity = false
 [raft]
 node_id = 1
@@ -56,14 +56,14 @@ async function everyGroupLeads(base: string): Promise<boolean> {
   return true;
 }
 
-function ursula(name: string, fsync: "always" | "never", shards = 1): RestartablePeer {
+function ursula(name: string, fsync: "always" | "never"): RestartablePeer {
   return {
     name,
     absent: () => programIsAbsent(PROGRAM, CRATE),
     async start({ directory, port = freePort(), isStarted } = {}) {
       const scratch = await scratchFolder();
       const file = `${scratch}/ursula.toml`;
-      await Deno.writeTextFile(file, configuration(port, directory ?? scratch, fsync, shards));
+      await Deno.writeTextFile(file, configuration(port, directory ?? scratch, fsync));
       const running = await startProcess({
         command: peerProgram(PROGRAM),
         args: ["server", "-c", file],
@@ -79,12 +79,7 @@ function ursula(name: string, fsync: "always" | "never", shards = 1): Restartabl
 }
 
 /** It acknowledges what is synced. */
-export function ursulaOnShards(shards: number): RestartablePeer {
-  return ursula("Ursula in Rust, fsync", "always", shards);
-}
-
-/** On one shard. */
-export const ursulaFsync: RestartablePeer = ursulaOnShards(1);
+export const ursulaFsync: RestartablePeer = ursula("Ursula in Rust, fsync", "always");
 
 /** Its nearest to a memory mode that takes a configuration: a journal that is never synced. */
 export const ursulaUnsynced: RestartablePeer = ursula("Ursula in Rust, no fsync", "never");

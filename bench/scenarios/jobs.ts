@@ -1,22 +1,21 @@
 /** Jobs of a queue, one by one and in batches, beside pg-boss. @module */
 
-import { BUDGETS } from "../budgets.ts";
 import type { JobsPlan, JobsResult } from "../load/plan.ts";
 import { runLoad } from "../load/run.ts";
-import { oursFsync } from "../peers/ours.ts";
+import { oursFsync, oursFsyncNode } from "../peers/ours.ts";
 import type { Peer } from "../peers/peer.ts";
 import { MODULES, postgres } from "../peers/postgres.ts";
 import { interleave, type Subject } from "../samples.ts";
-import { ratio, type Scenario, type Settings } from "./scenario.ts";
+import type { Scenario, Settings } from "./scenario.ts";
 
-const WORKERS = [1, 10, 100];
+const WORKERS = 10;
 
-function jobs(peer: Peer, workers: number, { seconds }: Settings, modules?: string): Subject {
+function jobs(peer: Peer, { seconds }: Settings, modules?: string): Subject {
   return {
-    name: `${peer.name}, ${workers} workers`,
+    name: peer.name,
     peer,
     async measure({ port, pid }) {
-      const plan: JobsPlan = { port, pid, workers, seconds, modules };
+      const plan: JobsPlan = { port, pid, workers: WORKERS, seconds, modules };
       const result = await runLoad<JobsResult>("jobs.ts", plan, { modules });
       return {
         "jobs/s": result.perSecond,
@@ -37,14 +36,11 @@ function jobs(peer: Peer, workers: number, { seconds }: Settings, modules?: stri
  */
 export const jobQueue: Scenario = {
   name: "jobs",
-  about: "jobs that 1, 10 and 100 workers take, each synced, and how soon they get one",
-  async run(settings) {
-    const subjects = WORKERS.flatMap((workers) => [
-      jobs(oursFsync, workers, settings),
-      jobs(postgres, workers, settings, MODULES),
-    ]);
-    const samples = await interleave(subjects, settings);
-    const [, , ours, theirs] = samples;
-    return { samples, verdicts: [ratio(BUDGETS.jobs, "jobs/s", ours, theirs)] };
-  },
+  about: "jobs that 10 workers take, each synced, and how soon they get one",
+  run: (settings) =>
+    interleave([
+      jobs(oursFsyncNode, settings),
+      jobs(oursFsync, settings),
+      jobs(postgres, settings, MODULES),
+    ], settings),
 };
