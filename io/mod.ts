@@ -343,3 +343,4 @@ export { formatHostPort } from "./host_port.ts";
 export { pause } from "./pause.ts";
 export { noProxyOf, proxyFor } from "./egress/proxies.ts";
 export { LruCache } from "./lru_cache.ts";
+export { StallFreeClock } from "./stall_free_clock.ts";

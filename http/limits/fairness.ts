@@ -1,4 +1,4 @@
-import type { Clock } from "../../io/mod.ts";
+import { type Clock, StallFreeClock } from "../../io/mod.ts";
 import { type FanOut, REQUEST_COST } from "../../shard/mod.ts";
 import { type Queued, RoundRobin } from "./round_robin.ts";
 
@@ -50,7 +50,7 @@ type OnTurn = (isInTime: boolean) => void;
 
 interface Waiter extends Queued {
   readonly share: Share;
-  /** When it began to wait, by the queue's own clock. */
+  /** When it began to wait, by `#waitClock`. */
   readonly sinceMs: number;
   readonly goOn: OnTurn;
 }
@@ -68,9 +68,8 @@ export class Fairness {
   #older = new Map<string, Share>();
   #lastCaller: string | undefined;
   #contestedUntilMs = -Infinity;
-  /** The queue's own clock, and the monotonic clock when it was last read. */
-  #ownMs = 0;
-  #readMs = 0;
+  /** Ticks whenever a request enters or leaves the queue. */
+  readonly #waitClock = new StallFreeClock(TURN_MS_MAX);
 
   /** @param waitingReadsMax how many reads of one caller can wait for one stream */
   constructor(
@@ -116,7 +115,8 @@ export class Fairness {
    * @param key the request's stream
    */
   wait(share: Share, key: string, cost: number, goOn: OnTurn): void {
-    const waiter = { key, cost, memoryBytes: 1, share, sinceMs: this.#nowMs(), goOn };
+    this.#waitClock.tick(this.#clock.monotonicMs());
+    const waiter = { key, cost, memoryBytes: 1, share, sinceMs: this.#waitClock.elapsedMs, goOn };
     if (!this.#waiting.add(share.name, waiter)) return goOn(false);
     share.waiting++;
     this.#fanOut.startHeavy(this.#next);
@@ -127,14 +127,8 @@ export class Fairness {
       share.waiting--;
       // The scheduler has counted it as a small request.
       this.#fanOut.charge((cost - 1) * REQUEST_COST);
-      return goOn(this.#nowMs() - sinceMs <= WAIT_MS_MAX);
+      this.#waitClock.tick(this.#clock.monotonicMs());
+      return goOn(this.#waitClock.elapsedMs - sinceMs <= WAIT_MS_MAX);
     }
   };
-
-  #nowMs(): number {
-    const readMs = this.#clock.monotonicMs();
-    this.#ownMs += Math.min(readMs - this.#readMs, TURN_MS_MAX);
-    this.#readMs = readMs;
-    return this.#ownMs;
-  }
 }

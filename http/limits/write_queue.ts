@@ -8,7 +8,7 @@
  * @module
  */
 
-import type { Clock, LogLine, Timer } from "../../io/mod.ts";
+import { type Clock, type LogLine, StallFreeClock, type Timer } from "../../io/mod.ts";
 import { type Admission, SMALL_BYTES_MAX, type Write } from "../../shard/mod.ts";
 import type { Exchange } from "../exchange.ts";
 import { type Reply, respondError, respondOutlasted } from "../reply.ts";
@@ -57,7 +57,7 @@ export interface WriteQueueOptions {
 /** A write that has to ask for room. */
 interface Waiter extends Write, Queued {
   readonly exchange: Exchange;
-  /** When it began to wait, by the queue's own clock. */
+  /** When it began to wait, by `#waitClock`. */
   readonly sinceMs: number;
   propose(): Promise<unknown>;
   resolve(result: unknown): void;
@@ -67,8 +67,8 @@ interface Waiter extends Write, Queued {
 export class WriteQueue {
   readonly #options: WriteQueueOptions;
   readonly #waiting: RoundRobin<Waiter>;
-  /** The queue's clock at the last check, and the monotonic clock then. */
-  #checked = { ownMs: 0, atMs: 0 };
+  /** Ticks at each check. */
+  readonly #waitClock = new StallFreeClock(CHECK_MS_MAX);
   #timer: Timer | undefined;
   #isScheduled = false;
   #lastCaller: string | undefined;
@@ -132,7 +132,7 @@ export class WriteQueue {
       cost: 1 + bytes / BYTES_PER_COST,
       memoryBytes: REQUEST_BYTES + Math.min(bytes, SMALL_BYTES_MAX),
       exchange,
-      sinceMs: this.#ownMs(nowMs) - waitedMsOf(exchange),
+      sinceMs: this.#waitClock.elapsedMsAt(nowMs) - waitedMsOf(exchange),
       propose,
       resolve,
     };
@@ -172,7 +172,7 @@ export class WriteQueue {
     for (const write of this.#waiting.take(isReady)) {
       const { exchange, sinceMs } = write;
       if (exchange.method === "PUT") created.add(write.key);
-      const hasWaitedLong = this.#ownMs(nowMs) - sinceMs >= LONG_WAIT_MS;
+      const hasWaitedLong = this.#waitClock.elapsedMsAt(nowMs) - sinceMs >= LONG_WAIT_MS;
       if (hasWaitedLong && exchange.request.signal.aborted) {
         write.resolve(respondError("overloaded"));
       } else if (exchange.hasOutlastedToken) write.resolve(respondOutlasted());
@@ -209,13 +209,8 @@ export class WriteQueue {
     write.resolve(respondError("overloaded"));
   }
 
-  /** Converts a time of the monotonic clock to the queue's clock. */
-  #ownMs(nowMs: number): number {
-    return this.#checked.ownMs + Math.min(nowMs - this.#checked.atMs, CHECK_MS_MAX);
-  }
-
   #checkLater(nowMs: number): void {
-    this.#checked = { ownMs: this.#ownMs(nowMs), atMs: nowMs };
+    this.#waitClock.tick(nowMs);
     this.#timer = this.#options.clock.setTimer(CHECK_MS, () => this.#check());
   }
 
@@ -230,7 +225,8 @@ export class WriteQueue {
       return;
     }
     this.#checkLater(clock.monotonicMs());
-    const waitMsMax = waitMsMaxOf(admission), dueMs = this.#checked.ownMs - waitMsMax;
+    const waitMsMax = waitMsMaxOf(admission);
+    const dueMs = this.#waitClock.elapsedMs - waitMsMax;
     for (const write of this.#waiting.take(({ sinceMs }) => sinceMs <= dueMs)) {
       this.#reject(write, `writes have waited for ${waitMsMax} ms`);
     }

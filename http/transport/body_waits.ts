@@ -11,7 +11,7 @@
  * @module
  */
 
-import type { Clock, Timer } from "../../io/mod.ts";
+import { type Clock, StallFreeClock, type Timer } from "../../io/mod.ts";
 import type { BodyBudget } from "./body_budget.ts";
 
 /** How often waiting bodies look for room. Flushes and garbage collections make room, too. */
@@ -47,8 +47,8 @@ export interface Need {
 interface Waiter {
   readonly body: WaitingBody;
   readonly need: Need;
-  /** Up to when its wait has been counted. */
-  countedMs: number;
+  /** Measures this wait. Ticks at each check. */
+  readonly waitClock: StallFreeClock;
   resolve(mayRetry: boolean): void;
 }
 
@@ -93,7 +93,8 @@ export class BodyWaits {
       return Promise.resolve(false);
     }
     return new Promise((resolve) => {
-      this.#waiters.add({ body, need, countedMs: this.#clock.monotonicMs(), resolve });
+      const waitClock = new StallFreeClock(CHECK_MS_MAX, this.#clock.monotonicMs());
+      this.#waiters.add({ body, need, waitClock, resolve });
       this.#budget.suspend(body.heldBytes);
       this.#timer ??= this.#clock.setTimer(CHECK_MS, () => this.#check());
     });
@@ -121,8 +122,7 @@ export class BodyWaits {
     let largest: Waiter | undefined, hasMoved = false;
     for (const waiter of this.#waiters) {
       const { body, need } = waiter;
-      const isWanted = body.onWait(Math.min(nowMs - waiter.countedMs, CHECK_MS_MAX));
-      waiter.countedMs = nowMs;
+      const isWanted = body.onWait(waiter.waitClock.tick(nowMs));
       this.#budget.resume(body.heldBytes);
       if (!isWanted || body.waitedMs >= this.#waitMsMax) this.#end(waiter, false);
       else if (this.admits(body, need)) {

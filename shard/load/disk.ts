@@ -1,4 +1,10 @@
-import { BackgroundTask, type Clock, type Disk, type LogLine } from "../../io/mod.ts";
+import {
+  BackgroundTask,
+  type Clock,
+  type Disk,
+  type LogLine,
+  StallFreeClock,
+} from "../../io/mod.ts";
 
 /** A disk counts as slow if a write takes this long. */
 export const SLOW_MS = 1_000;
@@ -54,7 +60,7 @@ export class DiskPace {
   hangs = false;
   readonly #writes: LaneWrites[];
   readonly #log: LogLine;
-  #tickedMs = Infinity;
+  readonly #ageClock = new StallFreeClock(TICK_MS_MAX);
   /** When the last slow write was seen, and when `slow` last changed. */
   #slowMs = -Infinity;
   #sinceMs = -Infinity;
@@ -66,8 +72,7 @@ export class DiskPace {
 
   /** Call this several times a second. */
   tick(nowMs: number): void {
-    const passedMs = Math.min(Math.max(0, nowMs - this.#tickedMs), TICK_MS_MAX);
-    this.#tickedMs = nowMs;
+    const passedMs = this.#ageClock.tick(nowMs);
     for (const writes of this.#writes) updateAge(writes, passedMs);
     const ageMs = Math.max(...this.#writes.map((writes) => writes.ageMs));
     if (ageMs >= SLOW_MS) this.#slowMs = nowMs;
