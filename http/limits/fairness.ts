@@ -1,4 +1,4 @@
-import { type Clock, StallFreeClock } from "../../io/mod.ts";
+import { type Clock, LruCache, StallFreeClock } from "../../io/mod.ts";
 import { type FanOut, REQUEST_COST } from "../../shard/mod.ts";
 import { type Queued, RoundRobin } from "./round_robin.ts";
 
@@ -21,7 +21,7 @@ const WAIT_MS_MAX = 5_000;
 const TURN_MS_MAX = 250;
 /** However little memory there is, this many requests of one caller can wait. */
 const WAITING_MIN = 16_384;
-/** An idle caller's record is evicted after at least this many others have been used. */
+/** An idle caller's record is evicted after this many others have been used. */
 const SHARES_MAX = 32_768;
 
 /** The reads or the other requests of one caller: a user, or else a token at one address. */
@@ -64,8 +64,7 @@ export class Fairness {
   readonly #clock: Clock;
   readonly #fanOut: Pick<FanOut, "startHeavy" | "charge">;
   readonly #waiting: RoundRobin<Waiter>;
-  #shares = new Map<string, Share>();
-  #older = new Map<string, Share>();
+  readonly #shares = new LruCache<Share>(SHARES_MAX);
   #lastCaller: string | undefined;
   #contestedUntilMs = -Infinity;
   /** Ticks whenever a request enters or leaves the queue. */
@@ -95,8 +94,7 @@ export class Fairness {
     const name = `${kind} ${caller}`;
     let share = this.#shares.get(name);
     if (share === undefined) {
-      share = this.#older.get(name) ?? new Share(name);
-      if (this.#shares.size >= SHARES_MAX) [this.#older, this.#shares] = [this.#shares, new Map()];
+      share = new Share(name);
       this.#shares.set(name, share);
     }
     return share;

@@ -88,13 +88,13 @@ const KEPT_BYTES_MAX = 16 * 1024 * 1024;
  * range is enough to find it.
  */
 export class RecentReads {
-  readonly #bodies = new Map<string, SharedBody>();
+  /** Read with `peek()`, so bodies are evicted in the order in which they were added. */
+  readonly #bodies = new LruCache<SharedBody>(KEPT_BYTES_MAX);
   /**
    * The cache keys of recent reads, to detect when the same data is read again. Each key counts
    * against the capacity with the size of its response's body.
    */
   readonly #seen = new LruCache<true>(KEPT_BYTES_MAX);
-  #bytes = 0;
 
   /**
    * Records a read, and returns whether to cache its body because the range was read recently.
@@ -102,13 +102,13 @@ export class RecentReads {
    */
   isRepeated(name: string, length: number): boolean {
     if (length < KEPT_BYTES_MIN) return false;
-    if (this.#bodies.has(name) || this.#seen.get(name)) return true;
+    if (this.#bodies.peek(name) !== undefined || this.#seen.get(name)) return true;
     this.#seen.set(name, true, length);
     return false;
   }
 
   get(name: string): SharedBody | undefined {
-    return this.#bodies.get(name);
+    return this.#bodies.peek(name);
   }
 
   /**
@@ -117,18 +117,12 @@ export class RecentReads {
    * @param bytesMin shorter bodies aren't kept
    */
   body(name: string, make: () => Uint8Array, bytesMin = KEPT_BYTES_MIN): Uint8Array | SharedBody {
-    const kept = this.#bodies.get(name);
+    const kept = this.#bodies.peek(name);
     if (kept !== undefined) return kept;
     const bytes = make();
     if (bytes.length < bytesMin || bytes.length > KEPT_BYTES_MAX) return bytes;
     const body = new SharedBody(bytes);
-    this.#bodies.set(name, body);
-    this.#bytes += Math.max(KEPT_BYTES_MIN, body.length);
-    for (const [oldest, { length }] of this.#bodies) {
-      if (this.#bytes <= KEPT_BYTES_MAX) break;
-      this.#bodies.delete(oldest);
-      this.#bytes -= Math.max(KEPT_BYTES_MIN, length);
-    }
+    this.#bodies.set(name, body, Math.max(KEPT_BYTES_MIN, body.length));
     return body;
   }
 }

@@ -1,5 +1,5 @@
 import type { Unavailable } from "../../group/mod.ts";
-import { type LogLine, messageOf } from "../../io/mod.ts";
+import { type LogLine, LruCache, messageOf } from "../../io/mod.ts";
 import {
   ColdError,
   type ColdObject,
@@ -162,8 +162,8 @@ export class ReadFailures {
   /** Recent read failures, for the health report. */
   readonly errors: RecentFailures = new RecentFailures();
   readonly #log: LogLine;
-  /** Time of the last log line by object key (empty for the store itself), oldest first. */
-  readonly #loggedMs = new Map<string, number>();
+  /** Time of the last log line by object key (empty for the store itself). */
+  readonly #loggedMs = new LruCache<number>(SUBJECTS_MAX);
   #last: { readonly text: string; readonly atMs: number } | undefined;
 
   constructor(log: LogLine) {
@@ -186,14 +186,9 @@ export class ReadFailures {
     this.#last = { text: what, atMs: nowMs };
     this.errors.add(isDamage(reason) ? "cold_damaged" : "cold_unavailable", nowMs);
     const subject = isDamage(reason) ? reason.key : "";
-    const loggedMs = this.#loggedMs.get(subject);
+    const loggedMs = this.#loggedMs.peek(subject);
     if (loggedMs !== undefined && nowMs - loggedMs < QUIET_MS) return;
-    this.#loggedMs.delete(subject);
     this.#loggedMs.set(subject, nowMs);
-    for (const [oldest] of this.#loggedMs) {
-      if (this.#loggedMs.size <= SUBJECTS_MAX) break;
-      this.#loggedMs.delete(oldest);
-    }
     if (isDamage(reason)) {
       const line = "an object in cold storage is damaged or missing, and its data cannot be read: ";
       this.#log(line + what, "error");

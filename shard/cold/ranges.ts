@@ -1,4 +1,5 @@
 import type { ReadRequest, ReadResult } from "../../group/mod.ts";
+import { LruCache } from "../../io/mod.ts";
 import {
   type ColdPiece,
   type ColdRead,
@@ -95,28 +96,23 @@ const OVERHEAD_BYTES = 256;
  */
 export class RangeRows {
   readonly bytesMax: number;
-  /** The cached lists of message ends, one for each range, least recently used first. */
-  readonly #kept = new Map<string, Uint32Array>();
-  #bytes = 0;
+  /** The cached lists of message ends, one for each range. */
+  readonly #kept: LruCache<Uint32Array>;
 
   /** @param bytesMax size of the cache */
   constructor(bytesMax: number) {
     this.bytesMax = bytesMax;
+    this.#kept = new LruCache(bytesMax);
   }
 
   /** Bytes in the cache. */
   get bytes(): number {
-    return this.#bytes;
+    return this.#kept.size;
   }
 
   /** Ends of the range's messages, if they are in the cache. Don't change them. */
   find(group: number, piece: ColdPiece): Uint32Array | undefined {
-    const name = nameOf(group, piece);
-    const ends = this.#kept.get(name);
-    if (ends === undefined) return undefined;
-    this.#kept.delete(name);
-    this.#kept.set(name, ends);
-    return ends;
+    return this.#kept.get(nameOf(group, piece));
   }
 
   /**
@@ -124,32 +120,12 @@ export class RangeRows {
    */
   decode(group: number, piece: ColdPiece, row: Uint8Array): Uint32Array | undefined {
     const ends = decodeRow(row, piece.rangeTo - piece.rangeFrom);
-    if (ends !== undefined) this.#keep(nameOf(group, piece), ends);
+    if (ends === undefined) return undefined;
+    const bytes = ends.byteLength + OVERHEAD_BYTES;
+    // A row that can't fit would evict all others.
+    if (bytes <= this.bytesMax) this.#kept.set(nameOf(group, piece), ends, bytes);
     return ends;
   }
-
-  #keep(name: string, ends: Uint32Array): void {
-    this.#drop(name);
-    const bytes = footprintOf(ends);
-    if (bytes > this.bytesMax) return;
-    this.#kept.set(name, ends);
-    this.#bytes += bytes;
-    for (const oldest of this.#kept.keys()) {
-      if (this.#bytes <= this.bytesMax) return;
-      this.#drop(oldest);
-    }
-  }
-
-  #drop(name: string): void {
-    const ends = this.#kept.get(name);
-    if (ends === undefined) return;
-    this.#kept.delete(name);
-    this.#bytes -= footprintOf(ends);
-  }
-}
-
-function footprintOf(ends: Uint32Array): number {
-  return ends.byteLength + OVERHEAD_BYTES;
 }
 
 function nameOf(group: number, { number, term, at }: ColdPiece): string {

@@ -12,6 +12,7 @@
  * @module
  */
 
+import { LruCache } from "../../io/mod.ts";
 import {
   checkedKey,
   type ColdObjectName,
@@ -108,7 +109,7 @@ export async function copyObject(
 /** A store for a recovered cluster. Looks for missing objects in the original cluster's folder. */
 export class RecoveredStore extends ColdStoreWrapper {
   /** Caches the layouts of objects found in older formations, by their key in this formation. */
-  readonly #olderLayouts = new Map<string, ObjectLayout>();
+  readonly #olderLayouts = new LruCache<ObjectLayout>(OLDER_LAYOUTS_MAX);
 
   override async get(
     key: string,
@@ -180,7 +181,6 @@ export class RecoveredStore extends ColdStoreWrapper {
         ? await this.#bytesInHeader(objectKey(older), signal)
         : bytesIn(stat.size);
       const layout = await readLayout(this.inner, { ...older, bytes }, signal);
-      if (this.#olderLayouts.size >= OLDER_LAYOUTS_MAX) this.#olderLayouts.clear();
       this.#olderLayouts.set(key, layout);
       return layout;
     }
