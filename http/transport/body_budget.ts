@@ -1,4 +1,5 @@
 import { SMALL_BYTES_MAX } from "../../shard/mod.ts";
+import { ExceedTurn } from "./exceed_turn.ts";
 
 /** Bodies up to this size may exceed the limit by the fraction `SHORT_RESERVE`. */
 const SHORT_BYTES_MAX = 16 * 1024;
@@ -7,11 +8,14 @@ const SHORT_RESERVE = 1 / 64;
 const ASSURED_PART = 1 / 8;
 /** A body is in memory several times: as received, joined, in its stored form, and in the log. */
 const COPIES = 4;
-/**
- * The cells of the shared count: the KiB of all large bodies, of those that are still arriving, and
- * the current turn to exceed the limit, which is odd while a body has it.
- */
-const ALL = 0, ARRIVING = 1, TURN = 2, CELLS = 3;
+
+/** The cell of the shared count with the KiB of all large bodies. */
+const ALL = 0;
+/** The cell with the KiB of the large bodies that are still arriving. */
+const ARRIVING = 1;
+/** The cell that belongs to {@linkcode ExceedTurn}. */
+const TURN = 2;
+const CELLS = 3;
 
 /** Options of {@linkcode BodyBudget}. */
 export interface BodyBudgetOptions {
@@ -44,6 +48,8 @@ export class BodyBudget {
   /** The total size of the shard's bodies. */
   bytes = 0;
   readonly bytesMax: number;
+  /** Which arriving body may exceed the limit if bodies block each other. */
+  readonly turn: ExceedTurn;
   readonly #shared: Int32Array;
   readonly #freeBytes: () => number;
   readonly #reservedFor: number;
@@ -58,6 +64,7 @@ export class BodyBudget {
   constructor({ bytesMax, shared, freeBytes, reservedFor, hasBacklog }: BodyBudgetOptions) {
     this.bytesMax = bytesMax;
     this.#shared = shared ?? new Int32Array(CELLS);
+    this.turn = new ExceedTurn(this.#shared.subarray(TURN, TURN + 1));
     this.#freeBytes = freeBytes ?? (() => Infinity);
     this.#reservedFor = reservedFor ?? 0;
     this.#hasBacklog = hasBacklog ?? (() => false);
@@ -106,23 +113,6 @@ export class BodyBudget {
   hasHeadroom(length: number, held: number): boolean {
     if (length <= this.bytesMax * ASSURED_PART) return true;
     return this.#freeBytes() + held + COPIES * Math.max(0, this.#reservedFor - length) >= 0;
-  }
-
-  /** Identifies the node's current turn to exceed the limit; undefined if no body has one. */
-  get turn(): number | undefined {
-    const turn = Atomics.load(this.#shared, TURN);
-    return turn & 1 ? turn : undefined;
-  }
-
-  /** Ends the current turn, and returns a new one. */
-  beginTurn(): number {
-    Atomics.or(this.#shared, TURN, 1);
-    return (Atomics.add(this.#shared, TURN, 2) + 2) | 0;
-  }
-
-  /** Ends a turn, unless another has begun. */
-  endTurn(turn: number): void {
-    Atomics.compareExchange(this.#shared, TURN, turn, turn + 1);
   }
 
   /** Whether an upload of this size should pause until flushes have made room for its copies. */

@@ -6,30 +6,26 @@
  *
  * A body with a `Content-Length` only takes a piece while all of it would fit, so the last one that
  * took a piece can always finish. Bodies can still block each other if their length is unknown, or
- * if the limit shrinks. Then one body of the node gets a turn to exceed the limit.
+ * if the limit shrinks. Then the largest of them gets the turn to exceed the limit (`ExceedTurn`).
  *
  * @module
  */
 
 import { type Clock, StallFreeClock, type Timer } from "../../io/mod.ts";
 import type { BodyBudget } from "./body_budget.ts";
+import type { ArrivingBody } from "./exceed_turn.ts";
 
 /** How often waiting bodies look for room. Flushes and garbage collections make room, too. */
 const CHECK_MS = 10;
 /** The most waiting time that counts between two checks, as the process may have been suspended. */
 const CHECK_MS_MAX = 1_000;
-/** The turn to exceed the limit passes on if fewer than `TURN_BYTES` arrive in this time. */
-const TURN_MS = 500;
-const TURN_BYTES = 512 * 1024;
 /** About what the runtime and the reader buffer for a waiting body. This limits their number. */
 const WAITER_BYTES = 128 * 1024;
 /** This many bodies may wait however low the limit is. */
 const WAITERS_MIN = 64;
 
 /** A body that may have to wait, maybe several times. */
-export interface WaitingBody {
-  /** How many of its bytes the budget counts. */
-  readonly heldBytes: number;
+export interface WaitingBody extends ArrivingBody {
   /** For how long it has waited in total. */
   readonly waitedMs: number;
   /** Called while it waits. Returns whether its request still needs it. */
@@ -58,11 +54,6 @@ export class BodyWaits {
   readonly #budget: BodyBudget;
   readonly #waitMsMax: number;
   readonly #waiters = new Set<Waiter>();
-  #exceeding:
-    | { readonly body: WaitingBody; readonly turn: number; readonly heldBytes: number }
-    | undefined;
-  /** The node's turn at the last check, and since when this shard has seen it. */
-  #seen: { readonly turn: number | undefined; readonly sinceMs: number } | undefined;
   #timer: Timer | undefined;
 
   /** @param waitMsMax how long a body may wait in total */
@@ -74,13 +65,10 @@ export class BodyWaits {
 
   /** Whether a body that isn't waiting has what it needs. */
   admits(body: WaitingBody, need: Need): boolean {
-    const budget = this.#budget, { heldBytes } = body;
-    const exceeding = this.#exceeding;
-    const hasTurn = exceeding?.body === body && exceeding.turn === budget.turn;
-    if (hasTurn && heldBytes - exceeding.heldBytes >= TURN_BYTES) this.#beginTurn(body);
-    const fits = budget.fits(need.bytes, heldBytes) || (hasTurn && budget.mayExceed(heldBytes));
-    const hasHeadroom = body.waitedMs === 0 || budget.hasHeadroom(need.bytes, heldBytes);
-    return fits && hasHeadroom && need.hasRoom();
+    this.#budget.turn.noteProgress(body);
+    if (!this.#budget.fits(need.bytes, body.heldBytes) && !this.#mayExceed(body)) return false;
+    if (body.waitedMs > 0 && !this.#budget.hasHeadroom(need.bytes, body.heldBytes)) return false;
+    return need.hasRoom();
   }
 
   /**
@@ -96,15 +84,13 @@ export class BodyWaits {
       const waitClock = new StallFreeClock(CHECK_MS_MAX, this.#clock.monotonicMs());
       this.#waiters.add({ body, need, waitClock, resolve });
       this.#budget.suspend(body.heldBytes);
-      this.#timer ??= this.#clock.setTimer(CHECK_MS, () => this.#check());
+      this.#checkLater();
     });
   }
 
   /** Call this when a body has arrived or failed. */
   forget(body: WaitingBody): void {
-    if (this.#exceeding?.body !== body) return;
-    this.#budget.endTurn(this.#exceeding.turn);
-    this.#exceeding = undefined;
+    this.#budget.turn.release(body);
   }
 
   /** Ends all waits. */
@@ -117,37 +103,46 @@ export class BodyWaits {
     }
   }
 
+  #mayExceed(body: WaitingBody): boolean {
+    return this.#budget.turn.isHeldBy(body) && this.#budget.mayExceed(body.heldBytes);
+  }
+
+  #checkLater(): void {
+    this.#timer ??= this.#clock.setTimer(CHECK_MS, () => this.#check());
+  }
+
+  /** Ends the waits of the bodies that can go on, and of those that can't wait any longer. */
   #check(): void {
     const nowMs = this.#clock.monotonicMs();
-    let largest: Waiter | undefined, hasMoved = false;
+    let hasPartlyReadBodyMoved = false;
     for (const waiter of this.#waiters) {
-      const { body, need } = waiter;
-      const isWanted = body.onWait(waiter.waitClock.tick(nowMs));
+      const { body, need, waitClock } = waiter;
+      const isWanted = body.onWait(waitClock.tick(nowMs));
+      // `admits()` needs the budget to count the body as one that doesn't wait.
       this.#budget.resume(body.heldBytes);
-      if (!isWanted || body.waitedMs >= this.#waitMsMax) this.#end(waiter, false);
-      else if (this.admits(body, need)) {
+      if (!isWanted || body.waitedMs >= this.#waitMsMax) {
+        this.#end(waiter, false);
+      } else if (this.admits(body, need)) {
         this.#end(waiter, true);
-        hasMoved ||= body.heldBytes > 0;
+        hasPartlyReadBodyMoved ||= body.heldBytes > 0;
       } else {
         this.#budget.suspend(body.heldBytes);
-        if (body.heldBytes > (largest?.body.heldBytes ?? 0)) largest = waiter;
       }
     }
-    if (largest !== undefined && !hasMoved) this.#offerTurn(largest.body, nowMs);
-    this.#timer = this.#waiters.size === 0
-      ? undefined
-      : this.#clock.setTimer(CHECK_MS, () => this.#check());
+    if (!hasPartlyReadBodyMoved) this.#offerTurn(nowMs);
+    this.#timer = undefined;
+    if (this.#waiters.size > 0) this.#checkLater();
   }
 
-  #offerTurn(body: WaitingBody, nowMs: number): void {
-    const budget = this.#budget, { turn } = budget;
-    if (this.#seen === undefined || this.#seen.turn !== turn) this.#seen = { turn, sinceMs: nowMs };
-    if (turn !== undefined && nowMs - this.#seen.sinceMs < TURN_MS) return;
-    if (budget.mayExceed(body.heldBytes)) this.#beginTurn(body);
-  }
-
-  #beginTurn(body: WaitingBody): void {
-    this.#exceeding = { body, turn: this.#budget.beginTurn(), heldBytes: body.heldBytes };
+  /** Offers the turn to exceed the limit to the waiting body that holds the most memory. */
+  #offerTurn(nowMs: number): void {
+    let largest: WaitingBody | undefined;
+    for (const { body } of this.#waiters) {
+      if (body.heldBytes > (largest?.heldBytes ?? 0)) largest = body;
+    }
+    if (largest === undefined) return;
+    const { turn } = this.#budget;
+    if (turn.isAvailable(nowMs) && this.#budget.mayExceed(largest.heldBytes)) turn.giveTo(largest);
   }
 
   #end(waiter: Waiter, mayRetry: boolean): void {

@@ -76,7 +76,7 @@ Deno.test("partly read bodies finish if the limit shrinks, also in several shard
   freeBytes = 0;
   assert.deepEqual(new Set((await clock.until(results)).flat()), new Set(["stored"]));
   assert.ok(clock.monotonicMs() < 1_000, `${clock.monotonicMs()} ms`);
-  assert.deepEqual([options.shared[0], options.shared[1], one.budget.turn], [0, 0, undefined]);
+  assert.deepEqual([options.shared[0], options.shared[1], one.budget.turn.id], [0, 0, undefined]);
 });
 
 Deno.test("a body waits unread until the deadline, while short ones pass", async () => {
