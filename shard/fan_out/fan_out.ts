@@ -37,9 +37,9 @@ export const CROWD_CALLERS = 256;
 /** While a crowd connects, reads get this many times the share of the other kinds of work. */
 const CROWD_SHARES = 6;
 
-/** A kind of work, and what it has cost recently. */
-interface Lane {
-  readonly queue: Rotation | ReadQueues;
+/** The queue for one kind of work, and what that work has cost recently. */
+interface WorkQueue {
+  readonly tasks: Rotation | ReadQueues;
   spent: number;
 }
 
@@ -61,8 +61,8 @@ export class FanOut {
   readonly #deliveries = new Rotation();
   readonly #reads = new ReadQueues();
   readonly #heavy = new ReadQueues();
-  readonly #lanes: readonly Lane[] = [this.#deliveries, this.#reads, this.#heavy]
-    .map((queue) => ({ queue, spent: 0 }));
+  readonly #queues: readonly WorkQueue[] = [this.#deliveries, this.#reads, this.#heavy]
+    .map((tasks) => ({ tasks, spent: 0 }));
   /** For each caller, how many of its readers wait to connect. */
   readonly #connecting = new Map<object, number>();
   #budget = SLICE_COST_MIN;
@@ -192,9 +192,9 @@ export class FanOut {
 
   /** Does all queued work now. Only for a shutdown, because it blocks the event loop. */
   drain(): void {
-    // Without costs, the lanes keep their order, so deliveries go first.
-    for (const lane of this.#lanes) lane.spent = 0;
-    for (let lane = this.#nextLane(); lane; lane = this.#nextLane()) lane.queue.step();
+    // Without costs, the queues keep their order, so deliveries go first.
+    for (const queue of this.#queues) queue.spent = 0;
+    for (let queue = this.#nextQueue(); queue; queue = this.#nextQueue()) queue.tasks.step();
   }
 
   /** Drains the queues, and runs all later tasks immediately, because the clock is about to stop. */
@@ -203,11 +203,11 @@ export class FanOut {
     this.drain();
   }
 
-  /** Returns the lane with work that has cost the least so far. */
-  #nextLane(): Lane | undefined {
-    let next: Lane | undefined;
-    for (const lane of this.#lanes) {
-      if (!lane.queue.isEmpty && lane.spent < (next?.spent ?? Infinity)) next = lane;
+  /** Returns the queue with work that has cost the least so far. */
+  #nextQueue(): WorkQueue | undefined {
+    let next: WorkQueue | undefined;
+    for (const queue of this.#queues) {
+      if (!queue.tasks.isEmpty && queue.spent < (next?.spent ?? Infinity)) next = queue;
     }
     return next;
   }
@@ -240,17 +240,17 @@ export class FanOut {
 
   async #work(): Promise<void> {
     const endMs = this.clock.monotonicMs() + this.#budget / COST_PER_MS;
-    // A waiting lane keeps its lead, or steps that fill a whole slice would starve the other lanes.
-    const least = this.#nextLane()?.spent ?? 0;
-    for (const lane of this.#lanes) lane.spent = lane.queue.isEmpty ? 0 : lane.spent - least;
-    for (let lane = this.#nextLane(); lane && !this.#isYielding; lane = this.#nextLane()) {
+    // A waiting queue keeps its lead, or steps that fill a whole slice would starve the other queues.
+    const least = this.#nextQueue()?.spent ?? 0;
+    for (const queue of this.#queues) queue.spent = queue.tasks.isEmpty ? 0 : queue.spent - least;
+    for (let queue = this.#nextQueue(); queue && !this.#isYielding; queue = this.#nextQueue()) {
       const before = this.#spent;
-      lane.queue.step();
+      queue.tasks.step();
       this.charge(STEP_COST);
-      const isDelivery = lane.queue === this.#deliveries;
+      const isDelivery = queue.tasks === this.#deliveries;
       for (let left = isDelivery ? 0 : MICROTASKS_PER_READ; left > 0; left--) await undefined;
-      const isFavored = lane.queue === this.#reads && this.#connecting.size >= CROWD_CALLERS;
-      lane.spent += (this.#spent - before) / (isFavored ? CROWD_SHARES : 1);
+      const isFavored = queue.tasks === this.#reads && this.#connecting.size >= CROWD_CALLERS;
+      queue.spent += (this.#spent - before) / (isFavored ? CROWD_SHARES : 1);
       // Check the clock, too, because cost estimates can be too low, for example on a slow machine.
       if (this.clock.monotonicMs() >= endMs) this.#yield();
     }

@@ -83,7 +83,7 @@ Deno.test("FanOut gives heavy callers an equal part of a slice, however many str
   }
   assert.equal(fanOut.waiting, 5_000 - 22);
   const work = await slice();
-  // Each lane gets half of 64, and a heavy task costs as much as five reads.
+  // Each queue gets half of 64, and a heavy task costs as much as five reads.
   const heavy = work.filter((name) => name === "heavy").length;
   assert.deepEqual([heavy, work.length - heavy], [3, 10]);
 });
