@@ -10,7 +10,7 @@
 
 import type { Streams } from "../node/streams/streams.ts";
 import type { FanOut, MaybePromise } from "../shard/mod.ts";
-import { bytesOfSlices } from "../stream/mod.ts";
+import { bytesOfSlices, type Slice } from "../stream/mod.ts";
 import type { SharedContext } from "./context.ts";
 import type { Exchange } from "./exchange.ts";
 import { respondError, respondOutlasted } from "./reply.ts";
@@ -116,7 +116,7 @@ export function readInTurn(
 ): Promise<Found> {
   return new Promise((resolve, reject) => {
     const use = (found: Found): void => {
-      keepData(found);
+      pinSlices(found);
       resolve(found);
     };
     context.fanOut[how](key, () => {
@@ -142,7 +142,7 @@ export function useInTurn(
 ): void {
   if (!(result instanceof Promise)) return chargeAndUse(fanOut, result, use, fail);
   result.then((found) => {
-    const release = outgoing.reserve(keepData(found));
+    const release = outgoing.reserve(bytesOfSlices(pinSlices(found)));
     fanOut.resume(key, () => {
       release();
       chargeAndUse(fanOut, found, use, fail);
@@ -167,11 +167,11 @@ function chargeAndUse(
 }
 
 /**
- * Triggers a plan's lazy `slices` getter, before the data can be evicted from memory. Returns how
- * many bytes that keeps.
+ * Returns a result's slices. A plan only looks them up on first use, and then holds on to them. So
+ * call this before a result waits, or its data may be evicted from memory meanwhile.
  */
-function keepData(found: Found): number {
-  return "plan" in found ? bytesOfSlices(found.plan.slices) : 0;
+function pinSlices(found: Found): readonly Slice[] {
+  return "plan" in found ? found.plan.slices : [];
 }
 
 function bytesOf(found: Found): number {
