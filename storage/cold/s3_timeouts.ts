@@ -44,9 +44,10 @@ export class AttemptTimeout {
   readonly #silence: UploadSilence;
   readonly #onLate: () => void;
   #timer: Timer;
-  /** When the attempt last made progress, if it has since the timer was set. */
-  #movedMs: number | undefined;
+  /** When the attempt last made progress, or else when it began. */
   #quietSinceMs: number;
+  /** Whether it has made progress since the timer was set. */
+  #hasProgressed = false;
   #isUpload = false;
 
   /** @param msMax the usual timeout */
@@ -62,12 +63,12 @@ export class AttemptTimeout {
   /** Call this when a piece of a large request body has been sent. */
   noteUpload(): void {
     this.#isUpload = true;
-    this.#movedMs = this.#clock.monotonicMs();
+    this.#noteProgress();
   }
 
   /** Call this when a piece of the response has arrived. */
   noteDownload(): void {
-    this.#movedMs = this.#clock.monotonicMs();
+    this.#noteProgress();
   }
 
   /** Call this when the attempt has ended in any way. */
@@ -75,21 +76,31 @@ export class AttemptTimeout {
     this.#timer.cancel();
     if (!this.#isUpload) return;
     const nowMs = this.#clock.monotonicMs();
-    this.#silence.note(nowMs - (this.#movedMs ?? this.#quietSinceMs), nowMs);
+    this.#silence.note(nowMs - this.#quietSinceMs, nowMs);
+  }
+
+  #noteProgress(): void {
+    this.#quietSinceMs = this.#clock.monotonicMs();
+    this.#hasProgressed = true;
+  }
+
+  /** The timeout that applies now. For an upload, it may grow while the attempt runs. */
+  #timeoutMs(nowMs: number): number {
+    if (!this.#isUpload) return this.#msMax;
+    const adaptedMs = Math.round(2 * this.#silence.longestMs(nowMs));
+    return Math.min(Math.max(this.#msMax, adaptedMs), GROWTH_MAX * this.#msMax);
   }
 
   /** @param waitedMs the timeout for which the timer was set */
   #check(waitedMs: number): void {
-    const nowMs = this.#clock.monotonicMs(), usualMs = this.#msMax;
-    const adaptedMs = this.#isUpload ? Math.round(2 * this.#silence.longestMs(nowMs)) : 0;
-    const msMax = Math.min(Math.max(usualMs, adaptedMs), GROWTH_MAX * usualMs);
-    if (this.#movedMs === undefined && msMax <= waitedMs) {
+    const nowMs = this.#clock.monotonicMs();
+    const timeoutMs = this.#timeoutMs(nowMs);
+    if (!this.#hasProgressed && timeoutMs <= waitedMs) {
       this.passedMs = waitedMs;
       return this.#onLate();
     }
-    this.#quietSinceMs = this.#movedMs ?? this.#quietSinceMs;
-    this.#movedMs = undefined;
-    const leftMs = Math.max(0, this.#quietSinceMs + msMax - nowMs);
-    this.#timer = this.#clock.setTimer(leftMs, () => this.#check(msMax));
+    this.#hasProgressed = false;
+    const leftMs = Math.max(0, this.#quietSinceMs + timeoutMs - nowMs);
+    this.#timer = this.#clock.setTimer(leftMs, () => this.#check(timeoutMs));
   }
 }
