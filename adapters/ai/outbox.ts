@@ -89,8 +89,7 @@ async function postOnce(
 /** Returns undefined for an outage. @throws {Error} for a refusal */
 function receiptOf(response: Response, text: string, api: string): Receipt | undefined {
   const { ok, status } = response;
-  // Cloudflare has its own statuses for an unreachable origin.
-  if ([408, 502, 503, 504].includes(status) || (status >= 520 && status <= 530)) return;
+  if (status === 503 || platform.isGatewayFailure(status)) return;
   const type = response.headers.get("content-type") ?? "";
   if (ok && type.includes("json")) {
     const receipt = parseJson(text);

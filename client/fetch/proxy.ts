@@ -13,6 +13,7 @@ import {
   isUrsulaError,
   UrsulaError,
 } from "../errors.ts";
+import { isGatewayFailure } from "../gateways.ts";
 import { StreamCursor } from "../reading/cursor.ts";
 import { follow } from "../reading/loop.ts";
 import { ReadSession } from "../reading/session.ts";
@@ -254,9 +255,8 @@ function headersFor(
 function sendOutcomeOf(response: Response): "answered" | "refused" | "unknown" {
   const { status, headers } = response;
   if (status === 503) return "refused";
-  const isTimeout = [408, 502, 504].includes(status) || (status >= 520 && status <= 530);
   const isFromProxy = headers.has("upstream-status") || contentTypeOf(response).includes("json");
-  return isTimeout && !isFromProxy ? "unknown" : "answered";
+  return isGatewayFailure(status) && !isFromProxy ? "unknown" : "answered";
 }
 
 /** Where the response is, if the proxy says that it has begun. */
