@@ -18,7 +18,7 @@ export function isGone(error: unknown): boolean {
 
 /** Wraps other errors of a request, such as that of a token function, as `unreachable`. */
 export function asUrsulaError(error: unknown): UrsulaError {
-  if (isUrsulaError(error)) return error;
+  if (platform.isUrsulaError(error)) return error;
   return new UrsulaError("unreachable", String(error), { cause: error });
 }
 
@@ -30,22 +30,17 @@ export function isTemporary(error: unknown, { token }: Access): boolean {
   if (hasCode(error, "unauthorized")) return typeof token === "function";
   // A proxy will always refuse a request that is too large for it.
   if (hasCode(error, "unexpected_response")) return error.status !== 413;
-  return isUrsulaError(error) ? isRetryable(error) : platform.isTokenFailure(error);
+  return platform.isUrsulaError(error) ? isRetryable(error) : platform.isTokenFailure(error);
 }
 
 /** Whether the server has rejected a request for a reason that won't pass by itself. */
 export function isRefusal(error: unknown, access: Access): boolean {
-  return isUrsulaError(error) && !isTemporary(error, access);
+  return platform.isUrsulaError(error) && !isTemporary(error, access);
 }
 
 /** Whether neither a request nor its token has failed, but an option is wrong or a function missing. */
 export function isProgramError(error: unknown): boolean {
-  return !isUrsulaError(error) && !platform.isTokenFailure(error);
-}
-
-function isUrsulaError(error: unknown): error is UrsulaError {
-  // `hasCode()` also recognizes subclasses that have their own name.
-  return hasCode(error, Object(error).code);
+  return !platform.isUrsulaError(error) && !platform.isTokenFailure(error);
 }
 
 /** Creates the error of a reader that needs every message, and has found a gap. */

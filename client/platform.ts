@@ -7,6 +7,7 @@
 
 export { linkAbort, onAbort, onPageReturn } from "./abort.ts";
 export { isTokenFailure } from "./error_kinds.ts";
+export { isUrsulaError } from "./errors.ts";
 export { isGatewayFailure } from "./gateways.ts";
 export { Heartbeat } from "./heartbeat.ts";
 export {
