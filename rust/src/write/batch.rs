@@ -4,7 +4,7 @@ use std::{sync::Arc, time::Instant};
 
 use reqwest::Method;
 
-use super::delay::Delay;
+use super::owner::Owner;
 use crate::{
     Condition, Error, Position, Result,
     format::is_json,
@@ -23,8 +23,8 @@ pub(super) struct Batch {
     pub messages: Vec<Vec<u8>>,
     pub options: Options,
     pub sender: Sender,
-    /// Set if it has been held up by a write that waited for a token.
-    pub delay: Option<Delay>,
+    /// Who has made the write. Only set if it was held up by a write that waited for a token.
+    pub owner: Option<Owner>,
 }
 
 /// The end of a stored batch, and a time before it was stored.
@@ -52,8 +52,8 @@ pub(super) struct Options {
 impl Batch {
     pub fn combines_with(&self, other: &Self) -> bool {
         let are_appends = !self.messages.is_empty() && !other.messages.is_empty();
-        let is_same_user = match (&self.delay, &other.delay) {
-            (Some(one), Some(other)) => one.is_like(other),
+        let is_same_user = match (&self.owner, &other.owner) {
+            (Some(one), Some(other)) => one.is_same_user(other),
             (one, other) => one.is_none() && other.is_none(),
         };
         are_appends

@@ -4,7 +4,7 @@
 //! `writer` feeds a source into the queue.
 
 mod batch;
-mod delay;
+mod owner;
 mod producer;
 mod session;
 mod writer;

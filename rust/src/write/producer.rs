@@ -11,7 +11,7 @@ use tokio::{runtime::Handle, sync::oneshot};
 
 use super::{
     batch::{Batch, Capacity},
-    delay::Delay,
+    owner::Owner,
     session::Session,
 };
 use crate::{
@@ -75,10 +75,10 @@ struct Queue {
 }
 
 impl Queue {
-    fn note_delay(&mut self, wait: Wait) {
-        let delay = Delay::behind(wait);
+    fn note_wait(&mut self, wait: Wait) {
+        let owner = Owner::behind(wait);
         for (batch, _) in self.waiting.values_mut() {
-            batch.delay.get_or_insert_with(|| delay.clone());
+            batch.owner.get_or_insert_with(|| owner.clone());
         }
     }
 }
@@ -102,7 +102,7 @@ impl Producer {
     fn enqueue(self: &Arc<Self>, mut batch: Batch, reply: Reply, runtime: Handle) -> Ticket<'_> {
         let mut queue = lock(&self.queue);
         if queue.has_task && self.author.is_waiting() {
-            batch.delay = Some(Delay::from_now(self.transport.clone(), &runtime));
+            batch.owner = Some(Owner::from_now(self.transport.clone(), &runtime));
         }
         queue.last_ticket += 1;
         let number = queue.last_ticket;
@@ -122,7 +122,7 @@ impl Producer {
         let mut queue = lock(&self.queue);
         queue.has_task = !queue.waiting.is_empty();
         if let Some(wait) = self.author.take_report() {
-            queue.note_delay(wait);
+            queue.note_wait(wait);
         }
         let (_, (first, reply)) = queue.waiting.pop_first()?;
         let mut capacity = Capacity::new(&first.options);
@@ -184,8 +184,8 @@ impl Task {
             if std::mem::take(&mut lock(&self.producer.queue).was_deleted) {
                 session.restart();
             }
-            let delay = batches.first().and_then(|batch| batch.delay.clone());
-            self.producer.author.begin(OptionFuture::from(delay.map(Delay::into_wait)).await);
+            let owner = batches.first().and_then(|batch| batch.owner.clone());
+            self.producer.author.begin(OptionFuture::from(owner.map(Owner::into_wait)).await);
             let all_dropped = async {
                 for reply in &mut replies {
                     reply.closed().await;

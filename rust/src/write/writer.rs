@@ -97,7 +97,7 @@ impl<F: Format> DurableStream<F> {
             }
             buffer.capacity = Capacity::new(&options);
             let batch = Batch {
-                delay: None,
+                owner: None,
                 messages: mem::take(&mut buffer.messages),
                 options: options.clone(),
                 sender: Sender::Writer { previous },

@@ -1,5 +1,5 @@
-//! Remembers whose a write is while an earlier one waits for a token. When its turn comes, another
-//! user may have logged in.
+//! Remembers who has made a write while an earlier one waits for a token. When its turn comes,
+//! another user may have logged in.
 
 use std::sync::Arc;
 
@@ -11,14 +11,15 @@ use tokio::{runtime::Handle, time::Instant};
 
 use crate::transport::{Transport, Wait, is_other_user};
 
+/// The user who has made a write, and since when that write has waited.
 #[derive(Clone)]
-pub(super) struct Delay {
+pub(super) struct Owner {
     /// A token of the user who has made the write.
     token: Shared<BoxFuture<'static, String>>,
     since: Instant,
 }
 
-impl Delay {
+impl Owner {
     /// For a write that was already queued when the wait began.
     pub fn behind(Wait { token, since }: Wait) -> Self {
         let token = ready(token).boxed().shared();
@@ -44,7 +45,7 @@ impl Delay {
     }
 
     /// Whether both writes are known to be of one user, as far as tokens tell.
-    pub fn is_like(&self, other: &Self) -> bool {
+    pub fn is_same_user(&self, other: &Self) -> bool {
         let tokens = self.token.peek().zip(other.token.peek());
         tokens.is_some_and(|(one, other)| !is_other_user(one, other))
     }
