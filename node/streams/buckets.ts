@@ -1,5 +1,5 @@
 import { type CommandResult, type Unavailable, UNKNOWN } from "../../group/mod.ts";
-import type { Clock } from "../../io/mod.ts";
+import { type Clock, LruCache } from "../../io/mod.ts";
 import type { GroupAccess } from "../../shard/mod.ts";
 import { groupOf } from "../../shard/mod.ts";
 import {
@@ -51,7 +51,7 @@ export class Buckets {
    * Cache of which groups know which buckets, as strings `GROUP BUCKET`. An entry can be stale,
    * because the bucket may have been deleted since.
    */
-  readonly #known = new Set<string>();
+  readonly #known = new LruCache<true>(KNOWN_MAX);
 
   constructor(access: GroupAccess, clock: Clock) {
     this.#access = access;
@@ -95,13 +95,10 @@ export class Buckets {
    */
   async isKnown(bucket: string, group: number): Promise<boolean> {
     const name = `${group} ${bucket}`;
-    if (this.#known.has(name)) return true;
+    if (this.#known.get(name)) return true;
     const found = await this.#access.ask(group, "bucket", { bucket });
     if (isUnavailable(found)) return true;
-    if (found.view?.phase === "open") {
-      if (this.#known.size >= KNOWN_MAX) this.#known.clear();
-      this.#known.add(name);
-    }
+    if (found.view?.phase === "open") this.#known.set(name, true);
     return found.view !== undefined;
   }
 

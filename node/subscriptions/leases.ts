@@ -1,5 +1,5 @@
 import { type CommandResult, isUnknown, type Unavailable, UNKNOWN } from "../../group/mod.ts";
-import type { Clock } from "../../io/mod.ts";
+import { type Clock, LruCache } from "../../io/mod.ts";
 import { type GroupAccess, groupOf, type ResultOf } from "../../shard/mod.ts";
 import type { LastLease, OfferedStream, StreamReturn, SubscriptionView } from "../../stream/mod.ts";
 import { isUnavailable } from "../routing/cluster.ts";
@@ -59,8 +59,8 @@ export class StreamLeases {
   readonly #access: GroupAccess;
   readonly #clock: Clock;
   readonly #newWakeId: () => string;
-  /** By subscription, least recently used first. */
-  readonly #folderTurns = new Map<string, FolderTurns>();
+  /** By subscription. Only `#trackBacklog()` counts as a use. */
+  readonly #folderTurns = new LruCache<FolderTurns>(BACKLOGS_MAX);
 
   constructor(access: GroupAccess, clock: Clock, newWakeId: () => string) {
     this.#access = access;
@@ -78,7 +78,7 @@ export class StreamLeases {
     for (let asks = 0; asks < ASKS_MAX; asks++) {
       const wakeId = this.#newWakeId();
       const claim = { type: "lease", id, action: "claim", generation: 0, wakeId, worker } as const;
-      const folderTurns = this.#folderTurns.get(id);
+      const folderTurns = this.#folderTurns.peek(id);
       // Prefer the groups whose folders are next to be served. Only do so on the first try,
       // because they may have no leader.
       const groups = asks === 0 ? folderTurns?.dueGroups() : undefined;
@@ -164,7 +164,7 @@ export class StreamLeases {
     wantsNext: boolean = false,
   ): Promise<Acknowledgement | SubscriptionRefusal> {
     const { version, generation, wakeId, group, turn } = lease;
-    const folderTurns = this.#folderTurns.get(id);
+    const folderTurns = this.#folderTurns.peek(id);
     const stays = wantsNext && end.as === "done" && turn !== undefined &&
       turn.number < TURNS_MAX && turn.untilMs > this.#clock.wallMs() &&
       (folderTurns?.dueGroups()?.includes(group) ?? true);
@@ -243,12 +243,9 @@ export class StreamLeases {
 
   /** Keeps a subscription's round-robin order of folders while it has a backlog; else drops it. */
   #trackBacklog({ id, work }: SubscriptionView, hasBacklog: boolean): void {
-    const known = this.#folderTurns.get(id);
-    this.#folderTurns.delete(id);
-    if (!hasBacklog) return;
-    const [oldest = ""] = this.#folderTurns.keys();
-    if (this.#folderTurns.size === BACKLOGS_MAX) this.#folderTurns.delete(oldest);
-    const folderTurns = known ?? new FolderTurns(this.#access, this.#clock, id);
+    if (!hasBacklog) return this.#folderTurns.delete(id);
+    const folderTurns = this.#folderTurns.peek(id) ??
+      new FolderTurns(this.#access, this.#clock, id);
     this.#folderTurns.set(id, folderTurns);
     folderTurns.refresh(work);
   }

@@ -14,7 +14,7 @@
 
 import type { Unavailable } from "../../group/mod.ts";
 import { isDelivered, type WebhookResult } from "../../io/egress/mod.ts";
-import { type Clock, pause } from "../../io/mod.ts";
+import { type Clock, LruCache, pause } from "../../io/mod.ts";
 import type { StreamKey, StreamReturn, Subscription, SubscriptionView } from "../../stream/mod.ts";
 import { isUnavailable } from "../routing/cluster.ts";
 import { type Delivery, PROBLEM_LENGTH_MAX, problemOf } from "./delivery.ts";
@@ -76,8 +76,8 @@ export class Stalls {
   readonly #options: StallsOptions;
   /** By generation. */
   readonly #tracked = new Map<number, Tracked>();
-  /** The one that has stalled longest ago comes first. */
-  readonly #streams = new Map<StreamKey, StalledStream>();
+  /** Read with `peek()`, so the stream that has stalled longest ago is evicted first. */
+  readonly #streams = new LruCache<StalledStream, StreamKey>(STREAMS_MAX);
   /** Since the last progress: how many streams have begun to stall, and the common backoffs. */
   #streamsInARow = 0;
   #backoffs = 0;
@@ -149,7 +149,7 @@ export class Stalls {
     // The stream's last lease is over, even if the home group doesn't know that yet.
     const last = this.#tracked.values().find(({ work }) => work.streams[0]?.key === stream.key);
     if (last !== undefined) await this.#review(last);
-    const stalled = this.#streams.get(stream.key);
+    const stalled = this.#streams.peek(stream.key);
     if (stalled?.backoff === undefined) return undefined;
     const { untilMs, error } = stalled.backoff;
     stalled.backoff = undefined;
@@ -207,10 +207,7 @@ export class Stalls {
   /** Returns how often the stream has now stalled in a row. */
   #backOffStream(key: StreamKey, problem: string): number {
     const { clock, delivery } = this.#options;
-    const before = this.#streams.get(key)?.stalls ?? 0;
-    this.#streams.delete(key);
-    const [oldest = ""] = this.#streams.keys();
-    if (this.#streams.size === STREAMS_MAX) this.#streams.delete(oldest);
+    const before = this.#streams.peek(key)?.stalls ?? 0;
     const untilMs = clock.monotonicMs() + delivery.retryMs(before);
     const backoff = { untilMs, error: problem.slice(0, PROBLEM_LENGTH_MAX) };
     this.#streams.set(key, { stalls: before + 1, backoff });
