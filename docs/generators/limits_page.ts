@@ -11,6 +11,7 @@ import { STREAM_PATTERNS_MAX } from "../../http/auth/stream_permissions.ts";
 import { FILLED_PATTERNS_MAX } from "../../http/auth/stream_templates.ts";
 import { LATER_BYTES_MAX } from "../../http/later/request.ts";
 import { KEY_LENGTH_MAX } from "../../http/later/waiting.ts";
+import { WAIT_MS_MAX as WRITE_WAIT_MS_MAX } from "../../http/limits/write_queue.ts";
 import * as multiplex from "../../http/live/multiplex/request.ts";
 import { ITEMS_MAX } from "../../http/multi_write/request.ts";
 import { BODY_BYTES_MAX as MULTI_WRITE_BYTES_MAX } from "../../http/multi_write/write.ts";
@@ -21,7 +22,7 @@ import { RESPONSE_BYTES_MAX } from "../../http/streams/read_request.ts";
 import { CONTENT_TYPE_BYTES_MAX, MESSAGES_MAX } from "../../http/streams/write_request.ts";
 import { STREAMS_PER_REQUEST_MAX } from "../../http/subscriptions/requests.ts";
 import { ATTEMPTS_MAX, CONCURRENCY_MAX, LEASE_MS } from "../../http/subscriptions/settings.ts";
-import { STALL_MS } from "../../http/transport/body.ts";
+import { PAUSED_MS_MAX, STALL_MS } from "../../http/transport/body.ts";
 import * as webhook from "../../io/egress/client.ts";
 import { nameOf, type OptionKey, OPTIONS } from "../../node/config/options.ts";
 import { defaultText } from "../../node/config/print.ts";
@@ -34,6 +35,7 @@ import * as names from "../../protocol/names.ts";
 import { LIST_LIMIT_MAX, TIMEOUT_MS_MAX } from "../../protocol/query.ts";
 import { DURATION_SECONDS_MAX } from "../../protocol/values.ts";
 import { WEBHOOKS_MAX } from "../../server/settings.ts";
+import { APPEND_WAIT_MS_MAX } from "../../shard/load/admission.ts";
 import { MODULE_BYTES_MAX as ALL_MODULES_BYTES_MAX } from "../../stream/folds/folds.ts";
 import { JSON_DEPTH_MAX } from "../../stream/hot/json.ts";
 import { PATTERN_LENGTH_MAX } from "../../stream/subscriptions/pattern.ts";
@@ -62,22 +64,40 @@ function option(key: OptionKey): string {
   return `${count(Number(number))} ${unit}`.trim() + ` (\`${nameOf(OPTIONS[key])}\`)`;
 }
 
+/** The default for the total wait of a write, followed by its fixed and its configurable part. */
+function writeWait(): string {
+  const total = time(WRITE_WAIT_MS_MAX + APPEND_WAIT_MS_MAX);
+  return `${total}: a fixed ${time(WRITE_WAIT_MS_MAX)}, plus ${option("maxAppendWaitMs")}`;
+}
+
+/** Built-in folds get more time for a large message. */
+function builtInFoldTime(): string {
+  const perMessage = time(fold.MESSAGE_MS);
+  return `${perMessage}, or ${perMessage} per ${size(fold.MESSAGE_BYTES)} for larger messages`;
+}
+
 /** For each section, the limits and their values. */
 const LIMITS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   "Streams": {
-    "Bucket name, except under `/v1/stream/`": `${names.BUCKET_ID_LENGTH_MIN} to ${
+    "Bucket name (doesn't apply to paths under `/v1/stream/`)": `${names.BUCKET_ID_LENGTH_MIN} to ${
       characters(names.BUCKET_ID_LENGTH_MAX)
     }`,
     "Bucket and stream name together": size(names.STREAM_KEY_BYTES_MAX),
     "Stream name pattern": characters(PATTERN_LENGTH_MAX),
     "Content type": size(CONTENT_TYPE_BYTES_MAX),
-    "TTL, retention period or delay": `${DURATION_SECONDS_MAX / YEAR_SECONDS} years`,
-    "Deduplication window, per stream": `the last ${count(PRODUCERS_PER_STREAM_MAX)} producers`,
-    "Inputs remembered for workers' `write()`, per stream": count(INPUTS_PER_STREAM_MAX),
+    "TTL, retention period, or delay of a scheduled message": `${
+      DURATION_SECONDS_MAX / YEAR_SECONDS
+    } years`,
+    "Producers that a stream remembers for deduplication": `the last ${
+      count(PRODUCERS_PER_STREAM_MAX)
+    }`,
+    "Input streams whose results workers can write to one output stream": count(
+      INPUTS_PER_STREAM_MAX,
+    ),
     "Snapshot size": option("maxSnapshotBytes"),
   },
   "Writes": {
-    "Message size, or payload size of an append or create": option("maxAppendBytes"),
+    "Size of a message, or of the body of an append or create request": option("maxAppendBytes"),
     "JSON messages per request": count(MESSAGES_MAX),
     "JSON nesting depth": count(JSON_DEPTH_MAX),
     "Batch size": option("maxBatchBytes"),
@@ -88,21 +108,26 @@ const LIMITS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
     "Scheduled message key": characters(KEY_LENGTH_MAX),
     "`Producer-Id` header": option("maxProducerIdBytes"),
     "`Stream-Seq` header": option("maxStreamSeqBytes"),
-    "Request bodies in flight, per node": option("maxBodyBytesInFlight"),
-    "Queueing time of a write, beyond 4 seconds": option("maxAppendWaitMs"),
+    "Total size of the request bodies in flight, per node": option("maxBodyBytesInFlight"),
+    "Total time that a write waits for memory and in the queue": writeWait(),
+    "Additional time that a large upload pauses while memory is short": time(PAUSED_MS_MAX),
     "Idle timeout of a request body": time(STALL_MS),
   },
   "Reads": {
-    "Response size, without `max_bytes=all`": size(RESPONSE_BYTES_MAX),
+    "Response size, unless the request has `max_bytes=all` or one message is larger": size(
+      RESPONSE_BYTES_MAX,
+    ),
     "Time that a response waits for memory or cold storage": time(PAGE_WAIT_MS_MAX),
     "Long-poll `timeout_ms`": time(TIMEOUT_MS_MAX),
     "Concurrent live readers (SSE and long-poll), per node": option("maxLiveReaders"),
     "Entries per page of a listing": count(LIST_LIMIT_MAX),
     "Multiplexed read: streams named in the URL": count(multiplex.URL_STREAMS_MAX),
     "Multiplexed read: streams named in the body": count(multiplex.BODY_STREAMS_MAX),
-    "Multiplexed read: matches with `ids=first` or `follow()`": count(multiplex.KNOWN_STREAMS_MAX),
+    "Multiplexed read: streams matched by patterns, with `ids=first` or `follow()`": count(
+      multiplex.KNOWN_STREAMS_MAX,
+    ),
     "Multiplexed read: patterns": count(multiplex.PATTERNS_MAX),
-    "Multiplexed read: parameters": count(multiplex.PARAMETERS_MAX),
+    "Multiplexed read: parameters in the URL or body": count(multiplex.PARAMETERS_MAX),
   },
   "Signals": {
     "Signal size": size(SIGNAL_BYTES_MAX),
@@ -113,25 +138,25 @@ const LIMITS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   "Subscriptions": {
     "Subscriptions per Raft group": count(SUBSCRIPTIONS_MAX),
     "Subscription id": characters(ID_LENGTH_MAX),
-    "Streams linked by name, per subscription": count(LINKS_MAX),
-    "Streams linked by name, per request": count(STREAMS_PER_REQUEST_MAX),
+    "Streams added by name instead of a pattern, per subscription": count(LINKS_MAX),
+    "Streams added by name in one request": count(STREAMS_PER_REQUEST_MAX),
     "Streams per webhook or claim": count(STREAMS_PER_WAKE_MAX),
-    "Size of the streams in a webhook": size(WEBHOOK_STREAMS_BYTES_MAX),
+    "Size of the list of streams in a webhook's body": size(WEBHOOK_STREAMS_BYTES_MAX),
     "Concurrent workers per subscription": count(CONCURRENCY_MAX),
     "Attempts per event (`max_attempts`)": count(ATTEMPTS_MAX),
     "Lease duration": `${time(LEASE_MS.min)} to ${time(LEASE_MS.max)}`,
-    "Concurrent webhooks per node": `${count(WEBHOOKS_MAX)}, a quarter of them to one host`,
+    "Concurrent webhooks per node": count(WEBHOOKS_MAX),
+    "Concurrent webhooks from a node to one host": count(WEBHOOKS_MAX / 4),
     "Webhook timeout": time(webhook.REQUEST_MS_MAX),
     "Webhook response size": size(webhook.BODY_BYTES_MAX),
   },
   "Folds": {
     "State size": size(fold.STATE_BYTES_MAX),
-    "Processing time per message": `${time(fold.MESSAGE_MS)} (per ${
-      size(fold.MESSAGE_BYTES)
-    } in built-in folds)`,
+    "Processing time per message, in a WebAssembly fold": time(fold.MESSAGE_MS),
+    "Processing time per message, in a built-in fold": builtInFoldTime(),
     "WebAssembly module size": size(fold.MODULE_BYTES_MAX),
     "WebAssembly memory": size(fold.MEMORY_PAGES_MAX * WASM_PAGE_BYTES),
-    "Total size of all modules": size(ALL_MODULES_BYTES_MAX),
+    "Total size of the WebAssembly modules in a Raft group": size(ALL_MODULES_BYTES_MAX),
   },
   "Proxy": {
     "Upstream response size": size(proxy.RESPONSE_BYTES_MAX),
@@ -141,13 +166,15 @@ const LIMITS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   "Tokens": {
     "Token length": characters(TOKEN_LENGTH_MAX),
     "Stream patterns per token": count(STREAM_PATTERNS_MAX),
-    "Claim values per pattern of an issuer": count(FILLED_PATTERNS_MAX),
+    "Patterns that one pattern of an issuer expands to, for claims that are lists": count(
+      FILLED_PATTERNS_MAX,
+    ),
     "Lifetime of a JWT in a URL": time(URL_TOKEN_MS_MAX),
   },
   "Cluster": {
     "Raft groups, fixed at the first start": `${OPTIONS.raftGroupCount.kind.range}`,
     "Replication factor": `${OPTIONS.replicas.kind.range}`,
-    "Data waiting for cold storage, per group": option("coldMaxHotBytesPerGroup"),
+    "Data waiting for cold storage, per Raft group": option("coldMaxHotBytesPerGroup"),
   },
 };
 
@@ -159,8 +186,9 @@ export function limitsPage(): string {
     GENERATED,
     "",
     "These are the maximum sizes, counts and durations. A value with a flag is a default that you " +
-    "can [configure](configuration.md#limits), although a cluster can't raise the size of appends " +
-    "or batches. [Profiles](configuration.md#profiles) change some of these defaults. All other values are fixed.",
+    "can [configure](configuration.md#limits), and [profiles](configuration.md#profiles) change " +
+    "some of these defaults. All other values are fixed. Only a single server can raise the " +
+    "maximum size of appends and batches; in a cluster, you can only lower it.",
     "",
     "The number of streams and their length depend only on your " +
     "[memory and storage](operations.md#sizing-and-capacity-planning). " +
