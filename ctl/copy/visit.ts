@@ -37,6 +37,15 @@ import { deleteIfUnchanged, storeState } from "./target_stream.ts";
 
 type Opened = StreamCopyOptions["source"];
 
+/**
+ * Whether the target has had a stream of the source before:
+ *
+ * - `had`: it has created the stream, or got a copy of it
+ * - `lost`: it has created the stream, and lost it in a rollback
+ * - `unknown`: there is no proof of either
+ */
+type Past = "had" | "lost" | "unknown";
+
 /** A single attempt to sync one stream name. `CopyJob` creates a new one for each retry. */
 export class Visit {
   readonly #job: CopyJob;
@@ -73,55 +82,89 @@ export class Visit {
   }
 
   async #run(): Promise<Outcome> {
-    const { source, target, renaming, isDry } = this.#job.options, { name } = this.#listed;
-    const { isLive, mirrors } = this.#job.rules;
-    const there = await target.describe(this.#to), present = there.stream;
-    const from = await source.open(name, present ? noteOf(present).asOf : undefined);
-    if (isLive && from.cluster === there.cluster && renaming.from.includes(this.#to)) {
+    const { source, target, renaming, isDry } = this.#job.options;
+    const there = await target.describe(this.#to);
+    const asOf = there.stream ? noteOf(there.stream).asOf : undefined;
+    const from = await source.open(this.#listed.name, asOf);
+    const isSameCluster = from.cluster === there.cluster;
+    if (this.#job.rules.isLive && isSameCluster && renaming.from.includes(this.#to)) {
       throw new FatalCopyError(
         `/${this.#to} is among the streams that are copied; choose another target`,
       );
     }
-    if (renaming.keepsNames && from.cluster !== there.cluster) this.#otherCluster = from.cluster;
+    if (renaming.keepsNames && !isSameCluster) this.#otherCluster = from.cluster;
     const opened = this.#opened(from);
-    if (opened === undefined) {
-      this.#isCovered = true;
-      if (there.has_draft && from.isExact && !isDry) await target.discardDraft(this.#to);
-      return await this.#withoutSource(from, there);
-    }
-    const { description } = opened, { expires_at, has_wakes } = description;
-    const isReturning = progressOf(description)?.origin === originOf(there.cluster, this.#to);
-    const isLost = isReturning && isLive &&
-      present?.incarnation !== progressOf(description)?.incarnation &&
-      lossOfOriginal(await this.#job.targetFeed.logs(), description) === "creation";
-    const hadIt = !isLost &&
-      (isReturning ||
-        this.#job.history?.targetHad(from.cluster, this.#names, description) === true);
-    if (hadIt && !present && mirrors && (await this.#job.targetFeed.logs()).isRolledBack) {
-      throw new Changed("the target was rolled back");
-    }
-    this.#isCovered = hadIt || has_wakes === true ||
-      present !== null && sharedLength(description, present) !== undefined;
+    if (opened !== undefined) return await this.#withSource(from.cluster, opened, there);
+    this.#isCovered = true;
+    if (there.has_draft && from.isExact && !isDry) await target.discardDraft(this.#to);
+    return await this.#withoutSource(from, there);
+  }
+
+  /** Handles a stream that the source, which is `cluster`, has. */
+  async #withSource(cluster: string, opened: Opened, there: CapturedPath): Promise<Outcome> {
+    const { description } = opened;
+    const { expires_at, has_wakes } = description;
+    const { stream: present } = there;
+    const past = await this.#pastOf(cluster, description, there);
+    if (past === "had" && !present) await this.#checkNoRollback();
+    const isRelated = present !== null && sharedLength(description, present) !== undefined;
+    this.#isCovered = past === "had" || has_wakes === true || isRelated;
     if (Date.parse(expires_at ?? "") <= Date.now()) {
       return { is: "absent", remark: `it was left out, because it expired at ${expires_at}` };
     }
-    this.#job.hasReturningStreams ||= isReturning && isLive;
-    const remark = present
-      ? undefined
-      : isLost
-      ? "the target had lost it in a rollback, and it comes back"
-      : this.#checkRevival(from.cluster, description, hadIt);
+    if (this.#job.rules.isLive && this.#isReturning(description, there)) {
+      this.#job.hasReturningStreams = true;
+    }
+    const remark = present ? undefined : this.#checkRevival(cluster, description, past);
+    return await this.#copy(opened, there, remark);
+  }
+
+  /** Whether the source's stream is itself a copy, of the target's stream of this name. */
+  #isReturning(description: SourceDescription, there: CapturedPath): boolean {
+    return progressOf(description)?.origin === originOf(there.cluster, this.#to);
+  }
+
+  async #pastOf(
+    cluster: string,
+    description: SourceDescription,
+    there: CapturedPath,
+  ): Promise<Past> {
+    const { history, rules, targetFeed } = this.#job;
+    if (!this.#isReturning(description, there)) {
+      return history?.targetHad(cluster, this.#names, description) ? "had" : "unknown";
+    }
+    const hasOriginal = there.stream?.incarnation === progressOf(description)?.incarnation;
+    if (hasOriginal || !rules.isLive) return "had";
+    return lossOfOriginal(await targetFeed.logs(), description) === "creation" ? "lost" : "had";
+  }
+
+  /** Throws if a standby may lack a stream because of a rollback, and not because of a delete. */
+  async #checkNoRollback(): Promise<void> {
+    const { rules, targetFeed } = this.#job;
+    if (rules.mirrors && (await targetFeed.logs()).isRolledBack) {
+      throw new Changed("the target was rolled back");
+    }
+  }
+
+  /**
+   * Makes a plan and carries it out. After a conflict, `--overwrite` replaces the target's stream.
+   *
+   * @param remark is added to the outcome if there is no conflict
+   */
+  async #copy(opened: Opened, there: CapturedPath, remark: string | undefined): Promise<Outcome> {
+    const { description } = opened;
+    const { stream: present } = there;
     try {
-      if (present && isLive) await this.#checkLosses(description, present);
+      if (present && this.#job.rules.isLive) await this.#checkLosses(description, present);
       const outcome = await this.#carryOut(await this.#plan(opened, there), opened, there);
       return { ...outcome, remark: joinRemarks(outcome.remark, remark) };
     } catch (error) {
       if (!(error instanceof Conflict)) throw error;
       // Wake streams only notify a cluster's own workers of new work. So it is normal that they
       // differ between the two sides, and no data is lost.
-      if (has_wakes && present?.has_wakes) return { is: "absent" };
+      if (description.has_wakes && present?.has_wakes) return { is: "absent" };
       if (!this.#overwrites) throw error;
-      const now = await target.describe(this.#to);
+      const now = await this.#job.options.target.describe(this.#to);
       this.#checkUnwritten(now);
       return await this.#carryOut({ is: "replace" }, opened, now);
     }
@@ -187,15 +230,17 @@ export class Visit {
   }
 
   /**
-   * Returns a remark if copying brings back a stream that the target has deleted.
+   * Returns a remark if copying brings back a stream that the target has deleted or lost.
    *
    * @throws {Conflict} if a standby would bring it back unasked
    */
   #checkRevival(
     cluster: string,
     description: SourceDescription,
-    hadIt: boolean,
+    past: Past,
   ): string | undefined {
+    if (past === "lost") return "the target had lost it in a rollback, and it comes back";
+    const hadIt = past === "had";
     const { history, options: { renaming }, rules: { mirrors, isPair } } = this.#job;
     const { created_ms = Infinity, ttl = Infinity, has_wakes } = description;
     if (history === undefined || has_wakes) return;
