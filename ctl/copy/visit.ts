@@ -32,7 +32,7 @@ import {
   type SourcePath,
 } from "./source.ts";
 import { hasWork } from "./state.ts";
-import { StreamCopy, type StreamCopyOptions } from "./stream_copy.ts";
+import { type Copied, StreamCopy, type StreamCopyOptions } from "./stream_copy.ts";
 import { deleteIfUnchanged, storeState } from "./target_stream.ts";
 
 type Opened = StreamCopyOptions["source"];
@@ -265,64 +265,103 @@ export class Visit {
   }
 
   async #carryOut(plan: Plan, opened: Opened, there: CapturedPath): Promise<Outcome> {
-    const { target, report, isDry, renaming } = this.#job.options;
-    const { isLive, mirrors } = this.#job.rules, { stream: present } = there;
+    const { stream: present } = there;
     if (plan.is === "keep") return await this.#keep(opened, present);
-    const isBuilt = plan.is === "create" || plan.is === "replace";
-    if (isBuilt) checkReplaceable(there);
-    const { description, omission = isBuilt ? omissionOf(description) : undefined } = opened;
-    const { first_position, tail_position = first_position, tail_offset } = description;
-    const isComplete = plan.is === "leave" ||
-      plan.is === "continue" && plan.from.offset === tail_offset;
-    const is = plan.is === "replace" ? "replaced" : isComplete ? "unchanged" : "copied";
-    const held = description.messages_for_later;
-    const isFailback = isLive && present !== null && isCopyOf(description, present);
-    const isAhead = plan.is === "leave" && (isFailback || this.#overwrites);
+    if (builds(plan)) checkReplaceable(there);
     const lost = plan.is === "replace" ? await this.#lostInputs() : [];
-    let remark = isAhead
-      ? "it has messages that the source lacks, which stay"
-      : joinRemarks(remarkOn(lost, renaming.from), omission);
-    if (isDry) {
-      remark = joinRemarks(remark, await this.#prepareInputs(plan, opened, present));
-      const from = plan.is === "continue" ? plan.from.tail : first_position;
-      if (!isComplete) report.add(0, Math.max(0, tail_position - from));
-      const loss = plan.is === "replace" && present ? lossOf(present, description) : undefined;
-      return { is, held: plan.is === "leave" ? 0 : held, remark, loss };
-    }
+    const planRemark = this.#remarkOnPlan(plan, opened, present, lost);
+    if (this.#job.options.isDry) return await this.#dryRun(plan, opened, present, planRemark);
     if (plan.is === "create") await this.#job.prepareBucket(this.#listed.name);
-    const options = await this.#optionsFor(plan, opened, present), copy = new StreamCopy(options);
-    remark = joinRemarks(remark, await this.#prepareInputs(plan, options.source, present));
-    for (const input of lost.filter((name) => renaming.from.includes(name))) {
-      this.#job.lostInputs.add(input);
+    const options = await this.#optionsFor(plan, opened, present);
+    const remark = joinRemarks(
+      planRemark,
+      await this.#prepareInputs(plan, options.source, present),
+    );
+    await this.#rewindLost(lost);
+    const { hasOtherOffsets, hasNews, hasHeldMessages } = await this.#write(plan, options, there);
+    this.#isCovered = true;
+    const { description } = opened;
+    if (hasNews && !description.has_wakes) this.#job.news++;
+    const hasHeldJobs = options.cursors.some((one) =>
+      plan.is === "leave" ? this.#isFailback(description, present) : hasWork(one, description)
+    );
+    const is = effectOf(plan, description);
+    const held = hasHeldMessages ? description.messages_for_later : 0;
+    const outcome = { is, held, hasHeldJobs, hasOtherOffsets, remark };
+    if (this.#job.rules.mirrors) return outcome;
+    return await this.#compare(options.source, opened.isExact, outcome);
+  }
+
+  #isFailback(description: SourceDescription, present: CapturedStream | null): boolean {
+    return this.#job.rules.isLive && present !== null && isCopyOf(description, present);
+  }
+
+  /** @param lost the inputs whose results are lost with the target's stream */
+  #remarkOnPlan(
+    plan: Plan,
+    { description, omission }: Opened,
+    present: CapturedStream | null,
+    lost: readonly string[],
+  ): string | undefined {
+    if (plan.is === "leave" && (this.#overwrites || this.#isFailback(description, present))) {
+      return "it has messages that the source lacks, which stay";
+    }
+    const omitted = omission ?? (builds(plan) ? omissionOf(description) : undefined);
+    return joinRemarks(remarkOn(lost, this.#job.options.renaming.from), omitted);
+  }
+
+  /** Returns what a plan would do, and changes nothing in the target. */
+  async #dryRun(
+    plan: Plan,
+    opened: Opened,
+    present: CapturedStream | null,
+    planRemark: string | undefined,
+  ): Promise<Outcome> {
+    const { description } = opened;
+    const { first_position, tail_position = first_position, messages_for_later } = description;
+    const remark = joinRemarks(planRemark, await this.#prepareInputs(plan, opened, present));
+    const is = effectOf(plan, description);
+    const from = plan.is === "continue" ? plan.from.tail : first_position;
+    if (is !== "unchanged") this.#job.options.report.add(0, Math.max(0, tail_position - from));
+    const loss = plan.is === "replace" && present ? lossOf(present, description) : undefined;
+    return { is, held: plan.is === "leave" ? 0 : messages_for_later, remark, loss };
+  }
+
+  /** Reopens the jobs of those inputs that are copied, too. Their results are about to be lost. */
+  async #rewindLost(inputs: readonly string[]): Promise<void> {
+    const { options: { renaming }, rules: { isLive }, lostInputs } = this.#job;
+    for (const input of inputs.filter((name) => renaming.from.includes(name))) {
+      lostInputs.add(input);
       // Rewind now, so that an interruption can't lose it. A backup is read group by group, so a
       // restore has to wait for `rewindInputs()`.
       if (isLive && input !== this.#to) await rewind(this.#job, input);
     }
-    const writing = present && plan.is === "leave"
-      ? copy.leave(present)
-      : present && plan.is === "continue"
-      ? copy.extend(present, plan.from, there)
-      : copy.build(there);
-    const { hasOtherOffsets, hasNews, hasHeldMessages: holds } = await writing.catch(
-      async (error) => {
-        const isMissing = error instanceof Changed && error.cause instanceof CallError &&
-          error.cause.status === 404 && options.cursors.length > 0;
-        if (isMissing) await this.#job.subscriptions.sync();
-        throw error;
-      },
-    );
-    this.#isCovered = true;
-    if (hasNews && !description.has_wakes) this.#job.news++;
-    const hasHeldJobs = options.cursors.some((one) =>
-      plan.is === "leave" ? isFailback : hasWork(one, description)
-    );
-    const outcome = { is, held: holds ? held : 0, hasHeldJobs, hasOtherOffsets, remark } as const;
-    if (mirrors) return outcome;
+  }
+
+  async #write(plan: Plan, options: StreamCopyOptions, there: CapturedPath): Promise<Copied> {
+    const { stream: present } = there;
+    const copy = new StreamCopy(options);
+    try {
+      if (present && plan.is === "leave") return await copy.leave(present);
+      if (present && plan.is === "continue") return await copy.extend(present, plan.from, there);
+      return await copy.build(there);
+    } catch (error) {
+      // The target may lack the subscription of a cursor, which the next attempt needs.
+      const isMissing = error instanceof Changed && error.cause instanceof CallError &&
+        error.cause.status === 404;
+      if (isMissing && options.cursors.length > 0) await this.#job.subscriptions.sync();
+      throw error;
+    }
+  }
+
+  /** Compares the finished copy with its source, and adds the remark on that to the outcome. */
+  async #compare(source: Opened, isExact: boolean, outcome: Outcome): Promise<Outcome> {
+    const { target, report } = this.#job.options;
     // Record the outcome before comparing. If the comparison fails and the visit is retried, the
     // retry has nothing to copy, and would only report "unchanged".
     report.set(this.#to, outcome);
-    const compared = await compareCopy(options.source, opened.isExact, target, this.#to);
-    return { ...outcome, remark: joinRemarks(remark, compared) };
+    const compared = await compareCopy(source, isExact, target, this.#to);
+    return { ...outcome, remark: joinRemarks(outcome.remark, compared) };
   }
 
   async #prepareInputs(
@@ -454,6 +493,18 @@ export class Visit {
     await deleteIfUnchanged(target, this.#to, present);
     return { is: "deleted" };
   }
+}
+
+/** Whether a plan writes the stream from its start. */
+function builds(plan: Plan): boolean {
+  return plan.is === "create" || plan.is === "replace";
+}
+
+/** Returns what a plan does to the messages of the target's stream. */
+function effectOf(plan: Plan, { tail_offset }: SourceDescription): Outcome["is"] {
+  if (plan.is === "replace") return "replaced";
+  if (plan.is === "leave") return "unchanged";
+  return plan.is === "continue" && plan.from.offset === tail_offset ? "unchanged" : "copied";
 }
 
 /**
