@@ -120,19 +120,22 @@ export class Inputs {
     input: CapturedStream,
     positions: readonly Position[],
   ): Promise<boolean> {
-    const { source } = this.#job.options, isReplaced = this.#overwrites && source.includes(name);
-    const refuse = (why: string): false => {
-      if (isReplaced) return false;
-      throw new CliError(`its results are for another version of /${name}, ${why}; ${MANUAL}`);
-    };
-    const other = await source.describe(name), history = other?.history ?? [];
+    const { source } = this.#job.options;
+    const isReplaced = this.#overwrites && source.includes(name);
+    const other = await source.describe(name);
+    const history = other?.history ?? [];
     if (other && await this.#collide(input, other)) {
-      return refuse("whose jobs can have the same offsets");
+      // No lineage can tell such versions apart, so there is nothing to store.
+      if (isReplaced) return false;
+      throw refusal(name, "whose jobs can have the same offsets");
     }
     const standings = hasJobs(input) && !this.#isNewerThanResults(input)
       ? positions.map((position) => standingOf(input, history, position))
       : [];
-    if (standings.includes("outdated")) refuse("which is gone, so open jobs could run twice");
+    if (standings.includes("outdated") && !isReplaced) {
+      throw refusal(name, "which is gone, so open jobs could run twice");
+    }
+    // An input that is to be replaced gets its lineage, too, because its output can arrive first.
     const waits = standings.includes("unknown");
     if (waits || lineageAfter(input.history, history).length > input.history.length) {
       await this.#storeLineage(name, input, history);
@@ -172,6 +175,10 @@ export class Inputs {
     }
     throw new CliError(`its input /${name} keeps changing in the target; pause its writers`);
   }
+}
+
+function refusal(input: string, why: string): CliError {
+  return new CliError(`its results are for another version of /${input}, ${why}; ${MANUAL}`);
 }
 
 function remarkOnWaiting([first, ...others]: readonly string[]): string | undefined {

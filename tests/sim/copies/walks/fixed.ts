@@ -65,6 +65,14 @@ export const FIXED_WALKS: Record<string, string> = {
     copy output -> refused: open jobs could run twice
     run -> a ours b c d e`,
 
+  "--overwrite only takes the results of a deleted input if it replaces that input, too": `
+    add a, standby: copy all, standby: run -> a, add ours
+    standby: backup saved, restore output saved --overwrite, run -> a ours
+    add b, standby: copy all, standby: run -> a ours b, add c, copy all, run -> a ours b c
+    add d, standby: copy all, standby: run -> a ours b c d, add e, standby: delete input
+    copy output --overwrite -> refused: open jobs could run twice
+    copy all --overwrite, add f, run -> a ours b c d f`,
+
   "open jobs wait if the standby has deleted the input, and its output returns": `
     ${DELETED}, copy output -> ok: ${WAIT}
     run -> first (waits), release, add last, run -> first last`,
