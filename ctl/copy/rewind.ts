@@ -1,6 +1,8 @@
 /**
  * Reopens jobs whose results are lost because their output was replaced while their input stayed.
- * Outputs don't name their subscription, so all cursors of the input go back to those of the source.
+ *
+ * All cursors of the input go back to those of the source. An output's position names at most the
+ * subscription that last moved it, so the lost results can be those of any subscription.
  *
  * @module
  */
