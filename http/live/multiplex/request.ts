@@ -86,85 +86,146 @@ export async function parseLiveParams(
   slices: TimeSlices,
 ): Promise<LiveParams | InvalidRequest> {
   if (text.split("&", PARAMETERS_MAX + 1).length > PARAMETERS_MAX) {
-    return { code: "bad_request", message: `there can be up to ${PARAMETERS_MAX} parameters` };
+    return badRequest(`there can be up to ${PARAMETERS_MAX} parameters`);
   }
   const fields = new URLSearchParams(text);
   // Prefer the header: browsers reconnect with the original URL, so an id in the URL is older
   // than `Last-Event-ID` (HTML, 9.2.4).
   const id = headers.get(LAST_EVENT_ID) || fields.get("lastEventId") || fields.get("id");
   if (id !== null && id.length > ID_LENGTH_MAX) {
-    return { code: "bad_request", message: "id is too long: send the id of an event" };
+    return badRequest("id is too long: send the id of an event");
   }
+  const settings = parseSettings(fields);
+  if ("code" in settings) return settings;
+  const selection = new Selection();
+  for (const [name, value] of fields) {
+    if (slices.isOver) await slices.yieldToEventLoop();
+    const invalid = selection.add(name, value);
+    if (invalid !== undefined) return invalid;
+  }
+  if (selection.isEmpty) return badRequest("send at least one stream, such as stream=demo/events");
+  const separated = await separateKnown(selection, settings, streamsMax, slices);
+  if ("code" in separated) return separated;
+  return {
+    streams: separated.streams,
+    known: separated.known,
+    patterns: [...new Map(selection.patterns.map((pattern) => [pattern.text, pattern])).values()],
+    channels: [...new Map(selection.channels.map((channel) => [channel.name, channel])).values()],
+    places: id ? parsePlaces(id) : undefined,
+    ...settings,
+  };
+}
+
+/** The parameters that apply to the whole response. */
+type Settings = Pick<
+  LiveParams,
+  "live" | "timeoutMs" | "hasOneId" | "isLasting" | "reportsTrimmed"
+>;
+
+function parseSettings(fields: URLSearchParams): Settings | InvalidRequest {
   const live = parseLive(fields.get("live") ?? "sse");
   if (live === undefined) return { code: "invalid_live" };
   const timeout = fields.get("timeout_ms");
   const timeoutMs = timeout === null ? undefined : parseTimeoutMs(timeout);
   if (timeout !== null && timeoutMs === undefined) return { code: "invalid_timeout" };
-  const streams: NamedStream[] = [];
-  const patterns: Pattern[] = [];
-  const channels: NamedChannel[] = [];
-  let isChannel = false;
-  for (const [name, value] of fields) {
-    if (slices.isOver) await slices.yieldToEventLoop();
-    if (name === "stream") {
-      const mark = value.indexOf(CHANNEL_MARK);
-      isChannel = mark >= 0;
-      const key = keyOf(isChannel ? value.slice(0, mark) : value);
-      if (key === undefined) {
-        return {
-          code: "bad_request",
-          message: "stream is not valid: send a name such as demo/events",
-        };
-      }
-      if (isChannel) {
-        const channel = value.slice(mark + CHANNEL_MARK.length);
-        if (isTooLong(channel)) return { code: "path_too_long", message: LONG_CHANNEL };
-        channels.push({ name: value, key, channel });
-        continue;
-      }
+  return {
+    live,
+    timeoutMs,
+    hasOneId: fields.get("ids") === "first",
+    isLasting: parseSwitch(fields.get("lasting") ?? "") === true,
+    reportsTrimmed: parseSwitch(fields.get("trimmed") ?? "") === true,
+  };
+}
+
+/** Collects what a request asks for. The order matters: `from` belongs to the `stream` before it. */
+class Selection {
+  readonly streams: NamedStream[] = [];
+  readonly patterns: Pattern[] = [];
+  readonly channels: NamedChannel[] = [];
+  /** Whether the last `stream` parameter named a channel. */
+  #isAfterChannel = false;
+
+  get isEmpty(): boolean {
+    return this.streams.length + this.patterns.length + this.channels.length === 0;
+  }
+
+  /** Adds the next parameter, unless it is of another kind. Returns what is wrong with it. */
+  add(name: string, value: string): InvalidRequest | undefined {
+    if (name === "stream") return this.#addStreamOrChannel(value);
+    if (name === "pattern") return this.#addPattern(value);
+    // A channel has no offsets, so its `from` is ignored.
+    if (name === "from" && !this.#isAfterChannel) return this.#setStart(value);
+    return undefined;
+  }
+
+  #addStreamOrChannel(value: string): InvalidRequest | undefined {
+    const mark = value.indexOf(CHANNEL_MARK);
+    const isChannel = mark >= 0;
+    this.#isAfterChannel = isChannel;
+    const key = keyOf(isChannel ? value.slice(0, mark) : value);
+    if (key === undefined) {
+      return badRequest("stream is not valid: send a name such as demo/events");
+    }
+    if (isChannel) {
+      const channel = value.slice(mark + CHANNEL_MARK.length);
+      if (isTooLong(channel)) return { code: "path_too_long", message: LONG_CHANNEL };
+      this.channels.push({ name: value, key, channel });
+    } else {
       // Share one string if the name equals the key, to save memory.
       const name = value === key ? key : value;
-      streams.push({ name, key, from: "start", incarnation: undefined });
-    } else if (name === "pattern") {
-      if (patterns.length === PATTERNS_MAX) {
-        return { code: "bad_request", message: `there can be ${PATTERNS_MAX} patterns at most` };
-      }
-      if (value.length > PATTERN_LENGTH_MAX) return { code: "bad_request", message: LONG_PATTERN };
-      const pattern = isPattern(value) && value.includes("/") ? new Pattern(value) : undefined;
-      if (pattern?.first === undefined) return { code: "bad_request", message: BAD_PATTERN };
-      patterns.push(pattern);
-    } else if (name === "from" && !isChannel) {
-      const { offset, incarnation, isLast: isOver } = parseEventId(value);
-      const since = parseSince(value);
-      const from = since === undefined ? parseOffset(offset) : "start";
-      const stream = streams.pop();
-      if (from === undefined) return { code: "invalid_offset" };
-      if (stream === undefined) {
-        return {
-          code: "bad_request",
-          message: "from belongs to the stream before it: send stream first",
-        };
-      }
-      streams.push({
-        ...stream,
-        from,
-        since,
-        isOver,
-        incarnation: agreedIncarnation(incarnation, undefined),
-      });
+      this.streams.push({ name, key, from: "start", incarnation: undefined });
     }
+    return undefined;
   }
-  if (streams.length + patterns.length + channels.length === 0) {
-    return { code: "bad_request", message: "send at least one stream, such as stream=demo/events" };
+
+  #addPattern(value: string): InvalidRequest | undefined {
+    if (this.patterns.length === PATTERNS_MAX) {
+      return badRequest(`there can be ${PATTERNS_MAX} patterns at most`);
+    }
+    if (value.length > PATTERN_LENGTH_MAX) return badRequest(LONG_PATTERN);
+    const pattern = isPattern(value) && value.includes("/") ? new Pattern(value) : undefined;
+    if (pattern?.first === undefined) return badRequest(BAD_PATTERN);
+    this.patterns.push(pattern);
+    return undefined;
   }
-  const hasOneId = fields.get("ids") === "first";
-  const isLasting = parseSwitch(fields.get("lasting") ?? "") === true;
+
+  /** Sets where the last stream is read from: an offset, an event id or a time. */
+  #setStart(value: string): InvalidRequest | undefined {
+    const { offset, incarnation, isLast: isOver } = parseEventId(value);
+    const since = parseSince(value);
+    const from = since === undefined ? parseOffset(offset) : "start";
+    if (from === undefined) return { code: "invalid_offset" };
+    const stream = this.streams.pop();
+    if (stream === undefined) {
+      return badRequest("from belongs to the stream before it: send stream first");
+    }
+    this.streams.push({
+      ...stream,
+      from,
+      since,
+      isOver,
+      incarnation: agreedIncarnation(incarnation, undefined),
+    });
+    return undefined;
+  }
+}
+
+/**
+ * Separates the streams that are {@linkcode LiveParams.known} from the others, and checks the limit
+ * of each kind. Channels count as other streams.
+ */
+async function separateKnown(
+  { streams, patterns, channels }: Selection,
+  { hasOneId, isLasting }: Settings,
+  streamsMax: number,
+  slices: TimeSlices,
+): Promise<Pick<LiveParams, "streams" | "known"> | InvalidRequest> {
   const count = streams.length + channels.length;
-  const tooMany: InvalidRequest = {
-    code: "bad_request",
-    message: `there are ${count} streams: a URL can have up to ${URL_STREAMS_MAX}, ` +
+  const tooMany = badRequest(
+    `there are ${count} streams: a URL can have up to ${URL_STREAMS_MAX}, ` +
       `and the body of a POST ${BODY_STREAMS_MAX}`,
-  };
+  );
+  // Matching is expensive, so first refuse what is too much however the streams match.
   if (count > streamsMax + KNOWN_STREAMS_MAX || channels.length > streamsMax) return tooMany;
   const named: NamedStream[] = [];
   const known: NamedStream[] = [];
@@ -178,19 +239,11 @@ export async function parseLiveParams(
       return tooMany;
     }
   }
-  const places = id ? parsePlaces(id) : undefined;
-  return {
-    streams: named,
-    known,
-    patterns: [...new Map(patterns.map((pattern) => [pattern.text, pattern])).values()],
-    channels: [...new Map(channels.map((channel) => [channel.name, channel])).values()],
-    hasOneId,
-    isLasting,
-    reportsTrimmed: parseSwitch(fields.get("trimmed") ?? "") === true,
-    places,
-    live,
-    timeoutMs,
-  };
+  return { streams: named, known };
+}
+
+function badRequest(message: string): InvalidRequest {
+  return { code: "bad_request", message };
 }
 
 /** Returns the key of a stream such as `demo/a/b`. The first part is the bucket. */

@@ -46,3 +46,18 @@ Deno.test("a live read can have the longest pattern, and the most streams with o
   const { outcome } = await ask(patterns + streams("demo", 10_000) + streams("other", 1_000));
   assert.equal(outcome, "ok");
 });
+
+Deno.test("a live read with several errors is refused for the first that is checked", async () => {
+  const rows: [body: string, message: RegExp][] = [
+    [`live=x&id=${"_".repeat(600_000)}`, /id is too long/],
+    ["stream=&timeout_ms=x&live=x", /^live/],
+    ["stream=&timeout_ms=x", /^timeout_ms/],
+    ["stream=&pattern=x", /stream is not valid/],
+    ["pattern=x&stream=", /pattern is not valid/],
+    ["from=x", /offset is not valid/],
+    ["from=-1", /send stream first/],
+    ["stream=demo/a//typing&from=x&pattern=x", /pattern is not valid/],
+    ["stream=demo/a&".repeat(1_001) + "pattern=x", /pattern is not valid/],
+  ];
+  for (const [body, message] of rows) assert.match((await ask(body)).outcome, message);
+});
