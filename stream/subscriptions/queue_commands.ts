@@ -13,8 +13,8 @@ import type { GroupData } from "../group_data.ts";
 import type { OfferedStream, Outcome } from "../outcomes.ts";
 import { earliestOf, type Stream } from "../stream.ts";
 import { copyText } from "../text.ts";
-import { type CursorSet, enqueue, moveTo } from "./cursor_set.ts";
-import { pauseMsOf, type Queue, withJitter } from "./queue.ts";
+import { type Cursor, type CursorSet, enqueue, moveTo } from "./cursor_set.ts";
+import { pauseMsOf, type Queue, type Retry, withJitter } from "./queue.ts";
 import { ackRetry, retryOf } from "./retries.ts";
 
 /**
@@ -113,6 +113,17 @@ export function attemptOf(queue: Queue, stream: Stream): number {
   return failures + expiries + 1;
 }
 
+/** The stream that a lease has. */
+interface Claim {
+  readonly generation: number;
+  readonly stream: Stream;
+  readonly cursor: Cursor;
+  /** Set if the lease works on the retry of a given-up event, instead of at the cursor. */
+  readonly retry: Retry | undefined;
+  /** False only if workers report when they begin to process events, and this one hasn't. */
+  readonly hasBegun: boolean;
+}
+
 /**
  * Moves the cursor of the stream that a generation has, and gives the stream back with `end`. Returns
  * the backlog if there are free streams then.
@@ -121,73 +132,177 @@ export function ackOne(
   state: GroupData,
   cursorSet: CursorSet,
   queue: Queue,
-  { generation, acks, end: sent, begun, turn, next, folder }: CommandOf<"ack">,
+  ack: CommandOf<"ack">,
 ): Outcome {
-  const end = sent && effectiveReturn(state, cursorSet, queue, generation, sent);
-  const present = queue.turns.get(generation) ?? 0;
-  if (turn !== undefined && turn !== present && queue.claims.has(generation)) {
-    const again = queue.claims.get(generation);
-    const isRepeated = next && turn + 1 === present && again !== undefined;
-    const stream = isRepeated ? offeredOne(state, cursorSet, queue, again, generation) : undefined;
-    return { ok: "acked", missing: [], next: stream, isLate: true };
-  }
-  const hasBegun = cursorSet.begun?.has(generation) ?? true;
+  const { generation } = ack;
+  const turn = queue.turns.get(generation) ?? 0;
+  const isLate = ack.turn !== undefined && ack.turn !== turn && queue.claims.has(generation);
+  if (isLate) return ackLate(state, cursorSet, queue, ack, turn);
+
+  // Both of these read `cursorSet.begun`, so they come before it changes.
+  const end = ack.end && effectiveReturn(state, cursorSet, queue, generation, ack.end);
+  const claim = claimOf(cursorSet, queue, generation);
   if (end !== undefined) cursorSet.begun?.delete(generation);
+  if (claim === undefined) return ackWithoutClaim(state, cursorSet, ack, end);
+
+  const hasRetryFailed = advance(state, cursorSet, queue, claim, ack, end);
+  if (ack.begun) (cursorSet.begun ??= new Set()).add(generation);
+  if (end === undefined) return { ok: "acked", missing: [] };
+
+  const isLost = takeBack(state, cursorSet, queue, claim, end) || hasRetryFailed;
+  const next = ack.next ? giveNext(state, cursorSet, queue, claim, ack.folder, turn) : undefined;
+  const backlog = updateBacklog(state, cursorSet, queue, next !== undefined);
+  return { ok: "acked", missing: [], ...(isLost && { isLost }), ...(next && { next }), ...backlog };
+}
+
+function claimOf(cursorSet: CursorSet, queue: Queue, generation: number): Claim | undefined {
   const stream = queue.claims.get(generation);
   const cursor = stream && cursorSet.cursors.get(stream);
-  if (stream === undefined || cursor === undefined) {
-    // Mark this lease's generation as used, so that an `offer_streams` command that arrives late
-    // can't give the expired lease a stream.
-    if (end?.as === "expired") cursorSet.generation = Math.max(cursorSet.generation, generation);
-    const isKnown = acks.every(({ key, offset }) => isAcked(state, cursorSet, key, offset));
-    return isKnown ? { ok: "acked", missing: [] } : { refused: "subscription_fenced" };
-  }
+  if (stream === undefined || cursor === undefined) return undefined;
+  const retry = retryOf(queue, stream, generation);
+  const hasBegun = cursorSet.begun?.has(generation) ?? true;
+  return { generation, stream, cursor, retry, hasBegun };
+}
+
+/**
+ * Answers an ack that isn't for the lease's current `turn`, and changes nothing. If it repeats the
+ * ack that got the lease its current stream, the answer has that stream again.
+ */
+function ackLate(
+  state: GroupData,
+  cursorSet: CursorSet,
+  queue: Queue,
+  ack: CommandOf<"ack">,
+  turn: number,
+): Outcome {
+  const stream = queue.claims.get(ack.generation);
+  const isRepeated = ack.next && ack.turn === turn - 1 && stream !== undefined;
+  const next = isRepeated ? offeredOne(state, cursorSet, queue, stream, ack.generation) : undefined;
+  return { ok: "acked", missing: [], next, isLate: true };
+}
+
+/** Answers the ack of a lease that has no stream. It is refused unless it says nothing new. */
+function ackWithoutClaim(
+  state: GroupData,
+  cursorSet: CursorSet,
+  { generation, acks }: CommandOf<"ack">,
+  end: StreamReturn | undefined,
+): Outcome {
+  // Mark this lease's generation as used, so that an `offer_streams` command that arrives late
+  // can't give the expired lease a stream.
+  if (end?.as === "expired") cursorSet.generation = Math.max(cursorSet.generation, generation);
+  const isKnown = acks.every(({ key, offset }) => isAcked(state, cursorSet, key, offset));
+  return isKnown ? { ok: "acked", missing: [] } : { refused: "subscription_fenced" };
+}
+
+/**
+ * Moves the claim's retry, or else its cursor, to the acknowledged offset.
+ *
+ * @returns whether a retry has failed permanently
+ */
+function advance(
+  state: GroupData,
+  cursorSet: CursorSet,
+  queue: Queue,
+  { stream, cursor, retry }: Claim,
+  { acks }: CommandOf<"ack">,
+  end: StreamReturn | undefined,
+): boolean {
   const offset = acks.find(({ key }) => key === stream.key)?.offset ?? 0;
   const position = Math.min(positionAt(stream.gaps, offset), stream.tail);
-  const retry = retryOf(queue, stream, generation);
-  let isLost = false;
-  if (retry !== undefined) {
-    isLost = ackRetry(state, queue, stream, retry, position, end);
-  } else if (position > cursor.position) {
+  if (retry !== undefined) return ackRetry(state, queue, stream, retry, position, end);
+  if (position > cursor.position) {
     moveTo(cursorSet, stream, cursor, position);
     queue.troubles.delete(stream);
   }
-  if (begun) (cursorSet.begun ??= new Set()).add(generation);
-  if (end === undefined) return { ok: "acked", missing: [] };
+  return false;
+}
+
+/**
+ * Takes a stream back from its lease, records a failure, and queues the stream if it has more work.
+ *
+ * @returns whether the stream's event has failed permanently
+ */
+function takeBack(
+  state: GroupData,
+  cursorSet: CursorSet,
+  queue: Queue,
+  claim: Claim,
+  end: StreamReturn,
+): boolean {
+  const { generation, stream, cursor, retry } = claim;
   queue.claims.delete(generation);
   queue.turns.delete(generation);
   cursor.claimedBy = 0;
-  // An expired lease counts against the event on the first attempt. On later attempts, it only does
-  // if the worker had begun to process the event.
-  const isFault = end.as === "failed" || hasBegun || attemptOf(queue, stream) === 1;
-  if (retry !== undefined && end.isUncounted && retry.from < retry.to) {
-    fail(state, queue, stream, cursor.position, { ...end, until: undefined });
-    state.cursorSets.notePause(cursorSet);
-  } else if (retry === undefined && isDeleted(state, cursorSet, stream, cursor.position, end)) {
+  let isGone = false;
+  if (retry !== undefined) {
+    // `ackRetry()` has dealt with a failure that counts. Any other one pauses the retry.
+    if (end.isUncounted && retry.from < retry.to) {
+      fail(state, queue, stream, cursor.position, { ...end, until: undefined });
+      state.cursorSets.notePause(cursorSet);
+    }
+  } else if (isDeleted(state, cursorSet, stream, cursor.position, end)) {
     // mark: an event fails after a limit has deleted it
-    isLost = true;
-  } else if (retry === undefined && end.as !== "done" && isFault && cursor.position < stream.tail) {
+    isGone = true;
+  } else if (isEventAtFault(queue, claim, end)) {
     fail(state, queue, stream, cursor.position, end);
   }
   const trouble = end.as === "failed" ? queue.troubles.get(stream) : undefined;
   if (trouble !== undefined) queue.reporters.set(trouble, generation);
   enqueue(cursorSet, queue, stream, cursor);
-  isLost ||= queue.lost.has(stream);
-  const acked = { ok: "acked", missing: [], ...(isLost && { isLost }) } as const;
+  return isGone || queue.lost.has(stream);
+}
+
+/** Whether the way in which a lease has ended counts against the event at the cursor. */
+function isEventAtFault(
+  queue: Queue,
+  { stream, cursor, hasBegun }: Claim,
+  end: StreamReturn,
+): boolean {
+  if (end.as === "done" || cursor.position >= stream.tail) return false;
+  if (end.as === "failed") return true;
+  // An expired lease counts against the event on the first attempt. On later attempts, it only does
+  // if the worker had begun to process the event.
+  return hasBegun || attemptOf(queue, stream) === 1;
+}
+
+/** Gives another stream to a lease that has just given back the stream of its `turn`. */
+function giveNext(
+  state: GroupData,
+  cursorSet: CursorSet,
+  queue: Queue,
+  { generation, cursor }: Claim,
+  folder: string | undefined,
+  turn: number,
+): OfferedStream | undefined {
   // A worker that hasn't finished its stream is giving it back so that other streams, in any group,
   // get a turn. So don't give it the next stream of this group.
   const yields = state.commandVersion >= SINCE.folderTurns && cursor.position < cursor.offered;
-  const following = next && !yields ? give(state, cursorSet, queue, generation, folder) : undefined;
-  if (following !== undefined) queue.turns.set(generation, present + 1);
-  const rest = following && { next: offeredOne(state, cursorSet, queue, following, generation) };
+  if (yields) return undefined;
+  const stream = give(state, cursorSet, queue, generation, folder);
+  if (stream === undefined) return undefined;
+  queue.turns.set(generation, turn + 1);
+  return offeredOne(state, cursorSet, queue, stream, generation);
+}
+
+/**
+ * Begins a backlog if streams wait for a worker, or ends it if the lease has just got the last one.
+ * Returns the fields of the outcome that report this.
+ */
+function updateBacklog(
+  state: GroupData,
+  cursorSet: CursorSet,
+  queue: Queue,
+  hasGivenNext: boolean,
+): { readonly run?: number; readonly over?: number } {
   if (queue.free.size > 0) {
     state.cursorSets.begin(cursorSet, state.index);
-    return { ...acked, ...rest, run: cursorSet.since };
+    return { run: cursorSet.since };
   }
-  if (following === undefined || cursorSet.isOver) return { ...acked, ...rest };
+  if (!hasGivenNext || cursorSet.isOver) return {};
   cursorSet.isOver = true;
   state.cursorSets.unreported.delete(cursorSet);
-  return { ...acked, ...rest, over: cursorSet.since };
+  return { over: cursorSet.since };
 }
 
 /**
