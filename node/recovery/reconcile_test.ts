@@ -8,12 +8,8 @@ import { createOf } from "../../tests/fixtures/commands.ts";
 import { givenShard, keyIn } from "../../tests/fixtures/shard.ts";
 import { groupOf } from "../../shard/mod.ts";
 import { newSlab } from "../../stream/hot/log.ts";
-import {
-  applyReconciliation,
-  reconcile,
-  type SharedTables,
-  sharedTables,
-} from "../../stream/export/reconcile.ts";
+import { applyReconciliation, reconcile } from "../../stream/export/reconcile.ts";
+import { type SharedTables, sharedTables } from "../../stream/export/shared_tables.ts";
 import { GroupState } from "../../stream/state.ts";
 import { streamsOf } from "../../tests/fixtures/streams.ts";
 

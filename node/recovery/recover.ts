@@ -12,12 +12,8 @@ import {
 } from "../../storage/cold/mod.ts";
 import { FORMATION_LETTERS } from "../../storage/formation_id.ts";
 import { RaftSnapshots } from "../../storage/raft_snapshots/mod.ts";
-import {
-  applyReconciliation,
-  reconcile,
-  type SharedTables,
-  sharedTables,
-} from "../../stream/export/reconcile.ts";
+import { applyReconciliation, reconcile } from "../../stream/export/reconcile.ts";
+import { type SharedTables, sharedTables } from "../../stream/export/shared_tables.ts";
 import type { OtherRecoveries } from "../../stream/export/recoveries.ts";
 import { GroupState, newSlab } from "../../stream/mod.ts";
 import type { RecoverySource } from "./source.ts";
