@@ -1,0 +1,73 @@
+import { useRef } from "preact/hooks";
+import type { StreamName } from "../api/streams.ts";
+import { Heading } from "../ui/heading.tsx";
+import { Icon } from "../ui/icon.tsx";
+import { Menu } from "../ui/menu.tsx";
+import { Composer } from "./composer.tsx";
+import type { StreamStatus } from "./stream_status.ts";
+
+/** The ways to end a stream. */
+export type Ending = "close" | "delete";
+
+/** The name of a stream with its actions, and below them the form to append a message. */
+export function StreamHeading(
+  { name, status, isAppending, onAppending, onDetails, onEnd }: {
+    readonly name: StreamName;
+    readonly status: StreamStatus;
+    /** Whether the user has opened the form. */
+    readonly isAppending: boolean;
+    readonly onAppending: (isAppending: boolean) => void;
+    readonly onDetails: () => void;
+    readonly onEnd: (ending: Ending) => void;
+  },
+) {
+  const { bucket, stream } = name;
+  const { facts, isGone, isClosed, canAppend } = status;
+  const appendButton = useRef<HTMLButtonElement>(null);
+  const closeComposer = () => {
+    onAppending(false);
+    appendButton.current?.focus();
+  };
+  return (
+    <>
+      <Heading
+        path={[
+          { name: "Buckets", to: { page: "buckets" } },
+          { name: bucket, to: { page: "bucket", bucket, find: "" } },
+        ]}
+        title={stream}
+        badge={isClosed ? <span class="badge">Closed</span> : null}
+      >
+        <button type="button" class="narrow" disabled={facts === undefined} onClick={onDetails}>
+          Details
+        </button>
+        <Menu
+          label="More actions"
+          items={[
+            { text: "Close stream…", isDisabled: !canAppend, onChoose: () => onEnd("close") },
+            {
+              text: "Delete stream…",
+              isDanger: true,
+              isDisabled: isGone,
+              onChoose: () => onEnd("delete"),
+            },
+          ]}
+        />
+        <button
+          ref={appendButton}
+          type="button"
+          class="primary"
+          disabled={!canAppend}
+          aria-expanded={isAppending}
+          onClick={() => onAppending(!isAppending)}
+        >
+          <Icon name="append" />
+          Append
+        </button>
+      </Heading>
+      {isAppending && canAppend
+        ? <Composer name={name} contentType={facts?.contentType} onClose={closeComposer} />
+        : null}
+    </>
+  );
+}
