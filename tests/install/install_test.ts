@@ -71,9 +71,9 @@ longTest("deno run of a checkout, from another directory", async () => {
 });
 
 longTest("deno install -g, as in the docs", async () => {
-  const readme = await Deno.readTextFile(`${ROOT}docs/deploy.md`);
+  const page = await Deno.readTextFile(`${ROOT}docs/install.md`);
   const commands = Array.from(
-    readme.matchAll(/^\$ (deno install -g .*)$/gm),
+    page.matchAll(/^\$ (deno install -g .*)$/gm),
     ([, line = ""]) => line,
   );
   assert.equal(commands.length, 2);
