@@ -41,7 +41,7 @@ export interface ClaimedStream {
 export interface Claim {
   readonly wake_id: string;
   readonly generation: number;
-  /** The right to acknowledge the events. */
+  /** Authorizes the worker to acknowledge the events. */
   readonly token: string;
   readonly lease_ttl_ms?: number;
   readonly streams: readonly ClaimedStream[];

@@ -28,7 +28,7 @@ export const HEALTH_CODES = {
   },
   not_formed: {
     severity: "page",
-    meaning: "A node without data waits for its cluster. The sentence says why.",
+    meaning: "A node without data waits for its cluster. The `sentence` field says why.",
   },
   no_leader: {
     severity: "page",
@@ -74,7 +74,8 @@ export const HEALTH_CODES = {
   },
   memory_short: {
     severity: "ticket",
-    meaning: "Writes continue, but the memory of a node is 80 % full. The sentence says with what.",
+    meaning:
+      "Writes continue, but the memory of a node is 80 % full. The `sentence` field says what uses it.",
   },
   catching_up: {
     severity: "ticket",
@@ -82,7 +83,7 @@ export const HEALTH_CODES = {
   },
   not_joined: {
     severity: "ticket",
-    meaning: "Writes continue, but a node can't join the cluster. The sentence says why.",
+    meaning: "Writes continue, but a node can't join the cluster. The `sentence` field says why.",
   },
   spare_down: {
     severity: "ticket",
@@ -103,7 +104,8 @@ export const HEALTH_CODES = {
   },
   ok: {
     severity: "ok",
-    meaning: "Everything works, or the sentence says that only subscriptions or folds fail.",
+    meaning:
+      "Everything works, or the `sentence` field says that only subscriptions or folds fail.",
   },
 } as const satisfies Readonly<Record<string, CodeMeaning>>;
 

@@ -15,9 +15,9 @@
  *                                     └─► some streams: create, which opens it again in these groups
  * ```
  *
- * Versions of intents are even. The next odd version is for opening the bucket again after a delete. The
- * home group decides this once: it replaces the delete with a create that has this version, before any
- * group opens the bucket again.
+ * A requested create or delete has an even version. If a delete finds streams, the next odd version
+ * opens the bucket again. The home group decides this once: it replaces the delete with a create that
+ * has this version, before any group opens the bucket again.
  *
  * The other groups have to remember the version of a deleted bucket, because an older command could
  * arrive late. This is a _tombstone_. Groups keep it for {@linkcode TOMBSTONE_MS} of group time, and for

@@ -1,4 +1,4 @@
-"""The right of one worker to process some events."""
+"""One worker's exclusive claim on some events."""
 
 import time
 from dataclasses import dataclass
