@@ -1,4 +1,5 @@
 import manifest from "../../deno.json" with { type: "json" };
+import type { UpgradeFinished } from "../../protocol/mod.ts";
 import type { Context } from "../context.ts";
 import { Aborted } from "../errors.ts";
 import { plural, type Screen, table } from "../output.ts";
@@ -10,6 +11,8 @@ import type { ClusterView } from "../view.ts";
 /** The warning code with which a node reports that the cluster could use newer data formats. */
 const UNFINISHED = "upgrade";
 const ALREADY = "the upgrade was finished already";
+/** The first release that can read each command version. */
+const FIRST_RELEASE_WITH: Readonly<Record<number, string>> = { 22: "0.8.0" };
 
 /** Shows the version of each node, or has the cluster use the formats of the newest one. */
 export async function upgrade(
@@ -31,12 +34,13 @@ export async function upgrade(
   }
   const finished = await askInTurn(cluster.nodes, (node) => node.finishUpgrade());
   await screen.result(finished);
-  await screen.line(
-    finished.groups === 0
-      ? ALREADY
-      : `${plural(finished.groups, "group")} now use new data formats; you can't roll back to ` +
-        "older versions that lack them",
-  );
+  await screen.line(finished.groups === 0 ? ALREADY : describe(finished));
+}
+
+function describe({ groups, command_version }: UpgradeFinished): string {
+  const release = FIRST_RELEASE_WITH[command_version];
+  return `${plural(groups, "group")} now use new data formats; you can't roll back to older ` +
+    `versions that lack them${release === undefined ? "" : `, but ${release} and later have them`}`;
 }
 
 async function show(context: Context): Promise<void> {

@@ -2,6 +2,7 @@
 
 import assert from "node:assert/strict";
 import { ERRORS, type NodeMetrics } from "../../protocol/mod.ts";
+import { COMMAND_VERSION } from "../../stream/mod.ts";
 import { GivenCluster } from "../fixtures/ctl_cluster.ts";
 import { GivenPlanes } from "../fixtures/ctl_planes.ts";
 import { ctl } from "./ctl.ts";
@@ -84,6 +85,16 @@ Deno.test("upgrade --finish needs all nodes, with the same version", async () =>
   const { stdout } = await run(planes, "upgrade", "--finish");
   assert.match(stdout, /^4 groups now use new data formats; you can't roll back to older versions/);
   assert.match((await run(planes, "upgrade", "--finish")).stdout, /^the upgrade was finished alre/);
+});
+
+Deno.test("upgrade --finish names the releases to which you can still roll back", async () => {
+  await using planes = nodesWith(NEW, NEW, NEW);
+  // Groups that nothing was written to count, too, even if the release has added no format.
+  const finished = { command_version: COMMAND_VERSION, groups: 63 };
+  planes.intercept = (order) =>
+    order.endsWith("POST /__ursula/upgrade") ? Response.json(finished) : undefined;
+  const { stdout } = await run(planes, "upgrade", "--finish");
+  assert.match(stdout, /that lack them, but 0\.8\.0 and later have them\n$/);
 });
 
 Deno.test("the error for a node of an older release is clear", async () => {
