@@ -109,7 +109,7 @@ const LIMITS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
     "`Producer-Id` header": option("maxProducerIdBytes"),
     "`Stream-Seq` header": option("maxStreamSeqBytes"),
     "Total size of the request bodies in flight, per node": option("maxBodyBytesInFlight"),
-    "Total time that a write waits for memory and in the queue": writeWait(),
+    "Total wait for memory and in the queue, before a write gets 503": writeWait(),
     "Additional time that a large upload pauses while memory is short": time(PAUSED_MS_MAX),
     "Idle timeout of a request body": time(STALL_MS),
   },
@@ -166,7 +166,7 @@ const LIMITS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   "Tokens": {
     "Token length": characters(TOKEN_LENGTH_MAX),
     "Stream patterns per token": count(STREAM_PATTERNS_MAX),
-    "Patterns that one pattern of an issuer expands to, for claims that are lists": count(
+    "Patterns generated from one issuer pattern by list claims, such as `{orgs}`": count(
       FILLED_PATTERNS_MAX,
     ),
     "Lifetime of a JWT in a URL": time(URL_TOKEN_MS_MAX),
