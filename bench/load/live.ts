@@ -8,19 +8,16 @@
  */
 
 import { connect, Poller } from "./libc.ts";
-import { type Connection, receiveInto, SseReader, startReader, Writer } from "./live_clients.ts";
+import { type Connection, receiveInto, startReader, Writer } from "./live_clients.ts";
 import { answer, type LivePlan, type LiveResult, planOf } from "./plan.ts";
-import { createRequest, postRequest } from "./requests.ts";
+import { createRequest } from "./requests.ts";
 import { sendAll } from "./seed.ts";
 import { Latencies, nowMicros, stamped } from "./stamp.ts";
 import { residentBytes, Window } from "./window.ts";
 
 const plan = planOf<LivePlan>();
 const pathOf = (stream: number) => `${plan.prefix}s${stream}`;
-const { silentEach } = plan;
-const busyEach = plan.streams / plan.readers;
-const deliveredBy = silentEach === undefined ? plan.readers : plan.streams;
-const expected = deliveredBy * plan.hz * plan.seconds;
+const expected = plan.readers * plan.hz * plan.seconds;
 /** Connections that write, each to several streams if there are more. */
 const WRITERS_MAX = 200;
 const latencies = new Latencies(expected * 2);
@@ -44,17 +41,7 @@ function openReaders(): void {
   const readers: { readonly hasBegun: boolean }[] = [];
   for (let i = 0; i < plan.readers; i++) {
     const path = pathOf(i % plan.streams);
-    if (silentEach !== undefined) {
-      const busy = Array.from({ length: busyEach }, (_, at) => i * busyEach + at);
-      const silent = Array.from({ length: silentEach }, (_, at) => {
-        return plan.streams + i * silentEach + at;
-      });
-      const names = [...busy, ...silent].map((n) => `s${n}`);
-      const request = postRequest("/__ursula/live", `stream=${names.join("&from=now&stream=")}`);
-      readers.push(open((fd) => new SseReader(fd, request, latencies)));
-    } else {
-      readers.push(open((fd) => startReader(fd, plan.mode, path, latencies)));
-    }
+    readers.push(open((fd) => startReader(fd, plan.mode, path, latencies)));
     poll(0);
   }
   const deadline = performance.now() + 10_000;
@@ -85,8 +72,7 @@ function writeFor(seconds: number, writers: Writer[]): void {
   }
 }
 
-const silent = plan.readers * (silentEach ?? 0);
-sendAll(plan.port, plan.streams + silent, (n) => createRequest(pathOf(n)));
+sendAll(plan.port, plan.streams, (n) => createRequest(pathOf(n)));
 const writers = Array.from(
   { length: Math.min(plan.streams, WRITERS_MAX) },
   () => open((fd) => new Writer(fd)),

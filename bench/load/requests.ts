@@ -19,12 +19,6 @@ export function appendRequest(path: string, body: string): string {
     `Content-Length: ${body.length}\r\n\r\n${body}`;
 }
 
-/** `POST` of parameters, as the TypeScript client sends them for many streams. */
-export function postRequest(path: string, parameters: string): string {
-  return `POST ${path} HTTP/1.1\r\nHost: 127.0.0.1\r\n` +
-    `Content-Length: ${parameters.length}\r\n\r\n${parameters}`;
-}
-
 /** `GET` with a query such as `offset=-1`. */
 export function readRequest(path: string, query: string): string {
   return `GET ${path}?${query} HTTP/1.1\r\nHost: 127.0.0.1\r\n\r\n`;

@@ -158,24 +158,19 @@ async function run(
  * @param plan what {@linkcode planOf} gives it
  * @param niceness 0 to 19: how far it gives way to the other programs on its core
  * @param modules a folder with npm packages that it needs
- * @param hasTestPackages whether it needs packages that only the tests have
  * @throws {Error} with what it printed, when it failed
  */
 export async function runLoad<T>(
   program: string,
   plan: unknown,
-  { niceness = 0, modules, hasTestPackages, runtime }: {
+  { niceness = 0, modules, runtime }: {
     niceness?: number;
     modules?: string | undefined;
-    hasTestPackages?: boolean;
     runtime?: "Deno" | "Node" | "native";
   } = {},
 ): Promise<T> {
   const script = new URL(program, import.meta.url).pathname;
   const resolution = modules === undefined ? [] : ["--no-config", "--node-modules-dir=manual"];
-  if (hasTestPackages) {
-    resolution.push("--config", new URL("../../tests/deno.json", import.meta.url).pathname);
-  }
   const start = runtime === "Node" ? [await node24()] : ["deno", "run", "-A", ...resolution];
   const pinned = ["taskset", "-c", String(LOAD_CORE), ...runtime === "native" ? [] : start, script];
   const output = await new Deno.Command("nice", {
