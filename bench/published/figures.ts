@@ -9,7 +9,7 @@ export const OFFICIAL = "Official Rust server";
 export const REDIS = "Redis Streams, appendfsync always";
 export const ON_NODE = "this server on Node, fsync", ON_DENO = "this server, fsync";
 
-/** The servers of `latency`: each label, and its subject in the results. */
+/** The servers of `latency` and `three-nodes`: each label, and its subject in the results. */
 export const CLUSTERS = {
   "On Node": "this server, Node",
   "On Deno": "this server, Deno",
@@ -47,6 +47,22 @@ export const SATURATED = {
   "On Deno": ON_DENO,
   [OFFICIAL]: "official Rust, WAL",
 };
+
+/** Those of `jobs`. */
+export const JOB_QUEUES = {
+  "On Node": ON_NODE,
+  "On Deno": ON_DENO,
+  "pg-boss": "pg-boss, PostgreSQL",
+};
+
+/** Those of `live-spread`, with readers in this mode. */
+export function spreadServers(mode: string): Record<string, string> {
+  return {
+    "On Node": `this server on Node, memory, ${mode}`,
+    "On Deno": `this server, memory, ${mode}`,
+    [OFFICIAL]: `official Rust, memory, ${mode}`,
+  };
+}
 
 /** The value of a figure in each round. @throws if the results don't have it */
 export function roundsOf(scenario: string, subject: string, figure: string): number[] {

@@ -5,11 +5,13 @@ import { BYSTANDER_P99, READER_P99, subjectOf } from "../scenarios/fan_out.ts";
 import {
   CLUSTERS,
   format,
+  JOB_QUEUES,
   MULTI_WRITERS,
   OFFICIAL,
   roundsOf,
   SATURATED,
   SINGLE_NODES,
+  spreadServers,
   TOKEN_WRITERS,
 } from "./figures.ts";
 
@@ -31,6 +33,7 @@ const COMPARISONS: readonly Comparison[] = [
   ["Three nodes, 500 appends a second: median", RUST, "latency", "500/s p50 ms", CLUSTERS],
   ["Three nodes, 500 appends a second: p99", RUST, "latency", "500/s p99 ms", CLUSTERS],
   ["Three nodes, just started: p99", RUST, "latency", "cold p99 ms", CLUSTERS],
+  ["Three saturated nodes: CPU per append", RUST, "three-nodes", "64: CPU µs", CLUSTERS],
   ["One node: CPU per append", RUST, "fsync-append", "CPU µs", SINGLE_NODES],
   ["One node: CPU per append", OFFICIAL, "fsync-append", "CPU µs", SINGLE_NODES],
   ["One node: CPU per token, without readers", "Redis", "multi-write", "server µs", MULTI_WRITERS],
@@ -43,6 +46,7 @@ const COMPARISONS: readonly Comparison[] = [
     "CPU µs/delivery",
     SATURATED,
   ],
+  ["Ten readers a stream: p99", OFFICIAL, "live-spread", "p99 ms", spreadServers("sse")],
   ["1,000 readers of one stream: p99", OFFICIAL, "sse-fan-out", READER_P99, readers(1_000)],
   ["15,000 readers of one stream: p99", OFFICIAL, "sse-fan-out", READER_P99, readers(15_000)],
   ["15,000 readers: p99 of other appends", OFFICIAL, "sse-fan-out", BYSTANDER_P99, readers(15_000)],
@@ -54,6 +58,8 @@ const COMPARISONS: readonly Comparison[] = [
     readers(10_000),
   ],
   ["Reading history: CPU per MB", OFFICIAL, "history", "µs/MB identity", HOT],
+  ["Single jobs: server CPU per job", "pg-boss", "jobs", "server CPU µs", JOB_QUEUES],
+  ["Single jobs: median to the worker", "pg-boss", "jobs", "p50 ms", JOB_QUEUES],
 ];
 
 export const STANDINGS_HEAD = ["Time or cost", "Peer", "On Node", "On Deno"];

@@ -10,6 +10,7 @@ import {
   cellOf,
   CLUSTERS,
   format,
+  JOB_QUEUES,
   MULTI_WRITERS,
   OFFICIAL,
   ON_NODE,
@@ -17,6 +18,7 @@ import {
   roundsOf,
   SATURATED,
   SINGLE_NODES,
+  spreadServers,
   TOKEN_WRITERS,
 } from "./figures.ts";
 import { standings, STANDINGS_HEAD } from "./standings.ts";
@@ -72,6 +74,18 @@ const TABLES: readonly Table[] = [
     corner: "Plain requests",
     rows: SINGLE_NODES,
     columns: { "Appends a second": "appends/s", "CPU per append, µs": "CPU µs" },
+  },
+  {
+    heading: "Throughput",
+    scenario: "three-nodes",
+    corner: "Three nodes",
+    rows: CLUSTERS,
+    columns: {
+      "Appends a second, 64 connections": "64: appends/s",
+      "p99 with 64, ms": "64: p99 ms",
+      "Appends a second, 256 connections": "256: appends/s",
+      "p99 with 256, ms": "256: p99 ms",
+    },
   },
   {
     heading: "Throughput",
@@ -144,6 +158,21 @@ const TABLES: readonly Table[] = [
     10_000,
     "p99 age of a message on arrival, ms",
   ),
+  spreadOf("sse", "SSE readers"),
+  spreadOf("long-poll", "Long-polls"),
+  {
+    heading: "Jobs",
+    scenario: "jobs",
+    corner: "Ten workers",
+    rows: JOB_QUEUES,
+    columns: {
+      "Single jobs a second": "jobs/s",
+      "Jobs a second, in batches": "jobs/s in batches",
+      "Server CPU per single job, µs": "server CPU µs",
+      "Median to the worker, ms": "p50 ms",
+      "p99, ms": "p99 ms",
+    },
+  },
   {
     heading: "History",
     scenario: "history",
@@ -261,6 +290,7 @@ function runs(): string[][] {
     ...how.split("\n"),
     results.map(([name]) => `\`${name}\``).join(", "),
   ]);
+  rows.sort(([one = ""], [other = ""]) => one.localeCompare(other));
   return rows.map((row, at) => row[0] === rows[at - 1]?.[0] ? row.with(0, "the same") : row);
 }
 
@@ -298,6 +328,17 @@ function audienceOf(
   );
   const columns = { [readerTitle]: READER_P99, "p99 of the other append, ms": BYSTANDER_P99 };
   return { heading: "Live reads", scenario, corner, rows, columns };
+}
+
+function spreadOf(mode: string, corner: string): Table {
+  const columns = { ...PERCENTILES, "CPU per delivery, µs": "CPU µs/delivery" };
+  return {
+    heading: "Live reads",
+    scenario: "live-spread",
+    corner,
+    rows: spreadServers(mode),
+    columns,
+  };
 }
 
 function asNamed(...subjects: string[]): Table["rows"] {
