@@ -125,7 +125,7 @@ export class Inputs {
     const other = await source.describe(name);
     const history = other?.history ?? [];
     if (other && await this.#collide(input, other)) {
-      // No lineage can tell such versions apart, so there is nothing to store.
+      // Both versions use the same offsets, so a lineage couldn't tell their jobs apart.
       if (isReplaced) return false;
       throw refusal(name, "whose jobs can have the same offsets");
     }
@@ -135,8 +135,9 @@ export class Inputs {
     if (standings.includes("outdated") && !isReplaced) {
       throw refusal(name, "which is gone, so open jobs could run twice");
     }
-    // An input that is to be replaced gets its lineage, too, because its output can arrive first.
     const waits = standings.includes("unknown");
+    // Store the lineage even if `--overwrite` will replace this input. The output may be copied
+    // before that happens, and workers need the lineage to interpret the output's positions.
     if (waits || lineageAfter(input.history, history).length > input.history.length) {
       await this.#storeLineage(name, input, history);
     }

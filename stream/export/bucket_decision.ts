@@ -72,7 +72,7 @@ function versionAfter(version: number): number {
   return (entry + 1) * VERSIONS_PER_ENTRY;
 }
 
-/** Returns a log index from which on a home group only gives out versions above `version`. */
+/** Returns a log index such that it and all later entries produce versions above `version`. */
 export function indexAfter(version: number): number {
   return Math.ceil(version / VERSIONS_PER_ENTRY) + 1;
 }

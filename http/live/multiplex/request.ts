@@ -225,7 +225,7 @@ async function separateKnown(
     `there are ${count} streams: a URL can have up to ${URL_STREAMS_MAX}, ` +
       `and the body of a POST ${BODY_STREAMS_MAX}`,
   );
-  // Matching is expensive, so first refuse what is too much however the streams match.
+  // Matching streams against patterns is expensive, so first check the limits that don't need it.
   if (count > streamsMax + KNOWN_STREAMS_MAX || channels.length > streamsMax) return tooMany;
   const named: NamedStream[] = [];
   const known: NamedStream[] = [];
