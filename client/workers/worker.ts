@@ -10,7 +10,7 @@ import { subscriptionPath } from "../encoding/path.ts";
 import { hasCode } from "../errors.ts";
 import { backoffMs } from "../retry.ts";
 import { isOutage } from "../token_errors.ts";
-import { abort, reasonOf } from "../runtime.ts";
+import { abort, reasonOf, throwIfAborted } from "../runtime.ts";
 import type { Connection } from "../transport/connection.ts";
 import { type Claim, claimNext } from "./claim.ts";
 import { type ClaimOutcome, ClaimRun, GRACE_MS, type WorkerContext } from "./claim_run.ts";
@@ -161,7 +161,9 @@ export class PullWorker implements WorkerContext {
     // A request that has failed has been through the shorter backoffs already.
     for (let delayMs = 0;; delayMs = backoffMs(Infinity, BACKOFF_MS_MAX)) {
       try {
-        await sleep(delayMs, signal);
+        // Even a timer of 0 ms would delay each job by a millisecond.
+        await (delayMs > 0 ? sleep(delayMs, signal) : undefined);
+        throwIfAborted(signal);
         return await this.#drain();
       } catch (reason) {
         if (signal.aborted || !isOutage(reason)) throw reason;

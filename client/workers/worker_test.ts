@@ -162,6 +162,22 @@ Deno.test("a worker extends its lease with one request at a time, and says if an
   assert.match(errors[0] ?? "", /2000 ms.*leaseMs/);
 });
 
+Deno.test("an idle worker claims without waiting for a timer", async () => {
+  using time = new VirtualTime();
+  const requested = Promise.withResolvers<string>();
+  const { subscription } = serverOf(["a"], {
+    delayMs(path) {
+      requested.resolve(path);
+      return 0;
+    },
+  });
+  const stop = new AbortController();
+  const work = subscription.work(() => stop.abort(), { signal: stop.signal });
+  // No timer fires outside of `time.until()`.
+  assert.match(await requested.promise, /\/claim$/);
+  await time.until(work);
+});
+
 Deno.test("a worker uses a late answer to its claim", async () => {
   using time = new VirtualTime();
   const { subscription } = serverOf(["a"], {
