@@ -50,12 +50,12 @@ export class Collector {
       });
     }
     this.#state = "collecting";
-    const { node, authorization, request: { body = "" } } = attempt;
+    const { node, authorization, request: { body = "", isUrgent = false } } = attempt;
     const route = this.#routes.get(node) ?? this.#addRoute(node);
     if (body.length > ITEM_LENGTH_MAX || route.isBlocked) return attempt.sendAlone();
     const key = authorization ? `${node} ${authorization}` : node;
     const pace = this.#paces.get(key) ?? this.#addPace(key, route);
-    return new Promise((resolve, reject) => pace.add({ attempt, resolve, reject }));
+    return new Promise((resolve, reject) => pace.add({ attempt, resolve, reject }, isUrgent));
   }
 
   #addRoute(node: string): MultiWriteRoute {

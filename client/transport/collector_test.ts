@@ -94,6 +94,74 @@ test("appends that keep coming are sent at one pace", async () => {
   assert.ok(seen.length < 1_000 / PACE_MS + 15, `${seen.length} requests`);
 });
 
+/** Appends to one of 100 streams each millisecond, without waiting for results, while `work` runs. */
+async function besideAnswers<T>(ursula: Ursula, work: () => Promise<T>): Promise<T> {
+  const appends: Promise<unknown>[] = [];
+  let isOver = false;
+  const result = after(50).then(work).finally(() => isOver = true);
+  for (let at = 0; !isOver; at++) {
+    appends.push(ursula.stream(`a/${at % 100}`).append(at));
+    await after(1);
+  }
+  await Promise.all(appends);
+  return await result;
+}
+
+for (const [name, options] of [["", {}], [", with a token", { token: () => "t" }]] as const) {
+  test(`a loop that awaits each append skips the timer beside other answers${name}`, async () => {
+    const { ursula } = await given({}, options);
+    const kept = ursula.stream("a/kept"), { signal } = new AbortController();
+    const loops = [
+      { pauseMs: 0, append: () => kept.append(1) },
+      { pauseMs: 2, append: () => kept.append(1) },
+      { pauseMs: 0, append: () => kept.append(1, { signal }) },
+      { pauseMs: 0, append: () => ursula.stream("a/new").append(1) },
+    ];
+    for (const { pauseMs, append } of loops) {
+      const waits = await besideAnswers(ursula, async () => {
+        const waits: number[] = [];
+        await append();
+        for (let n = 0; n < 20; n++) {
+          if (pauseMs > 0) await after(pauseMs);
+          const startMs = Date.now();
+          await append();
+          waits.push(Date.now() - startMs);
+        }
+        return waits;
+      });
+      // The round trip takes 2 ms.
+      assert.deepEqual(new Set(waits), new Set([2]));
+    }
+  });
+}
+
+test("appends that come later after their stream's last result keep the pace", async () => {
+  const { ursula, seen } = await given();
+  const stream = ursula.stream("a/slow"), startMs = Date.now();
+  await besideAnswers(ursula, async () => {
+    for (let n = 0; n < 50; n++) await after(3).then(() => stream.append(n));
+    await stream.append((async function* () {
+      for (let n = 0; n < 200; n++) yield await after(1).then(() => n);
+    })());
+  });
+  const tookMs = Date.now() - startMs;
+  assert.ok(seen.length < tookMs / PACE_MS + 15, `${seen.length} requests in ${tookMs} ms`);
+});
+
+test("a loop waits for the timer while another request is under way", async () => {
+  const { ursula, seen } = await given({
+    respond: ({ path }) => path.includes("slow") ? never() : undefined,
+  });
+  const stream = ursula.stream("a/loop"), stop = new AbortController();
+  ursula.stream("slow/0").append(1, stop).catch(() => {});
+  await after(1);
+  for (let n = 0; n < 5; n++) await stream.append(n);
+  const startMs = Date.now();
+  await stream.append(5);
+  assert.deepEqual([Date.now() - startMs, seen.length], [PACE_MS, 7]);
+  stop.abort();
+});
+
 test("a slow stream holds up no other, even if a proxy waits for whole responses", async () => {
   for (const isBuffered of [false, true]) {
     const { ursula } = await given({

@@ -16,6 +16,8 @@ export const PACE_MS = 15;
  * - at once if there are no others, so that a lone writer never depends on a timer;
  * - at once if as many wait as were ever open lately. These are loops that wait for their results,
  *   so no more can come;
+ * - at once if one is urgent and no request is under way. Otherwise, one such loop among other
+ *   writers would only get one append per `PACE_MS`;
  * - otherwise `PACE_MS` after the last request, for each request that is under way. So a slow server
  *   gets fewer connections, but a request that hangs doesn't stop the next ones.
  */
@@ -43,13 +45,13 @@ export class Pace<T> {
     return !this.#requests && !this.#waiting.length;
   }
 
-  add(item: T): void {
+  add(item: T, isUrgent: boolean): void {
     const { isIdle } = this;
     const count = this.#waiting.push(item);
-    const isComplete = !this.#requests && count >= this.#crowd;
+    const skipsTimer = !this.#requests && (isUrgent || count >= this.#crowd);
     this.#crowd = Math.max(this.#crowd, count + this.#underWay);
     if (this.#isDue) return;
-    if (isIdle || isComplete) {
+    if (isIdle || skipsTimer) {
       this.#isDue = true;
       // Other calls at the same moment go along.
       Promise.resolve().then(() => this.#flush());

@@ -33,6 +33,8 @@ export interface ServerRequest {
   readonly mayBeGoodbye?: boolean;
   /** Whether it may be an item of a multi-write. Sending it twice must be safe. */
   readonly collect?: boolean;
+  /** Whether its caller waits with more to write, so that it shouldn't wait for other items. */
+  readonly isUrgent?: boolean | undefined;
   /** Whether it changes nothing, although it is a POST. */
   readonly readOnly?: boolean;
   /** Whether a response without the end of the stream is incomplete. */

@@ -19,6 +19,8 @@ export interface KnownStream extends TokenRecord {
   readonly idle: Set<KnownIdentity>;
   /** How often this client may have deleted or replaced the stream. */
   deletions: number;
+  /** When an append was last stored. */
+  storedMs?: number;
 }
 
 /** Each takes about 500 bytes. */

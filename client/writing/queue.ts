@@ -38,6 +38,11 @@ import { type AppendOutcome, type SizeLimits, Transfer, type WriteTarget } from 
 
 /** Maximum length of messages that are combined in one request, in characters or bytes. */
 const COMBINED_LENGTH_MAX = 1024 * 1024;
+/**
+ * An append this soon after its stream's last result probably comes from a loop that awaits each one.
+ * A wrong guess only changes when a request is sent.
+ */
+const LOOP_GAP_MS = 2;
 
 interface Queued {
   readonly signal: AbortSignal | undefined;
@@ -61,6 +66,7 @@ interface QueuedAppend extends Queued {
   /** The result of `copyIfMutable()`. */
   readonly message: unknown;
   readonly options: DeliveryOptions;
+  readonly calledMs: number;
   readonly resolve: (appended: Appended) => void;
 }
 
@@ -121,11 +127,21 @@ export class WriteQueue {
     // The request for the content type must not precede this refusal.
     if (isScheduled(options)) pathBelow(this.#target.paths, "later");
     const inContext = this.#captureCaller();
+    const calledMs = Date.now();
     try {
       throwIfAborted(signal);
       return await abortable(signal, () =>
         new Promise((resolve, reject) => {
-          this.#push({ kind: "append", message, options, signal, resolve, reject, inContext });
+          this.#push({
+            kind: "append",
+            message,
+            options,
+            calledMs,
+            signal,
+            resolve,
+            reject,
+            inContext,
+          });
         }));
     } catch (reason) {
       // A source that was never read would keep its own connection open.
@@ -319,12 +335,14 @@ export class WriteQueue {
     const hasSource = bodies.length === 0;
     const stop = hasSource || first.signal ? new AbortController() : undefined;
     const unlink = stop && abortWithLast(appends, stop);
+    const gapMs = first.calledMs - (knownOf(this.#target).storedMs ?? Infinity);
     const transfer = new Transfer({
       target: this.#target,
       producer: this.#producer,
       limits: this.#limits,
       contentType,
       author: this.#author,
+      isUrgent: !hasSource && gapMs >= 0 && gapMs <= LOOP_GAP_MS,
       ifMatch: options.ifMatch,
       seq: options.seq,
       signal: stop?.signal,
@@ -338,7 +356,11 @@ export class WriteQueue {
     } finally {
       unlink?.();
       this.#producer.finish();
-      if (transfer.offset) knownOf(this.#target).contentType = contentType;
+      if (transfer.offset) {
+        const known = knownOf(this.#target);
+        known.contentType = contentType;
+        known.storedMs = Date.now();
+      }
     }
   }
 }

@@ -50,6 +50,8 @@ export interface TransferOptions extends AppendOptions {
   readonly limits: SizeLimits;
   readonly contentType: string;
   readonly author?: Author | undefined;
+  /** See `ServerRequest.isUrgent`. */
+  readonly isUrgent?: boolean;
 }
 
 /** Consecutive requests that belong together. */
@@ -84,7 +86,7 @@ export class Transfer {
     path: string = this.target.paths.flat,
     more?: RequestFields,
   ): Promise<Reply> {
-    const { producer, ifMatch, seq, signal } = this.#options;
+    const { producer, ifMatch, seq, signal, isUrgent } = this.#options;
     const last = this.#last;
     const headers = {
       [CONTENT_TYPE]: this.contentType,
@@ -101,6 +103,7 @@ export class Transfer {
       signal,
       author: this.author,
       collect: true,
+      isUrgent,
       needsOffset: true,
     });
     return this.#last;

@@ -4,6 +4,7 @@ import asyncio
 import contextvars
 from collections.abc import AsyncIterator
 from datetime import timedelta
+from types import SimpleNamespace
 from typing import Any
 
 import httpx
@@ -82,3 +83,38 @@ async def test_items_keep_their_own_tokens(guarded_url: str, bucket: str, source
         calls = map(create, range(6), ["owner", "stranger", "appender"] * 2)
         results = await asyncio.gather(*calls, return_exceptions=True)
         assert [getattr(result, "status", 201) for result in results] == [201, 401, 403] * 2
+
+
+@pytest.mark.parametrize(("gap", "skips"), [(0, True), (0.0019, True), (0.003, False)])
+async def test_a_loop_that_awaits_each_append_skips_the_timer(
+    url: str, bucket: str, monkeypatch: pytest.MonkeyPatch, gap: float, skips: bool
+) -> None:
+    now = 0.0
+    monkeypatch.setattr("ursula._producer.time", SimpleNamespace(monotonic=lambda: now))
+    monkeypatch.setattr("ursula._collector.INTERVAL", 3_600)
+    started, release = asyncio.Event(), asyncio.Event()
+
+    async def hold(request: httpx.Request, forward: Forward) -> httpx.Response:
+        if request.method == "POST" and request.url.path.endswith("/loop"):
+            started.set()
+            await release.wait()
+        return await forward(request)
+
+    async with AsyncUrsula(url, transport=Proxy(hold)) as ursula, asyncio.timeout(30):
+        loop, other, *rest = (ursula.stream(f"{bucket}/{n}") for n in ("loop", "other", 1, 2))
+        await asyncio.gather(*(stream.create() for stream in (loop, other, *rest)))
+        first = asyncio.ensure_future(loop.append({"n": 1}))
+        await started.wait()
+        # This append finds a request in flight, so it waits for the timer, which never fires.
+        waiting = asyncio.ensure_future(other.append({"n": 1}))
+        await asyncio.sleep(0.05)
+        release.set()
+        await first
+        now += gap
+        both = {waiting, asyncio.ensure_future(loop.append({"n": 2}))}
+        done, pending = await asyncio.wait(both, timeout=None if skips else 0.2)
+        assert len(done) == (2 if skips else 0)
+        for append in pending:
+            append.cancel()
+        await asyncio.wait(both)
+        assert await content(other) == ([{"n": 1}] if skips else [])

@@ -50,18 +50,21 @@ class Collector:
         self._turn = Semaphore(1)
         self._next_turn = 0.0
 
-    async def send(self, request: Request, own: dict[str, str], is_of_writer: bool) -> Response:
+    async def send(
+        self, request: Request, own: dict[str, str], *, is_of_writer: bool, is_urgent: bool
+    ) -> Response:
         """Sends a request once.
 
         Args:
             own: Those of its headers that aren't the client's.
             is_of_writer: Whether it can be delayed, so that the next one carries more messages.
+            is_urgent: Whether its caller waits with more to write.
         """
         if len(request.body or b"") > ITEM_BYTES_MAX:
             return await self._transport.send(request)
         lane = self._lane_for(request)
         if not lane.is_bypassed and not (lane.is_idle and can_block()):
-            lane.add(item := Item(request, own, new_future()))
+            lane.add(item := Item(request, own, new_future()), is_urgent)
             if response := await item.response:
                 return response
         try:
@@ -100,6 +103,8 @@ class Lane:
     - at once if there are no others, so that a lone writer never waits for a timer;
     - at once if as many wait as were recently open. These are loops that wait for their results,
       so no more can come;
+    - at once if one is urgent and no request is in flight. Otherwise, one such loop among other
+      writers would only get one append per `INTERVAL`;
     - otherwise `INTERVAL` after the last request, for each request in flight. So a slow server gets
       fewer connections, but a request that hangs doesn't stop the next ones.
     """
@@ -126,10 +131,10 @@ class Lane:
     def is_bypassed(self) -> bool:
         return time.monotonic() < self._bypass_end
 
-    def add(self, item: Item) -> None:
+    def add(self, item: Item, is_urgent: bool) -> None:
         self._waiting.append(item)
         count = len(self._waiting)
-        if not self._in_flight and count in (1, self._peak):
+        if not self._in_flight and (is_urgent or count in (1, self._peak)):
             # Other calls at the same moment go along.
             runtime().call_soon(self._flush)
         elif not self._timer:

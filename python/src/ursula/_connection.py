@@ -106,6 +106,7 @@ class Connection:
         on_wait: Callable[[UrsulaError], Awaitable[None]] | None = None,
         collect: bool = False,
         is_of_writer: bool = False,
+        is_urgent: bool = False,
         author: Author | None = None,
         keeps_token_error: bool = False,
     ) -> Response:
@@ -117,6 +118,7 @@ class Connection:
             on_wait: Called with the reason before each pause.
             collect: Whether it can be an item of a multi-write.
             is_of_writer: See `Collector.send()`.
+            is_urgent: See `Collector.send()`.
             author: Who it writes for. A read that is part of a write needs one to wait for a token.
             keeps_token_error: Whether the caller calls `unwrap_token_error()`, once it knows the
                 outcome of the whole write.
@@ -161,7 +163,9 @@ class Connection:
                 if author:
                     author.check(token, maybe_applied=maybe_applied)
                 if collect and self._can_collect:
-                    response = await self._collectors.get().send(request, own, is_of_writer)
+                    response = await self._collectors.get().send(
+                        request, own, is_of_writer=is_of_writer, is_urgent=is_urgent
+                    )
                 else:
                     response = await self._transports.get().send(request)
             except NetworkError as cause:

@@ -1,6 +1,7 @@
 """Appends that are stored exactly once, in the order of the calls."""
 
 import contextvars
+import math
 import secrets
 import threading
 import time
@@ -37,6 +38,9 @@ BYTES_MAX = 1024 * 1024
 STREAMS_MAX = 10_000
 IN_FLIGHT_MAX = 600.0
 """For so many seconds, an abandoned request may still reach the server."""
+LOOP_GAP = 0.002
+"""An append this many seconds after its stream's last result probably comes from a loop that awaits
+each one. A wrong guess only changes when a request is sent."""
 FORGOTTEN = ("producer_epoch_start", "producer_gap")
 """The server doesn't know the producer any more, for example after a recovery."""
 PROOFS = ("content_type_mismatch", "offset_mismatch", "stream_seq_conflict")
@@ -84,6 +88,8 @@ class Append:
     """Where to send it, if not to the stream itself."""
     series: Series | None = None
     delay: Delay | None = None
+    is_urgent: bool = False
+    """See `Collector.send()`."""
     context: contextvars.Context = field(default_factory=contextvars.copy_context)
     result: Future[Stored] = field(default_factory=new_future)
 
@@ -103,6 +109,8 @@ class Producer:
         self._sending: list[Append] = []
         self._task: Task[None] | None = None
         self._is_due = False
+        self._returned = -math.inf
+        """When `store()` last returned."""
         self._needs_epoch = False
         """Whether the server may have used up the sequence number."""
         self._fence_until = 0.0
@@ -130,6 +138,12 @@ class Producer:
 
     async def store(self, append: Append) -> Stored:
         """Waits until an append is stored."""
+        append.is_urgent = time.monotonic() - self._returned <= LOOP_GAP
+        stored = await self._wait_for(append)
+        self._returned = time.monotonic()
+        return stored
+
+    async def _wait_for(self, append: Append) -> Stored:
         if can_block() and self.is_idle:
             senders = holders[thread := threading.get_ident()].senders
             try:
@@ -291,7 +305,7 @@ class Producer:
         headers = {"content-type": content_type, **first.headers, **_pin(first.series)}
         if first.series:
             first.series.last_size = len(body)
-        response = await self._post(path, headers, body, first.series is not None)
+        response = await self._post(path, headers, body, first)
         self.content_type = content_type
         if first.series:
             first.series.incarnation = response.headers.get("stream-incarnation")
@@ -305,7 +319,7 @@ class Producer:
                 end -= len(one) + is_json(content_type)
         return results[::-1]
 
-    async def _post(self, path: str, headers: Fields, body: bytes, is_of_writer: bool) -> Response:
+    async def _post(self, path: str, headers: Fields, body: bytes, first: Append) -> Response:
         if self._needs_epoch or self.was_deleted:
             self._begin_epoch()
         await self._confirm_last()
@@ -324,7 +338,8 @@ class Producer:
                 headers={**headers, **numbers},
                 body=body,
                 collect=True,
-                is_of_writer=is_of_writer,
+                is_of_writer=first.series is not None,
+                is_urgent=first.is_urgent,
                 author=self._author,
                 keeps_token_error=True,
             )
@@ -343,7 +358,7 @@ class Producer:
             incarnation = response.headers.get("stream-incarnation")
             self._last = {"offset": offset_of(response), "incarnation": incarnation}
             return response
-        return await self._post(path, headers, body, is_of_writer)
+        return await self._post(path, headers, body, first)
 
     def _begin_epoch(self) -> None:
         """The next append must not look like a repetition of this one, or be overtaken by it."""
