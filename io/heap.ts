@@ -39,10 +39,22 @@ const GROWTH_BYTES = 8 * MiB;
 const HAS_BUFFER_LIMIT = !isDeno && process.versions.v8.startsWith("13.");
 const NO_BUFFER_LIMIT = "external-memory-accounted-in-global-limit";
 /**
- * The memory per core that is needed to lift V8's limit on new buffers. Without that limit,
- * a few hundred MiB of garbage can pile up.
+ * How much a heap may grow before the next major collection. V8 allows this much under a heavy load,
+ * but under a steady one it collects after 8 MiB, and each time delays live readers.
+ */
+const GROWING_PERCENT = 300;
+/** The value of that flag with which V8 chooses the growth itself. */
+const GROWING_DEFAULT = 0;
+/** A larger heap would grow by gigabytes, so V8 chooses its growth. Buffers don't count. */
+const GROWING_HEAP_BYTES_MAX = 512 * MiB;
+/**
+ * The memory per core that is needed for fewer major collections, because a few hundred MiB of
+ * garbage can then pile up.
  */
 const AMPLE_BYTES = 1024 * MiB;
+
+/** The growth that this thread has last set. Another thread may have changed it since. */
+let growingPercent: number | undefined;
 
 /**
  * Returns the size of this thread's old generation at which the process dies. V8 only reports the
@@ -68,12 +80,21 @@ export function tuneGarbageCollector(cores: number, memoryBytes: number): void {
   // Once V8 allocates a part of a waiting request in the old generation, all such requests survive
   // until a major collection, and each minor one takes four times as long.
   v8.setFlagsFromString("--no-allocation-site-pretenuring");
-  if (HAS_BUFFER_LIMIT && memoryBytes / cores >= AMPLE_BYTES) {
-    v8.setFlagsFromString(`--${NO_BUFFER_LIMIT}`);
+  if (memoryBytes / cores >= AMPLE_BYTES) {
+    if (HAS_BUFFER_LIMIT) v8.setFlagsFromString(`--${NO_BUFFER_LIMIT}`);
+    setGrowth(GROWING_PERCENT);
   }
   // Limit the GC's marking threads. By default, there are four even on a single core, and they
   // starve the event loop. This only affects threads that start later, such as those of folds.
   v8.setFlagsFromString(`--concurrent-marking-max-worker-num=${cores}`);
+}
+
+/** Sets the growth of all heaps of the process, unless the command line does. */
+function setGrowth(percent: number): void {
+  if (isDeno || percent === growingPercent) return;
+  growingPercent = percent;
+  if (/heap[-_]growing[-_]percent/.test(visibleFlags())) return;
+  v8.setFlagsFromString(`--heap-growing-percent=${percent}`);
 }
 
 /** Returns the V8 flags that are visible. Deno doesn't expose those on its command line. */
@@ -122,7 +143,8 @@ export class MemoryRoom {
 
 /**
  * Has V8 collect garbage early while memory is short, until the clock is closed. V8 knows neither the
- * node's limit nor its other threads, and lets a heap grow to four times what is in use.
+ * node's limit nor its other threads, and lets a heap grow to four times what is in use. Once the
+ * heap is large, this also takes back the fixed growth of {@linkcode tuneGarbageCollector}.
  *
  * @param ticker returns the timers that let an idle shard sleep; undefined while the shard starts
  */
@@ -136,7 +158,9 @@ export function limitGarbage(
   /** The usage when it last changed by `GROWTH_BYTES`, and the number of checks since. */
   let changed = { bytes: 0, checks: 0 };
   const check = () => {
-    const bytes = lastingBytes();
+    const { oldBytes, bufferBytes } = lastingMemory();
+    if (oldBytes > GROWING_HEAP_BYTES_MAX) setGrowth(GROWING_DEFAULT);
+    const bytes = oldBytes + bufferBytes;
     if (Math.abs(bytes - changed.bytes) >= GROWTH_BYTES) changed = { bytes, checks: 0 };
     leastBytes = Math.min(leastBytes, bytes);
     if (bytes > leastBytes * (1 + GROWTH_PART) + GROWTH_BYTES && isShort()) {
@@ -150,18 +174,19 @@ export function limitGarbage(
   check();
 }
 
-/** Returns the memory used by buffers and by the heap outside of its young generation. */
-function lastingBytes(): number {
+/** Returns the memory used by the heap outside of its young generation, and by buffers. */
+function lastingMemory(): { oldBytes: number; bufferBytes: number } {
   const { used_heap_size, external_memory } = v8.getHeapStatistics();
   const young = v8.getHeapSpaceStatistics().find(({ space_name }) => space_name === "new_space");
-  return used_heap_size - (young?.space_used_size ?? 0) + external_memory;
+  return { oldBytes: used_heap_size - (young?.space_used_size ?? 0), bufferBytes: external_memory };
 }
 
 /** Starts a full collection, which V8 does in small steps. */
 function collectSoon(): void {
   // Turn V8's limit for new buffers back on, or the allocation below wouldn't trigger a
-  // collection. It stays on, because saving memory now matters more than latency.
+  // collection. Both flags stay reset, because saving memory now matters more than latency.
   if (HAS_BUFFER_LIMIT) v8.setFlagsFromString(`--no-${NO_BUFFER_LIMIT}`);
+  setGrowth(GROWING_DEFAULT);
   try {
     new ArrayBuffer(PRESSURE_BYTES).transfer(0);
   } catch {
