@@ -94,7 +94,7 @@ function poll(poller: Poller, timeoutMs: number, visit: (fd: number) => void): v
 function startConnected(): void {
   poll(connecting, 0, (fd) => {
     connecting.remove(fd);
-    connections.set(fd, startReader(fd, plan.mode, POPULAR, deliveries));
+    connections.set(fd, startReader(fd, plan.mode, POPULAR, "-1", deliveries));
     readers.add(fd);
   });
 }

@@ -13,7 +13,7 @@ import { setTimeout } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 import { answer, type BackendPlan, type BackendResult, planOf } from "./plan.ts";
 import { cpuMs, Window } from "./window.ts";
-import { createWriters, tokenOf, wallMicros } from "./writers.ts";
+import { createWriters, tokenOf, wallMicros, type Writer } from "./writers.ts";
 
 const plan = planOf<BackendPlan>();
 const backend = await (plan.python ? inPython() : inThisProcess());
@@ -30,22 +30,50 @@ interface Backend {
 
 async function inThisProcess(): Promise<Backend> {
   const perMs = plan.streams * (plan.perSecond ?? 1) / 1000;
-  const writers = await createWriters(plan);
+  const { streams, loopPerSecond } = plan;
+  const writers = await createWriters({ ...plan, streams: loopPerSecond ? streams + 1 : streams });
+  const loopWriter = writers[streams]?.[1];
+  const fire = async (seconds: number, isTimed: boolean): Promise<number> => {
+    const total = Math.round(seconds * 1000 * perMs);
+    const startMs = performance.now();
+    for (let count = 0; count < total; await setTimeout(1)) {
+      const due = Math.min(total, (performance.now() - startMs) * perMs);
+      for (; count < due; count++) {
+        writers[count % streams]?.[1](tokenOf(isTimed ? wallMicros() : 0));
+      }
+    }
+    return total;
+  };
   return {
     pid: process.pid,
     names: writers.map(([name]) => name),
     async write(seconds, isMeasured) {
-      const total = Math.round(seconds * 1000 * perMs);
-      const startMs = performance.now();
-      for (let count = 0; count < total; await setTimeout(1)) {
-        const due = Math.min(total, (performance.now() - startMs) * perMs);
-        for (; count < due; count++) {
-          writers[count % writers.length]?.[1](tokenOf(isMeasured ? wallMicros() : 0));
-        }
-      }
-      return total;
+      if (!loopWriter || !loopPerSecond) return await fire(seconds, isMeasured);
+      const [fired, awaited] = await Promise.all([
+        fire(seconds, false),
+        awaitEach(loopWriter, loopPerSecond, seconds, isMeasured),
+      ]);
+      return fired + awaited;
     },
   };
+}
+
+/** Awaits each append. A token has the time at which it was due, so a loop that lags is charged. */
+async function awaitEach(
+  append: Writer,
+  perSecond: number,
+  seconds: number,
+  isTimed: boolean,
+): Promise<number> {
+  const startMicros = wallMicros();
+  const total = Math.round(seconds * perSecond);
+  for (let count = 0; count < total; count++) {
+    const dueMicros = startMicros + Math.round(count * 1e6 / perSecond);
+    const earlyMs = (dueMicros - wallMicros()) / 1000;
+    if (earlyMs > 0) await setTimeout(earlyMs);
+    await append(tokenOf(isTimed ? dueMicros : 0));
+  }
+  return total;
 }
 
 async function inPython(): Promise<Backend> {
@@ -74,11 +102,12 @@ const window = new Window(plan.pid);
 const readersBeforeMs = cpuMs(readers.pid ?? 0);
 const writerBeforeMs = cpuMs(backend.pid);
 const count = await backend.write(plan.seconds, true);
-readers.send(count);
+const timed = plan.loopPerSecond ? Math.round(plan.seconds * plan.loopPerSecond) : count;
+readers.send(timed);
 const [{ missing, p50Ms }] = await once(readers, "message");
 const writerMs = cpuMs(backend.pid) - writerBeforeMs;
 const { serverCpuMs, wallMs, othersShare } = window.end(writerMs);
-if (missing !== 0) throw new Error(`readers are missing ${missing} of ${count} tokens`);
+if (missing !== 0) throw new Error(`readers are missing ${missing} of ${timed} tokens`);
 answer(
   {
     serverMicros: serverCpuMs * 1000 / count,

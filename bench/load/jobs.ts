@@ -14,9 +14,12 @@ const { port, pid, workers, modules, seconds } = planOf<JobsPlan>();
 /** How many jobs a worker gets at a time, if they come in batches. */
 const BATCH = 100;
 const PROBES_PER_SECOND = 20;
-/** For the first jobs, when everything is new. */
+/** The pause before and after a measurement. */
 const WARM_MS = 1_000;
 const SENDERS = 64;
+/** Jobs that pass through an idle queue before one is timed, so that its code is compiled. */
+const WARM_JOBS = 3_000;
+const WARM_JOBS_AT_ONCE = 4;
 
 interface Queue {
   /** More batches, or single jobs, than its workers can take in a second. */
@@ -142,14 +145,22 @@ const pause = (ms: number) => new Promise((resolve) => setTimeout(resolve, ms));
 /** Adds single jobs, and measures how soon workers that have nothing else to do get them. */
 async function probe(queue: Queue): Promise<Latencies> {
   const latencies = new Latencies(seconds * PROBES_PER_SECOND);
-  const sent = new Map<number, number>();
-  const stop = queue.work((jobs) => {
-    for (const job of jobs) latencies.add(nowMicros() - (sent.get(job) ?? NaN));
-  }, false);
+  const onArrival = new Map<number, () => void>();
+  const stop = queue.work((jobs) => jobs.forEach((job) => onArrival.get(job)?.()), false);
+  /** Resolves with the microseconds until a worker has the new job. */
+  const send = (): Promise<number> =>
+    new Promise((resolve, reject) => {
+      const job = onArrival.size;
+      const sentMicros = nowMicros();
+      onArrival.set(job, () => resolve(nowMicros() - sentMicros));
+      queue.send(job).catch(reject);
+    });
+  await Promise.all(Array.from({ length: WARM_JOBS_AT_ONCE }, async () => {
+    while (onArrival.size < WARM_JOBS) await send();
+  }));
   await pause(WARM_MS);
-  for (let job = 0; job < seconds * PROBES_PER_SECOND; job++) {
-    sent.set(job, nowMicros());
-    void queue.send(job);
+  for (let count = 0; count < seconds * PROBES_PER_SECOND; count++) {
+    void send().then((micros) => latencies.add(micros));
     await pause(1_000 / PROBES_PER_SECOND);
   }
   await pause(WARM_MS);

@@ -41,7 +41,7 @@ function openReaders(): void {
   const readers: { readonly hasBegun: boolean }[] = [];
   for (let i = 0; i < plan.readers; i++) {
     const path = pathOf(i % plan.streams);
-    readers.push(open((fd) => startReader(fd, plan.mode, path, latencies)));
+    readers.push(open((fd) => startReader(fd, plan.mode, path, "now", latencies)));
     poll(0);
   }
   const deadline = performance.now() + 10_000;
@@ -49,8 +49,8 @@ function openReaders(): void {
 }
 
 /** Writes to the streams in turn, evenly over time, while `seconds` pass. */
-function writeFor(seconds: number, writers: Writer[]): void {
-  const interval = 1e6 / (plan.hz * plan.streams);
+function writeFor(seconds: number, writers: Writer[], perSecond = plan.hz * plan.streams): void {
+  const interval = 1e6 / perSecond;
   const begin = nowMicros();
   const end = begin + seconds * 1e6;
   let due = begin;
@@ -77,8 +77,8 @@ const writers = Array.from(
   { length: Math.min(plan.streams, WRITERS_MAX) },
   () => open((fd) => new Writer(fd)),
 );
-// So that the first messages don't count as memory for readers.
-writeFor(plan.warmSeconds, writers);
+// Also keeps the first messages from counting as memory for readers.
+writeFor(plan.warmSeconds, writers, plan.agingPerSecond);
 const beforeBytes = residentBytes(plan.pid);
 openReaders();
 writeFor(plan.warmSeconds, writers);
@@ -92,6 +92,8 @@ const result: LiveResult = {
   deliveredShare: deliveries / expected,
   p50Ms: latencies.percentileMs(0.5),
   p99Ms: latencies.percentileMs(0.99),
+  p999Ms: latencies.percentileMs(0.999),
+  serverShare: span.serverCpuMs / span.wallMs,
   cpuMicros: span.serverCpuMs * 1000 / deliveries,
   addedBytes: residentBytes(plan.pid) - beforeBytes,
   loadShare: span.loadShare,

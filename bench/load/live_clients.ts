@@ -50,8 +50,8 @@ export class LongPollReader implements Connection {
   readonly #scanner = new StampScanner();
   readonly #responses: ResponseReader;
 
-  constructor(fd: number, path: string, latencies: Latencies) {
-    let offset = "-1", cursor: string | undefined;
+  constructor(fd: number, path: string, offset: string, latencies: Latencies) {
+    let cursor: string | undefined;
     const ask = (): void => {
       const more = cursor === undefined ? "" : `&cursor=${cursor}`;
       sendText(fd, readRequest(path, `offset=${offset}&live=long-poll${more}`));
@@ -73,16 +73,17 @@ export class LongPollReader implements Connection {
   }
 }
 
-/** Starts to read a stream from its beginning. */
+/** Starts to read a stream from an offset, such as `-1` or `now`. */
 export function startReader(
   fd: number,
   mode: "sse" | "long-poll",
   path: string,
+  offset: string,
   latencies: Latencies,
 ): SseReader | LongPollReader {
   return mode === "sse"
-    ? new SseReader(fd, readRequest(path, "offset=-1&live=sse"), latencies)
-    : new LongPollReader(fd, path, latencies);
+    ? new SseReader(fd, readRequest(path, `offset=${offset}&live=sse`), latencies)
+    : new LongPollReader(fd, path, offset, latencies);
 }
 
 /** Appends, whether or not the last append was answered. */

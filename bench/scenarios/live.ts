@@ -22,6 +22,8 @@ export function liveReaders(peer: Peer, shape: LiveShape, name = peer.name): Sub
         "MiB for readers": result.addedBytes / MIB,
         "p50 ms": result.p50Ms,
         "p99 ms": result.p99Ms,
+        "p99.9 ms": result.p999Ms,
+        "server share": result.serverShare,
         [DELIVERED]: result.deliveredShare,
         "load share": result.loadShare,
         [OTHERS]: result.othersShare,

@@ -14,8 +14,10 @@ const WARM_SECONDS = 6;
 /** At a low rate, the runtimes need longer until they have compiled their code. */
 const WARM_TOKENS = 40_000;
 const HUNDRED = { streams: 100, perSecond: 20 };
+/** One more answer comes from a fast model, and its loop awaits each append, as it would `XADD`. */
+const WITH_LOOP = { ...HUNDRED, loopPerSecond: 150 };
 
-type Load = Pick<BackendPlan, "client" | "streams" | "perSecond" | "python">;
+type Load = Pick<BackendPlan, "client" | "streams" | "perSecond" | "loopPerSecond" | "python">;
 
 /** A server, its load, and the runtime of the writer, which is Node by default. */
 type Row = readonly [peer: Peer, load: Load, runtime?: Runtime];
@@ -36,11 +38,13 @@ export const multiWrite: Scenario = {
 /** The rate is fixed, so a server can't save CPU by making its writers wait for larger batches. */
 export const tokenCost: Scenario = {
   name: "token-cost",
-  about: "100 answers of 20 tokens a second, each synced and delivered to a reader",
+  about: "100 answers of 20 tokens a second, synced and delivered; also with a fast loop",
   run: compare([
     [redis, { client: "redis", ...HUNDRED }],
+    [redis, { client: "redis", ...WITH_LOOP }],
     ...RUNTIMES.flatMap((runtime): Row[] => [
       [ours("fsync", { runtime }), { client: "ursula", ...HUNDRED }, runtime],
+      [ours("fsync", { runtime }), { client: "ursula", ...WITH_LOOP }, runtime],
       [officialWal, { client: "official", ...HUNDRED }, runtime],
     ]),
   ]),
@@ -65,11 +69,12 @@ function compare(rows: readonly Row[]): Scenario["run"] {
 }
 
 function subjectOf(peer: Peer, load: Load, runtime: Runtime, seconds: number): Subject {
-  const { client, streams, perSecond, python } = load;
+  const { client, streams, perSecond, loopPerSecond, python } = load;
   const host = python ? `Python with ${python}` : runtime;
   const work = perSecond ? `${streams} answers of ${perSecond}/s` : `${streams} waiting`;
+  const loop = loopPerSecond ? ` and a loop of ${loopPerSecond}/s` : "";
   return {
-    name: `${work}: ${peer.name}; ${client} client on ${host}`,
+    name: `${work}${loop}: ${peer.name}; ${client} client on ${host}`,
     peer,
     async measure({ port, pid }) {
       const plan: BackendPlan = {
