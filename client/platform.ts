@@ -12,8 +12,11 @@ export { isGatewayFailure } from "./gateways.ts";
 export { Heartbeat } from "./heartbeat.ts";
 export {
   abort,
+  captureContext,
   headerValueOf,
+  type InContext,
   isApp,
+  isCloudflare,
   isNetworkError,
   isPage,
   isPlatformLimit,

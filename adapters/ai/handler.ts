@@ -13,6 +13,7 @@ import { applyAll, type Conversation } from "./log.ts";
 import type { ChatHandlerOptions } from "./options.ts";
 import { addMessage, setMessages } from "./own_messages.ts";
 import { Queues } from "./queues.ts";
+import { captureRequestContext } from "./request_context.ts";
 import { readRequest, refusal } from "./requests.ts";
 import { readChat } from "./store.ts";
 import { type ChangeRequest, idOf } from "./wire.ts";
@@ -152,7 +153,7 @@ class Backend {
     if (stream !== content.stream) {
       return refusal(403, `This page shows ${content.stream}, which is not your chat.`);
     }
-    const asker = { ...from, stream, sender };
+    const asker = { ...from, stream, sender, inContext: captureRequestContext() };
     return change.type === "stop" || change.type === "check"
       ? await this.#end(change, asker)
       : await this.#store(content, asker, progress);

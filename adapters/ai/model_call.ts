@@ -10,6 +10,7 @@ import { endingOf } from "./endings.ts";
 import type { Ending } from "./log.ts";
 import type { ChatHandlerOptions } from "./options.ts";
 import { isOverflow } from "./overflow.ts";
+import { readIn, type RequestContext, signalIn } from "./request_context.ts";
 import { isApproved } from "./tools.ts";
 
 /** The statuses with which a provider rejects the content of a request. */
@@ -33,13 +34,20 @@ export class ModelCall {
   ending: Ending | undefined;
   readonly #app: ChatHandlerOptions;
   readonly #question: Question;
+  readonly #inContext: RequestContext;
 
-  constructor(app: ChatHandlerOptions, question: Question) {
+  /** @param inContext that of the question's request */
+  constructor(app: ChatHandlerOptions, question: Question, inContext: RequestContext) {
     this.#app = app;
     this.#question = question;
+    this.#inContext = inContext;
   }
 
-  async *chunks(): AsyncGenerator<UIMessageChunk> {
+  chunks(): AsyncIterable<UIMessageChunk, void> {
+    return readIn(this.#inContext, this.#generate());
+  }
+
+  async *#generate(): AsyncGenerator<UIMessageChunk, void> {
     const { errorText = () => "Something has gone wrong." } = this.#app;
     const { messages, abortSignal } = this.#question;
     const approved = messages.at(-1)?.parts.filter(isToolUIPart).filter(isApproved) ?? [];
@@ -50,8 +58,9 @@ export class ModelCall {
       cause = error;
       return errorText(error);
     };
+    const question = { ...this.#question, abortSignal: signalIn(this.#inContext, abortSignal) };
     try {
-      for await (const chunk of chunksIn(await this.#app.answer(this.#question), onError)) {
+      for await (const chunk of chunksIn(await this.#app.answer(question), onError)) {
         if ("toolCallId" in chunk) notRun.delete(chunk.toolCallId);
         if (chunk.type === "error") {
           // The backend runs approved tools before it asks the model, so these are in the page.

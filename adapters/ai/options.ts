@@ -59,6 +59,9 @@ export interface ChatHandlerOptions<M extends UIMessage = UIMessage> {
   readonly streamOf: (request: ChatRequest) => Awaitable<string | Response | undefined>;
   /**
    * Calls the LLM. The signal is aborted when a user stops the answer, but not when a tab closes.
+   *
+   * Identify the user from `request`. Except on Cloudflare Workers, this function runs in the async
+   * context of that request, and its result is read there.
    */
   readonly answer: (
     question: Question<M> & { readonly abortSignal: AbortSignal },
@@ -74,7 +77,10 @@ export interface ChatHandlerOptions<M extends UIMessage = UIMessage> {
   readonly admit?:
     | ((question: Question<M> & { readonly changeId: string }) => Awaitable<Response | void>)
     | undefined;
-  /** Called after an answer is stored, at most once per LLM call. */
+  /**
+   * Called after an answer is stored, at most once per LLM call. It can run in the async context of
+   * another user's request, so never identify the user from that context.
+   */
   readonly onEnd?: ((answer: StoredAnswer<M>) => unknown) | undefined;
   /**
    * Returns the message that users see for an error of the LLM or a tool. By default, they see no

@@ -20,6 +20,7 @@ import {
 import { ModelCall } from "./model_call.ts";
 import type { ChatHandlerOptions, Question } from "./options.ts";
 import { promptOf, resentBy } from "./prompt.ts";
+import type { RequestContext } from "./request_context.ts";
 import { Running } from "./running.ts";
 import { appendTo, readChat } from "./store.ts";
 import { withUserTurns } from "./turns.ts";
@@ -28,11 +29,13 @@ import { withUserTurns } from "./turns.ts";
 export interface Asker extends Omit<Question, "messages"> {
   /** Older pages name none. */
   readonly sender: string | undefined;
+  /** Runs the app's code in the async context of this request. */
+  readonly inContext: RequestContext;
 }
 
 /** Returns what the app gets for a request. The sender isn't verified, so the app doesn't get it. */
-export function questionOf({ sender: _, ...asker }: Asker, chat: Conversation): Question {
-  return { ...asker, messages: promptOf(chat) };
+export function questionOf({ request, id, body, stream }: Asker, chat: Conversation): Question {
+  return { request, id, body, stream, messages: promptOf(chat) };
 }
 
 /** Only the process that has appended an attempt to the log asks the model. */
@@ -124,7 +127,7 @@ export class Writers {
       messages: withUserTurns(asked.messages),
       abortSignal: stop.signal,
     };
-    const call = new ModelCall(this.#options, question);
+    const call = new ModelCall(this.#options, question, asker.inContext);
     const release = this.#stops.set(attempt.key, stop);
     try {
       const { ursula } = this.#options;
