@@ -290,9 +290,9 @@ export class UrsulaProvider {
   readonly #onUpdate = (update: Uint8Array, origin: unknown): void => {
     // After `destroy()`, only the first edit matters, which ends `saved`.
     if (this.#isDestroyed) this.doc.off("update", this.#onUpdate);
-    if (origin === this || this.#readOnly) return;
+    if (origin === this) return;
     this.#sync?.add(update);
-    this.#saveState.set(false);
+    if (!this.#readOnly) this.#saveState.set(false);
   };
 
   #startSync(): Sync {

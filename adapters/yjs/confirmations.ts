@@ -2,6 +2,9 @@
  * Reports which versions of a document the server has. With those, a cache can tell whether it holds
  * edits that were never stored.
  *
+ * A version lists every deletion in the document's history, which is too much work for a keystroke.
+ * So this only notes which documents the server has in full, and computes their versions later.
+ *
  * @module
  */
 
@@ -11,6 +14,9 @@ import type { DocumentBatch } from "./read.ts";
 import type { SyncOptions } from "./sync_options.ts";
 import { raiseClocks } from "./versions.ts";
 
+/** How long a report waits, and so the shortest time between two of them. */
+const DELAY_MS = 1_000;
+
 type ConfirmationOptions = Pick<SyncOptions, "doc" | "readOnly" | "onConfirmed">;
 
 /** Computes the versions for `onConfirmed`. Without that callback, it does nothing. */
@@ -18,6 +24,12 @@ export class Confirmations {
   readonly #options: ConfirmationOptions;
   /** With `readOnly`, the state vector of what the server has sent, since `doc` can have more. */
   readonly #receivedClocks = new Map<number, number>();
+  /** The documents that have nothing unconfirmed, and whose versions are still to be reported. */
+  readonly #due = new Set<Y.Doc>();
+  #timer: ReturnType<typeof setTimeout> | undefined;
+  /** The first report doesn't wait. Until then, other tabs take a new cache for unconfirmed. */
+  #isFirst = true;
+  #isStopped = false;
 
   constructor(options: ConfirmationOptions) {
     this.#options = options;
@@ -31,18 +43,62 @@ export class Confirmations {
   noteReceived(batch: DocumentBatch, serverDoc: Y.Doc | undefined): void {
     const { onConfirmed, readOnly } = this.#options;
     if (onConfirmed === undefined) return;
-    if (serverDoc !== undefined) onConfirmed(Y.snapshot(serverDoc));
+    if (serverDoc !== undefined) this.#schedule(serverDoc);
     if (!readOnly) return;
     for (const update of updatesOf(batch)) {
       raiseClocks(this.#receivedClocks, Y.parseUpdateMeta(update).to);
     }
   }
 
-  /** Reports the present version of `doc`. Call it only if nothing is left to send. */
+  /** Notes that the server has all of `doc`. Call it only if nothing is left to send. */
   confirmAll(): void {
-    const { doc, onConfirmed, readOnly } = this.#options;
-    if (onConfirmed === undefined) return;
-    const { ds, sv } = Y.snapshot(doc);
-    onConfirmed(Y.createSnapshot(ds, readOnly ? this.#receivedClocks : sv));
+    const { doc, onConfirmed } = this.#options;
+    if (onConfirmed !== undefined) this.#schedule(doc);
   }
+
+  /**
+   * Call this for each local edit, which a later version of `doc` would include. Skipping the earlier
+   * version costs nothing: the cache is kept for this edit until another confirmation covers both.
+   */
+  noteEdit(): void {
+    this.#due.delete(this.#options.doc);
+  }
+
+  /** Reports what is due. From now on, nothing waits. */
+  stop(): void {
+    this.#isStopped = true;
+    this.flush();
+  }
+
+  /** Reports what is due. */
+  readonly flush = (): void => {
+    clearTimeout(this.#timer);
+    this.#timer = undefined;
+    globalThis.removeEventListener?.("pagehide", this.flush);
+    for (const doc of this.#due) {
+      if (!isChanging(doc)) this.#options.onConfirmed?.(this.#versionOf(doc));
+    }
+    this.#due.clear();
+  };
+
+  #schedule(doc: Y.Doc): void {
+    this.#due.add(doc);
+    const isUrgent = this.#isFirst || this.#isStopped;
+    this.#isFirst = false;
+    if (isUrgent) return this.flush();
+    if (this.#timer !== undefined) return;
+    this.#timer = setTimeout(this.flush, DELAY_MS);
+    globalThis.addEventListener?.("pagehide", this.flush);
+  }
+
+  #versionOf(doc: Y.Doc): Y.Snapshot {
+    const { ds, sv } = Y.snapshot(doc);
+    const mayHaveMore = this.#options.readOnly && doc === this.#options.doc;
+    return Y.createSnapshot(ds, mayHaveMore ? this.#receivedClocks : sv);
+  }
+}
+
+/** Whether a document may have an edit that it hasn't emitted yet, as when an observer disconnects. */
+function isChanging(doc: Y.Doc): boolean {
+  return doc._transactionCleanups.length > 0;
 }

@@ -53,6 +53,8 @@ export class LocalEdits {
 
   /** Takes the update of a local edit. */
   add(update: Uint8Array): void {
+    this.#confirmations.noteEdit();
+    if (this.#options.readOnly) return;
     if (!this.#isRunning()) this.#hasLaterEdits = true;
     else if (this.#outbox) this.#outbox.add(update);
     // The next comparison finds the edit. Until then, it has to stay with its user.
@@ -75,6 +77,17 @@ export class LocalEdits {
   dropOutbox(): void {
     this.#outbox?.stop();
     this.#outbox = undefined;
+  }
+
+  /** Reports the confirmed version now, instead of within a second. */
+  flushConfirmations(): void {
+    this.#confirmations.flush();
+  }
+
+  /** Stops sending for good, and reports the confirmed version before the cache can be retired. */
+  stop(): void {
+    this.dropOutbox();
+    this.#confirmations.stop();
   }
 
   /**

@@ -51,6 +51,7 @@ export class Sync {
     if (!this.#isRunning()) return;
     if (this.#edits.outbox?.isEmpty) return this.stop();
     this.#state = "finishing";
+    this.#edits.flushConfirmations();
     this.#options.owner.bind();
     this.#reading.abort();
     this.#deadline = setTimeout(() => {
@@ -68,7 +69,7 @@ export class Sync {
     this.#state = "stopped";
     clearTimeout(this.#deadline);
     this.#reading.abort();
-    this.#edits.dropOutbox();
+    this.#edits.stop();
   }
 
   readonly #isRunning = (): boolean => this.#state === "running";

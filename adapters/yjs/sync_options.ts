@@ -31,7 +31,10 @@ export interface SyncOptions {
   readonly onSynced: () => void;
   /** Says whether the server has all edits. */
   readonly onStored: (isStored: boolean) => void;
-  /** The server has this version of `doc`. Without this callback, no version is computed. */
+  /**
+   * The server has this version of `doc`. It is reported within a second, and at once on `finish()`
+   * and `stop()`. Without this callback, no version is computed.
+   */
   readonly onConfirmed: ((version: Y.Snapshot) => void) | undefined;
   readonly onReadError: (error: Error) => void;
   readonly onError: (error: Error) => void;

@@ -5,6 +5,7 @@ import assert from "node:assert/strict";
 import { IndexeddbPersistence } from "y-indexeddb";
 import * as Y from "yjs";
 import type { OpenCacheStore } from "../../adapters/yjs.ts";
+import { encodeVersion } from "../../adapters/yjs/versions.ts";
 import { Ursula } from "../../client/mod.ts";
 import { SYNC_MS_MAX } from "../http/documents.ts";
 import { eventually } from "../http/expect.ts";
@@ -214,6 +215,101 @@ Deno.test("edits that are confirmed after the editor has closed don't keep a cac
   await eventually(() => editor.provider.saved, "it is saved", SYNC_MS_MAX);
   await note.stream.delete();
   assert.deepEqual([await note.outdate(), await note.databaseCount()], [[], 0]);
+});
+
+/** A cache that notes each confirmed version that it records. */
+function recordingIn(records: string[]): OpenCacheStore {
+  return (key, doc) => {
+    const store = cache(key, doc);
+    const set = store.set.bind(store);
+    store.set = async (name, value) => {
+      await set(name, value);
+      if (name === "confirmed") records.push(value);
+    };
+    return store;
+  };
+}
+
+for (const who of ["own", "others'", "a viewer's incoming"]) {
+  Deno.test(`${who} keystrokes record the confirmed version at most once a second`, async () => {
+    const note = await Note.cached("tea");
+    const records: string[] = [];
+    const startMs = performance.now();
+    const readOnly = who === "a viewer's incoming";
+    using editor = await note.open({ cache: recordingIn(records), readOnly }).settled();
+    using other = await note.open({ cache: undefined }).settled();
+    const typist = who === "own" ? editor : other;
+    for (let typed = 0; typed < 20; typed++) {
+      typist.type("!");
+      await typist.settled();
+      await eventually(() => editor.text === other.text, "it has arrived", SYNC_MS_MAX);
+    }
+    const newest = encodeVersion(Y.snapshot(editor.doc));
+    await eventually(() => records.at(-1) === newest, "the last one is recorded", SYNC_MS_MAX);
+    const seconds = Math.ceil((performance.now() - startMs) / 1_000);
+    assert.ok(records.length <= seconds, `${records.length} records in ${seconds} seconds`);
+  });
+}
+
+const CLOSINGS: Record<string, (editor: Editor) => void> = {
+  "disconnect()": ({ provider }) => provider.disconnect(),
+  "destroy()": ({ provider }) => provider.destroy(),
+  "the document's destroy()": ({ doc }) => doc.destroy(),
+};
+
+for (const [what, close] of Object.entries(CLOSINGS)) {
+  Deno.test(`${what} right after a confirmation leaves no copy of an erased document`, async () => {
+    const note = await Note.cached("tea");
+    using editor = await note.open().settled();
+    editor.provider.on("saved", (saved) => saved && close(editor));
+    editor.type("!");
+    await eventually(() => editor.provider.saved, "it is saved", SYNC_MS_MAX);
+    await note.stream.delete();
+    assert.deepEqual([await note.outdate(), await note.databaseCount()], [[], 0]);
+  });
+}
+
+Deno.test("an open document that is erased right after a confirmation leaves no copy", async () => {
+  const note = await Note.cached("tea");
+  const editor = await note.open().settled();
+  editor.type("!");
+  await editor.settled();
+  await note.stream.delete();
+  assert.deepEqual([await note.outdate(editor), await note.databaseCount()], [[], 0]);
+});
+
+const UNSENT_EDITS: Record<string, (editor: Editor) => void | Promise<void>> = {
+  "without a network": (editor) => editor.typeOffline("?"),
+  "after disconnect()": (editor) => {
+    editor.provider.disconnect();
+    editor.type("?");
+  },
+  "whose observer disconnects": (editor) => {
+    editor.doc.getText().observe(() => editor.provider.disconnect());
+    editor.type("?");
+  },
+};
+
+for (const [what, edit] of Object.entries(UNSENT_EDITS)) {
+  Deno.test(`a late record doesn't confirm an edit ${what}`, async () => {
+    const note = await Note.cached("tea");
+    const editor = await note.open().settled();
+    editor.type("!");
+    await editor.settled();
+    await edit(editor);
+    await note.stream.delete();
+    editor.onAppend = undefined;
+    assert.deepEqual(await note.outdate(editor), ["tea!?"]);
+  });
+}
+
+Deno.test("a late record doesn't confirm a viewer's deletion", async () => {
+  const note = await Note.cached("tea");
+  const viewer = await note.open({ readOnly: true }).settled();
+  viewer.doc.getText().delete(0, 1);
+  viewer.provider.disconnect();
+  await note.stream.delete();
+  assert.deepEqual(await note.outdate(viewer), ["ea"]);
 });
 
 Deno.test("a tab's confirmation doesn't cover the edits of a tab that was killed", async () => {
