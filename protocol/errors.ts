@@ -451,6 +451,12 @@ export function outcomeUnknownStatus(hasProducer: boolean): 503 | 424 {
   return hasProducer ? 503 : 424;
 }
 
+/**
+ * The status of `offset_mismatch` for a write with `Stream-Expected-Offset` and no `If-Match`. The
+ * clients that send this header were written for servers that use this status.
+ */
+export const EXPECTED_OFFSET_STATUS = 409;
+
 function body(code: ErrorCode, message: string): string {
   return JSON.stringify({ error: { code, message } });
 }

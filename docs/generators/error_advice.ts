@@ -67,7 +67,8 @@ export const ADVICE: { readonly [Code in ErrorCode]?: string } = {
   content_type_mismatch:
     "Send the type that `HEAD` returns. Without `-H`, `curl -d` sends a type of its own.",
   offset_mismatch: "Read what others have appended, and retry if your write still applies " +
-    "(optimistic concurrency).",
+    "(optimistic concurrency). With `Stream-Expected-Offset` instead of `If-Match`, the status is " +
+    "409.",
   stream_seq_conflict:
     "Send a later value than `Stream-Seq` of the response. Pad numbers with zeros.",
   offset_trimmed:

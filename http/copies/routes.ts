@@ -32,6 +32,7 @@ import {
   TRUNCATED_OFFSET,
   UP_TO_DATE,
 } from "../openapi/terms.ts";
+import { EXPECTED_OFFSET, UNEXPECTED_OFFSET } from "../streams/schemas.ts";
 import type { CopiesContext } from "./context.ts";
 import { createDraft, deleteDraft } from "./drafts.ts";
 import { withinQuota } from "./quota.ts";
@@ -155,6 +156,7 @@ export const COPY_ROUTES: Routes<CopiesContext> = {
         header("Stream-Closed", flag("Also closes the stream.")),
         header("Stream-Seq", text("As in an append.")),
         header("If-Match", text("As in an append.")),
+        EXPECTED_OFFSET,
         ...IF_INCARNATION,
       ],
       body: BODY,
@@ -167,6 +169,7 @@ export const COPY_ROUTES: Routes<CopiesContext> = {
         ...["batch_too_large", "batch_truncated", "batch_item_empty"] as const,
         ...["stream_closed", "content_type_mismatch", "offset_mismatch"] as const,
         ...["stream_seq_conflict", "input_mismatch", "input_limit"] as const,
+        UNEXPECTED_OFFSET,
       ],
     },
   },

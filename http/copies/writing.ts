@@ -43,6 +43,7 @@ import {
 } from "../reply.ts";
 import { storedBytes } from "../streams/append_batch.ts";
 import { incarnationOf } from "../streams/read_request.ts";
+import { forExpectedOffset } from "../streams/write_reply.ts";
 import {
   contentTypeProblem,
   headerProblem,
@@ -114,7 +115,7 @@ export async function appendCopied(
       isQuiet: !isTrue(request.headers.get(COPY_WAKE) ?? undefined),
     } as const;
     const propose = () => context.streams.append(command).then(respondTail);
-    return await writes.run(exchange, key, bytes.length, propose);
+    return forExpectedOffset(await writes.run(exchange, key, bytes.length, propose), fields);
   });
 }
 

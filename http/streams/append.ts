@@ -6,13 +6,14 @@ import type { SharedContext } from "../context.ts";
 import type { Exchange } from "../exchange.ts";
 import { LATER_BYTES_MAX, parseDelivery, respondTooLarge, senderOf } from "../later/request.ts";
 import {
+  type Failure,
   type Reply,
   type RequestProblem,
   respondBodyError,
   respondError,
   respondFailure,
 } from "../reply.ts";
-import { respondAppended, unexpectedResult } from "./write_reply.ts";
+import { forExpectedOffset, respondAppended, unexpectedResult } from "./write_reply.ts";
 import {
   type AppendParams,
   contentTypeProblem,
@@ -181,10 +182,9 @@ function submit(
     (result) => {
       bodies.budget.remove(bodyBytes);
       if ("status" in result) return exchange.reply(result);
-      if (!("ok" in result)) return exchange.reply(respondFailure(result, command));
+      if (!("ok" in result)) return refuse(exchange, result, command);
       if (result.ok === "repeated" && isClosedElsewhere(result.facts, command)) {
-        const failure = { refused: "offset_mismatch", facts: result.facts } as const;
-        return exchange.reply(respondFailure(failure, command));
+        return refuse(exchange, { refused: "offset_mismatch", facts: result.facts }, command);
       }
       const isOurs = result.ok === "appended" || result.ok === "repeated";
       if (!isOurs) return exchange.fail(unexpectedResult(result.ok));
@@ -196,6 +196,10 @@ function submit(
       exchange.fail(reason);
     },
   );
+}
+
+function refuse(exchange: Exchange, failure: Failure, command: AppendStream): void {
+  exchange.reply(forExpectedOffset(respondFailure(failure, command), exchange.fields));
 }
 
 /**

@@ -1,6 +1,10 @@
 /** The parts of stream routes that other routes build on. @module */
 
-import { DURATION_SECONDS_MAX, type ErrorCode } from "../../protocol/mod.ts";
+import {
+  DURATION_SECONDS_MAX,
+  type ErrorCode,
+  EXPECTED_OFFSET_STATUS,
+} from "../../protocol/mod.ts";
 import {
   type Content,
   type Description,
@@ -9,6 +13,7 @@ import {
   type Outcome,
   type Parameter,
   required,
+  type SentError,
 } from "../openapi/description.ts";
 import {
   about,
@@ -278,6 +283,21 @@ export const CREATE_STREAM: Description = {
   ],
 };
 
+/** The header that clients of other servers send instead of `If-Match`. */
+export const EXPECTED_OFFSET: Parameter = header(
+  "Stream-Expected-Offset",
+  text("Like `If-Match`, but fails with 409, as on other servers. `-1` is offset 0."),
+);
+
+/** The error of {@linkcode EXPECTED_OFFSET}. */
+export const UNEXPECTED_OFFSET: SentError = {
+  code: "offset_mismatch",
+  own: "offset_mismatch",
+  status: EXPECTED_OFFSET_STATUS,
+  message:
+    "Stream-Expected-Offset does not match the end of the stream, which is in Stream-Next-Offset",
+};
+
 /** Appends to a stream. */
 export const APPEND_TO_STREAM: Description = {
   id: "append",
@@ -287,7 +307,7 @@ export const APPEND_TO_STREAM: Description = {
       "If-Match",
       text("Fails with 412 unless the stream ends at this offset (optimistic concurrency)."),
     ),
-    header("Stream-Expected-Offset", text("Another name for `If-Match`, which other servers use.")),
+    EXPECTED_OFFSET,
     header(
       "Stream-Input",
       text(
@@ -319,6 +339,7 @@ export const APPEND_TO_STREAM: Description = {
     ...WRITE_ERRORS,
     ...["missing_content_type", "empty_body", "empty_json_array", "invalid_if_match"] as const,
     ...["stream_closed", "offset_mismatch", "stream_seq_conflict", "input_mismatch"] as const,
+    UNEXPECTED_OFFSET,
     "input_limit",
   ],
 };

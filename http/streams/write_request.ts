@@ -70,7 +70,6 @@ export interface WriteFields {
   producerEpoch: string | undefined;
   producerSeq: string | undefined;
   streamSeq: string | undefined;
-  /** `If-Match`, or else `Stream-Expected-Offset`. */
   ifMatch: string | undefined;
   /** `Stream-Expected-Offset`. If the request has both headers, they must agree. */
   expectedOffset: string | undefined;
@@ -100,7 +99,6 @@ export function readFields(headers: Pick<HttpHeaders, "get">): WriteFields {
   if (headers.get(IF_UNMODIFIED_SINCE) !== null) unsupported = IF_UNMODIFIED_SINCE;
   if (headers.get(RECORD_MATCH) !== null) unsupported = RECORD_MATCH;
   const input = headers.get(STREAM_INPUT) ?? undefined;
-  const expectedOffset = headers.get(STREAM_EXPECTED_OFFSET) ?? undefined;
   return {
     contentType: headers.get(CONTENT_TYPE) || undefined,
     closed: headers.get(STREAM_CLOSED) ?? undefined,
@@ -108,8 +106,8 @@ export function readFields(headers: Pick<HttpHeaders, "get">): WriteFields {
     producerEpoch: headers.get(PRODUCER_EPOCH) ?? undefined,
     producerSeq: headers.get(PRODUCER_SEQ) ?? undefined,
     streamSeq: headers.get(STREAM_SEQ) ?? undefined,
-    ifMatch: headers.get(IF_MATCH) ?? expectedOffset,
-    expectedOffset,
+    ifMatch: headers.get(IF_MATCH) ?? undefined,
+    expectedOffset: headers.get(STREAM_EXPECTED_OFFSET) ?? undefined,
     ifNoneMatch: headers.get(IF_NONE_MATCH) ?? undefined,
     incarnation: parseIncarnation(headers.get(STREAM_INCARNATION)),
     input,
@@ -149,7 +147,7 @@ export function refusePrecondition(
   checks?: Precondition,
 ): Reply | undefined {
   let refused = unsupported;
-  if (ifMatch !== undefined && checks !== IF_MATCH) {
+  if ((ifMatch ?? expectedOffset) !== undefined && checks !== IF_MATCH) {
     refused = expectedOffset === undefined ? IF_MATCH : STREAM_EXPECTED_OFFSET;
   }
   if (ifNoneMatch !== undefined && checks !== IF_NONE_MATCH) refused = IF_NONE_MATCH;
@@ -178,8 +176,30 @@ export interface AppendParams {
   readonly later?: AppendStream["later"];
 }
 
-function unquoted(value: string): string {
-  return value.replace(/^"(.*)"$/, "$1");
+/** Where a write expects its stream to end. */
+interface ExpectedEnd {
+  readonly offset: number;
+  readonly incarnation: string | undefined;
+}
+
+/** Parses `If-Match` and `Stream-Expected-Offset`. Undefined if the request has neither. */
+function parseExpectedEnd(
+  { ifMatch, expectedOffset }: WriteFields,
+): ExpectedEnd | "invalid_if_match" | undefined {
+  const matched = ifMatch === undefined ? undefined : parseEnd(ifMatch, false);
+  if (expectedOffset === undefined || typeof matched === "string") return matched;
+  const expected = parseEnd(expectedOffset, true);
+  if (matched === undefined || typeof expected === "string") return expected;
+  const agree = matched.offset === expected.offset && matched.incarnation === expected.incarnation;
+  return agree ? matched : "invalid_if_match";
+}
+
+/** @param allowsStart whether `-1` stands for offset 0 */
+function parseEnd(value: string, allowsStart: boolean): ExpectedEnd | "invalid_if_match" {
+  const { offset: text, incarnation } = parseEventId(value.replace(/^"(.*)"$/, "$1"));
+  const offset = parseOffset(text);
+  if (offset === "start" && allowsStart) return { offset: 0, incarnation };
+  return typeof offset === "number" ? { offset, incarnation } : "invalid_if_match";
 }
 
 export function parseAppend(fields: WriteFields, limits: WriteLimits): AppendParams | ErrorCode {
@@ -199,7 +219,8 @@ export function parseAppend(fields: WriteFields, limits: WriteLimits): AppendPar
   if (fields.input !== undefined && (!input || producer)) return "invalid_input";
   const { inputOwner } = fields;
   if (inputOwner !== undefined && !isInputOwner(inputOwner)) return "invalid_input";
-  if (fields.ifMatch === undefined) {
+  const end = parseExpectedEnd(fields);
+  if (end === undefined) {
     return {
       contentType,
       closed,
@@ -212,18 +233,14 @@ export function parseAppend(fields: WriteFields, limits: WriteLimits): AppendPar
       inputRecovery,
     };
   }
-  const expected = unquoted(fields.ifMatch);
-  if (unquoted(fields.expectedOffset ?? expected) !== expected) return "invalid_if_match";
-  const end = parseEventId(expected);
-  const ifMatch = parseOffset(end.offset);
-  if (typeof ifMatch !== "number") return "invalid_if_match";
+  if (typeof end === "string") return end;
   const agreed = agreedIncarnation(incarnation, end.incarnation);
   return {
     contentType,
     closed,
     producer,
     streamSeq,
-    ifMatch,
+    ifMatch: end.offset,
     incarnation: agreed,
     input,
     inputOwner,
