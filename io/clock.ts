@@ -4,6 +4,7 @@
  * @module
  */
 
+import { uptime } from "node:os";
 import { setImmediate } from "node:timers";
 import { threadCoreTime } from "./machine.ts";
 import type { Clock, CoreTime, Timer } from "./mod.ts";
@@ -37,6 +38,15 @@ export class SystemClock implements Clock {
 
   wallMs(): number {
     return Date.now();
+  }
+
+  uptimeMs(): number | undefined {
+    try {
+      return uptime() * 1_000;
+    } catch {
+      // Node reads a file for this, and Deno needs a permission.
+      return undefined;
+    }
   }
 
   coreTime(): CoreTime | undefined {

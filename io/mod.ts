@@ -16,6 +16,11 @@ export interface Clock {
   monotonicMs(): number;
   /** Milliseconds since the Unix epoch, by the machine's clock. Can jump in both directions. */
   wallMs(): number;
+  /**
+   * Milliseconds since the machine has booted, including its sleep. It can be off by a second, and
+   * is slow to read. Missing or undefined if the system doesn't tell.
+   */
+  uptimeMs?(): number | undefined;
   /** Runs `callback` once, after at least `delayMs`. */
   setTimer(delayMs: number, callback: () => void): Timer;
   /**

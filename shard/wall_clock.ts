@@ -144,6 +144,9 @@ const BEHIND_MS = 60_000;
  * Machines without a battery start in the past. Others are hours or years ahead, and are corrected
  * seconds after the boot. Virtual machines are restored. So a jump ahead only counts after some
  * time. A jump back counts immediately: at worst, streams end late.
+ *
+ * A machine's sleep looks like a jump ahead if the monotonic clock stops meanwhile. But the uptime
+ * goes on, and setting the clock doesn't change it. So that part of a jump counts immediately.
  */
 export class OwnClock {
   readonly #clock: Clock;
@@ -151,6 +154,10 @@ export class OwnClock {
   /** How far the trusted time is ahead of the monotonic clock. */
   #offset: number;
   #jumpedMs: number | undefined;
+  /** How far the wall clock was ahead of the monotonic clock at the last call. */
+  #seenOffset: number;
+  /** How far the uptime was ahead of the monotonic clock at the last jump, or at the start. */
+  #uptimeOffset: number | undefined;
 
   /** @param lastStampMs the latest time in the data; 0 if there is none */
   constructor(clock: Clock, lastStampMs: number, log: LogLine) {
@@ -159,6 +166,8 @@ export class OwnClock {
     const wallMs = clock.wallMs();
     const isDoubtful = lastStampMs > 0 && wallMs - lastStampMs > OFF_MS_MAX;
     this.#offset = (isDoubtful ? lastStampMs : wallMs) - clock.monotonicMs();
+    this.#seenOffset = wallMs - clock.monotonicMs();
+    this.#uptimeOffset = uptimeOffsetOf(clock);
     if (wallMs < lastStampMs - BEHIND_MS) {
       log(
         `the clock says ${nameOf(wallMs)}, which is ${duration(lastStampMs - wallMs)} before the ` +
@@ -173,6 +182,8 @@ export class OwnClock {
     const monotonicMs = this.#clock.monotonicMs();
     const wallMs = this.#clock.wallMs();
     const offset = wallMs - monotonicMs;
+    if (Math.abs(offset - this.#seenOffset) > JUMP_MS) this.#offset += this.#takeSleptMs();
+    this.#seenOffset = offset;
     if (offset - this.#offset > JUMP_MS) {
       if (this.#jumpedMs === undefined) this.#tell(wallMs, offset - this.#offset);
       this.#jumpedMs ??= monotonicMs;
@@ -183,6 +194,15 @@ export class OwnClock {
     return wallMs;
   }
 
+  /** Returns how long the machine has slept since the last jump; 0 if that is unknown. */
+  #takeSleptMs(): number {
+    const before = this.#uptimeOffset, now = uptimeOffsetOf(this.#clock);
+    this.#uptimeOffset = now;
+    if (before === undefined || now === undefined) return 0;
+    // Deno's uptime has whole seconds, so a smaller gain proves nothing.
+    return now - before > JUMP_MS ? now - before : 0;
+  }
+
   #tell(wallMs: number, aheadMs: number): void {
     this.#log(
       `the clock says ${nameOf(wallMs)}, which is ${duration(aheadMs)} later than expected; the ` +
@@ -190,6 +210,11 @@ export class OwnClock {
       "warn",
     );
   }
+}
+
+function uptimeOffsetOf(clock: Clock): number | undefined {
+  const uptimeMs = clock.uptimeMs?.();
+  return uptimeMs === undefined ? undefined : uptimeMs - clock.monotonicMs();
 }
 
 function nameOf(ms: number): string {

@@ -132,3 +132,54 @@ Deno.test("OwnClock says so when the clock is behind the data", () => {
   assert.equal(wall.nowMs(), clock.wallMs());
   assert.match(lines[0] ?? "", /the clock says 2026-01-01T.*1 d 0 h before .*2026-01-02T/);
 });
+
+Deno.test("OwnClock.nowMs() follows a sleep at once, also if the uptime has whole seconds", async () => {
+  const { clock, wall, lines } = givenOwn(0);
+  const uptimeMs = clock.uptimeMs.bind(clock);
+  clock.uptimeMs = () => Math.floor(uptimeMs() / 1_000) * 1_000;
+  for (const sleptMs of [8 * HOUR + 999, 2_500, 40 * DAY + 1, 60_700]) {
+    await clock.run(1_300);
+    clock.suspend(sleptMs);
+    assert.equal(wall.nowMs(), clock.wallMs());
+  }
+  assert.deepEqual(lines, []);
+});
+
+Deno.test("OwnClock.nowMs() only trusts the part of a jump that the machine has slept", async () => {
+  const { clock, wall, lines } = givenOwn(0);
+  clock.suspend(8 * HOUR);
+  clock.wallOffsetMs += DAY;
+  assert.equal(wall.nowMs(), clock.wallMs() - DAY);
+  assert.match(lines.join(), /which is 1 d 0 h later than expected/);
+  await clock.run(60_000);
+  clock.suspend(HOUR);
+  assert.equal(wall.nowMs(), clock.wallMs() - DAY, "a second sleep while the jump is in doubt");
+  clock.wallOffsetMs -= DAY;
+  assert.equal(wall.nowMs(), clock.wallMs());
+  clock.wallOffsetMs += HOUR;
+  assert.equal(wall.nowMs(), clock.wallMs() - HOUR, "a sleep only counts once");
+});
+
+Deno.test("OwnClock.nowMs() never passes the wall clock after a sleep", () => {
+  for (const backMs of [HOUR, 9 * HOUR]) {
+    const { clock, wall } = givenOwn(0);
+    clock.suspend(8 * HOUR);
+    clock.wallOffsetMs -= backMs;
+    assert.equal(wall.nowMs(), clock.wallMs());
+    clock.wallOffsetMs += HOUR;
+    assert.equal(wall.nowMs(), clock.wallMs() - HOUR);
+  }
+});
+
+Deno.test("OwnClock reads the uptime once for each jump, and doubts a jump without it", async () => {
+  const { clock, wall } = givenOwn(0);
+  let reads = 0;
+  Object.assign(clock, { uptimeMs: () => void reads++ });
+  wall.nowMs();
+  clock.suspend(HOUR);
+  for (let n = 0; n < 10; n++) {
+    assert.equal(wall.nowMs(), clock.wallMs() - HOUR);
+    await clock.run(1_000);
+  }
+  assert.equal(reads, 1);
+});

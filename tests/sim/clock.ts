@@ -33,6 +33,7 @@ class SimTimer implements Timer {
  */
 export class SimClock implements Clock {
   #nowMs = 0;
+  #sleptMs = 0;
   #order = 0;
   /** A binary heap that starts with the next event. */
   #events: SimTimer[] = [];
@@ -46,6 +47,16 @@ export class SimClock implements Clock {
 
   wallMs(): number {
     return this.#nowMs + this.wallOffsetMs;
+  }
+
+  uptimeMs(): number {
+    return this.#nowMs + this.#sleptMs;
+  }
+
+  /** Lets the machine sleep: the wall clock and the uptime go on, but not the monotonic clock. */
+  suspend(ms: number): void {
+    this.wallOffsetMs += ms;
+    this.#sleptMs += ms;
   }
 
   setTimer(delayMs: number, callback: () => void): Timer {

@@ -30,6 +30,10 @@ export class ProcessClock implements Clock {
     return this.#machine.wallMs();
   }
 
+  uptimeMs(): number | undefined {
+    return this.#machine.uptimeMs?.();
+  }
+
   setTimer(delayMs: number, callback: () => void): Timer {
     if (this.#dead) return NO_TIMER;
     return this.#machine.setTimer(delayMs, () => {
