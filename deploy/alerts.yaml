@@ -52,7 +52,7 @@ groups:
       - alert: UrsulaUnhealthy
         # The codes of the severity `page` that no other rule selects.
         expr: >-
-          max by (job, namespace, code) (ursula_health{code=~"confirmed_lost|not_formed|no_leader|disks_full|disk_full|stalled|memory_full|unknown"}) > 0
+          max by (job, namespace, code) (ursula_health{code=~"confirmed_lost|not_formed|no_leader|disks_full|directory_gone|disk_full|stalled|memory_full|unknown"}) > 0
         for: 5m
         labels: { severity: page }
         annotations:

@@ -170,6 +170,16 @@ function ownWallOf(
   return new OwnClock(clock, lastStampMs, index === 0 ? log : () => {});
 }
 
+function tellGone({ index, directory }: ShardSetup, log: LogLine): void {
+  // All shards notice it, but one line is enough.
+  if (index !== 0) return;
+  log(
+    `the data directory ${directory} has vanished, so a restart won't find this node's data, not ` +
+      "even new writes; copy the streams out first, with ursulactl copy",
+    "error",
+  );
+}
+
 function otherNodes({ cluster: { self, peers: known } }: ShardSetup, peers: Peers) {
   const others = known.map(({ nodeId }) => nodeId).filter((nodeId) => nodeId !== self.nodeId);
   return peers.nodes ?? others;
@@ -248,9 +258,14 @@ export async function openShard(
   const journals = lanes.flatMap(({ journal }) => journal ?? []);
   const written = () => journals.reduce((sum, journal) => sum + journal.usage().bytesWritten, 0);
   const ticker = new Ticker(io.clock);
-  const space = setup.directory === undefined
-    ? undefined
-    : new DiskSpace({ clock: ticker, disk: io.disk }, setup.directory, hooks.log, isAlone, written);
+  const space = setup.directory === undefined ? undefined : new DiskSpace(
+    { clock: ticker, disk: io.disk },
+    setup.directory,
+    hooks.log,
+    isAlone,
+    written,
+    () => tellGone(setup, hooks.log),
+  );
   const ids = parts.groups.map(({ id }) => id);
   const backups = openGroupBackups(setup, io, ids, tier, hooks.log);
   const parking = parkingOf(lanes, setup, io, hooks, ticker, space, () => shard.fullestPart);

@@ -376,6 +376,7 @@ export class Shard {
         freeBytesMin: this.#disk?.freeBytesMin ?? 0,
         low: this.#diskLow,
         full: this.#disk?.full ?? false,
+        isGone: this.#disk?.isGone ?? false,
         refused: this.#diskRefusals,
         refusedAsLow: this.#ownDiskRefusals,
       },

@@ -21,6 +21,7 @@ const GIB = 1024 ** 3;
 /** All current warnings, the worst first. */
 export function warningsOf(facts: NodeFacts): NodeWarning[] {
   const own = [
+    ...goneDirectoryOf(facts.shards),
     ...refusalsOf(facts),
     ...impairmentWarningsOf(facts),
     ...coldProblemsOf(facts.shards),
@@ -43,6 +44,12 @@ export function warningsOf(facts: NodeFacts): NodeWarning[] {
     ...fullNodesOf(facts),
     ...zonesOf(facts),
   ];
+}
+
+function goneDirectoryOf(shards: readonly ShardFacts[]): Warning[] {
+  const message = "has lost its data directory, so a restart won't find its data; copy the " +
+    "streams out first, with ursulactl copy";
+  return shards.some(({ disk }) => disk.isGone) ? [["directory_gone", message]] : [];
 }
 
 /** Warns about limits that reject requests now, or did within the last minute. */

@@ -39,6 +39,11 @@ export const HEALTH_CODES = {
     severity: "page",
     meaning: "The disks of too many nodes are almost full. Reads and deletes still work.",
   },
+  directory_gone: {
+    severity: "page",
+    meaning:
+      "The data directory of a running node has vanished. Copy the streams out before it restarts.",
+  },
   data_lost: {
     severity: "page",
     meaning: "Writes continue, but a node runs without its data, so it doesn't vote.",

@@ -27,6 +27,7 @@ import {
   restoreCommands,
   startCommands,
 } from "./commands.ts";
+import { goneDirectories, withGoneDirectories } from "./directories.ts";
 import { count, type GroupHealth, groupsOf, type VoterState } from "./groups.ts";
 import { impaired, impairedBy, withOtherImpairments } from "./impairments.ts";
 import {
@@ -110,14 +111,15 @@ export function healthOf(cluster: ClusterState): Health {
   const groups = groupsOf(cluster);
   if (groups.length === 0) return withoutGroups(cluster);
   const health = confirmedLost(cluster) ?? unstable(cluster, groups) ?? stopped(cluster, groups) ??
-    weakened(cluster, groups) ?? lacksMemory(cluster, "memory_full") ??
+    goneDirectories(cluster.nodes) ?? weakened(cluster, groups) ??
+    lacksMemory(cluster, "memory_full") ??
     shortage(cluster, groups) ?? lacksMemory(cluster, "memory_short") ?? unused(cluster) ??
     failingBackups(cluster.nodes) ?? working(cluster, groups);
   const cause = lockedOut(cluster, groups, health) ?? withCauses(cluster, health);
   // Failing requests are reported first, unless the other problem is urgent (severity `page`). Then
   // they are likely to be its result.
   const first = cause.severity === "page" ? cause : failingRequests(cluster.nodes) ?? cause;
-  return withOtherImpairments(cluster.nodes, first);
+  return withGoneDirectories(cluster.nodes, withOtherImpairments(cluster.nodes, first));
 }
 
 /** Reports running nodes that look down because their peers reject them, if there are any. */

@@ -650,3 +650,20 @@ Deno.test("healthOf() names a node with a damaged table", () => {
   );
   assert.match(healthOf({ nodes }).sentence, /^Some streams can't be read on node 2/);
 });
+
+Deno.test("healthOf() names a node whose data directory has vanished, whatever else is wrong", () => {
+  const warnings = [{ code: "directory_gone", node_id: 2, message: "" }];
+  const healthWith = (stores: Stores) =>
+    healthOf({
+      nodes: given(stores).nodes.map((one) =>
+        one.id === 2 && one.metrics ? { ...one, metrics: { ...one.metrics, warnings } } : one
+      ),
+    });
+  const { code, severity, nodes, commands } = healthWith(THREE);
+  assert.deepEqual([code, severity, nodes, commands], ["directory_gone", "page", [2], []]);
+  assert.equal(healthWith({ 2: "b" }).code, "majority_down");
+  for (const stores of [THREE, { 2: "b", 3: "c" }, { 2: "b" }] as Stores[]) {
+    const found = healthWith(stores).sentence.match(/directory of node 2 has vanished.*? copy/g);
+    assert.equal(found?.length, 1);
+  }
+});
