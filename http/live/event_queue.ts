@@ -153,12 +153,11 @@ export class EventQueue implements DirectWriter, BodySource {
     this.#controller.error(reason);
   }
 
-  /** Counts the last events until the runtime has taken them. A closed stream doesn't signal that. */
+  /** Counts the last events until they are sent. A closed stream doesn't signal when they are taken. */
   #handOver(): void {
     if (this.#isCancelled) return;
     if (this.settle() > 0) return this.#context.stalled.checkSoon(() => this.#handOver());
-    this.#releaseBefore(Infinity);
-    this.#context.stalled.handedOver(this.body);
+    this.#context.outgoing.handOver(this.body, () => this.#releaseBefore(Infinity));
   }
 
   #release(): void {

@@ -9,7 +9,7 @@ function given() {
   const clock = new SimClock(), fanOut = fanOutOf(clock), stalled = new StalledClients(clock);
   const outgoing = new Outgoing(clock, 1 << 20, stalled);
   const queue = new EventQueue({ fanOut, outgoing, stalled }, "demo/a", () => {});
-  return { clock, fanOut, outgoing, queue, reader: queue.body.getReader() };
+  return { clock, fanOut, outgoing, stalled, queue, reader: queue.body.getReader() };
 }
 
 Deno.test("EventQueue only writes directly while nothing waits in its body", async () => {
@@ -49,4 +49,18 @@ Deno.test("EventQueue.close() waits for its turn, and does nothing if the client
     assert.deepEqual((await reader.read()).value, hasLeft ? undefined : Uint8Array.of(1));
     assert.ok((await reader.read()).done);
   }
+});
+
+Deno.test("on Deno, EventQueue counts a large last event until it is sent", async () => {
+  const { clock, queue, reader, outgoing, stalled } = given();
+  const { promise: completed, resolve } = Promise.withResolvers<void>();
+  const request = new Request("http://node/", { headers: { host: "node" } });
+  stalled.note(queue.body, request, { remoteAddr: { hostname: "10.0.0.1", port: 1 }, completed });
+  queue.close(new Uint8Array(500_000));
+  await clock.until(reader.read());
+  await clock.run(60_000);
+  assert.ok(outgoing.bytes >= 500_000);
+  resolve();
+  await clock.run(0);
+  assert.equal(outgoing.bytes, 0);
 });

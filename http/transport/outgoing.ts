@@ -196,6 +196,29 @@ export class Outgoing {
     return this.#turns.turn(cost);
   }
 
+  /**
+   * Call this when the runtime has taken the last piece of a body. Deno keeps that piece, and the
+   * whole buffer that it is a view of, until the client makes room for it.
+   *
+   * @param release called once: when Deno has sent the body, or its client has left or stalled.
+   * Where nothing reports that, it is called immediately
+   */
+  handOver(body: ReadableStream, release: () => void): void {
+    const stalled = this.#stalled, sent = stalled.sent(body);
+    stalled.handedOver(body);
+    if (sent === undefined) return release();
+    let isReleased = false;
+    const end = (): void => {
+      if (isReleased) return;
+      isReleased = true;
+      stalled.forget(body);
+      release();
+    };
+    // `handedOver()` already sees to it that a stalled client is disconnected.
+    stalled.watch(body, { isBlocked: () => true, onStall: end });
+    void sent.then(end);
+  }
+
   #stream(
     release: () => void,
     next: () => MaybePromise<Piece>,
@@ -205,9 +228,12 @@ export class Outgoing {
       const turn = this.turn(cost);
       return turn === undefined ? next() : turn.then(next);
     };
-    const body = new OutgoingBody(inTurn, this.#stalled, () => {
+    const end = (): void => {
       this.#stalled.forget(body.stream);
       if (this.#underWay.delete(body)) release();
+    };
+    const body: OutgoingBody = new OutgoingBody(inTurn, this.#stalled, end, () => {
+      if (this.#underWay.delete(body)) this.handOver(body.stream, release);
     });
     this.#underWay.add(body);
     this.#stalled.watch(body.stream, body);
@@ -249,12 +275,23 @@ class OutgoingBody implements BodySource {
   readonly #next: () => MaybePromise<Piece>;
   readonly #stalled: StalledClients;
   readonly #onEnd: () => void;
+  readonly #onTaken: () => void;
   #controller!: ReadableStreamDefaultController<Uint8Array>;
   /** Whether the runtime has taken a part since the last check. */
   #hasMoved = true;
   #isFetching = false;
 
-  constructor(next: () => MaybePromise<Piece>, stalled: StalledClients, onEnd: () => void) {
+  /**
+   * @param onEnd called if the body ends early
+   * @param onTaken called when the runtime has taken the last part
+   */
+  constructor(
+    next: () => MaybePromise<Piece>,
+    stalled: StalledClients,
+    onEnd: () => void,
+    onTaken: () => void,
+  ) {
+    this.#onTaken = onTaken;
     this.#next = next;
     this.#stalled = stalled;
     this.#onEnd = onEnd;
@@ -294,9 +331,8 @@ class OutgoingBody implements BodySource {
     this.#hasMoved = true;
     this.#controller.enqueue(piece);
     if (!isLast) return;
-    this.#onEnd();
+    this.#onTaken();
     this.#controller.close();
-    this.#stalled.handedOver(this.stream);
   }
 
   #break(reason: unknown): void {

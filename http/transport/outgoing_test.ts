@@ -1,7 +1,9 @@
 import assert from "node:assert/strict";
+import { sliceOf } from "../../stream/mod.ts";
 import { patterned } from "../../tests/cold/expectations.ts";
 import { SimClock } from "../../tests/sim/clock.ts";
 import { LargeReplies, Outgoing, REPLY_BYTES_MIN } from "./outgoing.ts";
+import { StalledClients } from "./stalled_clients.ts";
 
 const MIB = 1024 * 1024;
 
@@ -158,4 +160,58 @@ Deno.test("turn() lets the event loop check for I/O while responses wait", async
   const turns = new LargeReplies(clock);
   await clock.until(Promise.all(Array.from({ length: 20 }, () => turns.turn(4 * 1024 ** 2))));
   assert.equal(polls, 19);
+});
+
+/** A body of each kind that Deno has taken completely, but not sent. */
+async function takenByDeno(headers: HeadersInit = { host: "node" }) {
+  const clock = new SimClock(), socket = { untaken: 500, isClosed: false };
+  const stalled = new StalledClients(clock, {
+    close: () => void (socket.isClosed = true),
+    untaken: (remotes) => new Map(remotes.map((remote) => [remote, socket.untaken])),
+  });
+  const outgoing = new Outgoing(clock, 64 * MIB, stalled);
+  const sending = Promise.withResolvers<void>();
+  const bodies = [
+    outgoing.body(new Uint8Array(MIB)),
+    outgoing.slicesBody([sliceOf(new Uint8Array(MIB))]),
+    outgoing.stream(MIB, () => ({ piece: new Uint8Array(MIB), isLast: true })),
+  ];
+  for (const [port, body] of bodies.entries()) {
+    const arrival = { remoteAddr: { hostname: "10.0.0.1", port }, completed: sending.promise };
+    stalled.note(body, new Request("http://node/", { headers }), arrival);
+    await clock.until(Array.fromAsync(body));
+  }
+  return { clock, outgoing, sending, socket };
+}
+
+Deno.test("on Deno, a body counts until it is sent, or its client has left", async () => {
+  for (const end of ["resolve", "reject"] as const) {
+    const { clock, outgoing, sending, socket } = await takenByDeno();
+    await clock.run(60_000);
+    assert.equal(outgoing.bytes, 3 * MIB);
+    socket.untaken = 0;
+    sending[end]();
+    await clock.run(0);
+    assert.equal(outgoing.bytes, 0);
+    await clock.run(200_000);
+    assert.deepEqual([outgoing.bytes, socket.isClosed, await clock.step()], [0, false, false]);
+  }
+});
+
+Deno.test("on Deno, a body counts while its client is slow, but not once it has stalled", async () => {
+  const { clock, outgoing, sending, socket } = await takenByDeno();
+  for (let minute = 0; minute < 20; minute++) {
+    socket.untaken--;
+    await clock.run(60_000);
+  }
+  assert.deepEqual([outgoing.bytes, socket.isClosed], [3 * MIB, false]);
+  await clock.run(120_000);
+  assert.deepEqual([outgoing.bytes, socket.isClosed], [0, true]);
+  sending.resolve();
+  await clock.run(0);
+  assert.equal(outgoing.bytes, 0);
+});
+
+Deno.test("with HTTP/2, a body only counts until Deno has taken it", async () => {
+  assert.equal((await takenByDeno({})).outgoing.bytes, 0);
 });

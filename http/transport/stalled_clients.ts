@@ -26,6 +26,11 @@ export interface Arrival {
   readonly isEmbedded?: boolean;
   /** Only on Node. */
   readonly response?: NodejsResponse;
+  /**
+   * Only on our own Deno listener. With HTTP/1, it settles once the kernel has the whole response,
+   * or the connection has closed. It never does if it is first read after the request has closed.
+   */
+  readonly completed?: Promise<void>;
 }
 
 /** The parts of Node's `ServerResponse` that are needed to abort it. */
@@ -49,6 +54,8 @@ interface Client {
   /** Whether the connection carries other responses at the same time, as with HTTP/2. */
   readonly isShared: boolean;
   readonly response: NodejsResponse | undefined;
+  /** Resolves when Deno has sent the response, or has given up. Undefined if nothing tells. */
+  readonly sent: Promise<void> | undefined;
 }
 
 /** The progress of one response. */
@@ -118,7 +125,8 @@ export class StalledClients {
     if (hostname === undefined || port === undefined) return;
     // Deno doesn't tell the version, but requests of HTTP/2 have no `Host`.
     const isShared = response ? response.req.httpVersionMajor === 2 : headers.get("host") === null;
-    const client = { remote: { hostname, port }, isShared, response };
+    const sent = isShared ? undefined : arrival?.completed?.catch(() => {});
+    const client = { remote: { hostname, port }, isShared, response, sent };
     this.#clients.set(body, client);
     this.#watched.delete(nameOf(client.remote));
     const progress = this.#watched.get(body);
@@ -161,6 +169,14 @@ export class StalledClients {
     }
   }
 
+  /**
+   * Returns a promise that resolves when the runtime no longer holds a body, because it is sent or
+   * its client has left. Undefined except for HTTP/1 on our own Deno listener.
+   */
+  sent(body: ReadableStream): Promise<void> | undefined {
+    return this.#clients.get(body)?.sent;
+  }
+
   /** Disconnects the client of a body where that is possible, and calls `fail` to end the body. */
   cutOff(body: ReadableStream, fail: () => void): void {
     this.#disconnect(this.#clients.get(body), fail);
@@ -199,7 +215,7 @@ export class StalledClients {
       const { source, client } = progress;
       const untaken = client && queues?.get(client.remote);
       progress.addCheck(untaken);
-      // Deno doesn't report when a response has been sent.
+      // Deno doesn't report when the client has received a response.
       const isSent = typeof key === "string" && !untaken;
       if (isSent) this.#watched.delete(key);
       else if (progress.isStalled) {

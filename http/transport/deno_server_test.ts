@@ -1,0 +1,74 @@
+/** What `Outgoing` relies on in Deno's server. @module */
+
+import assert from "node:assert/strict";
+import { SystemClock } from "../../io/clock.ts";
+import { eventually } from "../../tests/eventually.ts";
+import { RawConnection, request } from "../../tests/http/raw.ts";
+import { respond } from "../reply.ts";
+import { Outgoing } from "./outgoing.ts";
+import { listen } from "./serve.ts";
+import { StalledClients } from "./stalled_clients.ts";
+
+/** More than the kernel's buffers take. */
+const BYTES = 32 << 20;
+
+/** A server whose responses have one piece. @param prepare delays a response */
+async function given(prepare: (signal: AbortSignal) => Promise<unknown> = () => Promise.resolve()) {
+  const clock = new SystemClock(), stalled = new StalledClients(clock);
+  const outgoing = new Outgoing(clock, BYTES, stalled);
+  const counts = { requests: 0, responses: 0 };
+  const listener = await listen(async (asked, arrival) => {
+    counts.requests++;
+    await prepare(asked.signal);
+    const body = outgoing.stream(BYTES, () => ({ piece: new Uint8Array(BYTES), isLast: true }));
+    stalled.note(body, asked, arrival);
+    counts.responses++;
+    return respond(200, { "content-length": `${BYTES}` }, body);
+  }, { hostname: "127.0.0.1", port: 0, shared: false, log: () => {} });
+  return {
+    outgoing,
+    counts,
+    address: { hostname: "127.0.0.1", port: listener.port },
+    isFree: () => eventually(() => outgoing.bytes === 0, "nothing counts"),
+    async [Symbol.asyncDispose](): Promise<void> {
+      await listener.stop();
+      clock.close();
+    },
+  };
+}
+
+Deno.test("a body that Deno can't send counts until its client leaves", async () => {
+  await using server = await given();
+  {
+    using connection = await RawConnection.open(server.address);
+    await connection.write(request("GET", "/"));
+    await connection.head();
+    // Another response passes through the server, which by then has taken the first one.
+    await (await fetch(`http://127.0.0.1:${server.address.port}`)).bytes();
+    await eventually(() => server.outgoing.bytes <= BYTES, "the other body is free");
+    assert.equal(server.outgoing.bytes, BYTES);
+  }
+  await server.isFree();
+});
+
+Deno.test("a fast reader's body stops counting while its connection stays open", async () => {
+  await using server = await given();
+  for (let n = 0; n < 3; n++) {
+    const response = await fetch(`http://127.0.0.1:${server.address.port}`);
+    assert.equal((await response.bytes()).length, BYTES);
+    await server.isFree();
+  }
+});
+
+Deno.test("a body doesn't stay counted if its client has left before the response", async () => {
+  await using server = await given((signal) =>
+    new Promise((resolve) => signal.addEventListener("abort", resolve))
+  );
+  {
+    using connection = await RawConnection.open(server.address);
+    await connection.write(request("GET", "/"));
+    await eventually(() => server.counts.requests === 1, "the request arrives");
+  }
+  await eventually(() => server.counts.responses === 1, "the response is made");
+  await server.isFree();
+});
