@@ -117,7 +117,7 @@ const LIMITS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
     "Response size, unless the request has `max_bytes=all` or one message is larger": size(
       RESPONSE_BYTES_MAX,
     ),
-    "Time that a response waits for memory or cold storage": time(PAGE_WAIT_MS_MAX),
+    "Time that a response waits in the queue for memory or cold storage": time(PAGE_WAIT_MS_MAX),
     "Long-poll `timeout_ms`": time(TIMEOUT_MS_MAX),
     "Concurrent live readers (SSE and long-poll), per node": option("maxLiveReaders"),
     "Entries per page of a listing": count(LIST_LIMIT_MAX),

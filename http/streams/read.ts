@@ -57,7 +57,7 @@ import { parseInputPath } from "./stream_input.ts";
 
 /** Matches the entity tag of a response that ends before the stream's tail. */
 const PART_TAG = /:p"/;
-/** How long a page can wait for its turn and its bytes. Cold reads have the same limit. */
+/** How long a page can wait for its turn. The read that follows has a timeout of its own. */
 export const WAIT_MS_MAX = 20_000;
 
 /** A request that is being served. */
@@ -153,6 +153,8 @@ async function waitForPage(reader: Reader, waiting: WaitingPage): Promise<void> 
   try {
     if (!signal.aborted) release = await pages.wait(key, source, bytes, waitEnd.signal);
     if (release === undefined) return giveUp("overloaded");
+    // In a long queue, each turn comes just before the deadline, which would waste every fetch.
+    deadline.cancel();
     const found = await readInTurn(context, key, () => {
       const omitBytes = bytes > keptBytesMax(outgoing, isCompressible);
       return streams.read({ ...requestOf(reader), omitBytes, touch: false });

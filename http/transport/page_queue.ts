@@ -7,6 +7,15 @@ import type { Outgoing } from "./outgoing.ts";
 const SOURCE_PART = 1 / 2;
 /** How often a source that is slower than the compressor can start pages beyond that limit. */
 const RAMP_MS = 100;
+/**
+ * A fetch that takes this long is overdue: its source is busy rather than distant, so more fetches
+ * would only slow each other down until all of them time out.
+ */
+export const OVERDUE_MS = 15_000;
+/** After an overdue fetch, any fetch that takes this long shows that the source is still busy. */
+const BUSY_MS = 3_000;
+/** The source has recovered after this time without such a fetch. */
+export const RECOVERED_MS = 10_000;
 /** About how much is compressed in a millisecond, which is the unit of `FairQueue`. */
 const BYTES_PER_MS = 256 * 1024;
 
@@ -28,14 +37,38 @@ interface Waiter {
   readonly start: (release: Release) => void;
 }
 
+/** A page that is on its way from its source. */
+interface Fetch {
+  /** On the monotonic clock. */
+  readonly beganMs: number;
+}
+
 /** The pages whose bytes come from the same place: memory, the cold store, or one other node. */
 class Source {
   readonly waiting = new FairQueue<Waiter>();
   fetchingBytes = 0;
   compressingBytes = 0;
+  /** Oldest first. */
+  readonly fetches = new Set<Fetch>();
+  #overdueUntilMs = -Infinity;
 
   get bytes(): number {
     return this.fetchingBytes + this.compressingBytes;
+  }
+
+  /**
+   * Returns whether a fetch is overdue, or the source hasn't recovered from one. Call it regularly.
+   *
+   * Overdue fetches tend to end together. If that alone ended this state, the next crowd of fetches
+   * would start at once.
+   */
+  checkOverdue(nowMs: number): boolean {
+    const [oldest] = this.fetches;
+    const limitMs = nowMs < this.#overdueUntilMs ? BUSY_MS : OVERDUE_MS;
+    if (oldest !== undefined && nowMs - oldest.beganMs >= limitMs) {
+      this.#overdueUntilMs = nowMs + RECOVERED_MS;
+    }
+    return nowMs < this.#overdueUntilMs;
   }
 }
 
@@ -163,8 +196,11 @@ export class PageQueue {
     bytes: number,
     endTurn?: (ms: number) => void,
   ): Release {
+    const fetch: Fetch = { beganMs: this.#options.clock.monotonicMs() };
+    source.fetches.add(fetch);
     source.fetchingBytes += bytes;
     return this.#releaseOf(name, source, () => {
+      source.fetches.delete(fetch);
       source.fetchingBytes -= bytes;
       endTurn?.(bytes / BYTES_PER_MS);
     });
@@ -204,11 +240,13 @@ export class PageQueue {
 
   /**
    * Starts further pages of each source that has nothing to compress. A slow store needs many
-   * concurrent reads, but those of a fast one would only pile up in memory.
+   * concurrent reads, but those of a fast one would only pile up in memory, and those on a full link
+   * would time out.
    */
   #ramp(): void {
+    const nowMs = this.#options.clock.monotonicMs();
     for (const [name, source] of this.#sources) {
-      if (source.compressingBytes > 0) continue;
+      if (source.checkOverdue(nowMs) || source.compressingBytes > 0) continue;
       const wantedBytes = source.fetchingBytes + this.#sourceBytesMax;
       const bytesMax = Math.min(wantedBytes, this.#options.fetchBytesMax);
       this.#startWhile(name, source, () => source.fetchingBytes < bytesMax);

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { SimClock } from "../../tests/sim/clock.ts";
 import { Outgoing } from "./outgoing.ts";
-import { PageQueue, type Release } from "./page_queue.ts";
+import { OVERDUE_MS, PageQueue, RECOVERED_MS, type Release } from "./page_queue.ts";
 
 const MIB = 1024 * 1024;
 
@@ -67,6 +67,37 @@ Deno.test("PageQueue fetches more from a slow source, but not while its pages ar
   await clock.run(1_000);
   assert.equal(started.length, 10, "the budget");
   assert.equal((await finishAll()).length, 20);
+});
+
+Deno.test("PageQueue doesn't fetch more from a source while a fetch is overdue, or just after", async () => {
+  const { clock, started, add, finishAll } = given();
+  await add("store", keysIn("early", 4));
+  await clock.run(OVERDUE_MS);
+  await add("store", keysIn("cold", 20));
+  await add("node 2", keysIn("far", 20));
+  const count = (folder: string) => started.filter(({ key }) => key.startsWith(folder)).length;
+  await clock.run(1_000);
+  assert.deepEqual([count("cold"), count("far")], [0, 10]);
+  for (const { release } of started.slice(0, 4)) release();
+  await clock.run(1_000);
+  assert.equal(count("cold"), 4, "one for each that has ended");
+  await clock.run(RECOVERED_MS + 1_000);
+  assert.equal(count("cold"), 4, "those are slow, too");
+  assert.equal((await finishAll()).length, 44);
+});
+
+Deno.test("PageQueue fetches more again once a source is on time", async () => {
+  const { clock, started, add } = given();
+  await add("store", keysIn("early", 4));
+  await clock.run(OVERDUE_MS);
+  await add("store", keysIn("cold", 100));
+  await clock.run(100);
+  let ended = 0;
+  for (let passedMs = 0; passedMs <= RECOVERED_MS; passedMs += 1_000) {
+    for (const { release } of started.slice(ended, ended = started.length)) release();
+    await clock.run(1_000);
+  }
+  assert.equal(started.length - ended, 10);
 });
 
 Deno.test("PageQueue has places for other sources if the queue of one is full", async () => {
