@@ -47,7 +47,7 @@ const LOOP_GAP_MS = 2;
 interface Queued {
   readonly signal: AbortSignal | undefined;
   readonly reject: (reason: unknown) => void;
-  /** The context of its caller, on which the program's `token` or `fetch` may depend. */
+  /** The context of its caller, on which the program's source, `token` or `fetch` may depend. */
   readonly inContext: InContext | undefined;
   /** The token of its caller, once that was needed. */
   token?: string | undefined;
@@ -126,7 +126,7 @@ export class WriteQueue {
     const options = { ifMatch, seq, deliverAt, delayMs, key };
     // The request for the content type must not precede this refusal.
     if (isScheduled(options)) pathBelow(this.#target.paths, "later");
-    const inContext = this.#captureCaller();
+    const inContext = this.#captureCaller(!isInMemory(message));
     const calledMs = Date.now();
     try {
       throwIfAborted(signal);
@@ -190,10 +190,14 @@ export class WriteQueue {
       }));
   }
 
-  /** The first caller needs none, since the queue is drained in its context. */
-  #captureCaller(): InContext | undefined {
+  /**
+   * The first caller needs none, since the queue is drained in its context.
+   *
+   * @param hasSource whether the write runs the caller's own code, such as a generator
+   */
+  #captureCaller(hasSource = false): InContext | undefined {
     const { token, fetch } = this.#target.connection.options;
-    const dependsOnCaller = typeof token === "function" || fetch !== undefined;
+    const dependsOnCaller = hasSource || typeof token === "function" || fetch !== undefined;
     return this.#isDraining && dependsOnCaller ? captureContext() : undefined;
   }
 

@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { AsyncLocalStorage } from "node:async_hooks";
 import { clientOf, failure, found, stored } from "../../tests/client/answers.ts";
 import { VirtualTime } from "../../tests/client/virtual_time.ts";
+import { Ursula } from "../mod.ts";
 
 const reset = () => new TypeError("reset");
 const duplicate = () => new Response(null, { status: 204, headers: { "stream-next-offset": "4" } });
@@ -80,6 +81,24 @@ Deno.test("a write that has waited is sent with the token of its own caller", as
     "Bearer a",
     "Bearer b",
   ]);
+});
+
+Deno.test("a source that waits for its turn is read in the async context of its caller", async () => {
+  const user = new AsyncLocalStorage<string>();
+  // With the option `fetch`, every write would keep its context.
+  await using server = Deno.serve(
+    { hostname: "127.0.0.1", port: 0, onListen() {} },
+    (request) => request.text().then(() => stored()),
+  );
+  const ursula = new Ursula(`http://127.0.0.1:${server.addr.port}`);
+  const stream = ursula.stream("a/b", { contentType: "application/json" });
+  const seen: unknown[] = [];
+  async function* source(): AsyncGenerator<number> {
+    seen.push(user.getStore());
+    yield 1;
+  }
+  await Promise.all(["a", "b"].map((name) => user.run(name, () => stream.append(source()))));
+  assert.deepEqual(seen, ["a", "b"]);
 });
 
 Deno.test("only appends whose callers have the same token are combined", async () => {
