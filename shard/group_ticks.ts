@@ -1,7 +1,7 @@
 import type { Group } from "../group/mod.ts";
 import { type Command, stateBytesOf } from "../stream/mod.ts";
 import type { Lane } from "./lane.ts";
-import type { Wall } from "./wall_clock.ts";
+import { JUMP_MS, type Wall } from "./wall_clock.ts";
 
 /** How often all groups are checked, including idle ones. */
 const CHECK_MS = 100;
@@ -23,6 +23,8 @@ export class GroupTicks {
   readonly #changeBytesMax: number;
   #checkedMs = -Infinity;
   #hasRoom = true;
+  /** How far a single node's trusted time was ahead of the monotonic clock at the last look. */
+  #wallOffset = Infinity;
 
   /**
    * @param isSingle returns whether there are no other nodes whose clocks agree
@@ -60,11 +62,27 @@ export class GroupTicks {
   }
 
   /**
+   * Passes a jump of a single node's trusted time on to all groups, as after the machine's sleep.
+   * Until its next tick, an idle group would give new messages the time before the jump.
+   */
+  followJump(nowMs: number): void {
+    const wallMs = this.#isSingle() ? this.#wall.nowMs() : undefined;
+    if (wallMs === undefined) return;
+    const hasJumped = wallMs - nowMs - this.#wallOffset > JUMP_MS;
+    this.#wallOffset = wallMs - nowMs;
+    if (!hasJumped) return;
+    for (const { groups } of this.#lanes) {
+      for (const group of groups) group.time.follow(wallMs, true);
+    }
+  }
+
+  /**
    * Call this on each tick. Returns whether it has checked all groups.
    *
    * @param graceMs see `Stalls`
    */
   tick(nowMs: number, graceMs: number): boolean {
+    this.followJump(nowMs);
     const wallMs = this.#wall.nowMs();
     const all = nowMs - this.#checkedMs >= CHECK_MS;
     if (all) this.#checkedMs = nowMs;

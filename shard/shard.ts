@@ -225,7 +225,10 @@ export class Shard {
     this.ticker.start({
       measure: (nowMs, lateMs) => this.#measure(nowMs, lateMs),
       work: (nowMs) => this.#work(nowMs),
-      resume: (nowMs) => this.#updateLimits(nowMs),
+      resume: (nowMs) => {
+        this.#ticks.followJump(nowMs);
+        this.#updateLimits(nowMs);
+      },
       idleUntilMs: (nowMs) => this.#idleUntilMs(nowMs),
     });
   }

@@ -132,7 +132,7 @@ function earliestOfMost(offsets: number[], count: number): number | undefined {
  */
 const OFF_MS_MAX = 31 * 24 * 3_600_000;
 /** If the wall clock shifts by more than this relative to the monotonic clock, it has been set. */
-const JUMP_MS = 1_000;
+export const JUMP_MS = 1_000;
 /** After the wall clock jumps ahead, it must stay ahead for this long before it is trusted. */
 const SETTLE_MS = 5 * 60_000;
 /** A warning is logged if the wall clock is more than this behind the newest stored timestamp. */

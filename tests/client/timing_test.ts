@@ -145,3 +145,24 @@ test("a reader continues at the right place if a response hangs in the middle", 
   assert.deepEqual(await Array.fromAsync(stream.open({ live: false })), messages);
   assert.equal(hangs, 2);
 });
+
+for (const isBusy of [false, true]) {
+  const node = isBusy ? "a busy node" : "an idle node";
+  test(`the first messages after the sleep of ${node} get the right time`, async (given) => {
+    const { ursula, clock } = given;
+    const busy = ursula.stream<number>("app/busy");
+    const streams = Array.from({ length: 8 }, (_, at) => ursula.stream<string>(`app/${at}`));
+    for (const stream of [busy, ...streams]) await stream.create();
+    await pause(clock, 5_500);
+    if (isBusy) await busy.append(1);
+    clock.suspend(8 * 3_600_000);
+    // A shard that is awake only looks at the clock with its next tick.
+    if (isBusy) await pause(clock, 20);
+    await Promise.all(streams.map((stream) => stream.append("morning")));
+    await pause(clock, 5_000);
+    for (const stream of streams) {
+      const recent = stream.open({ since: "1m", live: false });
+      assert.deepEqual(await Array.fromAsync(recent), ["morning"]);
+    }
+  });
+}
