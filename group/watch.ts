@@ -139,8 +139,7 @@ export class Watches {
     if (cursorSets.unreported.size > 0) this.onNews?.("streams");
     if (subscriptions.news.size > 0) this.onNews?.("subscriptions");
     if (this.streams.size > 0) { for (const key of changed) this.wake(key, state); }
-    // Once a set is in V8's old generation, each `clear()` allocates there, until a full collection.
-    if (changed.size > 0) state.changed = new Set();
+    changed.clear();
     for (const key of this.#created.splice(0)) {
       const watched = this.streams.get(bucketWatch(bucketOf(key)));
       if (watched === undefined) continue;

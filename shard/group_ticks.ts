@@ -86,10 +86,7 @@ export class GroupTicks {
     const wallMs = this.#wall.nowMs();
     const all = nowMs - this.#checkedMs >= CHECK_MS;
     if (all) this.#checkedMs = nowMs;
-    for (const lane of this.#lanes) {
-      // A copy stays in V8's young generation. An old set allocates its new tables in the old one.
-      if (all) lane.active = new Set(lane.active);
-      const { groups, active } = lane;
+    for (const { groups, active } of this.#lanes) {
       for (const group of all ? groups : active) {
         this.#count(group);
         // Set the limit each time, because a RaftSnapshot may have replaced the state.

@@ -27,7 +27,7 @@ export class Lane {
   readonly log: RecordLog;
   readonly groups: readonly Group[];
   /** Groups with recent activity, see {@linkcode GroupTicks}. */
-  active = new Set<Group>();
+  readonly active = new Set<Group>();
   readonly #clock: Clock;
   readonly #contention: Pick<CoreContention, "gapMs"> | undefined;
   readonly #onFatal: (reason: Error) => void;

@@ -100,7 +100,7 @@ export { NO_NODE, redirectNode, Replicas } from "./remote/replicas.ts";
 export { ServedWatches } from "./remote/served_watches.ts";
 export type { RunningShard } from "./running_shard.ts";
 export { Semaphore } from "./semaphore.ts";
-export { DenseList, type Slot } from "./dense_list.ts";
+export { DenseList } from "./dense_list.ts";
 export type {
   BackupSetup,
   ClusterSetup,

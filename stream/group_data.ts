@@ -102,7 +102,7 @@ export class GroupData {
   exports = 0;
   exportHook: ExportHook | undefined = undefined;
   /** Streams that have changed or ended since their readers were last notified. */
-  changed = new Set<StreamKey>();
+  readonly changed = new Set<StreamKey>();
   /** Called when a stream is deleted, expires or is replaced, and when a producer's epoch changes. */
   onReset: ((key: StreamKey, producerId?: string) => void) | undefined = undefined;
 

@@ -1,6 +1,5 @@
 import { type Clock, pause, type Timer } from "../../io/mod.ts";
 import { type ErrorCode, parseDecimal } from "../../protocol/mod.ts";
-import { DenseList, type Slot } from "../../shard/mod.ts";
 import type { HttpRequest } from "../request.ts";
 import type { BodyBudget } from "./body_budget.ts";
 import { Blocks, copiedPieces, type Gathered, Joined, type PieceReader } from "./body_pieces.ts";
@@ -56,8 +55,6 @@ interface Arriving {
   progressAtCheck: number;
   /** Called after the timeout. */
   readonly giveUp: () => void;
-  /** Its place in the list of arriving bodies. */
-  slot: Slot<Arriving> | undefined;
 }
 
 /** A body that is read in pieces, or has to wait for memory. */
@@ -79,7 +76,7 @@ export class BodyReader {
   refusedForRoom = 0;
   readonly #clock: Clock;
   readonly #hasRoom: (bytes: number) => boolean;
-  readonly #arriving = new DenseList<Arriving>();
+  readonly #arriving = new Set<Arriving>();
   readonly #counters = new WeakMap<HttpRequest, BodyCounter>();
   readonly #guarded = new WeakMap<HttpRequest, GuardedRequest>();
   readonly #waits: BodyWaits;
@@ -107,10 +104,8 @@ export class BodyReader {
   /** Cancels all bodies and the timer. */
   close(): void {
     this.#sweep?.cancel();
-    for (const { item: body } of this.#arriving.slots()) {
-      body.giveUp();
-      this.#untrack(body);
-    }
+    for (const body of this.#arriving) body.giveUp();
+    this.#arriving.clear();
     this.#waits.close();
   }
 
@@ -124,9 +119,9 @@ export class BodyReader {
    * after a timeout.
    */
   async settle(): Promise<void> {
-    const slots = this.#arriving.slots();
+    const bodies = [...this.#arriving];
     const untilMs = this.#clock.monotonicMs() + SETTLE_MS_MAX;
-    while (slots.some(({ index }) => index >= 0) && this.#clock.monotonicMs() < untilMs) {
+    while (bodies.some((body) => this.#arriving.has(body)) && this.#clock.monotonicMs() < untilMs) {
       await pause(this.#clock, POLL_MS);
     }
     this.#breaksOffUntilMs = this.#clock.monotonicMs() + BREAK_OFF_MS;
@@ -215,12 +210,11 @@ export class BodyReader {
 
   #readWhole(request: HttpRequest, limit: number, done: OnBody): void {
     const end = (result: Uint8Array | ErrorCode) => {
-      if (this.#untrack(body)) done(result);
+      if (this.#arriving.delete(body)) done(result);
     };
     const body = this.#track({
       progressAtCheck: this.#checks,
       giveUp: () => end("request_timeout"),
-      slot: undefined,
     });
     request.bytes().then(
       (bytes) => {
@@ -228,7 +222,7 @@ export class BodyReader {
         if (bytes.length > limit) end("payload_too_large");
         else if (this.#guarded.get(request)?.hasOutlastedToken) end("unauthorized");
         else if (this.budget.fits(bytes.length)) end(bytes);
-        else if (this.#untrack(body)) {
+        else if (this.#arriving.delete(body)) {
           void this.#whenFits(request, bytes.length, done, () => done(bytes));
         }
       },
@@ -355,7 +349,6 @@ export class BodyReader {
       heldBytes: 0,
       waitedMs: this.waitedMs(request),
       isGivenUp: false,
-      slot: undefined,
       progressAtCheck: this.#checks,
       giveUp: () => {
         upload.isGivenUp = true;
@@ -373,26 +366,21 @@ export class BodyReader {
   #end(upload: Upload): void {
     this.#count(upload, 0);
     this.#waits.forget(upload);
-    this.#untrack(upload);
+    this.#arriving.delete(upload);
     upload.reader?.cancel().catch(() => {});
   }
 
   #track<Body extends Arriving>(body: Body): Body {
-    body.slot = this.#arriving.add(body);
+    this.#arriving.add(body);
     if (this.#sweep === undefined) this.#schedule();
     return body;
-  }
-
-  /** Returns false if the body had already left. */
-  #untrack({ slot }: Arriving): boolean {
-    return slot !== undefined && this.#arriving.remove(slot);
   }
 
   #schedule(): void {
     this.#sweep = this.#clock.setTimer(STALL_MS / CHECKS_PER_STALL, () => {
       this.#sweep = undefined;
       this.#checks++;
-      for (const { item: body } of this.#arriving.slots()) {
+      for (const body of this.#arriving) {
         if (this.#checks - body.progressAtCheck > CHECKS_PER_STALL) body.giveUp();
       }
       if (this.#arriving.size > 0) this.#schedule();

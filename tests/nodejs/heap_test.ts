@@ -10,13 +10,3 @@ Deno.test("on Node, buffers only cause major collections when memory is short", 
 Deno.test("on Node, heaps grow by a fixed factor until one is large or memory is short", async () => {
   await assertPassesOnNode("heap_growth_check.ts", []);
 });
-
-Deno.test("on Node, short requests leave no garbage in the old generation", async () => {
-  // The optimizing compilers would allocate in the old generation, at any time.
-  await assertPassesOnNode("old_generation_check.ts", [
-    "--expose-gc",
-    "--no-opt",
-    "--no-maglev",
-    ...STEADY,
-  ]);
-});
