@@ -183,8 +183,11 @@ export class DocumentCache {
 
   /** Adds to what other tabs have recorded. A lost update only keeps a store that could go. */
   async #record(store: CacheStore): Promise<void> {
-    await this.#readConfirmed(store);
-    await store.set(CONFIRMED, encodeVersion(this.#confirmed));
+    // The write doesn't wait for the read, because a page that is closing gets no results.
+    const own = encodeVersion(this.#confirmed);
+    await Promise.all([this.#readConfirmed(store), store.set(CONFIRMED, own)]);
+    const all = encodeVersion(this.#confirmed);
+    if (all !== own) await store.set(CONFIRMED, all);
   }
 
   /** Returns whether the document's own store is kept. */

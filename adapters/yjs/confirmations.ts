@@ -3,7 +3,8 @@
  * edits that were never stored.
  *
  * A version lists every deletion in the document's history, which is too much work for a keystroke.
- * So this only notes which documents the server has in full, and computes their versions later.
+ * So this only notes which documents the server has in full, and computes their versions at most
+ * once a second.
  *
  * @module
  */
@@ -14,8 +15,10 @@ import type { DocumentBatch } from "./read.ts";
 import type { SyncOptions } from "./sync_options.ts";
 import { raiseClocks } from "./versions.ts";
 
-/** How long a report waits, and so the shortest time between two of them. */
-const DELAY_MS = 1_000;
+/** The shortest time between two reports. */
+const PAUSE_MS = 1_000;
+/** In a navigation, a write after `pagehide` is too late. Phones often only send that event. */
+const LEAVING = ["beforeunload", "pagehide"];
 
 type ConfirmationOptions = Pick<SyncOptions, "doc" | "readOnly" | "onConfirmed">;
 
@@ -26,9 +29,8 @@ export class Confirmations {
   readonly #receivedClocks = new Map<number, number>();
   /** The documents that have nothing unconfirmed, and whose versions are still to be reported. */
   readonly #due = new Set<Y.Doc>();
+  /** Set during the pause after a report. */
   #timer: ReturnType<typeof setTimeout> | undefined;
-  /** The first report doesn't wait. Until then, other tabs take a new cache for unconfirmed. */
-  #isFirst = true;
   #isStopped = false;
 
   constructor(options: ConfirmationOptions) {
@@ -74,7 +76,7 @@ export class Confirmations {
   readonly flush = (): void => {
     clearTimeout(this.#timer);
     this.#timer = undefined;
-    globalThis.removeEventListener?.("pagehide", this.flush);
+    for (const type of LEAVING) globalThis.removeEventListener?.(type, this.flush);
     for (const doc of this.#due) {
       if (!isChanging(doc)) this.#options.onConfirmed?.(this.#versionOf(doc));
     }
@@ -83,13 +85,16 @@ export class Confirmations {
 
   #schedule(doc: Y.Doc): void {
     this.#due.add(doc);
-    const isUrgent = this.#isFirst || this.#isStopped;
-    this.#isFirst = false;
-    if (isUrgent) return this.flush();
-    if (this.#timer !== undefined) return;
-    this.#timer = setTimeout(this.flush, DELAY_MS);
-    globalThis.addEventListener?.("pagehide", this.flush);
+    if (this.#timer === undefined) this.#reportAndPause();
   }
+
+  readonly #reportAndPause = (): void => {
+    const isIdle = this.#due.size === 0;
+    this.flush();
+    if (isIdle || this.#isStopped) return;
+    this.#timer = setTimeout(this.#reportAndPause, PAUSE_MS);
+    for (const type of LEAVING) globalThis.addEventListener?.(type, this.flush);
+  };
 
   #versionOf(doc: Y.Doc): Y.Snapshot {
     const { ds, sv } = Y.snapshot(doc);

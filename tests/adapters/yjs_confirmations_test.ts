@@ -43,7 +43,8 @@ Deno.test("the batches of a load are reported once a second, despite local edits
     typist.confirmations.noteEdit();
     await typist.pass(400);
   }
-  assert.deepEqual([typist.reported, typist.time.pending], [[1, 4, 7], 0]);
+  await typist.pass(2_000);
+  assert.deepEqual([typist.reported, typist.time.pending], [[1, 3, 5, 7], 0]);
 });
 
 Deno.test("a version isn't reported while an edit waits for the server", async () => {
@@ -55,15 +56,17 @@ Deno.test("a version isn't reported while an edit waits for the server", async (
   await typist.pass(5_000);
   assert.deepEqual(typist.reported, [1]);
   typist.confirmations.confirmAll();
-  await typist.pass(1_001);
-  assert.deepEqual(typist.reported, [1, 3]);
+  assert.deepEqual(typist.reported, [1, 3], "after a pause, a report doesn't wait");
+  typist.confirmations.stop();
 });
 
-Deno.test("a closing tab reports its version at once", () => {
-  using typist = new Typist();
-  typist.type();
-  typist.type();
-  assert.deepEqual(typist.reported, [1]);
-  dispatchEvent(new Event("pagehide"));
-  assert.deepEqual([typist.reported, typist.time.pending], [[1, 2], 0]);
-});
+for (const type of ["beforeunload", "pagehide"]) {
+  Deno.test(`a page reports its version at once on ${type}`, () => {
+    using typist = new Typist();
+    typist.type();
+    typist.type();
+    assert.deepEqual(typist.reported, [1]);
+    dispatchEvent(new Event(type));
+    assert.deepEqual([typist.reported, typist.time.pending], [[1, 2], 0]);
+  });
+}
