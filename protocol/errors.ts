@@ -123,7 +123,7 @@ const TABLE = {
   invalid_stream_seq: refused(400, "Stream-Seq must not be empty"),
   invalid_if_match: refused(
     400,
-    "If-Match is not valid: send the Stream-Next-Offset that you expect the stream to be at",
+    "If-Match or Stream-Expected-Offset is not valid, or they differ: send the Stream-Next-Offset that you expect the stream to be at",
   ),
   invalid_input: refused(
     400,
