@@ -71,7 +71,9 @@ async function awaitEach(
     const dueMicros = startMicros + Math.round(count * 1e6 / perSecond);
     const earlyMs = (dueMicros - wallMicros()) / 1000;
     if (earlyMs > 0) await setTimeout(earlyMs);
-    await append(tokenOf(isTimed ? dueMicros : 0));
+    // The error of the timer isn't the server's.
+    const readyMicros = earlyMs > 0 ? wallMicros() : dueMicros;
+    await append(tokenOf(isTimed ? readyMicros : 0));
   }
   return total;
 }

@@ -15,9 +15,19 @@ export type Writer = (token: object) => Promise<unknown> | void;
 
 const JSON_TYPE = "application/json";
 
+/** `performance.timeOrigin` can differ between processes by as much as a token takes in Redis. */
+const ORIGIN_MS = Math.max(...Array.from({ length: 5 }, findOriginMs));
+
+/** Waits until the wall clock begins a new millisecond. An interruption makes the result too low. */
+function findOriginMs(): number {
+  const nextMs = Date.now() + 1;
+  while (Date.now() < nextMs);
+  return nextMs - performance.now();
+}
+
 /** Microseconds by a clock that all processes have in common. */
 export function wallMicros(): number {
-  return Math.round((performance.timeOrigin + performance.now()) * 1000);
+  return Math.round((ORIGIN_MS + performance.now()) * 1000);
 }
 
 /** Returns 64 bytes of JSON. @param t when it was written, or 0 if it isn't measured */
