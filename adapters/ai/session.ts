@@ -514,19 +514,28 @@ export class ChatSession<M extends UIMessage = UIMessage> {
   async #check(seen: string): Promise<void> {
     if (!this.#running) return;
     const change = { type: "check", seen, id: generateId() } as const;
-    const awaited = awaitedIn(this.#follower.chat);
+    const { chat } = this.#follower, awaited = awaitedIn(chat);
     const error = await this.#post({ change }, this.#running.signal)
       .then((receipt) => {
         // Retention may have deleted what this page waits for.
         if (receipt?.result === "outdated") this.#follower.readAgain();
         return undefined;
       }, errorOf);
+    // A user who may only read a shared chat has asked for nothing, so nothing of theirs has failed.
+    const isReader = Object(error).status === 403 && !await this.#awaitsOwn(chat);
     if (awaited !== awaitedIn(this.#follower.chat)) return;
     const lackedSpace = this.#lacksSpace();
     this.#checked = awaited;
-    this.#checkError = error;
+    this.#checkError = isReader ? undefined : error;
     if (this.#lacksSpace() && !lackedSpace) this.#call(this.options.onError, error);
     this.#update();
+  }
+
+  /** Whether the running attempt, or the queued message that is due, is from this page's sender. */
+  async #awaitsOwn(chat: Conversation): Promise<boolean> {
+    const awaited = chat.isRunning ? chat.attempt : dueIn(chat);
+    if (!awaited) return false;
+    return this.#own.has(awaited.id) || awaited.sender === await this.#sender();
   }
 
   /** Whether the chat can't go on until its user deletes something. The log can't say so. */

@@ -72,12 +72,13 @@ export class SimulatedChat implements AsyncDisposable {
   }
 
   /** Appends the question of a request to the log, with an answer that keeps running. */
-  async store(index: number): Promise<void> {
+  async store(index: number, beatMs = 3_600_000): Promise<void> {
     const { change } = this.post(index);
     assert.ok("message" in change);
     const { id, message } = change;
     const messages = [message, { id, role: "assistant" as const, parts: [] }];
-    this.#log.push({ type: "change", id, messages, attempt: { id, key: id, beatMs: 3_600_000 } });
+    const { sender } = JSON.parse(this.post(index).body);
+    this.#log.push({ type: "change", id, messages, attempt: { id, key: id, beatMs, sender } });
     this.#appended.resolve();
     this.#appended = Promise.withResolvers();
     await this.pass(100);
