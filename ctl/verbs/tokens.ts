@@ -83,7 +83,10 @@ async function make(screen: Screen, name: string | undefined): Promise<void> {
   await screen.result({ token, entry });
   await screen.line(`token: ${token}`);
   await screen.line(`entry for "tokens" in the auth file: ${JSON.stringify(entry)}`);
-  await screen.note('this entry can only read; for a backend, add "write" to its scopes');
+  // A script may take only the hash and write its own entry, so this must hold for any scopes.
+  await screen.note(
+    'the auth file sets what a token can do; a backend needs the scopes "read" and "write"',
+  );
 }
 
 async function check(

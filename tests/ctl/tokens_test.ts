@@ -60,6 +60,12 @@ Deno.test("tokens reports no unused tokens while a node doesn't respond", async 
   assert.match(unused.stderr, /no response from node 2/);
 });
 
+Deno.test("tokens new has a note that also holds if a script writes other scopes", async () => {
+  const { stderr } = await ctl(["tokens", "new", "backend"], {});
+  assert.doesNotMatch(stderr, /only read/);
+  assert.match(stderr, /a backend needs the scopes "read" and "write"/);
+});
+
 Deno.test("tokens new creates a token that works, and tokens shows its use", async () => {
   const made = JSON.parse((await ctl(["tokens", "new", "me", "--json"], {})).stdout);
   assert.equal(made.entry.sha256, createHash("sha256").update(made.token).digest("hex"));
