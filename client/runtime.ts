@@ -12,6 +12,13 @@ import { CONTENT_TYPE, isBlob, isStream, joinBytes, toBytes, toText } from "./en
 /** Errors of Deno, Node and Bun without a connection. They have no common code, and browsers none. */
 const CONNECT_ERRORS =
   /\(Connect\)|^connect |ECONNREFUSED|ENOTFOUND|EAI_AGAIN|Connect Timeout|^Unable to connect/;
+/** Node's error if a proxy refuses CONNECT. Its code is that of any abort. */
+const TUNNEL_ERROR = /^Proxy response .*when HTTP Tunneling/;
+/** The codes of Node and Bun for a rejected certificate, and of `node:http` for a refused CONNECT. */
+const HANDSHAKE_CODES =
+  /^(CERT_|UNABLE_TO_|INVALID_(CA|PURPOSE)$|ERR_TLS_CERT_ALTNAME_|ERR_PROXY_TUNNEL$)|SELF_SIGNED_CERT/;
+/** Causes can form a cycle. */
+const CAUSES_MAX = 8;
 /** With 36 different characters, this is 113 bits. Each log entry has the id of its producer. */
 const ID_LENGTH = 22;
 /** What the Fetch standard allows in the value of a header. */
@@ -53,14 +60,27 @@ export function isPlatformLimit(reason: unknown): boolean {
 /** Whether `fetch` has failed before there was a connection. */
 export function wasNotSent(reason: unknown): boolean {
   // Android repeats a request on a new connection, and only reports the last failure.
-  return !isApp() && CONNECT_ERRORS.test(causeOf(reason));
+  if (isApp()) return false;
+  // A deeper failure to connect may be that of a second try, by a `fetch` that wraps another.
+  if (CONNECT_ERRORS.test(textOf(deepestCauseOf(reason, 1)))) return true;
+  const { code, message } = Object(deepestCauseOf(reason));
+  return HANDSHAKE_CODES.test(code) || TUNNEL_ERROR.test(message);
 }
 
 /** Returns a message such as `connect ECONNREFUSED 127.0.0.1:4437` in any runtime. */
 export function causeOf(reason: unknown): string {
-  const { cause, message } = Object(reason);
-  const why = cause?.message || cause?.code || message || reason;
-  return `${why}`.replace(/^error sending request for url \(.*?\): /, "");
+  return textOf(deepestCauseOf(reason));
+}
+
+/** Follows `cause` for at most `depth` steps, as long as it has a message or a code. */
+export function deepestCauseOf(reason: unknown, depth: number = CAUSES_MAX): unknown {
+  const { cause } = Object(reason);
+  return depth > 0 && (cause?.message || cause?.code) ? deepestCauseOf(cause, depth - 1) : reason;
+}
+
+function textOf(reason: unknown): string {
+  const { message, code } = Object(reason);
+  return `${message || code || reason}`.replace(/^error sending request for url \(.*?\): /, "");
 }
 
 /** Returns an id that nobody else has. */

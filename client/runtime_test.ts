@@ -1,0 +1,50 @@
+import assert from "node:assert/strict";
+import { causeOf, wasNotSent } from "./runtime.ts";
+
+const TUNNEL = "Proxy response (407) !== 200 when HTTP Tunneling";
+
+/** Returns an error of Node's `fetch` with these causes, the deepest last. */
+function failureWith(...causes: readonly { message: string; code?: string }[]): Error {
+  const cause = causes.reduceRight<Error | undefined>(
+    (cause, fields) => Object.assign(new Error("", { cause }), fields),
+    undefined,
+  );
+  return new TypeError("fetch failed", { cause });
+}
+
+Deno.test("causeOf() names the deepest cause that says something", () => {
+  const cancelled = { message: "Request was cancelled." };
+  assert.equal(causeOf(failureWith(cancelled, { message: TUNNEL })), TUNNEL);
+  assert.equal(causeOf(failureWith(cancelled, { message: "" })), cancelled.message);
+  assert.equal(causeOf(failureWith({ message: "", code: "ECONNREFUSED" })), "ECONNREFUSED");
+  assert.equal(causeOf("no token"), "no token");
+  const circular = new Error("again");
+  circular.cause = circular;
+  assert.equal(causeOf(circular), "again");
+});
+
+Deno.test("wasNotSent() is true for a refused tunnel and a rejected certificate", () => {
+  assert.ok(wasNotSent(failureWith({ message: "Request was cancelled." }, { message: TUNNEL })));
+  for (
+    const code of [
+      "ERR_PROXY_TUNNEL",
+      "CERT_HAS_EXPIRED",
+      "DEPTH_ZERO_SELF_SIGNED_CERT",
+      "SELF_SIGNED_CERT_IN_CHAIN",
+      "UNABLE_TO_VERIFY_LEAF_SIGNATURE",
+      "UNABLE_TO_GET_ISSUER_CERT_LOCALLY",
+      "ERR_TLS_CERT_ALTNAME_INVALID",
+    ]
+  ) assert.ok(wasNotSent(failureWith({ message: "rejected", code })), code);
+});
+
+Deno.test("wasNotSent() is false if the request may have arrived", () => {
+  for (
+    const failure of [
+      failureWith({ message: "Request was cancelled." }),
+      failureWith({ message: "the proxy closed the tunnel", code: "UND_ERR_SOCKET" }),
+      failureWith({ message: "bad record mac", code: "ERR_SSL_SSLV3_ALERT_BAD_RECORD_MAC" }),
+      failureWith({ message: "the second try failed" }, { message: "connect ECONNREFUSED" }),
+    ]
+  ) assert.equal(wasNotSent(failure), false, causeOf(failure));
+});
