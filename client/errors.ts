@@ -165,6 +165,15 @@ export function alteredResponseError(missing?: string, maybeApplied = false): Ur
   );
 }
 
+/** Ends the message of an error if nothing comes of a response that stays open. */
+export const HELD_BACK = "maybe a proxy holds it back until it is complete: " +
+  "exempt this host from its buffering and scanning";
+
+/** Creates the error for a response that should stay open, but has ended without any event. */
+export function noEventsError(): UrsulaError {
+  return new UrsulaError("unreachable", `the response has no events; ${HELD_BACK}`);
+}
+
 /** Creates the error after a recovery. @param offset where the stream was cut off */
 export function truncationError(offset: string): UrsulaError {
   const message = `messages after offset ${offset} are lost: the cluster was recovered from a ` +

@@ -11,6 +11,7 @@ import {
   alteredResponseError,
   hasCode,
   malformedResponseError,
+  noEventsError,
   STREAM_DELETED,
   UrsulaError,
 } from "../errors.ts";
@@ -70,6 +71,7 @@ export class PatternFeed implements Feed<FollowedBatch> {
     this.#isIncomplete = false;
     for await (const event of decodedEvents(chunks, this.#options.json)) {
       if (event instanceof UrsulaError) return this.#onMalformed(event);
+      if (step === "retry") this.#session.reportStall();
       step = "reconnect";
       yield* this.#handle(event);
       isUpToDate ||= !!event.fields.upToDate;
@@ -79,6 +81,9 @@ export class PatternFeed implements Feed<FollowedBatch> {
         await this.#options.onUpToDate?.();
         if (this.#options.live === false) return "done";
       }
+    }
+    if (step === "retry" && !this.#session.signal?.aborted) {
+      this.#session.reportStall(noEventsError());
     }
     return step;
   }
@@ -98,9 +103,7 @@ export class PatternFeed implements Feed<FollowedBatch> {
       });
     } catch (error) {
       const isUnanswered = hasCode(error, "unreachable") && !!error.url && !error.cause;
-      if (!isUnanswered) throw error;
-      error.message += "; maybe a proxy holds it back until it is complete";
-      if (!this.#isLasting) throw error;
+      if (!isUnanswered || !this.#isLasting) throw error;
       this.#isLasting = false;
     }
   }

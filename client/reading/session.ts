@@ -14,8 +14,9 @@ export interface WaitOptions {
   /**
    * Called with the reason when the reader has to wait, and with undefined when it resumes. The
    * `status` is 429 for a rate limit. The `code` is `unreachable` without a server or a token, and
-   * `unauthorized` while the server rejects the tokens of a token function. The reader keeps
-   * retrying.
+   * `unauthorized` while the server rejects the tokens of a token function. `follow()`, signals and
+   * presence also get `unreachable` while a proxy holds back their streaming response. The reader
+   * keeps retrying.
    */
   readonly onWait?: ((reason: UrsulaError | undefined) => unknown) | undefined;
 }
@@ -30,6 +31,7 @@ export class ReadSession {
   readonly #onWait: WaitOptions["onWait"];
   #wasConnected = false;
   #waitsFor: ErrorCode | undefined;
+  #stall: UrsulaError | undefined;
 
   constructor(connection: Connection, { signal, onWait }: RequestOptions & WaitOptions) {
     this.connection = connection;
@@ -51,10 +53,17 @@ export class ReadSession {
   /** Notes why the reader waits, or that it is connected. The program only hears of changes. */
   readonly report: OnWait = (reason) => {
     if (!reason) this.#wasConnected = true;
+    reason ??= this.#stall;
     if (reason?.code === this.#waitsFor) return;
     this.#waitsFor = reason?.code;
     const onWait = this.#onWait;
     // An error of the program must not reach a response that other readers share.
     if (onWait) queueMicrotask(() => onWait(reason));
+  };
+
+  /** Like `report`, but the reason outlasts successful requests, until this is called without one. */
+  readonly reportStall: OnWait = (reason) => {
+    this.#stall = reason;
+    this.report(reason);
   };
 }

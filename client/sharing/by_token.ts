@@ -40,7 +40,7 @@ export async function tryToken(connection: Connection): Promise<string | undefin
 export class PoolByToken implements Pool {
   readonly #connection: Connection;
   readonly #groups = new Map<string, TokenGroup>();
-  readonly #network: Network = { isProven: false };
+  readonly #network: Network = { state: "unknown" };
   #newest: TokenGroup | undefined;
 
   constructor(connection: Connection) {

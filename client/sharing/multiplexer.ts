@@ -13,7 +13,7 @@
 
 import { onPageReturn, sleep } from "../abort.ts";
 import { eventsOf, LIVE_PATH, type LiveEvent } from "../encoding/events.ts";
-import { hasCode } from "../errors.ts";
+import { hasCode, malformedResponseError, noEventsError, type UrsulaError } from "../errors.ts";
 import type { Connection } from "../transport/connection.ts";
 import type { Chunks, Reply } from "../transport/reply.ts";
 import type { OnWait } from "../transport/request.ts";
@@ -23,8 +23,8 @@ import { SharedResponse } from "./shared_response.ts";
 
 /** What is known about the way to the server. */
 export interface Network {
-  /** Whether events have got through, with no failure since. */
-  isProven: boolean;
+  /** Whether the last shared response has had events (`proven`), or has led to a fallback. */
+  state: "unknown" | "proven" | "failed";
 }
 
 /** How readers share responses. */
@@ -36,6 +36,11 @@ export interface MultiplexerOptions {
 }
 
 const ALONE_MAX = 2;
+/**
+ * After a fallback, so many readers keep polling while a shared response is tried with one attempt.
+ * That leaves one of a browser's six connections free.
+ */
+const POLLING_MAX = 4;
 /** A reader that uses long-polls tries a shared response after so many of them had news. */
 const BUSY_POLLS = 3;
 /** Streams that are added within this time share a new response. */
@@ -57,14 +62,14 @@ export class Multiplexer implements Pool {
   /** Oldest first. The last one may still be opening. */
   readonly #responses = new Set<SharedResponse>();
   #isOpening = false;
-  /** Like `isProven`, but only since there have been members. The network may have changed. */
+  /** Like `proven`, but only since there have been members. The network may have changed. */
   #isFlowing = false;
   #pausedUntilMs = 0;
 
   constructor(connection: Connection, options: MultiplexerOptions = {}) {
     this.#connection = connection;
     this.#aloneMax = options.aloneMax ?? ALONE_MAX;
-    this.#network = options.network ?? { isProven: false };
+    this.#network = options.network ?? { state: "unknown" };
   }
 
   /** @param mayStay see `Member.mayStay` */
@@ -89,11 +94,16 @@ export class Multiplexer implements Pool {
   /** Gives a member a response if that is worthwhile, and says how it gets its next update. */
   admit(member: Member): "wait" | "poll" {
     // A few readers keep polling while a response is tried, so a proxy that buffers delays nothing.
-    const keepsPolling = !member.isForSignals && !this.#network.isProven && !this.#isCrowded;
+    const isFew = this.#network.state !== "proven" && !this.#isCrowded;
+    const isWary = this.#isWary;
+    const keepsPolling = !member.isForSignals && (isFew || isWary);
     if (member.source === "alone") {
       const isPaused = Date.now() < Math.max(this.#pausedUntilMs, member.aloneUntilMs);
-      const isQuiet = keepsPolling && member.ownReads <= BUSY_POLLS;
-      if (!member.isForSignals && (isPaused || isQuiet || !member.incarnation)) return "poll";
+      const isQuiet = isFew && member.ownReads <= BUSY_POLLS;
+      // A proxy may pass on only the headers. Another response would take the free connection.
+      const awaitsEvents = isWary && !this.#isOpening && this.#responses.size > 0;
+      const staysAlone = isPaused || isQuiet || awaitsEvents || !member.incarnation;
+      if (!member.isForSignals && staysAlone) return "poll";
       this.assign(member);
     }
     return keepsPolling ? "poll" : "wait";
@@ -104,7 +114,7 @@ export class Multiplexer implements Pool {
     const found = [...this.#responses].findLast((response) => response.covers(member));
     this.move(member, found ?? "joining");
     if (!found) this.#openResponses();
-    else if (!this.#isOpening) member.onWait?.();
+    else if (!this.#isOpening) this.#tell(member);
   }
 
   /** Changes the source of a member, and closes the responses that nobody needs any more. */
@@ -129,6 +139,22 @@ export class Multiplexer implements Pool {
   /** Whether there are too many members for a long-poll each. */
   get #isCrowded(): boolean {
     return this.#members.size > this.#aloneMax;
+  }
+
+  /** Whether the last response has failed, and long-polls can go on beside the next one. */
+  get #isWary(): boolean {
+    if (this.#network.state !== "failed") return false;
+    let polling = 0;
+    for (const { isForSignals } of this.#members) {
+      if (!isForSignals && ++polling > POLLING_MAX) return false;
+    }
+    return polling > 0;
+  }
+
+  /** Tells a member why it waits, or that its response has begun. */
+  #tell(member: Member, reason?: UrsulaError): void {
+    // After a fallback, only an event shows that signals get through.
+    if (reason || !member.isForSignals || this.#network.state !== "failed") member.onWait?.(reason);
   }
 
   #close(response: SharedResponse): void {
@@ -163,8 +189,10 @@ export class Multiplexer implements Pool {
     } catch (error) {
       if (next.signal.aborted) return;
       if (!this.#isWorthWaiting(error)) {
-        return this.#fallBack([next, ...absorbed.filter(({ isStale }) => isStale)]);
+        return this.#fallBack([next, ...absorbed.filter(({ isStale }) => isStale)], error);
       }
+      // Long-polls would keep the connections that the response needs.
+      if (this.#isWary) this.#network.state = "unknown";
       this.#close(next);
       for (const member of next.members) this.assign(member);
     }
@@ -199,7 +227,7 @@ export class Multiplexer implements Pool {
     const onWait: OnWait = (reason) => {
       // If the request gives up soon, the members find the reason with their own.
       if (reason && !persistent && !this.#isWorthWaiting(reason)) return;
-      for (const member of [...members, ...reason ? this.#joining : []]) member.onWait?.(reason);
+      for (const member of [...members, ...reason ? this.#joining : []]) this.#tell(member, reason);
     };
     const request = {
       method: "POST",
@@ -208,6 +236,7 @@ export class Multiplexer implements Pool {
       staysOpen: true,
       signal,
       persistent,
+      once: !persistent && this.#isWary,
       onWait,
     };
     return this.#connection.send(LIVE_PATH, { ...request, readOnly: true, retryMs: TRY_MS });
@@ -227,14 +256,20 @@ export class Multiplexer implements Pool {
     if (next.members.size === 0) this.#close(next);
   }
 
-  /** Lets the members of failed responses use long-polls, which show what is wrong. */
-  #fallBack(failed: readonly SharedResponse[]): void {
-    this.#network.isProven = false;
+  /** Lets the members of failed responses send their own requests, which show any refusal. */
+  #fallBack(failed: readonly SharedResponse[], reason: unknown): void {
+    this.#network.state = "failed";
     this.#isFlowing = false;
     this.#pausedUntilMs = Date.now() + PAUSE_MS;
     for (const response of failed) this.#close(response);
     for (const members of [this.#joining, ...failed.map(({ members }) => members)]) {
-      for (const member of members) member.release();
+      for (const member of members) {
+        // Signals have no long-polls, so their own requests don't show what blocks a response.
+        if (member.isForSignals && hasCode(reason, "unreachable", "unexpected_response")) {
+          this.#tell(member, reason);
+        }
+        member.release();
+      }
     }
   }
 
@@ -245,10 +280,13 @@ export class Multiplexer implements Pool {
       response.isStale = true;
       this.#openResponses();
     });
-    const hasWorked = await this.#deliverAll(response, chunks).catch(() => false);
+    const failure = await this.#deliverAll(response, chunks).then(
+      (hasEvents) => hasEvents ? undefined : noEventsError(),
+      malformedResponseError,
+    );
     forget();
     if (!this.#responses.has(response)) return;
-    if (!hasWorked) return this.#fallBack([response]);
+    if (failure) return this.#fallBack([response], failure);
     this.#close(response);
     for (const member of response.members) {
       // A program may have dropped its reader without ending it. All others come back.
@@ -263,9 +301,12 @@ export class Multiplexer implements Pool {
     for await (const events of eventsOf(chunks)) {
       for (const event of events) {
         if (response.signal.aborted) return hasEvents;
-        hasEvents = true;
-        this.#network.isProven = true;
+        this.#network.state = "proven";
         this.#isFlowing = true;
+        for (const member of hasEvents ? [] : response.members) {
+          if (member.isForSignals) this.#tell(member);
+        }
+        hasEvents = true;
         // An event without a stream says that the response has caught up.
         if (event.fields.stream) this.#deliver(response, event.fields.stream, event);
         else response.closeReplaced();

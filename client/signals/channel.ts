@@ -105,8 +105,12 @@ function signalFeed<T>(
   const follower = sharedReaderOf(connection, `${name}//${channel}`);
   return {
     async *read() {
-      const update = await abortable(signal, () => follower.next("", undefined, session.report));
+      const update = await abortable(
+        signal,
+        () => follower.next("", undefined, session.reportStall),
+      );
       if (update) {
+        session.reportStall();
         yield* valuesIn(update.payload) as T[];
         return "continue";
       }

@@ -7,10 +7,10 @@
 
 import { abortable, onAbort, sleep } from "../abort.ts";
 import { isTokenFailure } from "../error_kinds.ts";
-import { hasCode, isUrsulaError, UrsulaError } from "../errors.ts";
+import { hasCode, HELD_BACK, isUrsulaError, UrsulaError } from "../errors.ts";
 import type { WaitOptions } from "../reading/session.ts";
 import { backoffMs, isRetryable } from "../retry.ts";
-import { newId, throwIfAborted } from "../runtime.ts";
+import { causeOf, newId, throwIfAborted } from "../runtime.ts";
 import type { RequestOptions } from "../transport/request.ts";
 import type { Signals } from "./channel.ts";
 import { HEARTBEAT_MS, Roster } from "./roster.ts";
@@ -123,7 +123,8 @@ class Participant<T> {
     if (this.#roster.expire(nowMs)) this.#notify();
     // `send()` and `open()` don't throw for a lost connection.
     if (!this.#waiting && this.#unheard && nowMs - this.#unheard.sinceMs > ECHO_MS) {
-      this.#onError(new UrsulaError("unreachable", "heartbeats don't come back from the server"));
+      const message = `heartbeats don't come back in the server's response; ${HELD_BACK}`;
+      this.#onError(new UrsulaError("unreachable", message));
     }
     try {
       if (this.#isDue(nowMs)) this.#sendHeartbeat(nowMs);
@@ -196,7 +197,7 @@ class Participant<T> {
     if (!isUrsulaError(error) && !isTokenFailure(error)) return this.#fail(error);
     const reason = isUrsulaError(error)
       ? error
-      : new UrsulaError("unreachable", `no token: ${error}`, { cause: error });
+      : new UrsulaError("unreachable", `no token: ${causeOf(error)}`, { cause: error });
     if (!this.#isTemporary(reason)) return this.#fail(reason);
     // Greetings and their answers would only add to a channel that is at its rate limit.
     if (this.#phase === "present" && !hasCode(reason, "signal_limit")) this.#phase = "rejoining";

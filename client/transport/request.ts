@@ -39,7 +39,7 @@ export interface ServerRequest {
   readonly readOnly?: boolean;
   /** Whether a response without the end of the stream is incomplete. */
   readonly needsOffset?: boolean;
-  /** Whether to fail, instead of retrying, once it may have been applied. */
+  /** Whether to fail, instead of retrying, once it may have been applied or has stayed silent. */
   readonly once?: boolean;
   /** Whether to read the body while it arrives, from `Reply.chunks`. */
   readonly streams?: boolean;

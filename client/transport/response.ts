@@ -6,6 +6,7 @@
 
 import {
   alteredResponseError,
+  HELD_BACK,
   isUrsulaError,
   malformedResponseError,
   UrsulaError,
@@ -76,7 +77,8 @@ export function resultOf<T>(
 /** Creates the error for an attempt without a complete response. Without a cause, it is pending. */
 export function unreachableError(attempt: Attempt, cause?: unknown): UrsulaError {
   const isSent = attempt.stage === "sent";
-  const why = causeOf(cause ?? (isSent ? "no response" : "no token"));
+  const silence = attempt.request.staysOpen ? `no response; ${HELD_BACK}` : "no response";
+  const why = causeOf(cause ?? (isSent ? silence : "no token"));
   return new UrsulaError("unreachable", `${titleOf(attempt)}: ${why}`, {
     maybeApplied: isSent && isWrite(attempt.request) && !wasNotSent(cause),
     url: isSent ? finalUrlOf(attempt) : undefined,

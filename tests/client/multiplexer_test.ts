@@ -1,7 +1,7 @@
 /** Loops that share responses, with a real server and a bad network on simulated time. */
 
 import assert from "node:assert/strict";
-import { Ursula } from "../../client/mod.ts";
+import { Ursula, type UrsulaError } from "../../client/mod.ts";
 import { pause } from "../../io/mod.ts";
 import { givenPlane } from "../fixtures/plane.ts";
 import { isLong } from "../long.ts";
@@ -24,6 +24,8 @@ interface Line {
   breaks?: number;
   /** Whether responses are held back until they are complete. */
   buffers?: boolean;
+  /** Whether their headers get through, and only their bodies are held back. */
+  buffersBody?: boolean;
   /** Whether the user has reached its limit of connections. */
   isFull?: boolean;
 }
@@ -55,7 +57,8 @@ async function given(line: Line = {}, seed = 1, sseMaxAgeMs = HOUR_MS) {
     signal?.addEventListener("abort", () => void source.cancel());
     const body = new ReadableStream<Uint8Array>({
       async pull(controller) {
-        const { value } = await source.read();
+        let { value } = await source.read();
+        while (value && line.buffersBody) ({ value } = await source.read());
         await delay();
         if (!value) return controller.close();
         if (!random.chance(line.breaks ?? 0)) return controller.enqueue(value);
@@ -294,4 +297,92 @@ Deno.test("follow() gets many streams through a proxy that buffers, if responses
   const messages = world.ursula.follow("a/*", { from: "-1" })[Symbol.asyncIterator]();
   assert.equal((await world.clock.until(messages.next(), 60_000)).value?.stream, "a/7");
   await messages.return();
+});
+
+for (const fault of ["buffers", "buffersBody"] as const) {
+  Deno.test(`after a fallback, four readers keep polling beside one attempt (${fault})`, async () => {
+    const line: Line = { [fault]: true };
+    await using world = await given(line);
+    const { clock, seen } = world;
+    const names = upTo(4).map((at) => `a/${at}`);
+    for (const name of names) await world.create(name);
+    const loops = names.map((name) => world.read(name));
+    await clock.run(55_000);
+    const { shared } = seen;
+    seen.most = 0;
+    for (let count = 1; count <= 200; count++) {
+      await world.append("a/0");
+      await clock.run(1_000);
+      assert.equal(loops[0]?.got.length, count);
+    }
+    assert.ok(seen.shared > shared && seen.shared <= shared + 3, `${seen.shared - shared} tries`);
+    assert.equal(seen.most, 1);
+
+    line[fault] = false;
+    await clock.run(150_000);
+    const { polls } = seen;
+    for (const name of names) await world.append(name);
+    await clock.run(30_000);
+    assert.deepEqual(loops.map(({ got }) => got.length), [201, 1, 1, 1]);
+    assert.deepEqual([seen.polls, seen.open], [polls, 1]);
+  });
+
+  Deno.test(`follow(), signals and presence say why nothing arrives (${fault})`, async () => {
+    const line: Line = { [fault]: true };
+    await using world = await given(line);
+    await world.create("a/1");
+    const stop = new AbortController();
+    const heard: (UrsulaError | undefined)[][] = [[], [], []];
+    const options = (at: number) => ({
+      signal: stop.signal,
+      onWait: (reason: UrsulaError | undefined) => heard[at]?.push(reason),
+    });
+    const stream = world.ursula.stream("a/1");
+    const loops = Promise.allSettled([
+      Array.fromAsync(new Ursula("http://node", { retryMs: HOUR_MS }).follow("a/*", options(0))),
+      Array.fromAsync(stream.signals("cursors").open(options(1))),
+      Array.fromAsync(stream.signals("people").presence({}, options(2))),
+    ]);
+    await world.clock.run(120_000);
+    const blocked = heard.map((reasons) => reasons.map((reason) => reason?.message));
+    line[fault] = false;
+    await world.clock.run(120_000);
+    stop.abort();
+    await world.clock.until(loops);
+    for (const messages of blocked) {
+      assert.equal(messages.length, 1, JSON.stringify(blocked));
+      assert.match(`${messages[0]}`, /a proxy holds .* exempt/);
+    }
+    const codes = heard.map((reasons) => reasons.map((reason) => reason?.code));
+    assert.deepEqual(codes, heard.map(() => ["unreachable", undefined]));
+  });
+}
+
+Deno.test("after a fallback, five readers stop polling while a response is tried", async () => {
+  await using world = await given({ buffers: true });
+  const { clock, seen } = world;
+  const names = upTo(5).map((at) => `a/${at}`);
+  for (const name of names) await world.create(name);
+  for (const name of names) world.read(name);
+  await clock.run(30_000);
+  const { shared, polls } = seen;
+  while (seen.shared === shared) await clock.run(100);
+  assert.ok(seen.polls > polls);
+  const before = seen.polls;
+  await clock.run(10_000);
+  assert.deepEqual([seen.polls, seen.open], [before, 2]);
+});
+
+Deno.test("after a fallback, readers give up their long-polls for a limit of connections", async () => {
+  const line = { buffers: true, isFull: false };
+  await using world = await given(line);
+  const names = upTo(4).map((at) => `a/${at}`);
+  for (const name of names) await world.create(name);
+  for (const name of names) world.read(name);
+  await world.clock.run(30_000);
+  line.isFull = true;
+  await world.clock.run(100_000);
+  const { polls } = world.seen;
+  await world.clock.run(60_000);
+  assert.equal(world.seen.polls, polls);
 });
