@@ -28,7 +28,8 @@ export { type ResponseStorage, storageIn } from "./fetch/storage.ts";
 export interface DurableFetchOptions extends Pick<ConnectOptions, "token" | "fetch"> {
   /**
    * Where to track unfinished responses. With `localStorage`, any tab can resume them. With
-   * {@linkcode storageIn}, any device can.
+   * {@linkcode storageIn}, any device can. In an extension's content script, `sessionStorage` is
+   * the site's, so call from the extension's service worker or its own page.
    *
    * @default `sessionStorage`, or memory if there is none
    */
@@ -44,7 +45,8 @@ const REQUESTS = new WeakMap<AbortSignal, unknown>();
 /**
  * Returns a `fetch` that sends requests through the server. Its responses have the status and
  * headers of the upstream response. Aborting the signal also cancels the upstream request. If a
- * node fails, reading the response fails, and a retry starts from the beginning.
+ * node fails, reading the response fails, and a retry starts from the beginning. If a network's
+ * login or block page comes with a success status, the call throws `unexpected_response`.
  *
  * Outside of a browser or an app, a request only resumes a response that was requested with the same
  * token, headers and query parameters, apart from headers such as those for tracing. A JWT may be

@@ -2,23 +2,32 @@ import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
 import { jwtOf } from "../tests/client/jwts.ts";
 import { VirtualTime } from "../tests/client/virtual_time.ts";
-import { cacheToken, createDurableFetch, type TokenFunction } from "./fetch.ts";
+import {
+  cacheToken,
+  createDurableFetch,
+  type ResponseStorage,
+  type TokenFunction,
+} from "./fetch.ts";
 
 const BEGUN = { status: 201, headers: { location: "http://one/v1/proxy/id?signature=s" } };
 const INTERRUPTED = { headers: { "stream-next-offset": "0", "upstream-end": "interrupted" } };
+
+function memoryStorage(): ResponseStorage {
+  const values = new Map<string, string>();
+  return {
+    getItem: (name) => values.get(name) ?? null,
+    setItem: (name, value) => values.set(name, value),
+    removeItem: (name) => values.delete(name),
+  };
+}
 
 /** Returns a function that asks a server with these responses, and those that are still open. */
 function askerOf(...answers: ResponseInit[]) {
   const responses = answers.map((init) => new Response(init.status === 405 ? "no" : "", init));
   const left = [...responses];
-  const values = new Map<string, string>();
   const fetch = createDurableFetch(["http://one", "http://two"], {
     fetch: () => Promise.resolve(left.shift() ?? assert.fail("one request too many")),
-    storage: {
-      getItem: (name) => values.get(name) ?? null,
-      setItem: (name, value) => values.set(name, value),
-      removeItem: (name) => values.delete(name),
-    },
+    storage: memoryStorage(),
   });
   return {
     ask: () => fetch("http://model/chat", { method: "POST", body: "Hello" }),
@@ -51,6 +60,56 @@ Deno.test("createDurableFetch() leaves the body of an error to its caller", asyn
   for (const init of [{ status: 401 }, { status: 502, headers: { "upstream-status": "404" } }]) {
     const { ask } = askerOf(init);
     assert.equal(await (await ask()).text(), "");
+  }
+});
+
+/** What a proxy can send instead of the server's response. */
+const PAGES: readonly ResponseInit[] = [
+  { headers: { "content-type": "text/html" } },
+  { headers: { "content-type": "text/event-stream" } },
+  { headers: { "content-type": "application/json", location: "/login?next=1" } },
+];
+
+Deno.test("createDurableFetch() throws for a successful response without our Location", async () => {
+  for (const page of PAGES) {
+    const { ask, open } = askerOf(page);
+    await assert.rejects(ask(), { code: "unexpected_response", maybeApplied: true });
+    assert.deepEqual(open(), []);
+  }
+});
+
+Deno.test("createDurableFetch() doesn't ask the model again after a block page", async () => {
+  const running = { headers: { "stream-next-offset": "0" } };
+  for (const page of PAGES) {
+    // The page replaces the response to the question, and then that to the search for it.
+    const { ask } = askerOf(page, page, BEGUN, running);
+    await assert.rejects(ask(), { code: "unexpected_response" });
+    await assert.rejects(ask(), { code: "unexpected_response" });
+    assert.equal((await ask()).status, 200);
+
+    const resumed = askerOf(BEGUN, INTERRUPTED, page, running);
+    await assert.rejects((await resumed.ask()).text(), /interrupted/);
+    const outcome = await resumed.ask().then(({ status }) => status, ({ code }) => code);
+    // Once the server has responded, an HTML page is retried.
+    assert.equal(outcome, page === PAGES[0] ? 200 : "unexpected_response");
+  }
+});
+
+Deno.test("createDurableFetch() doesn't take a block page for the proof of a token", async () => {
+  const answers = [BEGUN, { headers: { "content-type": "text/plain" } }];
+  const fetch = createDurableFetch("http://one", {
+    token: jwtOf({ iss: "app", sub: "kim" }),
+    fetch: () => Promise.resolve(new Response("", answers.shift() ?? assert.fail("too many"))),
+    storage: memoryStorage(),
+  });
+  const ask = () => fetch("http://model/chat", { method: "POST", body: "Hello" });
+  await ask();
+  await assert.rejects(ask(), { code: "unexpected_response", maybeApplied: false });
+});
+
+Deno.test("createDurableFetch() passes on a block page with an error status", async () => {
+  for (const status of [403, 407, 451]) {
+    assert.equal((await askerOf({ ...PAGES[0], status }).ask()).status, status);
   }
 });
 

@@ -10,6 +10,7 @@ import {
   alteredResponseError,
   hasStatus,
   ignoreErrors,
+  isRefusal,
   isUrsulaError,
   UrsulaError,
 } from "../errors.ts";
@@ -31,7 +32,7 @@ import type { Addresses } from "../transport/address.ts";
 import type { TokenRecord } from "../transport/author.ts";
 import { discard } from "../transport/body.ts";
 import { connect, type Connection, type ConnectOptions } from "../transport/connection.ts";
-import { contentTypeOf, isSuccess, Reply } from "../transport/reply.ts";
+import { contentTypeOf, isSuccess, Reply, type ReplyHead } from "../transport/reply.ts";
 import { checkHeader } from "../transport/request.ts";
 import type { Known } from "./storage.ts";
 
@@ -123,7 +124,7 @@ export class ProxyClient {
         sendOutcomeOf,
         (reason) => wasNotSent(reason) ? "refused" : "unknown",
       );
-      if (outcome === "answered" && (await sent).ok) this.#noteAccepted(token);
+      if (outcome === "answered" && locationIn(await sent)) this.#noteAccepted(token);
       const found = outcome === "unknown" && attempt &&
         await this.find(attempt, signal).catch(() => {});
       const isFinal = outcome === "answered" || (!found && node === urls.length - 1);
@@ -139,7 +140,7 @@ export class ProxyClient {
     const session = new ReadSession(this.#withToken.forWrites(), { signal });
     try {
       for (;;) {
-        const reply = await session.send(PROXY, { headers: { [ATTEMPT]: attempt } });
+        const reply = await session.call(PROXY, { headers: { [ATTEMPT]: attempt } }, checkFound);
         if (reply.status !== 202) return reply;
         await sleep(FIND_MS, signal);
       }
@@ -158,7 +159,7 @@ export class ProxyClient {
   ): Promise<boolean | undefined> {
     const headers = { [ATTEMPT]: attempt, authorization: `Bearer ${token}` };
     try {
-      await this.#withToken.send(PROXY, { headers, signal });
+      await this.#withToken.call(PROXY, { headers, signal }, checkFound);
       this.#noteAccepted(token);
       return true;
     } catch (error) {
@@ -180,11 +181,13 @@ export class ProxyClient {
   /** Returns whether a response can be continued. */
   async stateOf({ path, signed }: Known, signal: AbortSignal): Promise<ResponseState> {
     try {
-      const reply = await this.#signed.send(path, { query: { ...signed, offset: "now" }, signal });
+      const query = { ...signed, offset: "now" };
+      const reply = await this.#signed.send(path, { query, signal, needsOffset: true });
       return reply.header("upstream-end") === "interrupted" ? "interrupted" : "readable";
     } catch (error) {
-      // After an outage, the response is still there, and must not be requested a second time.
-      if (isUrsulaError(error) && !isRetryable(error)) return "gone";
+      // After an outage or a login page, the response is still there, and must not be requested a
+      // second time.
+      if (isRefusal(error) && !isRetryable(error)) return "gone";
       throw error;
     }
   }
@@ -219,7 +222,7 @@ export class ProxyClient {
     const author = this.#withToken.author(own);
     author.boundToken = boundToken;
     const headers = { [ATTEMPT]: newId() };
-    await ignoreErrors([404], this.#withToken.send(PROXY, { headers, signal, author }));
+    await ignoreErrors([404], this.#withToken.call(PROXY, { headers, signal, author }, checkFound));
     const { token } = this.#withToken.options;
     return (typeof token === "function" ? own.acceptedToken : token) ?? "";
   }
@@ -259,16 +262,39 @@ function sendOutcomeOf(response: Response): "answered" | "refused" | "unknown" {
   return isGatewayFailure(status) && !isFromProxy ? "unknown" : "answered";
 }
 
-/** Where the response is, if the proxy says that it has begun. */
+/** Returns the signed URL in a successful response of the proxy. A login or block page has none. */
+function locationIn(response: ReplyHead): Pick<Known, "path" | "signed"> | undefined {
+  const location = isSuccess(response) && response.headers.get("location");
+  // The server's URL can have a prefix.
+  const [, path, query] = /(\/v1\/proxy\/[^?]+)\?(.+)/.exec(location || "") ?? [];
+  return path ? { path, signed: Object.fromEntries(new URLSearchParams(query)) } : undefined;
+}
+
+/**
+ * Checks that the reply to a search for an attempt has one of the server's headers. It has none with
+ * status 202, while the response hasn't begun.
+ */
+function checkFound(reply: Reply): Reply {
+  const isOurs = reply.status === 202 || locationIn(reply) || reply.offset;
+  if (!isOurs) throw alteredResponseError("Location");
+  return reply;
+}
+
+/**
+ * Where the response is, or undefined for an error status.
+ *
+ * @throws {UrsulaError} for a successful response that isn't the proxy's, such as a login page
+ */
 export function begunIn(response: Response | Found, known: Known): Known | undefined {
   if (response instanceof UrsulaError || !isSuccess(response)) return undefined;
+  const location = locationIn(response);
+  if (!location) {
+    discard(response);
+    throw alteredResponseError("Location", true);
+  }
   const { headers } = response;
-  // The server's URL can have a prefix.
-  const [, path, query] = /(\/v1\/proxy\/[^?]+)\?(.+)/.exec(headers.get("location") ?? "") ?? [];
-  if (!path) return;
-  const signed = Object.fromEntries(new URLSearchParams(query));
   const type = headers.get("upstream-content-type") ?? "";
-  return { ...known, path, signed, type, head: headers.get("upstream-response") ?? undefined };
+  return { ...known, ...location, type, head: headers.get("upstream-response") ?? undefined };
 }
 
 /** The status and headers of the other server. Older servers only tell the type. */
