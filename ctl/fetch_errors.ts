@@ -6,6 +6,7 @@
  * @module
  */
 
+import { deepestCauseOf } from "../client/runtime.ts";
 import { messageOf } from "./errors.ts";
 
 /** What is known about a request that got no response. */
@@ -39,6 +40,8 @@ const unknownAuthority = (variable: string) =>
 
 /** Text that Deno's error message contains if it couldn't connect, so that nothing was sent. */
 const UNSENT = "client error (Connect)";
+/** What Node's own `fetch` and Deno's say if a proxy refuses CONNECT. */
+const TUNNEL_REFUSED = /^Proxy response \((\d+)\) .*Tunneling|unsuccessful tunnel$/;
 const REJECTED = "invalid peer certificate: ";
 /**
  * Extracts the Unix time at which a certificate's validity begins or ends from an error such as
@@ -71,9 +74,15 @@ const REASONS: Readonly<Record<string, string>> = {
 
 /** Explains an error of `fetch`, or of reading its body. */
 export function failureOf(error: unknown): FetchFailure {
-  const outer = error instanceof Error && error.cause instanceof Error ? error.cause : error;
-  const cause = (outer as NodejsError | undefined)?.errors?.[0] ?? outer;
+  const deepest = deepestCauseOf(error);
+  const { errors, cause: inner }: NodejsError & ErrorOptions = Object(deepest);
+  const cause = (errors ?? (inner as NodejsError | undefined)?.errors)?.[0] ?? deepest;
   const text = messageOf(cause);
+  const [refused, status] = TUNNEL_REFUSED.exec(text) ?? [];
+  if (refused !== undefined) {
+    const reason = `the proxy refused the tunnel${status ? ` with status ${status}` : ""}`;
+    return { reason, isUntrusted: false, isUnsent: true };
+  }
   const fields: NodejsError = cause instanceof Error ? cause as NodejsError : {};
   if (typeof fields.code === "string") return failureByCode(fields.code, fields, text);
   const problem = certificateProblem(text);

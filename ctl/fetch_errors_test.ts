@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { certificateProblem, failureOf, schemeProblem } from "./fetch_errors.ts";
+import { refusal } from "./http.ts";
 
 /** How `fetch` begins what it says about a node. */
 const START = "error sending request for url (https://10.0.0.1:4438/): client error (Connect): ";
@@ -59,5 +60,25 @@ Deno.test("failureOf() knows from Node's codes whether a request can have arrive
     const failure = failureOf(new TypeError("fetch failed", { cause }));
     assert.match(failure.reason, reason);
     assert.deepEqual([failure.isUnsent, failure.isUntrusted], flags, failure.reason);
+  }
+});
+
+Deno.test("failureOf() and refusal() name the proxy that has refused a request", () => {
+  const refused = Object.assign(new Error("Proxy response (407) !== 200 when HTTP Tunneling"), {
+    code: "UND_ERR_ABORTED",
+  });
+  for (
+    const cause of [
+      new Error("Request was cancelled.", { cause: refused }),
+      new Error(`${START}unsuccessful tunnel`),
+      new Error(`${START}proxy authentication required`),
+    ]
+  ) {
+    const { reason, isUnsent } = failureOf(new TypeError("fetch failed", { cause }));
+    assert.match(reason, /proxy/);
+    assert.ok(isUnsent, reason);
+  }
+  for (const body of ["<html>", '{"error":"Sign in"}']) {
+    assert.match(refusal(407, body).message, /^a proxy responded with status 407/);
   }
 });

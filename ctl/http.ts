@@ -11,6 +11,8 @@ import { type AdminError, type ErrorCode, ERRORS, type FormationProblem } from "
 import { CliError } from "./errors.ts";
 import { failureOf, type FetchFailure } from "./fetch_errors.ts";
 
+/** Only a proxy sends this status. */
+export const PROXY_NEEDS_LOGIN = 407;
 const SILENT_MS_MAX = 30_000;
 /**
  * The slowest supported upload rate, 100 kB/s. It determines how much a request's timeout grows
@@ -150,6 +152,10 @@ export function noResponse(url: string, error: unknown, lateMs?: number): CallEr
 
 /** Converts an error response to a `CallError`. */
 export function refusal(status: number, text: string = ""): CallError {
+  if (status === PROXY_NEEDS_LOGIN) {
+    const advice = "put a valid user and password into its URL, or add the node to NO_PROXY";
+    return new CallError(`a proxy responded with status ${status}: ${advice}`, status);
+  }
   const error = parseJson<Partial<AdminError> | null>(text)?.error;
   if (!error) return new CallError(`the node responded with status ${status}`, status);
   const { code, message, leader_id, formation } = error;

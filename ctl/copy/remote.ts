@@ -1,5 +1,13 @@
 import { isGatewayFailure } from "../../protocol/mod.ts";
-import { bytesOf, type Call, CallError, open, parseJson, type Reply } from "../http.ts";
+import {
+  bytesOf,
+  type Call,
+  CallError,
+  open,
+  parseJson,
+  PROXY_NEEDS_LOGIN,
+  type Reply,
+} from "../http.ts";
 import { retrying } from "../retry.ts";
 
 export type { Call, Reply };
@@ -46,7 +54,8 @@ export class Remote {
       const { status, code, message, refusal } = error;
       if (status === 0 || status >= 500) this.#at = at + 1;
       if (status === 0) return error;
-      const why = code === undefined ? `it responded with status ${status}` : message;
+      const isExplained = code !== undefined || status === PROXY_NEEDS_LOGIN;
+      const why = isExplained ? message : `it responded with status ${status}`;
       const advice = status === 401 ? `; its token goes into ${this.#variable}` : "";
       return new CallError(`${origin}: ${why}${advice}`, status, refusal);
     });

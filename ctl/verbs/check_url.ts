@@ -2,7 +2,7 @@ import { CLIENT_ADDRESS_PATH, type ClientAddress } from "../../protocol/mod.ts";
 import type { Context } from "../context.ts";
 import { CliError } from "../errors.ts";
 import { failureOf } from "../fetch_errors.ts";
-import { request } from "../http.ts";
+import { PROXY_NEEDS_LOGIN, refusal as errorFor, request } from "../http.ts";
 import { LongCommand } from "../long_command.ts";
 import { duration, plural } from "../output.ts";
 import { isFromProxy, type ProxyProblem, remedyFor } from "../proxies.ts";
@@ -181,6 +181,7 @@ async function create(send: Send, stream: string, note: Note): Promise<boolean> 
     if (refusal !== undefined) {
       throw new CliError(`the server responded with ${status}: ${refusal}`);
     }
+    if (status === PROXY_NEEDS_LOGIN) throw errorFor(status);
     if (status >= 500) {
       throw new CliError(`a proxy responded with ${status}: does it reach the server?`);
     }
