@@ -101,13 +101,16 @@ Deno.test("webhooks ask a proxy for the checked address, and use TLS with the ho
   await serving(async (to) => {
     for (const isSecure of [false, true]) {
       await proxying({ to, isSecure }, async ({ port, asked }) => {
-        const proxy = `${isSecure ? "https" : "http"}://me:p%40ss@127.0.0.1:${port}`;
+        const proxy = `${isSecure ? "https" : "http"}://me:p%40ss%@127.0.0.1:${port}`;
         const env = { HTTPS_PROXY: proxy };
         const result = await send(`https://worker.example:${to}/`, ["0.0.0.0"], { env });
         assert.equal(told(result), `200 worker.example:${to} body`);
         const head = asked.join("").toLowerCase();
         assert.ok(head.startsWith(`connect 0.0.0.0:${to} http/1.1\r\n`), head);
-        assert.match(head, new RegExp(`authorization: basic ${btoa("me:p@ss").toLowerCase()}\r\n`));
+        assert.ok(
+          head.includes(`authorization: basic ${btoa("me:p@ss%").toLowerCase()}\r\n`),
+          head,
+        );
       });
     }
   });

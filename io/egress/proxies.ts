@@ -20,7 +20,13 @@ export type Environment = Readonly<Record<string, string | undefined>>;
 
 const LOOPBACK = ["localhost", "127.0.0.0/8", "::1"];
 
-/** The URL of the proxy for a request; undefined if there is none. */
+/** The escapes of one character in UTF-8, or a single `%`. */
+const ESCAPE = /%[c-f][\da-f](?:%[89ab][\da-f])+|%[\da-f]{2}|%/gi;
+
+/**
+ * The URL of the proxy for a request; undefined if there is none. `decodeURIComponent()` accepts its
+ * user and password.
+ */
 export function proxyFor(url: string, env: Environment): string | undefined {
   const { protocol, hostname, port } = new URL(url);
   const isSecure = protocol === "https:";
@@ -30,7 +36,18 @@ export function proxyFor(url: string, env: Environment): string | undefined {
   const hostPort = port === "" ? (isSecure ? "443" : "80") : port;
   const exceptions = [...LOOPBACK, ...(variable(env, "NO_PROXY") ?? "").split(/[\s,]+/)];
   if (exceptions.some((one) => covers(one.toLowerCase(), host, hostPort))) return undefined;
-  return proxy.includes("://") ? proxy : `http://${proxy}`;
+  const escaped = proxy.replace(/^.*@/, (credentials) => credentials.replace(ESCAPE, validEscape));
+  return escaped.includes("://") ? escaped : `http://${escaped}`;
+}
+
+/** A `%` that stands for no character is meant literally. */
+function validEscape(text: string): string {
+  try {
+    decodeURIComponent(text);
+    return text;
+  } catch {
+    return text.replaceAll("%", "%25");
+  }
 }
 
 /**

@@ -52,3 +52,21 @@ Deno.test("noProxyOf() adds this machine to NO_PROXY if there is a proxy", () =>
   assert.equal(noProxyOf({ http_proxy: PROXY, no_proxy: "a.test" }), `a.test,${loopback}`);
   assert.equal(noProxyOf({ http_proxy: PROXY, NO_PROXY: "*" }), "*");
 });
+
+Deno.test("proxyFor() escapes each % in the credentials that begins no escape", () => {
+  for (
+    const [written, meant] of [
+      ["100%", "100%"],
+      ["a%zz%40b%4", "a%zz@b%4"],
+      ["50%beef%40", "50%beef@"],
+      ["%25%C3%A4%", "%ä%"],
+    ]
+  ) {
+    for (const scheme of ["", "http://"]) {
+      const env = { HTTP_PROXY: `${scheme}${written}:${written}@proxy.test:3128` };
+      const { username, password, host } = new URL(proxyFor("http://a.test", env) ?? "");
+      const parts = [username, password, host].map(decodeURIComponent);
+      assert.deepEqual(parts, [meant, meant, "proxy.test:3128"]);
+    }
+  }
+});
