@@ -1,6 +1,7 @@
 """Outbound proxies, and compressed responses. A mock plays both the proxy and the node."""
 
 import asyncio
+import base64
 import gzip
 import os
 import socketserver
@@ -151,3 +152,28 @@ def test_gzip_can_have_several_members_but_must_be_complete(
     mock.body = mock.body[:-4]
     with pytest.raises(UnreachableError):
         state(mock.url)
+
+
+@pytest.mark.parametrize(
+    ("written", "meant"),
+    [("100%", "100%"), ("a%zz%40b", "a%zz@b"), ("50%beef%40", "50%beef@"), ("%25%C3%A4%", "%ä%")],
+)
+def test_a_percent_sign_that_begins_no_escape_is_part_of_the_password(
+    written: str, meant: str, state: State, mock: Mock, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setenv("HTTP_PROXY", mock.url.replace("://", f"://kim:{written}@"))
+    assert state("http://node.test") == [1, 2]
+    credentials = base64.b64encode(f"kim:{meant}".encode()).decode()
+    assert f"Proxy-Authorization: Basic {credentials}" in mock.heads[0]
+
+
+def test_a_write_is_not_applied_if_the_proxy_refuses_its_tunnel(
+    mock: Mock, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setenv("HTTPS_PROXY", mock.url)
+    with (
+        Ursula("https://node.test", retry_for=timedelta(0)) as ursula,
+        pytest.raises(UnreachableError, match=r"the proxy refused the tunnel: 403") as caught,
+    ):
+        ursula.stream("shop/a").create()
+    assert not caught.value.maybe_applied

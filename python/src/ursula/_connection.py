@@ -11,6 +11,7 @@ from contextvars import ContextVar
 from typing import Any, TypeAlias
 from urllib.parse import urlencode, urlsplit
 
+import httpcore
 import httpx
 
 from ._author import Author, TokenRecord, in_write
@@ -250,6 +251,9 @@ def _base_url(url: str) -> str:
 
 
 def _unreachable(what: str, cause: BaseException) -> UrsulaError:
-    error = UnreachableError("unreachable", f"{what}: {str(cause) or type(cause).__name__}")
+    why = str(cause) or type(cause).__name__
+    if isinstance(cause, httpcore.ProxyError | httpx.ProxyError):
+        why = f"the proxy refused the tunnel: {why}"
+    error = UnreachableError("unreachable", f"{what}: {why}")
     error.__cause__ = cause
     return error

@@ -20,8 +20,10 @@ from .._tasks import runtime
 NOT_SENT = (
     httpcore.ConnectError,
     httpcore.ConnectTimeout,
+    httpcore.ProxyError,
     httpx.ConnectError,
     httpx.ConnectTimeout,
+    httpx.ProxyError,
 )
 TIMEOUTS = (httpcore.TimeoutException, httpx.TimeoutException, TimeoutError)
 FAILURES = (

@@ -4,6 +4,7 @@ import functools
 import importlib.util
 import ipaddress
 import re
+import urllib.parse
 import urllib.request
 from collections.abc import Mapping
 from typing import Any
@@ -16,6 +17,9 @@ from .._http import NetworkError
 WITH_PORT = re.compile(r"(\[.+\]|[^:]+):(\d+)")
 """An IPv6 address contains colons, so it is in brackets if there is a port."""
 
+ESCAPE = re.compile(r"%[c-f][0-9a-f](?:%[89ab][0-9a-f])+|%[0-9a-f]{2}|%", re.IGNORECASE)
+"""The escapes of one character in UTF-8, or a single `%`."""
+
 
 def proxy_for(url: httpx.URL) -> httpx.Proxy | None:
     """Returns the proxy that the environment or the system names for a node.
@@ -27,6 +31,8 @@ def proxy_for(url: httpx.URL) -> httpx.Proxy | None:
     address = proxies.get(url.scheme) or proxies.get("all")
     if not address or _is_exempt(url):
         return None
+    credentials, at, place = address.rpartition("@")
+    address = ESCAPE.sub(_valid_escape, credentials) + at + place
     advice = "change the proxy, or add the server to NO_PROXY"
     try:
         proxy = httpx.Proxy(address if "://" in address else f"http://{address}")
@@ -37,6 +43,14 @@ def proxy_for(url: httpx.URL) -> httpx.Proxy | None:
         message = f"a SOCKS proxy needs a package: pip install socksio, {advice}"
         raise NetworkError(message, was_sent=False)
     return proxy
+
+
+def _valid_escape(match: re.Match[str]) -> str:
+    """A `%` that stands for no character is meant literally."""
+    try:
+        return urllib.parse.quote(urllib.parse.unquote(match[0], errors="strict"), safe="")
+    except UnicodeDecodeError:
+        return match[0].replace("%", "%25")
 
 
 def _is_exempt(url: httpx.URL) -> bool:
