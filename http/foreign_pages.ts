@@ -34,6 +34,16 @@ export function isForeignPage(
   return host === null || host.port !== "" || isThisMachine(host.hostname);
 }
 
+/**
+ * Returns the message for a refused origin that `--cors-origin` can't list. Any site can have the
+ * origin `null`, with a sandboxed frame.
+ */
+export function adviceFor(origin: string): string | undefined {
+  if (origin !== "null" && !origin.startsWith("file:")) return undefined;
+  return "a local file or a sandboxed frame has no origin, and can't do this here: " +
+    "serve the page from http://localhost";
+}
+
 /** Whether a host is this machine. @param host as in a URL, in lower case */
 function isThisMachine(host: string): boolean {
   if (host === "") return false;

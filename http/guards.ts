@@ -23,7 +23,7 @@ import { type Handling, READ } from "./action.ts";
 import { type AuthResult, type Need, refusalOf } from "./auth/mod.ts";
 import type { SharedContext } from "./context.ts";
 import { type Exchange, OPERATION } from "./exchange.ts";
-import { isForeignPage } from "./foreign_pages.ts";
+import { adviceFor, isForeignPage } from "./foreign_pages.ts";
 import { type Reply, respondError } from "./reply.ts";
 import type { HttpHeaders } from "./request.ts";
 import { readFields, refusePrecondition } from "./streams/write_request.ts";
@@ -161,7 +161,7 @@ function serve<Context extends SharedContext>(
     const mayChange = exchange.operation !== OPERATION.sse;
     if (origin !== undefined && refusesForeignPages && isDirect && mayChange) {
       if (isForeignPage(request, origin, corsOrigins)) {
-        return exchange.reply(respondError("origin_forbidden"));
+        return exchange.reply(respondError("origin_forbidden", {}, { message: adviceFor(origin) }));
       }
     }
   }

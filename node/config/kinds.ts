@@ -213,6 +213,9 @@ export const corsOrigin: Kind<CorsOrigin> = {
   },
   write: (value) => typeof value === "string" ? value : value.join(","),
   hint(text) {
+    if (/(?:^|,)\s*(?:null\s*(?:,|$)|file:)/.test(text)) {
+      return "; a local file has no origin, so serve the page from http://localhost";
+    }
     return /:\/\/[^,]*\//.test(text)
       ? "; an origin has no path and no slash at the end"
       : undefined;

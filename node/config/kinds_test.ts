@@ -232,3 +232,10 @@ Deno.test("limits take rates as people write them", () => {
   assert.equal(bytes.read("10Mb/s"), undefined);
   assert.match(bytes.hint?.("10Mb/s") ?? "", /bytes, not bits/);
 });
+
+Deno.test("corsOrigin refuses null, and says what helps instead", () => {
+  for (const text of ["null", "https://a.example, null", "file://", "file:///app/index.html"]) {
+    assert.equal(corsOrigin.read(text), undefined);
+    assert.match(corsOrigin.hint?.(text) ?? "", /serve the page from/);
+  }
+});

@@ -112,6 +112,10 @@ Deno.test("without an auth file, web pages of other machines can't change anythi
   const crossSite = { "sec-fetch-site": "cross-site" };
   assertError(await put("https://evil.example", crossSite), "origin_forbidden");
   assertError(await put("https://evil.example"), "origin_forbidden");
+  const ofFile = await put("null", crossSite);
+  assertError(ofFile, "origin_forbidden");
+  assert.match(ofFile.text, /serve the page from http:..localhost/);
+  assert.doesNotMatch(ofFile.text, /cors-origin/);
   assertStatus(await put("http://localhost:3000", crossSite), 201);
   assertStatus(await put("https://app.example", { "sec-fetch-site": "same-origin" }), 200);
   assertStatus(await put("https://app.example", { connection: "close" }), 200);
