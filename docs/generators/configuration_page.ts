@@ -74,7 +74,8 @@ export function configurationPage(): string {
     "On Node, this needs version 24.5.",
     "",
     "If the proxy or a server has a certificate from a private CA, put the CA's file " +
-    "into `NODE_EXTRA_CA_CERTS`. This works on Deno, too.",
+    "into `NODE_EXTRA_CA_CERTS`. This works on Deno, too. See also the " +
+    "[variables of each client](reference/client-behavior.md#proxy-variables-and-private-cas).",
     "",
     "## The cluster file",
     "",
