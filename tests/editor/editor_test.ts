@@ -111,7 +111,7 @@ Deno.test("the editor of docs/editors.md", browserOptions, async (test) => {
   await test.step("an erased document stays erased, and leaves the devices", async () => {
     await stream.delete();
     for (const tab of [kim, await app.open("Lee", NAME)]) {
-      await tab.says(/not exist|not found/);
+      await tab.says(/^This document does not exist\. It may have been deleted\.$/);
       await tab.shows(null);
       await eventually(async () => {
         const databases = await tab.page.evaluate<{ name: string }[]>("indexedDB.databases()");

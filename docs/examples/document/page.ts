@@ -1,6 +1,6 @@
 /// <reference lib="dom" />
 import { UrsulaProvider } from "@ursula/adapters/yjs";
-import { Ursula } from "@ursula/client";
+import { hasCode, Ursula } from "@ursula/client";
 import { keymap } from "@codemirror/view";
 import { EditorView, minimalSetup } from "codemirror";
 import { yCollab, yUndoManagerKeymap } from "y-codemirror.next";
@@ -24,7 +24,10 @@ const provider = new UrsulaProvider(new Ursula("/"), `documents/${name}`, doc, {
 const status = document.querySelector("small")!;
 const showStatus = () => status.textContent = provider.saved ? "Saved" : "Saving…";
 provider.on("saved", showStatus);
-provider.on("error", ({ message }) => status.textContent = message);
+provider.on("error", (error) => {
+  const isDeleted = hasCode(error, "stream_not_found", "bucket_not_found", "stream_gone");
+  status.textContent = isDeleted ? "This document was deleted." : error.message;
+});
 addEventListener("beforeunload", (event) => provider.saved || event.preventDefault());
 
 await new Promise((resolve) => provider.on("synced", resolve));
