@@ -40,7 +40,13 @@ forbidden
 `;
 
 Deno.test("the backend of the Expo guide only answers the user of its token", async () => {
-  assert.equal(await runExamples(await readProjectFile(PAGE) + ASK, PAGE), 5);
+  assert.equal(await runExamples(await readProjectFile(PAGE) + ASK, PAGE), 6);
+});
+
+Deno.test("the app of the Expo guide uses AppState, which React Native only loads then", async () => {
+  const [, app = ""] = /^```tsx App\.tsx\n([^]*?)^```$/m.exec(await readProjectFile(PAGE)) ?? [];
+  assert.match(app, /^import \{.*\bAppState\b.*\} from "react-native";$/m);
+  assert.match(app, /^AppState\.addEventListener\(/m);
 });
 
 Deno.test("Metro bundles the app of the Expo guide, and Hermes compiles it", async () => {

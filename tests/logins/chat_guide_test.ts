@@ -21,6 +21,10 @@ interface App {
   readonly ursulaUrl: string;
   /** A client with the backend's token. */
   readonly backend: Ursula;
+  /** Runs commands of the guide in its shell, and returns their output. */
+  run(commands: string): Promise<string>;
+  /** Stops both servers, and starts them as the guide says. */
+  restart(): Promise<void>;
 }
 
 async function startGuide(shell: ExampleShell, port: number, nodePort: number): Promise<App> {
@@ -44,14 +48,19 @@ async function startGuide(shell: ExampleShell, port: number, nodePort: number): 
     await save(name, await example(name, "docs/answers.md"));
   }
   await save("login.ts", await example("browser"));
-  for (const { language, code } of blocksOf(await readProjectFile(GUIDE))) {
-    if (language === "sh") await run(code);
-  }
-  await run(`node --env-file=.env server.ts &
-    deno bundle --quiet --platform browser --output page.js page.tsx
-    curl -s --retry 30 --retry-delay 1 --retry-connrefused ${url}`);
+  const blocks = blocksOf(await readProjectFile(GUIDE)).filter(({ language }) => language === "sh");
+  for (const { code } of blocks) await run(code);
+  const startBackend = `node --env-file=.env server.ts &
+    curl -s --retry 30 --retry-delay 1 --retry-connrefused ${url}`;
+  await run("deno bundle --quiet --platform browser --output page.js page.tsx");
+  await run(startBackend);
+  const restart = async () => {
+    await run("for job in $(jobs -p); do kill -KILL $job; wait $job || true; done");
+    await run(blocks.find(({ code }) => /^ursula /m.test(code))?.code ?? "false");
+    await run(startBackend);
+  };
   const token = (await run("sed -n 's/^BACKEND_TOKEN=//p' .env")).trim();
-  return { url, ursulaUrl, backend: new Ursula(ursulaUrl, { token }) };
+  return { url, ursulaUrl, backend: new Ursula(ursulaUrl, { token }), run, restart };
 }
 
 /** A user with a browser of their own. */
@@ -188,6 +197,8 @@ Deno.test("the chat with a login works as its guide says", browserOptions, async
     assert.equal((await lee.call("DELETE", large.name)).status(), 204);
     const isFree = async () => (await bucket.usage(lee.id)).bytes < 40_000;
     await eventually(isFree, "the space is free", WAIT_MS_MAX);
+    await lee.click("Try again");
+    await lee.page.getByText("1 2 3").waitFor();
     await lee.click("New chat: private");
     await lee.ask("Mine");
   });
@@ -246,5 +257,17 @@ Deno.test("the chat with a login works as its guide says", browserOptions, async
     const isFree = async (slug: string) =>
       (await lee.call("POST", "auth/organization/check-slug", { slug })).ok();
     assert.deepEqual([await isFree("alone"), await isFree("acme")], [true, false]);
+  });
+
+  await test.step("after a second start, users get tokens that read their chats", async () => {
+    await app.restart();
+    const [chat = ""] = await lee.chats();
+    assert.ok((await (await lee.client()).stream(chat).last(1)).messages.length > 0);
+  });
+
+  await test.step("the guide's command deletes the folder of a user", async () => {
+    const [, command] = /`([^`]*ursulactl rm [^`]*)`/.exec(await readProjectFile(GUIDE)) ?? [];
+    await app.run(`${command?.replace("USER", lee.id).replace(/\s+/g, " ")} --yes`);
+    assert.deepEqual(await lee.chats(), []);
   });
 });
