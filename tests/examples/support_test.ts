@@ -39,7 +39,15 @@ longBrowserTest(
     assert.ok(shown.length === CHATS && shown.every(isWhole), shown.join("\n"));
 
     const reply = page.getByLabel("Reply").first();
+    await page.route(
+      "**/*",
+      (route) =>
+        route.request().method() === "GET" ? route.continue() : route.fulfill({ status: 403 }),
+    );
     await reply.fill("Hello?");
+    await reply.press("Enter");
+    await page.getByText("Please send your question again.").waitFor();
+    await page.unroute("**/*");
     await reply.press("Enter");
     await page.getByText("Which order do you mean?").waitFor();
     const later = await app.open();

@@ -7,12 +7,19 @@ const cards = document.querySelector("main")!;
 const status = document.querySelector("output")!;
 addEventListener("unhandledrejection", ({ reason }) => status.textContent = reason.message);
 
-/** Calls `ask` with the question when the form is sent. */
-function onAsk(form: HTMLFormElement, ask: (text: string) => unknown): void {
-  form.addEventListener("submit", (event) => {
+/** Calls `ask` when the form is sent. A refused question returns to the form, for another try. */
+function onAsk(form: HTMLFormElement, ask: (text: string) => Promise<void>): void {
+  form.addEventListener("submit", async (event) => {
     event.preventDefault();
-    ask(form.querySelector("input")!.value);
+    const input = form.querySelector("input")!, text = input.value;
     form.reset();
+    status.textContent = "";
+    try {
+      await ask(text);
+    } catch (error) {
+      input.value = `${text} ${input.value}`.trim();
+      status.textContent = `Please send your question again. ${(error as Error).message}`;
+    }
   });
 }
 
