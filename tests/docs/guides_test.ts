@@ -2,6 +2,7 @@
 
 import assert from "node:assert/strict";
 import { readdirSync } from "node:fs";
+import { runInNewContext } from "node:vm";
 import { readProjectFile } from "../conventions/source.ts";
 
 const SETUP = /tokens new|openssl rand|urandom|node keys\.ts|go mod init|-m venv|(npm|pip) install/;
@@ -32,4 +33,18 @@ Deno.test("every chat page of a guide shows its error, and can retry", () => {
     assert.match(code, /chat\.error\??\.message/, page);
     assert.match(code, /chat\.retry\(\)/, page);
   }
+});
+
+Deno.test("the page of the FastAPI recipe can retry a refused question", async () => {
+  const { code } =
+    blocks.find(({ page, language }) => page.endsWith("/fastapi.md") && language === "js") ??
+      assert.fail("the recipe has a page");
+  const responses = [new Response("No", { status: 429 }), Response.json("/answers/1")];
+  const location = { hash: "" }, retry = { hidden: true, onclick: async () => {} };
+  const fetch = () => Promise.resolve(responses.shift());
+  const globals = { location, retry, fetch, output: {}, addEventListener() {} };
+  await runInNewContext(`${code}ask("Why?")`, globals);
+  assert.deepEqual([location.hash, retry.hidden], ["", false]);
+  await retry.onclick();
+  assert.deepEqual([location.hash, retry.hidden], ["/answers/1", true]);
 });

@@ -153,4 +153,12 @@ Deno.test("the relay of the proxy guide", browserOptions, async (test) => {
     assert.deepEqual(await send("kim", "GET", `/${early}`), [200, ""]);
     assert.equal(model.calls.length, 2);
   });
+
+  await test.step("an answer that breaks off doesn't look complete", async () => {
+    await click("Ask");
+    await shows("Answer 3:");
+    model.last.events.error(new Error("the mock breaks off, as the test has asked"));
+    await page.getByRole("button", { name: "Try again" }).waitFor();
+    await assert.rejects(send("kim", "GET", `/${key()}`));
+  });
 });
