@@ -166,7 +166,7 @@ export function alteredResponseError(missing?: string, maybeApplied = false): Ur
 }
 
 /** Ends the message of an error if nothing comes of a response that stays open. */
-export const HELD_BACK = "maybe a proxy holds it back until it is complete: " +
+export const HELD_BACK: string = "maybe a proxy holds it back until it is complete: " +
   "exempt this host from its buffering and scanning";
 
 /** Creates the error for a response that should stay open, but has ended without any event. */
