@@ -2,6 +2,7 @@
 
 import assert from "node:assert/strict";
 import * as Y from "yjs";
+import { decodeVersion, hasEditsBeyond } from "../../adapters/yjs/versions.ts";
 import { Ursula } from "../../client/mod.ts";
 import { browserOptions } from "../http/browser.ts";
 import { eventually } from "../http/expect.ts";
@@ -45,6 +46,29 @@ async function editTogether(app: EditorApp): Promise<Tab> {
   return kim;
 }
 
+/** Reads the updates and the confirmed version that `y-indexeddb` has of the document. */
+const READ_CACHE = `(async () => {
+  const resultOf = (request) => new Promise((done) => request.onsuccess = () => done(request.result));
+  const { name } = (await indexedDB.databases())
+    .find(({ name }) => name.includes("${NAME}//") && !name.endsWith("//index")) ?? {};
+  if (!name) return { updates: [] };
+  const db = await resultOf(indexedDB.open(name));
+  const stores = db.transaction(["updates", "custom"]);
+  const [updates, confirmed] = await Promise.all([
+    resultOf(stores.objectStore("updates").getAll()),
+    resultOf(stores.objectStore("custom").get("confirmed")),
+  ]);
+  db.close();
+  return { updates: updates.map((update) => [...update]), confirmed };
+})()`;
+
+async function isCacheConfirmed({ page }: Tab): Promise<boolean> {
+  const cache = await page.evaluate<{ updates: number[][]; confirmed?: string }>(READ_CACHE);
+  const doc = new Y.Doc();
+  for (const update of cache.updates) Y.applyUpdate(doc, Uint8Array.from(update));
+  return cache.confirmed !== undefined && !hasEditsBeyond(doc, decodeVersion(cache.confirmed));
+}
+
 Deno.test("the editor of docs/editors.md", browserOptions, async (test) => {
   const { createDocument, readDocument } = await backendOf(node().url);
   const stream = new Ursula(node().url).stream(NAME);
@@ -76,6 +100,8 @@ Deno.test("the editor of docs/editors.md", browserOptions, async (test) => {
     app.link.heal();
     await lee.shows(`${EDITED}!`);
     await kim.says(SAVED);
+    // `close()` kills the tab, which may keep a needless copy until its version is recorded.
+    await eventually(() => isCacheConfirmed(lee), "Lee's cache has recorded its version");
     await lee.page.close();
   });
 
