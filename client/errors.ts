@@ -160,7 +160,8 @@ export function alteredResponseError(missing?: string, maybeApplied = false): Ur
   const problem = missing ? `has no ${missing}` : "belongs to another request";
   return new UrsulaError(
     "unexpected_response",
-    `the response ${problem}: check that proxies and caches respect the query and all headers`,
+    `the response ${problem}: look for a login or block page of the network, and check that ` +
+      "proxies and caches respect the query and all headers",
     { status: 200, maybeApplied },
   );
 }
