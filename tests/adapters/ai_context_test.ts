@@ -207,6 +207,17 @@ Deno.test("on Cloudflare, a queued question stays in the invocation that runs th
     configurable: true,
   });
   cleanup.defer(() => Reflect.deleteProperty(navigator, "userAgent"));
+  // The platform ends an invocation's heartbeats, which would otherwise run for another second.
+  const real = setInterval, intervals: ReturnType<typeof setInterval>[] = [];
+  const noting = (call: () => void, ms: number) => {
+    intervals.push(real(call, ms));
+    return intervals.at(-1);
+  };
+  Object.assign(globalThis, { setInterval: noting });
+  cleanup.defer(() => {
+    Object.assign(globalThis, { setInterval: real });
+    for (const interval of intervals) clearInterval(interval);
+  });
   await using chat = new SharedChat((note) => lazyStream(note, TEA));
   await chat.app.shows("A | Tea | B | Tea | C | Tea | ready", await chat.ask());
   assert.deepEqual([...chat.seen], ["read Kim"]);
