@@ -18,12 +18,15 @@ const ENDED_MS = 60_000;
 export class Heartbeat {
   readonly #timer: ReturnType<typeof setInterval>;
   #lastMs = Date.now();
+  /** Shows progress even if `Date` is frozen, as in an app's tests. */
+  #beats = 0;
   #isStopped = false;
 
   /** @param isNeeded asked at each beat; the timer stops once it returns false */
   constructor(isNeeded: () => boolean = () => true) {
     this.#timer = setInterval(() => {
       this.#lastMs = Date.now();
+      this.#beats++;
       if (!isNeeded()) this.stop();
     }, BEAT_MS);
     Object(this.#timer).unref?.();
@@ -55,15 +58,15 @@ export class Heartbeat {
    */
   waitFor(work: Promise<unknown>): Promise<boolean> {
     return new Promise((resolve) => {
-      let seenMs = this.#lastMs;
+      let seen = this.#beats;
       let missed = 0;
       const end = (hasSettled: boolean) => {
         clearInterval(timer);
         resolve(hasSettled);
       };
       const timer = setInterval(() => {
-        missed = this.#lastMs === seenMs ? missed + 1 : 0;
-        seenMs = this.#lastMs;
+        missed = this.#beats === seen ? missed + 1 : 0;
+        seen = this.#beats;
         if (missed >= MISSED_MAX) end(false);
       }, BEAT_MS);
       work.then(() => end(true), () => end(true));
