@@ -4,7 +4,7 @@ import { CallError, type NodeClient } from "./client.ts";
 import type { Cluster } from "./cluster.ts";
 import { CliError, messageOf } from "./errors.ts";
 import { inParallel } from "../client/parallel.ts";
-import { askInTurn } from "./turns.ts";
+import { askInTurn } from "./round_robin.ts";
 
 const FILES_AT_A_TIME = 8;
 

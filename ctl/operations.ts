@@ -9,8 +9,8 @@ import { CallError, type NodeClient } from "./client.ts";
 import type { Cluster } from "./cluster.ts";
 import { CliError, messageOf } from "./errors.ts";
 import { retrying } from "./retry.ts";
+import { askInTurn } from "./round_robin.ts";
 import { pause } from "./time.ts";
-import { askInTurn } from "./turns.ts";
 
 /** How long to keep polling a node that doesn't respond, since it may be restarting. */
 const SILENT_MS_MAX = 30_000;

@@ -23,7 +23,7 @@ import { promptOf, resentBy } from "./prompt.ts";
 import type { RequestContext } from "./request_context.ts";
 import { Running } from "./running.ts";
 import { appendTo, readChat } from "./store.ts";
-import { withUserTurns } from "./turns.ts";
+import { withUserTurns } from "./user_turns.ts";
 
 /** The request on whose behalf the model is asked. */
 export interface Asker extends Omit<Question, "messages"> {

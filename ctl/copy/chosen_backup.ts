@@ -21,7 +21,7 @@ import type { BackupStore, BucketOptions } from "../backup_store.ts";
 import { NodeClient } from "../client.ts";
 import type { Context } from "../context.ts";
 import { CliError } from "../errors.ts";
-import { askInTurn, fittestFirst } from "../turns.ts";
+import { askInTurn, fittestFirst } from "../round_robin.ts";
 import { timeText } from "../verbs/backups.ts";
 import { Remote } from "./remote.ts";
 

@@ -15,7 +15,7 @@ import { CliError, messageOf, UsageError } from "../errors.ts";
 import { long, LongCommand } from "../long_command.ts";
 import { makeBackup, OperationLost } from "../operations.ts";
 import { plural, sizeText } from "../output.ts";
-import { askInTurn } from "../turns.ts";
+import { askInTurn } from "../round_robin.ts";
 import { groupIds } from "../view.ts";
 import { deleteBackup, list, prune, timeText, verify } from "./backups.ts";
 

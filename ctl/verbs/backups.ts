@@ -20,7 +20,7 @@ import type { Cluster } from "../cluster.ts";
 import { verifyBackup } from "../operations.ts";
 import { plural, sizeText, table } from "../output.ts";
 import { inParallel } from "../../client/parallel.ts";
-import { askInTurn } from "../turns.ts";
+import { askInTurn } from "../round_robin.ts";
 
 const FILES_AT_A_TIME = 4;
 /** Matches a backup's id, with an optional `FORMATION/` prefix. */

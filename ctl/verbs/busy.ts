@@ -1,7 +1,7 @@
 import { describeRefusals, mergeBusy } from "../../protocol/mod.ts";
 import type { Context } from "../context.ts";
 import { numberList, sizeText, table } from "../output.ts";
-import { askInTurn } from "../turns.ts";
+import { askInTurn } from "../round_robin.ts";
 
 const HEAD = ["STREAM", "APPENDS/S", "LIVE READERS", "BYTES/S"];
 const CALLERS_HEAD = ["CALLER", "CONNECTIONS", "REQUESTS/S", "BYTES/S", "REJECTED"];

@@ -3,8 +3,8 @@ import type { Cluster } from "../cluster.ts";
 import type { Context } from "../context.ts";
 import { UsageError } from "../errors.ts";
 import { plural } from "../output.ts";
+import { askInTurn } from "../round_robin.ts";
 import { parseStreamName } from "../streams.ts";
-import { askInTurn } from "../turns.ts";
 
 /** Options of {@linkcode flushCold}. */
 export interface FlushColdOptions {

@@ -10,7 +10,7 @@ import type { Context } from "../context.ts";
 import { CliError } from "../errors.ts";
 import { LongCommand } from "../long_command.ts";
 import { plural } from "../output.ts";
-import { askInTurn } from "../turns.ts";
+import { askInTurn } from "../round_robin.ts";
 
 /** The flags of `subscriptions`. */
 export interface LetterOptions {

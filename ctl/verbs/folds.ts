@@ -1,7 +1,7 @@
 import type { FoldStatus } from "../../protocol/mod.ts";
 import type { Context } from "../context.ts";
 import { sizeText, table } from "../output.ts";
-import { askInTurn } from "../turns.ts";
+import { askInTurn } from "../round_robin.ts";
 
 const HEAD = ["STREAMS", "FOLD", "STATE", " LAG", "FAILED AT", "REASON"];
 

@@ -3,7 +3,7 @@ import type { Context } from "../context.ts";
 import { CliError } from "../errors.ts";
 import { waitFor } from "../long_command.ts";
 import { duration, plural, table } from "../output.ts";
-import { askInTurn } from "../turns.ts";
+import { askInTurn } from "../round_robin.ts";
 import { progressOf } from "../view.ts";
 
 const HEAD = ["NODE", "ZONE", "ROLE", "STATE", " GROUPS", " PLANNED", " LEADS", "URL"];

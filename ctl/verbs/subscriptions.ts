@@ -7,7 +7,7 @@ import { Remote } from "../copy/remote.ts";
 import { CliError, messageOf, UsageError } from "../errors.ts";
 import { LongCommand } from "../long_command.ts";
 import { duration, plural, type Screen, table } from "../output.ts";
-import { askInTurn } from "../turns.ts";
+import { askInTurn } from "../round_robin.ts";
 import { discard, failed, type LetterOptions, retry } from "./dead_letters.ts";
 
 /** What `subscriptions` can do besides listing. */

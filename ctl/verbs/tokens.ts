@@ -4,7 +4,7 @@ import type { TokenStatus } from "../../protocol/mod.ts";
 import type { Context } from "../context.ts";
 import { CliError, UsageError } from "../errors.ts";
 import { numberList, type Screen, table } from "../output.ts";
-import { askInTurn } from "../turns.ts";
+import { askInTurn } from "../round_robin.ts";
 
 /** What `tokens` can do besides listing. */
 export const TOKEN_ACTIONS = ["new", "check"] as const;

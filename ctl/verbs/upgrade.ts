@@ -3,8 +3,8 @@ import type { UpgradeFinished } from "../../protocol/mod.ts";
 import type { Context } from "../context.ts";
 import { Aborted } from "../errors.ts";
 import { plural, type Screen, table } from "../output.ts";
+import { askInTurn } from "../round_robin.ts";
 import { nodeProblem } from "../safety.ts";
-import { askInTurn } from "../turns.ts";
 import { VERSION_HEAD, versionCells, versionsDiffer } from "../versions.ts";
 import type { ClusterView } from "../view.ts";
 

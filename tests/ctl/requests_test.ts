@@ -3,8 +3,8 @@
 import assert from "node:assert/strict";
 import { NodeClient } from "../../ctl/client.ts";
 import { Remote } from "../../ctl/copy/remote.ts";
+import { askInTurn } from "../../ctl/round_robin.ts";
 import { connect } from "../../ctl/streams.ts";
-import { askInTurn } from "../../ctl/turns.ts";
 
 interface Stub extends AsyncDisposable {
   readonly url: string;

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { CallError, type NodeClient } from "./client.ts";
-import { askInTurn } from "./turns.ts";
+import { askInTurn } from "./round_robin.ts";
 
 /** Three nodes, of which the first is impaired. */
 function givenNodes(): NodeClient[] {
