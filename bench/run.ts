@@ -71,7 +71,7 @@ options:
   --json        print JSON instead of Markdown
   --help        this text`;
 
-/** The exit code of who was told to stop. */
+/** The exit code after an interrupt. */
 const INTERRUPTED = 130;
 
 function fail(message: string): never {

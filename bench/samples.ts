@@ -1,5 +1,5 @@
 /**
- * Rounds of measurements, and the middle of them.
+ * Rounds of measurements, and their medians.
  *
  * @module
  */
@@ -18,13 +18,13 @@ export interface Sample {
   figures: Figures;
   /** Every round's figures, in order. */
   rounds: Figures[];
-  /** Rounds that came to nothing, and why. */
+  /** The errors of the rounds that failed. */
   failures: string[];
   /** Why there are no figures. */
   missing?: string;
 }
 
-/** The middle value; of an even number of values the mean of the two in the middle. */
+/** Returns the middle value, or for an even count, the mean of the two middle values. */
 export function median(values: number[]): number {
   const sorted = values.toSorted((a, b) => a - b);
   const upper = sorted[sorted.length >> 1] ?? NaN;
@@ -41,13 +41,13 @@ export function medians(rounds: Figures[]): Figures {
   return result;
 }
 
-/** How often, and how patiently, is measured. */
+/** How many rounds to measure, and how long to wait for an idle machine. */
 export interface Rounds {
   /** Rounds, of which the median counts. */
   rounds: number;
-  /** How long to wait for other processes to leave the cores alone; 0 measures at once. */
+  /** How long to wait for other processes to become idle; 0 measures at once. */
   patienceMs: number;
-  /** Is told what was measured. */
+  /** Called with each measurement. */
   progress(line: string): void;
 }
 
@@ -60,8 +60,8 @@ export interface Subject<S extends Running = Running> {
 }
 
 /**
- * Measures all subjects in turn, round after round, every second round backwards: what the machine
- * does meanwhile meets all of them. Each measurement has a server of its own, started empty.
+ * Measures each subject once per round, in reverse order in every second round, so that changes in
+ * the machine's speed affect all subjects alike. Each measurement starts a new, empty server.
  *
  * Waits until other processes are idle; see {@linkcode Rounds.patienceMs}.
  */
@@ -97,16 +97,16 @@ export async function interleave(subjects: Subject[], settings: Rounds): Promise
 /** The figure that says how much other processes took of the two cores, as a share of one. */
 export const OTHERS = "others share";
 
-/** The figure that says which share of what was written reached its readers in the window. */
+/** The name of the figure for the share of messages that reached their readers in time. */
 export const DELIVERED = "delivered";
 
 /** Above this share, other processes disturbed the measurement. */
 export const OTHERS_SHARE_MAX = 0.1;
 
-/** How often a measurement that other processes disturbed is taken again. */
+/** How often a measurement is repeated if other processes disturbed it. */
 const REPEATS_MAX = 2;
 
-/** Waits for a quiet machine and measures; repeats what was disturbed, and keeps the quietest. */
+/** Measures on an idle machine. Repeats a disturbed measurement, and keeps the least disturbed. */
 async function measureQuietly(subject: Subject, patienceMs: number): Promise<Figures> {
   let best: Figures | undefined;
   for (let tries = 0; tries <= (patienceMs > 0 ? REPEATS_MAX : 0); tries++) {
@@ -134,7 +134,7 @@ export function brief(figures: Figures): string {
     .join(", ");
 }
 
-/** Three significant digits, and thousands in full. */
+/** Formats with three significant digits, or from 1,000 on as a whole number. */
 export function round(value: number): string {
   if (!Number.isFinite(value)) return "–";
   if (Math.abs(value) >= 1000) return Math.round(value).toLocaleString("en-US");

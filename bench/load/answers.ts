@@ -31,7 +31,7 @@ export const FORMATS = {
   },
 } as const;
 
-/** Returns one answer after the other, each as its events in ASCII JSON. The text is the manual's. */
+/** Yields answers, each as its events in ASCII JSON. Their text comes from the manual. */
 export function* answers(format: keyof typeof FORMATS): Generator<string[], never> {
   const pages = [...Deno.readDirSync(DOCS)].filter(({ name }) => name.endsWith(".md"));
   const text = pages.map(({ name }) => Deno.readTextFileSync(new URL(name, DOCS))).join(" ");

@@ -15,9 +15,9 @@ import { Window } from "./window.ts";
 
 /** Differs from the writer's rate, so that the bystander meets every phase of a delivery. */
 const BYSTANDER_HZ = 47;
-/** The writers are served after this many readers, so that they don't measure this process. */
+/** Poll the writers after this many readers, so that their latency excludes this process's work. */
 const READERS_PER_CHECK = 16;
-/** Readers that connect in 50 ms, except in a storm. */
+/** How many readers connect every 50 ms, unless all connect at once. */
 const RAMP = 100;
 /** Outstanding messages count as lost once nothing has arrived for this long. */
 const STALL_MICROS_MAX = 10e6;

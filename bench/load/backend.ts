@@ -58,7 +58,7 @@ async function inThisProcess(): Promise<Backend> {
   };
 }
 
-/** Awaits each append. A token has the time at which it was due, so a loop that lags is charged. */
+/** Awaits each append. Tokens are timed from when they were due, so the loop's lag is included. */
 async function awaitEach(
   append: Writer,
   perSecond: number,
@@ -71,7 +71,7 @@ async function awaitEach(
     const dueMicros = startMicros + Math.round(count * 1e6 / perSecond);
     const earlyMs = (dueMicros - wallMicros()) / 1000;
     if (earlyMs > 0) await setTimeout(earlyMs);
-    // The error of the timer isn't the server's.
+    // Don't count the timer's inaccuracy as the server's latency.
     const readyMicros = earlyMs > 0 ? wallMicros() : dueMicros;
     await append(tokenOf(isTimed ? readyMicros : 0));
   }

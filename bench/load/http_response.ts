@@ -10,7 +10,7 @@
 const CR = 0x0d;
 const LF = 0x0a;
 
-/** What a scenario wants to hear of the responses on one connection. */
+/** Callbacks for the responses on one connection. */
 export interface ResponseSink {
   /** Status line and headers, in lower case. */
   onHead(status: number, head: string): void;
@@ -40,7 +40,7 @@ export function headerOf(head: string, name: string): string | undefined {
   return head.slice(from, head.indexOf("\r\n", from)).trim();
 }
 
-/** Cuts one connection's bytes into responses; keeps its place between packets. */
+/** Splits one connection's bytes into responses, which can span packets. */
 export class ResponseReader {
   readonly #sink: ResponseSink;
   #state: (typeof State)[keyof typeof State] = State.Head;

@@ -3,7 +3,7 @@ import { headerOf, ResponseReader } from "./http_response.ts";
 
 const encoder = new TextEncoder();
 
-/** Feeds `text` in pieces of `size` bytes and says what was heard. */
+/** Feeds `text` in pieces of `size` bytes, and returns what the sink received. */
 function heard(text: string, size: number): string[] {
   const events: string[] = [];
   let body = "";

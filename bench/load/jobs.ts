@@ -26,13 +26,13 @@ interface Queue {
   readonly batchesPerSecondMax: number;
   /** Adds one job. */
   send(job: number): Promise<unknown>;
-  /** Adds so many batches. */
+  /** Adds this many batches. */
   fill(batches: number): Promise<void>;
   /** Calls `handler` with each batch. Returns how to stop that. */
   work(handler: (jobs: readonly number[]) => void, isBusy: boolean): () => Promise<unknown>;
 }
 
-/** Returns the numbers of so many jobs. */
+/** Returns the numbers of this many jobs. */
 function jobsFrom(first: number, count: number): number[] {
   return Array.from({ length: count }, (_, at) => first + at);
 }

@@ -1,9 +1,9 @@
 /**
  * The few system calls of Linux that the load generator needs, called directly.
  *
- * One reader's share of an SSE fan-out costs the best server about 5 µs. A client that spends more
- * than that on each delivery would measure itself, and `Deno.connect` and `node:net` both do: they
- * need 1.2 to 1.6 times the CPU per packet. `epoll_wait` and `recv` through FFI leave about one system call a delivery.
+ * The fastest server needs about 5 µs for one SSE delivery. A client that needs more would be the
+ * bottleneck. `Deno.connect` and `node:net` both are: they need 1.2 to 1.6 times the CPU per
+ * packet. With `epoll_wait` and `recv` through FFI, a delivery costs about one system call.
  *
  * @module
  */
@@ -13,8 +13,8 @@ const library = Deno.dlopen("libc.so.6", {
   connect: { parameters: ["i32", "buffer", "u32"], result: "i32" },
   setsockopt: { parameters: ["i32", "i32", "i32", "buffer", "u32"], result: "i32" },
   close: { parameters: ["i32"], result: "i32" },
-  // Both return ssize_t; the lengths here stay far below 2 GiB, so the low half is the value, and
-  // a number comes back where "isize" would make a BigInt of every call.
+  // Both return ssize_t. Lengths stay far below 2 GiB here, so the low 32 bits are enough, and they
+  // avoid the BigInt that "isize" would allocate for each call.
   recv: { parameters: ["i32", "buffer", "usize", "i32"], result: "i32" },
   send: { parameters: ["i32", "buffer", "usize", "i32"], result: "i32" },
   timerfd_create: { parameters: ["i32", "i32"], result: "i32" },
@@ -107,8 +107,8 @@ export function sendText(fd: number, text: string): void {
 /**
  * Receives what has arrived, without waiting.
  *
- * @returns how many bytes now stand at the beginning of `into`; 0 at the end of the connection; -1
- * when nothing has arrived. The buffer's last byte is never written: a scanner may use it
+ * @returns the number of bytes written to the start of `into`, 0 if the connection has ended, or -1
+ * if nothing has arrived. The buffer's last byte is never written, so a scanner may use it.
  */
 export function receive(fd: number, into: Uint8Array<ArrayBuffer>): number {
   return libc.recv(fd, into, BigInt(into.length - 1), MSG_DONTWAIT);
@@ -146,14 +146,14 @@ export class Poller {
   /**
    * Waits until something is ready.
    *
-   * @param timeoutMs in whole milliseconds; 0 only looks
+   * @param timeoutMs in whole milliseconds; 0 returns at once
    * @returns how many sockets are ready, for {@linkcode ready}; 0 after the timeout
    */
   wait(timeoutMs: number): number {
     return Math.max(0, libc.epoll_wait(this.#epoll, this.#events, EVENTS_MAX, timeoutMs));
   }
 
-  /** Gives the poller's own descriptor back; those it watched stay open. */
+  /** Closes the poller's own descriptor. The watched descriptors stay open. */
   close(): void {
     libc.close(this.#epoll);
   }
@@ -164,7 +164,7 @@ export class Poller {
   }
 }
 
-/** A descriptor that is ready once an interval: `epoll_wait` itself counts in milliseconds. */
+/** A timer as a descriptor, because the timeout of `epoll_wait` only has whole milliseconds. */
 export class Ticker {
   readonly fd: number = libc.timerfd_create(CLOCK_MONOTONIC, 0);
   readonly #expirations = new Uint8Array(8);
@@ -183,7 +183,7 @@ export class Ticker {
     libc.timerfd_settime(this.fd, 0, this.#spec, null);
   }
 
-  /** Makes it wait for the next time. Blocks where none has passed. */
+  /** Consumes the elapsed ticks. Blocks until the next tick if none has elapsed. */
   take(): void {
     libc.read(this.fd, this.#expirations, 8n);
   }

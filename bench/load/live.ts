@@ -1,8 +1,8 @@
 /**
  * Live readers, and the writers that feed them: see {@linkcode LivePlan}.
  *
- * One thread, one `epoll`, one clock: a message is stamped when it is sent, and read when its
- * stamp's last digit has arrived.
+ * Writers and readers share one thread, one `epoll` and one clock. A message is stamped when it is
+ * sent, and counts as delivered when the last digit of its stamp has arrived.
  *
  * @module
  */
@@ -48,7 +48,7 @@ function openReaders(): void {
   while (readers.some(({ hasBegun }) => !hasBegun) && performance.now() < deadline) poll(50);
 }
 
-/** Writes to the streams in turn, evenly over time, while `seconds` pass. */
+/** Writes to the streams round-robin, at an even rate, for `seconds`. */
 function writeFor(seconds: number, writers: Writer[], perSecond = plan.hz * plan.streams): void {
   const interval = 1e6 / perSecond;
   const begin = nowMicros();
@@ -65,8 +65,8 @@ function writeFor(seconds: number, writers: Writer[], perSecond = plan.hz * plan
       due += interval;
       poll(0);
     } else {
-      // Rounded up: a write may be late by a millisecond, which its stamp knows, and the wait
-      // costs no CPU that would be taken for the load's.
+      // Round up, so that the load generator doesn't spend CPU time on busy-waiting. A write can
+      // then be a millisecond late, but its stamp has the actual time.
       poll(Math.ceil((due - now) / 1000));
     }
   }

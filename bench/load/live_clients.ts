@@ -9,7 +9,7 @@ import { receive, sendText } from "./libc.ts";
 import { appendRequest, readRequest } from "./requests.ts";
 import { type Latencies, StampScanner } from "./stamp.ts";
 
-/** A connection that takes what arrives on it. */
+/** A connection that handles the bytes that it receives. */
 export interface Connection {
   take(bytes: Uint8Array, length: number): void;
 }
@@ -23,7 +23,7 @@ export function receiveInto(fd: number, connection: Connection | undefined): voi
   if (length > 0) connection?.take(buffer, length);
 }
 
-/** SSE is one response without an end: the stamps are all there is to find in it. */
+/** An SSE reader. Its response never ends, so it only scans for stamps. */
 export class SseReader implements Connection {
   hasBegun = false;
   readonly #scanner = new StampScanner();
@@ -44,7 +44,7 @@ export class SseReader implements Connection {
   }
 }
 
-/** Asks again as soon as it was answered, from where the answer ended. */
+/** A long-poll reader. After each response, it at once asks for the next offset. */
 export class LongPollReader implements Connection {
   readonly hasBegun = true;
   readonly #scanner = new StampScanner();

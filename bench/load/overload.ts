@@ -1,9 +1,9 @@
 /**
  * Appends at rates that may be more than the server can take: see {@linkcode OverloadPlan}.
  *
- * Arrivals keep their rate whatever comes of them. One that finds no connection idle is not sent,
- * and counted: in front of a server stands no endless line, but clients that have only so many
- * connections. All others are timed from when they were due.
+ * Appends arrive at a fixed rate, however the server responds. An append that finds no idle
+ * connection is counted as unsent, because real clients have a limited number of connections rather
+ * than an endless queue. All others are timed from when they were due.
  *
  * @module
  */
@@ -22,11 +22,11 @@ import { Latencies, nowMicros } from "./stamp.ts";
 import { residentBytes, Window } from "./window.ts";
 
 const TICK_MICROS = 1000;
-/** So long is waited for the last answers. */
+/** How long to wait for the last responses. */
 const PATIENCE_MS = 20_000;
-/** How often the server's memory is looked at. */
+/** How often the server's memory is sampled. */
 const MEMORY_MICROS = 100_000;
-/** Where a status line has its status, whose first digit tells what came of it. */
+/** The index of the status code in a status line. Its first digit gives the outcome. */
 const STATUS_AT = "HTTP/1.1 ".length;
 const TWO = 0x32;
 const FOUR = 0x34;
@@ -44,7 +44,7 @@ const poller = new Poller();
 const connections = new Map<number, Connection>();
 const idle: Connection[] = [];
 
-/** What came of the appends of a phase. */
+/** The outcomes of a phase's appends. */
 class Tally {
   readonly beganMicros: number;
   readonly slowMs: number;
@@ -54,7 +54,7 @@ class Tally {
   broken = 0;
   unknown = 0;
   underWay = 0;
-  /** When the last one was due, from the phase's begin, that was refused or slow. */
+  /** When the last rejected or slow append was due, from the start of the phase. */
   lastBadMs = 0;
 
   constructor(beganMicros: number, slowMs: number, count: number) {
@@ -86,7 +86,7 @@ class Tally {
   }
 }
 
-/** Takes one append at a time. */
+/** A connection with at most one append in flight. */
 class Connection {
   #fd: number;
   readonly #port: number;
@@ -113,12 +113,12 @@ class Connection {
     }
   }
 
-  /** Answers are short: what ends as one ends is one. */
+  /** Responses are short, so their last byte is enough to tell that they are complete. */
   take(bytes: Uint8Array, length: number): void {
     if (length === 0) return this.#lost();
     if (this.#status === 0) this.#status = bytes[STATUS_AT] ?? 0;
     const status = this.#status;
-    // 424 is what an append is told of which nobody knows what became.
+    // 424 means that the outcome of the append is unknown.
     if (status !== TWO && status !== FIVE && status !== FOUR) {
       throw new Error(`an append was answered ${new TextDecoder().decode(bytes.slice(0, length))}`);
     }
@@ -153,7 +153,7 @@ const buffer = new Uint8Array(1 << 16);
 const ticker = new Ticker(TICK_MICROS);
 poller.add(ticker.fd);
 
-/** Handles what is there. */
+/** Handles the descriptors that are ready. */
 function poll(): void {
   const ready = poller.wait(PATIENCE_MS);
   for (let i = 0; i < ready; i++) {
@@ -180,7 +180,7 @@ function lookAtMemory(now: number): void {
   peakBytes = Math.max(peakBytes, residentOf());
 }
 
-/** What is to be said of a phase; its latencies once all of it is answered. */
+/** The results of a phase. Its latencies are complete once all responses have arrived. */
 interface Phase {
   readonly tally: Tally;
   readonly counts: Pick<

@@ -1,8 +1,8 @@
 /**
  * Appends at a steady rate, whether or not the server keeps up: see {@linkcode PacedPlan}.
  *
- * What is due within a millisecond is sent at its end, and timed from then on: a server that holds
- * one append up holds up those behind it, and all of that is counted.
+ * Appends that are due within a millisecond are sent at its end, and timed from then. So if a slow
+ * append delays later ones, their latency includes that delay.
  *
  * @module
  */
@@ -16,7 +16,7 @@ import { Latencies, nowMicros } from "./stamp.ts";
 import { Window } from "./window.ts";
 
 const TICK_MICROS = 1000;
-/** So long is waited for the last answers. */
+/** How long to wait for the last responses. */
 const PATIENCE_MS = 10_000;
 
 const plan = planOf<PacedPlan>();
@@ -28,7 +28,7 @@ const streams = Array.from({ length: plan.streams }, (_, n) => n);
 const nodes = plan.nodes ?? [{ port: plan.port, pid: plan.pid, streams }];
 let answered = 0;
 const latencies = new Latencies(plan.perSecond * plan.seconds);
-/** By how much this program itself was late. */
+/** How late the load generator itself was. */
 const lateness = new Latencies(plan.seconds * 1e6 / TICK_MICROS);
 
 /** The connections to one node. */
@@ -64,7 +64,7 @@ class Pool {
   }
 }
 
-/** Takes one append at a time. */
+/** A connection with at most one append in flight. */
 class Connection {
   readonly #fd: number;
   readonly #pool: Pool;
@@ -104,7 +104,7 @@ const buffer = new Uint8Array(1 << 16);
 const ticker = new Ticker(TICK_MICROS);
 poller.add(ticker.fd);
 
-/** Handles what is there; answers whether a tick was due. */
+/** Handles the descriptors that are ready. Returns whether a tick was due. */
 function poll(): boolean {
   const ready = poller.wait(PATIENCE_MS);
   let ticked = false;
@@ -122,7 +122,7 @@ function poll(): boolean {
   return ticked;
 }
 
-/** Those of `seconds`, and their answers. */
+/** Sends appends for `seconds`, and waits for their responses. */
 function appendFor(seconds: number): void {
   const count = Math.floor(plan.perSecond * seconds);
   const ticks = Math.ceil(seconds * 1e6 / TICK_MICROS);

@@ -11,7 +11,7 @@ import { encodeRow } from "../../stream/parking/row.ts";
 import { Producers } from "../../stream/write/producers.ts";
 
 const ANSWERS_PER_USER = 100;
-/** As many as a flush takes. The objects are only in the state, so these answers can't be read. */
+/** The number of answers in one flush. Their objects are listed but not stored, so reads fail. */
 const ANSWERS_PER_OBJECT = 2_048;
 /** Merging leaves tables that differ in size by about this factor. */
 const GROWTH = 3;

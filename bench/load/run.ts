@@ -1,5 +1,5 @@
 /**
- * Runs the load generators as processes of their own, on the core that is theirs.
+ * Runs the load generators as separate processes, on their own core.
  *
  * @module
  */
@@ -10,7 +10,7 @@ import { cpuMs, Window } from "./window.ts";
 
 const decoder = new TextDecoder();
 
-/** How far before wrk's end its CPU time is read: a process that has ended has none. */
+/** wrk's CPU time is read this long before it exits, because it can't be read afterwards. */
 const WRK_CPU_EARLY_MS = 200;
 
 /** What {@linkcode runWrk} measured. */
@@ -29,7 +29,7 @@ export interface WrkResult {
   othersShare: number;
 }
 
-/** What wrk is asked for, whatever it drives. */
+/** The options that all runs of wrk have. */
 interface Work {
   prefix: string;
   connections: number;
@@ -38,7 +38,7 @@ interface Work {
   seconds: number;
 }
 
-/** What {@linkcode runWrk} is asked for. */
+/** Options of {@linkcode runWrk}. */
 export interface WrkPlan extends Work {
   port: number;
   pid: number;
@@ -46,9 +46,9 @@ export interface WrkPlan extends Work {
   streams: number;
 }
 
-/** What {@linkcode runWrkOnNodes} is asked for. */
+/** Options of {@linkcode runWrkOnNodes}. */
 export interface NodesPlan extends Work {
-  /** Connections are dealt out to them evenly; a remainder is left out. */
+  /** Each gets the same number of connections, rounded down. */
   nodes: readonly { port: number; pid: number; streams: readonly number[] }[];
 }
 
@@ -155,8 +155,8 @@ async function run(
  * Runs a program of this folder.
  *
  * @param program its file name, or the path of a native one
- * @param plan what {@linkcode planOf} gives it
- * @param niceness 0 to 19: how far it gives way to the other programs on its core
+ * @param plan what {@linkcode planOf} returns in the program
+ * @param niceness 0 to 19; a higher value lowers its priority on its core
  * @param modules a folder with npm packages that it needs
  * @throws {Error} with what it printed, when it failed
  */

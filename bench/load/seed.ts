@@ -10,17 +10,17 @@ import { close, connect, Poller, receive, sendText } from "./libc.ts";
 const CONNECTIONS = 32;
 const PIPELINED = 8;
 
-/** One connection and what it still has to ask. */
+/** One connection and its outstanding requests. */
 interface Lane {
   reader: ResponseReader;
   inFlight: number;
 }
 
 /**
- * Sends `count` requests and waits for all their answers. The order in which a server takes them is
- * its own affair, so nothing may depend on it.
+ * Sends `count` requests and waits for all responses. The server can handle them in any order, so
+ * they must not depend on each other.
  *
- * @param requestOf the request of each number from 0
+ * @param requestOf returns the request with this index, counting from 0
  * @throws {Error} when an answer is not 2xx
  */
 export function sendAll(port: number, count: number, requestOf: (n: number) => string): void {

@@ -23,7 +23,7 @@ export function stamped(micros: number, bytes: number): string {
   return ("@" + Math.floor(micros).toString().padStart(DIGITS, "0")).padEnd(bytes, "x");
 }
 
-/** Latencies in microseconds, up to a fixed number of them. */
+/** Records latencies in microseconds, up to a maximum count. */
 export class Latencies {
   readonly #values: Float64Array;
   #count = 0;
@@ -48,14 +48,14 @@ export class Latencies {
     this.#count = 0;
   }
 
-  /** The value below which `share` (0 to 1) of all lie, in milliseconds; NaN when there are none. */
+  /** Returns the percentile `share` (0 to 1) in milliseconds, or NaN without any latencies. */
   percentileMs(share: number): number {
     const sorted = this.#values.slice(0, Math.min(this.#count, this.#values.length)).sort();
     return (sorted[Math.floor((sorted.length - 1) * share)] ?? NaN) / 1000;
   }
 }
 
-/** Finds the stamps in one connection's bytes, also those cut in two by a packet's end. */
+/** Finds the stamps in one connection's bytes, including those that span two packets. */
 export class StampScanner {
   #digits = DIGITS;
   #micros = 0;
@@ -63,8 +63,8 @@ export class StampScanner {
   /**
    * Records a latency for every stamp that `bytes[from, to)` completes.
    *
-   * @param bytes has room for a byte at `to`, which holds the search's end meanwhile: `indexOf`
-   * knows no end of its own, and a packet is far shorter than the buffer
+   * @param bytes needs a spare byte at `to`, for a temporary sentinel. `indexOf` has no end
+   * parameter, and would otherwise scan the whole buffer, which is far longer than a packet.
    */
   scan(bytes: Uint8Array, from: number, to: number, into: Latencies): void {
     const behind = bytes[to] ?? 0;

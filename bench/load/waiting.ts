@@ -11,7 +11,9 @@ import { Latencies } from "./stamp.ts";
 import { Window } from "./window.ts";
 import { createWriters, tokenOf, wallMicros } from "./writers.ts";
 
-/** Until then, compiling takes more CPU time than the appends. A busy machine needs longer for them. */
+/**
+ * The warm-up, in which JIT compilation dominates. A count, because a busy machine needs longer.
+ */
 const WARM_APPENDS_PER_STREAM = 1_500;
 const WARM_APPENDS_MAX = 100_000;
 

@@ -1,6 +1,6 @@
 /**
- * What a measured span of time cost: the server's CPU, the load generator's own, and what strangers
- * took of the two cores meanwhile.
+ * Measures CPU time during an interval: that of the server, of the load generator, and of other
+ * processes on the two cores.
  *
  * @module
  */
@@ -11,7 +11,7 @@ import { CORES } from "../peers/cores.ts";
 /** Linux counts CPU time in `/proc` in ticks of 10 ms. */
 const TICK_MS = 10;
 
-/** Where `/proc/PID/stat` has user and system time, counted from the field behind the name. */
+/** The indexes of user and system time in `/proc/PID/stat`, from the field after the name. */
 const USER_FIELD = 11;
 const SYSTEM_FIELD = 12;
 
@@ -42,14 +42,14 @@ export function familyCpuMs(pid: number): number {
     children.reduce((sum, child) => sum + (child && cpuMs(Number(child)) || 0), 0);
 }
 
-/** Over how long {@linkcode quiet} looks whether anybody works. */
+/** The interval over which {@linkcode quiet} measures CPU use. */
 const QUIET_LOOK_MS = 500;
 
 /**
  * Waits until both cores are idle.
  *
- * @param share what strangers may take of either, 0 to 1
- * @param patienceMs after which it gives up waiting
+ * @param share the fraction of each core that other processes may use, 0 to 1
+ * @param patienceMs how long to wait at most
  */
 export async function quiet(share: number, patienceMs: number): Promise<void> {
   const deadline = performance.now() + patienceMs;
@@ -77,7 +77,7 @@ function switchesOf(pids: readonly number[]): number {
   for (const pid of pids) {
     for (const name of readdirSync(`/proc/${pid}/task`)) {
       const status = statusOf(`${pid}/task/${name}`);
-      // Matches the lines of voluntary and of other ones.
+      // Matches both voluntary and involuntary switches.
       const counts = status.matchAll(/voluntary_ctxt_switches:\s+(\d+)/g);
       for (const [, count] of counts) sum += Number(count);
     }
@@ -108,7 +108,7 @@ export interface Span {
   othersShare: number;
 }
 
-/** A span that is being measured. */
+/** An interval that is being measured. */
 export class Window {
   readonly #pids: readonly number[];
   readonly #wall = performance.now();
@@ -127,7 +127,7 @@ export class Window {
   /**
    * Ends now.
    *
-   * @param loadMs CPU time of the load generator meanwhile, where that is another process
+   * @param loadMs the load generator's CPU time in the interval, if it is another process
    */
   end(loadMs: number = cpuMs("self") - this.#self): Span {
     const wallMs = performance.now() - this.#wall;

@@ -15,7 +15,7 @@ export type Writer = (token: object) => Promise<unknown> | void;
 
 const JSON_TYPE = "application/json";
 
-/** `performance.timeOrigin` can differ between processes by as much as a token takes in Redis. */
+/** Replaces `performance.timeOrigin`, whose error can be as large as a token's latency in Redis. */
 const ORIGIN_MS = Math.max(...Array.from({ length: 5 }, findOriginMs));
 
 /** Waits until the wall clock begins a new millisecond. An interruption makes the result too low. */
@@ -25,7 +25,7 @@ function findOriginMs(): number {
   return nextMs - performance.now();
 }
 
-/** Microseconds by a clock that all processes have in common. */
+/** Returns microseconds on a clock that all processes share. */
 export function wallMicros(): number {
   return Math.round((ORIGIN_MS + performance.now()) * 1000);
 }

@@ -1,5 +1,5 @@
 /**
- * Who runs where: all servers on one core, the load generator on another.
+ * Assigns the cores: all servers run on one, and the load generator on another.
  *
  * @module
  */
@@ -10,7 +10,7 @@ export const SERVER_CORE = 0;
 /** The core of the load generator. */
 export const LOAD_CORE = 1;
 
-/** All that are measured. */
+/** The cores whose use is measured. */
 export const CORES: readonly number[] = [SERVER_CORE, LOAD_CORE];
 
 /** Why this machine can't run the benches, or `undefined`. */

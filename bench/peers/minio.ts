@@ -8,12 +8,12 @@ import { LOAD_CORE } from "./cores.ts";
 import { freePort, peerProgram, scratchFolder } from "./process.ts";
 
 const BUCKET = "bench";
-/** Its own default. */
+/** MinIO's default. */
 const KEY = "minioadmin";
 const START_MS_MAX = 30_000;
 const LOOK_MS = 100;
 
-/** A bucket, and how to tell a node of it. */
+/** A bucket, and the settings with which a node uses it. */
 export interface Bucket {
   readonly flags: readonly string[];
   readonly env: Readonly<Record<string, string>>;
@@ -31,7 +31,7 @@ export async function minioIsAbsent(): Promise<string | undefined> {
   }
 }
 
-/** Starts one with an empty bucket. It gives way to the load generator, whose core it shares. */
+/** Starts MinIO with an empty bucket, at a low priority on the load generator's core. */
 export async function startMinio(parentFolder?: string): Promise<Bucket> {
   const folder = await scratchFolder(parentFolder);
   await Deno.mkdir(`${folder}/${BUCKET}`);

@@ -29,10 +29,10 @@ function official(name: string, settings: string[]): RestartablePeer {
   };
 }
 
-/** It acknowledges what is in the page cache. */
+/** Acknowledges an append once it is in the page cache. */
 export const officialMemory: RestartablePeer = official("memory", ["--durability", "memory"]);
 
-/** It acknowledges what one `fdatasync` for all appends of a shard made durable. */
+/** Acknowledges an append after an `fdatasync`, which covers all appends of a shard. */
 export const officialWal: RestartablePeer = official("WAL", [
   "--durability",
   "wal",

@@ -16,15 +16,15 @@ const ROOT = new URL("../../", import.meta.url).pathname;
 /** How long a cluster may take to form, and to spread its leaderships over its nodes. */
 const FORM_MS_MAX = 60_000;
 const LOOK_MS = 100;
-/** How long a node may take to say how it is. */
+/** How long a node may take to report its status. */
 const ANSWER_MS_MAX = 5_000;
-/** As much of an answer as says why a node is not ready. */
+/** How much of a response to keep as the reason why a node isn't ready. */
 const REASON_CHARACTERS = 300;
 
-/** Groups of a cluster, unless it is asked for others. */
+/** The default number of Raft groups. */
 export const GROUPS = 64;
 
-/** What a node says of one of its groups. */
+/** A node's status of one of its groups. */
 export interface GroupReport {
   readonly id: number;
   readonly leader_id: number | null;
@@ -33,7 +33,7 @@ export interface GroupReport {
   readonly voters: readonly number[];
 }
 
-/** What is not as usual. */
+/** Options of a cluster. */
 interface NodesOptions {
   /** @default "Deno" */
   readonly runtime?: "Deno" | "Node";
@@ -58,7 +58,7 @@ export class OurNodes implements RunningNodes {
   readonly #runtime: NodesOptions["runtime"];
   readonly #flags: readonly string[];
   readonly #env: NodesOptions["env"];
-  /** By place: how each node was when it was looked at last. */
+  /** The last known status of each node, by index. */
   readonly #found: string[] = [];
 
   private constructor(
@@ -100,7 +100,7 @@ export class OurNodes implements RunningNodes {
     return this.#ports[0] ?? 0;
   }
 
-  /** Starts a node, by its place from 0, and resolves once it answers anything. */
+  /** Starts the node with this index, from 0. Resolves at its first response of any kind. */
   async startNode(at: number, cores?: readonly number[]): Promise<void> {
     const peers = this.#ports.flatMap((port, other) => [
       "--raft-peer",
@@ -130,7 +130,7 @@ export class OurNodes implements RunningNodes {
     });
   }
 
-  /** What a node says of its groups; undefined while it does not answer, or is not ready. */
+  /** Returns the status of a node's groups, or undefined if it doesn't respond or isn't ready. */
   async groups(at: number): Promise<GroupReport[] | undefined> {
     const base = `http://127.0.0.1:${this.#ports[at]}`;
     const signal = AbortSignal.timeout(ANSWER_MS_MAX);
@@ -149,7 +149,7 @@ export class OurNodes implements RunningNodes {
     }
   }
 
-  /** Looks again and again. @throws {Error} when it did not come true in time */
+  /** Polls until a condition holds. @throws {Error} after the timeout */
   async until(isTrue: () => Promise<boolean>, limitMs = FORM_MS_MAX): Promise<void> {
     const deadline = performance.now() + limitMs;
     while (!await isTrue()) {

@@ -16,14 +16,14 @@ export const RUNTIMES = ["Node", "Deno"] as const;
 /** One of {@linkcode RUNTIMES}. */
 export type Runtime = typeof RUNTIMES[number];
 
-/** What is not as usual. */
+/** Options of a server. */
 interface Place {
   readonly shards?: number;
   /** What it runs on. @default "Deno" */
   readonly runtime?: Runtime;
-  /** The cores that it may use; that of all servers when they are left out. */
+  /** The cores that it may use. Defaults to the core of all servers. */
   readonly cores?: readonly number[];
-  /** Port for operators; a free one when it is left out. */
+  /** The admin port. Defaults to a free port. */
   readonly adminPort?: number;
   /** More flags, and their secrets. */
   readonly flags?: readonly string[];

@@ -4,13 +4,13 @@
  * @module
  */
 
-/** One kind of server in one setting. */
+/** One kind of server in one configuration. */
 export interface Peer<S extends Running = Running> {
-  /** How it stands in the tables. */
+  /** Its name in the tables. */
   name: string;
-  /** Why it can't be measured here and how to get it, or `undefined` when it is at hand. */
+  /** Returns why it can't be measured here and how to install it, or `undefined` if it can. */
   absent(): Promise<string | undefined>;
-  /** Starts one on its core, with nothing in it. */
+  /** Starts an empty server on its core. */
   start(): Promise<S>;
 }
 
@@ -34,7 +34,7 @@ export interface Running {
   pid: number;
   /** Its port on 127.0.0.1. */
   port: number;
-  /** What stands before a stream's name in a path, such as `/v1/stream/`. */
+  /** The path before a stream's name, such as `/v1/stream/`. */
   prefix: string;
   /** Ends it and removes its data. */
   stop(): Promise<void>;

@@ -10,10 +10,10 @@ import type { Running, StartOptions } from "./peer.ts";
 /** How long a server may take to answer its first request. */
 const START_PATIENCE_MS = 30_000;
 
-/** What runs now. */
+/** The running servers. */
 const running = new Set<Running>();
 
-/** Ends every server that still runs: for whoever is interrupted. */
+/** Ends all running servers. Call this when the benchmark is interrupted. */
 export async function stopAll(): Promise<void> {
   await Promise.all([...running].map((server) => server.stop()));
 }
@@ -22,9 +22,9 @@ export async function stopAll(): Promise<void> {
 export interface ServerProcess {
   command: string;
   args: string[];
-  /** Where it runs; the present folder when it is left out. */
+  /** The working directory. Defaults to the current one. */
   cwd?: string;
-  /** The cores that it may use; that of all servers when they are left out. */
+  /** The cores that it may use. Defaults to the core of all servers. */
   cores?: readonly number[] | undefined;
   /** The port that it was told to listen on. */
   port: number;
@@ -33,7 +33,7 @@ export interface ServerProcess {
   env?: Readonly<Record<string, string>> | undefined;
   /** A folder that is removed when it ends. */
   scratch?: string;
-  /** What ends it at once. @default "SIGKILL" */
+  /** The signal that ends it at once. @default "SIGKILL" */
   endSignal?: Deno.Signal;
   /** Whether it is ready; by default, whether it answers HTTP requests. */
   answers?: (port: number) => Promise<boolean>;
@@ -45,9 +45,9 @@ export interface ServerProcess {
   patienceMs?: number;
 }
 
-/** Starts one. @throws {Error} with what it printed, when it ends or stays silent */
+/** Starts a server. @throws {Error} with its output, if it exits or doesn't get ready in time */
 export async function startProcess(server: ServerProcess): Promise<Running> {
-  // A shell raises the limit of open files to the hard one, and becomes the server.
+  // A shell raises the limit of open files to the hard limit, and then execs the server.
   const script = 'ulimit -n "$(ulimit -Hn)"; exec taskset -c "$0" "$@"';
   const cores = server.cores ?? [SERVER_CORE];
   const child = new Deno.Command("sh", {
@@ -87,7 +87,7 @@ export async function startProcess(server: ServerProcess): Promise<Running> {
   return started;
 }
 
-/** Keeps the end of what a server says, for the error message. */
+/** Keeps the end of a server's output, for the error message. */
 async function collect(from: ReadableStream<Uint8Array>, into: { text: string }): Promise<void> {
   for await (const piece of from.pipeThrough(new TextDecoderStream() as never)) {
     into.text = (into.text + piece).slice(-4000);
@@ -128,7 +128,7 @@ export function peerProgram(name: string): string {
   return `${Deno.env.get("URSULA_PEERS") ?? `${home}/.cache/ursula-peers`}/bin/${name}`;
 }
 
-/** Why a peer's program is not at hand, and how to get it; `undefined` when it is. */
+/** Returns why a peer's program is missing and how to install it, or `undefined` if it exists. */
 export async function programIsAbsent(name: string, crate: string): Promise<string | undefined> {
   const path = peerProgram(name);
   try {

@@ -1,5 +1,5 @@
 /**
- * How this server is started: as `deno task start` does it, whose flags are part of what is measured.
+ * Starts this server like `deno task start`, because that task's flags affect the results.
  *
  * @module
  */

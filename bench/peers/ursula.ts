@@ -32,7 +32,7 @@ url = "http://127.0.0.1:${port}"
 `;
 }
 
-/** Its buckets are made beforehand, and its groups elect themselves a while after it answers. */
+/** Creates the bucket, and waits for leaders, which are elected some time after the start. */
 async function makeBucket(running: Running): Promise<Running> {
   const base = `http://127.0.0.1:${running.port}/${BUCKET}`;
   let last = "";
@@ -46,7 +46,7 @@ async function makeBucket(running: Running): Promise<Running> {
   throw new Error(`ursula made no bucket within 30 s: ${last}`);
 }
 
-/** Streams of many names reach every group. */
+/** Creates enough streams to reach every group. Returns whether all requests succeeded. */
 async function everyGroupLeads(base: string): Promise<boolean> {
   for (let n = 0; n < 100; n++) {
     const stream = await fetch(`${base}/warm${n}`, { method: "PUT" });
@@ -78,8 +78,8 @@ function ursula(name: string, fsync: "always" | "never"): RestartablePeer {
   };
 }
 
-/** It acknowledges what is synced. */
+/** Syncs each append before it acknowledges it. */
 export const ursulaFsync: RestartablePeer = ursula("Ursula in Rust, fsync", "always");
 
-/** Its nearest to a memory mode that takes a configuration: a journal that is never synced. */
+/** Never syncs its journal. This is the closest to a memory mode that it can be configured for. */
 export const ursulaUnsynced: RestartablePeer = ursula("Ursula in Rust, no fsync", "never");

@@ -11,9 +11,9 @@ import { freePort, peerProgram, programIsAbsent, scratchFolder, startProcess } f
 const PROGRAM = "ursula";
 const CRATE = "ursula --version 0.11.5 --locked";
 const BUCKET = "bench";
-/** Raft groups of each cluster that is compared: what one has to say of fewer, it says in fewer messages. */
+/** All compared clusters have this many Raft groups, because fewer groups need fewer messages. */
 export const GROUPS = 16;
-/** Groups are there a while after their nodes answer. */
+/** Groups only become available some time after their nodes respond. */
 const TRIES = 300;
 const TRY_MS = 100;
 
@@ -55,7 +55,7 @@ async function start(): Promise<RunningNodes> {
   return { ...cluster, leaderOf: (path) => leaderAmong(cluster.nodes, path) };
 }
 
-/** Buckets are made beforehand; streams of many names reach every group. */
+/** Creates the bucket, and then enough streams to reach every group. Retries until that works. */
 async function isServing({ port }: Running): Promise<boolean> {
   const base = `http://127.0.0.1:${port}/${BUCKET}`;
   for (let tries = 0; tries < TRIES; tries++) {
@@ -70,7 +70,7 @@ async function everyGroupLeads(base: string): Promise<boolean> {
   return true;
 }
 
-/** Redirects are followed; while nodes disagree about a leader they lead in circles. */
+/** Follows redirects, which can loop while the nodes disagree about a leader. */
 async function isMade(url: string): Promise<boolean> {
   try {
     const response = await fetch(url, { method: "PUT" });
@@ -81,7 +81,9 @@ async function isMade(url: string): Promise<boolean> {
   }
 }
 
-/** A node that does not lead a stream's group answers 307 to one that does, or 503 for a while. */
+/**
+ * Finds a stream's leader. Other nodes redirect to it with 307, or respond with 503 for a while.
+ */
 async function leaderAmong(nodes: readonly Running[], path: string): Promise<Running> {
   let last = "";
   for (let tries = 0; tries < TRIES; tries++) {
@@ -101,7 +103,7 @@ async function leaderAmong(nodes: readonly Running[], path: string): Promise<Run
   throw new Error(`no leader of ${path}: ${last}`);
 }
 
-/** It acknowledges what a majority has synced. */
+/** Acknowledges an append once a majority has synced it. */
 export const ursulaNodes: Peer<RunningNodes> = {
   name: "Ursula in Rust, three nodes, to leaders",
   absent: () => programIsAbsent(PROGRAM, CRATE),

@@ -18,7 +18,7 @@ export const BYTES = 256;
 export const STREAMS = 500;
 /** The default number of connections. */
 export const CONNECTIONS = 64;
-/** Connections that keep a server busy whatever it does. */
+/** Enough connections to saturate any of the servers. */
 export const MANY = 256;
 
 /** A server under a closed loop of appends. */

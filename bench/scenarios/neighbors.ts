@@ -17,7 +17,7 @@ export interface Site {
   readonly origin: string;
   readonly port: number;
   readonly adminPort: number;
-  /** How long work without an end of its own lasts. */
+  /** The duration of an activity that doesn't end by itself. */
   readonly seconds: number;
   /** An empty folder. */
   readonly folder: string;
@@ -29,7 +29,7 @@ export interface Site {
 export interface Activity {
   readonly flags?: readonly string[];
   readonly isCluster?: true;
-  /** Whether it ends by itself. The others last for `seconds`, and their first two aren't measured. */
+  /** Whether it ends by itself. If not, it runs for `seconds`; the first two aren't measured. */
   readonly isFinite?: true;
   /** Runs before the measurement. */
   prepare?(site: Site): Promise<unknown>;
@@ -42,7 +42,7 @@ const MANY = 100_000;
 const HISTORIES = 48;
 const PATCHES = "patches/1";
 const POLL_MS = 200;
-/** The activity gives way to the bystander, whose core it shares. */
+/** The activity has a lower priority than the bystander, whose core it shares. */
 const NICENESS = 19;
 const TEXT = { "content-type": "text/plain" };
 const CTL = new URL("../../ctl/mod.ts", import.meta.url).pathname;

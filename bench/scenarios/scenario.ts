@@ -6,13 +6,13 @@
 
 import type { Rounds, Sample } from "../samples.ts";
 
-/** How a run was asked for. */
+/** The settings of a run. */
 export interface Settings extends Rounds {
   /** Whole seconds of one measurement, after the warm-up. */
   seconds: number;
 }
 
-/** One row of work, measured on all servers that take part in it. */
+/** One workload, measured on all servers that take part in it. */
 export interface Scenario {
   /** Its name on the command line. */
   name: string;

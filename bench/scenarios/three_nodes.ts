@@ -9,7 +9,7 @@ import { type Figures, interleave, OTHERS, type Subject } from "../samples.ts";
 import { BYTES, CONNECTIONS, MANY, STREAMS } from "./append.ts";
 import type { Scenario } from "./scenario.ts";
 
-/** Each node takes a third of the appends, and a compiler wants to see tens of thousands. */
+/** Each node gets a third of the appends, and the JIT compiler needs tens of thousands. */
 const WARM_SECONDS = 30;
 
 export const threeNodes: Scenario = {
@@ -33,7 +33,7 @@ async function measure(cluster: RunningNodes, seconds: number): Promise<Figures>
   await runWrkOnNodes({ ...work, connections: CONNECTIONS, seconds: WARM_SECONDS });
   const few = await runWrkOnNodes({ ...work, connections: CONNECTIONS, seconds });
   const many = await runWrkOnNodes({ ...work, connections: MANY, seconds });
-  // A redirect is no failure to wrk: nobody may have lost a leadership meanwhile.
+  // wrk counts a redirect as a success, so check that no leader has changed.
   const after = await createStreams(cluster, STREAMS);
   if (!shares.every(({ streams }, at) => isSame(streams, after[at]?.streams ?? []))) {
     throw new Error("leaderships moved meanwhile, and appends went astray");
