@@ -1,4 +1,4 @@
-/** Long-polls behind a real nginx with the cache settings of `docs/deploy.md`. */
+/** Long-polls behind a real nginx with the cache settings of `docs/reverse-proxies.md`. */
 
 import assert from "node:assert/strict";
 import { freePorts } from "../cluster/ports.ts";
@@ -13,7 +13,7 @@ const TEXT = { "content-type": "text/plain" };
 
 /** Starts nginx in front of a server. It logs whether each response came from its cache. */
 async function startCache(origin: string) {
-  const page = await readProjectFile("docs/deploy.md");
+  const page = await readProjectFile("docs/reverse-proxies.md");
   const [, settings = assert.fail()] = /```nginx\n([^]*?)```/.exec(page) ?? [];
   const folder = await Deno.makeTempDir({ prefix: "ursula-cache-" });
   const [port = 0] = freePorts(1);

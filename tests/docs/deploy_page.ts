@@ -2,7 +2,8 @@
 
 import assert from "node:assert/strict";
 import { readProjectFile } from "../conventions/source.ts";
-import { type Block, blocksOf } from "./page.ts";
+import type { Machines } from "./machines.ts";
+import { type Block, blocksOf, isAsSaid } from "./page.ts";
 
 export const DEPLOY_PAGE = "docs/deploy.md";
 
@@ -16,4 +17,21 @@ export async function deployBlocks(heading: "One server" | "Three nodes"): Promi
     .filter((block) => block.language === "sh" && headingAbove(block) === `## ${heading}`);
   assert.ok(blocks.length > 0, `${DEPLOY_PAGE} has commands below ${heading}`);
   return blocks;
+}
+
+/** Checks that a machine's file in `/etc/ursula` is as the page shows it, in a block with its name. */
+export async function assertFileAsShown(
+  machines: Machines,
+  machine: number,
+  name: string,
+): Promise<void> {
+  const page = await readProjectFile(DEPLOY_PAGE);
+  const fences = Array.from(page.matchAll(/^```(\w+) (\S+)\n([^]*?)^```$/gm));
+  const shown = fences.find(([, , word]) => word === name);
+  assert.ok(shown, `${DEPLOY_PAGE} shows ${name}`);
+  const [, language = "", , content = ""] = shown;
+  // The machine prints both, so that both have the test's paths.
+  const { stdout: text } = await machines.run(`cat <<'END'\n${content}END`, machine);
+  const { stdout } = await machines.run(`cat /etc/ursula/${name}`, machine);
+  assert.ok(isAsSaid(stdout, { language, text }), `${name} is\n${stdout}\nand not\n${text}`);
 }

@@ -5,7 +5,7 @@
 
 import assert from "node:assert/strict";
 import { readProjectFile } from "../conventions/source.ts";
-import { DEPLOY_PAGE, deployBlocks } from "./deploy_page.ts";
+import { assertFileAsShown, DEPLOY_PAGE, deployBlocks } from "./deploy_page.ts";
 import { Machines } from "./machines.ts";
 import { blocksOf } from "./page.ts";
 
@@ -21,6 +21,7 @@ Deno.test({
       for (const block of await deployBlocks("Three nodes")) {
         await machines.tryOut(DEPLOY_PAGE, block);
       }
+      for (const name of ["ursula.env", "secret.env"]) await assertFileAsShown(machines, 2, name);
       const blocks = blocksOf(await readProjectFile(PAGE))
         .filter(({ language }) => language === "sh");
       assert.ok(blocks.length > 0, `${PAGE} has commands`);

@@ -9,7 +9,7 @@ import { freePorts } from "../cluster/ports.ts";
 import { certify, makeAuthority } from "../fixtures/certificates.ts";
 import { readProjectFile } from "../conventions/source.ts";
 import { eventually } from "../http/expect.ts";
-import { DEPLOY_PAGE, deployBlocks } from "./deploy_page.ts";
+import { assertFileAsShown, DEPLOY_PAGE, deployBlocks } from "./deploy_page.ts";
 import { Machines } from "./machines.ts";
 import { missing } from "./programs.ts";
 
@@ -45,6 +45,7 @@ Deno.test({
         const words = block.prints === undefined ? block.words : ["again"];
         await machines.tryOut(DEPLOY_PAGE, { ...block, code, words });
       }
+      for (const name of ["auth.json", "backend.env"]) await assertFileAsShown(machines, 1, name);
       const { stdout } = await machines.run(". /etc/ursula/backend.env; echo $URSULA_TOKEN", 1);
       const send = async (path: string, method: string, body?: BodyInit) => {
         const headers = { authorization: `Bearer ${stdout.trim()}`, "content-type": "text/plain" };
