@@ -1,9 +1,12 @@
 /**
- * Decides whether an output may arrive although a token has no access to its input.
+ * Decides whether an output may be copied although a token has no access to its input.
  *
- * `inputs.ts` can't prepare such an input. That repeats jobs if the source has run a copy of the
- * target's input, and the target has them open. Without a sign of such a copy, this only warns,
- * because such tokens are also used for archives, standbys and staging.
+ * Without access, `inputs.ts` can't tell the target's input which jobs the output has results for.
+ * Jobs then run twice in this case: the input was copied from the target to the source, the source's
+ * workers finished its jobs, and the same jobs are still open on the target.
+ *
+ * So the copy fails if there is a sign that the source has such a copy of the input. Otherwise, this
+ * only warns, because tokens without that access are also used for archives, standbys and staging.
  *
  * @module
  */
