@@ -127,7 +127,7 @@ const TABLES: readonly Table[] = [
     scenario: "live-saturated",
     corner: "With live readers",
     rows: SATURATED,
-    columns: { ...PERCENTILES, "CPU per delivery and half an append, µs": "CPU µs/delivery" },
+    columns: { ...PERCENTILES, "CPU per delivery, µs": "CPU µs/delivery" },
   },
   {
     heading: "Many cores",
