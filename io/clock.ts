@@ -8,7 +8,7 @@ import { uptime } from "node:os";
 import { setImmediate } from "node:timers";
 import { threadCoreTime } from "./machine.ts";
 import type { Clock, CoreTime, Timer } from "./mod.ts";
-import { isDeno } from "./runtime.ts";
+import { isDeno, isGranted } from "./runtime.ts";
 
 /** The longest delay that `setTimeout` supports. It fires immediately for longer delays. */
 const TIMER_DELAY_MS_MAX = 2 ** 31 - 1;
@@ -41,10 +41,11 @@ export class SystemClock implements Clock {
   }
 
   uptimeMs(): number | undefined {
+    if (!isGranted({ name: "sys", kind: "osUptime" })) return undefined;
     try {
       return uptime() * 1_000;
     } catch {
-      // Node reads a file for this, and Deno needs a permission.
+      // Node reads a file for this.
       return undefined;
     }
   }
