@@ -81,7 +81,13 @@ function stores() {
 
 Deno.test("a client gets the same events as with the SDK's own store", async () => {
   const { InMemoryEventStore } = await load(`${SDK}/examples/shared/inMemoryEventStore.js`);
-  const inMemory = await callTool(1, () => new InMemoryEventStore(), "same");
+  // That store replays in the order of its ids, which is random within a millisecond. With a
+  // simulated clock, each event has a millisecond of its own.
+  let now = Date.now();
+  const generateEventId = (stream: string) => `${stream}_${now++}`;
+  const reference = () => Object.assign(new InMemoryEventStore(), { generateEventId });
+  const inMemory = await callTool(1, reference, "same");
+  assert.deepEqual(inMemory, ALL);
   assert.deepEqual(await callTool(1, stores(), "same"), inMemory);
 });
 
