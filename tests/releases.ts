@@ -27,6 +27,7 @@ export const RELEASES: readonly Release[] = [
   { commit: "d7e7687", commandVersion: 21 },
   { commit: "9f2f8a6", commandVersion: 22 },
   { commit: "0337166", commandVersion: 22 },
+  { commit: "e6b1557", commandVersion: 22 },
 ];
 /** The release that a cluster can mix with this checkout. */
 export const PREVIOUS = RELEASES.at(-1) as Release; // the list isn't empty
