@@ -5,7 +5,7 @@ import { fileURLToPath } from "node:url";
 import { COMMAND_VERSION } from "../../stream/mod.ts";
 import { readProjectFile } from "../conventions/source.ts";
 import { isLong } from "../long.ts";
-import { hasRelease, type Release, RELEASES, withRelease } from "../releases.ts";
+import { hasRelease, PREVIOUS, type Release, RELEASES, withRelease } from "../releases.ts";
 import { deployBlocks } from "./deploy_page.ts";
 import { Machines } from "./machines.ts";
 import { blocksOf } from "./page.ts";
@@ -16,8 +16,10 @@ const AS_BACKEND = ". /etc/ursula/backend.env; export URSULA_TOKEN; ursulactl";
 const AWAIT_READY =
   "curl -fs --retry 120 --retry-all-errors --retry-delay 1 http://127.0.0.1:4437/readyz";
 
-// The earlier of them can't read what this checkout writes.
-for (const release of RELEASES.slice(-2)) {
+// Only a release that can't read what this checkout writes needs the backup for its rollback.
+const WITH_OLDER_FORMAT = RELEASES.filter(({ commandVersion }) => commandVersion < COMMAND_VERSION);
+
+for (const release of new Set([...WITH_OLDER_FORMAT.slice(-1), PREVIOUS])) {
   Deno.test({
     name: `${PAGE} upgrades a single server of ${release.commit}, and rolls it back`,
     ignore: !(isLong && Deno.build.os === "linux" && await hasRelease(release.commit)),
