@@ -9,7 +9,7 @@ import {
   subjectOf,
 } from "../scenarios/fan_out.ts";
 import { RATES } from "../scenarios/latency.ts";
-import { CLUSTERS, format, roundsOf } from "./figures.ts";
+import { CLUSTERS, format, machineOf, roundsOf } from "./figures.ts";
 
 const [WIDTH, HEIGHT] = [760, 340];
 /** The area of a panel's lines. */
@@ -21,6 +21,7 @@ const GRID_LINES_MAX = 5;
 
 /** Two panels, each with a line for each server. */
 interface Chart {
+  readonly machine: string;
   readonly servers: readonly string[];
   /** The title and the values of the horizontal axis. */
   readonly axis: string;
@@ -35,6 +36,7 @@ interface Chart {
 export function latencyChart(): string {
   const subjects: Readonly<Record<string, string>> = CLUSTERS;
   return svgOf({
+    machine: machineOf("latency"),
     servers: Object.keys(CLUSTERS),
     axis: "Appends a second",
     loads: RATES,
@@ -47,6 +49,7 @@ export function latencyChart(): string {
 /** The text of `bench/fan_out.svg`. */
 export function fanOutChart(): string {
   return svgOf({
+    machine: machineOf("sse-fan-out"),
     servers: Object.keys(FAN_OUT_SERVERS),
     axis: "SSE readers",
     loads: AUDIENCES,
@@ -73,6 +76,7 @@ function svgOf(chart: Chart): string {
       panel(chart, title, figure, PANEL_LEFTS[at] ?? 0)
     ),
     ...legend,
+    text(10, 322, "start", `Machine: ${chart.machine}`),
     "</svg>\n",
   ].join("\n");
 }

@@ -1,9 +1,10 @@
 /** Looks up and formats the figures of `results.json`. @module */
 
-import { readResults } from "../results.ts";
+import { readResults, type Result } from "../results.ts";
 import { median } from "../samples.ts";
 
 const RESULTS = readResults();
+const WITH_LOOP = "100 answers of 20/s and a loop of 150/s";
 
 export const OFFICIAL = "Official Rust server";
 export const REDIS = "Redis Streams, appendfsync always";
@@ -41,6 +42,13 @@ export const TOKEN_WRITERS = {
   "Redis": `100 answers of 20/s: ${REDIS}; redis client on Node`,
 };
 
+/** Those of `token-cost` with a further answer, whose loop awaits each append. */
+export const LOOP_WRITERS = {
+  "On Node": `${WITH_LOOP}: ${ON_NODE}; ursula client on Node`,
+  "On Deno": `${WITH_LOOP}: ${ON_DENO}; ursula client on Deno`,
+  "Redis": `${WITH_LOOP}: ${REDIS}; redis client on Node`,
+};
+
 /** Those of `live-saturated`. */
 export const SATURATED = {
   "On Node": ON_NODE,
@@ -71,6 +79,19 @@ export function roundsOf(scenario: string, subject: string, figure: string): num
   throw new Error(
     `results.json has no "${figure}" for "${subject}": run \`deno task bench --save ${scenario}\``,
   );
+}
+
+/** The short name of the machine on which a scenario was measured. @throws if it has no results */
+export function machineOf(scenario: string): string {
+  const result = RESULTS[scenario];
+  if (result !== undefined) return shortName(result.machine);
+  throw new Error(`results.json has no ${scenario}: run \`deno task bench --save ${scenario}\``);
+}
+
+/** The first two words of a machine's CPU model, such as "Intel Xeon". */
+export function shortName(machine: Result["machine"]): string {
+  const [, model = machine] = /cores of ([^,]+)/.exec(machine.replace(/\((?:R|TM)\)/g, "")) ?? [];
+  return model.split(/\s+/, 2).join(" ");
 }
 
 /** Two significant digits by default, because rounds don't agree on more. */

@@ -6,6 +6,8 @@ import {
   CLUSTERS,
   format,
   JOB_QUEUES,
+  LOOP_WRITERS,
+  machineOf,
   MULTI_WRITERS,
   OFFICIAL,
   roundsOf,
@@ -39,6 +41,7 @@ const COMPARISONS: readonly Comparison[] = [
   ["One node: CPU per token, without readers", "Redis", "multi-write", "server µs", MULTI_WRITERS],
   ["2,000 tokens a second with readers: CPU", "Redis", "token-cost", "server µs", TOKEN_WRITERS],
   ["2,000 tokens a second with readers: CPU", OFFICIAL, "token-cost", "server µs", TOKEN_WRITERS],
+  ["A loop of awaited appends: median", "Redis", "token-cost", "p50 ms", LOOP_WRITERS],
   [
     "CPU per append with two deliveries",
     OFFICIAL,
@@ -47,6 +50,7 @@ const COMPARISONS: readonly Comparison[] = [
     SATURATED,
   ],
   ["Ten readers a stream: p99", OFFICIAL, "live-spread", "p99 ms", spreadServers("sse")],
+  ["Ten readers a stream: p99.9", OFFICIAL, "live-spread", "p99.9 ms", spreadServers("sse")],
   ["1,000 readers of one stream: p99", OFFICIAL, "sse-fan-out", READER_P99, readers(1_000)],
   ["15,000 readers of one stream: p99", OFFICIAL, "sse-fan-out", READER_P99, readers(15_000)],
   ["15,000 readers: p99 of other appends", OFFICIAL, "sse-fan-out", BYSTANDER_P99, readers(15_000)],
@@ -62,14 +66,14 @@ const COMPARISONS: readonly Comparison[] = [
   ["Single jobs: median to the worker", "pg-boss", "jobs", "p50 ms", JOB_QUEUES],
 ];
 
-export const STANDINGS_HEAD = ["Time or cost", "Peer", "On Node", "On Deno"];
+export const STANDINGS_HEAD = ["Time or cost", "Peer", "On Node", "On Deno", "Machine"];
 
 /** Returns a row for each comparison. */
 export function standings(): string[][] {
   return COMPARISONS.map(([title, peer, scenario, figure, subjects]) => {
     const rounds = (label: string) => roundsOf(scenario, subjects[label] ?? label, figure);
     const cells = ["On Node", "On Deno"].map((label) => standingOf(rounds(label), rounds(peer)));
-    return [title, peer, ...cells];
+    return [title, peer, ...cells, machineOf(scenario)];
   });
 }
 

@@ -11,12 +11,15 @@ import {
   CLUSTERS,
   format,
   JOB_QUEUES,
+  LOOP_WRITERS,
+  machineOf,
   MULTI_WRITERS,
   OFFICIAL,
   ON_NODE,
   REDIS,
   roundsOf,
   SATURATED,
+  shortName,
   SINGLE_NODES,
   spreadServers,
   TOKEN_WRITERS,
@@ -36,7 +39,7 @@ interface Table {
   readonly columns: Readonly<Record<string, string>>;
 }
 
-const RUNS_HEAD = ["Machine", "Commit", "Seconds a round", "Scenarios"];
+const MACHINES_HEAD = ["Machine", "Hardware and runtimes"];
 /** Titles, and their figures in the results of `greedy`. */
 const NEIGHBOR_COLUMNS = {
   "Append p99, ms": "append p99 ms",
@@ -106,6 +109,17 @@ const TABLES: readonly Table[] = [
     },
   },
   {
+    heading: "Throughput",
+    scenario: "token-cost",
+    corner: "A loop beside 100 answers",
+    rows: LOOP_WRITERS,
+    columns: {
+      "Server CPU per token, µs": "server µs",
+      "Writer CPU per token, µs": "writer µs",
+      "Median to the loop's reader, ms": "p50 ms",
+    },
+  },
+  {
     heading: "Overload",
     scenario: "overload",
     corner: "Twice the capacity",
@@ -127,7 +141,11 @@ const TABLES: readonly Table[] = [
     scenario: "live-saturated",
     corner: "With live readers",
     rows: SATURATED,
-    columns: { ...PERCENTILES, "CPU per delivery, µs": "CPU µs/delivery" },
+    columns: {
+      ...PERCENTILES,
+      "CPU per delivery, µs": "CPU µs/delivery",
+      "Share of the core": "server share",
+    },
   },
   {
     heading: "Many cores",
@@ -158,7 +176,7 @@ const TABLES: readonly Table[] = [
     10_000,
     "p99 age of a message on arrival, ms",
   ),
-  spreadOf("sse", "SSE readers"),
+  spreadOf("sse", "SSE readers", { "p99.9, ms": "p99.9 ms" }),
   spreadOf("long-poll", "Long-polls"),
   {
     heading: "Jobs",
@@ -241,12 +259,12 @@ export function benchmarksPage(): string {
       label,
       ...Object.values(columns).map((figure) => cellOf(roundsOf(scenario, subject, figure))),
     ]);
-    page = withTable(page, heading, [corner, ...Object.keys(columns)], cells);
+    page = withTable(page, heading, [corner, ...Object.keys(columns)], cells, captionOf(scenario));
   }
   const neighborsHead = ["Activity", ...Object.keys(NEIGHBOR_COLUMNS)];
-  page = withTable(page, "Noisy neighbors", neighborsHead, neighbors());
+  page = withTable(page, "Noisy neighbors", neighborsHead, neighbors(), captionOf("greedy"));
   page = withTable(page, "Summary", STANDINGS_HEAD, standings());
-  return withTable(page, "Method", RUNS_HEAD, runs());
+  return withTable(page, "Method", MACHINES_HEAD, machines());
 }
 
 /** The text of the project's README with the current headline figures. */
@@ -280,18 +298,13 @@ function neighbors(): string[][] {
   ]);
 }
 
-/** A row for the scenarios that were measured in the same way. */
-function runs(): string[][] {
-  const alike = Map.groupBy(
-    Object.entries(readResults()),
-    ([, { machine, commit, seconds }]) => [machine, `\`${commit}\``, seconds].join("\n"),
-  );
-  const rows = Array.from(alike, ([how, results]) => [
-    ...how.split("\n"),
-    results.map(([name]) => `\`${name}\``).join(", "),
-  ]);
-  rows.sort(([one = ""], [other = ""]) => one.localeCompare(other));
-  return rows.map((row, at) => row[0] === rows[at - 1]?.[0] ? row.with(0, "the same") : row);
+function machines(): string[][] {
+  const all = new Set(Object.values(readResults()).map(({ machine }) => machine));
+  return [...all].sort().map((machine) => [shortName(machine), machine]);
+}
+
+function captionOf(scenario: string): string {
+  return `Machine: ${machineOf(scenario)}`;
 }
 
 function latencyAt(rate: number, more: Table["columns"] = {}): Table {
@@ -330,8 +343,8 @@ function audienceOf(
   return { heading: "Live reads", scenario, corner, rows, columns };
 }
 
-function spreadOf(mode: string, corner: string): Table {
-  const columns = { ...PERCENTILES, "CPU per delivery, µs": "CPU µs/delivery" };
+function spreadOf(mode: string, corner: string, more: Table["columns"] = {}): Table {
+  const columns = { ...PERCENTILES, ...more, "CPU per delivery, µs": "CPU µs/delivery" };
   return {
     heading: "Live reads",
     scenario: "live-spread",
