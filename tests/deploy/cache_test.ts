@@ -3,6 +3,7 @@
 import assert from "node:assert/strict";
 import { freePorts } from "../cluster/ports.ts";
 import { readProjectFile } from "../conventions/source.ts";
+import { ctl } from "../ctl/ctl.ts";
 import { missing } from "../docs/programs.ts";
 import { eventually } from "../http/expect.ts";
 import { startServer } from "../server.ts";
@@ -41,6 +42,13 @@ async function startCache(origin: string) {
   };
 }
 
+/** Returns whether the request succeeds. */
+async function send(url: string, init: RequestInit): Promise<boolean> {
+  const response = await fetch(url, { headers: TEXT, ...init }).catch(() => undefined);
+  await response?.body?.cancel();
+  return response?.ok === true;
+}
+
 Deno.test({
   name: `a cache collapses long-polls of readers that joined at any time${missing("nginx")}`,
   ignore: Deno.build.os !== "linux" || missing("nginx") !== "",
@@ -48,11 +56,6 @@ Deno.test({
     await using server = await startServer({ memory: true, args: ["--core-count", "1"] });
     await using cache = await startCache(server.url);
     const path = "/v1/stream/news";
-    const send = async (url: string, init: RequestInit): Promise<boolean> => {
-      const response = await fetch(url, { headers: TEXT, ...init }).catch(() => undefined);
-      await response?.body?.cancel();
-      return response?.ok === true;
-    };
     await eventually(() => send(cache.url + path, { method: "PUT" }), "nginx forwards requests");
 
     let sent = "";
@@ -105,5 +108,19 @@ Deno.test({
       await eventually(async () => (await cache.log()).length > before, "nginx logs the request");
       assert.equal((await cache.log()).at(-1), "-", `${live} bypasses the cache`);
     }
+  },
+});
+
+Deno.test({
+  name: `check-url finds nothing wrong with the cache${missing("nginx")}`,
+  ignore: Deno.build.os !== "linux" || missing("nginx") !== "",
+  async fn() {
+    const args = ["--core-count", "1", "--trusted-proxy", "127.0.0.1"];
+    await using server = await startServer({ memory: true, args });
+    await using cache = await startCache(server.url);
+    await eventually(() => send(`${cache.url}/readyz`, {}), "nginx forwards requests");
+
+    const { code, stdout } = await ctl(["check-url", cache.url, "--open", "1s"]);
+    assert.equal(code, 0, stdout);
   },
 });
