@@ -191,7 +191,7 @@ export function limitsPage(): string {
     "maximum size of appends and batches; in a cluster, you can only lower it.",
     "",
     "The number of streams and their length depend only on your " +
-    "[memory and storage](operations.md#sizing-and-capacity-planning). " +
+    "[memory and storage](operations.md#sizing-how-much-cpu-memory-and-disk). " +
     "[Rate limits and quotas](security.md#rate-limits-and-quotas) are set separately, for each caller or folder.",
     ...Object.entries(LIMITS).flatMap(([heading, limits]) => [
       "",

@@ -52,6 +52,7 @@ export function llmsTxt(): string {
     ...links("Optional", [
       ...pagesIn("docs/examples"),
       "bench/README.md",
+      "CHANGELOG.md",
       "SECURITY.md",
       "CONTRIBUTING.md",
       "ARCHITECTURE.md",

@@ -94,7 +94,7 @@ export const STREAM_ROUTES: Routes<StreamsContext> = {
     },
     PATCH: {
       id: "changeStream",
-      purpose: "[Set the retention policy of a stream](#retention)",
+      purpose: "[Set the retention policy of a stream](#retention-delete-old-messages)",
       access: MANAGE,
       stores: "nothing",
       open: "briefly",

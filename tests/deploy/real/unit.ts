@@ -28,7 +28,7 @@ export function testUnit(folder: string): Promise<void> {
     await guest.run("test -f /var/lib/private/ursula/identity.json");
 
     console.log("the upgrade, and a backup");
-    await guest.run(await manual("Replace the systemd unit", "docs/reference/upgrade.md"));
+    await guest.run(await manual("Replace the systemd unit", "CHANGELOG.md"));
     await assertServes(guest, "http");
     await guest.run(backUp.code);
 
