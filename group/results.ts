@@ -44,14 +44,11 @@ export interface Unavailable {
    * The object's key, with `cold_damaged`, and with `cold_unavailable` if it is about an object.
    */
   readonly object?: string;
-  /** Only for `overloaded`: whether the disks are low on space. Older nodes never set this. */
+  /** Only for `overloaded`: whether the disks are low on space. */
   readonly isDiskFull?: boolean;
   /** Only for `overloaded`: whether the cause is a damaged table of parked streams on this node. */
   readonly isDamaged?: boolean;
-  /**
-   * Only for `overloaded`: the node whose memory is full, and what uses most of that memory. Older
-   * nodes omit this field.
-   */
+  /** Only for `overloaded`: the node whose memory is full, and what uses most of that memory. */
   readonly fullMemory?: { readonly node: number; readonly use: string };
 }
 

@@ -166,7 +166,6 @@ export class WireWriter {
   #mark({ index, term, membership, terms }: SnapshotMark): void {
     this.#number(index);
     this.#number(term);
-    // `terms` is added to the membership object, where older releases ignore it.
     this.#blob(encode(terms === undefined ? membership : { ...membership, terms }));
     this.#reserve(1);
   }

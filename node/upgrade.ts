@@ -4,12 +4,11 @@ import type { GroupAccess, ResultOf } from "../shard/mod.ts";
 import { nodeOf } from "../storage/member.ts";
 import { COMMAND_VERSION } from "../stream/mod.ts";
 import { allGroups, isUnavailable } from "./routing/cluster.ts";
-import type { ShardRuntime } from "./runtime.ts";
 
 /** The part of a node that is needed to finish an upgrade. */
-export type UpgradingNode = Pick<ShardRuntime, "groups"> & {
+export interface UpgradingNode {
   readonly access: Pick<GroupAccess, "groupCount" | "ask">;
-};
+}
 
 /** Why an upgrade can't be finished yet. */
 export interface UpgradeRefused {
@@ -48,15 +47,8 @@ async function askAll(
   const results = await Promise.all(groups.map((group) => ask(node.access, group, begins)));
   const uses = results.filter((result): result is VersionUse => !isUnavailable(result));
   const outdated = new Set(uses.flatMap(({ outdated }) => outdated.map(nodeOf)));
-  const failure = results.find(isUnavailable);
-  if (failure?.unavailable === "no_leader") {
-    // A leader with an older release can't reply to this question, so list its node as outdated.
-    for (const { id, leader } of await node.groups()) {
-      if (leader !== undefined && isUnavailable(results[id])) outdated.add(nodeOf(leader));
-    }
-  }
   if (outdated.size > 0) return refusal([...outdated].sort((one, other) => one - other));
-  return failure ?? uses;
+  return results.find(isUnavailable) ?? uses;
 }
 
 async function ask(

@@ -46,20 +46,18 @@ export class Refusal extends Error {
 /** The peer protocol versions that this release supports. */
 export const PROTOCOLS: Versions = { min: PEER_PROTOCOL_OLDEST, max: PEER_PROTOCOL_VERSION };
 
-/**
- * The version of the protocol between two nodes: the newest one that both support.
- *
- * A hello's header contains the oldest supported version, because old releases reject any other.
- * The newest version is embedded in the challenge, where old releases ignore it.
- */
+/** The version of the protocol between two nodes: the newest one that both support. */
 export function commonProtocol(own: Versions = PROTOCOLS, other: Versions = PROTOCOLS): number {
   return Math.min(own.max, other.max);
 }
 
 /** Returns the refusal for two nodes that have no protocol version in common. */
 export function protocolRefusal(other: Versions, own: Versions): Refusal {
+  const advice = other.max < own.min
+    ? "stop all nodes and start them with this release, or first upgrade them all to 0.11.0"
+    : "upgrade this node (you can't skip releases while the cluster runs)";
   const detail = `speaks ${listed(other)} of the peer protocol, but this node speaks ` +
-    `${listed(own)}; ${upgradeOlder(other, own)} (you can't skip releases while the cluster runs)`;
+    `${listed(own)}; ${advice}`;
   return new Refusal("version", detail);
 }
 
@@ -69,10 +67,6 @@ function overlap(one: Versions, other: Versions): boolean {
 
 function listed({ min, max }: Versions): string {
   return min === max ? `version ${min}` : `versions ${min} to ${max}`;
-}
-
-function upgradeOlder(other: Versions, own: Versions): string {
-  return `upgrade ${other.max < own.min ? "that" : "this"} node`;
 }
 
 /**
@@ -123,10 +117,11 @@ export function mismatchOf(own: Hello, hello: Hello): Refusal | undefined {
   const [ours, theirs] = [own.commandVersions, other.commandVersions];
   if (!overlap(theirs, ours)) {
     const detail = theirs.max < ours.min
-      ? "can't read the cluster's data: " +
-        `it supports command ${listed(theirs)}, but the cluster uses version ${ours.min}`
-      : `uses command version ${theirs.min}, but this node only supports ${listed(ours)}`;
-    return new Refusal("commands", `${detail}; ${upgradeOlder(theirs, ours)}`);
+      ? `can't read the cluster's data: it supports command ${listed(theirs)}, but the cluster ` +
+        `uses version ${ours.min}; upgrade that node`
+      : `uses command version ${theirs.min}, but this node only supports ${listed(ours)}; ` +
+        "upgrade this node";
+    return new Refusal("commands", detail);
   }
   const stores = own.coldStore.split(MOVES_TO);
   if (!other.coldStore.split(MOVES_TO).some((store) => stores.includes(store))) {

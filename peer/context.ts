@@ -63,11 +63,6 @@ const CURRENT_MS = 10_000;
  */
 const JOINING_KINDS = ["refused", "stranger"];
 const JOINING_MS_MAX = 15_000;
-/**
- * Problem kinds that say why a node refuses a connection. A later `refused` problem of that node,
- * which gives no reason, doesn't replace them.
- */
-const REASONS = ["proof", "certificate"];
 
 /** A current problem of a node. */
 export interface PeerProblem {
@@ -123,10 +118,7 @@ export class Problems {
     told.atMs = nowMs;
     const waitMs = JOINING_KINDS.includes(kind) ? JOINING_MS_MAX : 0;
     const isEarly = nowMs - told.sinceMs < waitMs;
-    // Older releases refuse a connection without saying why. If that node's own attempts to connect
-    // have already revealed the reason, keep it as the current problem.
-    const isKnown = kind === "refused" && REASONS.includes(this.current(who)?.kind ?? "");
-    if (!isKnown) this.#last.set(who, { kind, problem, atMs: nowMs, ...isEarly && { isEarly } });
+    this.#last.set(who, { kind, problem, atMs: nowMs, ...isEarly && { isEarly } });
     if (told.isLogged || isEarly) return;
     told.isLogged = true;
     this.#log(line, "warn");

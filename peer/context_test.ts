@@ -49,10 +49,3 @@ Deno.test("Problems marks a stranger as early until it has been refused for 15 s
     assert.equal(problems.current("unknown")?.isEarly, nowMs < 15_000 || undefined);
   }
 });
-
-Deno.test("Problems keeps the reason if the same node also refuses this one without any", () => {
-  const problems = new Problems(() => {}, () => 0);
-  problems.report("node 2", "proof", "has another secret");
-  problems.report("node 2", "refused", "rejects this node");
-  assert.equal(problems.current("node 2")?.kind, "proof");
-});

@@ -69,7 +69,13 @@ Deno.test("both nodes log the reason when they belong to different clusters", as
       { protocols: { min: 3, max: 4 } },
       { protocols: { min: 5, max: 6 } },
       /speaks versions? 5.* of the peer protocol, but .* versions 3 to 4; upgrade this node/,
-      /speaks versions 3 to 4 of the peer protocol, but .* versions 5 to 6; upgrade that node/,
+      /speaks versions 3 to 4 of the peer protocol, but .* versions 5 to 6; stop all nodes/,
+    ],
+    [
+      {},
+      { protocols: { min: 3, max: 16 } },
+      /speaks versions 3 to 16 .* version 17; stop all nodes .*, or first upgrade them all to 0\.11\.0$/,
+      /speaks version 17 of the peer protocol, but .* versions 3 to 16; upgrade this node/,
     ],
     [
       { coldStore: "own" },
@@ -112,7 +118,7 @@ Deno.test("nodes connect if only one has a formation, and their command versions
 Deno.test("nodes use the newest protocol version that both support", async () => {
   const rows: [Versions | undefined, Versions | undefined, number][] = [
     [undefined, undefined, PEER_PROTOCOL_VERSION],
-    // A release that only supports this version refuses all others in a hello.
+    [undefined, { min: 3, max: 17 }, 17], // 0.11.0
     [{ min: 3, max: 3 }, { min: 3, max: 4 }, 3],
     [{ min: 3, max: 4 }, { min: 3, max: 4 }, 4],
     [{ min: 3, max: 4 }, { min: 4, max: 5 }, 4],
@@ -220,7 +226,7 @@ Deno.test("a hello is refused if it is too long or has another version", async (
     [
       8,
       99,
-      `speaks version 99 of the peer protocol, but this node speaks versions 3 to ${PROTOCOLS.max}; ` +
+      `speaks version 99 of the peer protocol, but this node speaks version ${PROTOCOLS.max}; ` +
       "upgrade this node (you can't skip releases while the cluster runs)",
     ],
     [11, 255, "sent a handshake message that is too long"],
@@ -372,13 +378,12 @@ Deno.test("decodeHello() reads what encodeHello() writes, and refuses anything e
 /** Versions of a release that only supports one. */
 const ONLY_3: Versions = { min: 3, max: 3 };
 
-Deno.test("processOf() reads the process from a challenge, and nothing from random bytes", () => {
+Deno.test("processOf() reads the process from a challenge", () => {
   const fresh = crypto.getRandomValues(new Uint8Array(CHALLENGE_BYTES));
   const challenge = makeChallenge(fresh, "00ff8001deadbeef", ONLY_3);
   assert.equal(challenge.length, 32, "the length that every version sends");
   assert.deepEqual(challenge.subarray(0, 16), fresh.subarray(0, 16));
   assert.equal(processOf(challenge), "00ff8001deadbeef");
-  assert.equal(processOf(fresh), undefined);
   const protocols = { min: 3, max: 4 };
   const newer = makeChallenge(fresh, "00ff8001deadbeef", protocols);
   assert.equal(processOf(newer), "00ff8001deadbeef", "whatever else it says");
@@ -389,12 +394,13 @@ Deno.test("processOf() reads the process from a challenge, and nothing from rand
     secret: false,
     wallMs: 0,
   });
-  assert.equal(hello[8], 3, "releases that speak only 3 accept no other version here");
+  assert.equal(hello[8], 3, "the header has the oldest version");
 });
 
 Deno.test("the format of a hello and a proof never changes", () => {
   const hello = encodeHello({
     ...selfOf(7, { formationId: "f", commandVersions: { min: 2, max: 70_000 } }),
+    protocols: ONLY_3,
     challenge: makeChallenge(new Uint8Array(32).fill(7), "00ff8001deadbeef", ONLY_3),
     secret: true,
     wallMs: 1_767_225_600_000.5,

@@ -79,7 +79,7 @@ export class LinkQuality {
   }
 
   /** Records a successful handshake. */
-  noteStart(processId: string | undefined): void {
+  noteStart(processId: string): void {
     const isSame = processId === this.#processId;
     this.#processId = processId;
     this.#startedMs = this.#clock.monotonicMs();

@@ -95,16 +95,6 @@ Deno.test("links pair again, whenever their connections break", async () => {
   }
 });
 
-Deno.test("a link keeps any shard of a release that doesn't name its shards", async () => {
-  const planes = new TestPlanes(), shard = { index: 0, count: 2, owners: 1 };
-  const one = await start(planes, 1, placesOf(2, 1));
-  const old = await planes.start(2, { shard, protocols: { min: 3, max: 16 } });
-  await planes.run(500);
-  const late = await planes.start(2, { shard: { ...shard, index: 1 } });
-  await planes.run(10_000);
-  assert.deepEqual(await reached(planes, one, [old, late]), [0, 0]);
-});
-
 Deno.test("a link rejects a peer that names an impossible shard", async () => {
   for (const wrong of [{ index: 2 }, { owners: 0 }, { owners: 3 }]) {
     const planes = new TestPlanes(), { plane, lines } = await planes.start(1);

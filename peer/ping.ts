@@ -6,7 +6,7 @@ import type { PeerMemory } from "./types.ts";
  * | bytes | |
  * | --- | --- |
  * | 8 | wall clock, in ms since the Unix epoch, as a little-endian float |
- * | 1 | 1 if the node is being drained, plus 2 if its disk is almost full, plus 4 for each 1/32 of its memory in use |
+ * | 1 | 1 if the node is being drained, plus 4 for each 1/32 of its memory in use |
  * | 1 | the newest command version in use, minus 1 |
  * | 2 | 1024 log2(bytes of that memory), little-endian; 0 if it doesn't say |
  * | 4 each | ids of the nodes to which it is connected, little-endian |
@@ -15,8 +15,6 @@ export interface Ping {
   readonly wallMs: number;
   /** Whether the node is being drained: it hands over its groups and must not get new ones. */
   readonly draining: boolean;
-  /** Whether the node's disk is almost full, so that it should get no new data. */
-  readonly diskLow: boolean;
   readonly memory?: PeerMemory | undefined;
   /** The newest command version that a group uses, as far as the node knows. */
   readonly versionUsed: number;
@@ -33,12 +31,12 @@ const HEAD_BYTES = WALL_BYTES + 4;
 const ID_BYTES = 4;
 
 export function encodePing(ping: Ping): Uint8Array {
-  const { wallMs, draining, diskLow, memory, versionUsed, reaches } = ping;
+  const { wallMs, draining, memory, versionUsed, reaches } = ping;
   const bytes = new Uint8Array(HEAD_BYTES + ID_BYTES * reaches.length);
   const view = new DataView(bytes.buffer);
   view.setFloat64(0, wallMs, true);
   const used = Math.min(Math.floor(USED_STEPS * (memory?.usedPart ?? 0)), USED_MAX);
-  bytes[WALL_BYTES] = (draining ? 1 : 0) + (diskLow ? 2 : 0) + 4 * used;
+  bytes[WALL_BYTES] = (draining ? 1 : 0) + 4 * used;
   view.setUint16(MEMORY_AT, Math.floor(LOG_STEPS * Math.log2(memory?.bytesMax ?? 1)), true);
   bytes[VERSION_AT] = versionUsed - 1;
   reaches.forEach((id, at) => view.setUint32(HEAD_BYTES + ID_BYTES * at, id, true));
@@ -58,7 +56,6 @@ export function decodePing(bytes: Uint8Array): Ping | undefined {
   return {
     wallMs,
     draining: (flags & 1) !== 0,
-    diskLow: (flags & 2) !== 0,
     ...bytesMax > 1 && { memory: { bytesMax, usedPart: (flags >> 2) / USED_STEPS } },
     versionUsed: view.getUint8(VERSION_AT) + 1,
     reaches: Array.from({ length: count }, idOf),

@@ -2,12 +2,10 @@ import assert from "node:assert/strict";
 import { Buffer } from "node:buffer";
 import { decodePing, encodePing } from "./ping.ts";
 
-const FLAGS = [[false, false], [true, false], [false, true], [true, true]] as const;
-
 Deno.test("decodePing() reads what encodePing() writes", () => {
-  for (const [draining, diskLow] of FLAGS) {
+  for (const draining of [false, true]) {
     for (const [at, reaches] of [[], [2], [3, 0xffff_ffff]].entries()) {
-      const ping = { wallMs: 1_795_000_000_000.5, draining, diskLow, versionUsed: at + 1, reaches };
+      const ping = { wallMs: 1_795_000_000_000.5, draining, versionUsed: at + 1, reaches };
       assert.deepEqual(decodePing(encodePing(ping)), ping);
     }
   }
@@ -17,7 +15,6 @@ Deno.test("decodePing() returns undefined for anything else", () => {
   const whole = encodePing({
     wallMs: 1,
     draining: true,
-    diskLow: false,
     versionUsed: 1,
     reaches: [2],
   });
@@ -35,16 +32,17 @@ Deno.test("the format of a ping never changes", () => {
   const ping = {
     wallMs: 1_767_225_600_000.5,
     draining: true,
-    diskLow: true,
     versionUsed: 1,
     reaches: [2, 300],
   };
-  const hex = "000880aa6db7794203000000020000002c010000";
+  const hex = "000880aa6db7794201000000020000002c010000";
   assert.equal(Buffer.from(encodePing(ping)).toString("hex"), hex);
+  const fromFullDisk = Buffer.from(hex, "hex").with(8, 3);
+  assert.deepEqual(decodePing(fromFullDisk), ping, "0.11.0 sets another bit");
 });
 
 Deno.test("a ping says how full the memory is", () => {
-  const ping = { wallMs: 1, draining: true, diskLow: false, versionUsed: 1, reaches: [2] };
+  const ping = { wallMs: 1, draining: true, versionUsed: 1, reaches: [2] };
   const rows = [[1e5, 0, 0], [7e9, 0.99, 31 / 32], [2 ** 42, 1.25, 1.25], [
     1e6,
     9,

@@ -68,7 +68,7 @@ export interface PeerInfo {
   readonly draining: boolean;
   /** The peer's health flags, as of its last ping. */
   readonly fitness: Fitness;
-  /** The peer's memory usage, as of its last ping; undefined if it doesn't report any. */
+  /** The peer's memory usage, as of its last ping; undefined until it has opened its data. */
   readonly memory?: PeerMemory | undefined;
 }
 

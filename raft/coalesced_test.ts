@@ -2,8 +2,6 @@ import assert from "node:assert/strict";
 import { append, heartbeat, Member, only, voteRequest } from "./testing/member.ts";
 import { SETTINGS, Text } from "./testing/machine.ts";
 
-const ALL = () => true;
-
 /** A leader of an idle group, whose followers know that everything is committed. */
 function idleLeader(): Member {
   const a = new Member().leadCommitted();
@@ -13,8 +11,8 @@ function idleLeader(): Member {
 }
 
 /** Members that get a coalesced heartbeat. */
-function begin(a: Member, accepts: (id: string) => boolean = ALL): string[] {
-  return a.raft.coalesced.begin(a.nowMs, accepts).map(({ id }) => id);
+function begin(a: Member): string[] {
+  return a.raft.coalesced.begin(a.nowMs).map(({ id }) => id);
 }
 
 Deno.test("begin() replaces the heartbeats of an idle group, and its answers renew the lease", () => {
@@ -46,7 +44,6 @@ Deno.test("begin() leaves heartbeats to the group while it has something to do",
   const handing = idleLeader();
   handing.raft.transferLeadership("b");
   assert.deepEqual(begin(handing), []);
-  assert.deepEqual(begin(idleLeader(), (id) => id !== "c"), [], "c knows no coalesced ones");
   assert.deepEqual(begin(new Member()), [], "only leaders send any");
 });
 

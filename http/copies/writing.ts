@@ -69,10 +69,7 @@ const BASE = /^(?:snapshot|state (\d{1,15}) ([!-~]{1,128}))$/;
  */
 const START_MAX = 10 ** 15;
 
-/**
- * `POST …/copy`: appends copied messages, and stores how far the copy has got. Used by
- * older `ursulactl` releases.
- */
+/** `POST …/copy`: appends copied messages, and stores how far the copy has got. */
 export async function appendCopied(
   context: CopiesContext,
   exchange: Exchange,

@@ -47,7 +47,7 @@ export class SubscriptionSizes {
     try {
       const found = await countSubscriptions(this.#access, this.#clock, id, creator, true);
       const fits = isCreation && found.exists ||
-        (found.bytes ?? 0) + open <= most + FREE_OVERHEAD_BYTES;
+        found.bytes + open <= most + FREE_OVERHEAD_BYTES;
       return fits ? await change() : undefined;
     } finally {
       this.#countOpen(creator, -bytes);

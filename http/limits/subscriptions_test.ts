@@ -71,7 +71,7 @@ Deno.test("take() keeps the limit in whatever order counts and creations end", a
       let own = 0;
       // A count can be out of date by the time that it arrives.
       const places = new SubscriptionSlots(() =>
-        order.schedule(Promise.resolve({ exists: false, own, home: { own, all: own } }))
+        order.schedule(Promise.resolve({ exists: false, bytes: 0, own, home: { own, all: own } }))
       );
       const create = () => order.schedule(Promise.resolve()).then(() => ({ number: ++own }));
       await order.waitFor(
@@ -111,7 +111,7 @@ Deno.test("only users have a limit of subscriptions by default, and none lifts i
 Deno.test("a caller that has filled a group doesn't get the places that are left for others", async () => {
   const places = new SubscriptionSlots((_id, creator) => {
     const own = creator === "greedy" ? SUBSCRIPTIONS_MAX : 0;
-    return Promise.resolve({ exists: false, own, home: { own, all: SUBSCRIPTIONS_MAX } });
+    return Promise.resolve({ exists: false, bytes: 0, own, home: { own, all: SUBSCRIPTIONS_MAX } });
   });
   const take = (creator: string) => places.take("/a", creator, Infinity, () => Promise.resolve({}));
   assert.equal(await take("greedy"), "fair_share");

@@ -12,8 +12,9 @@ const EPOCH_MS = 1_728_432_000_000;
 
 /**
  * How much a long-poll's cursor increases per byte of the stream. One reader's cursor can be ahead
- * of other readers' cursors: by 1 after an empty response, and by up to 180 after a response from
- * an older server. A single new byte outweighs both.
+ * of other readers' cursors: by 1 after an empty response, and by up to 180 after a server's
+ * random jitter (protocol §10.1). A single new byte outweighs both. Never lower this value: clients
+ * and caches hold cursors, which must not go back.
  */
 const STEPS_PER_BYTE = 200n;
 

@@ -92,7 +92,7 @@ Deno.test("an EventSource gets each message once, and stops at the end of a clos
     const old = await given.ask("GET", `${S}?offset=0&live=sse`, undefined, {
       "last-event-id": "00000000000000000009",
     });
-    assert.equal(old.status, 204, "ids of older releases");
+    assert.equal(old.status, 204, "a plain offset");
     await given.close();
   }
 });

@@ -71,8 +71,8 @@ export class Erasures {
     const oldData = reports.sort((one, other) => one.node_id - other.node_id)
       .flatMap(({ warnings = [] }) => warnings).filter(({ code }) => OLD_DATA.has(code))
       .map(({ node_id, message }) => `node ${node_id}: ${message}`);
-    // Older releases omit `erased_within_ms`, which counts as 0. Null means unbounded.
-    const longestMs = Math.max(...reports.map(({ erased_within_ms: ms = 0 }) => ms ?? Infinity));
+    // Null means unbounded.
+    const longestMs = Math.max(...reports.map(({ erased_within_ms: ms }) => ms ?? Infinity));
     const isKnown = oldData.length === 0 && longestMs < Infinity;
     return { withinMs: isKnown ? longestMs : undefined, oldData };
   }

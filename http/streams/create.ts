@@ -215,8 +215,7 @@ function parseFork(headers: HttpHeaders, url: string): CreateStream["fork"] | Re
   const offsetText = headers.get(STREAM_FORK_OFFSET);
   const subOffsetText = headers.get(STREAM_FORK_SUB_OFFSET);
   if (from === null) {
-    // Fork offsets are invalid without a source stream. For compatibility with earlier releases, an
-    // empty `Stream-Fork-Offset` is ignored.
+    // Fork offsets are invalid without a source stream. An empty one counts as absent.
     return (offsetText ?? "") !== "" || subOffsetText !== null
       ? invalidFork("Stream-Fork-Offset and Stream-Fork-Sub-Offset need Stream-Forked-From")
       : undefined;

@@ -127,8 +127,8 @@ export function parseRead(
       offsetIncarnation === incarnation && query.incarnation === undefined &&
       (isReturning || isSource),
     isEventSource: isSource,
-    // An event id without an incarnation is from an older release. Those don't mark the final
-    // event, so assume that the client has received it.
+    // A client can also return with a plain offset, which has no mark for the final event. Assume
+    // that it has received that event.
     hasEnded: last.isLast || (isReturning && last.incarnation === undefined),
     credentials,
     usage,

@@ -294,8 +294,7 @@ export async function webhookKeys({ keys, clock }: SubscriptionsContext): Promis
 /** Returns the URL of the server or bucket, without `/__ds/…`. */
 function rootOf(context: SubscriptionsContext, request: HttpRequest, { bucket }: Route): string {
   const asked = locationOf(request, context.settings.publicUrl);
-  // Replace `/v1/state` with `/v1/stream`. The URL is stored and used for callbacks, which nodes of
-  // older releases only serve below `/v1/stream`.
+  // Replace `/v1/state` with `/v1/stream`. Both have the same subscriptions, which store this URL.
   const url = bucket === "" ? asked.replace("/v1/state/__ds/", "/v1/stream/__ds/") : asked;
   const root = bucket === "" ? "/v1/stream" : `/${encodeURIComponent(bucket)}`;
   return url.slice(0, url.indexOf(`${root}/__ds/`)) + root;

@@ -173,7 +173,7 @@ async function idAfter(
     ? nowMs
     : newestMs + 1 + Math.floor(random.next() * ID_STEP_MS_MAX);
   // Reserve the time in group 0, because several nodes can finish a backup in the same
-  // millisecond. A leader with an older release doesn't support this.
+  // millisecond.
   const reserved = await access.ask(0, "backup_time", { wantedMs });
   return backupIdAt("ms" in reserved ? reserved.ms : wantedMs);
 }

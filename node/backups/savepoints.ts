@@ -12,8 +12,8 @@ export class SavepointLost extends Error {}
 
 /**
  * Manages the savepoints of a backup round: replicas preserve their subscription cursors from
- * the start of the round until their group is saved. Failed requests, such as those to an older
- * release, are ignored. The replica reports the missing savepoint when it is asked to save.
+ * the start of the round until their group is saved. Failed requests are ignored. The replica
+ * reports the missing savepoint when it is asked to save.
  */
 export class RoundSavepoints implements Disposable {
   readonly #name: string;

@@ -382,9 +382,7 @@ class StoreClaim {
     return !hasStarted && founders.length > 0 && Math.min(nodeId, ...ids) === nodeId;
   }
 
-  /**
-   * Whether other nodes of the cluster use this store. Older releases don't announce themselves.
-   */
+  /** Whether other nodes of the cluster use this store. True while none is connected. */
   async #showsPeers(processes: readonly string[], signal: AbortSignal): Promise<boolean> {
     const { cold, store: { record } } = this.#options;
     if (record === undefined || processes.length === 0) return true;

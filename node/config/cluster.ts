@@ -192,7 +192,7 @@ const KEYS: ReadonlyMap<string, OptionKey> = new Map([
   ["cluster_id", "clusterId"],
   ["peers", "raftPeers"],
   ["init_membership", "raftInitMembership"],
-  // An alias that older files use.
+  // The name of this key in the cluster files of Ursula in Rust.
   ["init_membership_per_group", "raftInitMembership"],
 ]);
 

@@ -10,7 +10,7 @@ function start(reportsMs: number): Promise<boolean> {
     store: { directory: "data", hasStarted: true, runs: [], heard: {}, keepRuns: async () => {} },
     plane: {
       nodes: [2],
-      peer: () => clock.monotonicMs() < reportsMs ? { nodeId: 2, protocol: 10 } : undefined,
+      peer: () => clock.monotonicMs() < reportsMs ? { nodeId: 2 } : undefined,
       call: () => Promise.resolve(verdict),
     },
     process: "p",
@@ -34,7 +34,7 @@ async function endings(becomeOldCopy: () => Promise<void>): Promise<string[]> {
     store: { directory: "data", runs: [], heard: {}, keepRuns: async () => {}, becomeOldCopy },
     plane: {
       nodes: [2, 3],
-      peer: (nodeId: number) => ({ nodeId, protocol: 10 }),
+      peer: (nodeId: number) => ({ nodeId }),
       call: () => Promise.resolve(verdict),
     },
     process: "p",

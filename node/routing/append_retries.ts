@@ -191,8 +191,7 @@ export class AppendRetries {
     const { command, failure } = append;
     if (failure === undefined) return this.#send(pipeline, append);
     const ageMs = this.#options.clock.monotonicMs() - append.arrivedMs;
-    // Give up if the stream may have been deleted since the append arrived. A leader with an older
-    // release can't rule that out.
+    // Give up if the stream may have been deleted since the append arrived.
     if ("unavailable" in found || found.msSinceDelete <= ageMs) {
       return this.#finish(pipeline, append, failure);
     }

@@ -58,9 +58,9 @@ Deno.test("AppendRetries only passes a refusal on if no attempt can be applied",
   }
 });
 
-Deno.test("AppendRetries doesn't retry with an older leader, or on an isolated node", async () => {
-  const older = given([UNKNOWN, OK], { unavailable: "overloaded" });
-  for (const { clock, append } of [older, given([UNKNOWN, OK], undefined, true)]) {
+Deno.test("AppendRetries doesn't retry if the leader can't be asked, or on an isolated node", async () => {
+  const busy = given([UNKNOWN, OK], { unavailable: "overloaded" });
+  for (const { clock, append } of [busy, given([UNKNOWN, OK], undefined, true)]) {
     assert.deepEqual(await clock.until(Promise.all([append(0), append(1)])), [UNKNOWN, OK]);
   }
 });

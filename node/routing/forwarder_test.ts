@@ -44,30 +44,12 @@ Deno.test("Forwarder traces each call to another node, and what came of it", asy
   ]);
 });
 
-Deno.test("Forwarder sends no scheduled message to a leader that can't read it", async () => {
-  const options = {
-    nodeId: 1,
-    local: {
-      propose: (_: number, __: unknown, done: (result: CommandResult) => void) =>
-        done({ unavailable: "not_leader", leader: "2.a" }),
-    },
-    peers: { call: () => assert.fail("it was sent"), peer: () => ({ protocol: 10 }) },
-    replicas: new Replicas({ groupCount: 8 } as ReplicasOptions),
-    clock: new SimClock(),
-  } as unknown as ForwarderOptions; // the parts that forwarding uses
-  const later = { ms: 5, isDelay: true, isHeld: false, mayDelete: true };
-  const result = await new Promise((done) =>
-    new Forwarder(options).propose(5, appendOf("demo/a", "x", { later }), done)
-  );
-  assert.deepEqual(result, { refused: "upgrade_unfinished" });
-});
-
 Deno.test("Forwarder looks for the leader again if others name this node, which has left the group", async () => {
   const clock = new SimClock();
   const leaders = ["1.a", "2.a"];
   const peers = {
     nodes: [2],
-    peer: () => ({ protocol: Infinity }),
+    peer: () => ({}),
     call: () => Promise.resolve(encodeResult({ ok: "done" })),
   };
   const replicas = new Replicas(

@@ -35,11 +35,8 @@ export interface SubscriptionCounts {
   readonly exists: boolean;
   /** Number of the creator's subscriptions. */
   readonly own: number;
-  /**
-   * Total size of the creator's subscriptions and of the one with this id. Older releases don't
-   * report it.
-   */
-  readonly bytes?: number;
+  /** Total size of the creator's subscriptions and of the one with this id. */
+  readonly bytes: number;
   /** Subscriptions in the id's home group: the creator's (`own`), and the total (`all`). */
   readonly home: { readonly own: number; readonly all: number };
 }

@@ -48,8 +48,8 @@ export async function listSubscriptions(
 }
 
 function heldIn(homes: readonly Homed[]): Pick<SubscriptionList, "held_messages" | "held_streams"> {
-  const held_messages = homes.reduce((sum, { heldMessages = 0 }) => sum + heldMessages, 0);
-  const held_streams = homes.reduce((sum, { heldStreams = 0 }) => sum + heldStreams, 0);
+  const held_messages = homes.reduce((sum, { heldMessages }) => sum + heldMessages, 0);
+  const held_streams = homes.reduce((sum, { heldStreams }) => sum + heldStreams, 0);
   return { ...held_messages > 0 && { held_messages }, ...held_streams > 0 && { held_streams } };
 }
 
@@ -87,8 +87,8 @@ export async function resumeWebhooks(
 }
 
 /**
- * Discards the drafts of interrupted copies, to free their quota. If this fails, as with older
- * nodes, the drafts expire through their TTL.
+ * Discards the drafts of interrupted copies, to free their quota. If this fails, the drafts expire
+ * through their TTL.
  */
 async function discardDrafts(access: GroupAccess, clock: Clock): Promise<void> {
   const holds = await askAll(access, "holds", { prefix: "" });

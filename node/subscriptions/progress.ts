@@ -5,7 +5,7 @@ import type { SubscriptionView } from "../../stream/mod.ts";
 export interface Progress {
   /** Number of streams with new events. */
   readonly open: number;
-  /** Messages that workers still have to process. Undefined if an older node can't report them. */
+  /** Messages that workers still have to process. Undefined if a group hasn't counted them. */
   readonly messages: { readonly waiting: number; readonly running: number } | undefined;
   /** With `concurrency`: the number of streams whose next event has failed. */
   readonly failing: number;

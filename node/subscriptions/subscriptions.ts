@@ -270,7 +270,7 @@ export class Subscriptions {
 
   /**
    * Whether all streams of a worker wait exactly as when it got them. False if a group can't tell,
-   * because it has no leader or one of an older release.
+   * because it has no leader.
    */
   async isUntouched({ subscription, streams: all, byGroup }: Work): Promise<boolean> {
     const { id, group, generation } = subscription;

@@ -128,7 +128,7 @@ export class Machine {
   coalesce(nowMs: number): Packet[] {
     const { id, raft } = this;
     const { term, commitIndex } = raft;
-    return raft.coalesced.begin(nowMs, () => true).map(({ id: to, match }) => {
+    return raft.coalesced.begin(nowMs).map(({ id: to, match }) => {
       const commit = Math.min(commitIndex, match);
       const message = { type: "heartbeat", from: id, to, term, round: 0, sentMs: nowMs, commit };
       return { message: message as Message<Text>, isCoalesced: true };

@@ -82,7 +82,7 @@ export const backupFields = {
   tables: optional(list(record(stateFile))),
   /**
    * Names the savepoint (the subscription cursors as they were when the backup began) to save with
-   * the state. Older releases don't know this field.
+   * the state.
    */
   savepoint: optional(record({ name: text, indexMax: uint })),
 };
@@ -98,8 +98,8 @@ export const backupStep: Field<BackupStep> = record({
   /** Minimum time for which the objects that the state refers to are retained. */
   keepsMs: uint,
   index: uint,
-  /** Group time of the last entry in the state. Older releases leave it out. */
-  stampMs: optional(uint),
+  /** Group time of the last entry in the state. */
+  stampMs: uint,
   streams: uint,
   files: list(record(stateFile)),
   /** The node whose own store has the files; undefined if all nodes share one. */

@@ -20,7 +20,7 @@ import {
   within,
 } from "../../storage/cold/mod.ts";
 import type { OwnPresence } from "../setup.ts";
-import { isOfOldRelease } from "./object_numbers.ts";
+import { isNamedByTerm } from "./object_numbers.ts";
 
 /** An object that this cluster doesn't need. */
 export interface UnneededObject extends ColdObjectName {
@@ -163,9 +163,8 @@ export class OtherUsers {
 
   /** Whether another cluster or a backup may need the object, according to cached data. */
   mustStay({ idleMs, unreferencedMs: stampMs, ...name }: UnneededObject): boolean {
-    // Old releases don't register as users of the store. So an object that such a release named,
-    // and that this group never knew, may still be in use by another cluster.
-    if (idleMs === undefined && isOfOldRelease(name)) return true;
+    // If this group never knew such an object, it may belong to a clone that isn't registered.
+    if (idleMs === undefined && isNamedByTerm(name)) return true;
     const modifiedMs = this.#known(objectKey(name));
     const lost = stampMs === undefined ? undefined : { group: name.group, stampMs };
     return modifiedMs !== undefined && !this.#users?.mayDelete({ modifiedMs, idleMs, lost });

@@ -37,7 +37,7 @@ function given(...lost: [answer?: object]) {
         return encodeValue({ serves, leads: serves && node === 2 });
       }
       asked.push(node);
-      assert.ok(!("room" in (fields as object)), "older releases don't know it");
+      assert.ok(!("room" in (fields as object)), "it isn't part of the peer protocol");
       omitted.push((fields as ReadRequest).omitBytes === true);
       load.now--;
       const result = node === 2 && lost.length > 0 ? lost[0] : NOT_FOUND;

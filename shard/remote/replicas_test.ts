@@ -17,7 +17,7 @@ function given(facts: Readonly<Record<number, ReplicaFacts | undefined>>, zone =
     groupCount: GROUP + 1,
     peers: {
       nodes,
-      peer: () => ({ protocol: 5 }) as PeerInfo, // the only part that is used
+      peer: () => ({}) as PeerInfo, // no part is used
       call(node) {
         asked.push(node);
         const found = state.facts[node];

@@ -1,7 +1,7 @@
 /**
  * Sends RaftSnapshots to members that are too far behind for the log. A transfer consists of
  * `BEGIN`, a `CHUNK` for each part of the state, a `TABLE` for each part of its tables, and `END` with
- * the Raft message. Only groups with command version 17 have tables, so their members know that step.
+ * the Raft message.
  *
  * @module
  */

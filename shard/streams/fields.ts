@@ -41,7 +41,7 @@ export const bucketView: Field<BucketView> = record({
   version: uint,
   streams: uint,
   listed: uint,
-  bytes: optional(uint),
+  bytes: uint,
   intent: optional(record({ action: oneOf("create", "delete", "end", "retain"), version: uint })),
   groups: optional(list(uint)),
   policy: optional(bucketPolicy),

@@ -73,8 +73,6 @@ const readRequest = {
   input: optional(key),
   midMessage: optional(flag),
   omitBytes: optional(flag),
-  // Older releases send this, and nothing uses it.
-  allowPartial: optional(flag),
   refuseIfCompacted: optional(flag),
   touch: flag,
   skipColdFetch: optional(flag),
@@ -108,7 +106,6 @@ export const READ_QUESTIONS = {
       wireNames: [
         ["midMessage", "within"],
         ["omitBytes", "measures"],
-        ["allowPartial", "beginning"],
         ["refuseIfCompacted", "compacts"],
         ["skipColdFetch", "refers"],
       ],

@@ -86,7 +86,7 @@ export const offeredStream: Field<OfferedStream> = record({
   recovery: optional(text),
 });
 
-/** A subscription's progress in one group. Older releases omit the last three fields. */
+/** A subscription's progress in one group. */
 export const progress = {
   failing: optional(uint),
   givenUp: optional(uint),

@@ -1,6 +1,6 @@
 /**
- * The commands for streams that are copied from a backup or another server. `ursulactl` of older
- * releases sends appends with {@linkcode COPY_INPUT} and `isQuiet` instead of `copy_step`.
+ * The commands for streams that are copied from a backup or another server. `POST …/copy` uses
+ * appends with {@linkcode COPY_INPUT} and `isQuiet` instead of `copy_step`.
  *
  * @module
  */

@@ -69,8 +69,8 @@ export interface BucketView {
   readonly streams: number;
   /** Number of streams in this group without soft-deleted ones and drafts. */
   readonly listed: number;
-  /** Total size of the bucket's streams in this group. Older releases don't report it. */
-  readonly bytes?: number | undefined;
+  /** Total size of the bucket's streams in this group. */
+  readonly bytes: number;
   /** In the home group: the change to the bucket that hasn't reached all its groups yet. */
   readonly intent?: BucketIntent | undefined;
   /** In the home group: the other groups that can have streams of the bucket; undefined for all. */

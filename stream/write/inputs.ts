@@ -77,7 +77,7 @@ export function isInputProcessed(state: GroupData, stream: Stream, append: Appen
   return !onlyAddsId && isAt(stored, append, "to") && owner === (inputOwner ?? owner);
 }
 
-/** Whether the stored position is one end of an append's step. Older workers send no recoveries. */
+/** Whether the stored position is one end of an append's step. An append may name no recovery. */
 function isAt(
   { position, recovery }: InputPosition,
   { input, inputRecovery }: AppendId,

@@ -60,7 +60,7 @@ export interface LiveParams {
   readonly isLasting: boolean;
   /**
    * Whether to tell the client that a stream's first messages were deleted (`trimmed`). It is
-   * opt-in, because older clients would pass the extra event on to the application.
+   * opt-in, because a client that doesn't expect the event would take it for data.
    */
   readonly reportsTrimmed: boolean;
   /** The positions from the client's last `id`; undefined on its first request. */
