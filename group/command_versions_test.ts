@@ -1,22 +1,9 @@
-import { COMMAND_VERSION } from "../stream/mod.ts";
 import assert from "node:assert/strict";
-import type { Command } from "../stream/mod.ts";
+import { type Command, COMMAND_VERSION } from "../stream/mod.ts";
 import type { CommandResult } from "./results.ts";
 import { CommandVersions } from "./command_versions.ts";
 
 const MEMBERS = ["1.a", "2.b", "3.c"];
-/** Needs version 2 to do what it says. */
-const NEWER: Command = {
-  type: "append",
-  key: "a/b",
-  contentType: undefined,
-  body: undefined,
-  closed: true,
-  producer: { id: "w", epoch: 0, seq: 0 },
-  streamSeq: undefined,
-  ifMatch: undefined,
-  incarnation: undefined,
-};
 
 /** A leader that applies what it is told to, at once or later. */
 class Leader {
@@ -57,19 +44,21 @@ Deno.test("prepare() begins a version once for each term, if all members support
     ["all support it", new CommandVersions(supporting(2, 2, 3)), [2]],
     ["one does not", new CommandVersions(supporting(2, 1, 2)), []],
     ["the cluster began with it", new CommandVersions(supporting(2, 2, 2), () => 2), [2]],
+    ["it began with a newer one", new CommandVersions(supporting(3, 2, 3), () => 3), [2]],
+    ["a newer one needs an operator", new CommandVersions(supporting(3, 3, 3), () => 2), [2]],
     ["an older release formed the cluster", new CommandVersions(supporting(2, 2, 2), () => 1), []],
   ];
   for (const [what, versions, proposed] of rows) {
     const leader = new Leader();
     for (let count = 0; count < 3; count++) {
-      assert.equal(versions.prepare(NEWER, leader, leader), undefined);
+      assert.equal(versions.prepare(1, leader, leader), undefined);
     }
     assert.deepEqual(leader.proposed, proposed, what);
     leader.term++;
-    versions.prepare(NEWER, leader, leader);
+    versions.prepare(1, leader, leader);
     assert.deepEqual(leader.proposed, [...proposed, ...proposed], `${what}, in the next term`);
     leader.apply();
-    versions.prepare(NEWER, leader, leader);
+    versions.prepare(1, leader, leader);
     assert.equal(leader.proposed.length, 2 * proposed.length, `${what}, and is in use`);
   }
 });
@@ -78,10 +67,10 @@ Deno.test("prepare() returns why it can't propose, and tries again next time", (
   const versions = new CommandVersions();
   const leader = new Leader();
   const failure = leader.failure = { unavailable: "overloaded" };
-  assert.equal(versions.prepare(NEWER, leader, leader), failure);
+  assert.equal(versions.prepare(1, leader, leader), failure);
   leader.failure = undefined;
-  assert.equal(versions.prepare(NEWER, leader, leader), undefined);
-  assert.deepEqual(leader.proposed, [2]);
+  assert.equal(versions.prepare(1, leader, leader), undefined);
+  assert.deepEqual(leader.proposed, [COMMAND_VERSION]);
 });
 
 Deno.test("use() begins a version that an operator asks for, unless a member is outdated", async () => {
@@ -117,19 +106,34 @@ Deno.test("awaitsOperator() is true when only an operator can begin what all mem
   assert.equal(awaits([2, 2, 2], 1, 1), true);
   assert.equal(awaits([2, 2, 2], 1, 2), false, "the upgrade is finished");
   assert.equal(awaits([2, 2, 1], 1, 1), false, "a node is old");
-  assert.equal(awaits([2, 2, 2], 2, 1), false, "the first command that needs it begins it");
+  assert.equal(awaits([2, 2, 2], 2, 1), false, "the next command begins it");
   assert.equal(awaits([3, 3, 4], 2, 2), true);
 });
 
-Deno.test("prepare() refuses an answer to another stream until the group may use version 6", () => {
-  const input = { input: "a/c", from: "-1", to: "5~x" };
-  const rows = [[5, { refused: "upgrade_unfinished" }, []], [6, undefined, [6]]] as const;
-  for (const [unasked, answer, proposed] of rows) {
+Deno.test("prepare() refuses a command until the group may use its version", async () => {
+  const refusal = { refused: "upgrade_unfinished" };
+  const rows = [[[6, 6, 6], 5, refusal], [[6, 5, 6], 6, refusal], [
+    [6, 6, 6],
+    6,
+    undefined,
+  ]] as const;
+  for (const [supported, unasked, result] of rows) {
     const leader = new Leader();
-    leader.state.commandVersion = 5;
-    const versions = new CommandVersions(supporting(6, 6, 6), () => unasked);
-    const { producer: _, ...plain } = NEWER as Extract<Command, { type: "append" }>;
-    assert.deepEqual(versions.prepare({ ...plain, input }, leader, leader), answer);
-    assert.deepEqual(leader.proposed, proposed);
+    const versions = new CommandVersions(supporting(...supported), () => unasked);
+    assert.deepEqual(versions.prepare(6, leader, leader), result);
+    assert.deepEqual(leader.proposed, [result ? 5 : 6]);
+    assert.equal(versions.prepare(5, leader, leader), undefined);
   }
+  const leader = new Leader(), versions = new CommandVersions(supporting(6, 6, 6), () => 5);
+  const used = versions.use(6, true, leader);
+  assert.equal(versions.prepare(6, leader, leader), undefined, "it follows `use_version`");
+  leader.apply();
+  await used;
+});
+
+Deno.test("outdated() keeps out a member that lacks the version of the group's next command", () => {
+  const { membership } = new Leader(), change = { voters: MEMBERS, learners: ["4.d"] };
+  const outdated = (unasked: number) =>
+    new CommandVersions(supporting(2, 2, 2), () => unasked).outdated(1, membership, change);
+  assert.deepEqual([outdated(1), outdated(2)], [[], ["4.d"]]);
 });

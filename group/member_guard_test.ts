@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { COMMANDS, type GroupSize } from "../stream/mod.ts";
+import type { GroupSize } from "../stream/mod.ts";
 import type { Group } from "./group.ts";
 import { MemberGuard } from "./member_guard.ts";
 import { type GroupOptions, SILENT_MS_MAX } from "./options.ts";
@@ -28,13 +28,10 @@ const members = (voters: number[], learners: number[] = []) => ({
 function given(voters: number[], learners: number[] = [], others: Record<string, Other> = {}) {
   const membership = members(voters, learners), time = { ms: 100_000 }, proposed: unknown[] = [];
   const progress = (id: string) => ({ id, silentMs: 0, match: LAST_INDEX, ...others[id] });
-  const state: { commandVersion: number; intendedSize?: GroupSize } = {
-    commandVersion: COMMANDS.resize.since,
-  };
+  const state: { intendedSize?: GroupSize } = {};
   const group = {
     leads: true,
     state,
-    versions: { mayBegin: (_version: number, _now: unknown, _after: string[]) => false },
     core: {
       term: 1,
       membership,
@@ -110,19 +107,6 @@ Deno.test("allows() takes a higher aim from its caller, but a lower one only fro
   assert.equal(guard.allows(members([1])), true);
   assert.equal(guard.allows(members([1]), size(3, 1)), false);
   assert.equal(guard.allows(members([1]), size(1, 3)), false);
-});
-
-Deno.test("MemberGuard trusts its caller, and logs nothing, until all members know sizes", () => {
-  const { guard, group, state, proposed } = given([1, 2, 3]);
-  state.commandVersion--;
-  assert.equal(guard.recorded, undefined);
-  assert.equal(guard.allows(members([1]), size(1)), true);
-  assert.equal(guard.allows(members([1])), false);
-  group.versions.mayBegin = (_version, _now, after) => !after.includes("4");
-  guard.record(members([1, 2, 3], [4]));
-  assert.deepEqual(proposed, []);
-  assert.deepEqual(guard.recorded, size(3));
-  assert.equal(guard.allows(members([1]), size(1)), false);
 });
 
 Deno.test("a learner only counts as empty for the leader that added it, until it has the log", () => {

@@ -58,7 +58,6 @@ export type {
 } from "./bootstraps.ts";
 export { type CommandPayload, type EarlyBody, joinBody, type SharedBody } from "./log_entries.ts";
 export {
-  DROP_VERSION,
   FOLLOWING_BYTES_MAX,
   type GroupOptions,
   type HasObjects,

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import type { Command, FoldSettings } from "../stream/mod.ts";
+import { type Command, COMMAND_VERSION_MIN, type FoldSettings } from "../stream/mod.ts";
 import { appendOf, createOf, openBucketOf } from "../tests/fixtures/commands.ts";
 import { followOlderRules, givenShard } from "../tests/fixtures/shard.ts";
 
@@ -17,7 +17,7 @@ function bind(settings: FoldSettings | undefined): Command {
 }
 
 for (const isOwn of [false, true]) {
-  Deno.test(`propose() refuses to drop the only copy until an upgrade is finished; own: ${isOwn}`, async () => {
+  Deno.test(`propose() keeps the only copy in a group of an old command version; own: ${isOwn}`, async () => {
     const { clock, shard } = await givenShard();
     followOlderRules(shard, 9);
     const submit = async (command: Command) => {
@@ -42,11 +42,9 @@ for (const isOwn of [false, true]) {
     await submit({ type: "trim", cuts: [{ key: KEY, incarnation, to: 5 }] });
     if (isOwn) assert.equal(await submit(bind(SETTINGS)), "ok", "nothing changes");
 
-    const change = bind(isOwn ? undefined : SETTINGS);
-    assert.equal(await submit(change), "upgrade_unfinished");
-    assert.deepEqual([state.commandVersion, stream.rare?.folded?.stored?.number], [9, 1]);
-    followOlderRules(shard, 10);
-    assert.equal(await submit(change), "ok");
+    assert.equal(state.commandVersion, 9);
+    followOlderRules(shard, COMMAND_VERSION_MIN);
+    assert.equal(await submit(bind(isOwn ? undefined : SETTINGS)), "ok");
     assert.equal(stream.rare?.folded?.stored?.number, 1);
   });
 }

@@ -8,12 +8,6 @@ import type { Group } from "./group.ts";
 import type { CommandPayload } from "./log_entries.ts";
 import type { RaftMessage } from "./wire.ts";
 
-/**
- * The command version from which removed replicas drop their state. Older releases would start
- * such a replica from scratch.
- */
-export const DROP_VERSION = 6;
-
 /** Whether a voter has all objects that the state at a log index refers to. */
 export type HasObjects = (group: Group, voter: MemberId, index: number) => boolean;
 

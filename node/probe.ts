@@ -1,3 +1,4 @@
+import type { Versions } from "../peer/mod.ts";
 import type { ColdSetup, ShardHooks, ShardSetup } from "../shard/mod.ts";
 import type { Store } from "./formation/store.ts";
 import type { Io, ShardRuntime } from "./runtime.ts";
@@ -11,8 +12,8 @@ export interface Probe {
   readonly io: Pick<Io, "openCold" | "foldExecutor">;
   /** Number of journals in a new data directory. By default, only many cores get several. */
   readonly journalCount: number;
-  /** The newest command version that the node says it supports; undefined for this release's. */
-  readonly commandVersion: number | undefined;
+  /** The command versions that the node says it supports; undefined for this release's. */
+  readonly commandVersions: Versions | undefined;
   /** Changes the intervals of the cold tier, so that a short run reaches rare code paths. */
   readonly tuneCold: (setup: ColdSetup) => ColdSetup;
   /** Changes the size limits of a shard, so that a short run reaches rare code paths. */

@@ -17,7 +17,6 @@ import { type Journal, MemoryLog } from "../storage/journal/mod.ts";
 import { nodeOf } from "../storage/member.ts";
 import type { RaftSnapshots } from "../storage/raft_snapshots/mod.ts";
 import { TableStore } from "../storage/tables/mod.ts";
-import { COMMAND_VERSION } from "../stream/mod.ts";
 import { shardOf } from "./assignment.ts";
 import { openGroupBackups } from "./backups/open_backups.ts";
 import { BootstrapReads } from "./cold/bootstrap_reads.ts";
@@ -426,7 +425,9 @@ async function openLane(
   const log = journal ?? new MemoryLog();
   if (files === undefined) hooks.onLog?.(log, undefined);
   const replicas = files?.replicas ?? groupsOf(number, setup).map((id) => newReplica(id, setup));
-  const { onFatal } = hooks;
+  const { onFatal } = hooks, { commandVersions: versions, formationId } = setup.cluster.self;
+  // In a cluster, only an operator can enable a newer command version than this.
+  const clusterVersion = Math.max(versions.min, firstCommandVersion(formationId));
   const lane = new Lane({
     log,
     clock: io.clock,
@@ -452,8 +453,7 @@ async function openLane(
           versionOf: raftSender.versionOf,
           hasObjects: raftSender.hasObjects,
           isGone: raftSender.isGone,
-          unaskedVersion: () =>
-            isAlone() ? COMMAND_VERSION : firstCommandVersion(setup.cluster.self.formationId),
+          unaskedVersion: () => isAlone() ? versions.max : clusterVersion,
           snapshotPieceBytes: setup.snapshotPieceBytes,
           messageBytesMax: setup.messageBytesMax,
           readLease: setup.cluster.readLease,

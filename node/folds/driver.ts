@@ -146,7 +146,7 @@ export class FoldDriver {
         if (!found) continue;
         const { fold: { version: fold }, origin } = found, { position } = failure;
         const retry = { type: "retry_fold", key, incarnation, fold, origin, position } as const;
-        // If one retry is rejected, as during an unfinished upgrade, the rest would be, too.
+        // If one retry fails, the rest would, too.
         if (!("ok" in await shard.submit(group.id, retry))) break;
         this.#retried.add(stream);
       }

@@ -1,5 +1,4 @@
 import assert from "node:assert/strict";
-import { DROP_VERSION } from "../../group/mod.ts";
 import { writeIdentity } from "../../storage/identity.ts";
 import { COLD_FORMATION } from "../../tests/fixtures/shard.ts";
 import { GivenShards } from "../../tests/fixtures/shards.ts";
@@ -9,9 +8,6 @@ Deno.test("read() doesn't take a group that has moved to other nodes for an empt
   const shards = new GivenShards([1, 2]);
   for (const id of [1, 2]) await shards.startOnDisk(id);
   await shards.elected();
-  await shards.clock.until(
-    shards.leader.group.versions.use(DROP_VERSION, true, shards.leader.group),
-  );
   await shards.until(() => {
     const { open, group } = shards.leader;
     void open.shard.orders.run(group, { order: "membership", voters: [2] });

@@ -42,6 +42,9 @@ export type MissingBucket = "refuse" | "make";
  *
  * Only the intent itself is sent once. No version protects it, so a late copy could delete a bucket
  * that was created again in the meantime. If its outcome is unknown, the client is told so.
+ *
+ * Before command version 6, a create is an intent, too, and subscriptions outlive their bucket. Stored
+ * data can have both, and a leader of 0.11.0 follows these rules until an upgrade is finished.
  */
 export class Buckets {
   readonly #access: GroupAccess;

@@ -119,8 +119,8 @@ export class Streams {
     const admission = { group, bucketVersion: admitted.version };
     const result = await this.#create({ ...command, admission });
     if (!isBucketMissing(result)) return result;
-    // Before command version 6, a group only learns of a bucket through `open()`. For a fork,
-    // that includes the home group of its path.
+    // The admission is outdated, as after a delete of the bucket. Open the bucket explicitly, for a
+    // fork also in the home group of its path.
     for (const one of new Set([group, home])) {
       const admitted = await this.#buckets.admit(bucket, one, missingBucket);
       if (!("version" in admitted)) return unknownAsNoLeader(admitted);

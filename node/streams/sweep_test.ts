@@ -1,4 +1,5 @@
 import assert from "node:assert/strict";
+import { COMMAND_VERSION } from "../../stream/mod.ts";
 import { askNow, LossyAccess } from "../../tests/fixtures/access.ts";
 import { createOf } from "../../tests/fixtures/commands.ts";
 import { streamsOf } from "../../tests/fixtures/streams.ts";
@@ -12,10 +13,10 @@ import { Sweep } from "./sweep.ts";
 const SOURCE = keyIn(0, 2, "demo/source");
 const FORK = keyIn(1, 2, "demo/fork");
 
-async function given() {
+/** @param version whose rules the groups follow; before 6, a bucket is created in several steps */
+async function given(version = 5) {
   const { clock, shard } = await givenShard({ groupCount: 2 });
-  // All steps of creating a bucket were needed then.
-  followOlderRules(shard, 5);
+  followOlderRules(shard, version);
   const access = new LossyAccess(shard);
   const buckets = new Buckets(access, clock);
   const forks = new Forks(access, clock);
@@ -74,7 +75,7 @@ Deno.test("the sweep finishes what a crash left of buckets and forks", async () 
 });
 
 Deno.test("the sweep tells groups of folds and subscriptions if a crash has kept somebody from it", async () => {
-  const { clock, folds, subscriptions, sweepOf, left, losing } = await given();
+  const { clock, folds, subscriptions, sweepOf, left, losing } = await given(COMMAND_VERSION);
   const fold = { fold: "json-merge-patch", storeEvery: 1, trims: false } as const;
   const subscription = {
     type: "subscribe",

@@ -3,6 +3,7 @@ import fc from "fast-check";
 import { isLong } from "../../tests/long.ts";
 import { pause } from "../../io/mod.ts";
 import { groupOf } from "../../shard/mod.ts";
+import { COMMAND_VERSION_MIN, viewOf } from "../../stream/mod.ts";
 import { LossyAccess } from "../../tests/fixtures/access.ts";
 import { createOf } from "../../tests/fixtures/commands.ts";
 import { streamsOf } from "../../tests/fixtures/streams.ts";
@@ -16,10 +17,8 @@ const HOME = groupOf("demo", GROUPS);
 const KEYS = ALL.filter((group) => group !== HOME).map((group) => keyIn(group, GROUPS, "demo/s"));
 const [SOURCE = "", ...PATHS] = KEYS;
 
-/** @param older groups that follow older rules */
-async function given(older: readonly number[] = []) {
+async function given() {
   const { clock, shard } = await givenShard({ groupCount: GROUPS });
-  followOlderRules({ groups: older, group: (id) => shard.group(id) }, 5);
   const access = new LossyAccess(shard, clock);
   const streams = streamsOf(access, clock);
   const changes = new SubscriptionChanges(access, clock);
@@ -135,9 +134,8 @@ Deno.test("subscriptions hear of the streams that they name, whatever happens at
   const property = fc.asyncProperty(
     fc.array(step, { minLength: 2, maxLength: 14 }),
     fc.array(fc.nat(12), { minLength: 1, maxLength: 20 }),
-    fc.oneof(fc.constant([]), fc.subarray(ALL)),
-    async (steps, delays, older) => {
-      const stage = await given(older);
+    async (steps, delays) => {
+      const stage = await given();
       const { clock, access, streams, subscribe, link, fork, remove, hearing } = stage;
       for (const id of ["/a", "demo/b"]) await clock.until(subscribe(id));
       let sent = 0;
@@ -179,4 +177,18 @@ Deno.test("a change that may have been applied never fails with a definite error
   assert.ok("created" in await clock.until(subscribe("demo/b")));
   access.refuses = (_, { type }) => type !== "relink";
   assert.deepEqual(await clock.until(link("demo/b", SOURCE, true)), unknown);
+});
+
+Deno.test("a change isn't acknowledged while a leader follows the rules before local links", async () => {
+  const { clock, shard, changes, subscribe, fork, hearing } = await given();
+  const [key = ""] = PATHS, id = "/named";
+  const path = { groups: [groupOf(key, GROUPS)], group: (id: number) => shard.group(id) };
+  followOlderRules(path, 5);
+  assert.deepEqual(await clock.until(subscribe(id, [key])), { unavailable: "outcome_unknown" });
+
+  followOlderRules(path, COMMAND_VERSION_MIN);
+  const found = shard.group(groupOf(id, GROUPS)).state.subscriptions.get(id) ?? assert.fail();
+  assert.equal(await clock.until(changes.propagate(viewOf(found), false)), undefined);
+  await clock.until(fork(key));
+  assert.deepEqual(hearing(key), [id]);
 });

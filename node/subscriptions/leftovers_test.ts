@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { groupOf, type ResultOf } from "../../shard/mod.ts";
-import { COMMAND_VERSION } from "../../stream/mod.ts";
+import { COMMAND_VERSION, SINCE } from "../../stream/mod.ts";
 import { askNow, LossyAccess } from "../../tests/fixtures/access.ts";
 import { createOf } from "../../tests/fixtures/commands.ts";
 import { streamsOf } from "../../tests/fixtures/streams.ts";
@@ -23,8 +23,26 @@ async function givenRules(version: number) {
   const submit = async (command: SubscriptionChange) => {
     await clock.run(10);
     const result = await clock.until(changes.change(command));
-    assert.ok("created" in result, JSON.stringify(result));
+    if (version < SINCE.localLinks) await clock.until(tellAllGroups(command.id));
+    else assert.ok("created" in result, JSON.stringify(result));
     await clock.run(10);
+  };
+  /** Completes a change in the way that the logs of these versions have it. */
+  const tellAllGroups = async (id: string) => {
+    const { subscription, links } = find(id), home = groupOf(id, GROUPS);
+    const { version, revision, settings: { pattern } } = subscription ?? assert.fail();
+    for (const group of shard.groups) {
+      await shard.submit(group, {
+        type: "open_cursors",
+        id,
+        version,
+        revision,
+        home,
+        pattern,
+        links,
+      });
+    }
+    await shard.submit(home, { type: "settle_subscription", id, revision });
   };
   const subscribe = (id: string, pattern?: string, links: string[] = []) =>
     submit({

@@ -64,8 +64,6 @@ export interface GroupLetters {
   readonly states: readonly LetterState[];
   /** The events with their current incarnations and offsets, which a restore or copy changes. */
   readonly events: readonly LetterEvent[];
-  /** Whether the group tracks which dead letters are resolved. Needs command version 14. */
-  readonly isTracking: boolean;
 }
 
 /**
@@ -184,10 +182,10 @@ async function askGroup(
     (found) => !isUnavailable(found) && found.letters?.states.includes("giving_up") === true,
   );
   if (isUnavailable(result)) return result;
-  // A leader with an older release reports no states, so treat all dead letters as unresolved.
-  const { states = letters.map((): LetterState => "open"), isTracking = false } = result.letters ??
-    {};
-  return { group, letters, states, events: result.letters?.events ?? question.letters, isTracking };
+  if (result.letters === undefined) {
+    throw new Error("invariant: a group reports the letters asked for");
+  }
+  return { group, letters, states: result.letters.states, events: result.letters.events };
 }
 
 /**

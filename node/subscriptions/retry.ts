@@ -63,23 +63,20 @@ async function change(
 ): Promise<EventsRetried | LetterRefusal> {
   const groups = await askGroups(context, id, all);
   if (!Array.isArray(groups)) return groups;
-  const isRecorded = groups.every(({ isTracking }) => isTracking);
-  if (action === "discard" && !isRecorded) return { refused: "upgrade_unfinished" };
   let changed = 0, resolved = 0;
-  for (const { group, letters, events: named, states, isTracking } of groups) {
+  for (const { group, letters, events: named, states } of groups) {
     // Except for a replay, skip dead letters that are already resolved. They are the majority
     // in a long history, and need no log entry.
     const events = named.filter((_, at) => action === "replay" || states[at] !== "resolved");
     resolved += letters.length - events.length;
     if (events.length === 0) continue;
-    const command = isTracking
-      ? { type: "change_letters", id, version, action, place, events } as const
-      : { type: "retry", id, version, events } as const;
+    const command = { type: "change_letters", id, version, action, place, events } as const;
     const outcome = await submitUntilKnown(context.access, context.clock, group, command);
     if (isUnavailable(outcome)) return changed > 0 ? UNKNOWN : outcome;
-    if (!("ok" in outcome)) continue;
-    if (outcome.ok === "acked") changed += events.length - outcome.missing.length;
-    for (const state of outcome.ok === "letters" ? outcome.states : []) {
+    if ("refused" in outcome && outcome.refused === "upgrade_unfinished") {
+      return { refused: outcome.refused };
+    }
+    for (const state of "ok" in outcome && outcome.ok === "letters" ? outcome.states : []) {
       if (CHANGED_STATES[action].includes(state)) changed++;
       else if (state === "resolved") resolved++;
       else if (action === "discard" && state !== "gone") return { refused: "subscription_claimed" };
@@ -88,7 +85,7 @@ async function change(
   return {
     events: changed,
     gone: all.length - changed - resolved,
-    ...(isRecorded && { resolved }),
+    resolved,
     next_offset: formatOffset(place.offset),
     more,
   };

@@ -11,7 +11,6 @@ import {
   putObject,
   readLayout,
 } from "../../storage/cold/mod.ts";
-import { SINCE } from "../../stream/codec/codec.ts";
 import { accessTo } from "../../tests/fixtures/access.ts";
 import { appendOf, createOf, openBucketOf } from "../../tests/fixtures/commands.ts";
 import { COLD_FORMATION } from "../../tests/fixtures/shard.ts";
@@ -74,7 +73,6 @@ async function given(
   stage.keepsMs = keepsMs;
   for (const id of running) await stage.start(id);
   await stage.elected();
-  await stage.submit({ type: "use_version", version: SINCE.compressedObjects });
   await stage.submit(openBucketOf("demo"));
   await stage.submit(createOf(KEY));
   return stage;

@@ -148,9 +148,6 @@ export class Memberships {
     const result = await new Promise<CommandResult>((resolve) =>
       group.propose({ type: "resize", ...size }, resolve)
     );
-    // Ignore a refusal: the log can't store a size until the cluster's upgrade is finished. The
-    // size that is passed with the membership change then applies.
-    if ("refused" in result) return undefined;
     this.#busy.set(group.id, true);
     return "ok" in result ? undefined : { refused: "outcome_unknown" };
   }

@@ -1,4 +1,4 @@
-import { DROP_VERSION, type Group } from "../../group/mod.ts";
+import type { Group } from "../../group/mod.ts";
 import { FITNESS } from "../../peer/mod.ts";
 import type { MemberId, MembershipChange, RaftStatus } from "../../raft/mod.ts";
 import { nodeOf } from "../../storage/member.ts";
@@ -39,7 +39,7 @@ export interface TargetPlacement {
  *
  * - `arrived`: it has the wanted voters, and no other members.
  * - `waiting`: too many groups get new replicas now, a node that it needs can't be reached or has
- *   too little memory, the upgrade isn't finished, or members have to stay because there would be too few.
+ *   too little memory, or members have to stay because there would be too few.
  * - `copying`: new replicas get its data.
  * - `changing`: its membership or its leader changes.
  * - `refused`: a new node runs a release that can't read the group's log.
@@ -109,9 +109,6 @@ export class Moves {
     progress: MoveProgress,
   ): Pick<Obstacle, "reason" | "fullNode"> | undefined {
     if (progress === "refused") return { reason: "a new node runs an older release" };
-    if (!group.versions.isUsed(DROP_VERSION, group)) {
-      return { reason: "the upgrade isn't finished" };
-    }
     const { others } = group.status();
     for (const member of [...voters, ...learners]) {
       if (member === group.member) continue;
@@ -189,9 +186,6 @@ export class Moves {
     if (!hasNewVoters && coming.length === 0 && learners.length === 0) {
       return { progress: "arrived" };
     }
-    // Wait until the group uses the command version `DROP_VERSION`. With an older version, removed
-    // replicas would never delete their data.
-    if (!group.versions.isUsed(DROP_VERSION, group)) return { progress: "waiting" };
     if (coming.length > 0 && !isCopying) return { progress: this.#begin(group, coming, aim) };
     if (coming.some(isSilent)) {
       this.#copying.delete(group.id);

@@ -3,7 +3,7 @@ import { FITNESS, type PeerInfo } from "../../peer/mod.ts";
 import { appendOf, createOf, openBucketOf } from "../../tests/fixtures/commands.ts";
 import { GivenShards } from "../../tests/fixtures/shards.ts";
 import { storeOf } from "../../storage/member.ts";
-import { COMMAND_VERSION, stateBytesOf } from "../../stream/mod.ts";
+import { stateBytesOf } from "../../stream/mod.ts";
 import { isLong, variants } from "../../tests/long.ts";
 import { Moves } from "./moves.ts";
 import type { Peers } from "../rpc/peers.ts";
@@ -32,8 +32,6 @@ class MovingGroup {
   async start(): Promise<void> {
     for (const id of this.nodes) await this.shards.startOnDisk(id);
     await this.shards.elected();
-    const { group } = this.shards.leader;
-    await this.shards.clock.until(group.versions.use(COMMAND_VERSION, true, group));
     await this.shards.submit(openBucketOf("demo"));
     await this.shards.submit(createOf(KEY));
     await this.resize(3);

@@ -10,8 +10,7 @@ import type { GroupOrder, OrderResult } from "./orders.ts";
 /** Questions about a group's members, and about the nodes that have it or should have it. */
 export const MEMBER_QUESTIONS = {
   /**
-   * Returns the group's members, its leader, and what blocks its move. `size` is the intended size,
-   * and is omitted while the group's command version can't store one.
+   * Returns the group's members, its leader, and what blocks its move. `size` is the intended size.
    */
   members: toLeader(
     {},
@@ -25,13 +24,12 @@ export const MEMBER_QUESTIONS = {
     (group, _, shard) => {
       const { voters, learners } = group.status().membership;
       const obstacle = shard.balancer.obstacleOf(group.id) ?? stalledLearner(group, shard);
-      const size = group.guard.recorded;
       return {
         voters,
         learners,
         leader: group.member,
         ...obstacle && { obstacle: { ms: obstacle.ms, reason: obstacle.reason } },
-        ...size && { size },
+        size: group.guard.recorded,
       };
     },
   ),

@@ -1,5 +1,4 @@
 import assert from "node:assert/strict";
-import { COMMAND_VERSION } from "../../stream/mod.ts";
 import { appendOf, createOf, openBucketOf } from "../../tests/fixtures/commands.ts";
 import { GivenShards } from "../../tests/fixtures/shards.ts";
 import { decodeRequest } from "../cold/requests.ts";
@@ -14,8 +13,6 @@ async function given(where: "on disk" | "in memory" = "on disk"): Promise<GivenS
     await (where === "on disk" ? shards.startOnDisk(id) : shards.start(id));
   }
   await shards.elected();
-  const { group } = shards.leader;
-  await shards.clock.until(group.versions.use(COMMAND_VERSION, true, group));
   for (const command of [openBucketOf("demo"), createOf(KEY), appendOf(KEY, "x")]) {
     assert.ok("ok" in await shards.submit(command));
   }

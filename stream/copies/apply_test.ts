@@ -1,6 +1,5 @@
 import assert from "node:assert/strict";
 import { appendOf, textOf } from "../../tests/fixtures/commands.ts";
-import { sinceOf } from "../codec/codec.ts";
 import type { CommandOf } from "../commands.ts";
 import { copySlices, newSlab } from "../hot/log.ts";
 import { GroupState } from "../state.ts";
@@ -73,12 +72,5 @@ Deno.test("the state of a copy goes to its fold, whether that is bound before or
     bind();
     const { folded, spare, snapshot } = script.state.streams.get("demo/a")?.rare ?? {};
     assert.deepEqual([folded?.stored?.position, spare, snapshot], [120, undefined, undefined]);
-  }
-});
-
-Deno.test("no log gets the commands of a copy before command version 12", () => {
-  assert.equal(sinceOf({ type: "begin_copy", key: "demo/a", position: 0, progress: "1" }), 12);
-  for (const isQuiet of [true, false]) {
-    assert.equal(sinceOf(appendOf("demo/a", "x", { isQuiet })), 12);
   }
 });

@@ -1,6 +1,5 @@
 import assert from "node:assert/strict";
 import { appendOf, createOf } from "../../tests/fixtures/commands.ts";
-import { sinceOf, versionFor } from "../codec/codec.ts";
 import type { Command, CommandOf } from "../commands.ts";
 import { copySlices } from "../hot/log.ts";
 import { extending, replacing, stepOf } from "../testing/copy_steps_test.ts";
@@ -309,21 +308,6 @@ Deno.test("record_transfer doesn't let one folder evict the records of others", 
     script.apply({ type: "record_transfer", id, json: "{}" });
   }
   assert.deepEqual([...transfers.keys().take(3)], [...others, "restore users/eve/2"]);
-});
-
-Deno.test("no log has drafts, steps or copied subscriptions before command version 16", () => {
-  const commands: Command[] = [
-    createOf(DRAFT),
-    stepOf(given().state, KEY),
-    COPY,
-    { ...SUBSCRIBE, adopts: 0 },
-    { type: "resume_copies", prefix: "", subscriptions: [] },
-    { type: "record_transfer", id: "" },
-  ];
-  for (const command of commands) {
-    const wanted = command.type === "create" || command.type === "copy_step" ? 22 : 16;
-    assert.deepEqual([sinceOf(command), versionFor(command)], [16, wanted]);
-  }
 });
 
 Deno.test("give_up only moves a letter to another incarnation since command version 16", () => {

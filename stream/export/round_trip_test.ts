@@ -1,7 +1,8 @@
 import assert from "node:assert/strict";
 import fc from "fast-check";
 import { isLong } from "../../tests/long.ts";
-import { SINCE, sinceOf } from "../codec/codec.ts";
+import { SINCE } from "../codec/codec.ts";
+import { sinceOf } from "../testing/since_of_test.ts";
 import { cursorsOf } from "../copies/cursors.ts";
 import { copySlices, newSlab, sliceOf } from "../hot/log.ts";
 import { GroupState } from "../state.ts";

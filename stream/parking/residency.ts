@@ -99,15 +99,9 @@ const CURSOR_SET_RULES: Rules<CursorSet> = {
 const isInGroupTable = checkOf(GROUP_RULES);
 const isInCursorSet = checkOf(CURSOR_SET_RULES);
 
-/**
- * Whether a resident stream can be parked. `version` is the command version whose rules apply, by
- * default the group's current one.
- */
-export function canPark(
-  state: GroupData,
-  stream: Stream,
-  version: number = state.commandVersion,
-): boolean {
+/** Whether a resident stream can be parked. */
+export function canPark(state: GroupData, stream: Stream): boolean {
+  const version = state.commandVersion;
   if (version < SINCE.parking) return false;
   const { streams, cursorSets } = state;
   const { key, log, rare, waitingBytes, ended, softDeleted } = stream;

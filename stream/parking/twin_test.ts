@@ -10,7 +10,8 @@ import { appendOf, createOf, openBucketOf } from "../../tests/fixtures/commands.
 import { beginExport, beginParking, mergeTables } from "../../tests/fixtures/parking.ts";
 import { isLong } from "../../tests/long.ts";
 import { SimRandom } from "../../tests/sim/random.ts";
-import { SINCE, sinceOf } from "../codec/codec.ts";
+import { SINCE } from "../codec/codec.ts";
+import { sinceOf } from "../testing/since_of_test.ts";
 import type { Command } from "../commands.ts";
 import { COMPACTING_FOLD } from "../folds/folds.ts";
 import { footprintOf } from "../footprint.ts";

@@ -36,14 +36,12 @@ export function letterStates(
 ): {
   readonly states: LetterState[];
   readonly events: LetterEvent[];
-  readonly isTracking: boolean;
 } {
   const events = named.map((event) => inCopy(state.streams.get(event.key), event));
   const cursorSet = state.cursorSets.get(id), ends: RetryEnds = new Map();
   return {
     states: events.map((event) => cursorSet ? stateOf(state, cursorSet, event, ends) : "gone"),
     events,
-    isTracking: cursorSet === undefined || state.commandVersion >= SINCE.letterStatus,
   };
 }
 

@@ -201,7 +201,7 @@ const FOLDS: Maker[] = [
   storeState,
   (state, one) => {
     const folded = foldedOf(state, one);
-    const memoryMib = state.commandVersion >= SINCE.foldMemory ? 64 : undefined;
+    const memoryMib = state.commandVersion >= 19 ? 64 : undefined;
     return folded &&
       { type: "fail_fold", ...folded, reason: "trapped", detail: "unreachable", memoryMib };
   },

@@ -18,7 +18,7 @@ import { type OpenShard, openShard, PEER_KINDS, type Peers } from "../../shard/m
 import { groupOfTransfer } from "../../shard/replication/raft_snapshot_transfer.ts";
 import { newFormationId } from "../../storage/formation_id.ts";
 import { memberOf } from "../../storage/member.ts";
-import { COMMAND_VERSION } from "../../stream/mod.ts";
+import { COMMAND_VERSION, COMMAND_VERSION_MIN } from "../../stream/mod.ts";
 import { joined } from "../fixtures/bytes.ts";
 import { setupOf } from "../fixtures/shard.ts";
 import { SimClock } from "./clock.ts";
@@ -114,7 +114,7 @@ class LargeCluster {
       formationId: this.#formationId,
       clusterId: "large",
       groupCount: this.#groupCount,
-      commandVersions: { min: 1, max: COMMAND_VERSION },
+      commandVersions: { min: COMMAND_VERSION_MIN, max: COMMAND_VERSION },
       coldStore: "",
     };
     const cluster = {
@@ -173,7 +173,7 @@ function infoOf(nodeId: number, reaches: readonly number[]): PeerInfo {
     nodeId,
     storeId: STORE,
     formationId: "",
-    commandVersions: { min: 1, max: COMMAND_VERSION },
+    commandVersions: { min: COMMAND_VERSION_MIN, max: COMMAND_VERSION },
     wallOffsetMs: 0,
     draining: false,
     fitness: 0,

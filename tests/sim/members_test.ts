@@ -8,7 +8,7 @@ import type { PlacementTable } from "../../node/placement/table.ts";
 import type { PeerMessage } from "../../peer/mod.ts";
 import { PEER_KINDS } from "../../shard/mod.ts";
 import { nodeOf } from "../../storage/member.ts";
-import { COMMAND_VERSION } from "../../stream/mod.ts";
+import { COMMAND_VERSION, COMMAND_VERSION_MIN } from "../../stream/mod.ts";
 import { ClusterStage } from "./cluster_stage.ts";
 import type { SimNode } from "./sim_node.ts";
 
@@ -55,7 +55,10 @@ async function join(
     ...{ zone: "", role: "full", ...more },
   };
   const message = {
-    from: { remote: "newcomer:1", commandVersions: { min: 1, max: COMMAND_VERSION } },
+    from: {
+      remote: "newcomer:1",
+      commandVersions: { min: COMMAND_VERSION_MIN, max: COMMAND_VERSION },
+    },
     kind: PEER_KINDS.JOIN,
     bytes: new TextEncoder().encode(JSON.stringify(request)),
   } as PeerMessage; // all that a join uses

@@ -5,7 +5,7 @@
  * @module
  */
 
-import { DROP_VERSION, type Group } from "../../group/mod.ts";
+import type { Group } from "../../group/mod.ts";
 import { oneOf } from "./plan.ts";
 import type { SimRandom } from "./random.ts";
 import type { SimNode } from "./sim_node.ts";
@@ -69,7 +69,6 @@ export async function establish(world: World): Promise<void> {
   const groups = Array.from({ length: world.plan.groups }, (_, group) => group);
   await Promise.all(groups.map(async (group) => {
     const wanted = nodesOf(world, group);
-    while (!dropsState(world, group)) await pause(world, LOOK_MS);
     while (!await isEstablished(world, group, wanted)) {
       if (world.clock.monotonicMs() >= untilMs) {
         throw new Violation("progress", `the members of group ${group} do not change`);
@@ -77,13 +76,6 @@ export async function establish(world: World): Promise<void> {
       await pause(world, LOOK_MS);
     }
   }));
-}
-
-/** Whether nodes that lose a group drop its data. That depends on the command version. */
-function dropsState(world: World, group: number): boolean {
-  const leader = leaderOf(world, group);
-  const moves = world.plan.cluster?.replicas !== undefined;
-  return !moves || (leader !== undefined && leader.versions.isUsed(DROP_VERSION, leader));
 }
 
 /** Sends the request to the current leader. Returns whether the group has the right members. */

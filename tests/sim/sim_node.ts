@@ -15,7 +15,7 @@ import {
   type ColdStore,
   openColdStore,
 } from "../../storage/cold/mod.ts";
-import type { GroupState } from "../../stream/mod.ts";
+import { COMMAND_VERSION, COMMAND_VERSION_MIN, type GroupState } from "../../stream/mod.ts";
 import type { RecordLog, StoredGroup } from "../../storage/types.ts";
 import type { SimClock } from "./clock.ts";
 import { COLD_ROOT, levelOf, withTiming } from "./cold_setup.ts";
@@ -135,6 +135,11 @@ export class SimNode implements SimHost {
   isRotten = false;
   /** The latest command version that the node reports. By default, that of the current code. */
   commandVersion: number | undefined;
+  /**
+   * The oldest command version that the node reports. A start with an older `commandVersion` lowers
+   * it, so that the current code then plays the release after that one.
+   */
+  oldestVersion: number = COMMAND_VERSION_MIN;
   /** Why the last process couldn't continue. A start clears it. */
   fatal: Error | undefined;
   readonly #plan: Plan;
@@ -449,6 +454,8 @@ export class SimNode implements SimHost {
     const [plan, hooks] = [this.#plan, this.#hooks];
     /** The backend of the cold tier. A node also opens stores for checks and for its presence. */
     let tier: ColdBackend | undefined;
+    const max = this.commandVersion ?? COMMAND_VERSION;
+    this.oldestVersion = Math.min(this.oldestVersion, max);
     return {
       io: {
         openCold: async (backend) => {
@@ -458,7 +465,7 @@ export class SimNode implements SimHost {
         foldExecutor: hooks.foldExecutor?.(io.clock) ?? foldsInThisThread(io.clock),
       },
       journalCount: plan.journals,
-      commandVersion: this.commandVersion,
+      commandVersions: { min: this.oldestVersion, max },
       tuneCold: (setup) => {
         tier = setup.backend;
         return { ...withTiming(setup, plan), compressionLevel: levelOf(this.id, this.lives) };

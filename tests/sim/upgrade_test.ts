@@ -1,32 +1,41 @@
 /**
  * Tests rolling upgrades: a cluster of an old release uses a new command version when all nodes
  * know it and an operator has finished the upgrade.
+ *
+ * The nodes of the old release only claim an older command version; see `SimNode.oldestVersion`.
  */
 
 import assert from "node:assert/strict";
 import type { Subscriptions } from "../../node/subscriptions/subscriptions.ts";
 import { finishUpgrade } from "../../node/upgrade.ts";
 import { ClusterStage } from "./cluster_stage.ts";
-import { COMMAND_VERSION } from "../../stream/mod.ts";
+import { COMMAND_VERSION, COMMAND_VERSION_MIN, SINCE } from "../../stream/mod.ts";
+import { NO_POSITION } from "../../stream/write/inputs.ts";
 import type { SimNode } from "./sim_node.ts";
 import { appendOf } from "./stage.ts";
 
 const KEY = "alpha/one";
+/** The last command version in which the position of an input has no recovery. */
+const OLD = SINCE.recoveryIds - 1;
 
-/** Starts three nodes that only know command version 1. */
+/** Starts three nodes that only know the old command version. */
 async function oldCluster(memory = false): Promise<ClusterStage> {
   const stage = new ClusterStage(1, {}, { memory });
-  for (const node of stage.nodes) node.commandVersion = 1;
+  for (const node of stage.nodes) node.commandVersion = OLD;
   await stage.start();
   await stage.create(stage.node(1), KEY);
   return stage;
 }
 
-/** Creates a stream with a producer. Returns whether the server has stored the producer. */
-async function counts(stage: ClusterStage, at: SimNode, key: string): Promise<boolean> {
-  const answer = await stage.create(at, key, { producer: { id: "w", epoch: 0, seq: 0 } });
-  assert.ok("ok" in answer && answer.ok === "created", JSON.stringify(answer));
-  return answer.producer !== undefined;
+/** Creates a stream, and stores an input's position in it. Returns whether the new rules applied. */
+async function hasNewRules(stage: ClusterStage, at: SimNode, key: string): Promise<boolean> {
+  await stage.create(at, key);
+  const input = { input: KEY, from: NO_POSITION, to: "1" };
+  const command = { ...appendOf(key, "x"), input, inputRecovery: { to: "r" } };
+  const result = await stage.do(at, ({ streams }) => streams.append(command));
+  assert.ok("ok" in result && result.ok === "appended", JSON.stringify(result));
+  return stage.group(stage.leader() ?? assert.fail()).state.streams.get(key)?.rare?.inputs
+    ?.get(KEY)?.includes("r") === true;
 }
 
 async function restart(stage: ClusterStage, node: SimNode, commandVersion?: number) {
@@ -73,7 +82,7 @@ Deno.test("a new cluster uses the new rules from the first request on", async ()
   const stage = new ClusterStage();
   await stage.start();
   assert.deepEqual(versions(stage), [1, 1, 1]);
-  assert.equal(await counts(stage, stage.node(2), KEY), true);
+  assert.equal(await hasNewRules(stage, stage.node(2), KEY), true);
   await settled(stage);
   assert.deepEqual(versions(stage), NEWEST);
   assert.deepEqual(await finish(stage, stage.node(1)), { ...FINISHED, groups: 0 });
@@ -93,28 +102,67 @@ Deno.test("nodes can be upgraded and downgraded one by one, until an operator fi
     }
   };
   await write();
-  for (const version of [undefined, 1, undefined]) {
+  for (const version of [undefined, OLD, undefined]) {
     for (const node of stage.nodes) {
-      assert.equal(await counts(stage, node, `alpha/${seq}-${node.id}`), false);
+      assert.equal(await hasNewRules(stage, node, `alpha/${seq}-${node.id}`), false);
       const isUpgraded = stage.nodes.every(({ commandVersion }) => commandVersion === undefined);
       assert.equal(await awaitsUpgrade(stage), isUpgraded);
       await restart(stage, node, version);
       await write();
-      assert.deepEqual(versions(stage), [1, 1, 1]);
+      assert.deepEqual(versions(stage), [OLD, OLD, OLD]);
     }
   }
   assert.equal(await awaitsUpgrade(stage), true);
-  const rotated = await stage.do(stage.node(1), ({ keys }) => keys.rotate());
-  assert.deepEqual(rotated, { refused: "upgrade_unfinished" });
   assert.deepEqual(await finish(stage, stage.followers()[0]), FINISHED);
   assert.equal(await awaitsUpgrade(stage), false);
-  assert.equal(await counts(stage, stage.node(2), "alpha/after"), true);
+  assert.equal(await hasNewRules(stage, stage.node(2), "alpha/after"), true);
   await write();
   await settled(stage);
   assert.deepEqual(versions(stage), NEWEST);
   assert.deepEqual(await finish(stage, stage.node(1)), { ...FINISHED, groups: 0 });
   const text = Array.from({ length: seq }, (_, i) => `${i};`).join("");
   for (const node of stage.nodes) assert.equal(await stage.text(node, KEY), text);
+});
+
+Deno.test("a command of the new version is refused until the upgrade is finished", async () => {
+  const stage = await oldCluster();
+  for (const node of stage.nodes) await restart(stage, node);
+  // Let every command need the new version, as `versionFor()` would say of a new one.
+  for (const node of stage.nodes) {
+    const { versions } = stage.group(node), prepare = versions.prepare.bind(versions);
+    versions.prepare = (_needed, leader, raft) => prepare(COMMAND_VERSION, leader, raft);
+  }
+  const append = (node: SimNode) =>
+    stage.do(node, ({ streams }) => streams.append(appendOf(KEY, `${node.id};`)));
+  for (const node of stage.nodes) {
+    assert.deepEqual(await append(node), { refused: "upgrade_unfinished" });
+  }
+  assert.deepEqual(await finish(stage, stage.node(1)), FINISHED);
+  for (const node of stage.nodes) assert.ok("ok" in await append(node));
+  assert.equal(await stage.text(stage.node(1), KEY), "1;2;3;");
+});
+
+Deno.test("old data moves to the last release's version with its next command, although a member is down", async () => {
+  const stage = await oldCluster();
+  const [first, second, third] = stage.nodes as [SimNode, SimNode, SimNode];
+  for (const node of stage.nodes) await stage.clock.until(node.stop());
+  for (const node of [first, second]) {
+    node.commandVersion = undefined;
+    node.oldestVersion = COMMAND_VERSION_MIN;
+    await stage.clock.until(node.start());
+  }
+  await stage.until(() => [first, second].every((node) => stage.group(node).ready));
+  assert.equal(stage.group(first).state.commandVersion, OLD);
+  assert.equal(await hasNewRules(stage, first, "alpha/after"), true);
+  assert.equal(stage.group(first).state.commandVersion, COMMAND_VERSION_MIN);
+
+  // The third node only gets the log once it has the new release.
+  await stage.clock.until(third.start());
+  await stage.clock.run(10_000);
+  assert.equal(stage.group(third).state.commandVersion, OLD);
+  await restart(stage, third);
+  await settled(stage);
+  assert.equal(await stage.text(third, "alpha/after"), "x");
 });
 
 Deno.test("an upgrade can't be finished while a node has the old release, or might have it", async () => {
@@ -126,7 +174,7 @@ Deno.test("an upgrade can't be finished while a node has the old release, or mig
     assert.ok("refused" in answer, JSON.stringify(answer));
     assert.deepEqual(answer.nodes, nodes);
     assert.match(answer.message, new RegExp(`^node ${nodes.join(" and ")} `));
-    assert.equal(stage.group(at).state.commandVersion, 1);
+    assert.equal(stage.group(at).state.commandVersion, OLD);
   };
   await refused(first, 3);
   // The other nodes have started after it stopped, so they don't know its version.
@@ -150,11 +198,11 @@ Deno.test("a stopped or restarted node doesn't switch a group back to the old ru
   const [follower, other] = stage.followers();
   assert.ok(leader !== undefined);
   other.kill();
-  assert.equal(await counts(stage, follower, "alpha/down"), true);
+  assert.equal(await hasNewRules(stage, follower, "alpha/down"), true);
   for (const node of [leader, follower]) node.kill();
   for (const node of [leader, follower]) await stage.clock.until(node.start());
   await stage.until(() => stage.leader() !== undefined);
-  assert.equal(await counts(stage, follower, "alpha/again"), true);
+  assert.equal(await hasNewRules(stage, follower, "alpha/again"), true);
   await stage.clock.until(other.start());
   await settled(stage);
   assert.deepEqual(versions(stage), NEWEST);
@@ -166,7 +214,7 @@ Deno.test("a node of the old release can't join a group that uses the new rules"
   assert.deepEqual(await finish(stage, stage.node(1)), FINISHED);
   const [follower] = stage.followers();
   follower.kill();
-  follower.commandVersion = 1;
+  follower.commandVersion = OLD;
   await stage.clock.until(follower.start());
   await stage.clock.run(10_000);
   for (const who of ["voters", "learners"] as const) {
@@ -180,7 +228,7 @@ Deno.test("a node of the old release can't join a group that uses the new rules"
 
 Deno.test("subscriptions can name other streams before, during and after an upgrade", async () => {
   const stage = new ClusterStage();
-  for (const node of stage.nodes) node.commandVersion = 4;
+  for (const node of stage.nodes) node.commandVersion = OLD;
   await stage.start();
   const id = "alpha/sub";
   const change = async (command: Parameters<Subscriptions["change"]>[0]) => {
@@ -203,7 +251,7 @@ Deno.test("subscriptions can name other streams before, during and after an upgr
     await restart(stage, node);
     await relink([`${node.id}`, true], ["a", node.id !== 2]);
   }
-  assert.ok(versions(stage).every((version) => version === 4));
+  assert.ok(versions(stage).every((version) => version === OLD));
   assert.deepEqual(await finish(stage, stage.node(1)), FINISHED);
   await relink(["b", false], ["c", true]);
   await settled(stage);

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { ADMIN_PATHS, type NodeMetrics } from "../../../protocol/mod.ts";
 import { nodeOf } from "../../../storage/member.ts";
-import { COMMANDS } from "../../../stream/mod.ts";
+import { COMMAND_VERSION } from "../../../stream/mod.ts";
 import { variants } from "../../long.ts";
 import { restartEmpty } from "./faults.ts";
 import type { Operator } from "./operator.ts";
@@ -176,7 +176,7 @@ for (const [nodes, voters] of variants([[3, "1,2"], [5, "1,2,3,4"]] as const)) {
 
   storyTest(`a replacement beside the voters ${voters} that an older release began is finished`, {
     nodes,
-    commandVersion: COMMANDS.resize.since - 1,
+    commandVersion: COMMAND_VERSION - 1,
   }, async (operator, all) => {
     const last = all.at(-1) ?? assert.fail();
     assert.ok(await restartEmpty(operator, last));
