@@ -116,7 +116,7 @@ function keepsOwn({ cold }: Pick<ShardSetup, "cold">): boolean {
 
 /**
  * The metadata in a RaftSnapshot's file. `dropped` marks the file of a removed replica, which has
- * no state. Earlier releases ignore `terms`.
+ * no state.
  */
 type StoredMeta = Membership & Pick<SnapshotMark, "dropped" | "terms">;
 

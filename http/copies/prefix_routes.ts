@@ -40,7 +40,7 @@ const PREFIX = inQuery(
   "prefix",
   text("Such as `users/` or `users/kim/`. By default, all streams."),
 );
-const FOR_PREFIX = { parameters: [PREFIX], errors: ["upgrade_unfinished"] } as const;
+const FOR_PREFIX = { parameters: [PREFIX] } as const;
 const HOLDS = named(
   "CopyHolds",
   objectFor<CopyHolds>({
@@ -178,7 +178,7 @@ export const COPY_PREFIX_ROUTES: Routes<CopiesContext> = {
       ...FOR_PREFIX,
       body: { content: { "application/json": TRANSFER } },
       responses: DONE,
-      errors: ["invalid_json", "upgrade_unfinished"],
+      errors: ["invalid_json"],
     },
     DELETE: {
       id: "forgetRestore",

@@ -226,7 +226,7 @@ export const COPY_ROUTES: Routes<CopiesContext> = {
       details:
         "The draft has the request's content type, and expires after an hour without a write.",
       responses: STORED,
-      errors: ["invalid_content_type", "stream_exists", "upgrade_unfinished"],
+      errors: ["invalid_content_type", "stream_exists"],
     },
     DELETE: {
       id: "deleteDraft",
@@ -266,7 +266,6 @@ export const COPY_ROUTES: Routes<CopiesContext> = {
           }),
         ),
       },
-      errors: ["upgrade_unfinished"],
     },
     POST: {
       id: "writeCopyStep",
@@ -286,7 +285,7 @@ export const COPY_ROUTES: Routes<CopiesContext> = {
         ...["invalid_content_type", "invalid_json", "too_many_messages", "input_limit"] as const,
         ...["batch_too_large", "batch_truncated", "batch_item_empty", "stream_exists"] as const,
         ...["stream_closed", "content_type_mismatch", "offset_mismatch"] as const,
-        ...["subscription_not_found", "upgrade_unfinished"] as const,
+        "subscription_not_found",
       ],
     },
   },

@@ -1,4 +1,3 @@
-import type { Copies } from "../../node/copies/copies.ts";
 import type { Buckets } from "../../node/streams/buckets.ts";
 import type { Listings } from "../../node/streams/listing.ts";
 import type { StreamSnapshots } from "../../node/streams/stream_snapshots.ts";
@@ -18,7 +17,6 @@ export interface SnapshotsContext extends SharedContext {
 
 /** What the routes of buckets and their lists use. */
 export interface BucketsContext extends SharedContext {
-  readonly copies: Copies;
   readonly buckets: Buckets;
   readonly listings: Listings;
   readonly erasures: Erasures;

@@ -137,7 +137,7 @@ export class StreamLeases {
     if (!("created" in extended)) return extended;
     const ack = { type: "ack", id, version, generation } as const;
     if (begins) {
-      // Ignore a rejection: while the cluster has older nodes, every lease counts as an attempt.
+      // Ignore a rejection, after which the lease merely counts as an attempt.
       const begun = await this.#submit(group, { ...ack, begun: true, acks: [] });
       if (isUnavailable(begun)) return begun;
     }

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { appendOf, createOf } from "../../tests/fixtures/commands.ts";
+import { appendOf } from "../../tests/fixtures/commands.ts";
 import type { Command, CommandOf } from "../commands.ts";
 import { copySlices } from "../hot/log.ts";
 import { extending, replacing, stepOf } from "../testing/copy_steps_test.ts";
