@@ -16,10 +16,12 @@ export interface Release {
   readonly commandVersion: number;
 }
 
-/** Data of these releases must work. */
+/** The data of these releases must open, and take writes. */
 export const RELEASES: readonly Release[] = [
   { commit: "c1fd6e8", commandVersion: 1 },
   { commit: "48fbe99", commandVersion: 2 },
+  { commit: "283b6b11", commandVersion: 4 },
+  { commit: "7bed8708", commandVersion: 6 },
   { commit: "75adb2b9", commandVersion: 9 },
   { commit: "60ece95b", commandVersion: 12 },
   { commit: "6dfe9ac2", commandVersion: 13 },
@@ -28,8 +30,9 @@ export const RELEASES: readonly Release[] = [
   { commit: "9f2f8a6", commandVersion: 22 },
   { commit: "0337166", commandVersion: 22 },
   { commit: "e6b1557", commandVersion: 22 },
+  { commit: "2a97ac36", commandVersion: 22 },
 ];
-/** The release that a cluster can mix with this checkout. */
+/** The only release with which a rolling upgrade and a rollback must work. */
 export const PREVIOUS = RELEASES.at(-1) as Release; // the list isn't empty
 
 async function shell(script: string, ...args: string[]): Promise<boolean> {

@@ -1,6 +1,6 @@
 /**
- * Upgrades from earlier releases while writers append exactly once, including going back and
- * finishing the upgrade.
+ * Upgrades while writers append exactly once: from every release with a stop of all nodes, and from
+ * the last one node by node, including going back and finishing the upgrade.
  *
  * The earlier releases come from the history of this repository. Without it, the tests are skipped.
  */
@@ -8,11 +8,11 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
-import manifest from "../../deno.json" with { type: "json" };
-import { COMMAND_VERSION } from "../../stream/mod.ts";
+import { findCommit } from "../../io/commit.ts";
+import { COMMAND_VERSION, COMMAND_VERSION_MIN } from "../../stream/mod.ts";
 import { ctl, ctlJson } from "../ctl/ctl.ts";
 import { Supervisor } from "../ctl/supervisor.ts";
-import { assertStatus } from "../http/expect.ts";
+import { assertStatus, eventually } from "../http/expect.ts";
 import { isLong } from "../long.ts";
 import { hasRelease, PREVIOUS, type Release, RELEASES, withRelease } from "../releases.ts";
 import { Cluster, type ClusterOptions } from "./cluster.ts";
@@ -52,14 +52,40 @@ async function releaseTest(
 
 for (const release of RELEASES) {
   await releaseTest(
-    "is upgraded node by node, and loses and doubles nothing",
+    "has all its data after all nodes were stopped for the upgrade, and takes writes",
     release,
-    (folder) => withOldCluster(commandOf(folder), {}, (operated) => upgrade(operated, release)),
+    (folder) => withOldCluster(commandOf(folder), {}, upgradeAtOnce),
   );
 }
 
+await releaseTest(
+  "is upgraded node by node, and loses and doubles nothing",
+  PREVIOUS,
+  (folder) => withOldCluster(commandOf(folder), {}, upgradeNodeByNode),
+);
+
+const TOO_OLD = RELEASES.findLast(({ commandVersion }) => commandVersion < COMMAND_VERSION_MIN);
+
+await releaseTest(
+  "refuses a rolling upgrade, says what to do, and loses nothing",
+  TOO_OLD ?? assert.fail(),
+  (folder) =>
+    withOldCluster(commandOf(folder), {}, async ({ cluster }) => {
+      await Load.during(cluster, { streams: 12, readers: 0 }, async (load) => {
+        const node = cluster.node(3),
+          advice = /stop all nodes.* or first upgrade them all to 0\.11/;
+        await node.stop();
+        node.command = undefined;
+        await node.launch();
+        await eventually(async () => advice.test(await node.log()), "the node logs the advice");
+        await load.progress();
+        await restartAll(cluster);
+        await load.progress();
+      });
+    }),
+);
+
 await releaseTest("keeps its parked streams in a rolling upgrade", PREVIOUS, async (folder) => {
-  await Deno.copyFile(join(ROOT, QUICK_PARKING), join(folder, QUICK_PARKING));
   await withOldCluster(parkingCommandOf(folder), PARKING, upgradeWithParkedStreams);
 });
 
@@ -76,7 +102,7 @@ await releaseTest(
             await ctlJson(["restart", "--config", config, "--restart-cmd", supervisor.command]);
           }, PATIENT);
           for (const node of cluster.nodes) {
-            assert.equal((await metricsOf(node)).version === manifest.version, !command);
+            assert.equal(await isCurrent(node), !command);
           }
         }
       });
@@ -114,7 +140,36 @@ async function withOldCluster(
   );
 }
 
-async function upgrade(operated: Operated, { commandVersion }: Release): Promise<void> {
+/** Whether a node runs this checkout. Until the next release, both report the same version. */
+async function isCurrent(node: ClusterNode): Promise<boolean> {
+  return (await metricsOf(node)).commit === findCommit();
+}
+
+/** Stops all nodes, and starts them with this checkout. */
+async function restartAll(cluster: Cluster): Promise<void> {
+  await Promise.all(cluster.nodes.map((node) => node.stop()));
+  for (const node of cluster.nodes) node.command = undefined;
+  await cluster.startAll();
+}
+
+async function upgradeAtOnce({ cluster, config }: Operated): Promise<void> {
+  await Load.during(cluster, { streams: 24 }, async (load) => {
+    // The data then has RaftSnapshots, and a log after them.
+    for (const node of cluster.nodes) {
+      for (let group = 0; group < GROUPS; group++) {
+        assertStatus(await send(`${node.adminUrl}/__ursula/raft/${group}/snapshot`, "POST"), 200);
+      }
+    }
+    await load.progress();
+    await restartAll(cluster);
+    await load.progress();
+    for (const node of cluster.nodes) assert.equal(await counts(node), true);
+    await ctlJson(["upgrade", "--config", config, "--finish"]);
+    await load.progress();
+  });
+}
+
+async function upgradeNodeByNode(operated: Operated): Promise<void> {
   const { cluster, supervisor, config, old } = operated;
   const at = ["--config", config];
   await Load.during(cluster, { streams: 24 }, async (load) => {
@@ -138,18 +193,13 @@ async function upgrade(operated: Operated, { commandVersion }: Release): Promise
     await roll();
     await roll(old);
     await roll();
-    const isOutdated = commandVersion === 1;
-    // Nodes with the new rules already use them in most groups.
-    if (isOutdated) { for (const node of cluster.nodes) assert.equal(await counts(node), false); }
-    const finished = await ctlJson<{ groups: number }>(["upgrade", ...at, "--finish"]);
-    if (isOutdated) assert.equal(finished.groups, GROUPS);
-    for (const node of cluster.nodes) assert.equal(await counts(node), true);
+    await ctlJson(["upgrade", ...at, "--finish"]);
 
     const last = cluster.node(3);
     last.command = old;
     await last.stop();
     // It only starts if it can read what the cluster writes now.
-    if (commandVersion === COMMAND_VERSION) await last.start();
+    if (PREVIOUS.commandVersion === COMMAND_VERSION) await last.start();
     else await assert.rejects(last.start(), /exit code 1[^]* version /);
     await last.kill();
     last.command = undefined;
@@ -174,7 +224,7 @@ async function upgradeWithParkedStreams(operated: Operated): Promise<void> {
       await load.fault(`node ${id} becomes ${command === old ? "old" : "new"}`, async () => {
         await ctlJson(["restart", ...at, "--nodes", `${id}`, "--restart-cmd", supervisor.command]);
       }, PATIENT);
-      assert.equal((await metricsOf(node)).version === manifest.version, command === current);
+      assert.equal(await isCurrent(node), command === current);
       await idle.wakeSome();
     };
     await restart(1, current);

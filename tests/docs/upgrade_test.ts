@@ -5,7 +5,7 @@ import { fileURLToPath } from "node:url";
 import { COMMAND_VERSION } from "../../stream/mod.ts";
 import { readProjectFile } from "../conventions/source.ts";
 import { isLong } from "../long.ts";
-import { hasRelease, PREVIOUS, type Release, RELEASES, withRelease } from "../releases.ts";
+import { hasRelease, PREVIOUS, withRelease } from "../releases.ts";
 import { deployBlocks } from "./deploy_page.ts";
 import { Machines } from "./machines.ts";
 import { blocksOf } from "./page.ts";
@@ -16,18 +16,13 @@ const AS_BACKEND = ". /etc/ursula/backend.env; export URSULA_TOKEN; ursulactl";
 const AWAIT_READY =
   "curl -fs --retry 120 --retry-all-errors --retry-delay 1 http://127.0.0.1:4437/readyz";
 
-// Only a release that can't read what this checkout writes needs the backup for its rollback.
-const WITH_OLDER_FORMAT = RELEASES.filter(({ commandVersion }) => commandVersion < COMMAND_VERSION);
+Deno.test({
+  name: `${PAGE} upgrades a single server of ${PREVIOUS.commit}, and rolls it back`,
+  ignore: !(isLong && Deno.build.os === "linux" && await hasRelease(PREVIOUS.commit)),
+  fn: () => withRelease(PREVIOUS.commit, upgradeAndRollBack),
+});
 
-for (const release of new Set([...WITH_OLDER_FORMAT.slice(-1), PREVIOUS])) {
-  Deno.test({
-    name: `${PAGE} upgrades a single server of ${release.commit}, and rolls it back`,
-    ignore: !(isLong && Deno.build.os === "linux" && await hasRelease(release.commit)),
-    fn: () => withRelease(release.commit, (old) => upgradeAndRollBack(release, old)),
-  });
-}
-
-async function upgradeAndRollBack({ commandVersion }: Release, old: string): Promise<void> {
+async function upgradeAndRollBack(old: string): Promise<void> {
   const installed = `${old}/installed`;
   const install = async (folder: string) => {
     await Deno.symlink(folder, `${installed}.new`);
@@ -72,7 +67,7 @@ async function upgradeAndRollBack({ commandVersion }: Release, old: string): Pro
     await run("/etc/cron.daily/ursula");
 
     await install(old);
-    if (commandVersion === COMMAND_VERSION) {
+    if (PREVIOUS.commandVersion === COMMAND_VERSION) {
       await run(`systemctl restart ursula; ${AWAIT_READY}; /etc/cron.daily/ursula`);
       assert.equal(await read(), `${before}new\n`);
     }
