@@ -77,6 +77,7 @@ await releaseTest(
         await node.stop();
         node.command = undefined;
         await node.launch();
+        await node.listening();
         await eventually(async () => advice.test(await node.log()), "the node logs the advice");
         await load.progress();
         await restartAll(cluster);
