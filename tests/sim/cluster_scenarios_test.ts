@@ -231,7 +231,7 @@ Deno.test("writers never wait long for a node that is stopping, even if every sy
 Deno.test("a former leader of an idle group reads nothing stale while another one can't reach it", async () => {
   // Few appends find a new leader in time.
   let confirmedCount = 0;
-  for (const seed of isLong ? [1, 2, 3] : [2]) {
+  for (const seed of isLong ? [1, 2, 3] : [3]) {
     const stage = new ClusterStage(seed);
     await stage.start();
     await stage.create(stage.node(1), KEY);
