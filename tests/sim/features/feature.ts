@@ -18,7 +18,7 @@ export interface FeatureWorld {
   readonly hadWrongClock?: boolean;
   /** Set once a user has deleted a dead-letter stream, whose open letters are then lost. */
   mayLoseLetters?: boolean;
-  /** Whether the cluster has begun with the previous command version. @default false */
+  /** Whether the cluster has begun with the last release. @default false */
   readonly wasOlder?: boolean;
   /** The states of all replicas that run, for checks that no request can make. */
   readonly states?: readonly GroupState[];

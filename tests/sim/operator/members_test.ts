@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { ADMIN_PATHS, type NodeMetrics } from "../../../protocol/mod.ts";
 import { nodeOf } from "../../../storage/member.ts";
-import { COMMAND_VERSION } from "../../../stream/mod.ts";
+import { COMMAND_VERSION_MIN } from "../../../stream/mod.ts";
 import { variants } from "../../long.ts";
 import { restartEmpty } from "./faults.ts";
 import type { Operator } from "./operator.ts";
@@ -174,9 +174,9 @@ for (const [nodes, voters] of variants([[3, "1,2"], [5, "1,2,3,4"]] as const)) {
     assert.match((await operator.status())?.sentence ?? "", /^Everything works/);
   });
 
-  storyTest(`a replacement beside the voters ${voters} that an older release began is finished`, {
+  storyTest(`a replacement beside the voters ${voters} that the last release began is finished`, {
     nodes,
-    commandVersion: COMMAND_VERSION - 1,
+    commandVersion: COMMAND_VERSION_MIN,
   }, async (operator, all) => {
     const last = all.at(-1) ?? assert.fail();
     assert.ok(await restartEmpty(operator, last));

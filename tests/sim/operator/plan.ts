@@ -5,7 +5,7 @@
  */
 
 import type { ConfigInput } from "../../../node/mod.ts";
-import { COMMAND_VERSION } from "../../../stream/mod.ts";
+import { COMMAND_VERSION_MIN } from "../../../stream/mod.ts";
 import { drawPlan, oneOf, type Plan } from "../plan.ts";
 import type { SimRandom } from "../random.ts";
 
@@ -52,7 +52,7 @@ export function drawOperatorPlan(random: SimRandom, nodes?: number): OperatorPla
     replaceAfterMs: isSlow ? REPLACE_AFTER_MS : oneOf(random, [10_000, 20_000]),
     steps: 8 + random.below(7),
     coldBackend: oneOf(random, ["none", "fs", "s3"] as const),
-    commandVersion: random.chance(0.2) ? COMMAND_VERSION - 1 : undefined,
+    commandVersion: random.chance(0.2) ? COMMAND_VERSION_MIN : undefined,
   };
   const isMemory = plan.nodes > 1 && plan.commandVersion === undefined && random.chance(0.2);
   const [zones, isBrisk] = [oneOf(random, [0, 0, 2, 3]), !isSlow && random.chance(0.4)];
