@@ -23,7 +23,7 @@ export function ownerOf(token = ""): string {
 
 /** Like {@linkcode ownerOf}, as 0.9.0 has stored it. */
 export function formerOwnerOf(token = ""): string {
-  const holder = platform.formerHolderOf(token);
+  const holder = platform.latin1HolderOf(token);
   return (holder !== token && holder.startsWith("[") ? SUBJECT : "") + hashOf(holder);
 }
 

@@ -34,8 +34,8 @@ Deno.test("instanceof tells a subclass from its parent", () => {
   assert.ok(!(new GiveUp() instanceof Declined || new UrsulaError("a", "b") instanceof Outage));
 });
 
-Deno.test("an older copy of the client and this one recognize each other's errors", () => {
-  assert.deepEqual(decisionOf(Object.assign(new Error(), { name: "GiveUp" })), { give_up: true });
+Deno.test("an error has the name of its class, which alone decides nothing", () => {
+  assert.deepEqual(decisionOf(Object.assign(new Error(), { name: "GiveUp" })), decisionOf(1));
   const errors = [new GiveUp(), new RetryLater(1), new UrsulaError("a", "b")];
   assert.deepEqual(errors.map(({ name }) => name), ["GiveUp", "RetryLater", "UrsulaError"]);
 });

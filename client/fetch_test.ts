@@ -22,8 +22,8 @@ function memoryStorage(): ResponseStorage {
 }
 
 /** Returns a function that asks a server with these responses, and those that are still open. */
-function askerOf(...answers: ResponseInit[]) {
-  const responses = answers.map((init) => new Response(init.status === 405 ? "no" : "", init));
+function askerOf(...answers: (ResponseInit & { body?: string })[]) {
+  const responses = answers.map((init) => new Response(init.body ?? "", init));
   const left = [...responses];
   const fetch = createDurableFetch(["http://one", "http://two"], {
     fetch: () => Promise.resolve(left.shift() ?? assert.fail("one request too many")),
@@ -191,8 +191,9 @@ Deno.test("a request gets a new response even if the storage can't forget the la
   assert.deepEqual(questions, ["tea?", "tea?"]);
 });
 
-Deno.test("createDurableFetch() asks each node of an older server only once after a broken connection", async () => {
-  const { ask } = askerOf({ status: 504 }, { status: 405 }, { status: 504 }, { status: 405 });
+Deno.test("createDurableFetch() asks each node only once after a broken connection", async () => {
+  const unknown = { status: 404, body: '{"error":{"code":"stream_not_found","message":"no"}}' };
+  const { ask } = askerOf({ status: 504 }, unknown, { status: 504 }, unknown);
   assert.equal((await ask()).status, 504);
 });
 

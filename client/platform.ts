@@ -27,4 +27,4 @@ export {
 } from "./runtime.ts";
 export { isOutage } from "./token_errors.ts";
 export { Turns } from "./turns.ts";
-export { formerHolderOf, holderOf, isOtherUser, userOf } from "./users.ts";
+export { holderOf, isOtherUser, latin1HolderOf, userOf } from "./users.ts";

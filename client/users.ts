@@ -68,10 +68,10 @@ export function lastingClaims(claims: Record<string, unknown>): Record<string, u
 }
 
 /**
- * Like {@linkcode holderOf}, as the adapters of 0.9.0 have stored it. It differs for a `sub` that is
- * no string, and for claims that aren't ASCII, which this reads as Latin-1.
+ * Like {@linkcode holderOf}, except for a `sub` that is no string, and for claims that aren't ASCII,
+ * which this reads as Latin-1. Chats store ids that are computed from it, so it must not change.
  */
-export function formerHolderOf(token: string): string {
+export function latin1HolderOf(token: string): string {
   // Outside the `try`, so that a missing function doesn't look like a token that isn't a JWT.
   const decode = atob;
   try {

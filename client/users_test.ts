@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { Buffer } from "node:buffer";
-import { formerHolderOf, holderOf, isOtherUser, tenantUserOf } from "./users.ts";
+import { holderOf, isOtherUser, latin1HolderOf, tenantUserOf } from "./users.ts";
 
 function jwt(claims: object): string {
   return `e30.${Buffer.from(JSON.stringify(claims)).toString("base64url")}.signature`;
@@ -30,10 +30,10 @@ for (const [name, before, after, ...expected] of CHANGES) {
   });
 }
 
-Deno.test("formerHolderOf() returns what 0.9.0 has stored", () => {
+Deno.test("latin1HolderOf() returns what the stored ids of senders are computed from", () => {
   const tokens = [jwt(KIM), jwt({ sub: 1 }), jwt({ sub: "ü" }), jwt({ uid: 1, exp: 1 }), "opaque"];
   assert.deepEqual(
-    tokens.map(formerHolderOf),
+    tokens.map(latin1HolderOf),
     ['["login","kim"]', "[null,1]", '[null,"Ã¼"]', '{"uid":1}', "opaque"],
   );
 });

@@ -6,7 +6,7 @@
  * whole message when the answer has ended.
  *
  * A message that arrives during an answer gets a `queue` event, and a `change` with the same id when it
- * is its turn. Older releases skip the first, so their `end` still replaces the right message.
+ * is its turn.
  *
  * Retention can cut the log anywhere. The rest must add up to the end of the same conversation, and
  * show which queued messages were deleted.
@@ -90,7 +90,7 @@ export interface Queued<M extends UIMessage = UIMessage> {
   readonly body?: Record<string, unknown> | undefined;
   /**
    * Identifies the user or the tab that sent the question. Only that sender's requests can run it.
-   * Older releases store none, and any request runs their questions.
+   * Any request can run a question that is stored without one.
    */
   readonly sender?: string | undefined;
   /** Whether no process has a request of the sender. Later messages then overtake this one. */

@@ -24,7 +24,7 @@ export interface ChatStorage {
 
 /** A change as it is stored. */
 export interface Saved extends Pick<Entry, "change" | "body"> {
-  /** Missing from older pages, and until the token function has returned. */
+  /** Missing from what early releases have saved, and until the token function has returned. */
   readonly owner?: string | undefined;
   readonly isIncomplete?: boolean | undefined;
   /** Orders the changes of a {@linkcode LastingStore}. */

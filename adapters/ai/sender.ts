@@ -24,8 +24,8 @@ export async function senderOf({ token }: Access, sessionId: string): Promise<st
   const value = await currentToken(token);
   // The user is unknown, so this request gets an id that no other has.
   if (value === undefined) return `request-${generateId()}`;
-  // Chats store these ids with their queued questions, so they keep the form of 0.9.0.
-  const holder = platform.formerHolderOf(value);
+  // Chats store these ids with their queued questions, so they must not change.
+  const holder = platform.latin1HolderOf(value);
   if (platform.userOf(value)) return USER + hashOf(holder);
   return `tab-${hashOf(`${tabId() ?? sessionId} ${holder}`)}`;
 }

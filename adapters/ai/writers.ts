@@ -27,7 +27,7 @@ import { withUserTurns } from "./user_turns.ts";
 
 /** The request on whose behalf the model is asked. */
 export interface Asker extends Omit<Question, "messages"> {
-  /** Older pages name none. */
+  /** A request to stop names none. */
   readonly sender: string | undefined;
   /** Runs the app's code in the async context of this request. */
   readonly inContext: RequestContext;

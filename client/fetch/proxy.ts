@@ -146,8 +146,7 @@ export class ProxyClient {
       }
     } catch (error) {
       if (isUrsulaError(error) && error.status === 410) return error;
-      // Older servers have no such route.
-      if (!hasStatus(error, 404, 405)) throw error;
+      if (!hasStatus(error, 404)) throw error;
     }
   }
 
@@ -164,7 +163,7 @@ export class ProxyClient {
       return true;
     } catch (error) {
       if (hasStatus(error, 401, 403)) return undefined;
-      if (hasStatus(error, 404, 405, 410)) return hasStatus(error, 410);
+      if (hasStatus(error, 404, 410)) return hasStatus(error, 410);
       throw error;
     }
   }
@@ -297,7 +296,7 @@ export function begunIn(response: Response | Found, known: Known): Known | undef
   return { ...known, ...location, type, head: headers.get("upstream-response") ?? undefined };
 }
 
-/** The status and headers of the other server. Older servers only tell the type. */
+/** The status and headers of the other server. A saved response may only have the type. */
 export function initOf({ type, head }: Pick<Known, "type" | "head">): ResponseInit {
   return head ? JSON.parse(head) : { headers: { "content-type": type } };
 }

@@ -43,11 +43,11 @@ export function storageIn(ursula: Pick<Ursula, "stream">, path: string): Respons
   };
 }
 
-/** An unfinished response. Pages of other releases may read and write this, too. */
+/** An unfinished response. This is a stored format. */
 export interface Known {
   /** Identifies the request. */
   readonly request: string;
-  /** The name of its attempt. Earlier releases have none. */
+  /** The name of its attempt. Responses that early releases have saved have none. */
   readonly attempt?: string | undefined;
   /** Path of its signed URL, and what signs it. Until it has begun, there is no signature. */
   readonly path: string;

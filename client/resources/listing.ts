@@ -28,8 +28,7 @@ interface ListPage {
     readonly status: "Open" | "Closed";
     readonly content_type: string;
     readonly tail_offset: number;
-    /** Older servers leave it out. */
-    readonly bytes?: number;
+    readonly bytes: number;
     readonly created_at_ms: number;
     readonly last_write_at_ms: number;
     readonly messages_for_later?: number;
@@ -86,7 +85,7 @@ export async function* streamsOf(
         name: `${bucket}/${stream.stream_id}`,
         contentType: stream.content_type,
         offset: toOffset(stream.tail_offset),
-        bytes: stream.bytes ?? stream.tail_offset,
+        bytes: stream.bytes,
         closed: stream.status === "Closed",
         createdAt: new Date(stream.created_at_ms),
         lastWriteAt: new Date(stream.last_write_at_ms),

@@ -47,7 +47,7 @@ const BUSY_POLLS = 3;
 const GATHER_MS = 20;
 /** How long to wait for the first response. Some proxies hold it back until it is complete. */
 const TRY_MS = 5_000;
-/** How long to use long-polls after a shared response has failed. Older servers have none. */
+/** How long to use long-polls after a shared response has failed. A proxy may block it. */
 const PAUSE_MS = 60_000;
 
 /** A pool whose readers all use the same connection. */

@@ -258,7 +258,7 @@ test("after a response breaks off, only items without a result go to the next no
 });
 
 const UNKNOWN_ROUTE: Record<string, [() => Response | Promise<never>, maybeApplied: boolean]> = {
-  "an older server": [() => failure(404, "not_found"), false],
+  "a gateway without the route": [() => failure(404, "not_found"), false],
   "a proxy that forbids the path": [() => new Response("no", { status: 403 }), false],
   "a proxy with another server for it": [() => new Response("bad", { status: 502 }), true],
   "an app that has a page for all paths": [() => new Response("<html>"), true],

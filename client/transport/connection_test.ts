@@ -105,10 +105,8 @@ Deno.test("a producer that the server doesn't know any more starts again", async
 
 Deno.test("appendBatch() repeats rejected requests, but not those that may be stored", async () => {
   const busy = failure(503, "overloaded");
-  const items = Response.json([{ status: 204, stream_next_offset: 2 }]);
-  const refused = clientOf([found(), busy, items]);
-  const offset = "2".padStart(20, "0");
-  assert.deepEqual(await refused.ursula.stream("a/b").appendBatch([1]), [{ offset }]);
+  const refused = clientOf([found(), busy, stored()]);
+  assert.deepEqual(await refused.ursula.stream("a/b").appendBatch([1]), [{ offset: "2" }]);
   const unsure = clientOf([found(), new TypeError("reset")]);
   const batch = unsure.ursula.stream("a/b").appendBatch([1]);
   await assert.rejects(batch, { code: "unreachable", maybeApplied: true });
@@ -118,14 +116,14 @@ Deno.test("appendBatch() returns which messages were stored", async () => {
   const { ursula } = clientOf([
     found(),
     failure(413, "batch_too_large"),
-    Response.json([{ status: 204, stream_next_offset: 2 }]),
+    stored(),
     failure(409, "stream_closed"),
   ]);
   await assert.rejects(ursula.stream("a/b").appendBatch([1, 2, 3]), (error: UrsulaError) => {
     assert.equal(error.code, "stream_closed");
     assert.equal(error.maybeApplied, true);
     const [first, second, ...rest] = error.results ?? [];
-    assert.deepEqual(first, { offset: "2".padStart(20, "0") });
+    assert.deepEqual(first, { offset: "2" });
     assert.equal((second as UrsulaError).code, "stream_closed");
     assert.deepEqual(rest, []);
     return true;

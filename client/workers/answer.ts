@@ -25,7 +25,7 @@ import { clusterOf, deleteIncarnation, probeAppend } from "./output.ts";
 
 /** How long the server lets a `Producer-Id` be, by default. */
 const ID_LENGTH_MAX = 256;
-/** Responses can get lost. But an older server never replaces a stream. */
+/** Responses can get lost. But if a proxy drops `Stream-Replace`, no try replaces the stream. */
 const TRIES_MAX = 5;
 
 /** The errors of a write that lacks room or a permission. Another call of the handler wouldn't help. */
@@ -162,7 +162,9 @@ export class Answers {
       // The response was lost, or the same handler has begun an answer before.
       identity.sequence = Number(reply.header("producer-seq") ?? 0) + 1;
     }
-    throw new UrsulaError("upgrade_unfinished", "an older server can't replace a stream");
+    const message =
+      "the stream can't be replaced: responses get lost, or a proxy drops Stream-Replace";
+    throw new UrsulaError("unexpected_response", message, { maybeApplied: true });
   }
 }
 

@@ -16,8 +16,8 @@ const CHECK_MS = 1_000;
 
 /** Watches the stream whose events a worker processes. */
 export class Cancellation implements RunningJob {
-  /** The incarnation that has the events, once that is known. */
-  incarnation: string | undefined;
+  /** The incarnation that has the events. */
+  readonly incarnation: string;
   readonly #stream: StreamRef;
   readonly #control = new AbortController();
   /** Whether the end of the stream doesn't cancel the job. Pending while the handler deletes it. */
@@ -29,7 +29,8 @@ export class Cancellation implements RunningJob {
   /** How many of these deletions the job's stream is known to have survived. */
   #survived = 0;
 
-  constructor(stream: StreamRef, isEnabled: boolean) {
+  constructor(stream: StreamRef, incarnation: string, isEnabled: boolean) {
+    this.incarnation = incarnation;
     this.#stream = stream;
     this.#isExempt = Promise.resolve(!isEnabled);
   }
@@ -98,6 +99,6 @@ export class Cancellation implements RunningJob {
     );
     if (!reply) return true;
     this.#hasTtl ||= reply.has("stream-ttl");
-    return !!reply.incarnation && !!this.incarnation && reply.incarnation !== this.incarnation;
+    return !!reply.incarnation && reply.incarnation !== this.incarnation;
   }
 }

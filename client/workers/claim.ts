@@ -17,15 +17,14 @@ export interface ClaimedStream {
   readonly acked_offset: string;
   readonly tail_offset: string;
   readonly has_pending: boolean;
-  /** Older servers only send it if the subscription has `concurrency`. */
-  readonly incarnation?: string;
+  readonly incarnation: string;
   /** Where the events of a restored or copied stream come from. */
   readonly lineage?: Lineage;
   /** The id of the recovery that `tail_offset` is from, if the stream is older than that. */
   readonly recovery?: string;
   /** 2 if the first event has failed once. Only with `concurrency`. */
   readonly attempt?: number;
-  /** How often the first event has lost its worker. Older servers leave it out. */
+  /** How often the first event has lost its worker, if ever. */
   readonly lost_leases?: number;
   /** Whether these are events that were given up before. */
   readonly retry?: boolean;

@@ -45,7 +45,6 @@ export async function readEventPage(
     return await readSplit(cursor, flat, maxBytes);
   } catch (error) {
     if (!hasCode(error, "offset_trimmed")) throw error;
-    cursor.incarnation ??= error.incarnation;
   }
   const batch = await readBootstrap(cursor, stream, 0);
   if (Number(batch.offset) <= Number(offset)) throw alteredResponseError();

@@ -26,11 +26,8 @@ export interface SubscriptionInfo {
    * The total number of messages that retention or expiry deleted unprocessed. May be an estimate.
    */
   readonly lost: number;
-  /**
-   * The backlog in messages. Counts of very old messages are estimates. Undefined while some nodes
-   * run an older release.
-   */
-  readonly messages: MessageCounts | undefined;
+  /** The backlog in messages. Counts of very old messages are estimates. */
+  readonly messages: MessageCounts;
   /**
    * The last error from processing an event or waking the workers. Undefined if nothing is failing.
    */
@@ -61,9 +58,9 @@ export interface SubscriptionJson {
   readonly streams_failing: number;
   readonly workers: number;
   readonly given_up: number;
-  readonly messages_lost?: number;
-  readonly messages_waiting?: number;
-  readonly messages_running?: number;
+  readonly messages_lost: number;
+  readonly messages_waiting: number;
+  readonly messages_running: number;
   readonly last_error?: string | null;
   readonly failing_since?: string | null;
 }
@@ -76,14 +73,14 @@ export async function infoOf(
 ): Promise<SubscriptionInfo | undefined> {
   const found = await ignoreErrors([404], connection.json<SubscriptionJson>(path, { signal }));
   if (!found) return undefined;
-  const { messages_waiting: waiting, messages_running: running = 0, failing_since: since } = found;
+  const { messages_waiting: waiting, messages_running: running, failing_since: since } = found;
   return {
     waiting: found.streams_pending,
     running: found.workers,
     failing: found.streams_failing,
     givenUp: found.given_up,
-    lost: found.messages_lost ?? 0,
-    messages: waiting === undefined ? undefined : { waiting, running, failed: found.given_up },
+    lost: found.messages_lost,
+    messages: { waiting, running, failed: found.given_up },
     lastError: found.last_error ?? undefined,
     failingSince: since ? new Date(since) : undefined,
   };

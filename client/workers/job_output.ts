@@ -169,7 +169,7 @@ export class JobOutput {
     };
   }
 
-  /** An older worker doesn't say whose results it stores, so even one's own position may be wrong. */
+  /** A position without an owner counts as one's own, but may be another subscription's. */
   #reportSkip({ position }: Target, { input, output, otherOwner }: Coverage): void {
     const { retry, attempt, last_error } = this.#pending;
     const isFirstAttempt = attempt === 1 && !retry && !last_error;
@@ -202,7 +202,7 @@ export class JobOutput {
     const original = originalOffset(this.#pending.lineage, offset);
     const target = await this.#findUnder(`/${original}`, signal);
     if (original === offset || hasPosition(target)) return target;
-    // Workers up to 0.7.0 use the present offset.
+    // Workers up to 0.7.0 have stored it under the present offset.
     const older = await this.#findUnder(`/${offset}`, signal);
     return hasPosition(older) ? older : target;
   }

@@ -7,7 +7,7 @@
 import { type Body, BYTES_TYPE, CONTENT_TYPE } from "../encoding/content.ts";
 import { toOffset } from "../encoding/offsets.ts";
 import { pathsOf } from "../encoding/path.ts";
-import { hasStatus, ignoreErrors, UrsulaError } from "../errors.ts";
+import { alteredResponseError, hasStatus, ignoreErrors } from "../errors.ts";
 import { Stream } from "../resources/stream.ts";
 import type { StreamRef } from "../resources/stream_ref.ts";
 import type { Connection } from "../transport/connection.ts";
@@ -28,9 +28,7 @@ export interface Target {
   readonly contentType: string;
   /** The position after the last event with an answer. */
   readonly position: Position;
-  /** Whether the server knows `Stream-Input-Recovery`. */
-  readonly storesRecoveries: boolean;
-  /** The subscription of the position; "" if it has none, undefined if the server stores no owners. */
+  /** The subscription of the position, if it has one. */
   readonly owner: string | undefined;
   readonly isClosed: boolean;
   /** Its incarnation, if this worker has created it and stored nothing yet. */
@@ -84,19 +82,13 @@ export async function targetOf(
     response = await head();
   }
   const [offset, incarnation = ""] = response.header("stream-input")?.split("~") ?? [];
-  if (!offset) {
-    throw new UrsulaError(
-      "upgrade_unfinished",
-      "an older server can't remember what has an answer",
-    );
-  }
+  if (!offset) throw alteredResponseError("Stream-Input");
   const { contentType } = response, isClosed = response.has("stream-closed");
   const owner = response.header("stream-input-owner")?.replace(/^-$/, "");
   const recovery = response.header("stream-input-recovery")?.replace(/^-$/, "");
   return {
     ...{ connection, name, path, key, json, contentType, owner, isClosed, created },
     position: { offset, incarnation, recovery },
-    storesRecoveries: recovery !== undefined,
   };
 }
 
@@ -166,14 +158,13 @@ export async function storeResults(
   signal: AbortSignal | undefined,
 ): Promise<Target> {
   const { connection, path, key, contentType } = target, ends = [target.position, position];
-  const hasRecovery = target.storesRecoveries && ends.some(({ recovery }) => recovery);
+  const hasRecovery = ends.some(({ recovery }) => recovery);
   await connection.send(path, {
     method: "POST",
     headers: {
       [CONTENT_TYPE]: contentType,
       "stream-input": [key, ...ends.map(formatPosition)].join(" "),
-      // An older server would refuse these headers in a browser.
-      "stream-input-owner": target.owner === undefined ? undefined : owner,
+      "stream-input-owner": owner,
       "stream-input-recovery": hasRecovery
         ? ends.map(({ recovery }) => recovery || "-").join(" ")
         : undefined,

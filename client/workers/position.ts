@@ -62,7 +62,7 @@ export async function readRecords(
   const path = findPathBelow(paths, "copy-state");
   if (!path) return undefined;
   const reading = connection.json<{ stream: Records | null }>(path, { signal }, "stream");
-  return (await ignoreErrors([404, "upgrade_unfinished"], reading))?.stream ?? undefined;
+  return (await ignoreErrors([404], reading))?.stream ?? undefined;
 }
 
 /**

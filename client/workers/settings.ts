@@ -17,7 +17,7 @@ import { createWakeStream, hasPickedWakeStream, pickWakeStream } from "./wake_st
 /** How many webhooks or workers there can be at a time by default. */
 const WEBHOOKS_MAX = 10;
 const WORKERS_MAX = 1_000;
-/** The server's default. Older ones can't be told to go back to it. */
+/** The server's default. */
 const LEASE_MS = 30_000;
 /** The server leaves out this bucket if the rest of a name has one segment. */
 const IN_DEFAULT = /^_default\/(?=[^/]+$)/;
@@ -98,12 +98,10 @@ export async function createAt(
   try {
     return await putWith(concurrencyOf(options));
   } catch (reason) {
-    const mayBeConcurrency = hasCode(reason, "SUBSCRIPTION_ALREADY_EXISTS", "upgrade_unfinished");
-    if (options.concurrency || !mayBeConcurrency) throw reason;
-    // Any concurrency will do: an operator may have changed it, an older client may have created the
-    // subscription without one, or the cluster still has an older server.
+    if (options.concurrency || !hasCode(reason, "SUBSCRIPTION_ALREADY_EXISTS")) throw reason;
+    // Any concurrency will do: an operator may have changed it, or another program may have created
+    // the subscription without one.
     if (!options.deadLetterStream) return await putWith();
-    if (hasCode(reason, "upgrade_unfinished")) throw reason;
     const { concurrency } = await connection.json<SubscriptionJson>(path, {
       signal: options.signal,
     });

@@ -48,7 +48,7 @@ export interface Subscription {
   failed<T = unknown>(options?: FailedOptions): AsyncGenerator<FailedEvent<T>, void, void>;
   /**
    * Gives each open dead letter one more attempt. Success resolves it, and a failure leaves it
-   * open. Servers of older releases treat all dead letters as open.
+   * open.
    */
   retry(options?: RetryEventsOptions): Promise<Retried>;
   /**

@@ -12,7 +12,13 @@ function page(message: number, offset: string): Response {
 
 /** The new events of stream `a`, from offset 0 to 4. With `attempt`, a failed one only delays `a`. */
 function claim(attempt?: number, more: object = {}): Response {
-  const stream = { path: "a", acked_offset: "0", tail_offset: "4", has_pending: true };
+  const stream = {
+    path: "a",
+    acked_offset: "0",
+    tail_offset: "4",
+    has_pending: true,
+    incarnation: "i",
+  };
   const streams = [attempt === undefined ? stream : { ...stream, attempt, ...more }];
   return Response.json({ wake_id: "w", generation: 1, token: "t", lease_ttl_ms: 30_000, streams });
 }
@@ -108,7 +114,7 @@ function serverOf(
     const stream = { path, acked_offset: "0", tail_offset: "2", has_pending: true, attempt: 1 };
     const more_streams = waiting.length > 0;
     const lease = { wake_id: path, generation: 1, token: "t", lease_ttl_ms: leaseMs };
-    return { ...lease, streams: [stream], more_streams };
+    return { ...lease, streams: [{ ...stream, incarnation: "i" }], more_streams };
   };
   let isWoken = false;
   const respond = async (request: Request): Promise<Response> => {
@@ -301,9 +307,10 @@ Deno.test("no signal gets more than ten listeners, however many streams a worker
 
 Deno.test("a worker goes on if a stream is replaced between its claim and its read", async () => {
   using time = new VirtualTime();
-  // Without the incarnation, the server only notices that the offset doesn't fit.
-  for (const code of ["offset_not_boundary", "offset_beyond_tail"]) {
-    const read = (path: string) => path.endsWith("/a") ? failure(400, code) : page(1, "2");
+  for (
+    const [status, code] of [[412, "incarnation_mismatch"], [400, "offset_beyond_tail"]] as const
+  ) {
+    const read = (path: string) => path.endsWith("/a") ? failure(status, code) : page(1, "2");
     const { subscription } = serverOf(["a", "b"], { read });
     const stop = new AbortController();
     await time.until(subscription.work(({ stream }) => stop.abort(stream), stop));
@@ -311,10 +318,10 @@ Deno.test("a worker goes on if a stream is replaced between its claim and its re
   }
 });
 
-Deno.test("a worker fails if the offset of a subscription stays within a message", async () => {
+Deno.test("a worker fails if the offset of a subscription is within a message", async () => {
   using time = new VirtualTime();
   const read = () => failure(400, "offset_not_boundary", { "stream-incarnation": "i" });
-  const { subscription } = serverOf(["a", "a"], { read });
+  const { subscription } = serverOf(["a"], { read });
   await assert.rejects(time.until(subscription.work(() => {})), { code: "offset_not_boundary" });
 });
 

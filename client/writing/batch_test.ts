@@ -16,8 +16,6 @@ async function resultsOf(responses: Response[], messages: readonly number[]) {
   return { results, requests: requests.length - 1, maybeApplied: error.maybeApplied };
 }
 
-const STORED = { status: 204, stream_next_offset: "2" };
-
 Deno.test("appendBatch() has a result for each message of a request that was refused", async () => {
   const responses = [failure(409, "stream_closed")];
   assert.deepEqual(await resultsOf(responses, [1, 2, 3]), {
@@ -28,14 +26,13 @@ Deno.test("appendBatch() has a result for each message of a request that was ref
 });
 
 Deno.test("appendBatch() sends fewer messages at a time if a request is too large", async () => {
-  const refused = { status: 409, stream_next_offset: "2", error_code: "stream_closed" };
   const responses = [
     failure(413, "payload_too_large"),
-    Response.json([STORED, STORED]),
-    Response.json([STORED, refused]),
+    new Response(null, { headers: { "stream-next-offset": "4".padStart(20, "0") } }),
+    failure(409, "stream_closed"),
   ];
   assert.deepEqual(await resultsOf(responses, [1, 2, 3, 4]), {
-    results: ["ok", "ok", "ok", "stream_closed"],
+    results: ["ok", "ok", "stream_closed", "stream_closed"],
     requests: 3,
     maybeApplied: true,
   });

@@ -146,16 +146,6 @@ Deno.test("a rejected message doesn't affect others in the same request", async 
   }
 });
 
-Deno.test("messages are sent one by one to a server that doesn't support batches with a producer", async () => {
-  const { stream, requests } = streamOf("text/plain", ({ url }) => {
-    return url.includes("append-batch") ? refusal(400, "batch_header_not_allowed") : stored();
-  });
-  await Promise.all(["a", "b", "c"].map((text) => stream.append(text)));
-  await Promise.all(["d", "e"].map((text) => stream.append(text)));
-  const batches = requests.filter(({ url }) => url.includes("append-batch"));
-  assert.deepEqual([requests.length, batches.length], [7, 2]);
-});
-
 Deno.test("the conditions of an append apply to all its requests", async () => {
   let isFirst = true;
   const { stream, requests, bodies } = streamOf("text/plain", () => {

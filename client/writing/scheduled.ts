@@ -13,13 +13,7 @@ import {
   messagesIn,
 } from "../encoding/content.ts";
 import { pathBelow } from "../encoding/path.ts";
-import {
-  alteredResponseError,
-  type Appended,
-  hasCode,
-  ignoreErrors,
-  UrsulaError,
-} from "../errors.ts";
+import { alteredResponseError, type Appended, ignoreErrors, UrsulaError } from "../errors.ts";
 import type { StreamRef } from "../resources/stream_ref.ts";
 import type { Reply } from "../transport/reply.ts";
 import type { RequestFields, RequestOptions, ServerRequest } from "../transport/request.ts";
@@ -113,9 +107,7 @@ export async function schedule(
 ): Promise<Scheduled> {
   if (body === undefined) throw new TypeError("a source or a Blob can't be appended for later");
   const data = typeof body === "string" ? arrayOf([body]) : body;
-  const reply = await transfer.post(data, pathOf(transfer.target), headersOf(options)).catch(
-    explain,
-  );
+  const reply = await transfer.post(data, pathOf(transfer.target), headersOf(options));
   const { status, offset } = reply;
   const id = reply.header("stream-message-id");
   const time = reply.header("stream-deliver-at");
@@ -134,7 +126,7 @@ export async function cancelScheduled(
   const query = typeof which === "string" ? { key: which } : { id: which.id };
   const sent = stream.connection.send(pathOf(stream), { ...request, method: "DELETE", query });
   const missing = ["message_not_found", "stream_not_found", "stream_gone"] as const;
-  return await ignoreErrors(missing, sent.catch(explain)) !== undefined;
+  return await ignoreErrors(missing, sent) !== undefined;
 }
 
 /** See `Stream.waiting()`. */
@@ -144,9 +136,7 @@ export async function* listScheduled<T>(
 ): AsyncGenerator<Waiting<T>, void, void> {
   const parse = (reply: Reply) => parsePage<T>(reply, stream.mode);
   for (let query: RequestFields = { key };;) {
-    const page = await stream.connection.call(pathOf(stream), { query, signal }, parse).catch(
-      explain,
-    );
+    const page = await stream.connection.call(pathOf(stream), { query, signal }, parse);
     if (page.next && page.next === query["after"]) throw alteredResponseError();
     yield* page.waiting;
     if (!page.next) return;
@@ -188,12 +178,4 @@ function headersOf({ deliverAt, delayMs, key }: DeliveryOptions): RequestFields 
     ? { "stream-deliver-at": new Date(ms).toISOString() }
     : { "stream-delay": Math.max(0, Math.ceil(ms)) / 1_000 };
   return { ...time, "stream-message-key": key };
-}
-
-/** Throws the same error, with its cause if the server doesn't know the path. */
-function explain(reason: unknown): never {
-  if (hasCode(reason, "not_found")) {
-    reason.message = "this server has no scheduled messages: upgrade it";
-  }
-  throw reason;
 }

@@ -53,14 +53,7 @@ Deno.test("scheduled messages and cancellations go alone, in the order of the ca
   assert.deepEqual(results.slice(0, 3), [{ offset: "100" }, scheduled, true]);
 });
 
-Deno.test("append() fails if the server has no scheduled messages, or ignores the time", async () => {
-  const error = { code: "not_found", message: "there is nothing at this path" };
-  const older = given(() => Response.json({ error }, { status: 404 })).stream;
-  await assert.rejects(older.append(1, { delayMs: 5 }), {
-    message: /upgrade/,
-    maybeApplied: false,
-  });
-  await assert.rejects(older.cancel("k"), /upgrade/);
+Deno.test("append() fails if the server ignores the time", async () => {
   const other = given(() => new Response(null, { headers: STORED })).stream;
   await assert.rejects(other.append(1, { delayMs: 5 }), { code: "unexpected_response" });
 });

@@ -13,7 +13,7 @@ import pytest
 from network import Forward, Proxy, background, content, eventually
 from subscriptions import finished, subscribe, webhook_receiver
 
-from ursula import AsyncEvent, AsyncEvents, AsyncUrsula, Event, GiveUp, Subscription, Ursula
+from ursula import AsyncEvent, AsyncEvents, AsyncUrsula, Event, Subscription, Ursula
 from ursula._event_page import PageReader
 
 pytestmark = pytest.mark.anyio
@@ -292,33 +292,6 @@ async def test_a_webhook_is_consumed_without_asyncio(
         wake = plain.webhook(*await asyncio.wait_for(requests.get(), 60))
     wake.consume(lambda event: event.message, output=f"{bucket}/out")
     assert await content(ursula.stream(f"{bucket}/out")) == [1]
-
-
-async def test_the_letters_of_an_older_server_are_open(
-    url: str, ursula: AsyncUrsula, bucket: str
-) -> None:
-    ids = []
-
-    async def handle(event: AsyncEvent[int]) -> None:
-        ids.append(event.id)
-        raise GiveUp
-
-    async def older(request: httpx.Request, forward: Forward) -> httpx.Response:
-        response = await forward(request)
-        if "/__ds/" not in request.url.path:
-            return response
-        found = response.json()
-        del found["messages_lost"]
-        return httpx.Response(200, json=found)
-
-    subscription = await subscribe(
-        ursula, bucket, {"a": [1, 2]}, dead_letter_stream=f"{bucket}/failed"
-    )
-    async with background(subscription.consume(handle)):
-        await finished(subscription)
-    async with AsyncUrsula(url, transport=Proxy(older)) as client:
-        letters = [(event.id, event.status) async for event in client.subscription(bucket).failed()]
-    assert letters == [(ids[0], "open"), (ids[1], "open")]
 
 
 async def test_a_known_wake_stream_needs_no_permission_to_create_it(

@@ -3,7 +3,7 @@ from datetime import UTC, datetime, timedelta
 
 import httpx
 import pytest
-from network import Forward, Proxy, content
+from network import Forward, Proxy
 
 from ursula import AsyncUrsula, OffsetMismatchError, Scheduled, Ursula, UrsulaError
 
@@ -55,20 +55,6 @@ async def test_a_lost_response_schedules_nothing_twice(url: str, bucket: str) ->
         await stream.create()
         assert await stream.schedule(1, DAY) == Scheduled(id=None, deliver_at=None)
         assert [one.messages async for one in stream.waiting()] == [[1]]
-
-
-async def test_an_older_server_appends_nothing(url: str, bucket: str) -> None:
-    async def older(request: httpx.Request, forward: Forward) -> httpx.Response:
-        request.url = request.url.copy_with(path=request.url.path.replace("later", "unknown"))
-        request.headers.pop("stream-delay", None)
-        return await forward(request)
-
-    async with AsyncUrsula(url, transport=Proxy(older)) as ursula:
-        stream = ursula.stream(f"{bucket}/a")
-        await stream.create()
-        with pytest.raises(UrsulaError, match="upgrade it"):
-            await stream.schedule(1, DAY)
-        assert await content(stream) == []
 
 
 def test_a_scheduled_message_can_be_conditional(plain: Ursula, bucket: str) -> None:

@@ -44,8 +44,7 @@ struct StreamRow {
     stream_id: String,
     content_type: String,
     status: String,
-    tail_offset: u64,
-    bytes: Option<u64>,
+    bytes: u64,
     created_at_ms: i64,
     last_write_at_ms: i64,
 }
@@ -77,7 +76,7 @@ fn listed(row: StreamRow, bucket: &str, prefix: &str) -> Result<ListedStream> {
     Ok(ListedStream {
         name: format!("{bucket}/{}", row.stream_id),
         content_type: row.content_type,
-        bytes: row.bytes.unwrap_or(row.tail_offset),
+        bytes: row.bytes,
         closed: row.status == "Closed",
         created_at: time(row.created_at_ms.max(0))?,
         last_write_at: time(row.last_write_at_ms.max(0))?,

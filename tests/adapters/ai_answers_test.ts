@@ -43,7 +43,7 @@ Deno.test("an answer that names a used id gets another one, also while it runs",
   assert.deepEqual(page.view.messages.map(({ id }) => id), ids);
 });
 
-Deno.test("an older page can regenerate an answer by the id with which it began", async () => {
+Deno.test("a page that is behind can regenerate an answer by the id with which it began", async () => {
   let answers = 0;
   await using app = new App({
     answer: () => ReadableStream.from([{ type: "start", messageId: `a${++answers}` }, ...TEA]),

@@ -64,41 +64,32 @@ Deno.test("a queued question can be edited, and outlasts a regenerated answer", 
   await app.shows("A | again | B2 | C | submitted", page);
 });
 
-Deno.test("the queue is bounded, and takes no question of an older page", async () => {
+Deno.test("the queue is bounded", async () => {
   await using app = new App();
   for (let n = 0; n <= 20; n++) await enqueue(app, `Q${n}`);
   assert.equal((await app.post({ ...question("X"), follows: null })).status, 429);
-  assert.deepEqual(await (await app.post(question("Y"))).json(), { result: "busy" });
+  assert.equal((await app.post(question("Y"))).status, 429);
 });
 
-for (const isOlder of [false, true]) {
-  Deno.test(`a question doesn't deny an unseen approval, with ${isOlder ? "an older" : "this"} backend`, async () => {
-    await using app = new App();
-    const { backend } = app;
-    let responses = 0;
-    app.backend = async (request) => {
-      const { change, ...rest } = await request.json();
-      const body = JSON.stringify({
-        ...rest,
-        change: { ...change, ...isOlder && { follows: undefined } },
-      });
-      return await backend(new Request(request, { body })).finally(() => responses++);
-    };
-    const page = await app.open();
-    page.sendMessage({ text: "Pay" });
-    page.sendMessage({ text: "Thanks" });
-    await eventually(() => responses === 2, "both were sent");
-    (await app.call(1)).use("pay").end("tool-calls");
-    await eventually(() => page.view.status === "ready", "the answer has ended");
-    await pause(300);
-    assert.equal(textOf(page), "Pay | tool-pay:approval-requested | Thanks | ready");
-    approve(page);
-    (await app.call(2)).say("Paid").end();
-    (await app.call(3)).say("Welcome").end();
-    await app.shows("Pay | tool-pay:output-available Paid | Thanks | Welcome | ready", page);
-    assert.equal(app.payments, 1);
-  });
-}
+Deno.test("a question doesn't deny an unseen approval", async () => {
+  await using app = new App();
+  const { backend } = app;
+  let responses = 0;
+  app.backend = async (request) => await backend(request).finally(() => responses++);
+  const page = await app.open();
+  page.sendMessage({ text: "Pay" });
+  page.sendMessage({ text: "Thanks" });
+  await eventually(() => responses === 2, "both were sent");
+  (await app.call(1)).use("pay").end("tool-calls");
+  await eventually(() => page.view.status === "ready", "the answer has ended");
+  await pause(300);
+  assert.equal(textOf(page), "Pay | tool-pay:approval-requested | Thanks | ready");
+  approve(page);
+  (await app.call(2)).say("Paid").end();
+  (await app.call(3)).say("Welcome").end();
+  await app.shows("Pay | tool-pay:output-available Paid | Thanks | Welcome | ready", page);
+  assert.equal(app.payments, 1);
+});
 
 Deno.test("addMessage() stops no answer and disables no approval", async () => {
   await using app = new App();

@@ -117,7 +117,7 @@ Deno.test("each loop learns what happens to its stream", async () => {
   await Promise.all(rest);
 });
 
-Deno.test("with an older server, each loop sends its own requests", async () => {
+Deno.test("without the route of shared responses, each loop sends its own requests", async () => {
   const { streams, paths } = client((response, path) => {
     if (path !== SHARED) return response;
     void response.body?.cancel();

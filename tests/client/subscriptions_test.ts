@@ -95,7 +95,7 @@ longTest(
   },
 );
 
-Deno.test("create() confirms a subscription of an older client, which has one worker at a time", async () => {
+Deno.test("create() confirms a subscription without concurrency, which has one worker at a time", async () => {
   const path = `${server.url}/v1/stream/__ds/subscriptions/older`;
   await ursula.stream("wakes/older").create();
   const body = { type: "pull-wake", pattern: "older/*", wake_stream: "wakes/older" };

@@ -17,7 +17,7 @@ from ._writer import AsyncWriter
 
 PRODUCER_ID_MAX = 256
 REPLACEMENTS_MAX = 5
-"""Responses can get lost. But an older server never replaces a stream."""
+"""Responses can get lost. But if a proxy drops `Stream-Replace`, no try replaces the stream."""
 REFUSALS = ("bucket_full", "memory_full", "forbidden")
 """The errors of a write that lacks room or a permission. Another call wouldn't help."""
 
@@ -140,7 +140,9 @@ class Answers:
                 return response
             # The response was lost, or the same handler has begun an answer before.
             sequence = int(response.headers.get("producer-seq", 0)) + 1
-        raise UrsulaError("upgrade_unfinished", "an older server can't replace a stream")
+        why = "responses get lost, or a proxy drops Stream-Replace"
+        message = f"the stream can't be replaced: {why}"
+        raise UrsulaError("unexpected_response", message, maybe_applied=True)
 
 
 async def _probe_write(stream: AsyncStream[Any], length: int) -> None:

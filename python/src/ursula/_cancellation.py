@@ -21,11 +21,11 @@ class Cancellation:
 
     Attributes:
         connection: The worker's own.
-        incarnation: The one that has the events, once that is known.
+        incarnation: The one that has the events.
     """
 
     def __init__(
-        self, connection: Connection, paths: Paths, incarnation: str | None, is_enabled: bool
+        self, connection: Connection, paths: Paths, incarnation: str, is_enabled: bool
     ) -> None:
         self.incarnation = incarnation
         self.has_happened = Flag()
@@ -71,7 +71,7 @@ class Cancellation:
             return True
         self._has_ttl |= "stream-ttl" in response.headers
         found = response.headers.get("stream-incarnation")
-        return bool(found and self.incarnation and found != self.incarnation)
+        return bool(found and found != self.incarnation)
 
 
 @contextmanager

@@ -163,7 +163,6 @@ class Job:
         if not page:
             self._cancellation.note_end()
             return None
-        self._cancellation.incarnation = page.incarnation
         if self._pending.is_retry and (page.snapshot or page.skipped):
             # The dead letter is gone, and the handler may have had the events after it already.
             self._go_to(self._pending.end)

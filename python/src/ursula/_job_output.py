@@ -68,8 +68,6 @@ class JobOutput:
             UrsulaError: `output_in_use` if those belong to another subscription or an unknown
                 version of the input, or leave a gap.
         """
-        if not self._job.incarnation and (info := await self._input.info()):
-            self._job.incarnation = info.incarnation
         with exits_as_errors(CancelledError, GeneratorExit):
             found = self._output(self._input.name) if callable(self._output) else self._output
             stream = await found if isinstance(found, Awaitable) else found
@@ -140,7 +138,7 @@ class JobOutput:
         target = await self._find_under(stream, f"/{original}")
         if original == offset or target.position.incarnation:
             return target
-        # Workers up to 0.7.0 use the present offset.
+        # Workers up to 0.7.0 have stored it under the present offset.
         older = await self._find_under(stream, f"/{offset}")
         return older if older.position.incarnation else target
 
@@ -193,7 +191,7 @@ class JobOutput:
         )
 
     def _report_skip(self, target: Target, coverage: Coverage) -> None:
-        """An older worker doesn't say whose results it stores, so any position may be wrong."""
+        """A position without an owner counts as one's own, but may be another subscription's."""
         pending = self._pending
         is_first = pending.attempt == 1 and not pending.is_retry and not pending.last_error
         # The copy of an output can be newer than that of the subscription.

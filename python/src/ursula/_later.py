@@ -2,14 +2,13 @@
 
 import base64
 from collections.abc import Iterator
-from contextlib import contextmanager
 from dataclasses import dataclass
 from datetime import datetime, timedelta
 from typing import Any, Generic, TypeVar
 
 from ._connection import Fields
 from ._content import from_bytes, is_json, milliseconds, to_time
-from ._errors import UrsulaError, altered
+from ._errors import altered
 from ._http import Response
 
 T = TypeVar("T")
@@ -73,14 +72,3 @@ def waiting_in(page: Any) -> Iterator[Waiting[Any]]:
             held=one["held"],
             messages=content if is_json(page["content_type"]) else [content],
         )
-
-
-@contextmanager
-def explained() -> Iterator[None]:
-    """Names the cause if a server doesn't know the path of these messages."""
-    try:
-        yield
-    except UrsulaError as error:
-        if error.code == "not_found":
-            error.message = "this server has no scheduled messages: upgrade it"
-        raise

@@ -29,7 +29,7 @@ class Pending:
     """Its name within the subscription."""
     start: str
     end: str
-    incarnation: str | None
+    incarnation: str
     lineage: Lineage
     recovery: str | None
     """The id of the recovery that `end` is from, if the stream is older than that."""
@@ -91,7 +91,7 @@ class Lease:
                 path=stream["path"],
                 start=stream["acked_offset"],
                 end=stream["tail_offset"],
-                incarnation=stream.get("incarnation"),
+                incarnation=stream["incarnation"],
                 lineage=stream.get("lineage") or (),
                 recovery=stream.get("recovery"),
                 attempt=stream.get("attempt"),

@@ -80,7 +80,7 @@ def _streams_in(page: Any, bucket: str) -> list[ListedStream]:
                 name=f"{bucket}/{stream['stream_id']}",
                 content_type=stream["content_type"],
                 offset=to_offset(stream["tail_offset"]),
-                bytes=stream.get("bytes", stream["tail_offset"]),
+                bytes=stream["bytes"],
                 closed=stream["status"] == "Closed",
                 created_at=datetime.fromtimestamp(stream["created_at_ms"] / 1000, UTC),
                 last_write_at=datetime.fromtimestamp(stream["last_write_at_ms"] / 1000, UTC),

@@ -7,7 +7,7 @@ from typing import Any, Protocol, TypeAlias
 from ._cancellation import Cancellation
 from ._connection import Fields
 from ._content import BYTES_TYPE, JSON_TYPE, Message, is_json, is_record, json_array, to_offset
-from ._errors import GONE, UrsulaError, ignoring
+from ._errors import GONE, UrsulaError, altered, ignoring
 from ._http import Response
 from ._paths import Paths
 from ._position import Position
@@ -73,7 +73,7 @@ class Target:
     created: str | None
     """Its incarnation, if this worker has created it and stored nothing yet."""
     owner: str | None
-    """The subscription that the position belongs to, if the server knows that."""
+    """The subscription that the position belongs to, if any."""
     is_closed: bool
 
     @staticmethod
@@ -116,8 +116,7 @@ class Target:
             input_path = Paths.of(f"_remote/{origin}{suffix}").flat
             head = await ask()
         if "stream-input" not in head.headers:
-            message = "an older server can't remember what has an answer"
-            raise UrsulaError("upgrade_unfinished", message)
+            raise altered("Stream-Input")
         content_type = head.headers.get("content-type", JSON_TYPE)
         offset, _, incarnation = head.headers["stream-input"].partition("~")
         recovery = head.headers.get("stream-input-recovery")

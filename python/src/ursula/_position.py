@@ -63,7 +63,7 @@ async def read_records(connection: Connection, paths: Paths) -> Records | None:
     try:
         records: Records | None = json_of(await connection.send("GET", path), "stream")["stream"]
     except UrsulaError as error:
-        if error.status == 404 or error.code == "upgrade_unfinished":
+        if error.status == 404:
             return None
         raise
     return records

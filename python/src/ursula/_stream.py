@@ -12,7 +12,7 @@ from ._content import BYTES_TYPE, JSON_TYPE, Message, to_json, to_since, to_time
 from ._errors import GONE, UrsulaError, altered, closed, ignoring
 from ._http import Response
 from ._iterators import AsyncReadIterator, ReadBuffer
-from ._later import Scheduled, Waiting, explained, headers_for, scheduled_in, waiting_in
+from ._later import Scheduled, Waiting, headers_for, scheduled_in, waiting_in
 from ._paths import Paths
 from ._producer import Append, Producer, Producers, Series
 from ._reader import Batch, Page, Reader, Snapshot, check_complete
@@ -195,16 +195,15 @@ class AsyncStream(Generic[T]):
             seq: As for `append()`, and also checked now.
         """
         headers = {**headers_for(when, key), "if-match": if_match, "stream-seq": seq}
-        # At the path of the stream, an older server would ignore the time.
+        # Other servers refuse this path. At that of the stream, they would ignore the time.
         path = self._paths.below("later")
         append = Append(Message.of(message, self.by_alias), self.content_type, headers, path)
-        with explained():
-            return scheduled_in((await self._producer().store(append)).response)
+        return scheduled_in((await self._producer().store(append)).response)
 
     async def cancel(self, key: str | None = None, *, id: str | None = None) -> bool:
         """Cancels a scheduled message. Returns False if it is unknown or already delivered."""
         path = self._paths.below("later")
-        with ignoring("message_not_found", "stream_not_found", "stream_gone"), explained():
+        with ignoring("message_not_found", "stream_not_found", "stream_gone"):
             await self._connection.send("DELETE", path, query={"key": key, "id": id})
             return True
         return False
@@ -213,8 +212,7 @@ class AsyncStream(Generic[T]):
         """Yields the stream's scheduled messages in delivery order."""
         path, query = self._paths.below("later"), {"key": key}
         while True:
-            with explained():
-                response = await self._connection.send("GET", path, query=query)
+            response = await self._connection.send("GET", path, query=query)
             page = json_of(response, "messages", "next")
             for one in waiting_in(page):
                 yield one

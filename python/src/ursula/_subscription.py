@@ -159,9 +159,9 @@ class AsyncSubscription:
             return SubscriptionInfo(
                 waiting=found["streams_pending"],
                 running=found["workers"],
-                failing=found.get("streams_failing", 0),
-                given_up=found.get("given_up", 0),
-                lost=found.get("messages_lost", 0),
+                failing=found["streams_failing"],
+                given_up=found["given_up"],
+                lost=found["messages_lost"],
                 last_error=found.get("last_error"),
             )
         return None
@@ -175,8 +175,7 @@ class AsyncSubscription:
         """Gives each open dead letter one more attempt. Success resolves it.
 
         Args:
-            replay: Also run the events of resolved dead letters, as servers of older releases
-                always do.
+            replay: Also run the events of resolved dead letters.
         """
         return await self._letters.change("retry", {"replay": True} if replay else {}, start)
 

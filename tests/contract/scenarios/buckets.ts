@@ -1,7 +1,7 @@
 /** The settings of a bucket apply or fail, and a full folder only refuses what doesn't fit. */
 
 import assert from "node:assert/strict";
-import { dropResponse, respond } from "../faults.ts";
+import { dropResponse, editBody } from "../faults.ts";
 import { anyRequest, writes } from "../network.ts";
 import type { Scenario } from "../scenario.ts";
 
@@ -35,13 +35,13 @@ export const BUCKETS: Scenario[] = [{
     assert.deepEqual(usage, { bytes: 2 * `"${LARGE}",`.length, quota: 10_000 });
   },
 }, {
-  name: "a setting that an older server ignores is an error",
+  name: "the usage of a whole bucket doesn't pass for that of a folder",
   async run({ client, network, bucket }) {
-    network.inject(anyRequest, respond(201));
-    for (const setting of [{ defaultTtlSeconds: 600 }, { folderQuota: 10_000 }]) {
-      await client.start({ op: "configure", bucket, ...setting }).fails({
-        code: "upgrade_unfinished",
-      });
-    }
+    await client.run({ op: "configure", bucket, folderQuota: 10_000 });
+    const ofBucket = editBody((text) => JSON.stringify({ ...JSON.parse(text), folder: undefined }));
+    network.inject(anyRequest, ofBucket);
+    await client.start({ op: "usage", bucket, folder: "kim" }).fails({
+      code: "unexpected_response",
+    });
   },
 }];

@@ -225,7 +225,7 @@ const RETRIES = forEach({ original: ERA, present: 0 }, (which, start) => ({
 const STORED_LETTERS: Scenario = {
   name: "a stored dead letter keeps its id",
   async run(context) {
-    const { client, server, network, bucket: subscription, stream } = context;
+    const { client, server, bucket: subscription, stream } = context;
     const deadLetterStream = `${subscription}/failed`;
     const [id] = await createJobs(context, ORDERS, { deadLetterStream });
     const letter = {
@@ -238,11 +238,6 @@ const STORED_LETTERS: Scenario = {
       error: "broken",
     };
     await server.create(deadLetterStream, [{ ...letter, id: "a.7" }, letter]);
-    // Without this field, a client reads the letters itself.
-    const asOlder = editBody((text) =>
-      JSON.stringify({ ...JSON.parse(text), messages_lost: undefined })
-    );
-    network.inject(({ path }) => path.endsWith(`/subscriptions/${subscription}`), asOlder);
     assert.deepEqual(
       await client.run({ op: "failed", subscription }),
       ["a.7", id].map((id) => ({ id, status: "open", message: ORDERS[0] })),

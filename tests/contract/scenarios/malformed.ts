@@ -8,16 +8,7 @@ import { eventually } from "../../http/expect.ts";
 import type { Handler } from "../../proxy.ts";
 import type { Call } from "../call.ts";
 import { WAIT_MS_MAX } from "../call.ts";
-import {
-  cutConnection,
-  editBody,
-  editHeader,
-  halfBody,
-  inTurn,
-  loginPage,
-  refuse,
-  respond,
-} from "../faults.ts";
+import { cutConnection, editBody, editHeader, halfBody, loginPage, respond } from "../faults.ts";
 import { type Injection, reads, writes } from "../network.ts";
 import { assertNoBusyLoop } from "../outage.ts";
 import type { Command, Feature } from "../protocol.ts";
@@ -156,14 +147,6 @@ const QUERIES: Record<string, Query> = {
   },
 };
 
-const BATCH_FAULTS = {
-  ...CUT,
-  ...SHAPES,
-  "no results": editBody(() => "[]"),
-  "too few results": editBody((text) => JSON.stringify(JSON.parse(text).slice(0, 1))),
-  "results of another shape": editBody(() => "[{},{},{}]"),
-};
-
 /** Keeps up the damage for a while, and returns whether the call succeeds in the end. */
 async function recovers(call: Call, damage: Injection): Promise<boolean> {
   const startMs = performance.now();
@@ -226,13 +209,12 @@ export const MALFORMED: Scenario[] = [
       assert.ok(await server.isClosed(stream));
     },
   }]),
-  ...forEach(BATCH_FAULTS, (what, fault) => ({
+  ...forEach(OFFSETS, (what, fault) => ({
     name: `a batch gets ${what}`,
     needs: ["append batch"],
     async run({ client, network, server, stream }) {
       await server.create(stream);
-      // Only a batch without a producer has a body with results, as on an older server.
-      network.inject(writes, inTurn(refuse(400, "batch_header_not_allowed"), fault), 2);
+      network.inject(writes, fault, 1);
       const call = client.start({ op: "appendBatch", stream, messages: MESSAGES });
       await call.ended();
       assert.deepEqual(await server.messages(stream), MESSAGES);

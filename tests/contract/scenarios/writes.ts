@@ -149,25 +149,6 @@ export const WRITES: Scenario[] = [
     },
   })),
   {
-    name: "a batch also fences a cancelled append if the server has no batches with a producer",
-    needs: ["append batch", "call control"],
-    async run({ client, network, server, stream }) {
-      await server.create(stream);
-      network.inject(
-        ({ path, headers }) => path.includes("/append-batch") && "producer-id" in headers,
-        refuse(400, "batch_header_not_allowed"),
-      );
-      const held = network.inject(containing("late"), silence);
-      const cancelled = client.start({ op: "append", stream, message: "late" });
-      const request = await held.fired();
-      await client.cancel(cancelled);
-      const ends = await client.run({ op: "appendBatch", stream, messages: [1, 2, 3] });
-      await network.deliverLate(request);
-      assert.deepEqual(await server.messages(stream), [1, 2, 3]);
-      assert.deepEqual((ends as string[]).map(Number), [2, 4, 6]);
-    },
-  },
-  {
     name: "an append moves on to the next node, and is stored once",
     async run({ client, network, server, stream }) {
       await server.create(stream);
