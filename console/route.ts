@@ -63,10 +63,7 @@ export function parseRoute(hash: string): Route {
     return { page, bucket, prefix: query.get("prefix") ?? "", find: query.get("find") ?? "" };
   }
   if (page !== "buckets") return { page: "buckets" };
-  // Links of earlier releases have the start of a name.
-  if (!stream) {
-    return { page: "bucket", bucket, find: query.get("find") ?? query.get("prefix") ?? "" };
-  }
+  if (!stream) return { page: "bucket", bucket, find: query.get("find") ?? "" };
   const from = query.get("from") ?? "newest";
   const start = from === "oldest" ? from : /^\d+$/.test(from) ? Number(from) : "newest";
   const find = query.get("find") || undefined;

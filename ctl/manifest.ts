@@ -28,9 +28,9 @@ export const DEFAULT_URL = "http://127.0.0.1:4437";
 
 const TOP_KEYS = ["nodes"];
 const NODE_KEYS = ["id", "http_url", "admin_url", "host", "name", "instance_id"];
-/** Top-level keys that only occur in manifests for the older ursulactl, written in Rust. */
-const OLDER_TOP_KEYS = ["http_port", "port"];
-const OLDER_NODE_KEYS = [
+/** Top-level keys that only occur in manifests for the ursulactl of Ursula in Rust. */
+const RUST_TOP_KEYS = ["http_port", "port"];
+const RUST_NODE_KEYS = [
   "public_ip",
   "private_ip",
   "http_port",
@@ -62,7 +62,7 @@ export function parseManifest(text: string, source: string): Manifest {
     new UsageError(`${source}: ${field}: expected ${expected}`);
   const top = recordOf(Array.isArray(json) ? { nodes: json } : json);
   if (top === undefined) throw wrong("the manifest", 'an object such as {"nodes":[…]}');
-  refuseUnknown(top, TOP_KEYS, OLDER_TOP_KEYS, source, "");
+  refuseUnknown(top, TOP_KEYS, RUST_TOP_KEYS, source, "");
   if (!Array.isArray(top.nodes) || top.nodes.length === 0) {
     throw wrong("nodes", "a list of at least one node");
   }
@@ -71,8 +71,8 @@ export function parseManifest(text: string, source: string): Manifest {
     const field = `nodes[${at}]`;
     const node = recordOf(entry);
     if (node === undefined) throw wrong(field, "an object with id and http_url");
-    refuseUnknown(node, NODE_KEYS, OLDER_NODE_KEYS, source, `${field}.`);
-    const { http_url = olderUrlOf(node, top), host } = node;
+    refuseUnknown(node, NODE_KEYS, RUST_NODE_KEYS, source, `${field}.`);
+    const { http_url = rustUrlOf(node, top), host } = node;
     const id = wholeOf(node.id);
     if (id === undefined) throw wrong(`${field}.id`, "a whole number above 0");
     if (ids.has(id)) throw wrong(`${field}.id`, `a unique id, but ${id} is used twice`);
@@ -145,7 +145,7 @@ function recordOf(value: unknown): Record<string, unknown> | undefined {
   return isObject(value) ? value : undefined;
 }
 
-/** Returns a string or an exact integer as text. Other values are ignored, as in earlier releases. */
+/** Returns a string or an exact integer as text. Other values are ignored. */
 function labelOf(value: unknown): string | undefined {
   return typeof value === "string" || Number.isSafeInteger(value) ? String(value) : undefined;
 }
@@ -156,8 +156,8 @@ function wholeOf(value: unknown): number | undefined {
   return Number.isSafeInteger(number) && Number(number) > 0 ? Number(number) : undefined;
 }
 
-/** Builds a node's client URL from an older manifest, which has IP addresses instead of URLs. */
-function olderUrlOf(
+/** Builds a node's client URL from a manifest for Ursula in Rust, which has IP addresses. */
+function rustUrlOf(
   node: Record<string, unknown>,
   top: Record<string, unknown>,
 ): string | undefined {
@@ -173,11 +173,11 @@ function withPort({ protocol, hostname }: URL, port: unknown): string | undefine
 function refuseUnknown(
   record: Record<string, unknown>,
   known: readonly string[],
-  older: readonly string[],
+  ofRust: readonly string[],
   source: string,
   prefix: string,
 ): void {
-  const unknown = Object.keys(record).find((key) => !known.includes(key) && !older.includes(key));
+  const unknown = Object.keys(record).find((key) => !known.includes(key) && !ofRust.includes(key));
   if (unknown === undefined) return;
   throw new UsageError(
     `${source}: unknown key ${prefix}${unknown}: expected one of ${known.join(", ")}`,

@@ -81,7 +81,7 @@ export function groupIds(view: ClusterView): number[] {
 
 /** Returns the nodes that the manifest lacks, although they are running or belong to a group. */
 export function unlistedNodes(view: ClusterView): number[] {
-  const running = view.nodes.flatMap(({ metrics }) => Object.entries(metrics?.peers?.nodes ?? {}))
+  const running = view.nodes.flatMap(({ metrics }) => Object.entries(metrics?.peers.nodes ?? {}))
     .filter(([, { connected, cause }]) => connected || cause)
     .map(([id]) => Number(id));
   const members = groupIds(view).flatMap((id) => {

@@ -46,7 +46,7 @@ export interface LineageSegment {
   readonly incarnation: string;
   readonly shift: number;
   readonly to: number;
-  /** The id of the recovery that has drawn `shift`. Older releases leave it out. */
+  /** The id of the recovery that has drawn `shift`, if that was stored. */
   readonly recovery?: string | undefined;
 }
 
@@ -128,7 +128,7 @@ export interface CapturedStream extends StreamDescription {
    * producers and input positions that have changed after this state.
    */
   readonly as_of: string;
-  /** When the current Raft term of its group began. Older releases leave it out. */
+  /** When the current Raft term of its group began, if the group remembers that. */
   readonly term_ms?: number | undefined;
   readonly created_ms: number;
   readonly written_ms: number;
@@ -282,16 +282,12 @@ export interface CopyChanges {
    * request.
    */
   readonly cursor: string;
-  /**
-   * True if the request's token may read only some of the streams with the prefix. Older releases
-   * omit it.
-   */
+  /** Unless this is false, the request's token may read only some streams with the prefix. */
   readonly partial?: boolean | undefined;
   /** The current time on the clock of each group. */
   readonly times: readonly number[];
   /**
    * The term starts of each group, oldest first. If the request had a cursor, only the last one.
-   * Older releases omit it.
    */
   readonly terms?: readonly (readonly CopiedTermStart[])[] | undefined;
   /**
@@ -337,7 +333,6 @@ export interface CopiedSubscriptions {
   readonly with_cursors: boolean;
   /**
    * Whether the cluster has any subscription that is or was in use there, and not just a held copy.
-   * Older releases omit it.
    */
   readonly has_own?: boolean | undefined;
   readonly subscriptions: readonly CopiedSubscription[];

@@ -62,7 +62,7 @@ export function parseOffset(text: string): number | "start" | "now" | undefined 
 export interface EventId {
   /** The offset, still as text. {@linkcode parseOffset} parses it. */
   readonly offset: string;
-  /** Undefined for ids from older releases, which only contain an offset. */
+  /** Undefined for a plain offset. */
   readonly incarnation: string | undefined;
   /**
    * Whether it ends with `!`. The reader then knows why it can't get more, and the server can stop

@@ -27,8 +27,7 @@ export type Keywords = Readonly<Record<string, unknown>>;
 
 /** A field that an object can lack. */
 export interface Optional<T = unknown> {
-  /** True if the field is optional in the current release. False if only older releases omit it. */
-  readonly isOptional: boolean;
+  readonly isOptional: true;
   readonly schema: Schema<T>;
 }
 
@@ -144,11 +143,6 @@ export function objectFor<T>(
 /** Marks a field that an object can lack. */
 export function optional<T>(schema: Schema<T>): Optional<T> {
   return { isOptional: true, schema };
-}
-
-/** Marks a field that older releases omit. It is required in the schema, and optional in the type. */
-export function added<T>(schema: Schema<T>): Optional<T> {
-  return { isOptional: false, schema };
 }
 
 /** The schema, or `null`. */

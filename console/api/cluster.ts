@@ -31,26 +31,23 @@ export interface Bound {
 
 /** Metrics of a node. The console shows more of them than other clients. */
 export interface NodeReport extends NodeMetrics {
-  readonly ready?: boolean;
-  readonly not_ready_because?: string | null;
-  readonly process?: { readonly resident_bytes: number };
-  readonly bounds?: Readonly<Record<string, Bound>>;
-  /** Null if the node keeps nothing on disk. */
-  readonly journal?: { readonly bytes: number } | null;
+  readonly not_ready_because: string | null;
+  readonly process: { readonly resident_bytes: number } | null;
+  readonly bounds: Readonly<Record<string, Bound>>;
   /** Null without cold storage. */
-  readonly cold?: {
-    /** Older nodes leave it out. */
-    readonly stored_bytes?: number;
+  readonly cold: {
+    readonly stored_bytes: number;
     readonly objects: number;
     readonly bytes: number;
     readonly backlog_bytes: number;
     readonly upload_failures: number;
     readonly read_failures: number;
   } | null;
-  readonly backups?: NodeMetrics["backups"] & {
+  readonly backups: {
+    readonly failing: boolean;
     readonly interval_ms: number;
     readonly last_ms: number | null;
-  };
+  } | null;
 }
 
 /** A node of the cluster. */
@@ -78,7 +75,7 @@ export async function readNodes(signal: AbortSignal): Promise<readonly ClusterNo
 }
 
 /** Returns the busiest streams and callers first, for the clients of all nodes that respond. */
-export async function readBusy(signal: AbortSignal): Promise<Required<BusyStreamList>> {
+export async function readBusy(signal: AbortSignal): Promise<BusyStreamList> {
   const { nodes } = await sendForJson<NodeList>(ADMIN_PATHS.nodes, { signal });
   const reachable = nodes.filter(({ reachable }) => reachable);
   return mergeBusy(
@@ -89,7 +86,7 @@ export async function readBusy(signal: AbortSignal): Promise<Required<BusyStream
       } catch (reason) {
         if (reachable.length === 1) throw reason;
         signal.throwIfAborted();
-        return { streams: [] };
+        return { streams: [], senders: [] };
       }
     })),
   );

@@ -7,7 +7,9 @@ function sampleAt(seconds: number, appends: number): NodeSample {
   return {
     at_ms: seconds * 1000,
     appends,
+    append_errors: 0,
     reads: 0,
+    read_errors: 0,
     append_ms_p50: null,
     append_ms_p99: null,
     live_readers: 0,

@@ -24,7 +24,7 @@ const STREAMS: readonly Column<BusyStreamStatus>[] = [
       </a>
     ),
   },
-  figure("Bytes/s", ({ bytes_per_second = 0 }) => bytes_per_second, formatBytes),
+  figure("Bytes/s", ({ bytes_per_second }) => bytes_per_second, formatBytes),
   figure("Appends/s", ({ appends_per_second }) => appends_per_second),
   figure("Live readers", ({ live_readers }) => live_readers),
 ];

@@ -85,8 +85,8 @@ function Figures(
   const up = nodes.filter(({ report }) => report !== undefined).length;
   const present = Array.from(history.values())
     .flatMap(({ samples, isOld: isNodeOld }) => isOld || !isNodeOld ? samples.slice(-1) : []);
-  const perSecond = (counts: readonly (number | undefined)[]) =>
-    counts.reduce<number>((sum, count = 0) => sum + count, 0) / SAMPLE_S;
+  const perSecond = (counts: readonly number[]) =>
+    counts.reduce((sum, count) => sum + count, 0) / SAMPLE_S;
   const failed = perSecond(present.map(({ append_errors }) => append_errors));
   const slowest = Math.max(-1, ...present.map(({ append_ms_p99 }) => append_ms_p99 ?? -1));
   const newest = backups.value?.backups[0];
@@ -163,7 +163,7 @@ function stateOf(
   if (isOld) return ["warning", "Unknown"];
   if (report === undefined) return ["danger", `Down: ${problem}`];
   if (report.stopping) return ["warning", "Stopping"];
-  if (report.ready === false) return ["warning", `Not ready: ${report.not_ready_because}`];
+  if (!report.ready) return ["warning", `Not ready: ${report.not_ready_because}`];
   return report.draining ? ["warning", "Drained"] : ["good", "Ready"];
 }
 

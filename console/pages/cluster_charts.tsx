@@ -21,14 +21,14 @@ const CHARTS: readonly ChartSpec[] = [
   { title: "Appends per second", value: (at, seconds) => at.appends / seconds, format: formatRate },
   {
     title: "Append errors per second",
-    value: (at, seconds) => (at.append_errors ?? 0) / seconds,
+    value: (at, seconds) => at.append_errors / seconds,
     format: formatRate,
   },
   { title: "Append latency, p99", value: (at) => at.append_ms_p99, format: formatMs },
   { title: "Reads per second", value: (at, seconds) => at.reads / seconds, format: formatRate },
   {
     title: "Read errors per second",
-    value: (at, seconds) => (at.read_errors ?? 0) / seconds,
+    value: (at, seconds) => at.read_errors / seconds,
     format: formatRate,
   },
   { title: "Append latency, p50", value: (at) => at.append_ms_p50, format: formatMs },

@@ -75,7 +75,7 @@ function DisksTable({ nodes }: { nodes: readonly ClusterNode[] }) {
                     ? `${formatBytes(cold.bytes)} in ${formatCount(cold.objects)} objects`
                     : "–"}
                 </td>
-                <td>{cold?.stored_bytes === undefined ? "–" : formatBytes(cold.stored_bytes)}</td>
+                <td>{cold ? formatBytes(cold.stored_bytes) : "–"}</td>
                 <td>{cold ? formatBytes(cold.backlog_bytes) : "–"}</td>
                 <td class={failures > 0 ? "problem" : ""}>{cold ? formatCount(failures) : "–"}</td>
               </tr>

@@ -1,7 +1,7 @@
 import { joinBytes } from "../../client/encoding/content.ts";
 import { ADMIN_PATHS, CONTENT_RANGE } from "../../protocol/mod.ts";
 import { ColdError, type ColdStore, type ObjectStat } from "../../storage/cold/mod.ts";
-import { CallError } from "../client.ts";
+import { CliError } from "../errors.ts";
 import { type Remote, unless } from "./remote.ts";
 
 /** Reads backup files through a cluster's nodes, so the operator needs no store credentials. */
@@ -38,11 +38,7 @@ export class ClusterStore implements ColdStore {
     );
     if (found === undefined) return undefined;
     const [, size] = /\/(\d+)$/.exec(found.headers.get(CONTENT_RANGE) ?? "") ?? [];
-    // The file's size comes from `Content-Range`, which older releases don't send. Fail and switch
-    // to the next node, so that a retry may reach a newer release.
-    if (size === undefined) {
-      throw new CallError(`${this.#admin.skipNode()} runs an older release`, 0);
-    }
+    if (size === undefined) throw new CliError(`${this.#admin.url} has sent no ${CONTENT_RANGE}`);
     return { size: Number(size), bytes: found.bytes };
   }
 

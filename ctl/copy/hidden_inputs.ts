@@ -73,7 +73,7 @@ export class HiddenInputs {
       (input.created_ms ?? Infinity) > (output.created_ms ?? 0);
   }
 
-  /** @param id undefined if an older worker has stored the position */
+  /** @param id undefined if the position is stored without an owner */
   async #mayRun(id: string | undefined): Promise<boolean> {
     const { options: { target: { remote }, renaming }, rules, history } = this.#job;
     if (history?.isMutual) return true;

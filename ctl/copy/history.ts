@@ -146,7 +146,7 @@ export class CopyHistory {
    */
   observe(changes: CopyChanges): void {
     this.checkLogs(changes);
-    this.#isPartial ||= changes.partial === true;
+    this.#isPartial ||= changes.partial !== false;
   }
 
   /**

@@ -69,7 +69,7 @@ export function isUntouched(stream: StreamDescription, { tail, closed }: Progres
 
 /**
  * More data that the target stores with a copied stream. It isn't part of {@linkcode Progress},
- * because older releases must still be able to parse that.
+ * whose stored form is fixed.
  */
 export interface Note {
   /** The id of the command that created the copy (`JobOptions.run`). */

@@ -1,6 +1,6 @@
 /**
  * Reads streams from any Durable Streams server. Also uses the extensions of the Rust
- * implementation of Ursula and of older releases, if a stream has their headers.
+ * implementation of Ursula, if a stream has their headers.
  *
  * @module
  */
@@ -44,13 +44,11 @@ const RETAINED_OFFSET = "stream-retained-offset";
 /**
  * Opens a stream. Returns undefined if the server reports that it doesn't exist.
  *
- * @param beginning the offset of the first message that a stream has ever had
  * @throws {CliError}
  */
 export async function openProtocolStream(
   remote: Remote,
   path: string,
-  beginning: string = "-1",
 ): Promise<SourceStream | undefined> {
   // Caches pass a HEAD on as a GET, which would report the end of the first page as the tail.
   const { headers } =
@@ -81,7 +79,7 @@ export async function openProtocolStream(
     incarnation: headers.get(STREAM_INCARNATION) ?? "",
     content_type: headers.get(CONTENT_TYPE) ?? "application/octet-stream",
     closed: headers.get(STREAM_CLOSED) === "true",
-    first_offset: first === 0 ? beginning : formatOffset(first),
+    first_offset: first === 0 ? "-1" : formatOffset(first),
     first_position: first,
     tail_offset: tail,
     ttl: numberIn(STREAM_TTL),
@@ -107,7 +105,7 @@ export async function openProtocolStream(
         (next) => remote.open(uncached(path, { offset: next })),
       ),
     base: async () => (await remote.send(snapshotPath).catch(asChange)).bytes,
-    module: () => Promise.reject(new CliError("only an upgraded source gives out its module")),
+    module: () => Promise.reject(new CliError("this source has no folds")),
     scheduled: () => Promise.resolve([]),
   };
 }

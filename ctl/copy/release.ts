@@ -20,7 +20,7 @@ import {
 import { STREAMS_AT_A_TIME } from "./job.ts";
 import { streamsIn } from "./listing.ts";
 import type { StreamSelection } from "./stream_selection.ts";
-import { type Remote, unless } from "./remote.ts";
+import { type Remote } from "./remote.ts";
 import { idOf } from "./state.ts";
 import { capturePath, describePath, listScheduled } from "./ursula_reader.ts";
 
@@ -51,12 +51,11 @@ export async function releaseBucket(
   const path = `${COPY_PATHS.resume}?prefix=${encodeURIComponent(bucket.text)}`;
   const holds = await remote.atAnyNode(() =>
     remote.json<CopyHolds>(path, { method: isDry ? "GET" : "POST" })
-  )
-    .catch(unless("not_found", "upgrade_unfinished"));
-  const { subscriptions = 0, streams = 0, messages: released = 0 } = holds ?? {};
+  );
+  const { subscriptions, streams, messages: released } = holds;
   const counts = { subscriptions, streams, released, withoutKey: 0 };
   const releaseAll = async (name: string) => {
-    if (holds && (await capturePath(remote, name, {})).stream?.revision) return;
+    if ((await capturePath(remote, name, {})).stream?.revision) return;
     const { stream } = await describePath(remote, name);
     if (stream === null) return;
     // Release sequentially, to keep the order of messages with the same delivery time.

@@ -34,13 +34,6 @@ export class Remote {
     return this.#urls[this.#at % this.#urls.length] ?? "";
   }
 
-  /** Switches to the next node. Returns the URL of the skipped node. */
-  skipNode(): string {
-    const { url } = this;
-    this.#at++;
-    return url;
-  }
-
   /** Retries `send` until a node responds, with at most one attempt per node. */
   atAnyNode<T>(send: () => Promise<T>): Promise<T> {
     const { length } = this.#urls;

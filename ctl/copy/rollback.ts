@@ -1,8 +1,8 @@
 /**
  * Detects that a cluster was started from an old disk without `--restored`, and has lost entries.
  *
- * Its logs are then shorter than they were, or a later term has reused their indexes. Clusters on
- * an older release or with an unfinished upgrade report no terms, so only shorter logs show there.
+ * Its logs are then shorter than they were, or a later term has reused their indexes. Groups don't
+ * remember the terms from before command version 20, so only shorter logs show for those.
  *
  * @module
  */

@@ -17,8 +17,7 @@ import type { Piece } from "./pieces.ts";
 import type { Logs } from "./rollback.ts";
 
 /**
- * A source stream's metadata. Older releases omit some fields. Other servers have an empty
- * incarnation, and no `tail_position`.
+ * A source stream's metadata. Other servers have an empty incarnation, and no `tail_position`.
  */
 export type SourceDescription =
   & Omit<StreamDescription, "tail_position" | "has_own_fold" | "has_forks">

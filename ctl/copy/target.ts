@@ -46,7 +46,7 @@ export class Target {
   }
 
   /**
-   * Awaits a request that all releases with drafts support.
+   * Awaits a request that any Ursula supports.
    *
    * @throws {FatalCopyError} if unsupported
    */
@@ -54,7 +54,7 @@ export class Target {
     const found = await request.catch(unless(200, 404, 405));
     if (found !== undefined) return found;
     throw new FatalCopyError(
-      `${this.remote.url} is no Ursula, or runs an older release that can't do this`,
+      `${this.remote.url} is not an Ursula`,
     );
   }
 

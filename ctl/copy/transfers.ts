@@ -13,7 +13,7 @@ import { jsonFor } from "./ursula_reader.ts";
 export interface Transfers {
   readonly cluster: string;
   readonly transfers: readonly Transfer[];
-  /** The clusters that any streams were copied from. Older releases omit it. */
+  /** The clusters that any streams were copied from. */
   readonly sources?: readonly string[];
 }
 

@@ -47,11 +47,7 @@ export async function jsonFor<T extends { readonly cluster: string }>(
   throw new CallError(`${remote.url} is not an Ursula`, 200);
 }
 
-/**
- * Describes a stream on a release that doesn't support {@linkcode capturePath}.
- *
- * @throws {CallError} with `not_found` if the release is too old even for this
- */
+/** Describes a stream without its state, which {@linkcode capturePath} adds. @throws {CallError} */
 export function describePath(remote: Remote, name: string): Promise<PathDescription> {
   return jsonFor(remote, pathBelow(pathsOf(name), "copy"));
 }
@@ -107,7 +103,7 @@ export function ursulaStream(
  * Returns the path from which to read a stream's fold. For a stream named `streams`, that is the
  * path of its bucket's fold.
  */
-export function foldSourceOf(name: string): string {
+function foldSourceOf(name: string): string {
   const paths = pathsOf(name);
   return paths.id === "streams"
     ? bucketPath(decodeURIComponent(paths.bucket), "streams/fold")
@@ -131,18 +127,14 @@ export async function scheduledOf(
   for (let page; (page = await pageAfter(all.at(-1))).length > 0;) all.push(...page);
   // A message that was delivered while we fetched pages could be missing from `all`. Messages are
   // delivered in order, so that can't have happened if one from the first page still waits.
-  if (without(first, await pageAfter()).length === first.length) throw scheduleChanged();
+  if (without(first, await pageAfter()).length === first.length) {
+    throw new Changed("its scheduled messages keep changing");
+  }
   return all;
 }
 
-/** Returns the error for scheduled messages that changed while the stream was being read. */
-export function scheduleChanged(): Changed {
-  return new Changed("its scheduled messages keep changing");
-}
-
 /**
- * Lists a stream's scheduled messages through the `later` route of the client API, which all
- * releases support.
+ * Lists a stream's scheduled messages through the `later` route of the client API.
  *
  * @throws {CallError | Changed}
  */
@@ -196,7 +188,7 @@ export async function ursulaBucket(
   const module = async () => (await remote.send(`${path}/streams/fold`, AS_MODULE)).bytes;
   const quotas = async (): Promise<CopiedQuotas["quotas"]> => {
     const listed = jsonFor<CopiedQuotas>(remote, COPY_PATHS.quotas, { prefix: `${id}/` });
-    return (await listed.catch(unless(403, 404, "upgrade_unfinished")))?.quotas ?? [];
+    return (await listed.catch(unless(403, 404)))?.quotas ?? [];
   };
   return { streams, max_age, max_bytes, default_ttl, folder_quota, fold, module, quotas };
 }

@@ -23,7 +23,7 @@ export async function busy(
       return await askInTurn(nodes, (node) => node.busyStreams(node_id), () => false);
     } catch {
       silent.push(node_id);
-      return { streams: [] };
+      return { streams: [], senders: [] };
     }
   }));
   const { streams, senders: callers } = mergeBusy(found);
@@ -41,7 +41,7 @@ export async function busy(
     )
     : table(
       HEAD,
-      streams.map(({ stream, appends_per_second, live_readers, bytes_per_second = 0 }) => [
+      streams.map(({ stream, appends_per_second, live_readers, bytes_per_second }) => [
         stream,
         String(appends_per_second),
         String(live_readers),

@@ -160,7 +160,7 @@ async function checkVisitor({ screen, token }: Context, base: string, note: Note
   if (found === undefined) await screen.line(`       the server sees ${seen.address}`);
 }
 
-/** Parses the response. Returns undefined if it came from an older release or from a proxy. */
+/** Parses the response. Returns undefined if it came from a proxy. */
 async function clientAddressIn(response: Response): Promise<ClientAddress | undefined> {
   const found = await response.json().catch(() => undefined);
   return response.ok && Array.isArray(found?.ignored) ? found : undefined;
@@ -205,8 +205,8 @@ async function checkHead(send: Send, note: Note, warn: Warn): Promise<void> {
   }
   // Only a read says whether it has reached the tail.
   if (!headers.has("stream-up-to-date")) return await note(check, response);
-  const warning = "a cache turns HEAD into GET, so clients up to 0.9.0 get wrong offsets, " +
-    "and their workers with an output run nothing";
+  const warning = "a cache turns HEAD into GET, so each HEAD renews its stream's TTL, " +
+    "and third-party clients can get wrong offsets";
   await warn(check, response, warning);
 }
 

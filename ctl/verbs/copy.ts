@@ -78,7 +78,6 @@ export async function copy(
     names: lines?.map((line) => place.text + line),
     pathsOf: pathsLike(from, fromUrl, place),
     omit: (what) => report.omissions.add(what),
-    note: (text) => screen.note(text),
   });
   const target = new Target(new Remote(toUrl ? [toUrl.server] : ownUrls, context.token));
   const isDry = options.dryRun === true;

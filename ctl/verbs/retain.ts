@@ -217,7 +217,7 @@ function bucketSettings(remote: Remote, name: string): Promise<BucketSettings | 
 }
 
 /**
- * Returns undefined if the request fails, as it does for a limited token or an older release. That
+ * Returns undefined if the request fails, as it does for a limited token. That
  * must not fail a change that has been made, so the output says what is unknown.
  */
 function ifReadable<T>(remote: Remote, read: () => Promise<T>): Promise<T | undefined> {

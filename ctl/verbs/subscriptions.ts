@@ -159,7 +159,7 @@ function cellsOf(subscription: SubscriptionStatus): string[] {
   const { bucket, id, type, state, streams_pending, oldest_event_ms, holder } = subscription;
   const { next_attempt_at, last_error, concurrency, workers = 0, given_up = 0 } = subscription;
   const { messages_waiting, messages_running = 0, failing_since } = subscription;
-  const since = failing_since == null ? "" : ` (since ${withoutMs(failing_since)})`;
+  const since = failing_since === null ? "" : ` (since ${withoutMs(failing_since)})`;
   const problems = [
     ...(last_error === null ? [] : [last_error + since]),
     ...(given_up === 0 ? [] : [`${plural(given_up, "event")} dead-lettered`]),

@@ -121,17 +121,14 @@ export interface FollowerMetrics {
   readonly node_id: number;
   /** The index up to which the member's log matches the leader's. */
   readonly match_index: number;
-  /** The member's store id. Older nodes omit it. */
-  readonly store_id?: string;
+  /** The member's store id. */
+  readonly store_id: string;
   /** Time since the leader last heard from the member. */
   readonly silent_ms: number;
-  /** Set if the member lags and isn't catching up. Older nodes omit it. */
-  readonly stalled?: StalledMetrics | null;
-  /**
-   * A counter that grows with each piece of a RaftSnapshot that the leader sends to the member.
-   * Older nodes omit it.
-   */
-  readonly snapshot_steps?: number | null;
+  /** Set if the member lags and isn't catching up. */
+  readonly stalled: StalledMetrics | null;
+  /** A counter that grows with each piece of a RaftSnapshot that the leader sends to the member. */
+  readonly snapshot_steps: number | null;
 }
 
 /** A member that runs, but doesn't catch up with its leader. */
@@ -146,8 +143,8 @@ export interface StalledMetrics {
 export interface GroupMetrics extends Infer<typeof GROUP_METRICS> {
   /** The index of the shard that runs this replica. */
   readonly core_id: number;
-  /** Time of the newest log entry, in ms since the Unix epoch. Older nodes leave it out. */
-  readonly newest_entry_ms?: number;
+  /** Time of the newest log entry, in ms since the Unix epoch. */
+  readonly newest_entry_ms: number;
   /** Maps each voter's node id to the store id that it had when it joined the group. */
   readonly voter_stores: Readonly<Record<string, string>>;
   /**
@@ -155,10 +152,10 @@ export interface GroupMetrics extends Infer<typeof GROUP_METRICS> {
    * group also needs a majority of the previous ones.
    */
   readonly outgoing_voter_stores?: Readonly<Record<string, string>>;
-  /** The intended number of voters. Only the leader's value is reliable. Older nodes omit it. */
-  readonly intended_voters?: number;
+  /** The intended number of voters. Only the leader's value is reliable. */
+  readonly intended_voters: number;
   /** The intended number of complete replicas, whether they vote or not. */
-  readonly intended_copies?: number;
+  readonly intended_copies: number;
   /**
    * Set if the placement table assigns the group fewer replicas than intended, so that none are
    * added automatically. Only the leader reports this.
@@ -166,9 +163,9 @@ export interface GroupMetrics extends Infer<typeof GROUP_METRICS> {
   readonly plan_too_small?: true;
   /**
    * The nodes that can't be removed from the group yet, because it would lose a voter or a complete
-   * replica. Only the leader reports this, and older nodes omit it.
+   * replica. Only the leader's value is reliable.
    */
-  readonly held_back?: readonly number[];
+  readonly held_back: readonly number[];
   /**
    * This node's store id, which identifies its data directory. If `voter_stores` has another id for
    * this node, the node has lost its data.
@@ -180,11 +177,11 @@ export interface GroupMetrics extends Infer<typeof GROUP_METRICS> {
   readonly caught_up: boolean;
   /**
    * Set if this replica has halted because acknowledged data was lost: either on other nodes while
-   * this one still has it, or on this node. Older nodes omit it.
+   * this one still has it, or on this node.
    */
-  readonly halted?: "lost_elsewhere" | "lost_here" | null;
-  /** The compressed size of the group's objects in the store. Older nodes omit it. */
-  readonly cold_stored_bytes?: number;
+  readonly halted: "lost_elsewhere" | "lost_here" | null;
+  /** The compressed size of the group's objects in the store. */
+  readonly cold_stored_bytes: number;
   /** The number of cold data objects that this replica still has to copy to its own cold store. */
   readonly cold_objects_lacking: number;
   /** Other members. Only the leader reports them. */
@@ -246,20 +243,17 @@ export type Impairment =
 /** The connection from a node to another one. */
 export interface PeerMetrics {
   readonly connected: boolean;
-  /** The store id with which the peer has connected. Older nodes omit it. */
-  readonly store_id?: string | null;
+  /** The store id with which the peer has connected. */
+  readonly store_id: string | null;
   /** Set if the connection keeps dropping. */
   readonly unstable?: true;
   /** Set if two processes with different data use the id of the other node. */
   readonly runs_twice?: true;
   /** Why there is no connection. The text completes a sentence that starts with "node N". */
-  readonly problem?: string | null;
-  /** Set if either node rejects the other. Older nodes omit it. */
-  readonly cause?: LockoutCause | null;
-  /**
-   * Why the peer is unreachable. Not set if the peer merely refuses the connection. Older nodes
-   * omit it.
-   */
+  readonly problem: string | null;
+  /** Set if either node rejects the other. */
+  readonly cause: LockoutCause | null;
+  /** Why the peer is unreachable. Not set if the peer merely refuses the connection. */
   readonly unreachable?: UnreachableCause;
   /** The faults that the other node reports about itself, if it is connected and has any. */
   readonly impairments?: readonly Impairment[];
@@ -267,72 +261,63 @@ export interface PeerMetrics {
 
 /** Response of `GET metrics`, as far as clients use it. Releases can add fields. */
 export interface NodeMetrics extends Infer<typeof NODE_METRICS> {
-  /** Git commit of the program; null if it is unknown. Older nodes leave it out. */
-  readonly commit?: string | null;
-  /** Version of the protocol between nodes. Left out by older nodes. */
-  readonly peer_protocol?: number;
-  /**
-   * How far the node is with each setting that changes over several restarts. Older nodes omit it.
-   */
-  readonly stages?: SettingStages | null;
-  /** Sizes of the largest buckets in the groups that this node leads. Older nodes omit it. */
-  readonly buckets?: Readonly<Record<string, number>>;
+  /** Git commit of the program; null if it is unknown. */
+  readonly commit: string | null;
+  /** Version of the protocol between nodes. */
+  readonly peer_protocol: number;
+  /** How far the node is with each setting that changes over several restarts. */
+  readonly stages: SettingStages | null;
+  /** Sizes of the largest buckets in the groups that this node leads. */
+  readonly buckets: Readonly<Record<string, number>>;
   /**
    * The progress of a move to another cold store. Null unless the node was started with
-   * `--cold-move-to`. Older nodes omit it.
+   * `--cold-move-to`.
    */
-  readonly cold_move?: ColdMoveMetrics | null;
-  /** The node's certificates, by purpose. Older nodes omit it. */
-  readonly certificates?: Readonly<Record<string, CertificateMetrics>>;
-  /** How far this node's clock is ahead of its peers'; null without peers. Older nodes omit it. */
-  readonly clock?: { readonly ahead_ms: number } | null;
-  /** Whether its disk is almost full, so that it accepts no new data. Older nodes leave it out. */
-  readonly disk_low?: boolean;
-  /**
-   * The faults that keep the node from doing some of its work, worst first. Older nodes omit it.
-   */
-  readonly impairments?: readonly Impairment[];
+  readonly cold_move: ColdMoveMetrics | null;
+  /** The node's certificates, by purpose. */
+  readonly certificates: Readonly<Record<string, CertificateMetrics>>;
+  /** How far this node's clock is ahead of its peers'; null without peers. */
+  readonly clock: { readonly ahead_ms: number } | null;
+  /** Whether its disk is almost full, so that it accepts no new data. */
+  readonly disk_low: boolean;
+  /** The faults that keep the node from doing some of its work, worst first. */
+  readonly impairments: readonly Impairment[];
   /** The journal's size; null if the node keeps its data in memory only. */
-  readonly journal?: { readonly bytes: number } | null;
+  readonly journal: { readonly bytes: number } | null;
   /** One entry for each shard. */
-  readonly cores?: readonly {
+  readonly cores: readonly {
     /** Whether writes to the disk have taken more than a second lately. */
-    readonly disk_slow?: boolean;
+    readonly disk_slow: boolean;
   }[];
   /** Connections to other nodes. */
-  readonly peers?: {
-    readonly nodes?: Readonly<Record<string, PeerMetrics>>;
+  readonly peers: {
+    readonly nodes: Readonly<Record<string, PeerMetrics>>;
   };
-  /** The memory used by the node's replicated state. Older nodes omit it. */
-  readonly memory?: MemoryMetrics | null;
+  /** The memory used by the node's replicated state. */
+  readonly memory: MemoryMetrics | null;
   /** The groups that the node has. */
   readonly raft_groups: readonly GroupMetrics[];
   /**
    * The number of groups that have no replica on this node. Null if the cluster doesn't use
-   * placement, which assigns each group to only some of the nodes. Older nodes omit it.
+   * placement, which assigns each group to only some of the nodes.
    */
-  readonly groups_elsewhere?: number | null;
+  readonly groups_elsewhere: number | null;
   /**
    * Whether groups can be assigned to the node. False for a node that only serves readers, or is
-   * being removed. Older nodes omit it.
+   * being removed.
    */
-  readonly takes_groups?: boolean;
-  /**
-   * Counts of subscriptions' failures and lost messages, in the groups that this node leads. Older
-   * nodes omit some of the fields.
-   */
-  readonly subscriptions?: {
-    readonly failing?: Readonly<Record<string, number>>;
-    readonly streams_failing?: number;
-    readonly losing?: number;
+  readonly takes_groups: boolean;
+  /** Counts of subscriptions' failures and lost messages, in the groups that this node leads. */
+  readonly subscriptions: {
+    readonly failing: Readonly<Record<string, number>>;
+    readonly streams_failing: number;
+    readonly losing: number;
   } | null;
-  readonly folds?: { readonly failed: number } | null;
+  readonly folds: { readonly failed: number } | null;
   /** `failing` is true if this node makes the automatic backups, and the latest one failed. */
-  readonly backups?: { readonly failing?: boolean } | null;
-  /**
-   * For each error code, how many seconds ago recent requests failed with it. Older nodes omit it.
-   */
-  readonly recent_failures?: Readonly<Record<string, readonly number[]>>;
+  readonly backups: { readonly failing: boolean } | null;
+  /** For each error code, how many seconds ago recent requests failed with it. */
+  readonly recent_failures: Readonly<Record<string, readonly number[]>>;
 }
 
 /** How long a hold (a reader's claim on a backup) prevents its deletion, unless it is renewed. */
@@ -355,7 +340,7 @@ export interface AdminError {
     readonly message: string;
     /** For `not_leader`: the leader, if it is known. */
     readonly leader_id?: number | null;
-    /** For `not_ready`: why the cluster has not formed, if that is known. Older nodes leave it out. */
+    /** For `not_ready`: why the cluster has not formed, if that is known. */
     readonly formation?: FormationProblem;
   };
 }

@@ -20,10 +20,10 @@ export type LimitName = typeof LIMIT_NAMES[number];
 const BYTES_PER_REQUEST = 4_096;
 
 /** Adds up what several nodes or shards report. The busiest come first. */
-export function mergeBusy(lists: readonly BusyStreamList[]): Required<BusyStreamList> {
+export function mergeBusy(lists: readonly BusyStreamList[]): BusyStreamList {
   const streams = sums(lists.flatMap(({ streams }) => streams), ({ stream }) => stream);
-  const callers = sums(lists.flatMap(({ senders = [] }) => senders), ({ sender }) => sender);
-  const work = (perSecond: number, bytes = 0) => perSecond + bytes / BYTES_PER_REQUEST;
+  const callers = sums(lists.flatMap(({ senders }) => senders), ({ sender }) => sender);
+  const work = (perSecond: number, bytes: number) => perSecond + bytes / BYTES_PER_REQUEST;
   return {
     streams: streams.sort((one, other) =>
       work(other.appends_per_second, other.bytes_per_second) -

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { lagsOf } from "./lag.ts";
-import type { GroupMetrics, NodeMetrics } from "./api.ts";
+import type { FollowerMetrics, GroupMetrics, NodeMetrics } from "./api.ts";
 
 function node(node_id: number, groups: readonly Partial<GroupMetrics>[]): NodeMetrics {
   const raft_groups = groups.map((group, id) => ({ id, leads: false, lag: 0, ...group }));
@@ -12,7 +12,7 @@ function leader(current_term: number, last_log_index: number, match_index: numbe
     leads: true,
     current_term,
     last_log_index,
-    followers: [{ node_id: 2, match_index, silent_ms: 0 }],
+    followers: [{ node_id: 2, match_index } as FollowerMetrics],
   };
 }
 

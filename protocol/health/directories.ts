@@ -11,7 +11,7 @@ import { named, say } from "./words.ts";
 /** Reports the nodes whose data directory has vanished; undefined if there are none. */
 export function goneDirectories(nodes: readonly NodeState[]): Health | undefined {
   const ids = nodes.filter(({ metrics }) =>
-    metrics?.warnings?.some(({ code }) => code === "directory_gone")
+    metrics?.warnings.some(({ code }) => code === "directory_gone")
   ).map(({ id }) => id);
   if (ids.length === 0) return undefined;
   const sentence =

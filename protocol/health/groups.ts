@@ -27,8 +27,8 @@ export interface GroupHealth {
     readonly state: VoterState;
     readonly hasCopy: boolean;
   }[];
-  /** The intended numbers of voters and complete replicas; undefined if no node reports them. */
-  readonly intended?: { readonly voters: number; readonly copies: number } | undefined;
+  /** The intended numbers of voters and complete replicas. */
+  readonly intended: { readonly voters: number; readonly copies: number };
   /**
    * Whether the placement table, which assigns groups to nodes, gives this group fewer replicas
    * than `intended`.
@@ -67,6 +67,7 @@ export function groupsOf({ nodes }: ClusterState): GroupHealth[] {
   const lost: GroupHealth = {
     voters: silent.map(({ id }) => ({ id, state: "down" })),
     learners: [],
+    intended: { voters: silent.length, copies: silent.length },
     stalled: [],
     quorum: 1,
     isLed: false,
@@ -102,7 +103,7 @@ function groupOf(nodes: readonly NodeState[], reports: readonly Report[]): Group
   );
   const learners = known.group.learners.map((learner) => {
     const follower = leader?.group.followers?.find(({ node_id, store_id }) =>
-      node_id === learner && (store_id === undefined || store_id !== voter_stores[learner])
+      node_id === learner && store_id !== voter_stores[learner]
     );
     const state = voterState(nodes, { id: learner, store: follower?.store_id }, id, leader);
     const own = reports.find(({ node }) => node === learner)?.group;
@@ -110,8 +111,7 @@ function groupOf(nodes: readonly NodeState[], reports: readonly Report[]): Group
     const hasCopy = follower?.match_index !== 0 && lag <= LAG_MAX && !own?.cold_objects_lacking;
     return { id: learner, state, hasCopy };
   });
-  const { intended_voters, intended_copies: copies = 0 } = known.group;
-  const intended = intended_voters === undefined ? undefined : { voters: intended_voters, copies };
+  const intended = { voters: known.group.intended_voters, copies: known.group.intended_copies };
   const quorum = Math.floor(voters.length / 2) + 1;
   // A learner keeps naming its last leader until it hears of a new one. So only believe a learner
   // if we have no report from that leader itself.
@@ -147,25 +147,24 @@ function voterState(
   leader: Report | undefined,
 ): VoterState {
   const node = nodes.find((node) => node.id === id);
-  const link = nodes.find(({ id }) => id === leader?.node)?.metrics?.peers?.nodes?.[id];
+  const link = nodes.find(({ id }) => id === leader?.node)?.metrics?.peers.nodes[id];
   const isCut = link?.connected === false;
   const isHeard = id === leader?.node || !isCut &&
       leader?.group.followers?.some((follower) =>
-        follower.node_id === id && (follower.store_id ?? store) === store &&
+        follower.node_id === id && follower.store_id === store &&
         // For a member that was never heard from, `silent_ms` is Infinity, which JSON turns into
         // null.
         (follower.silent_ms ?? Infinity) <= SILENT_MS_MAX
       );
   const groups = node?.metrics?.raft_groups ?? [];
   const own = (groups.find((one) => one.id === group) ?? groups[0])?.store_id;
-  const seen = nodes.flatMap(({ metrics }) => metrics?.peers?.nodes?.[id] ?? []);
+  const seen = nodes.flatMap(({ metrics }) => metrics?.peers.nodes[id] ?? []);
   const present = own ?? (link ?? seen.find(({ connected }) => connected))?.store_id ?? undefined;
   // A joining node can become a member while its admin API still reports "forming". So such a node
   // only counts as empty if it isn't known to have the member's store id.
   if (node?.absence === "forming" && (present === undefined || present !== store)) return "empty";
   if (present !== undefined && store !== undefined && present !== store) return "empty";
-  // Detect a node that has no groups, and so no known store id: it runs an older release, or is a
-  // new learner.
+  // Detect a node that has no groups, and so no known store id, such as a new learner.
   const hasNone = present === undefined && node?.metrics?.raft_groups.length === 0 &&
     node.metrics.stopping !== true;
   // A voter without groups is empty even if its leader claims to have heard from it, because a new

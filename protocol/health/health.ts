@@ -71,26 +71,28 @@ export interface NodeState {
 }
 
 /** The part of a node's metrics that its health depends on. */
-export type HealthMetrics =
-  & Pick<
-    NodeMetrics,
-    | "node_id"
-    | "raft_groups"
-    | "groups_elsewhere"
-    | "takes_groups"
-    | "disk_low"
-    | "impairments"
-    | "journal"
-    | "memory"
-    | "warnings"
-    | "cores"
-    | "peers"
-    | "subscriptions"
-    | "folds"
-    | "backups"
-    | "recent_failures"
-  >
-  & Partial<Pick<NodeMetrics, "stages" | "uptime_ms" | "draining" | "stopping">>;
+export type HealthMetrics = Pick<
+  NodeMetrics,
+  | "node_id"
+  | "raft_groups"
+  | "groups_elsewhere"
+  | "takes_groups"
+  | "disk_low"
+  | "impairments"
+  | "journal"
+  | "memory"
+  | "warnings"
+  | "cores"
+  | "peers"
+  | "subscriptions"
+  | "folds"
+  | "backups"
+  | "recent_failures"
+  | "stages"
+  | "uptime_ms"
+  | "draining"
+  | "stopping"
+>;
 
 /** What is known about a cluster. */
 export interface ClusterState {
@@ -174,7 +176,7 @@ function withCauses({ nodes }: ClusterState, health: Health): Health {
 function silence(nodes: readonly NodeState[], ids: readonly number[]): string | undefined {
   const silent = ids.filter((id) => {
     const causes = unreachableCauses(nodes, id);
-    const isConnected = nodes.some(({ metrics }) => metrics?.peers?.nodes?.[id]?.connected);
+    const isConnected = nodes.some(({ metrics }) => metrics?.peers.nodes[id]?.connected);
     return isConnected || (causes.length > 0 && !causes.includes(undefined));
   });
   if (silent.length === 0) return undefined;
@@ -204,7 +206,7 @@ function unused(cluster: ClusterState): Health | undefined {
   const reports = nodes.flatMap(({ metrics }) => metrics ?? []);
   const down = nodes.filter(({ id, absence }) =>
     absence === "down" && wanted?.includes(id) !== false &&
-    !reports.some(({ peers }) => peers?.nodes?.[id]?.connected)
+    !reports.some(({ peers }) => peers.nodes[id]?.connected)
   );
   if (down.length > 0) return spareDown(cluster, down);
   const ids = reports.filter(({ draining, stopping }) => draining && !stopping)
@@ -223,7 +225,7 @@ function spareDown(
 ): Health {
   const reports = nodes.flatMap(({ metrics }) => metrics ?? []);
   const known = down.filter(({ id }) =>
-    reports.some(({ peers }) => peers?.nodes === undefined || id in peers.nodes)
+    reports.some(({ peers }) => peers.nodes === undefined || id in peers.nodes)
   );
   const ids = (known.length > 0 ? known : down).map(({ id }) => id);
   const it = ids.length === 1 ? "it" : "them";
@@ -235,7 +237,7 @@ function spareDown(
   }
   const starts = startCommands(known, seenFrom);
   const leaving = reports.filter(({ takes_groups, raft_groups }) =>
-    takes_groups === false && raft_groups.some(({ votes }) => votes)
+    !takes_groups && raft_groups.some(({ votes }) => votes)
   ).map(({ node_id }) => node_id);
   if (leaving.length === 0) {
     const sentence = `Writes continue, and no group needs ${it}, but ${what}. Start ${it}, or ` +
@@ -595,7 +597,7 @@ function weakened(cluster: ClusterState, groups: readonly GroupHealth[]): Health
     return say("disk_full", sentence, full);
   }
   const damaged = nodes.filter(({ metrics }) =>
-    metrics?.warnings?.some(({ code }) => code === "table_damaged")
+    metrics?.warnings.some(({ code }) => code === "table_damaged")
   ).map(({ id }) => id);
   if (damaged.length > 0) {
     return say(
@@ -609,7 +611,7 @@ function weakened(cluster: ClusterState, groups: readonly GroupHealth[]): Health
   // Check impairments first: a journal that waits for a file descriptor looks like a slow disk.
   const unfit = impaired(nodes);
   if (unfit !== undefined) return unfit;
-  const slow = nodes.filter(({ metrics }) => metrics?.cores?.some(({ disk_slow }) => disk_slow));
+  const slow = nodes.filter(({ metrics }) => metrics?.cores.some(({ disk_slow }) => disk_slow));
   if (slow.length > 0) {
     const ids = slow.map(({ id }) => id);
     const sentence =
@@ -672,7 +674,7 @@ function longestFirst(one: NodeState, other: NodeState): number {
 
 /** Returns ` up to TIME` for the node's newest log entry, or an empty string if it is unknown. */
 function upTo({ metrics }: NodeState): string {
-  const times = metrics?.raft_groups.map(({ newest_entry_ms = 0 }) => newest_entry_ms) ?? [];
+  const times = metrics?.raft_groups.map(({ newest_entry_ms }) => newest_entry_ms) ?? [];
   const newestMs = Math.max(0, ...times);
   return newestMs === 0 ? "" : ` up to ${utc(newestMs)}`;
 }

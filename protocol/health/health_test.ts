@@ -1,4 +1,5 @@
 import assert from "node:assert/strict";
+import { peersWith, QUIET_NODE } from "../../tests/fixtures/node_metrics.ts";
 import type { GroupMetrics, LockoutCause, StalledMetrics } from "../admin/api.ts";
 import { type ClusterState, type HealthMetrics, healthOf, type NodeState } from "./health.ts";
 
@@ -31,7 +32,7 @@ function given(
       const has = group.voters[id] !== undefined;
       return has ? [groupOn(id, store, at, group, stores)] : [];
     });
-    return { id, host, metrics: { node_id: id, raft_groups }, absence: undefined };
+    return { id, host, metrics: { ...QUIET_NODE, node_id: id, raft_groups }, absence: undefined };
   });
   return { nodes };
 }
@@ -58,6 +59,9 @@ function groupOn(
     voters: isVoter ? ids : [],
     learners: [],
     voter_stores: isVoter ? voters : {},
+    intended_voters: ids.length,
+    intended_copies: ids.length,
+    held_back: [],
     store_id: store,
     lag: 0,
     votes: isVoter,
@@ -65,6 +69,7 @@ function groupOn(
     halted: halted[node] ?? null,
     hot_bytes: 0,
     cold_bytes: 0,
+    cold_stored_bytes: 0,
     streams: 0,
     cold_objects_lacking: 0,
     followers: [...new Set([...ids, ...Object.keys(stalled).map(Number)])].map((id) => ({
@@ -73,6 +78,7 @@ function groupOn(
       match_index: 9,
       silent_ms: stores[id] === voters[id] && !halted[id] ? 10 : 60_000,
       stalled: stalled[id] ?? null,
+      snapshot_steps: null,
     })),
   };
 }
@@ -85,23 +91,27 @@ Deno.test("healthOf() says that everything works", () => {
 });
 
 Deno.test("healthOf() doesn't say that everything works while subscriptions or folds fail", () => {
+  const none = { failing: {}, streams_failing: 0, losing: 0 };
   const rows: [Partial<HealthMetrics>, string][] = [
-    [{ subscriptions: { failing: { webhook: 1 } } }, "Streams work, but subscriptions fail."],
     [
-      { subscriptions: { failing: {}, streams_failing: 1 } },
+      { subscriptions: { ...none, failing: { webhook: 1 } } },
       "Streams work, but subscriptions fail.",
     ],
     [
-      { subscriptions: { failing: {}, losing: 1 } },
+      { subscriptions: { ...none, streams_failing: 1 } },
+      "Streams work, but subscriptions fail.",
+    ],
+    [
+      { subscriptions: { ...none, losing: 1 } },
       "Streams work, but subscriptions have lost events.",
     ],
     [{ folds: { failed: 1 } }, "Streams work, but folds fail."],
     [
-      { subscriptions: { failing: { "pull-wake": 1 } }, folds: { failed: 1 } },
+      { subscriptions: { ...none, failing: { "pull-wake": 1 } }, folds: { failed: 1 } },
       "Streams work, but subscriptions and folds fail.",
     ],
     [
-      { subscriptions: { failing: { webhook: 0 }, streams_failing: 0 }, folds: null },
+      { subscriptions: { ...none, failing: { webhook: 0 } }, folds: null },
       "Everything works.",
     ],
   ];
@@ -260,7 +270,7 @@ Deno.test("healthOf() says how to replace a node that has lost its data", () => 
 Deno.test("healthOf() knows that a node without any group has lost its data", () => {
   const { nodes, ...rest } = given({ ...THREE, 3: "x" }, [{ voters: THREE, leader: 1 }]);
   const emptied = nodes.map((node): NodeState => {
-    return node.id === 3 ? { ...node, metrics: { node_id: 3, raft_groups: [] } } : node;
+    return node.id === 3 ? { ...node, metrics: { ...QUIET_NODE, node_id: 3 } } : node;
   });
   const { code, commands } = healthOf({ ...rest, nodes: emptied });
   assert.equal(code, "data_lost");
@@ -272,7 +282,7 @@ Deno.test("healthOf() says which nodes can't reach each other, and what that mea
     const nodes = state.nodes.map((node): NodeState => {
       const others = pairs.filter(([from]) => from === node.id)
         .map(([, to]) => [to, { connected: false }]);
-      const peers = { nodes: Object.fromEntries(others) };
+      const peers = peersWith(Object.fromEntries(others));
       return node.metrics ? { ...node, metrics: { ...node.metrics, peers } } : node;
     });
     return healthOf({ ...state, nodes }).sentence;
@@ -397,7 +407,7 @@ Deno.test("healthOf() says to check the MTU if connections break again and again
     const nodes = state.nodes.map((node): NodeState => {
       const others = pairs.filter(([from]) => from === node.id)
         .map(([, to]) => [to, { connected: true, unstable: true }]);
-      const peers = { nodes: Object.fromEntries(others) };
+      const peers = peersWith(Object.fromEntries(others));
       return node.metrics ? { ...node, metrics: { ...node.metrics, peers } } : node;
     });
     return healthOf({ ...state, nodes }).sentence;
@@ -413,7 +423,7 @@ Deno.test("healthOf() says to check the MTU if connections break again and again
 
 Deno.test("healthOf() only tells to start a node whose machine refuses connections", () => {
   const seenAs = (unreachable?: "silent" | "dns" | "tls_stalls", connected = false) => {
-    const peers = { nodes: { 3: { connected, unreachable } } };
+    const peers = peersWith({ 3: { connected, unreachable } });
     const state = given({ 1: "a", 2: "b" }, [{ voters: THREE, leader: 1 }]);
     const { sentence, nodes, commands } = healthOf({
       ...changed(state, { 1: { peers }, 2: { peers } }),
@@ -431,7 +441,7 @@ Deno.test("healthOf() only tells to start a node whose machine refuses connectio
 });
 
 Deno.test("healthOf() learns from its peers that a node which doesn't respond is impaired", () => {
-  const peers = { nodes: { 3: { connected: true, impairments: ["file_handles"] } } } as const;
+  const peers = peersWith({ 3: { connected: true, impairments: ["file_handles"] } });
   const state = changed(given(THREE), { 1: { peers } });
   const nodes = state.nodes.map((node) =>
     node.id === 3 ? { ...node, metrics: undefined, absence: "down" as const } : node
@@ -466,7 +476,7 @@ Deno.test("healthOf() doesn't let one node's impairment hide another's", () => {
 
 Deno.test("healthOf() doesn't blame the network or a disk if two processes use one id", () => {
   for (const more of [{}, { unstable: true }] as const) {
-    const peers = { nodes: { 2: { connected: false, runs_twice: true, ...more } } } as const;
+    const peers = peersWith({ 2: { connected: false, runs_twice: true, ...more } });
     const { sentence, nodes, commands } = healthOf(changed(given(THREE), { 3: { peers } }));
     assert.match(
       sentence,
@@ -505,7 +515,7 @@ function changed(
 
 Deno.test("healthOf() says that a node is locked out, and not that it is down or cut off", () => {
   const refused = (cause: LockoutCause, ...ids: number[]) => ({
-    peers: { nodes: Object.fromEntries(ids.map((id) => [id, { connected: false, cause }])) },
+    peers: peersWith(Object.fromEntries(ids.map((id) => [id, { connected: false, cause }]))),
   });
   const secret = healthOf(changed(given(THREE), { 1: refused("secret", 2, 3) }));
   assert.equal(
@@ -529,17 +539,25 @@ Deno.test("healthOf() says that a node is locked out, and not that it is down or
 });
 
 /** Node 1 votes, and node 2 is its learner with the store `b`. */
-function pair(second: "up" | "down" | "empty" | "empty and older"): ClusterState {
+function pair(second: "up" | "down" | "empty" | "empty, of an unknown store"): ClusterState {
   const voters = { 1: "a" };
   // A new leader takes even an empty node for one that it has heard from.
   const silent_ms = second === "up" || second === "empty" ? 10 : 60_000;
-  const followers = [{ node_id: 2, store_id: "b", match_index: 9, silent_ms }];
+  const followers = [{
+    node_id: 2,
+    store_id: "b",
+    match_index: 9,
+    silent_ms,
+    stalled: null,
+    snapshot_steps: null,
+  }];
   const led = { ...groupOn(1, "a", 0, { voters, leader: 1 }, voters), learners: [2], followers };
   const copy = { ...led, leads: false, votes: false, store_id: "b", followers: [] };
-  const store_id = { "up": "b", "down": null, "empty": "x", "empty and older": null }[second];
+  const store_id =
+    { "up": "b", "down": null, "empty": "x", "empty, of an unknown store": null }[second];
   const stores = second === "down" ? voters : { ...voters, 2: "b" };
   return changed(given(stores, [], [1, 2]), {
-    1: { raft_groups: [led], peers: { nodes: { 2: { connected: second !== "down", store_id } } } },
+    1: { raft_groups: [led], peers: peersWith({ 2: { connected: second !== "down", store_id } }) },
     2: { raft_groups: second === "up" ? [copy] : [] },
   });
 }
@@ -550,7 +568,7 @@ Deno.test("healthOf() names a node without a vote that is down or empty", () => 
   assert.deepEqual([down.code, down.commands], ["node_down", [
     "ssh 10.0.0.2 systemctl restart ursula",
   ]]);
-  for (const second of ["empty", "empty and older"] as const) {
+  for (const second of ["empty", "empty, of an unknown store"] as const) {
     const { code, commands } = healthOf(pair(second));
     assert.equal(code, "data_lost");
     assert.equal(commands.at(-1), "ursulactl replace-node --node 2 --config nodes.json");
@@ -611,9 +629,10 @@ Deno.test("healthOf() doesn't advise to restart or stop a node that has its data
 
 Deno.test("healthOf() sees a node without its data although the leader doesn't respond", () => {
   const { nodes: [first = assert.fail(), ...others] } = given({ 1: "a" });
-  const peers = {
-    nodes: { 2: { connected: true, store_id: "x" }, 3: { connected: true, store_id: "c" } },
-  };
+  const peers = peersWith({
+    2: { connected: true, store_id: "x" },
+    3: { connected: true, store_id: "c" },
+  });
   const metrics = first.metrics && { ...first.metrics, peers };
   const { code, nodes } = healthOf({ nodes: [{ ...first, metrics }, ...others] });
   assert.deepEqual([code, nodes], ["data_lost", [2]]);
@@ -623,7 +642,7 @@ Deno.test("healthOf() doesn't take a member that is still starting for one that 
   const { nodes: [, ...others] } = given(THREE, [{ voters: THREE, leader: 3 }]);
   const starting: NodeState = { id: 1, host: "10.0.0.1", metrics: undefined, absence: "forming" };
   for (const [store_id, code] of [["a", "not_joined"], ["x", "data_lost"]]) {
-    const peers = { nodes: { 1: { connected: true, store_id } } };
+    const peers = peersWith({ 1: { connected: true, store_id } });
     const nodes = others.map((node) => ({
       ...node,
       metrics: node.metrics && { ...node.metrics, peers },

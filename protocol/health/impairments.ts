@@ -21,7 +21,7 @@ const TEXTS: Readonly<Record<Impairment, string>> = {
 /** Returns a node's impairments. For an unresponsive node, uses its peers' reports. */
 export function impairmentsOf(nodes: readonly NodeState[], id: number): Impairment[] {
   const own = nodes.find((node) => node.id === id)?.metrics;
-  const reports = own ? [own] : nodes.flatMap(({ metrics }) => metrics?.peers?.nodes?.[id] ?? []);
+  const reports = own ? [own] : nodes.flatMap(({ metrics }) => metrics?.peers.nodes[id] ?? []);
   return [...new Set(reports.flatMap(({ impairments = [] }) => impairments))];
 }
 

@@ -42,7 +42,7 @@ export function unstableLinks(nodes: readonly Reporter[]): Pair[] {
  * connections.
  */
 export function runningTwice(nodes: readonly Reporter[]): number[] {
-  const peers = nodes.flatMap(({ metrics }) => Object.entries(metrics?.peers?.nodes ?? {}));
+  const peers = nodes.flatMap(({ metrics }) => Object.entries(metrics?.peers.nodes ?? {}));
   return inOrder(peers.filter(([, { runs_twice }]) => runs_twice).map(([id]) => Number(id)));
 }
 
@@ -58,14 +58,14 @@ export function unreachableCauses(
   nodes: readonly Reporter[],
   id: number,
 ): (UnreachableCause | undefined)[] {
-  return nodes.flatMap(({ metrics }) => metrics?.peers?.nodes?.[id] ?? [])
+  return nodes.flatMap(({ metrics }) => metrics?.peers.nodes[id] ?? [])
     .filter(({ connected }) => !connected).map(({ unreachable }) => unreachable);
 }
 
 function links(nodes: readonly Reporter[], isWanted: (peer: Peer) => boolean): Pair[] {
   const pairs = new Map<string, Pair>();
   for (const { id, metrics } of nodes) {
-    for (const [other, peer] of Object.entries(metrics?.peers?.nodes ?? {})) {
+    for (const [other, peer] of Object.entries(metrics?.peers.nodes ?? {})) {
       const pair: Pair = [Math.min(id, Number(other)), Math.max(id, Number(other))];
       if (isWanted(peer)) pairs.set(pair.join(), pair);
     }

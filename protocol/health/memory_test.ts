@@ -24,8 +24,8 @@ Deno.test("memoryFullness() names no largest use of an empty memory", () => {
   assert.equal(memoryFullness(node(1, 1).metrics.memory), "1 % full, mostly with streams");
 });
 
-Deno.test("memoryTroubleOf() says nothing of nodes with room, and of older ones", () => {
-  const others = [{ id: 2, metrics: {} }, { id: 3, metrics: undefined }];
+Deno.test("memoryTroubleOf() says nothing of nodes with room, or without a report", () => {
+  const others = [{ id: 2, metrics: { memory: null } }, { id: 3, metrics: undefined }];
   assert.equal(memoryTroubleOf([node(1, 79, 1), ...others]), undefined);
 });
 

@@ -19,7 +19,7 @@ export function shortage(
   cluster: ClusterState,
   groups: readonly GroupHealth[],
 ): Health | undefined {
-  const short = groups.filter((group) => isShort(group, intendedOf(group, cluster)));
+  const short = groups.filter(isShort);
   if (short.length === 0) return undefined;
   const what = `${some(short, groups)} ${has(short)} too few voters or replicas`;
   const needed = neededIn(short);
@@ -62,7 +62,7 @@ function placedShortage(
     return say("catching_up", `${but}. ${help}`, needed);
   }
   const copiesOf = (all: readonly GroupHealth[]) =>
-    Math.max(...all.map((group) => intendedOf(group, cluster).copies));
+    Math.max(...all.map(({ intended }) => intended.copies));
   const down = cluster.nodes.filter(({ id, absence }) =>
     absence === "down" && cluster.wanted?.includes(id) !== false
   );
@@ -121,34 +121,9 @@ export function fragility(
   );
 }
 
-interface Size {
-  readonly voters: number;
-  readonly copies: number;
-}
-
-function isShort({ voters, learners }: GroupHealth, intended: Size): boolean {
+function isShort({ voters, learners, intended }: GroupHealth): boolean {
   const copies = voters.length + learners.filter(({ hasCopy }) => hasCopy).length;
   return voters.length < intended.voters || copies < intended.copies;
-}
-
-/**
- * Returns how many voters and replicas a group should have. Older releases don't report that, so it
- * is then guessed.
- */
-function intendedOf({ intended, voters, learners }: GroupHealth, cluster: ClusterState): Size {
-  const { length } = voters;
-  if (intended !== undefined) return intended;
-  if (!isPlaced(cluster)) {
-    // An even number of voters plus a learner suggests an unfinished replacement of a node. So
-    // assume that the learner is meant to vote.
-    const least = length % 2 === 0 && learners.length > 0 ? length + 1 : length;
-    return { voters: least, copies: least };
-  }
-  // When a single server grows into a cluster, its groups get learners first. So one voter with
-  // learners means that more replicas are intended.
-  const nodes = length === 1 && learners.length > 0 ? nodesThatTakeGroups(cluster).length : 0;
-  const copies = Math.min(VOTERS_SAFE, nodes);
-  return { voters: copies === VOTERS_SAFE ? copies : length, copies };
 }
 
 /** Whether the cluster has a placement table, so that groups move automatically. */

@@ -1,4 +1,5 @@
 import assert from "node:assert/strict";
+import { QUIET_NODE } from "../../tests/fixtures/node_metrics.ts";
 import type { GroupHealth } from "./groups.ts";
 import type { ClusterState } from "./health.ts";
 import { fragility, shortage } from "./sizes.ts";
@@ -7,13 +8,13 @@ import { fragility, shortage } from "./sizes.ts";
 function group(
   voters: readonly number[],
   learners: Readonly<Record<number, boolean>> = {},
-  intended?: readonly [voters: number, copies: number],
+  intended: readonly [voters: number, copies: number] = [voters.length, voters.length],
 ): GroupHealth {
   return {
     voters: voters.map((id) => ({ id, state: "up" })),
     learners: Object.entries(learners)
       .map(([id, hasCopy]) => ({ id: Number(id), state: "up", hasCopy })),
-    intended: intended && { voters: intended[0], copies: intended[1] },
+    intended: { voters: intended[0], copies: intended[1] },
     stalled: [],
     quorum: Math.floor(voters.length / 2) + 1,
     isLed: true,
@@ -26,7 +27,7 @@ function cluster(kind: "list" | "table", length: number): ClusterState {
     nodes: Array.from({ length }, (_, at) => ({
       id: at + 1,
       host: undefined,
-      metrics: { node_id: at + 1, raft_groups: [], groups_elsewhere },
+      metrics: { ...QUIET_NODE, node_id: at + 1, groups_elsewhere },
       absence: undefined,
     })),
   };
@@ -39,18 +40,16 @@ Deno.test("shortage() and fragility() have nothing to say about one server, or t
   }
 });
 
-Deno.test("shortage() says how far a growing cluster is, also with an older release", () => {
-  for (const intended of [[1, 2] as const, undefined]) {
-    const groups = [group([1], { 2: true }, intended), group([1], { 2: false }, intended)];
-    const { code, sentence } = shortage(cluster("table", 2), groups) ?? {};
-    assert.equal(code, "catching_up");
-    assert.equal(
-      sentence,
-      "Writes continue, but 1 of 2 groups has too few voters or replicas, so the loss of node 1 " +
-        "would stop writes. Wait until node 2 has replicated them (50 %).",
-    );
-  }
-  const third = [group([1, 2, 3]), group([1], { 2: true, 3: false })];
+Deno.test("shortage() says how far a growing cluster is", () => {
+  const groups = [group([1], { 2: true }, [1, 2]), group([1], { 2: false }, [1, 2])];
+  const { code, sentence } = shortage(cluster("table", 2), groups) ?? {};
+  assert.equal(code, "catching_up");
+  assert.equal(
+    sentence,
+    "Writes continue, but 1 of 2 groups has too few voters or replicas, so the loss of node 1 " +
+      "would stop writes. Wait until node 2 has replicated them (50 %).",
+  );
+  const third = [group([1, 2, 3]), group([1], { 2: true, 3: false }, [3, 3])];
   assert.match(
     shortage(cluster("table", 3), third)?.sentence ?? "",
     /node 3 has replicated them \(50/,
@@ -75,13 +74,11 @@ Deno.test("shortage() names a node that is down, because the groups may wait for
   assert.deepEqual(commands, ["ssh fourth systemctl restart ursula"]);
 });
 
-Deno.test("shortage() names the command that finishes a replacement, also with an older release", () => {
-  for (const intended of [[3, 3] as const, undefined]) {
-    const { code, commands } =
-      shortage(cluster("list", 3), [group([1, 2], { 3: true }, intended)]) ?? {};
-    assert.equal(code, "too_few_copies");
-    assert.deepEqual(commands, ["ursulactl replace-node --node 3 --config nodes.json"]);
-  }
+Deno.test("shortage() names the command that finishes a replacement", () => {
+  const { code, commands } = shortage(cluster("list", 3), [group([1, 2], { 3: true }, [3, 3])]) ??
+    {};
+  assert.equal(code, "too_few_copies");
+  assert.deepEqual(commands, ["ursulactl replace-node --node 3 --config nodes.json"]);
 });
 
 Deno.test("fragility() says whose loss would stop writes, and there is nothing to wait for", () => {

@@ -4,7 +4,7 @@
  * The index divides the state into _sections_ of whole units (see `stream/export/units.ts`), and
  * has a checksum and the label hashes for each section. It is a field of the state's last record,
  * which is then stored in a file of its own. So the manifest has the index's checksum, and all code
- * but a restore treats it as a part of the state. Older releases ignore the field.
+ * but a restore treats it as a part of the state.
  *
  * The index begins with a byte for the version of the labels. Then each section has these little-endian
  * numbers:

@@ -142,11 +142,11 @@ Deno.test("returning results need a token for the input, even after their subscr
   assert.deepEqual(await primary.work(), ["first"]);
 });
 
-Deno.test("a target of 0.7.0 that has the subscription needs a token for the input", async () => {
+Deno.test("a target that doesn't say whether it has subscriptions needs a token for the input", async () => {
   await using primary = await start();
   await using standby = await start();
-  await using older = new Relay(primary);
-  older.intercept = async ({ url }, pass) =>
+  await using relay = new Relay(primary);
+  relay.intercept = async ({ url }, pass) =>
     url.includes(COPY_PATHS.subscriptions)
       ? Response.json({ ...await (await pass()).json(), has_own: undefined })
       : await pass();
@@ -156,6 +156,6 @@ Deno.test("a target of 0.7.0 that has the subscription needs a token for the inp
   await copy(primary, between, "/jobs");
   await copy(between, standby, "/jobs");
   await standby.work();
-  const { stdout } = await copy(standby, older, "/results", "all", "results");
+  const { stdout } = await copy(standby, relay, "/results", "all", "results");
   assert.match(stdout, /target's token must be able to manage/);
 });

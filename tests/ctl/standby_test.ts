@@ -221,30 +221,28 @@ Deno.test("copy --follow fails after Ctrl-C while the source is written to", asy
   assert.match(stderr, /still writes to the source/);
 });
 
-for (const missing of [/copy-state|__ursula\/copy/, /copy|__ursula/]) {
-  Deno.test(`copy --follow gets past a cache, from a source without ${missing.source}`, async () => {
-    await using from = await startSmall(1);
-    await using to = await startSmall(1);
-    await using relay = new Relay(from);
-    const cache = new Map<string, Response>();
-    relay.intercept = async ({ method, url }, pass) => {
-      if (missing.test(url)) {
-        return Response.json({ error: { code: "not_found", message: "" } }, { status: 404 });
-      }
-      const response = cache.get(method + url) ?? await pass();
-      cache.set(method + url, response.clone());
-      return response;
-    };
-    await put(from, "a", "1");
-    const copying = follow(`${relay.url}/live`, to.url);
-    await copying.caughtUp;
-    await post(from, "a", "2", { "stream-closed": "true" });
-    const { code, stdout } = await copying.stop(),
-      { text, headers } = await must(to, "GET", "/live/a");
-    assert.deepEqual([code, text, headers.get("stream-closed")], [0, "[1,2]", "true"]);
-    assert.match(stdout, /^left out: .*producers/m);
-  });
-}
+Deno.test("copy --follow gets past a cache, from a source without the routes for copies", async () => {
+  await using from = await startSmall(1);
+  await using to = await startSmall(1);
+  await using relay = new Relay(from);
+  const cache = new Map<string, Response>();
+  relay.intercept = async ({ method, url }, pass) => {
+    if (/copy|__ursula/.test(url)) {
+      return Response.json({ error: { code: "not_found", message: "" } }, { status: 404 });
+    }
+    const response = cache.get(method + url) ?? await pass();
+    cache.set(method + url, response.clone());
+    return response;
+  };
+  await put(from, "a", "1");
+  const copying = follow(`${relay.url}/live`, to.url);
+  await copying.caughtUp;
+  await post(from, "a", "2", { "stream-closed": "true" });
+  const { code, stdout } = await copying.stop(),
+    { text, headers } = await must(to, "GET", "/live/a");
+  assert.deepEqual([code, text, headers.get("stream-closed")], [0, "[1,2]", "true"]);
+  assert.match(stdout, /^left out: .*producers/m);
+});
 
 Deno.test("a standby doesn't count a job as finished before it has its output", async () => {
   await using primary = await startSmall(1);
@@ -348,12 +346,13 @@ Deno.test("open jobs that a first copy has left out come with the second", async
   await old.add("a", "done");
   await old.work();
   await old.add("a", "open");
-  relay.intercept = ({ url }, pass) =>
-    /copy-state|__ursula\/copy/.test(url)
-      ? Promise.resolve(
-        Response.json({ error: { code: "not_found", message: "" } }, { status: 404 }),
-      )
-      : pass();
+  // What a token that can only read gets.
+  relay.intercept = async ({ url }, pass) => {
+    if (!url.includes(COPY_PATHS.subscriptions) && !url.includes("/copy-state")) return pass();
+    const found = await (await pass()).json();
+    if (found.stream) delete found.stream.work;
+    return Response.json(found.subscriptions ? { ...found, subscriptions: [] } : found);
+  };
   for (const { url } of [relay, from]) await ctlJson(["copy", `${url}/jobs`, to.url]);
   await operating(to).json("subscriptions", "resume");
   assert.deepEqual(jobsOf(await moved.work()), ["open"]);

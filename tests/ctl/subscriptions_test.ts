@@ -22,6 +22,9 @@ const FAILING: SubscriptionStatus = {
   lease_until: null,
   next_attempt_at: "2026-01-31T12:00:00.123Z",
   last_error: "cannot connect",
+  failing_since: null,
+  url: null,
+  creator: null,
 };
 
 /** Nodes with these responses in their admin APIs. */

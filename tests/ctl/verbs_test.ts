@@ -119,11 +119,12 @@ Deno.test("the error of commands that need a leader contains one that is missing
 
 Deno.test("status distinguishes nodes that reject the token, wait for others, or are down", async () => {
   await using planes = new GivenPlanes(new GivenCluster());
+  const error = { code: "not_ready", message: "refused: not_ready", formation: { reason: "why" } };
   planes.intercept = (order) =>
     order.startsWith("1 ")
       ? refusal(401, "unauthorized")
       : order.startsWith("2 ")
-      ? refusal(503, "not_ready")
+      ? Response.json({ error }, { status: 503 })
       : undefined;
   const { stdout } = await run(planes, ["status"]);
   assert.match(stdout, /^1 +no access +- /m);

@@ -1,7 +1,6 @@
 /** Schemas and types for the metrics of a node. @module */
 
 import {
-  added,
   flag,
   type Infer,
   integer,
@@ -59,22 +58,22 @@ export const NODE_METRICS = named(
       cluster_id: text("The name of its cluster."),
       version: text("Its release."),
       uptime_ms: integer("The time since it started."),
-      ready: added(flag("Whether `/readyz` responds with 200.")),
+      ready: flag("Whether `/readyz` responds with 200."),
       draining: flag("Whether an operator has drained it."),
       stopping: flag("Whether it is shutting down."),
-      erased_within_ms: added(nullable(
+      erased_within_ms: nullable(
         integer("How long it keeps deleted data, with `--erase-interval`."),
-      )),
+      ),
       transfers: optional(
         list(
           TRANSFER,
           "Unfinished restores, and copies into the cluster, if the node leads group 0.",
         ),
       ),
-      warnings: added(list(
+      warnings: list(
         NODE_WARNING,
         "What an operator should know.",
-      )),
+      ),
       raft_groups: list(GROUP_METRICS, "The groups that it has a replica of."),
     },
     "Also has the values of all metrics for Prometheus.",

@@ -2,7 +2,6 @@
 
 import { HEALTH_CODES, type HealthCode } from "../../health/codes.ts";
 import {
-  added,
   choice,
   type Infer,
   integer,
@@ -23,10 +22,9 @@ export const NODE_SAMPLE = named(
   object({
     at_ms: number("When it was taken, in Unix time."),
     appends: integer("Successful appends since the previous sample. A batch counts once."),
-    /** Older releases omit this field. They count failed requests in `appends` and `reads`. */
-    append_errors: added(integer("Appends that failed.")),
+    append_errors: integer("Appends that failed."),
     reads: integer("Successful reads."),
-    read_errors: added(integer("Reads that failed.")),
+    read_errors: integer("Reads that failed."),
     append_ms_p50: nullable(number("The median append latency.")),
     append_ms_p99: nullable(number("The 99th percentile of the append latency.")),
     live_readers: integer("Open live reads."),
@@ -47,7 +45,7 @@ export type BusyStreamStatus = Infer<typeof BUSY_STREAM_STATUS>;
 export const BUSY_STREAM_STATUS = object({
   stream: text("Its bucket and name."),
   appends_per_second: number(),
-  bytes_per_second: added(number()),
+  bytes_per_second: number(),
   live_readers: integer(),
 });
 
@@ -67,7 +65,7 @@ export const BUSY_STREAM_LIST = named(
   "BusyStreams",
   object({
     streams: list(BUSY_STREAM_STATUS),
-    senders: added(list(BUSY_CALLER)),
+    senders: list(BUSY_CALLER),
   }),
 );
 

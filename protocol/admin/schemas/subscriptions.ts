@@ -2,7 +2,6 @@
 
 import {
   about,
-  added,
   choice,
   flag,
   type Infer,
@@ -85,7 +84,7 @@ export const EVENTS_RETRIED = named(
 const HELD_STREAMS = optional(integer("Streams with jobs that a restore or a copy has held."));
 const HELD = optional(integer("Scheduled messages that are held, if there are any."));
 
-/** A subscription, and what its workers do. Older releases omit the fields on lost messages. */
+/** A subscription, and what its workers do. */
 export type SubscriptionStatus = Infer<typeof SUBSCRIPTION_STATUS>;
 export const SUBSCRIPTION_STATUS = named(
   "SubscriptionStatus",
@@ -105,9 +104,9 @@ export const SUBSCRIPTION_STATUS = named(
     lease_until: nullable(time("When the lease ends, unless the worker extends it.")),
     next_attempt_at: nullable(time("When a failed wake is retried.")),
     last_error: nullable(text("Why the last wake or event has failed.")),
-    failing_since: added(nullable(time("Since when wakes or events have been failing."))),
-    url: added(nullable(text("Where webhooks go."))),
-    creator: added(nullable(text("The name of the token that created it."))),
+    failing_since: nullable(time("Since when wakes or events have been failing.")),
+    url: nullable(text("Where webhooks go.")),
+    creator: nullable(text("The name of the token that created it.")),
     concurrency: optional(integer("How many workers it can have.")),
     workers: optional(integer("How many of them have a stream.")),
     ...LOST,
