@@ -9,14 +9,20 @@
 
 import { CONTENT_TYPE, isBlob, isStream, joinBytes, toBytes, toText } from "./encoding/content.ts";
 
-/** Errors of Deno, Node and Bun without a connection. They have no common code, and browsers none. */
+/**
+ * How the errors of Deno, Node and Bun without a connection begin. Browsers have none. The rest of a
+ * message proves nothing, because it can contain the URL, and so the name of a stream.
+ */
 const CONNECT_ERRORS =
-  /\(Connect\)|^connect |ECONNREFUSED|ENOTFOUND|EAI_AGAIN|Connect Timeout|^Unable to connect/;
+  /^(client error \(Connect\)|(connect|getaddrinfo) E[A-Z]|Connect Timeout|Unable to connect)/;
+const CONNECT_CODES = /^(ECONNREFUSED|ENOTFOUND|EAI_AGAIN|UND_ERR_CONNECT_TIMEOUT)$/;
 /** Node's error if a proxy refuses CONNECT. Its code is that of any abort. */
 const TUNNEL_ERROR = /^Proxy response .*when HTTP Tunneling/;
-/** The codes of Node and Bun for a rejected certificate, and of `node:http` for a refused CONNECT. */
-const HANDSHAKE_CODES =
-  /^(CERT_|UNABLE_TO_|INVALID_(CA|PURPOSE)$|ERR_TLS_CERT_ALTNAME_|ERR_PROXY_TUNNEL$)|SELF_SIGNED_CERT/;
+/** The codes of Node and Bun for a rejected certificate. */
+const CERTIFICATE_CODES =
+  /^(CERT_|UNABLE_TO_|INVALID_(CA|PURPOSE)$|ERR_TLS_CERT_ALTNAME_)|SELF_SIGNED_CERT/;
+/** Node's codes for a port without TLS, and those of `node:http` for a proxy that opens no tunnel. */
+const HANDSHAKE_CODES = /^(ERR_SSL_WRONG_VERSION_NUMBER$|ERR_PROXY_)/;
 /** Causes can form a cycle. */
 const CAUSES_MAX = 8;
 /** With 36 different characters, this is 113 bits. Each log entry has the id of its producer. */
@@ -62,9 +68,16 @@ export function wasNotSent(reason: unknown): boolean {
   // Android repeats a request on a new connection, and only reports the last failure.
   if (isApp()) return false;
   // A deeper failure to connect may be that of a second try, by a `fetch` that wraps another.
-  if (CONNECT_ERRORS.test(textOf(deepestCauseOf(reason, 1)))) return true;
+  if (isConnectError(Object(reason).cause ?? reason)) return true;
   const { code, message } = Object(deepestCauseOf(reason));
-  return HANDSHAKE_CODES.test(code) || TUNNEL_ERROR.test(message);
+  return CERTIFICATE_CODES.test(code) || HANDSHAKE_CODES.test(code) || TUNNEL_ERROR.test(message);
+}
+
+function isConnectError(reason: unknown): boolean {
+  // Node has one error for each address of a host.
+  const { errors, code } = Object(reason);
+  if (Array.isArray(errors) && errors.length > 0) return errors.every(isConnectError);
+  return CONNECT_CODES.test(code) || CONNECT_ERRORS.test(textOf(reason));
 }
 
 /** Returns a message such as `connect ECONNREFUSED 127.0.0.1:4437` in any runtime. */
@@ -80,7 +93,7 @@ export function deepestCauseOf(reason: unknown, depth: number = CAUSES_MAX): unk
 
 function textOf(reason: unknown): string {
   const { message, code } = Object(reason);
-  return `${message || code || reason}`.replace(/^error sending request for url \(.*?\): /, "");
+  return `${message || code || reason}`.replace(/^error sending request for url \(\S*\): /, "");
 }
 
 /** Returns an id that nobody else has. */

@@ -4,7 +4,9 @@ import { causeOf, wasNotSent } from "./runtime.ts";
 const TUNNEL = "Proxy response (407) !== 200 when HTTP Tunneling";
 
 /** Returns an error of Node's `fetch` with these causes, the deepest last. */
-function failureWith(...causes: readonly { message: string; code?: string }[]): Error {
+function failureWith(
+  ...causes: readonly { message: string; code?: string; errors?: Error[] }[]
+): Error {
   const cause = causes.reduceRight<Error | undefined>(
     (cause, fields) => Object.assign(new Error("", { cause }), fields),
     undefined,
@@ -38,10 +40,18 @@ Deno.test("wasNotSent() is true for a refused tunnel and a rejected certificate"
   ) assert.ok(wasNotSent(failureWith({ message: "rejected", code })), code);
 });
 
+Deno.test("wasNotSent() is true if no address of a host could be reached", () => {
+  const errors = ["connect ETIMEDOUT 10.0.0.1:1", "connect ENETUNREACH ::1:1"].map((text) =>
+    new Error(text)
+  );
+  assert.ok(wasNotSent(failureWith({ message: "", code: "ETIMEDOUT", errors })));
+});
+
 Deno.test("wasNotSent() is false if the request may have arrived", () => {
   for (
     const failure of [
       failureWith({ message: "Request was cancelled." }),
+      failureWith({ message: "request to http://a/ECONNREFUSED failed", code: "ECONNRESET" }),
       failureWith({ message: "the proxy closed the tunnel", code: "UND_ERR_SOCKET" }),
       failureWith({ message: "bad record mac", code: "ERR_SSL_SSLV3_ALERT_BAD_RECORD_MAC" }),
       failureWith({ message: "the second try failed" }, { message: "connect ECONNREFUSED" }),

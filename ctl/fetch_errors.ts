@@ -6,7 +6,7 @@
  * @module
  */
 
-import { deepestCauseOf } from "../client/runtime.ts";
+import { deepestCauseOf, wasNotSent } from "../client/runtime.ts";
 import { messageOf } from "./errors.ts";
 
 /** What is known about a request that got no response. */
@@ -21,10 +21,11 @@ export interface FetchFailure {
   readonly isLate?: boolean;
 }
 
+type Explanation = Pick<FetchFailure, "reason" | "isUntrusted">;
+
 /** The fields of a Node.js error that this module uses. */
 interface NodejsError {
   readonly code?: unknown;
-  readonly syscall?: string;
   /** One error for each address of the host. */
   readonly errors?: readonly unknown[];
   readonly cert?: { readonly subjectaltname?: string };
@@ -38,8 +39,6 @@ const unknownAuthority = (variable: string) =>
   "its certificate is signed by an unknown authority; " +
   `set ${variable} to the file of the authority's certificate`;
 
-/** Text that Deno's error message contains if it couldn't connect, so that nothing was sent. */
-const UNSENT = "client error (Connect)";
 /** What Node's own `fetch` and Deno's say if a proxy refuses CONNECT. */
 const TUNNEL_REFUSED = /^Proxy response \((\d+)\) .*Tunneling|unsuccessful tunnel$/;
 const REJECTED = "invalid peer certificate: ";
@@ -55,12 +54,6 @@ const LIMIT = /not valid (?:after|before) (\d+)/;
  */
 const OF_CERTIFICATES = /CERT|^UNABLE_TO_|^INVALID_(?:CA|PURPOSE)$/;
 const OF_AUTHORITIES = /SELF_SIGNED|^UNABLE_TO_(?:GET_ISSUER|VERIFY_LEAF)/;
-/**
- * Matches Node.js error codes which mean that the request wasn't sent. Certificate errors and
- * failed system calls (`CONNECTING`) mean that too, but are detected separately.
- */
-const BEFORE_REQUEST = /^(?:UND_ERR_CONNECT_TIMEOUT|ERR_PROXY_\w+|ERR_SSL_WRONG_VERSION_NUMBER)$/;
-const CONNECTING = ["connect", "getaddrinfo"];
 const REASONS: Readonly<Record<string, string>> = {
   CERT_HAS_EXPIRED: EXPIRED,
   CERT_NOT_YET_VALID: TOO_EARLY,
@@ -74,6 +67,10 @@ const REASONS: Readonly<Record<string, string>> = {
 
 /** Explains an error of `fetch`, or of reading its body. */
 export function failureOf(error: unknown): FetchFailure {
+  return { ...explain(error), isUnsent: wasNotSent(error) };
+}
+
+function explain(error: unknown): Explanation {
   const deepest = deepestCauseOf(error);
   const { errors, cause: inner }: NodejsError & ErrorOptions = Object(deepest);
   const cause = (errors ?? (inner as NodejsError | undefined)?.errors)?.[0] ?? deepest;
@@ -81,7 +78,7 @@ export function failureOf(error: unknown): FetchFailure {
   const [refused, status] = TUNNEL_REFUSED.exec(text) ?? [];
   if (refused !== undefined) {
     const reason = `the proxy refused the tunnel${status ? ` with status ${status}` : ""}`;
-    return { reason, isUntrusted: false, isUnsent: true };
+    return { reason, isUntrusted: false };
   }
   const fields: NodejsError = cause instanceof Error ? cause as NodejsError : {};
   if (typeof fields.code === "string") return failureByCode(fields.code, fields, text);
@@ -89,13 +86,11 @@ export function failureOf(error: unknown): FetchFailure {
   return {
     reason: problem ?? schemeProblem(text) ?? lastPartOf(text),
     isUntrusted: problem !== undefined,
-    isUnsent: text.includes(UNSENT),
   };
 }
 
-function failureByCode(code: string, { syscall = "", cert }: NodejsError, text: string) {
+function failureByCode(code: string, { cert }: NodejsError, text: string): Explanation {
   const isUntrusted = OF_CERTIFICATES.test(code);
-  const isUnsent = isUntrusted || BEFORE_REQUEST.test(code) || CONNECTING.includes(syscall);
   let reason = isUntrusted ? `its certificate can't be verified (${text})` : lastPartOf(text);
   if (OF_AUTHORITIES.test(code)) reason = unknownAuthority("NODE_EXTRA_CA_CERTS");
   if (code === "ERR_TLS_CERT_ALTNAME_INVALID") {
@@ -103,7 +98,7 @@ function failureByCode(code: string, { syscall = "", cert }: NodejsError, text: 
     reason = otherName(names.map((name) => name.slice(name.indexOf(":") + 1)));
   }
   if (code.startsWith("ERR_PROXY_")) reason = text;
-  return { reason: REASONS[code] ?? reason, isUntrusted, isUnsent };
+  return { reason: REASONS[code] ?? reason, isUntrusted };
 }
 
 /** Why Deno doesn't trust a certificate; undefined if the request failed for other reasons. */
@@ -127,7 +122,7 @@ export function certificateProblem(text: string): string | undefined {
 
 /** Explains a Deno error caused by only one side using TLS. Returns undefined for other errors. */
 export function schemeProblem(text: string): string | undefined {
-  if (text.includes("InvalidContentType")) return NO_TLS;
+  if (text.endsWith(" of type InvalidContentType")) return NO_TLS;
   if (text.includes("invalid HTTP version parsed")) return "this port may use TLS; try https://";
 }
 

@@ -41,6 +41,7 @@ Deno.test("schemeProblem() detects a port with another protocol", () => {
     /https/,
   );
   assert.equal(schemeProblem("connection refused"), undefined);
+  assert.equal(schemeProblem("url (http://a/InvalidContentType): connection refused"), undefined);
 });
 
 Deno.test("failureOf() knows from Node's codes whether a request can have arrived", () => {

@@ -29,6 +29,11 @@ export interface Call {
   readonly silentMs?: number;
   /** @default "manual" */
   readonly redirect?: RequestRedirect;
+  /**
+   * Keeps `fetch` from repeating a request without a body. Deno does that if a connection that was
+   * used before breaks, and then only reports the second failure, which looks like "not sent".
+   */
+  readonly once?: boolean;
 }
 
 /** A successful response. The caller must read its body, or stop iterating over it. */
@@ -108,7 +113,7 @@ export function request(
 export async function open(
   url: string,
   token: string | undefined,
-  { method = "GET", headers, body, redirect, silentMs = SILENT_MS_MAX }: Call = {},
+  { method = "GET", headers, body, redirect, once, silentMs = SILENT_MS_MAX }: Call = {},
   onFailure = (error: CallError): CallError => error,
 ): Promise<Reply> {
   const stop = new AbortController(), { signal } = stop;
@@ -122,7 +127,9 @@ export async function open(
       clearTimeout(timer);
     }
   }
-  const init = { method, headers: entriesOf(headers), body: body as BodyInit, redirect, signal };
+  // A stream can only be sent once.
+  const content = once ? { body: new Blob().stream(), duplex: "half" } : { body: body as BodyInit };
+  const init = { method, headers: entriesOf(headers), ...content, redirect, signal };
   const uploadMs = (body?.length ?? 0) / BYTES_PER_MS;
   const response = await soon(request(url, token, init), silentMs + uploadMs);
   if (!response.ok) throw onFailure(refusal(response.status, await soon(response.text())));
