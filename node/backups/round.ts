@@ -1,4 +1,4 @@
-import { type Backoff, backoffMs, pause } from "../../io/mod.ts";
+import { type Backoff, backoffMs, inParallel, pause } from "../../io/mod.ts";
 import type { BackupGroup, BackupManifest } from "../../protocol/mod.ts";
 import type { BackupStep } from "../../shard/mod.ts";
 import { filesOf, tablePartOf } from "../../storage/backups/mod.ts";
@@ -55,22 +55,18 @@ export class Round {
     const { access, clock } = this.#parts, groups: BackupGroup[] = [];
     using savepoints = this.#savepoints;
     await unlessAborted(savepoints.begin(clock), this.#signal);
-    const left = Array.from({ length: access.groupCount }, (_, group) => group).values();
     let saved = 0;
-    const saveSome = async () => {
-      for (const group of left) {
+    await inParallel(Array(access.groupCount).keys(), GROUPS_AT_ONCE, async (group) => {
+      try {
         groups[group] = await this.#saveIntact(group);
-        savepoints.end(group);
-        onGroup(++saved);
+      } catch (reason) {
+        // The round has failed, so abort the saves of the other groups.
+        this.#failing.abort(reason);
+        throw reason;
       }
-    };
-    try {
-      await Promise.all(Array.from({ length: GROUPS_AT_ONCE }, saveSome));
-    } catch (reason) {
-      // The round has failed, so abort the saves of the other groups.
-      this.#failing.abort(reason);
-      throw reason;
-    }
+      savepoints.end(group);
+      onGroup(++saved);
+    });
     if (clock.monotonicMs() < this.#untilMs) return groups;
     throw new Error("it took longer than --bootstrap-max-age, so old data may be missing");
   }
@@ -116,9 +112,7 @@ export class Round {
       if ("unavailable" in result) {
         leaderlessMs ??= nowMs;
         if (nowMs - leaderlessMs > LEADERLESS_MS_MAX) {
-          throw new Error(
-            `group ${group} has no leader, or its leader runs a release that makes no backups`,
-          );
+          throw new Error(`group ${group} has no leader`);
         }
       } else {
         leaderlessMs = undefined;

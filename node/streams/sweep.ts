@@ -1,5 +1,5 @@
 import type { Group } from "../../group/mod.ts";
-import { BackgroundTask, type Clock, logFailure, type LogLine } from "../../io/mod.ts";
+import { BackgroundTask, type Clock, inParallel, logFailure, type LogLine } from "../../io/mod.ts";
 import type { GroupAccess } from "../../shard/mod.ts";
 import { type BucketView, type GroupState, viewOf } from "../../stream/mod.ts";
 import type { Folds } from "../folds/folds.ts";
@@ -83,10 +83,10 @@ export class Sweep {
     // Skip changes seen for the first time, whose request is probably still running. If the sweep
     // finished one first, that request might see the next change, and lose its own outcome.
     const abandoned = [...changes].filter(([name]) => before?.has(name));
-    while (abandoned.length > 0) {
+    await inParallel(abandoned, CHANGES_AT_ONCE, async ([, finish]) => {
       // mark: the sweep finishes a change that a node has abandoned
-      await Promise.all(abandoned.splice(0, CHANGES_AT_ONCE).map(([, finish]) => finish()));
-    }
+      await finish();
+    });
     for (const reservation of reservations) {
       // mark: the sweep finishes the reservation of a fork
       await forks.finishReservation(reservation);

@@ -8,7 +8,7 @@ import {
   type ReadResult,
   type Unavailable,
 } from "../../group/mod.ts";
-import type { Clock, LogLine } from "../../io/mod.ts";
+import { type Clock, inParallel, type LogLine } from "../../io/mod.ts";
 import { ColdError, type ColdObject, objectKey } from "../../storage/cold/mod.ts";
 import {
   type ColdPiece,
@@ -394,23 +394,20 @@ export class ColdReads {
   ): Promise<Slice[]> {
     const pieces = cold?.pieces ?? [];
     const found = pieces.map((piece): Slice[] => "slab" in piece ? [piece] : []);
-    const queue = pieces.entries();
-    const worker = async () => {
-      for (const [index, piece] of queue) {
-        if ("slab" in piece) continue;
-        const { at, rangeFrom, rowBytes, from, to } = piece;
-        const goesOn = to === next && next < (cold?.end ?? facts.tail);
-        const options = { signal, until: goesOn ? aheadOf(piece) : undefined };
-        const object = this.#tier.objectOf(group.id, piece);
-        const offset = at + rowBytes + from - rangeFrom;
-        for await (const part of this.#tier.reader.read(object, offset, to - from, options)) {
-          // A short view would keep much more than itself in memory.
-          const isShort = part.buffer.byteLength > 2 * part.length;
-          found[index]?.push(sliceOf(isShort ? new Uint8Array(part) : part));
-        }
+    const atATime = Math.min(PIECES_AT_A_TIME, pieces.length);
+    await inParallel(pieces.entries(), atATime, async ([index, piece]) => {
+      if ("slab" in piece) return;
+      const { at, rangeFrom, rowBytes, from, to } = piece;
+      const goesOn = to === next && next < (cold?.end ?? facts.tail);
+      const options = { signal, until: goesOn ? aheadOf(piece) : undefined };
+      const object = this.#tier.objectOf(group.id, piece);
+      const offset = at + rowBytes + from - rangeFrom;
+      for await (const part of this.#tier.reader.read(object, offset, to - from, options)) {
+        // A short view would keep much more than itself in memory.
+        const isShort = part.buffer.byteLength > 2 * part.length;
+        found[index]?.push(sliceOf(isShort ? new Uint8Array(part) : part));
       }
-    };
-    await Promise.all(Array.from({ length: Math.min(PIECES_AT_A_TIME, pieces.length) }, worker));
+    });
     return found.flat();
   }
 

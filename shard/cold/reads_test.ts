@@ -211,6 +211,21 @@ Deno.test("a store that fails or keeps silent is an answer, and the next read as
   given.open.abandon();
 });
 
+Deno.test("a read that has failed asks the store for nothing more", async () => {
+  const given = await givenCold();
+  await given.submit(createOf(KEY));
+  for (let count = 0; count < 20; count++) {
+    await given.submit(appendOf(KEY, "text"));
+    await flush(given);
+  }
+  const askedBefore = given.store.askedTo("get").length;
+  given.store.fail("get", "denied", 1);
+  assert.equal(await textAt(given, from("start")), `{"unavailable":"cold_unavailable"}`);
+  await given.clock.run(1_000);
+  assert.equal(new Set(given.store.askedTo("get").slice(askedBefore)).size, 8);
+  given.open.abandon();
+});
+
 Deno.test("a read under way when the shard stops is answered", async () => {
   const { given } = await mixed();
   given.store.hold("get");

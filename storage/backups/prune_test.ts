@@ -1,4 +1,5 @@
 import assert from "node:assert/strict";
+import { setImmediate } from "node:timers/promises";
 import { BACKUP_HOLD_MS, type BackupManifest } from "../../protocol/mod.ts";
 import { MemoryColdStore, type ObjectStat } from "../cold/mod.ts";
 import { tablePartKey } from "./keys.ts";
@@ -92,6 +93,21 @@ Deno.test("prune() keeps states of a backup that may still be in progress", asyn
     await prune();
     assert.equal(await has(key), isThere, `${store.nowMs - BEGAN_MS} ms`);
   }
+});
+
+Deno.test("prune() deletes nothing more once it has failed", async () => {
+  const { store, save, prune } = given();
+  for (let index = 1; index <= 50; index++) await save(index);
+  store.nowMs += 2 * HOUR_MS;
+  let started = 0, running = 0;
+  store.delete = async () => {
+    if (++started === 1) throw new Error("denied");
+    running++;
+    await setImmediate();
+    running--;
+  };
+  await assert.rejects(prune(), /denied/);
+  assert.deepEqual([started, running], [8, 0]);
 });
 
 Deno.test("prune() deletes nothing if a manifest can't be read", async () => {
