@@ -140,14 +140,6 @@ export function plural(count: number, noun: string): string {
   return `${count} ${noun}${count === 1 ? "" : "s"}`;
 }
 
-const UNITS = ["bytes", "KiB", "MiB", "GiB", "TiB", "PiB"];
-
-/** Formats a size: `512 bytes`, `34.1 MiB`. */
-export function sizeText(bytes: number): string {
-  const unit = Math.min(UNITS.length - 1, Math.floor(Math.log2(Math.max(1, bytes)) / 10));
-  return `${unit === 0 ? bytes : (bytes / 2 ** (10 * unit)).toFixed(1)} ${UNITS[unit]}`;
-}
-
 /** Formats numbers as a comma-separated list, which is cut short after `most` of them. */
 export function numberList(numbers: readonly number[], most = 8): string {
   const shown = numbers.slice(0, most).join(", ");

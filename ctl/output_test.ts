@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { duration, numberList, plural, Screen, sizeText, table } from "./output.ts";
+import { duration, numberList, plural, Screen, table } from "./output.ts";
 import type { Machine, Output } from "./machine.ts";
 
 function machine(terminal: boolean, env: Record<string, string> = {}) {
@@ -35,17 +35,6 @@ Deno.test("duration() uses the best unit", () => {
     [352_800_000, "4 d 2 h"],
   ];
   for (const [ms, text] of rows) assert.equal(duration(ms), text);
-});
-
-Deno.test("sizeText() uses the best unit", () => {
-  const rows: [bytes: number, text: string][] = [
-    [0, "0 bytes"],
-    [1_023, "1023 bytes"],
-    [1_024, "1.0 KiB"],
-    [35_756_000, "34.1 MiB"],
-    [2 ** 62, "4096.0 PiB"],
-  ];
-  for (const [bytes, text] of rows) assert.equal(sizeText(bytes), text);
 });
 
 Deno.test("plural() and numberList() return readable text", () => {

@@ -1,5 +1,6 @@
 import { messageOf } from "../io/errors.ts";
 import { LruCache } from "../io/lru_cache.ts";
+import { formatSize } from "../protocol/mod.ts";
 import { type AttemptDeps, foldQuickly, foldSome } from "./attempts.ts";
 import { MEMORY_PAGES_MAX } from "./bounds.ts";
 import { Builtins } from "./builtin/mod.ts";
@@ -107,7 +108,9 @@ export class OrderRunner {
   #check(bytes: Uint8Array): WorkerReply {
     const tooLarge: WorkerReply = {
       type: "refused",
-      reason: `it needs more than the ${this.#pages >> 4} MiB that this node has for a module`,
+      reason: `it needs more than the ${
+        formatSize(this.#pages * 65_536)
+      } that this node has for a module`,
     };
     try {
       const module = checkModule(bytes);

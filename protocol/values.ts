@@ -54,6 +54,17 @@ export function parseSize(text: string): number | undefined {
   return whole(Number(amount) * (binary ? 1024 : 1000) ** (PREFIXES.indexOf(prefix) + 1));
 }
 
+/** Formats a size for people, as `512 bytes`, `2.0 KiB`, `34.1 MiB` or `256 MiB`. */
+export function formatSize(bytes: number): string {
+  const whole = Math.round(bytes);
+  if (whole < 1024) return `${whole} ${whole === 1 ? "byte" : "bytes"}`;
+  const amountIn = (unit: number) => Number((bytes / 1024 ** (unit + 1)).toFixed(1));
+  let unit = 0;
+  while (amountIn(unit) >= 1024 && unit < PREFIXES.length - 1) unit++;
+  const amount = amountIn(unit);
+  return `${amount < 10 ? amount.toFixed(1) : amount} ${PREFIXES.charAt(unit).toUpperCase()}iB`;
+}
+
 /** Returns advice on how to rewrite an ambiguous size, or undefined for any other text. */
 export function sizeHint(text: string): string | undefined {
   const [, amount, name = ""] = AMOUNT.exec(text.trim()) ?? [];

@@ -1,7 +1,14 @@
 import assert from "node:assert/strict";
 import fc from "fast-check";
 import { duration } from "./admin/duration.ts";
-import { parseDuration, parseSize, parseSwitch, sizeHint, splitList } from "./values.ts";
+import {
+  formatSize,
+  parseDuration,
+  parseSize,
+  parseSwitch,
+  sizeHint,
+  splitList,
+} from "./values.ts";
 
 Deno.test("parseDuration() reads units, fractions, spaces and sums", () => {
   const rows: [string, number][] = [
@@ -74,4 +81,23 @@ Deno.test("parseSwitch() reads the usual words in any case", () => {
 Deno.test("splitList() splits at commas and white space", () => {
   assert.deepEqual(splitList(" a, b ,c\n d,"), ["a", "b", "c", "d", ""]);
   assert.deepEqual(splitList(" "), []);
+});
+
+Deno.test("formatSize() uses the largest unit that fits, and parseSize() reads the result", () => {
+  const rows: [bytes: number, text: string][] = [
+    [0, "0 bytes"],
+    [1, "1 byte"],
+    [12.4, "12 bytes"],
+    [1_023, "1023 bytes"],
+    [1_023.6, "1.0 KiB"],
+    [2_000_000, "1.9 MiB"],
+    [2 ** 20 - 1, "1.0 MiB"],
+    [35_756_000, "34.1 MiB"],
+    [2 ** 28, "256 MiB"],
+    [2 ** 62, "4096 PiB"],
+  ];
+  for (const [bytes, text] of rows) assert.equal(formatSize(bytes), text);
+  for (const bytes of [1, 512, 2 ** 11, 3 * 2 ** 29]) {
+    assert.equal(parseSize(formatSize(bytes)), bytes);
+  }
 });

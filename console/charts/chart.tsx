@@ -15,6 +15,8 @@ export const STEPS: readonly number[] = Array.from(
   { length: 40 },
   (_, i) => [1, 2, 5][i % 3] as number * 10 ** Math.floor(i / 3),
 );
+/** Like {@linkcode STEPS}, for a chart of sizes. */
+export const SIZE_STEPS: readonly number[] = Array.from({ length: 50 }, (_, i) => 2 ** i);
 
 /** A line of a chart. */
 export interface ChartLine {

@@ -1,9 +1,10 @@
 import { useMemo, useState } from "preact/hooks";
 import { inParallel } from "../../client/parallel.ts";
+import { formatSize } from "../../protocol/values.ts";
 import { token, ursula } from "../api/server.ts";
 import { bucketPath, listBuckets, readBucket, typedPath } from "../api/streams.ts";
 import { goTo, hashOf } from "../route.ts";
-import { formatBytes, formatCount, formatGrowth } from "../text/numbers.ts";
+import { formatCount, formatGrowth } from "../text/numbers.ts";
 import { visibleLine } from "../text/visible.ts";
 import { Command } from "../ui/command.tsx";
 import { Dialog, Field } from "../ui/dialog.tsx";
@@ -36,7 +37,7 @@ export const SIZE_COLUMNS: readonly Column<Size>[] = [
   {
     title: "Size",
     value: ({ bytes = 0 }) => bytes,
-    cell: ({ bytes }) => bytes === undefined ? "" : formatBytes(bytes),
+    cell: ({ bytes }) => bytes === undefined ? "" : formatSize(bytes),
   },
   {
     title: "Growth",

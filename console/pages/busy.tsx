@@ -1,9 +1,10 @@
 import { ADMIN_PATHS } from "../../protocol/admin/api.ts";
 import { describeRefusals, refusalsOf } from "../../protocol/admin/busy.ts";
 import type { BusyCaller, BusyStreamStatus } from "../../protocol/admin/schemas/monitoring.ts";
+import { formatSize } from "../../protocol/values.ts";
 import { readBusy } from "../api/cluster.ts";
 import { goTo, hashOf, routeOfStream } from "../route.ts";
-import { formatBytes, formatCount } from "../text/numbers.ts";
+import { formatCount } from "../text/numbers.ts";
 import { visibleLine } from "../text/visible.ts";
 import { Command } from "../ui/command.tsx";
 import { Heading } from "../ui/heading.tsx";
@@ -24,7 +25,7 @@ const STREAMS: readonly Column<BusyStreamStatus>[] = [
       </a>
     ),
   },
-  figure("Bytes/s", ({ bytes_per_second }) => bytes_per_second, formatBytes),
+  figure("Bytes/s", ({ bytes_per_second }) => bytes_per_second, formatSize),
   figure("Appends/s", ({ appends_per_second }) => appends_per_second),
   figure("Live readers", ({ live_readers }) => live_readers),
 ];
@@ -38,7 +39,7 @@ const CALLERS: readonly Column<BusyCaller>[] = [
   },
   figure("Connections", ({ connections }) => connections),
   figure("Requests/s", ({ requests_per_second }) => requests_per_second),
-  figure("Bytes/s", ({ bytes_per_second }) => bytes_per_second, formatBytes),
+  figure("Bytes/s", ({ bytes_per_second }) => bytes_per_second, formatSize),
   {
     title: "Rejected",
     value: refusalsOf,

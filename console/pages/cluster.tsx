@@ -3,6 +3,7 @@ import { ADMIN_PATHS } from "../../protocol/admin/api.ts";
 import { lagsOf } from "../../protocol/admin/lag.ts";
 import { memoryFullness } from "../../protocol/admin/memory.ts";
 import type { NodeWarning } from "../../protocol/admin/schemas/metrics.ts";
+import { formatSize } from "../../protocol/values.ts";
 import {
   type ClusterNode,
   drainPath,
@@ -13,7 +14,7 @@ import {
   readSamples,
 } from "../api/cluster.ts";
 import { connection } from "../api/server.ts";
-import { formatBytes, formatCount, formatDuration } from "../text/numbers.ts";
+import { formatCount, formatDuration } from "../text/numbers.ts";
 import { Command } from "../ui/command.tsx";
 import { Dialog } from "../ui/dialog.tsx";
 import { Heading } from "../ui/heading.tsx";
@@ -196,7 +197,7 @@ function NodesTable(
                     <td>{`${groups.filter(({ leads }) => leads).length} of ${groups.length}`}</td>
                     <td>{formatCount(lags.get(id) ?? 0)}</td>
                     <td>
-                      {formatBytes(report.process?.resident_bytes ?? 0)}{" "}
+                      {formatSize(report.process?.resident_bytes ?? 0)}{" "}
                       {report.memory && <span class="minor">{memoryFullness(report.memory)}</span>}
                     </td>
                     <td>{formatDuration(report.uptime_ms)}</td>

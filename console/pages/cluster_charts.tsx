@@ -1,8 +1,9 @@
 import { useMemo } from "preact/hooks";
+import { formatSize } from "../../protocol/values.ts";
 import type { NodeHistory } from "../api/cluster.ts";
-import { Chart, STEPS } from "../charts/chart.tsx";
+import { Chart, SIZE_STEPS, STEPS } from "../charts/chart.tsx";
 import { chartData, type SampleValue } from "../charts/series.ts";
-import { formatBytes, formatCount } from "../text/numbers.ts";
+import { formatCount } from "../text/numbers.ts";
 
 interface ChartSpec {
   readonly title: string;
@@ -39,7 +40,7 @@ const CHARTS: readonly ChartSpec[] = [
     steps: STEPS,
   },
   { title: "Busy cores", value: (at) => at.cpu, format: formatRate },
-  { title: "Memory", value: (at) => at.memory_bytes, format: formatBytes, steps: STEPS },
+  { title: "Memory", value: (at) => at.memory_bytes, format: formatSize, steps: SIZE_STEPS },
 ];
 
 /** Charts of the nodes' activity in the last 15 minutes. */

@@ -1,7 +1,7 @@
 import { useLayoutEffect, useRef, useState } from "preact/hooks";
+import { formatSize } from "../../protocol/values.ts";
 import { appendText, clientStream, type StreamName, streamPath } from "../api/streams.ts";
 import { kindOfType } from "../messages/preview.ts";
-import { formatBytes } from "../text/numbers.ts";
 import { Command } from "../ui/command.tsx";
 import { Icon } from "../ui/icon.tsx";
 import { explainError, Problem } from "../ui/problem.tsx";
@@ -58,7 +58,7 @@ export function Composer(
         placeholder={kind === "json" ? '{"hello": "world"}' : "Hello"}
         spellcheck={false}
         disabled={file !== undefined}
-        value={file === undefined ? text : `${file.name} (${formatBytes(file.size)})`}
+        value={file === undefined ? text : `${file.name} (${formatSize(file.size)})`}
         onInput={(event) => setText(event.currentTarget.value)}
       />
       <div class="actions">

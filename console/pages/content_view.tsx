@@ -1,9 +1,9 @@
 import type { ComponentChildren } from "preact";
 import { useEffect, useMemo, useState } from "preact/hooks";
+import { formatSize } from "../../protocol/values.ts";
 import { pictureType } from "../messages/picture.ts";
 import type { ContentKind } from "../messages/preview.ts";
 import { hexDump } from "../text/hex.ts";
-import { formatBytes } from "../text/numbers.ts";
 import { visibleLines } from "../text/visible.ts";
 import { AsideHeader } from "../ui/aside_header.tsx";
 import { CopyButton } from "../ui/command.tsx";
@@ -33,7 +33,7 @@ export function ContentView(
   const text = useMemo(() => new TextDecoder().decode(bytes), [bytes]);
   return (
     <>
-      <AsideHeader title={title} detail={detail ?? formatBytes(bytes.length)} onClose={onClose}>
+      <AsideHeader title={title} detail={detail ?? formatSize(bytes.length)} onClose={onClose}>
         <button type="button" aria-pressed={isHex} onClick={() => setHex(!isHex)}>Hex</button>
         <CopyButton text={() => isHex ? hexDump(bytes) : text} label="Copy the text" />
         {actions}
@@ -88,5 +88,5 @@ function LongHex({ bytes }: { bytes: Uint8Array }) {
 
 function More({ left, onMore }: { left: number; onMore: () => void }) {
   if (left <= 0) return null;
-  return <button type="button" onClick={onMore}>Show more ({formatBytes(left)} left)</button>;
+  return <button type="button" onClick={onMore}>Show more ({formatSize(left)} left)</button>;
 }

@@ -1,8 +1,9 @@
 import { useEffect, useRef, useState } from "preact/hooks";
 import type { Deletion } from "../../client/mod.ts";
+import { formatSize } from "../../protocol/values.ts";
 import { ursula } from "../api/server.ts";
 import { goTo } from "../route.ts";
-import { formatBytes, formatTime, plural } from "../text/numbers.ts";
+import { formatTime, plural } from "../text/numbers.ts";
 import { visibleLine } from "../text/visible.ts";
 import { Dialog, Field } from "../ui/dialog.tsx";
 import { useLoaded } from "../ui/loaded.ts";
@@ -83,7 +84,7 @@ export function DeleteStreams({ bucket, onClose }: { bucket: string; onClose: ()
           ? "Counting…"
           : count === 0
           ? isWhole ? "The bucket is empty." : "No stream has such a name."
-          : `This deletes ${plural(count, "stream")} with ${formatBytes(bytes)}, such as ${
+          : `This deletes ${plural(count, "stream")} with ${formatSize(bytes)}, such as ${
             visibleLine(preview.left[0]?.name ?? "")
           }.`}
       </p>

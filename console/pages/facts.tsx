@@ -1,4 +1,5 @@
 import { useMemo } from "preact/hooks";
+import { formatSize } from "../../protocol/values.ts";
 import { readBusy } from "../api/cluster.ts";
 import { isForOperators } from "../api/server.ts";
 import {
@@ -8,7 +9,7 @@ import {
   type StreamFacts,
   type StreamName,
 } from "../api/streams.ts";
-import { formatBytes, formatCount, formatGrowth, formatTime, plural } from "../text/numbers.ts";
+import { formatCount, formatGrowth, formatTime, plural } from "../text/numbers.ts";
 import { formatLimit, type Limits } from "../text/retention.ts";
 import { visibleLine } from "../text/visible.ts";
 import { AsideHeader } from "../ui/aside_header.tsx";
@@ -42,7 +43,7 @@ export function FactsView(
       <dl class="facts">
         <Fact name="Content type">{visibleLine(contentType)}</Fact>
         <Fact name="State">{isClosed ? "Closed" : "Open"}</Fact>
-        <Fact name="Size">{formatBytes(facts.bytes)}</Fact>
+        <Fact name="Size">{formatSize(facts.bytes)}</Fact>
         <Fact name="Growth">{formatGrowth(growth)}</Fact>
         <Origin name={name} incarnation={facts.incarnation} />
         {isForOperators ? <BusyFacts name={name} /> : null}

@@ -1,4 +1,5 @@
 import { useEffect, useMemo, useRef, useState } from "preact/hooks";
+import { formatSize } from "../../protocol/values.ts";
 import { token } from "../api/server.ts";
 import { kindOfType, previewOf } from "../messages/preview.ts";
 import { goTo, hashOf, type Route } from "../route.ts";
@@ -10,7 +11,7 @@ import {
   searchBucket,
 } from "../search/bucket_search.ts";
 import { type Filter, filterOf } from "../search/filter.ts";
-import { formatBytes, formatCount, formatMoment, formatTime, plural } from "../text/numbers.ts";
+import { formatCount, formatMoment, formatTime, plural } from "../text/numbers.ts";
 import { visibleLine } from "../text/visible.ts";
 import { Heading } from "../ui/heading.tsx";
 import { explainError } from "../ui/problem.tsx";
@@ -146,7 +147,7 @@ export function FindPage(route: Route & { readonly page: "find" }) {
 function Summary({ state, onStop }: { state: BucketSearchState; onStop: () => void }) {
   const { hits, streams, allStreams, bytes, allBytes, isRunning } = state;
   const text = `${formatCount(hits.length)} found in ${formatCount(streams)} of ` +
-    `${plural(allStreams, "stream")}, ${formatBytes(bytes)} read`;
+    `${plural(allStreams, "stream")}, ${formatSize(bytes)} read`;
   if (!isRunning) {
     const why = hits.length >= HITS_MAX ? "Stopped, since that is enough" : "Stopped";
     return <Progress>{streams < allStreams ? `${why}: ${text}` : text}</Progress>;

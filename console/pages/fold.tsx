@@ -1,8 +1,8 @@
 import { useRef } from "preact/hooks";
+import { formatSize } from "../../protocol/values.ts";
 import { readFold } from "../api/folds.ts";
 import { readState, type StreamName } from "../api/streams.ts";
 import { kindOfType } from "../messages/preview.ts";
-import { formatBytes } from "../text/numbers.ts";
 import { visibleLine } from "../text/visible.ts";
 import { AsideHeader } from "../ui/aside_header.tsx";
 import { useLoaded } from "../ui/loaded.ts";
@@ -37,7 +37,7 @@ export function FoldFacts(
           {fold.compact ? ", compacts the stream" : ""}
         </Fact>
         <Fact name="Folded">
-          {lag_bytes === 0 ? "All messages" : `All but the last ${formatBytes(lag_bytes)}`}
+          {lag_bytes === 0 ? "All messages" : `All but the last ${formatSize(lag_bytes)}`}
         </Fact>
         {error === null ? null : <Fact name="Error">{visibleLine(error.message)}</Fact>}
       </dl>

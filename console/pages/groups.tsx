@@ -1,7 +1,8 @@
 import { useMemo, useState } from "preact/hooks";
 import { ADMIN_PATHS, type GroupMetrics } from "../../protocol/admin/api.ts";
+import { formatSize } from "../../protocol/values.ts";
 import { type ClusterNode, order, readNodes, transferPath } from "../api/cluster.ts";
-import { formatBytes, formatCount } from "../text/numbers.ts";
+import { formatCount } from "../text/numbers.ts";
 import { Command } from "../ui/command.tsx";
 import { Dialog, Field } from "../ui/dialog.tsx";
 import { Heading } from "../ui/heading.tsx";
@@ -106,7 +107,7 @@ function GroupCells({ group }: { group: ShownGroup }) {
       <span role="gridcell" class="minor">{behind || "–"}</span>
       <span role="gridcell" class="number">{formatCount(streams - parked)}</span>
       <span role="gridcell" class="number">{formatCount(parked)}</span>
-      <span role="gridcell" class="number">{formatBytes(bytes)}</span>
+      <span role="gridcell" class="number">{formatSize(bytes)}</span>
     </>
   );
 }

@@ -5,6 +5,7 @@
  */
 
 import { useState } from "preact/hooks";
+import { formatSize } from "../../protocol/values.ts";
 import {
   appendExactly,
   clientStream,
@@ -16,7 +17,6 @@ import {
 import type { Message } from "../messages/message.ts";
 import type { ContentKind } from "../messages/preview.ts";
 import { goTo } from "../route.ts";
-import { formatBytes } from "../text/numbers.ts";
 import { Command } from "../ui/command.tsx";
 import { Dialog, Field } from "../ui/dialog.tsx";
 import { useLoaded } from "../ui/loaded.ts";
@@ -38,7 +38,7 @@ export function RepeatDialog({ name, contentType, message: { offset, bytes }, on
       onAction={() => appendExactly(name, contentType, bytes)}
       onClose={onClose}
     >
-      <p>A copy of the {formatBytes(bytes.length)} at {offset} becomes the newest message.</p>
+      <p>A copy of the {formatSize(bytes.length)} at {offset} becomes the newest message.</p>
     </Dialog>
   );
 }

@@ -1,7 +1,8 @@
+import { formatSize } from "../../protocol/values.ts";
 import type { Feed, FeedState } from "../messages/feed.ts";
 import type { Message } from "../messages/message.ts";
 import { type ContentKind, previewOf } from "../messages/preview.ts";
-import { formatBytes, formatMoment, formatTime } from "../text/numbers.ts";
+import { formatMoment, formatTime } from "../text/numbers.ts";
 import { Placeholder } from "../ui/problem.tsx";
 import { DENSE_ROW_HEIGHT, VirtualList } from "../ui/virtual_list.tsx";
 import type { Times } from "./times.ts";
@@ -97,7 +98,7 @@ function MessageCells(
           ))}
         </bdi>
       </span>
-      <span role="gridcell" class="number minor">{formatBytes(bytes.length)}</span>
+      <span role="gridcell" class="number minor">{formatSize(bytes.length)}</span>
       <span role="gridcell" class="number minor" title={atMs === undefined ? "" : formatTime(atMs)}>
         {atMs === undefined ? "" : formatMoment(atMs, Date.now())}
       </span>

@@ -1,8 +1,8 @@
+import { formatSize } from "../../protocol/values.ts";
 import { type LinkedStream, readLinked, readSubscriptions } from "../api/cluster.ts";
 import { bytesBetween } from "../api/offsets.ts";
 import type { StreamName } from "../api/streams.ts";
 import { hashOf } from "../route.ts";
-import { formatBytes } from "../text/numbers.ts";
 import { visibleLine } from "../text/visible.ts";
 import { useLoaded } from "../ui/loaded.ts";
 
@@ -32,7 +32,7 @@ export function Readers({ name }: { name: StreamName }) {
               <a href={hashOf({ page: "subscriptions" })}>{visibleLine(id)}</a>
             </dt>
             <dd>
-              {linked.has_pending ? `${formatBytes(bytesBehind(linked))} behind` : "Up to date"}
+              {linked.has_pending ? `${formatSize(bytesBehind(linked))} behind` : "Up to date"}
               {error === undefined ? null : <span class="problem">{visibleLine(error)}</span>}
             </dd>
           </div>

@@ -1,11 +1,12 @@
 import type { ComponentChildren } from "preact";
 import { useEffect, useMemo, useRef, useState } from "preact/hooks";
+import { formatSize } from "../../protocol/values.ts";
 import { connection, token } from "../api/server.ts";
 import type { StreamFacts, StreamName } from "../api/streams.ts";
 import type { FeedStart } from "../messages/feed.ts";
 import { filterOf } from "../search/filter.ts";
 import { NOTHING_FOUND, Search, type SearchState, startWorker } from "../search/search.ts";
-import { formatBytes, formatCount } from "../text/numbers.ts";
+import { formatCount } from "../text/numbers.ts";
 import { SearchInput } from "../ui/search_input.tsx";
 import { createStore, useStore } from "../ui/store.ts";
 
@@ -91,7 +92,7 @@ export function SearchProgress({ state, start, stop }: Searching) {
       </Progress>
     );
   }
-  const found = `${formatCount(messages.length)} found in ${formatBytes(bytes)}`;
+  const found = `${formatCount(messages.length)} found in ${formatSize(bytes)}`;
   if (isRunning) {
     return (
       <Progress action="Stop" onAction={stop} isBusy>

@@ -1,8 +1,9 @@
 import { useState } from "preact/hooks";
 import { ADMIN_PATHS } from "../../protocol/admin/api.ts";
 import type { BackupList, BackupSummary } from "../../protocol/admin/schemas/backups.ts";
+import { formatSize } from "../../protocol/values.ts";
 import { type ClusterNode, order, readBackups, readNodes } from "../api/cluster.ts";
-import { formatAgo, formatBytes, formatCount, formatTime } from "../text/numbers.ts";
+import { formatAgo, formatCount, formatTime } from "../text/numbers.ts";
 import { Command } from "../ui/command.tsx";
 import { Dialog } from "../ui/dialog.tsx";
 import { Heading } from "../ui/heading.tsx";
@@ -68,15 +69,13 @@ function DisksTable({ nodes }: { nodes: readonly ClusterNode[] }) {
             return (
               <tr key={id}>
                 <th scope="row">{id}</th>
-                <td>{free === undefined ? "–" : formatBytes(free)}</td>
-                <td>{journal ? formatBytes(journal.bytes) : "–"}</td>
+                <td>{free === undefined ? "–" : formatSize(free)}</td>
+                <td>{journal ? formatSize(journal.bytes) : "–"}</td>
                 <td>
-                  {cold
-                    ? `${formatBytes(cold.bytes)} in ${formatCount(cold.objects)} objects`
-                    : "–"}
+                  {cold ? `${formatSize(cold.bytes)} in ${formatCount(cold.objects)} objects` : "–"}
                 </td>
-                <td>{cold ? formatBytes(cold.stored_bytes) : "–"}</td>
-                <td>{cold ? formatBytes(cold.backlog_bytes) : "–"}</td>
+                <td>{cold ? formatSize(cold.stored_bytes) : "–"}</td>
+                <td>{cold ? formatSize(cold.backlog_bytes) : "–"}</td>
                 <td class={failures > 0 ? "problem" : ""}>{cold ? formatCount(failures) : "–"}</td>
               </tr>
             );
@@ -125,7 +124,7 @@ function BackupRow({ backup: { at, streams, bytes, kept } }: { backup: BackupSum
         {formatTime(atMs)} <span class="minor">{formatAgo(atMs, Date.now())}</span>
       </th>
       <td>{formatCount(streams)}</td>
-      <td>{formatBytes(bytes)}</td>
+      <td>{formatSize(bytes)}</td>
       <td>{kept ? "Until you delete it" : "Until newer ones replace it"}</td>
     </tr>
   );

@@ -1,9 +1,10 @@
 import { useRef, useState } from "preact/hooks";
 import { ADMIN_PATHS } from "../../protocol/admin/api.ts";
 import type { SubscriptionStatus } from "../../protocol/admin/schemas/subscriptions.ts";
+import { formatSize } from "../../protocol/values.ts";
 import { type PagedLetter, readLinked, retryEvents, subscriptionPath } from "../api/cluster.ts";
 import { hashOf, routeOfStream } from "../route.ts";
-import { formatBytes, formatTime, plural } from "../text/numbers.ts";
+import { formatTime, plural } from "../text/numbers.ts";
 import { visibleLine } from "../text/visible.ts";
 import { Command } from "../ui/command.tsx";
 import { Dialog } from "../ui/dialog.tsx";
@@ -78,7 +79,7 @@ export function SubscriptionDialog({ status, onRetry, onClose }: {
         )}
         {pending.slice(0, PENDING_MAX).map((linked) => (
           <div key={linked.path}>
-            <dt>{formatBytes(bytesBehind(linked))} new</dt>
+            <dt>{formatSize(bytesBehind(linked))} new</dt>
             <dd>
               <a href={hashOf(routeOf(bucket, linked.path))}>
                 <bdi>{visibleLine(linked.path)}</bdi>

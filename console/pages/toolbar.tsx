@@ -1,11 +1,11 @@
 import { useRef, useState } from "preact/hooks";
+import { formatSize } from "../../protocol/values.ts";
 import { bytesBetween } from "../api/offsets.ts";
 import { connection } from "../api/server.ts";
 import { readSince, type StreamFacts, type StreamName } from "../api/streams.ts";
 import type { FeedStart, FeedState } from "../messages/feed.ts";
 import { goTo } from "../route.ts";
 import { sinceOf } from "../text/moment.ts";
-import { formatBytes } from "../text/numbers.ts";
 import { Icon } from "../ui/icon.tsx";
 import { explainError } from "../ui/problem.tsx";
 import { useStore } from "../ui/store.ts";
@@ -128,7 +128,7 @@ function LiveState(
   if (facts === undefined) return null;
   const { tail, bytes } = facts;
   if (isUpToDate && isClosed) return <p class="live" role="status">End of the stream</p>;
-  const behind = formatBytes(bytesBetween(next, tail, bytes));
+  const behind = formatSize(bytesBetween(next, tail, bytes));
   const text = isPaused
     ? tail > next ? `Paused, ${behind} new` : "Paused"
     : !isUp || error !== undefined

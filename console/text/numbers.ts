@@ -1,4 +1,5 @@
-const UNITS = ["B", "KB", "MB", "GB", "TB", "PB"];
+import { formatSize } from "../../protocol/values.ts";
+
 const SECOND = 1000;
 const MINUTE = 60 * SECOND;
 const HOUR = 60 * MINUTE;
@@ -15,18 +16,6 @@ const MOMENT = new Intl.DateTimeFormat("en-GB", {
 });
 const TIME = new Intl.DateTimeFormat("en-GB", { dateStyle: "medium", timeStyle: "long" });
 const DATE = new Intl.DateTimeFormat("en-GB", { dateStyle: "medium" });
-
-/** Formats a size such as `12.3 MB`, with units of 1000. */
-export function formatBytes(bytes: number): string {
-  let size = bytes;
-  let unit = 0;
-  while (size >= 999.5 && unit < UNITS.length - 1) {
-    size /= 1000;
-    unit++;
-  }
-  const digits = unit === 0 || size >= 99.95 ? 0 : 1;
-  return `${Number(size.toFixed(digits))} ${UNITS[unit]}`;
-}
 
 /** Formats a number with separators, such as `1,234,567`. */
 export function formatCount(count: number): string {
@@ -65,10 +54,10 @@ export function formatMoment(atMs: number, nowMs: number): string {
   return at.toDateString() === now.toDateString() ? CLOCK.format(atMs) : MOMENT.format(atMs);
 }
 
-/** Formats how fast something grows, such as `+12 KB/s`. Empty if that isn't known yet. */
+/** Formats how fast something grows, such as `+12 KiB/s`. Empty if that isn't known yet. */
 export function formatGrowth(bytesPerSecond: number | undefined): string {
   if (bytesPerSecond === undefined) return "";
-  const size = formatBytes(Math.ceil(Math.abs(bytesPerSecond)));
+  const size = formatSize(Math.ceil(Math.abs(bytesPerSecond)));
   return bytesPerSecond === 0 ? "–" : `${bytesPerSecond < 0 ? "−" : "+"}${size}/s`;
 }
 

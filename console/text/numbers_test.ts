@@ -1,19 +1,5 @@
 import assert from "node:assert/strict";
-import { formatAgo, formatBytes, formatDuration, formatMoment, plural } from "./numbers.ts";
-
-Deno.test("formatBytes() has at most three digits before the unit", () => {
-  const rows: [bytes: number, text: string][] = [
-    [0, "0 B"],
-    [999, "999 B"],
-    [1000, "1 KB"],
-    [1540, "1.5 KB"],
-    [150_400, "150 KB"],
-    [999_600, "1 MB"],
-    [4_957_796, "5 MB"],
-    [5 * 2 ** 30, "5.4 GB"],
-  ];
-  for (const [bytes, text] of rows) assert.equal(formatBytes(bytes), text);
-});
+import { formatAgo, formatDuration, formatMoment, plural } from "./numbers.ts";
 
 Deno.test("formatDuration() has one unit", () => {
   const rows: [ms: number, text: string][] = [

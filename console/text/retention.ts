@@ -1,5 +1,6 @@
 import { EXEMPT } from "../../protocol/exemption.ts";
-import { formatBytes, plural } from "./numbers.ts";
+import { formatSize } from "../../protocol/values.ts";
+import { plural } from "./numbers.ts";
 
 /** Retention limits, in seconds and bytes. */
 export interface Limits {
@@ -20,7 +21,7 @@ export function formatLimit(
   const limit = stream[name];
   if (limit === undefined) return undefined;
   if (limit === EXEMPT[name]) return "None (exempt)";
-  const text = name === "max_age" ? formatSeconds(limit) : formatBytes(limit);
+  const text = name === "max_age" ? formatSeconds(limit) : formatSize(limit);
   if (bucket === undefined) return text;
   return `${text} (${bucket[name] === limit ? "as in its bucket" : "its own limit"})`;
 }

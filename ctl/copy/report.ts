@@ -1,6 +1,6 @@
-import { bucketOf } from "../../protocol/mod.ts";
+import { bucketOf, formatSize } from "../../protocol/mod.ts";
 import { CliError } from "../errors.ts";
-import { plural, type Screen, sizeText } from "../output.ts";
+import { plural, type Screen } from "../output.ts";
 import { limitsText } from "../retention_policy.ts";
 import { repeatAdvice } from "./advice.ts";
 import type { Limits } from "./retention.ts";
@@ -111,7 +111,7 @@ export class Report {
 
   /** How far the job is, in one line. */
   get progress(): string {
-    const amount = `${plural(this.messages, "message")}, ${sizeText(this.bytes)}`;
+    const amount = `${plural(this.messages, "message")}, ${formatSize(this.bytes)}`;
     const trouble = this.trouble === undefined ? "" : `; waiting for ${this.trouble}`;
     return `${plural(this.streams, "stream")}, ${amount}${trouble}`;
   }
@@ -219,8 +219,8 @@ export class Report {
       await screen.line(`${name}: its offsets have changed`);
     }
     const size = isDry
-      ? bytes > 0 ? ` (${sizeText(bytes)})` : ""
-      : ` (${plural(messages, "message")}, ${sizeText(bytes)})`;
+      ? bytes > 0 ? ` (${formatSize(bytes)})` : ""
+      : ` (${plural(messages, "message")}, ${formatSize(bytes)})`;
     await screen.line(
       `${plural(written.length, "stream")} ${isDry ? "would be " : ""}${verb}${size}`,
     );
@@ -320,7 +320,7 @@ export class Report {
 
 function lossText(loss: Outcome["loss"]): string {
   if (loss === undefined || loss.bytes <= 0) return "";
-  return `, and lose ${loss.isAll ? "all its" : "its newer"} messages (${sizeText(loss.bytes)})`;
+  return `, and lose ${loss.isAll ? "all its" : "its newer"} messages (${formatSize(loss.bytes)})`;
 }
 
 /** Adds a remark about a stream to the earlier remarks, unless they already include it. */

@@ -3,6 +3,7 @@ import {
   type BackupManifest,
   type BackupSummary,
   backupSummary,
+  formatSize,
   type NamedBackup,
 } from "../../protocol/mod.ts";
 import { copyBackup, FileMissing } from "../backup_copy.ts";
@@ -14,7 +15,7 @@ import type { Context } from "../context.ts";
 import { CliError, messageOf, UsageError } from "../errors.ts";
 import { long, LongCommand } from "../long_command.ts";
 import { makeBackup, OperationLost } from "../operations.ts";
-import { plural, sizeText } from "../output.ts";
+import { plural } from "../output.ts";
 import { askInTurn } from "../round_robin.ts";
 import { groupIds } from "../view.ts";
 import { deleteBackup, list, prune, timeText, verify } from "./backups.ts";
@@ -133,7 +134,7 @@ async function copyTo(context: Context, cluster: Cluster, path: string): Promise
     if (!isScattered(manifest)) made.push([id, new BackupHold(context, id, changeHold)]);
     checkOrigin(path, folder.backups[0], manifest);
     const onFile = (done: number, total: number) => {
-      const size = sizeText(copied.bytes);
+      const size = formatSize(copied.bytes);
       screen.progress(`copying: ${done} of ${plural(total, "file")}, ${size}`);
     };
     const own = { id, manifest: await copyBackup(cluster, manifest, folder, copied, onFile) };
@@ -152,7 +153,7 @@ async function copyTo(context: Context, cluster: Cluster, path: string): Promise
     }
     await screen.result({ ...summary, copied_files: copied.files, copied_bytes: copied.bytes });
     await screen.line(lineOf(summary));
-    const size = sizeText(copied.bytes);
+    const size = formatSize(copied.bytes);
     await screen.line(`copied ${plural(copied.files, "file")} with ${size} to ${path}`);
   } finally {
     await removeMade();
@@ -180,5 +181,5 @@ function isScattered({ groups }: BackupManifest): boolean {
 }
 
 function lineOf({ id, at, streams, bytes }: BackupSummary): string {
-  return `backup ${id}: ${plural(streams, "stream")}, ${sizeText(bytes)}, as of ${timeText(at)}`;
+  return `backup ${id}: ${plural(streams, "stream")}, ${formatSize(bytes)}, as of ${timeText(at)}`;
 }

@@ -8,6 +8,7 @@ import {
   backupFiles,
   type BackupSummary,
   backupSummary,
+  formatSize,
   isBackupId,
   type NamedBackup,
 } from "../../protocol/mod.ts";
@@ -18,7 +19,7 @@ import { CliError } from "../errors.ts";
 import { CallError } from "../client.ts";
 import type { Cluster } from "../cluster.ts";
 import { verifyBackup } from "../operations.ts";
-import { plural, sizeText, table } from "../output.ts";
+import { plural, table } from "../output.ts";
 import { inParallel } from "../../client/parallel.ts";
 import { askInTurn } from "../round_robin.ts";
 
@@ -46,7 +47,7 @@ export async function list(
   const isOne = new Set(backups.map(({ formation }) => formation)).size < 2;
   const rows = backups.map(({ id, formation, at, streams, bytes, kept }) => {
     const name = isOne ? id : `${formation}/${id}`;
-    return [name, timeText(at), `${streams}`, sizeText(bytes), kept ? "yes" : "no"];
+    return [name, timeText(at), `${streams}`, formatSize(bytes), kept ? "yes" : "no"];
   });
   for (const line of table(["BACKUP", "AS OF", " STREAMS", " SIZE", "KEPT"], rows)) {
     await screen.line(line);
@@ -82,7 +83,7 @@ async function verifyInStore(
   });
   if (id === undefined) throw new CliError("the cluster has no backup yet");
   const problems = await verifyBackup(cluster, id, ({ done, total }) => {
-    screen.progress(`reading: ${sizeText(done)} of ${sizeText(total)}`);
+    screen.progress(`reading: ${formatSize(done)} of ${formatSize(total)}`);
   });
   if (problems.length === 0) await screen.line(`backup ${id} is intact`);
   return problems;
@@ -108,10 +109,10 @@ async function verifyFolder(context: Context, path: string): Promise<readonly st
     const problem = await folder.problemOf(file);
     if (problem !== undefined) problems.push(problem);
     bytes += file.size;
-    screen.progress(`reading: ${sizeText(bytes)}`);
+    screen.progress(`reading: ${formatSize(bytes)}`);
   });
   if (problems.length === 0) {
-    const size = `${plural(files.size, "file")}, ${sizeText(bytes)}`;
+    const size = `${plural(files.size, "file")}, ${formatSize(bytes)}`;
     await screen.line(`${plural(backups.length, "backup")} in ${path} intact: ${size}`);
   }
   return [...new Set(problems)].sort();
@@ -173,7 +174,7 @@ async function verifyInBucket(
 }
 
 function progressOf({ screen }: Context): (done: number, total: number) => void {
-  return (done, total) => screen.progress(`reading: ${sizeText(done)} of ${sizeText(total)}`);
+  return (done, total) => screen.progress(`reading: ${formatSize(done)} of ${formatSize(total)}`);
 }
 
 /**

@@ -1,6 +1,6 @@
-import { describeRefusals, mergeBusy } from "../../protocol/mod.ts";
+import { describeRefusals, formatSize, mergeBusy } from "../../protocol/mod.ts";
 import type { Context } from "../context.ts";
-import { numberList, sizeText, table } from "../output.ts";
+import { numberList, table } from "../output.ts";
 import { askInTurn } from "../round_robin.ts";
 
 const HEAD = ["STREAM", "APPENDS/S", "LIVE READERS", "BYTES/S"];
@@ -72,6 +72,6 @@ async function showBuckets(context: Context): Promise<void> {
     return { bucket, bytes, bytes_per_second: Math.round(more * 1000 / (atMs - before.atMs)) };
   }).sort((one, other) => other.bytes - one.bytes);
   await context.screen.result({ buckets });
-  const rows = buckets.map((one) => [one.bucket, sizeText(one.bytes), `${one.bytes_per_second}`]);
+  const rows = buckets.map((one) => [one.bucket, formatSize(one.bytes), `${one.bytes_per_second}`]);
   for (const line of table(["BUCKET", "SIZE", "BYTES/S"], rows)) await context.screen.line(line);
 }

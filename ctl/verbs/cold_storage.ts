@@ -1,4 +1,4 @@
-import type { ColdFlushed } from "../../protocol/mod.ts";
+import { type ColdFlushed, formatSize } from "../../protocol/mod.ts";
 import type { Cluster } from "../cluster.ts";
 import type { Context } from "../context.ts";
 import { UsageError } from "../errors.ts";
@@ -28,7 +28,7 @@ export async function flushCold(
   const flush = async (bucket: string, stream: string) => {
     if (dryRun !== true) bytes += (await flushOne(cluster, bucket, stream)).flushed_bytes;
     streams++;
-    screen.progress(`${plural(streams, "stream")}, ${bytes} bytes`);
+    screen.progress(`${plural(streams, "stream")}, ${formatSize(bytes)}`);
   };
   for (const name of names.map(parseStreamName)) await flush(name.bucket, name.stream);
   if (all === true) {
@@ -40,7 +40,7 @@ export async function flushCold(
     }
   }
   await screen.result({ streams, flushed_bytes: bytes, dry_run: dryRun });
-  const would = dryRun === true ? "would be flushed" : `flushed, ${bytes} bytes`;
+  const would = dryRun === true ? "would be flushed" : `flushed, ${formatSize(bytes)}`;
   await screen.line(`${plural(streams, "stream")} ${would}`);
 }
 

@@ -1,6 +1,6 @@
-import type { FoldStatus } from "../../protocol/mod.ts";
+import { type FoldStatus, formatSize } from "../../protocol/mod.ts";
 import type { Context } from "../context.ts";
-import { sizeText, table } from "../output.ts";
+import { table } from "../output.ts";
 import { askInTurn } from "../round_robin.ts";
 
 const HEAD = ["STREAMS", "FOLD", "STATE", " LAG", "FAILED AT", "REASON"];
@@ -24,7 +24,7 @@ function cellsOf(fold: FoldStatus): string[] {
     `/${bucket}/${stream ?? "*"}`,
     builtin ?? `module ${module?.slice(0, DIGITS)}`,
     state ?? "-",
-    lag_bytes === null ? "-" : sizeText(lag_bytes),
+    lag_bytes === null ? "-" : formatSize(lag_bytes),
     error?.offset ?? "-",
     error === null ? "-" : [error.reason, error.message].filter(Boolean).join(": "),
   ];

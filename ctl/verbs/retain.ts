@@ -6,7 +6,7 @@ import {
   type Ursula,
   UrsulaError,
 } from "../../client/mod.ts";
-import { bucketOf, type CapturedStream } from "../../protocol/mod.ts";
+import { bucketOf, type CapturedStream, formatSize } from "../../protocol/mod.ts";
 import { CallError } from "../client.ts";
 import type { Context } from "../context.ts";
 import { Remote, unless } from "../copy/remote.ts";
@@ -14,7 +14,7 @@ import type { SourceBucket } from "../copy/source.ts";
 import { capturePath } from "../copy/ursula_reader.ts";
 import { CliError, UsageError } from "../errors.ts";
 import type { Amount, Limit } from "../options.ts";
-import { plural, sizeText } from "../output.ts";
+import { plural } from "../output.ts";
 import {
   bucketPolicy,
   type LimitChanges,
@@ -166,7 +166,7 @@ async function changeFolder({ ursula, remote, key, changes, dryRun }: Job): Prom
   const start = `/${key}/ ${dryRun ? "would have" : "has"}`;
   if (quota > 0) return { lines: [`${start} ${quotaText(quota)}`] };
   const settings = await bucketSettings(remote, name);
-  const inherited = settings?.folder_quota ? sizeText(settings.folder_quota) : "none";
+  const inherited = settings?.folder_quota ? formatSize(settings.folder_quota) : "none";
   return { lines: [`${start} the quota of its bucket${settings ? `: ${inherited}` : ""}`] };
 }
 
@@ -207,7 +207,7 @@ function retentionOf(changes: LimitChanges, isStream: boolean): Retention {
 }
 
 function quotaText(bytes: number): string {
-  return bytes > 0 ? `a quota of ${sizeText(bytes)}` : "no quota";
+  return bytes > 0 ? `a quota of ${formatSize(bytes)}` : "no quota";
 }
 
 /** Returns a bucket's settings; none if it doesn't exist, and undefined if they can't be read. */

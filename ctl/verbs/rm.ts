@@ -1,7 +1,8 @@
 import type { Bucket, Deletion } from "../../client/mod.ts";
+import { formatSize } from "../../protocol/mod.ts";
 import type { Context } from "../context.ts";
 import { CliError, UsageError } from "../errors.ts";
-import { plural, sizeText } from "../output.ts";
+import { plural } from "../output.ts";
 import { parseStreamName, whyFailed } from "../streams.ts";
 
 /** How many names to show before anything is deleted. */
@@ -54,7 +55,9 @@ export async function rm(
     for (const { name } of found.slice(0, NAMES_SHOWN)) await screen.line(`/${name}`);
     if (found.length > NAMES_SHOWN) await screen.line(`… and ${found.length - NAMES_SHOWN} more`);
     const what = `${whole ? "the bucket and its " : ""}${plural(found.length, "stream")}`;
-    return await screen.line(`${what} would be deleted (${sizeText(bytes)}); to delete, add --yes`);
+    return await screen.line(
+      `${what} would be deleted (${formatSize(bytes)}); to delete, add --yes`,
+    );
   }
 
   /** The number of deleted streams; undefined until the first deletion has been attempted. */

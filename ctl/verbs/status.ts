@@ -1,4 +1,5 @@
 import {
+  formatSize,
   type Health,
   healthOf,
   impairmentsOf,
@@ -12,15 +13,7 @@ import {
 } from "../../protocol/mod.ts";
 import type { Context } from "../context.ts";
 import { transferText, withTransfers } from "../copy/status.ts";
-import {
-  type Colour,
-  duration,
-  numberList,
-  plural,
-  type Screen,
-  sizeText,
-  table,
-} from "../output.ts";
+import { type Colour, duration, numberList, plural, type Screen, table } from "../output.ts";
 import { VERSION_HEAD, versionCells, versionsDiffer } from "../versions.ts";
 import {
   type ClusterView,
@@ -120,7 +113,7 @@ export async function status(context: Context): Promise<void> {
     await screen.line(`streams: ${streams.resident} resident, ${streams.parked} parked`, "dim");
   }
   if (cold === undefined) return;
-  const [real, stored] = [sizeText(cold.bytes), sizeText(cold.stored_bytes)];
+  const [real, stored] = [formatSize(cold.bytes), formatSize(cold.stored_bytes)];
   await screen.line(`cold storage has ${real} of streams, stored in ${stored}`, "dim");
 }
 

@@ -1,5 +1,6 @@
 import {
   type ColdMoveMetrics,
+  formatSize,
   type Impairment,
   named,
   type NodeWarning,
@@ -14,9 +15,6 @@ import { impairmentsIn } from "./readiness.ts";
 
 /** A warning about this node: its code and message. */
 type Warning = readonly [code: string, message: string];
-
-const MIB = 1024 ** 2;
-const GIB = 1024 ** 3;
 
 /** All current warnings, the worst first. */
 export function warningsOf(facts: NodeFacts): NodeWarning[] {
@@ -62,7 +60,7 @@ function refusalsOf({ shards, groups }: NodeFacts): Warning[] {
     warnings.push([
       "disk",
       isLowOnDisk
-        ? `rejects writes because its disk is almost full: ${sizeOf(free)} free`
+        ? `rejects writes because its disk is almost full: ${formatSize(free)} free`
         : "rejects writes because the disks of too many nodes are almost full",
     ]);
   } else if (lately.has("own_disk")) {
@@ -74,7 +72,7 @@ function refusalsOf({ shards, groups }: NodeFacts): Warning[] {
   const full = shards.find(({ hotBytes }) => hotBytes.max > 0 && hotBytes.now > hotBytes.max);
   if (full !== undefined || lately.has("hot_bytes")) {
     const { now, max } = (full ?? shards[0])?.hotBytes ?? { now: 0, max: 0 };
-    const used = `${sizeOf(now)} of recent data, the limit is ${sizeOf(max)}`;
+    const used = `${formatSize(now)} of recent data, the limit is ${formatSize(max)}`;
     warnings.push(["memory", `rejects writes because its memory is full: ${used}`]);
   }
   if (lately.has("state_bytes")) warnings.push(["state_bytes", stateWarning(shards)]);
@@ -353,10 +351,6 @@ function failedFoldsOf(shards: readonly ShardFacts[]): Warning[] {
   if (failed === 0) return [];
   const whose = `messages of ${countOf(failed, "stream")}`;
   return [["folds", `can't fold ${whose}; to find out why, run: ursulactl folds`]];
-}
-
-function sizeOf(bytes: number): string {
-  return bytes >= GIB ? `${(bytes / GIB).toFixed(1)} GiB` : `${Math.floor(bytes / MIB)} MiB`;
 }
 
 function countOf(count: number, noun: string): string {

@@ -195,7 +195,7 @@ Deno.test("warningsOf() names the readers if they take the memory that large bod
   const hotBytes = { now: 3 * 1024 ** 2, max: 0, refused: 0 };
   assert.deepEqual(warningsWith({ plane, hotBytes, refusedLately: ["memory_room"] }), [
     "memory_room: rejected large requests within the last minute, because its memory is short " +
-    "(40 MiB for slow and live readers, 3 MiB for recent data)",
+    "(40 MiB for slow and live readers, 3.0 MiB for recent data)",
   ]);
 });
 

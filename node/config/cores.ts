@@ -1,3 +1,4 @@
+import { formatSize } from "../../protocol/mod.ts";
 import type { Config, Machine } from "./types.ts";
 
 const MiB = 2 ** 20;
@@ -17,8 +18,8 @@ export function defaultCores(
   const most = canSharePort ? Math.max(1, Math.floor(bytes / SHARD_BYTES)) : 1;
   if (cores <= most) return { cores };
   const reason = canSharePort
-    ? `the node has ${Math.floor(bytes / MiB)} MiB of memory, and allows ` +
-      `${SHARD_BYTES / MiB} MiB per core; --core-count overrides this`
+    ? `the node has ${formatSize(bytes)} of memory, and allows ` +
+      `${formatSize(SHARD_BYTES)} per core; --core-count overrides this`
     : "threads can't share a port " +
       (needsUnstableNet ? "unless deno runs with --unstable-net" : "on this operating system");
   return { cores: most, coresNotice: `using ${most} of ${cores} CPU cores, because ${reason}` };

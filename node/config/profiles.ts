@@ -4,6 +4,7 @@
  * @module
  */
 
+import { formatSize } from "../../protocol/mod.ts";
 import type { OptionValues, ProfileName } from "./types.ts";
 
 const MiB = 2 ** 20;
@@ -105,6 +106,6 @@ export function memoryWarning(
   const name = profile === "none" ? "standard" : profile;
   const neededBytes = profile === "none" ? DEFAULTS_BYTES_MIN : PROFILES[name].memoryBytes;
   if (memoryBytes >= neededBytes * ENOUGH_PART) return undefined;
-  return `this process can use ${Math.round(memoryBytes / MiB)} MiB of memory, but profile ` +
+  return `this process can use ${formatSize(memoryBytes)} of memory, but profile ` +
     `${name} is meant for ${PROFILES[name].meantFor}; under load, the system may end the process`;
 }

@@ -49,12 +49,12 @@ longBrowserTest(
     const { page, see } = opened;
     await see("Ready");
     const memory = page.locator(".chart", { hasText: "Memory" }).getByRole("listitem");
-    await memory.filter({ hasText: "MB" }).waitFor();
+    await memory.filter({ hasText: "MiB" }).waitFor();
     await server.kill();
     await see("The server doesn't respond.");
     await see("Unknown");
     await page.locator(".chart li.old").first().waitFor();
-    assert.match(await memory.innerText(), /^Node 1 \d.* MB$/);
+    assert.match(await memory.innerText(), /^Node 1 \d.* MiB$/);
     assert.equal(await page.getByText("Ready").count(), 0);
   },
 );

@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { Ursula } from "../../client/mod.ts";
-import { ctlJson } from "../ctl/ctl.ts";
+import { ctl, ctlJson } from "../ctl/ctl.ts";
 import { consoleTest, createStream, longConsoleTest, openConsole, send } from "./console.ts";
 
 const JSON_TYPE = { "content-type": "application/json" };
@@ -26,7 +26,7 @@ longConsoleTest(
     const { page, press } = opened;
     const first = page.getByRole("row").nth(1);
     await press("Size");
-    await first.getByText("2 MB").waitFor();
+    await first.getByText("1.9 MiB").waitFor();
     await first.getByRole("link", { name: "videos" }).click();
     await page.getByRole("grid", { name: "Streams" }).waitFor();
     await press("Size");
@@ -43,6 +43,8 @@ longConsoleTest(
       { stdin: manifest },
     );
     assert.deepEqual(buckets[0], { bucket: "videos", bytes: 2_000_000, bytes_per_second: 0 });
+    const { stdout } = await ctl(["busy", "--buckets", "--config", "-"], { stdin: manifest });
+    assert.match(stdout, /^videos +1\.9 MiB /m);
 
     await send(`${url}/videos/a`, {
       method: "POST",
@@ -145,7 +147,7 @@ longConsoleTest(
     }, { signal: stop.signal, onError: () => {} });
     try {
       await using opened = await openConsole(adminUrl, "#/buckets/orders/1");
-      await opened.see("13 B behind");
+      await opened.see("13 bytes behind");
       await opened.see("no such customer");
       await opened.page.goto(`${adminUrl}/#/buckets/orders/10`);
       await opened.see("Up to date");
@@ -168,7 +170,7 @@ consoleTest(
     };
     await begin();
     await page.getByLabel("Only names that start with").fill("kim/");
-    await see("This deletes 2 streams with 4 B");
+    await see("This deletes 2 streams with 4 bytes");
     await press("Delete streams");
     await see("--erase-interval");
     await press("Done");

@@ -51,7 +51,7 @@ longConsoleTest("a paused page leaves out new messages until you resume", async 
   await press("Pause");
   const headers = { "content-type": "application/json" };
   await send(`${url}/paused/a`, { method: "POST", headers, body: "[1234567]" });
-  await see("Paused, 8 B new");
+  await see("Paused, 8 bytes new");
   assert.equal(await page.getByText("1234567").count(), 0);
   await press("Resume");
   await see("1234567");
@@ -115,7 +115,7 @@ longConsoleTest("a message of 10 MB opens at once", async ({ url }) => {
   await createStream(url, "large/a", "application/json", body);
   await using opened = await openConsole(url, "#/buckets/large/a");
   const { page, see } = opened;
-  await see("11.");
+  await see("10.8 MiB");
   const session = await page.context().newCDPSession(page);
   await session.send("Performance.enable", { timeDomain: "threadTicks" });
   await page.getByRole("row").nth(1).click();

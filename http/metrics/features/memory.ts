@@ -1,4 +1,5 @@
 import {
+  formatSize,
   largestUse,
   memoryFullness,
   type MemoryMetrics,
@@ -73,7 +74,7 @@ export function roomWarning(shards: readonly ShardFacts[]): string {
     [sum(shards, ({ plane }) => plane?.bodies.now ?? 0), "other requests"],
   ];
   const largest = uses.filter(([bytes]) => bytes >= MIB).sort(([one], [other]) => other - one)
-    .map(([bytes, what]) => `${Math.floor(bytes / MIB)} MiB for ${what}`);
+    .map(([bytes, what]) => `${formatSize(bytes)} for ${what}`);
   const cause = largest.length === 0 ? "" : ` (${largest.join(", ")})`;
   return `rejected large requests within the last minute, because its memory is short${cause}`;
 }
