@@ -20,8 +20,6 @@ import { buildLibrary, LIBRARIES } from "./libraries.js";
 const OUT = join(ROOT, "dist/npm");
 /** The commands of the package. */
 const PROGRAMS = ["mod.js", "ctl/mod.js"];
-/** Nothing imports it, but `deno compile` of an app can include it. */
-const OLD_WORKER = "shard/worker.ts";
 /** This script finds the commit with it. */
 const COMMIT = "io/commit.ts";
 /** An import of one of Node's modules, as the bundler writes it. */
@@ -40,7 +38,9 @@ function isPlainInstallation() {
 async function build() {
   await rm(OUT, { recursive: true, force: true });
   const entries = entriesOf(await readJson(join(ROOT, "deno.json")));
-  await bundle([...entries, ...THREADS, OLD_WORKER, COMMIT], OUT, {
+  const ofClient = entriesOf(await readJson(join(ROOT, "client/deno.json")))
+    .map((path) => `client/${path}`);
+  await bundle([...entries, ...ofClient, ...THREADS, COMMIT], OUT, {
     input: { external: (/** @type {string} */ id) => !id.startsWith(".") && !isAbsolute(id) },
     output: { sourcemap: true, sourcemapPathTransform: inPackage, banner: bannerOf },
     edit: withRequire,

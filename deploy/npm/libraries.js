@@ -41,7 +41,7 @@ export async function buildLibrary(folder, to) {
   const from = join(ROOT, folder);
   const config = await readJson(join(from, "deno.json"));
   const entries = entriesOf(config);
-  // The client is bundled with the server, so that both have the same classes.
+  // The client is bundled with the server, because `ursulactl` shares its files.
   if (folder !== "client") await convert(from, to, entries, "js");
   await convert(from, to, entries, "d.ts");
   await convertToCommonJs(from, join(to, "cjs"), entries);

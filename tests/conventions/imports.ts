@@ -148,8 +148,6 @@ function pathComplaint(from: string, to: string): string | undefined {
     return `only tests import ${toFolder}/`;
   }
   if (fromFolder === "") return undefined;
-  // Apps are compiled with this old name of the worker. The file only has this import.
-  if (from === "shard/worker.ts" && to === "server/worker.ts") return undefined;
   // The version is in the package's own manifest.
   if (to === "deno.json") return undefined;
   // They read backups, and check tokens and the runtime, as the server does.

@@ -34,7 +34,7 @@ Deno.test("wrongImports() complains when an import goes up, sideways or out of a
   const wrong: [path: string, specifier: string][] = [
     ["node/a.ts", "../http/b.ts"],
     ["group/a.ts", "../shard/b.ts"],
-    ["shard/worker.ts", "../http/serve.ts"],
+    ["shard/a.ts", "../http/serve.ts"],
     ["peer/a.ts", "../storage/b.ts"],
     ["io/a.ts", "../protocol/b.ts"],
     ["raft/a.ts", "../io/mod.ts"],
@@ -70,7 +70,6 @@ Deno.test("wrongImports() is silent when imports go down", () => {
     ["client/a_test.ts", "node:assert/strict"],
     ["tests/sim/a.ts", "../../shard/b.ts"],
     ["mod.ts", "./http/mod.ts"],
-    ["shard/worker.ts", "../server/worker.ts"],
   ];
   for (const [path, specifier] of right) {
     assert.deepEqual(importing(path, specifier), [], `${path} ${specifier}`);

@@ -11,7 +11,7 @@ const DENO = Deno.execPath();
 
 const APP = `
 import { createNode } from "${PACKAGE}";
-import { Ursula } from "${PACKAGE}/client";
+import { Ursula } from "${new URL("../../client/mod.ts", import.meta.url)}";
 
 const node = await createNode({ dataDir: "./app-data", cores: 2, listen: "127.0.0.1:0" });
 const { url } = await node.listen();
@@ -33,7 +33,7 @@ Deno.test("the package for JSR", async (test) => {
     // From here on, the registry is down. A server must not need it for its threads.
     await using registry = await publishLocally(cwd);
     env.JSR_URL = registry.url;
-    await run(cwd, [DENO, "cache", PACKAGE, `${PACKAGE}/ctl`, `${PACKAGE}/client`], env);
+    await run(cwd, [DENO, "cache", PACKAGE, `${PACKAGE}/ctl`], env);
   }
 
   await test.step("passes the smoke test, with ursulactl", () =>

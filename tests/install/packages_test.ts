@@ -91,28 +91,34 @@ Deno.test("the server exports telemetry", () =>
   ));
 
 Deno.test("the bundles keep all exports and their names", async () => {
-  const { exports } = JSON.parse(await readProjectFile("deno.json"));
   const list =
     `(module) => Object.entries(module).map(([key, value]) => [key, value?.name]).sort()`;
-  for (const [entry, path] of Object.entries<string>(exports)) {
-    const namesIn = (specifier: string) =>
-      `import(${JSON.stringify(specifier)}).then(${list}).then(JSON.stringify).then(console.log)`;
-    const bundled = await run(
-      project,
-      ["node", "-e", namesIn(`@ursula/server${entry.slice(1)}`)],
-      alone(),
-    );
-    assert.equal(bundled, await run(ROOT, [Deno.execPath(), "eval", namesIn(path)]), entry);
+  for (const root of ["./", "./client/"]) {
+    const { name, exports } = JSON.parse(await readProjectFile(`${root}deno.json`));
+    for (const [entry, path] of Object.entries<string>(exports)) {
+      const namesIn = (specifier: string) =>
+        `import(${JSON.stringify(specifier)}).then(${list}).then(JSON.stringify).then(console.log)`;
+      const bundled = await run(
+        project,
+        ["node", "-e", namesIn(name + entry.slice(1))],
+        alone(),
+      );
+      assert.equal(
+        bundled,
+        await run(ROOT, [Deno.execPath(), "eval", namesIn(root + path)]),
+        entry,
+      );
+    }
   }
 });
 
 Deno.test("a stack trace has the names of the source, and its lines with source maps", async () => {
-  const program = `import("@ursula/server/client").then(({ Ursula }) => new Ursula("no URL"))
+  const program = `import("@ursula/client").then(({ Ursula }) => new Ursula("no URL"))
     .catch(({ stack }) => console.log(stack))`;
   const stackWith = (...flags: string[]) =>
     run(project, ["node", ...flags, "-e", program], alone());
   assert.match(await stackWith(), /at new Ursula \(.*\.js:/);
-  const [, path = "", line] = /at .*@ursula\/server\/dist\/npm\/(client\/.*\.ts):(\d+)/.exec(
+  const [, path = "", line] = /at .*\/(client\/.*\.ts):(\d+)/.exec(
     await stackWith("--enable-source-maps"),
   ) ??
     [];
@@ -157,8 +163,8 @@ Deno.test("@ursula/server works as a library", async (test) => {
   await test.step("with require(), and with the client", async () => {
     const program = `console.log(
       typeof require("@ursula/server").createNode,
-      typeof require("@ursula/server/client").Ursula,
-      typeof require("@ursula/server/client/fetch").createDurableFetch)`;
+      typeof require("@ursula/client").Ursula,
+      typeof require("@ursula/client/fetch").createDurableFetch)`;
     const printed = await run(project, ["node", "--eval", program], alone());
     assert.equal(printed, "function function function\n");
   });

@@ -1,2 +1,0 @@
-// Apps that embed the server compile it with `--include shard/worker.ts`.
-import "../server/worker.ts";

@@ -1,2 +1,0 @@
-/** The examples import this as `@ursula/server/client`. */
-export * from "../../../client/mod.ts";
