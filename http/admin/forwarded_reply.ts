@@ -24,32 +24,28 @@ interface Head {
 export interface ForwardedRequest {
   readonly method: string;
   readonly path: string;
-  readonly acceptsZstd: boolean;
 }
 
 const LINE_END = 0x0a;
 
-/**
- * Encodes a request for another node. The word `zstd` allows a compressed reply; older
- * releases ignore it, and reply without compression.
- */
+/** Encodes a request for another node. Without the word `zstd`, 0.11.0 compresses no reply. */
 export function encodeRequest(method: string, path: string): Uint8Array {
   return new TextEncoder().encode(`${method} ${path} zstd`);
 }
 
 /** Parses the request of another node. */
 export function decodeRequest(bytes: Uint8Array): ForwardedRequest {
-  const [method = "", path = "", encoding] = new TextDecoder().decode(bytes).split(" ");
-  return { method, path, acceptsZstd: encoding === "zstd" };
+  const [method = "", path = ""] = new TextDecoder().decode(bytes).split(" ");
+  return { method, path };
 }
 
 /**
  * Encodes a reply for the forwarding node. The body must be text. Compression matters because
  * health checks fetch every node's metrics, which would dominate an idle cluster's traffic.
  */
-export function encodeReply({ status, headers, body }: Reply, acceptsZstd: boolean): Uint8Array {
+export function encodeReply({ status, headers, body }: Reply): Uint8Array {
   const text = new TextEncoder().encode(`${body}`);
-  const frame = acceptsZstd ? compressBlock(text, COMPRESSION_LEVEL) : undefined;
+  const frame = compressBlock(text, COMPRESSION_LEVEL);
   const head: Head = { status, headers, length: frame && text.length };
   return Buffer.concat([new TextEncoder().encode(`${JSON.stringify(head)}\n`), frame ?? text]);
 }

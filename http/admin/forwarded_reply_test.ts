@@ -12,19 +12,15 @@ function jsonOf(bytes: Uint8Array): unknown {
 }
 
 Deno.test("a forwarded reply is compressed if that helps", () => {
-  const { acceptsZstd } = decodeRequest(encodeRequest("GET", "/metrics"));
-  const bytes = encodeReply(respondJson(200, REPORT), acceptsZstd);
+  const bytes = encodeReply(respondJson(200, REPORT));
   assert.ok(bytes.length < JSON.stringify(REPORT).length / 4);
   assert.deepEqual(jsonOf(bytes), REPORT);
-  assert.equal(jsonOf(encodeReply(respondJson(200, 1), acceptsZstd)), 1);
+  assert.equal(jsonOf(encodeReply(respondJson(200, 1))), 1);
   assert.throws(() => decodeReply(bytes.subarray(0, -8)), /can't be decompressed/);
 });
 
-Deno.test("an older release gets a plain reply", () => {
-  const request = decodeRequest(new TextEncoder().encode("GET /metrics"));
-  assert.deepEqual(request, { method: "GET", path: "/metrics", acceptsZstd: false });
-  const reply = respondJson(200, REPORT), { status, headers, body } = reply;
-  const bytes = encodeReply(reply, request.acceptsZstd);
-  assert.equal(new TextDecoder().decode(bytes), `${JSON.stringify({ status, headers })}\n${body}`);
-  assert.deepEqual(jsonOf(bytes), REPORT);
+Deno.test("a forwarded request asks for a compressed reply", () => {
+  const bytes = encodeRequest("GET", "/metrics");
+  assert.equal(new TextDecoder().decode(bytes), "GET /metrics zstd");
+  assert.deepEqual(decodeRequest(bytes), { method: "GET", path: "/metrics" });
 });
