@@ -54,7 +54,8 @@ export function commonProtocol(own: Versions = PROTOCOLS, other: Versions = PROT
 /** Returns the refusal for two nodes that have no protocol version in common. */
 export function protocolRefusal(other: Versions, own: Versions): Refusal {
   const advice = other.max < own.min
-    ? "stop all nodes and start them with this release, or first upgrade them all to 0.11.0"
+    ? "stop all nodes and start them with this release, or roll this node back, and first upgrade " +
+      "them all to 0.11.0, one release at a time, and finish that upgrade"
     : "upgrade this node (you can't skip releases while the cluster runs)";
   const detail = `speaks ${listed(other)} of the peer protocol, but this node speaks ` +
     `${listed(own)}; ${advice}`;

@@ -43,7 +43,7 @@ const CAUSES: Readonly<Record<LockoutCause, (others: string) => [why: string, he
   ],
   version: (others) => [
     `the release is too different from that of ${others}`,
-    "Upgrade the nodes that run the older one.",
+    "Upgrade the nodes that run the older one; the logs of the newer ones say how.",
   ],
   settings: (others) => [
     `the settings differ from those of ${others}`,
