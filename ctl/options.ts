@@ -39,9 +39,9 @@ export function parseBytes(text: string): Amount {
 /** A retention limit, or `inherit` to remove the setting. */
 export type Limit = Amount | "inherit";
 
-/** Returns a parser that also accepts `inherit`. */
+/** Returns a parser that also accepts `inherit`, and the server's `unlimited` for 0. */
 export function orInherit(parse: (text: string) => Amount): (text: string) => Limit {
-  return (text) => text === "inherit" ? text : parse(text);
+  return (text) => text === "inherit" ? text : parse(text === "unlimited" ? "0" : text);
 }
 
 /** Checks a time, such as `2030-01-31T14:05:00Z` or `10m`. */

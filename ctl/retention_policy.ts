@@ -36,17 +36,6 @@ export type Policy = Readonly<Record<LimitName, ResultingLimit>>;
 
 const NAMES: readonly LimitName[] = ["max_age", "max_bytes"];
 
-/** Returns the value to send for a limit, where 0 removes the setting. */
-export function settingOf(
-  name: LimitName,
-  changes: LimitChanges,
-  isStream: boolean,
-): number | undefined {
-  const change = changes[name];
-  if (change === "inherit") return 0;
-  return change === 0 && isStream ? EXEMPT[name] : change;
-}
-
 /** Returns a stream's policy after the changes. */
 export function streamPolicy(changes: LimitChanges, known: KnownLimits): Policy {
   const resultOf = (name: LimitName): ResultingLimit => {
@@ -63,7 +52,7 @@ export function streamPolicy(changes: LimitChanges, known: KnownLimits): Policy 
 /** Returns a bucket's policy after the changes. */
 export function bucketPolicy(changes: LimitChanges, before: Limits | undefined): Policy {
   const resultOf = (name: LimitName): ResultingLimit => {
-    const setting = settingOf(name, changes, false);
+    const setting = changes[name] === "inherit" ? 0 : changes[name];
     const limit = setting === undefined ? limitIn(before, name) : limitOf(name, setting);
     return { limit, from: "bucket" };
   };

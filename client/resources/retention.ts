@@ -1,18 +1,18 @@
 import type { RequestFields } from "../transport/request.ts";
 
 /**
- * A retention policy by age and size. A value of 0 removes a setting, so that a stream has that of
- * its bucket. To exempt a stream from its bucket's policy, give it the largest limits:
- * `maxAgeSeconds: 3_155_760_000` (100 years) and `maxBytes: Number.MAX_SAFE_INTEGER`.
+ * A retention policy by age and size. `"unlimited"` exempts a stream from its bucket's limit, and
+ * `"inherit"` gives it that limit. So does 0, but it fails with `invalid_retention` if that would
+ * lower the stream's limit. On a bucket, all three remove the limit.
  */
 export interface Retention {
   /** Delete messages after this many seconds. */
-  readonly maxAgeSeconds?: number | undefined;
+  readonly maxAgeSeconds?: number | "inherit" | "unlimited" | undefined;
   /**
    * Delete the oldest messages when the stream exceeds this size. The newest message is always
    * retained.
    */
-  readonly maxBytes?: number | undefined;
+  readonly maxBytes?: number | "inherit" | "unlimited" | undefined;
 }
 
 /** Returns the headers for these limits. */

@@ -150,10 +150,7 @@ export class Stream<T = unknown, S = unknown> {
     return isNew;
   }
 
-  /**
-   * Changes the stream's retention policy. A value of 0 removes a setting, and the bucket's then
-   * applies. See {@linkcode Retention} for how to exempt a stream.
-   */
+  /** Changes the given limits of the stream's {@linkcode Retention} policy. */
   async retain({ signal, ...limits }: Retention & RequestOptions): Promise<void> {
     await this.#ref.connection.send(this.#ref.paths.flat, {
       method: "PATCH",

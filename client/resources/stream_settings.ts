@@ -35,7 +35,7 @@ export interface CreateOptions extends RequestOptions, Retention {
 }
 
 /** Information about a stream. */
-export interface StreamInfo extends Retention {
+export interface StreamInfo {
   /** The stream's content type, such as `application/json`. */
   readonly contentType: string;
   /** The offset of the end of the stream. */
@@ -52,6 +52,10 @@ export interface StreamInfo extends Retention {
   readonly ttlSeconds: number | undefined;
   /** The stream is deleted at this time. */
   readonly expiresAt: Date | undefined;
+  /** Messages are deleted after this many seconds. */
+  readonly maxAgeSeconds?: number | undefined;
+  /** The oldest messages above this size are deleted. */
+  readonly maxBytes?: number | undefined;
 }
 
 /** The PUT that creates a stream. */

@@ -102,16 +102,16 @@ export class Target {
     if (found !== undefined && !isMirror && (found.streams > 0 || when === "new")) return;
     type Name = "max_age" | "max_bytes" | "default_ttl" | "folder_quota";
     const valueOf = (name: Name) => isMirror ? source[name] : found?.[name] ?? source[name];
-    const limitOf = (name: Name) => valueOf(name) ?? (isMirror ? "none" : undefined);
+    const limitOf = (name: Name, unset: string) => valueOf(name) ?? (isMirror ? unset : undefined);
     const limits = { max_age: valueOf("max_age"), max_bytes: valueOf("max_bytes") };
     const isSame = limits.max_age === found?.max_age && limits.max_bytes === found?.max_bytes;
     const changed = isSame ? undefined : limits;
     if (isDry) return changed;
     const headers = {
-      [STREAM_MAX_AGE]: limitOf("max_age"),
-      [STREAM_MAX_BYTES]: limitOf("max_bytes"),
-      [STREAM_DEFAULT_TTL]: limitOf("default_ttl"),
-      [STREAM_FOLDER_QUOTA]: limitOf("folder_quota"),
+      [STREAM_MAX_AGE]: limitOf("max_age", "inherit"),
+      [STREAM_MAX_BYTES]: limitOf("max_bytes", "inherit"),
+      [STREAM_DEFAULT_TTL]: limitOf("default_ttl", "none"),
+      [STREAM_FOLDER_QUOTA]: limitOf("folder_quota", "none"),
     };
     await this.remote.send(`/${id}`, { method: "PUT", headers });
     const wanted = await this.foldOf(source.fold, source), path = `/${id}/streams/fold`;

@@ -132,7 +132,7 @@ export class TargetStream {
     const differs = (name: keyof Limits): boolean =>
       limits[name] === undefined ? own[`has_own_${name}`] : limits[name] !== own[name];
     if (differs("max_age") || differs("max_bytes")) {
-      const { max_age = "none", max_bytes = "none" } = limits;
+      const { max_age = "inherit", max_bytes = "inherit" } = limits;
       const headers = { [STREAM_MAX_AGE]: max_age, [STREAM_MAX_BYTES]: max_bytes };
       await this.#send(pathsOf(this.#name).flat, { method: "PATCH", headers });
     }

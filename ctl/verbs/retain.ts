@@ -20,7 +20,6 @@ import {
   type LimitChanges,
   type Policy,
   policyText,
-  settingOf,
   streamPolicy,
 } from "../retention_policy.ts";
 
@@ -117,7 +116,7 @@ function changerOf(key: string, changes: Changes): (job: Job) => Promise<Outcome
 
 async function changeStream({ ursula, remote, key, changes, dryRun }: Job): Promise<Outcome> {
   const stream = ursula.stream(key);
-  if (!dryRun) await stream.retain(retentionOf(changes, true));
+  if (!dryRun) await stream.retain(retentionOf(changes));
   const info = await stream.info().catch((error) => {
     // A token may be allowed to change a stream that it can't read.
     if (dryRun || !(error instanceof UrsulaError) || error.status !== 403) throw error;
@@ -177,7 +176,7 @@ async function changeBucket({ ursula, remote, key, changes, dryRun }: Job): Prom
   // Fail if the bucket is missing. `create()` would create it, which only makes sense for
   // settings that must precede its streams.
   if (!(ttl || quota)) await bucket.streams().next();
-  const settings = { ...retentionOf(changes, false), defaultTtlSeconds: ttl, folderQuota: quota };
+  const settings = { ...retentionOf(changes), defaultTtlSeconds: ttl, folderQuota: quota };
   if (!dryRun && await bucket.create(settings)) lines.push(`/${key} didn't exist, and was created`);
   const has = dryRun ? "would have" : "has";
   if (ttl !== undefined) {
@@ -193,16 +192,16 @@ async function changeBucket({ ursula, remote, key, changes, dryRun }: Job): Prom
   if (kept !== "") {
     lines.push(`/${key} ${dryRun ? "would keep" : "keeps"} its newest messages ${kept}`);
   }
-  if (settings.maxAgeSeconds === 0 || settings.maxBytes === 0) {
+  if ([changes.max_age, changes.max_bytes].some((limit) => limit === 0 || limit === "inherit")) {
     lines.push("streams with a limit of their own still lose messages to that");
   }
   return { policy, lines };
 }
 
-function retentionOf(changes: LimitChanges, isStream: boolean): Retention {
+function retentionOf({ max_age, max_bytes }: LimitChanges): Retention {
   return {
-    maxAgeSeconds: settingOf("max_age", changes, isStream),
-    maxBytes: settingOf("max_bytes", changes, isStream),
+    maxAgeSeconds: max_age === 0 ? "unlimited" : max_age,
+    maxBytes: max_bytes === 0 ? "unlimited" : max_bytes,
   };
 }
 

@@ -16,7 +16,7 @@ export const ADVICE: { readonly [Code in ErrorCode]?: string } = {
   invalid_query: "Encode each value, for example with `URLSearchParams`.",
   invalid_header: READ_MESSAGE,
   header_too_long: "Send a shorter one, or raise the option that the message names.",
-  invalid_retention: "Send a whole number from 1, a value such as `7d` or `10MB`, or `none`.",
+  invalid_retention: "Send a value such as `7d` or `10MB`, `unlimited`, or `inherit`.",
   invalid_stream_seq: "Send a value, or leave the header out.",
   invalid_fork: READ_MESSAGE,
   invalid_json: "Correct the place that the message names.",

@@ -27,7 +27,7 @@ import {
 } from "../reply.ts";
 import type { HttpHeaders } from "../request.ts";
 import type { BucketsContext } from "./context.ts";
-import { parseBytes, parseSeconds } from "./retention.ts";
+import { BYTES, parseAmount, SECONDS } from "./retention.ts";
 
 const NO_FOLDER: RequestProblem = {
   error: "invalid_query",
@@ -43,9 +43,9 @@ export function parsePolicy(
   bucket: string,
   query: Query,
 ): PolicyChange | RequestProblem | undefined {
-  const ttlSeconds = parseSeconds("Stream-Default-TTL", headers.get(STREAM_DEFAULT_TTL));
+  const ttlSeconds = parseAmount(headers, "Stream-Default-TTL", SECONDS);
   if (typeof ttlSeconds === "object") return ttlSeconds;
-  const folderBytes = parseBytes("Stream-Folder-Quota", headers.get(STREAM_FOLDER_QUOTA));
+  const folderBytes = parseAmount(headers, "Stream-Folder-Quota", BYTES);
   if (typeof folderBytes === "object") return folderBytes;
   if (query.folder === undefined) {
     return (ttlSeconds ?? folderBytes) === undefined ? undefined : { ttlSeconds, folderBytes };

@@ -181,7 +181,7 @@ function parseCreate(
   if (expiresAt !== null && expiresAtMs === undefined) {
     return { error: "invalid_expires_at" };
   }
-  const retention = parseRetention(headers);
+  const retention = parseRetention(headers, "stream");
   if (retention !== undefined && "error" in retention) return retention;
   const fork = parseFork(headers, url);
   if (fork !== undefined && "error" in fork) return fork;

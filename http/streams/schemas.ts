@@ -49,9 +49,9 @@ import {
   UP_TO_DATE,
 } from "../openapi/terms.ts";
 
-/** A pattern for a number with an optional unit. @param word a keyword that is also allowed */
-const amountOr = (word: string) => ({
-  pattern: `^(${word}|[1-9][0-9]*|[0-9][0-9.]* ?[A-Za-z][0-9A-Za-z. ]*)$`,
+/** A pattern for a number with an optional unit. @param words keywords, separated by `|` */
+const amountOr = (words: string) => ({
+  pattern: `^(${words}|[1-9][0-9]*|[0-9][0-9.]* ?[A-Za-z][0-9A-Za-z. ]*)$`,
 });
 
 const MESSAGES: Content = {
@@ -113,22 +113,24 @@ export const WRITE_ERRORS: readonly ErrorCode[] = [
   "incarnation_mismatch",
 ];
 
+const LIMIT = amountOr("unlimited|inherit|none");
+
 /** Request headers that set the retention. */
 export const SET_RETENTION: readonly Parameter[] = [
   header(
     "Stream-Max-Age",
     text(
-      "Deletes messages after this many seconds, or a time such as `7d`. `none` removes the " +
-        "setting, so that a stream has its bucket's. The largest value, `3155760000`, exempts it.",
-      amountOr("none"),
+      "Deletes messages after this many seconds, or a time such as `7d`. `unlimited` keeps them, " +
+        "and `inherit` gives a stream its bucket's limit. So does `none`, unless that would lower " +
+        "the stream's limit. On a bucket, all three remove the limit.",
+      LIMIT,
     ),
   ),
   header(
     "Stream-Max-Bytes",
     text(
-      "Deletes the oldest messages above this size, such as `10MB`. `none` removes the setting, " +
-        "so that a stream has its bucket's. The largest value, `9007199254740991`, exempts it.",
-      amountOr("none"),
+      "Deletes the oldest messages above this size, such as `10MB`. Takes the same words.",
+      LIMIT,
     ),
   ),
 ];

@@ -31,6 +31,7 @@ import {
   finalKeyOf,
   isDraft,
   type RetainStream,
+  type Retention,
   type StreamFacts,
   type StreamKey,
 } from "../../stream/mod.ts";
@@ -146,14 +147,35 @@ export class Streams {
 
   /** Returns a page of a stream's scheduled messages. */
   async waiting(question: WaitingQuestion): Promise<WaitingPage | Refused | Unavailable> {
-    const { key, incarnation } = question;
+    const stream = await this.#locate(question.key, question.incarnation);
+    if (!("group" in stream)) return stream;
+    const found = await this.#access.ask(stream.group, "waiting", question);
+    return "unavailable" in found ? found : found.page ?? NOT_FOUND;
+  }
+
+  /** Returns the limits that apply to a stream, and those that it would have without its own. */
+  async limitsOf(
+    key: StreamKey,
+    incarnation: string | undefined,
+  ): Promise<Record<"present" | "inherited", Retention | undefined> | Refused | Unavailable> {
+    const stream = await this.#locate(key, incarnation);
+    if (!("group" in stream)) return stream;
+    // Not the bucket's home group, whose latest change may not have reached the stream yet.
+    const found = await this.#access.ask(stream.group, "bucket", { bucket: bucketOf(key) });
+    if ("unavailable" in found) return found;
+    return { present: stream.facts.retention, inherited: found.view?.retention };
+  }
+
+  /** Returns the facts of a stream, and the group that has it. */
+  async #locate(
+    key: StreamKey,
+    incarnation: string | undefined,
+  ): Promise<{ facts: StreamFacts; group: number } | Refused | Unavailable> {
     const read = await this.read({ key, incarnation, from: "now", maxBytes: 0, touch: false });
     if (!("plan" in read)) return read;
     const { facts } = read.plan;
     const group = facts.origin === undefined ? this.homeOf(key) : await this.findGroup(key);
-    if (typeof group !== "number") return group ?? NOT_FOUND;
-    const found = await this.#access.ask(group, "waiting", question);
-    return "unavailable" in found ? found : found.page ?? NOT_FOUND;
+    return typeof group === "number" ? { facts, group } : group ?? NOT_FOUND;
   }
 
   /** Changes the limits of a stream, cancels one of its scheduled messages, or extends a copy. */

@@ -220,6 +220,10 @@ async def run_on_stream(stream: AsyncStream[Any], command: Json, call: Call) -> 
     match command["op"]:
         case "create" | "close" | "delete" as method:
             await done(getattr(stream, method)())
+        case "retain":
+            age = command.get("maxAgeSeconds")
+            max_age = timedelta(seconds=age) if isinstance(age, int) else age
+            await done(stream.retain(max_age=max_age, max_bytes=command.get("maxBytes")))
         case "append":
             return await done(
                 stream.append(

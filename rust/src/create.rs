@@ -10,7 +10,7 @@ use jiff::Timestamp;
 use reqwest::Method;
 
 use crate::{
-    Bucket, DurableStream, Error, Format, Result,
+    Bucket, DurableStream, Error, Format, Limit, Result,
     format::BYTES_TYPE,
     stream::Remote,
     transport::{Request, seconds},
@@ -51,17 +51,17 @@ impl CreateStream {
     }
 
     /// Deletes messages that are older than this.
-    pub fn max_age(self, age: Duration) -> Self {
-        self.with("stream-max-age", seconds(age))
+    pub fn max_age(self, age: impl Into<Limit<Duration>>) -> Self {
+        self.with("stream-max-age", age.into().in_seconds())
     }
 
     /// Deletes the oldest messages when the stream exceeds this size.
-    pub fn max_bytes(self, bytes: u64) -> Self {
+    pub fn max_bytes(self, bytes: impl Into<Limit<u64>>) -> Self {
         self.with("stream-max-bytes", bytes)
     }
 
-    fn with(self, name: &'static str, value: u64) -> Self {
-        Self { request: self.request.header(name, Some(value)), ..self }
+    fn with(self, name: &'static str, value: impl Into<Limit<u64>>) -> Self {
+        Self { request: self.request.limit(name, value), ..self }
     }
 }
 
@@ -107,16 +107,16 @@ impl CreateBucket {
     }
 
     /// The retention by age, for streams without their own.
-    pub fn max_age(self, age: impl Into<Option<Duration>>) -> Self {
-        self.with("stream-max-age", age.into().map(seconds))
+    pub fn max_age(self, age: impl Into<Limit<Duration>>) -> Self {
+        self.with("stream-max-age", age.into().in_seconds())
     }
 
     /// The retention by size, for streams without their own.
-    pub fn max_bytes(self, bytes: impl Into<Option<u64>>) -> Self {
-        self.with("stream-max-bytes", bytes.into())
+    pub fn max_bytes(self, bytes: impl Into<Limit<u64>>) -> Self {
+        self.with("stream-max-bytes", bytes)
     }
 
-    fn with(self, name: &'static str, value: Option<u64>) -> Self {
+    fn with(self, name: &'static str, value: impl Into<Limit<u64>>) -> Self {
         Self { request: self.request.limit(name, value), ..self }
     }
 }

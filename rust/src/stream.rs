@@ -11,9 +11,9 @@ use jiff::Timestamp;
 use reqwest::Method;
 
 use crate::{
-    Client, Format, Json, Position, Raw, Result,
+    Client, Format, Json, Limit, Position, Raw, Result,
     format::{JSON_TYPE, check_format},
-    transport::{Paths, Request, Resource, Response, Transport, seconds},
+    transport::{Paths, Request, Resource, Response, Transport},
     write::Producer,
 };
 
@@ -94,15 +94,13 @@ impl<F: Format> DurableStream<F> {
         }))
     }
 
-    /// Changes the retention by age. `None` removes the setting, and the bucket's then applies.
-    /// To exempt the stream, set the largest age, `Duration::from_secs(3_155_760_000)`.
-    pub async fn set_max_age(&self, age: impl Into<Option<Duration>>) -> Result<()> {
-        self.set_limit("stream-max-age", age.into().map(seconds)).await
+    /// Changes the retention by age.
+    pub async fn set_max_age(&self, age: impl Into<Limit<Duration>>) -> Result<()> {
+        self.set_limit("stream-max-age", age.into().in_seconds()).await
     }
 
-    /// Changes the retention by size. `None` removes the setting, and the bucket's then applies.
-    /// To exempt the stream, set the largest size, `(1 << 53) - 1`.
-    pub async fn set_max_bytes(&self, bytes: impl Into<Option<u64>>) -> Result<()> {
+    /// Changes the retention by size.
+    pub async fn set_max_bytes(&self, bytes: impl Into<Limit<u64>>) -> Result<()> {
         self.set_limit("stream-max-bytes", bytes.into()).await
     }
 
@@ -131,7 +129,7 @@ impl<F: Format> DurableStream<F> {
         }
     }
 
-    async fn set_limit(&self, name: &'static str, value: Option<u64>) -> Result<()> {
+    async fn set_limit(&self, name: &'static str, value: Limit<u64>) -> Result<()> {
         self.remote.send(&self.remote.request(Method::PATCH).limit(name, value)).await.map(drop)
     }
 }

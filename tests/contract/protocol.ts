@@ -25,6 +25,8 @@ export type Feature =
   | "timed waits"
   | "workers";
 
+type Limit = number | "inherit" | "unlimited";
+
 /** The settings of a client. */
 export interface ClientSettings {
   readonly urls: readonly string[];
@@ -157,6 +159,8 @@ export type Command =
   /** Starts a command, and ends the invocation as soon as a GET of the URL `until` is answered. */
   | { op: "abandon"; command: Command; until: string }
   | { op: "create" | "close" | "delete" } & Target
+  /** Changes one limit. */
+  | { op: "retain"; maxAgeSeconds?: Limit; maxBytes?: Limit } & Target
   /** Returns the offset after the message. */
   | { op: "append"; message: unknown; ifMatch?: string; seq?: string } & Target
   /** Appends a source that yields a message every few milliseconds. With `fails`, it then throws. */

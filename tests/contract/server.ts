@@ -59,8 +59,8 @@ export class Server {
     this.url = url;
   }
 
-  async createBucket(bucket: string): Promise<void> {
-    await this.#send("PUT", bucket);
+  async createBucket(bucket: string, settings: Record<string, string> = {}): Promise<void> {
+    await this.#send("PUT", bucket, settings);
   }
 
   /** Creates a stream with one append for each message. Returns the offset after each. */
@@ -126,6 +126,11 @@ export class Server {
 
   async ttl(stream: string): Promise<string | null> {
     return (await this.#send("HEAD", stream)).headers.get("stream-ttl");
+  }
+
+  /** Returns the retention limit that applies to a stream. */
+  async limit(stream: string, header: string): Promise<number> {
+    return Number((await this.#send("HEAD", stream)).headers.get(header));
   }
 
   async incarnation(stream: string): Promise<string | null> {

@@ -188,6 +188,18 @@ Deno.test("copy --follow only overwrites until it has caught up, and leaves idle
   assert.equal((await must(to, "HEAD", "/live/idle")).headers.get("stream-max-age"), "900");
 });
 
+Deno.test("a copy follows a stream back to the lower limit of its bucket", async () => {
+  await using from = await startSmall(1);
+  await using to = await startSmall(1);
+  await must(from, "PUT", "/live", { "stream-max-age": "900" });
+  await put(from, "a", "1");
+  for (const [limit, shown] of [["unlimited", "3155760000"], ["inherit", "900"]] as const) {
+    await must(from, "PATCH", "/live/a", { "stream-max-age": limit });
+    await ctlJson(["copy", from.url, to.url]);
+    assert.equal((await must(to, "HEAD", "/live/a")).headers.get("stream-max-age"), shown);
+  }
+});
+
 Deno.test("copy appends nothing behind a message that somebody else has just written", async () => {
   await using from = await startSmall(1);
   await using to = await startSmall(1);

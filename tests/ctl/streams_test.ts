@@ -485,6 +485,7 @@ Deno.test("retain exempts a stream with 0, and says which policy results", async
   );
   assert.deepEqual(await limits(), ["3600", "1000"]);
   assert.equal(await retain("/exempt/a", "--max-age 0"), `/exempt/a keeps ${exempt}`);
+  assert.equal(await retain("/exempt/a", "--max-age unlimited"), `/exempt/a keeps ${exempt}`);
   assert.match(await retain("/exempt/a", "--max-bytes 0"), /any age \(exempt.* any size \(exempt/);
   assert.deepEqual(await limits(), ["3155760000", "9007199254740991"]);
   for (const more of [" --dry-run", ""]) {

@@ -134,6 +134,69 @@ file.test("PATCH changes the limits of a stream", async () => {
   );
 });
 
+const LIMITS = [
+  ["stream-max-age", "3155760000", "stream-max-bytes"],
+  ["stream-max-bytes", "9007199254740991", "stream-max-age"],
+] as const;
+for (const [name, largest, other] of LIMITS) {
+  file.test(`${name}: none never lowers a limit, unlike inherit`, async () => {
+    const bucket = `/${freshBucket()}`, source = await api.create(TEXT, "aaaa");
+    await api.send("PUT", bucket, { headers: { [name]: "5000" } });
+    // A fork is in the group of its source.
+    const paths = ["plain", "fork1", "fork2", "fork3"].map((id) => `${bucket}/${id}`);
+    for (const [at, path] of paths.entries()) {
+      const fork: Record<string, string> = at > 0 ? { "stream-forked-from": source } : {};
+      assertStatus(await api.put(path, TEXT, undefined, { ...fork, [name]: "unlimited" }), 201);
+      const change = (value: string, more = {}) =>
+        api.send("PATCH", path, { headers: { [name]: value, ...more } });
+      const limits = async () => {
+        const { headers } = await api.head(path);
+        return [headers.get(name), headers.get(other)];
+      };
+      assert.deepEqual(await limits(), [largest, null]);
+      for (const [own, shown] of [["5001", "5001"], ["unlimited", largest]] as const) {
+        assertStatus(await change(own), 204);
+        const refused = await change("none", { [other]: "7000" });
+        assertError(refused, "invalid_retention");
+        assert.match(refused.text, /5000.*inherit.*unlimited/);
+        assert.deepEqual(await limits(), [shown, null]);
+      }
+      assertError(await change("none", { "stream-incarnation": "0" }), "incarnation_mismatch");
+      assertStatus(await change("6000", { [other]: "none" }), 204);
+      for (const own of ["inherit", "4999", "5000"]) {
+        assertStatus(await change(own), 204);
+        assertStatus(await change("none"), 204);
+        assert.deepEqual(await limits(), ["5000", null]);
+      }
+    }
+    const missing = await api.send("PATCH", `${bucket}/missing`, { headers: { [name]: "none" } });
+    assertError(missing, "stream_not_found");
+  });
+}
+
+file.test("each word removes a bucket's limit, but only none a quota or a default TTL", async () => {
+  const bucket = `/${freshBucket()}`;
+  const put = (headers: Record<string, string>) => api.send("PUT", bucket, { headers });
+  for (const word of ["none", "inherit", "unlimited"]) {
+    await put({ "stream-max-age": "1d", "stream-max-bytes": "1MB" });
+    assertStatus(await put({ "stream-max-age": word, "stream-max-bytes": word }), 200);
+    assert.doesNotMatch((await api.get(bucket)).text, /max_/);
+    for (const name of ["stream-default-ttl", "stream-folder-quota"]) {
+      assertStatus(await put({ [name]: word }), word === "none" ? 200 : 400);
+    }
+  }
+});
+
+file.test("PATCH refuses a setting that it can't change", async () => {
+  const path = await api.create(TEXT, "aaaa", { "stream-ttl": "600" });
+  const settings = { "stream-ttl": "6000", "stream-expires-at": "2098-01-01T00:00:00Z" };
+  for (const [name, value] of Object.entries(settings)) {
+    const headers = { [name]: value, "stream-max-age": "1d" };
+    assertError(await api.send("PATCH", path, { headers }), "invalid_retention");
+  }
+  assert.equal((await api.head(path)).headers.get("stream-max-age"), null);
+});
+
 file.test("a create confirms the same limits, and conflicts with others", async () => {
   const path = await api.create(TEXT, "x", { "stream-max-bytes": "10" });
   assertStatus(await api.put(path, TEXT), 200);

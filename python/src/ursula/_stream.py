@@ -17,6 +17,7 @@ from ._paths import Paths
 from ._producer import Append, Producer, Producers, Series
 from ._reader import Batch, Page, Reader, Snapshot, check_complete
 from ._responses import json_of, offset_of
+from ._retention import MaxAge, MaxBytes, retention_headers
 from ._tasks import PerRuntime, notify
 from ._writer import AsyncWriter, running
 
@@ -30,9 +31,9 @@ class StreamSettings(TypedDict, total=False):
     """Delete the stream after this time without a read or an append."""
     expires_at: datetime | None
     """Delete the stream at this time."""
-    max_age: timedelta | None
+    max_age: MaxAge
     """Delete messages when they are older."""
-    max_bytes: int | None
+    max_bytes: MaxBytes
     """Delete the oldest messages above this size."""
 
 
@@ -120,15 +121,13 @@ class AsyncStream(Generic[T]):
             return _info_in(await self._connection.send("HEAD", self._paths.flat))
         return None
 
-    async def retain(
-        self, *, max_age: timedelta | None = None, max_bytes: int | None = None
-    ) -> None:
+    async def retain(self, *, max_age: MaxAge = None, max_bytes: MaxBytes = None) -> None:
         """Changes the stream's retention policy.
 
-        Zero removes a setting, and the bucket's then applies. To exempt the stream, give it the
-        largest limits: `max_age=timedelta(days=36_525)` and `max_bytes=2**53 - 1`.
+        `"unlimited"` exempts the stream from its bucket's limit, and `"inherit"` gives it that
+        limit. So does zero, but it fails with `invalid_retention` if that would lower the limit.
         """
-        headers = _headers_for({"max_age": max_age, "max_bytes": max_bytes})
+        headers = retention_headers(max_age, max_bytes)
         await self._connection.send("PATCH", self._paths.flat, headers=headers)
 
     async def append(
@@ -420,12 +419,10 @@ def check_names(options: Iterable[str], known: type) -> None:
 def _headers_for(settings: StreamSettings) -> Fields:
     check_names(settings, StreamSettings)
     expires_at = settings.get("expires_at")
-    max_age, max_bytes = whole_seconds(settings.get("max_age")), settings.get("max_bytes")
     return {
         "stream-ttl": whole_seconds(settings.get("ttl")),
         "stream-expires-at": None if expires_at is None else to_time(expires_at),
-        "stream-max-age": "none" if max_age == 0 else max_age,
-        "stream-max-bytes": "none" if max_bytes == 0 else max_bytes,
+        **retention_headers(settings.get("max_age"), settings.get("max_bytes")),
     }
 
 

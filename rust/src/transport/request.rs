@@ -7,6 +7,7 @@ use percent_encoding::utf8_percent_encode;
 use reqwest::Method;
 
 use super::{Author, paths::ESCAPED};
+use crate::Limit;
 
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Request {
@@ -43,8 +44,8 @@ impl Request {
     }
 
     /// Sets the header of a limit. None removes the limit.
-    pub fn limit(self, name: &'static str, value: Option<u64>) -> Self {
-        self.header(name, Some(value.map_or("none".into(), |value| value.to_string())))
+    pub fn limit(self, name: &'static str, value: impl Into<Limit<u64>>) -> Self {
+        self.header(name, Some(value.into().text()))
     }
 
     pub fn body(self, content_type: &str, body: impl Into<Bytes>) -> Self {

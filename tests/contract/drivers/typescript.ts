@@ -194,6 +194,8 @@ async function runOnStream(
     case "close":
     case "delete":
       return void await stream[command.op]({ signal });
+    case "retain":
+      return await stream.retain({ ...command, signal });
     case "append": {
       const { message, ifMatch, seq } = command;
       return (await stream.append(message, { ifMatch, seq, signal })).offset;

@@ -1,6 +1,7 @@
 /** The settings of a bucket apply or fail, and a full folder only refuses what doesn't fit. */
 
 import assert from "node:assert/strict";
+import { EXEMPT } from "../../../protocol/mod.ts";
 import { dropResponse, editBody } from "../faults.ts";
 import { anyRequest, writes } from "../network.ts";
 import type { Scenario } from "../scenario.ts";
@@ -16,6 +17,26 @@ export const BUCKETS: Scenario[] = [{
     await client.run({ op: "configure", bucket, defaultTtlSeconds: 0 });
     for (const name of [stream, `${stream}2`]) await client.run({ op: "create", stream: name });
     assert.deepEqual([await server.ttl(stream), await server.ttl(`${stream}2`)], ["600", null]);
+  },
+}, {
+  name: "a limit of 0 never lowers a stream's retention, unlike inherit",
+  async run({ client, server, bucket, stream }) {
+    await server.create(stream);
+    const limits = [
+      ["maxAgeSeconds", "stream-max-age", EXEMPT.max_age],
+      ["maxBytes", "stream-max-bytes", EXEMPT.max_bytes],
+    ] as const;
+    for (const [name, header, largest] of limits) {
+      await server.createBucket(bucket, { [header]: "5000" });
+      await client.run({ op: "retain", stream, [name]: "unlimited" });
+      await client.start({ op: "retain", stream, [name]: 0 })
+        .fails({ code: "invalid_retention", maybeApplied: false });
+      assert.equal(await server.limit(stream, header), largest);
+      for (const [limit, result] of [["inherit", 5000], [4000, 4000], [0, 5000]] as const) {
+        await client.run({ op: "retain", stream, [name]: limit });
+        assert.equal(await server.limit(stream, header), result);
+      }
+    }
   },
 }, {
   name: "a full folder confirms a retry, refuses more, and takes it with a higher quota",

@@ -1,15 +1,18 @@
 import { isDeepStrictEqual } from "node:util";
 import { toOffset } from "../../../client/encoding/offsets.ts";
-import type { Retention, State, Stream } from "../../../client/mod.ts";
+import type { State, Stream, StreamInfo } from "../../../client/mod.ts";
 import { Violation } from "../violation.ts";
 import type { Caller } from "./caller.ts";
 import { type Kind, plainState, POISON } from "./kinds.ts";
+
+/** Retention limits, as numbers. */
+export type Limits = Pick<StreamInfo, "maxAgeSeconds" | "maxBytes">;
 
 /** What a stream and a bucket can both have. */
 export interface Settings {
   /** Changes these settings. */
   readonly owner: Caller;
-  limits: Retention | undefined;
+  limits: Limits | undefined;
   hasFold: boolean;
 }
 
@@ -19,7 +22,7 @@ export class History implements Settings {
   readonly owner: Caller;
   readonly #bucket: Settings;
   readonly #kind: Kind;
-  limits: Retention | undefined;
+  limits: Limits | undefined;
   hasFold = false;
   /** They are added before they are sent, and are all stored in the end. */
   readonly messages: unknown[] = [];

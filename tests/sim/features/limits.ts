@@ -7,12 +7,13 @@
 import type { Retention } from "../../../client/mod.ts";
 import { pause } from "../../../io/mod.ts";
 import { oneOf } from "../plan.ts";
-import { History } from "./history.ts";
+import { unless } from "./caller.ts";
+import { History, type Limits } from "./history.ts";
 import { POISON } from "./kinds.ts";
 import { BUCKET, type Scene, type Trait } from "./scene.ts";
 
-const NONE: Retention = { maxAgeSeconds: 0, maxBytes: 0 };
-const LIMITS: readonly (Retention | undefined)[] = [
+const INHERIT: Retention = { maxAgeSeconds: "inherit", maxBytes: "inherit" };
+const LIMITS: readonly (Limits | undefined)[] = [
   undefined,
   { maxAgeSeconds: 1 },
   { maxBytes: 40 },
@@ -32,7 +33,7 @@ export function limits(scene: Scene): Trait {
   const change = (target: History | Scene) => setLimits(scene, target, oneOf(random, LIMITS));
   return {
     actions: {
-      "limit the stream": change,
+      "limit the stream": (history) => random.chance(0.2) ? lift(scene, history) : change(history),
       ...random.chance(0.5) && { "limit the bucket": () => change(scene) },
     },
     async audit() {
@@ -52,6 +53,19 @@ export async function withoutLimits(
   for (const target of limited) await setLimits(scene, target, undefined);
   await work();
   for (const [at, target] of limited.entries()) await setLimits(scene, target, before[at]);
+}
+
+/** Removes a stream's limits with 0, which must fail if, and only if, its bucket has a lower one. */
+async function lift(scene: Scene, history: History): Promise<void> {
+  const lowers = (["maxAgeSeconds", "maxBytes"] as const)
+    .some((name) => (scene.limits?.[name] ?? Infinity) < (history.limits?.[name] ?? 0));
+  const lifting = history.stream.retain({ maxAgeSeconds: 0, maxBytes: 0 }).then(() => true);
+  const isLifted = await unless(/invalid_retention/, lifting) ?? false;
+  if (history.isSettled && isLifted === lowers) {
+    const limits = JSON.stringify([history.limits, scene.limits]);
+    throw history.violation(`0 is ${isLifted ? "accepted" : "refused"} with the limits ${limits}`);
+  }
+  if (isLifted) history.limits = undefined;
 }
 
 /** Waits until a stream has no more messages than its limits allow, unless its fold has failed. */
@@ -76,13 +90,13 @@ async function awaitLimits(scene: Scene, history: History): Promise<void> {
 async function setLimits(
   scene: Scene,
   target: History | Scene,
-  limits: Retention | undefined,
+  limits: Limits | undefined,
 ): Promise<void> {
   const isStream = target instanceof History;
   if (limits !== undefined) {
     for (const history of isStream ? [target] : scene.living) history.limit();
   }
   target.limits = limits;
-  if (isStream) await target.stream.retain({ ...NONE, ...limits });
-  else await scene.owner.ursula.bucket(BUCKET).create({ ...NONE, ...limits });
+  if (isStream) await target.stream.retain({ ...INHERIT, ...limits });
+  else await scene.owner.ursula.bucket(BUCKET).create({ ...INHERIT, ...limits });
 }

@@ -7,13 +7,12 @@
  * @module
  */
 
-import type { Retention } from "../../../client/mod.ts";
 import { pause } from "../../../io/mod.ts";
 import { oneOf } from "../plan.ts";
 import type { SimRandom } from "../random.ts";
 import { Caller } from "./caller.ts";
 import type { FeatureUsers, FeatureWorld } from "./feature.ts";
-import { History, type Settings } from "./history.ts";
+import { History, type Limits, type Settings } from "./history.ts";
 import { BUILTIN_KINDS, type Kind } from "./kinds.ts";
 
 /** Something that the owner does, usually with this stream. */
@@ -53,7 +52,7 @@ export class Scene implements FeatureUsers, Settings {
   readonly owner: Caller;
   /** For requests of the owner whose late arrival does no harm. */
   readonly clerk: Caller;
-  limits: Retention | undefined;
+  limits: Limits | undefined;
   hasFold = false;
   /** Traits can change it when they are created. */
   kind: Kind;

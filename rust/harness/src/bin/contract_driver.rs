@@ -17,7 +17,8 @@ use tokio::{
     time::{sleep, timeout},
 };
 use ursula_client::{
-    Bytes, CachedToken, Client, Condition, Decode, DurableStream, Encode, Event, Position, Result,
+    Bytes, CachedToken, Client, Condition, Decode, DurableStream, Encode, Event, Limit, Position,
+    Result,
 };
 
 const FEATURES: [&str; 4] = ["call control", "json text", "listings", "timed waits"];
@@ -202,6 +203,14 @@ async fn on_bucket(client: &Client, command: &Value) -> Result<Value> {
     })
 }
 
+fn limit<T>(value: &Value, of: fn(u64) -> T) -> Option<Limit<T>> {
+    match value.as_str() {
+        Some("inherit") => Some(Limit::Inherit),
+        Some("unlimited") => Some(Limit::Unlimited),
+        _ => value.as_u64().map(|number| (number > 0).then(|| of(number)).into()),
+    }
+}
+
 /// Converts between a message and its form in the driver's protocol.
 trait Plain {
     fn from_plain(value: &Value) -> Self;
@@ -244,6 +253,10 @@ where
         "create" => stream.create().await.map(drop)?.into(),
         "close" => stream.close().await.map(drop)?.into(),
         "delete" => stream.delete().await?.into(),
+        "retain" => match limit(&command["maxAgeSeconds"], Duration::from_secs) {
+            Some(age) => stream.set_max_age(age).await?.into(),
+            None => stream.set_max_bytes(limit(&command["maxBytes"], |n| n).unwrap()).await?.into(),
+        },
         "append" => {
             let message = M::from_plain(&command["message"]);
             let append = match (command["ifMatch"].as_str(), command["seq"].as_str()) {
