@@ -47,7 +47,7 @@ export interface SubscribeOptions extends RequestOptions {
 
 /** Options of `Subscription.update()`. `null` removes a setting. */
 export interface UpdateOptions extends RequestOptions {
-  /** The URL that receives a webhook when there are new events. */
+  /** Another URL for a subscription that has a webhook. */
   readonly webhook?: string | undefined;
   /**
    * The lease duration, like a visibility timeout. If a worker sends no heartbeat for this long,

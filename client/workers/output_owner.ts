@@ -62,7 +62,7 @@ export async function checkSkip(
   throw new UrsulaError(
     "output_in_use",
     `${output} has the results of the subscription ${name} for ${input}: ` +
-      `give ${subscription} its own output, or delete ${name} if ${subscription} replaces it`,
+      `give ${subscription} its own output, or if it replaces ${name}, delete that when its jobs are done`,
   );
 }
 

@@ -120,16 +120,20 @@ export async function createOrUpdateAt(
   const { streams = [], leaseMs = LEASE_MS, signal } = options;
   const whole = { ...options, concurrency: concurrencyOf(options) };
   const isNew = await ignoreErrors(["SUBSCRIPTION_ALREADY_EXISTS"], put(connection, path, whole));
-  if (isNew !== undefined) return isNew;
-  const known = await connection.json<SubscriptionJson>(path, { signal });
-  const fixed = fixedSettingThatDiffers(known, options);
-  if (fixed) {
-    const message = `the subscription ${known.id} can't change ${fixed}: ` +
-      "use another id, or delete the subscription and create it again";
-    throw new UrsulaError("SUBSCRIPTION_ALREADY_EXISTS", message, { status: 409 });
+  if (isNew) return true;
+  if (isNew === undefined) {
+    const known = await connection.json<SubscriptionJson>(path, { signal });
+    const fixed = fixedSettingThatDiffers(known, options);
+    if (fixed) {
+      const message = `the subscription ${known.id} can't change ${fixed}: ` +
+        "use another id, and only delete this subscription when its jobs are done";
+      throw new UrsulaError("SUBSCRIPTION_ALREADY_EXISTS", message, { status: 409 });
+    }
+    const { webhook, concurrency, maxAttempts = null, deadLetterStream = null } = whole;
+    const changes = { webhook, concurrency, leaseMs, maxAttempts, deadLetterStream };
+    await updateAt(connection, path, { ...changes, signal });
   }
-  const { maxAttempts = null, deadLetterStream = null } = options;
-  await updateAt(connection, path, { ...whole, leaseMs, maxAttempts, deadLetterStream });
+  // A PUT also succeeds if some of its streams have been removed since.
   if (streams.length > 0) {
     await connection.send(`${path}/streams`, { method: "POST", body: toJson({ streams }), signal });
   }
@@ -157,8 +161,10 @@ export async function updateAt(
   path: string,
   options: UpdateOptions,
 ): Promise<void> {
-  const { signal } = options;
-  await connection.send(path, { method: "PATCH", body: toJson(settingsOf(options)), signal });
+  // The types let the options of `create()` through. The server says why these can't change.
+  const { pattern, streams, wakeStream, since, signal } = options as SubscribeOptions;
+  const body = toJson({ pattern, streams, wake_stream: wakeStream, since, ...settingsOf(options) });
+  await connection.send(path, { method: "PATCH", body, signal });
 }
 
 /** Deletes a subscription, and its wake stream if the client has picked that. */

@@ -58,7 +58,7 @@ export interface Subscription {
    * @throws {UrsulaError} `ALREADY_CLAIMED` while a worker has the event
    */
   discard(id: string, options?: RequestOptions): Promise<boolean>;
-  /** Deletes the subscription, but no events. Returns true even if it didn't exist. */
+  /** Deletes the subscription and its open jobs. Returns true even if it didn't exist. */
   delete(options?: RequestOptions): Promise<boolean>;
   /**
    * Claims a lease on new events. Returns undefined if there are none, or if another worker holds

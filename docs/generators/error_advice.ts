@@ -37,7 +37,7 @@ export const ADVICE: { readonly [Code in ErrorCode]?: string } = {
   subscription_exists: "Change it with `PATCH`, or use another id.",
   subscription_busy: RETRY,
   subscription_limit:
-    "The [limit](limits.md#subscriptions) on subscriptions is for each group. Delete some, or use one with a pattern instead of many.",
+    "The [limit](limits.md#subscriptions) on subscriptions is for each group. Delete some whose jobs are done, or use one with a pattern instead of many.",
   subscription_fenced: "Stop working on these events, because another worker gets them.",
   subscription_claimed: "Wait for the next wake. For several workers, set `concurrency`.",
   subscription_idle: "Wait for the next wake.",

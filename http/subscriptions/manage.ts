@@ -171,6 +171,12 @@ export async function changeSubscription(
   const refusal = await refusalFor(context, credentials, bucket, id);
   if (refusal !== undefined) return refusal;
   const { values } = body;
+  // Refuse a wrong change before it creates a dead-letter stream.
+  const known = await context.subscriptions.find(id, true);
+  if ("unavailable" in known) return respondFailure(known);
+  if (known.subscription === undefined) return refuse("subscription_not_found");
+  const checked = parseChange(bucket, known.subscription, [], values);
+  if ("status" in checked) return checked;
   const url = (values["webhook"] as { url?: unknown } | null | undefined)?.url;
   if (typeof url === "string") {
     const problem = await context.webhooks.check(url);

@@ -96,7 +96,7 @@ const DEAD_LETTERS = about(
 );
 
 const CHANGEABLE = {
-  webhook: optional(object({ url: URL_OF_WEBHOOK })),
+  webhook: optional(object({ url: URL_OF_WEBHOOK }, "Only for the type `webhook`.")),
   lease_ttl_ms: optional(LEASE),
   description: optional(nullable(DESCRIPTION)),
   concurrency: optional(nullable(CONCURRENCY)),

@@ -120,7 +120,7 @@ const CHANGEABLE = new Set([
   ...["concurrency", "max_attempts", "dead_letter_stream"],
 ]);
 
-const AGAIN = "use another id, or delete the subscription and create it again";
+const AGAIN = "use another id, and only delete this subscription when its jobs are done";
 
 /** The settings that PATCH can't change, each with advice for the error message. */
 const FIXED: ReadonlyMap<string, string> = new Map([
@@ -192,6 +192,9 @@ export function parseChange(
   const unknown = Object.keys(changes).find((name) => !CHANGEABLE.has(name));
   if (unknown !== undefined) return NOT_VALID(cannotChange(unknown));
   const { delivery, pattern, url, wakeStream, leaseMs, description, origin } = settings;
+  if (delivery !== "webhook" && changes["webhook"]) {
+    return NOT_VALID(`a pull subscription can't get a webhook: ${AGAIN}`);
+  }
   const values = {
     type: delivery,
     pattern,

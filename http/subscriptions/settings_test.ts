@@ -16,7 +16,7 @@ async function given() {
   const { ask, lines, close } = await givenPlane({}, {}, undefined, file, undefined, webhooks);
   const json = async (method: string, body: object, who = "all") =>
     await (await ask(method, PATH, JSON.stringify(body), bearer(who))).json();
-  return { json, lines, [Symbol.asyncDispose]: close };
+  return { ask, json, lines, [Symbol.asyncDispose]: close };
 }
 
 Deno.test("settings without effect are accepted, and named in the response and the log", async () => {
@@ -44,7 +44,7 @@ Deno.test("a conflict names the settings that differ, and what helps", async () 
     [{ dead_letter_stream: "team/failures" }, /\(dead_letter_stream, max_attempts\); .* PATCH/],
     [{ concurrency: 3 }, /\(concurrency\); .* PATCH/],
     [{ concurrency: undefined, lease_ttl_ms: 2_000 }, /\(lease_ttl_ms\); .* PATCH/],
-    [{ pattern: "team/a", description: "" }, /\(pattern, description\); pattern can't .* delete/],
+    [{ pattern: "team/a", description: "" }, /\(pattern, description\); pattern can't .* its jobs/],
     [{ streams: ["team/a"] }, /\(streams\); .*\/streams/],
   ];
   for (const [settings, message] of rows) {
@@ -65,4 +65,16 @@ Deno.test("PATCH removes each setting with null, and says why another can't chan
   const refusal = async (body: object) => (await node.json("PATCH", body)).error.message;
   assert.match(await refusal({ pattern: "**" }), /pattern can't change: use another id/);
   assert.match(await refusal({ leaseMs: 1 }), /leaseMs is no setting; .* lease_ttl_ms/);
+});
+
+Deno.test("PATCH refuses a webhook for a pull subscription, and changes nothing", async () => {
+  await using node = await given();
+  await node.json("PUT", PULL);
+  const change = { webhook: { url: "https://example.com/" }, dead_letter_stream: "team/failures" };
+  const response = await node.ask("PATCH", PATH, JSON.stringify(change), bearer("all"));
+  assert.equal(response.status, 400);
+  assert.match((await response.json()).error.message, /webhook.* another id.* its jobs are done/);
+  assert.equal((await node.ask("HEAD", "/team/failures", undefined, bearer("all"))).status, 404);
+  const same = await node.json("PATCH", { webhook: null });
+  assert.deepEqual([same.type, same.dead_letter_stream], ["pull-wake", undefined]);
 });

@@ -36,10 +36,10 @@ export const MEMORY_WARNING_PART = 0.8;
 const WORDS: Readonly<Record<MemoryUse, readonly [what: string, help: string]>> = {
   streams: ["streams", "delete streams or give them a TTL"],
   producers: ["the producers and inputs of streams", "delete streams that have many of them"],
-  subscriptions: ["subscriptions", "delete subscriptions"],
+  subscriptions: ["subscriptions", "delete subscriptions whose jobs are done"],
   positions: [
     "events that workers of subscriptions haven't acknowledged",
-    "start the workers, delete their subscriptions",
+    "start the workers, or delete subscriptions whose jobs you don't need",
   ],
   buckets: ["buckets", "delete buckets"],
   folds: ["folds and their modules", "remove folds"],

@@ -34,8 +34,10 @@ async def test_settings(ursula: AsyncUrsula, bucket: str) -> None:
     assert not await subscription.create(**settings, lease=SHORT)
     with pytest.raises(UrsulaError, match="ALREADY_EXISTS"):
         await subscription.create(**settings)
-    with pytest.raises(UrsulaError, match="pattern"):
+    with pytest.raises(UrsulaError, match=r"pattern.* its jobs are done"):
         await subscription.create_or_update(**settings | {"pattern": "other/*"})
+    with pytest.raises(UrsulaError, match="can't get a webhook"):
+        await subscription.update(webhook="https://example.com/")
     for more in [{"dead_letter_stream": f"{bucket}/failed", "concurrency": 2}, {}]:
         whole = settings | more
         assert not await subscription.create_or_update(**whole)

@@ -225,7 +225,7 @@ Deno.test("create() names the real difference, and createOrUpdate() changes it",
   await subscription.update({ concurrency: 3 });
   assert.equal(await subscription.create(changed), false);
   for (const other of [{ pattern: "x/*" }, { wakeStream: "x" }, { webhook: server.url }]) {
-    const message = new RegExp(`can't change .*${Object.keys(other)}`);
+    const message = new RegExp(`can't change .*${Object.keys(other)}.* its jobs are done`);
     await assert.rejects(subscription.createOrUpdate({ ...changed, ...other }), { code, message });
   }
   await subscription.createOrUpdate({ ...settings, streams: [`${name}/more`] });
@@ -236,4 +236,21 @@ Deno.test("create() names the real difference, and createOrUpdate() changes it",
   for (const _ of "ab") await process(({ messages }) => seen.push(...messages));
   assert.deepEqual(seen.sort(), ["a", "b"]);
   assert.equal(await ursula.subscription(`${name}-new`).createOrUpdate(settings), true);
+});
+
+Deno.test("update() and createOrUpdate() ignore no setting", async () => {
+  const { name, subscription, settings } = await given([]);
+  const stream = `${name}/more`;
+  const fixed = { pattern: "x/*", streams: [stream], wakeStream: "x/y", since: "1h" };
+  for (const [option, value] of Object.entries({ ...fixed, webhook: server.url })) {
+    await assert.rejects(subscription.update({ [option]: value }), { status: 400 }, option);
+  }
+  const linked = ursula.subscription(`${name}-linked`);
+  const url = `${server.url}/v1/stream/__ds/subscriptions/${name}-linked`;
+  await linked.create({ streams: [stream] });
+  await fetch(`${url}/streams/${stream}`, { method: "DELETE" });
+  await linked.createOrUpdate({ streams: [stream] });
+  assert.equal((await (await fetch(url)).json()).streams[0]?.path, stream);
+  // An empty variable of the environment means no webhook.
+  await subscription.createOrUpdate({ ...settings, webhook: "", leaseMs: 9_000 });
 });

@@ -56,7 +56,8 @@ async def check_skip(connection: Connection, own: str, coverage: Coverage, offse
         raise UrsulaError(
             "output_in_use",
             f"{output} has the results of the subscription {name} for {input}: "
-            f"give {own} its own output, or delete {name} if {own} replaces it",
+            f"give {own} its own output, or if it replaces {name}, delete that when its jobs are "
+            "done",
         )
 
 

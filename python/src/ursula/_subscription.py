@@ -129,22 +129,30 @@ class AsyncSubscription:
             UrsulaError: `SUBSCRIPTION_ALREADY_EXISTS` if it has another `pattern` or `wake_stream`.
         """
         fields = await self._prepare(options)
-        with ignoring("SUBSCRIPTION_ALREADY_EXISTS"):
-            return await self._put(fields)
+        try:
+            if await self._put(fields):
+                return True
+        except UrsulaError as error:
+            if error.code != "SUBSCRIPTION_ALREADY_EXISTS":
+                raise
+            await self._change_to(fields)
+        # A PUT also succeeds if some of its streams have been removed since.
+        if fields.get("streams"):
+            await self._send("POST", {"streams": fields["streams"]}, "/streams")
+        return False
+
+    async def _change_to(self, fields: dict[str, object]) -> None:
         with writing():
             known = await self._get()
         for name in ("type", "pattern", "wake_stream"):
             if _normalized(fields.get(name)) != _normalized(known.get(name)):
                 problem = f"the {name} of {self.name} is {known.get(name)}, and can't change"
-                message = f"{problem}: use another name, or delete the subscription first"
-                raise UrsulaError("SUBSCRIPTION_ALREADY_EXISTS", message, status=409)
+                advice = "use another name, and only delete this one when its jobs are done"
+                raise UrsulaError("SUBSCRIPTION_ALREADY_EXISTS", f"{problem}: {advice}", status=409)
         changes = {name: fields.get(name, default) for name, default in DEFAULTS.items()}
         if "webhook" in fields:
             changes["webhook"] = fields["webhook"]
         await self._send("PATCH", changes)
-        if fields.get("streams"):
-            await self._send("POST", {"streams": fields["streams"]}, "/streams")
-        return False
 
     async def update(self, **settings: Unpack[SubscriptionSettings]) -> None:
         """Changes only the given settings. No events are lost."""
@@ -188,7 +196,7 @@ class AsyncSubscription:
         return (await self._letters.change("discard", {"id": id})).events > 0
 
     async def delete(self) -> None:
-        """Deletes the subscription if it exists, but no events."""
+        """Deletes the subscription, if it exists, and its open jobs."""
         wake_stream = await self._known_wake_stream()
         await self._connection.send("DELETE", self._path)
         if wake_stream and is_picked(self.name, wake_stream):
