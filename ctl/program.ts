@@ -497,6 +497,10 @@ const COPY_FLAGS: readonly Option[] = [
     "replace conflicting streams in the target, unless they are being written to",
   ),
   flag("--wake-workers", "let subscriptions process the messages as new ones"),
+  flag(
+    "--accept-missing-jobs",
+    "succeed even if a token can't access open jobs, or the inputs of an output",
+  ),
   PROGRESS_TIMEOUT(60),
 ];
 

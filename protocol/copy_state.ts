@@ -175,6 +175,10 @@ export interface CapturedStream extends StreamDescription {
    * token may manage the stream.
    */
   readonly work?: WorkState | undefined;
+  /** Set instead of `work` for a token that may not manage the stream: whether it has open jobs. */
+  readonly has_open_jobs?: boolean | undefined;
+  /** Likewise, whether it is an output, with positions in inputs. */
+  readonly has_inputs?: boolean | undefined;
 }
 
 /** The response to `GET …/copy-state`. */

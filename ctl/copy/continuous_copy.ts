@@ -5,6 +5,7 @@ import { CliError, messageOf } from "../errors.ts";
 import { duration, plural, type Screen } from "../output.ts";
 import { pause } from "../time.ts";
 import { type CopyJob, ServerUnreachable, STREAMS_AT_A_TIME } from "./job.ts";
+import { type Missing, missingText } from "./missing_jobs.ts";
 import { isOutage } from "./remote.ts";
 import type { ServerSource } from "./server_source.ts";
 import { FatalCopyError, type Listed } from "./source.ts";
@@ -78,6 +79,8 @@ export class ContinuousCopy {
   readonly #problems = new Map<string, { readonly text: string; readonly isStuck: boolean }>();
   /** The warnings already printed about subscriptions that can't be copied. */
   #warnings = new Set<string>();
+  /** What has been reported as missing. Each kind gets one warning, because jobs come and go. */
+  readonly #missing = new Set<Missing>();
   readonly #failed = new Map<string, Listed>();
   #overwrites = false;
   #pending = 0;
@@ -340,12 +343,17 @@ export class ContinuousCopy {
     this.#pending = streams.length;
     await inParallel(streams, STREAMS_AT_A_TIME, async (stream) => {
       const { name, version } = stream;
-      const { is, why, remark } = await this.#job.copy(stream, this.#overwrites);
+      const { is, why, remark, missing } = await this.#job.copy(stream, this.#overwrites);
       this.#pending--;
       for (const known of [this.#changed, this.#versions, this.#failed]) known.delete(name);
       if (is === "failed") this.#failed.set(name, stream);
       else if (version || is !== "absent" && is !== "deleted") {
         this.#versions.set(name, version ?? "");
+      }
+      if (missing !== undefined && !this.#missing.has(missing)) {
+        this.#missing.add(missing);
+        const what = missingText(missing, [`/${this.#job.options.renaming.targetOf(name)}`]);
+        await this.#screen.note(`${what}; going on, but workers could skip or repeat jobs`);
       }
       const text = why ?? remark;
       const isNews = text !== this.#problems.get(name)?.text;

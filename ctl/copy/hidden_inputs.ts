@@ -5,8 +5,9 @@
  * Jobs then run twice in this case: the input was copied from the target to the source, the source's
  * workers finished its jobs, and the same jobs are still open on the target.
  *
- * So the copy fails if there is a sign that the source has such a copy of the input. Otherwise, this
- * only warns, because tokens without that access are also used for archives, standbys and staging.
+ * So the copy fails if there is a sign that the source has such a copy of the input. Otherwise, the
+ * output is copied, because tokens without that access are also used for archives, standbys and
+ * staging, and the operator can accept the risk.
  *
  * @module
  */
@@ -30,12 +31,8 @@ export class HiddenInputs {
     this.#job = job;
   }
 
-  /**
-   * Returns a warning for the operator, if there is one.
-   *
-   * @throws {CliError} if the target's workers could repeat jobs
-   */
-  async check(output: SourceDescription, hidden: WorkState["inputs"]): Promise<string | undefined> {
+  /** @throws {CliError} if the target's workers could repeat jobs */
+  async check(output: SourceDescription, hidden: WorkState["inputs"]): Promise<void> {
     for (const { input, owner } of hidden) {
       const parsed = owner ? parseOwner(owner) : undefined;
       const id = parsed && `${parsed.bucket}/${parsed.id}`;
@@ -46,7 +43,6 @@ export class HiddenInputs {
         );
       }
     }
-    return hidden[0] && this.warn(output, "the target's token may not manage", hidden[0].input);
   }
 
   /** Returns the warning that begins with `lack`, unless another output has got one. */

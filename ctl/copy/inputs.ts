@@ -17,7 +17,7 @@ import { lineageAfter } from "./lineage.ts";
 import { areTwins, isSettled, type Position, standingOf } from "./positions.ts";
 import { isUntouched, originOf, progressOf } from "./progress.ts";
 import { unless } from "./remote.ts";
-import { joinRemarks } from "./report.ts";
+import { type Finding, joinRemarks } from "./report.ts";
 import { lossIn } from "./rollback.ts";
 import { Changed, type SourceDescription, Unreadable } from "./source.ts";
 import { hasWork } from "./state.ts";
@@ -54,12 +54,12 @@ export class Inputs {
   }
 
   /**
-   * Call this before writing the output. Returns a remark for the operator, if there is one.
+   * Call this before writing the output. Returns what the operator should know.
    *
    * @param isCurrent whether the target has all of its results already
    * @throws {CliError} if workers would skip or repeat jobs
    */
-  async prepare(isCurrent: boolean): Promise<string | undefined> {
+  async prepare(isCurrent: boolean): Promise<Finding> {
     const { options: { source, target }, rules: { mirrors, visitsTarget } } = this.#job;
     const isMirrored = (name: string): boolean => mirrors && !visitsTarget && source.includes(name);
     const stored = this.#output.work?.inputs ?? [];
@@ -86,12 +86,17 @@ export class Inputs {
       }
     });
     const hidden = stored.filter(({ input }) =>
-      !isCurrent && denied.has(input) && localStreamsOf(input).every((name) => denied.has(name))
+      denied.has(input) && localStreamsOf(input).every((name) => denied.has(name))
     ).map((one) => ({ ...one, input: one.input.replace(RETRY, "") }));
     const { hiddenInputs } = this.#job;
-    const warning = await hiddenInputs.check(this.#output, hidden) ??
-      (unread[0] && hiddenInputs.warn(this.#output, "the source's token may not read", unread[0]));
-    return joinRemarks(warning, remarkOnWaiting(waiting));
+    if (!isCurrent) await hiddenInputs.check(this.#output, hidden);
+    const input = hidden[0]?.input ?? unread[0];
+    const lack = hidden[0]
+      ? "the target's token may not manage"
+      : "the source's token may not read";
+    const warning = input && hiddenInputs.warn(this.#output, lack, input);
+    const remark = joinRemarks(warning, remarkOnWaiting(waiting));
+    return { remark, missing: input === undefined ? undefined : "inputs" };
   }
 
   /** Whether there is a sign that the results are for jobs of the target's input. */

@@ -9,6 +9,7 @@
  * | `history.ts` | proves that a side has had a stream that it lacks |
  * | `rollback.ts` | detects that a side has lost the end of its logs |
  * | `inputs.ts`, `rewind.ts` | keep the jobs of an input in step with its copied output |
+ * | `missing_jobs.ts` | finds the jobs that a token keeps from the copy |
  * | `stream_copy.ts` | builds it as a draft and publishes it, or extends it |
  * | `progress.ts`, `transfers.ts` | store the state for resuming after an interruption |
  * | `subscriptions.ts` | copies subscriptions |

@@ -87,21 +87,29 @@ export interface Note {
    * write in the source.
    */
   readonly deliveredMs?: number | undefined;
+  /** Whether the source had open jobs that the copy counts as done. */
+  readonly lacksJobs?: boolean | undefined;
+  /** Whether it is an output whose inputs a token couldn't access. */
+  readonly lacksInputs?: boolean | undefined;
 }
 
-export function formatNote({ run, digest, asOf, writtenMs, deliveredMs }: Note): string {
-  const times = deliveredMs === undefined ? [writtenMs] : [writtenMs, deliveredMs];
-  return [run, digest, asOf, ...times.map((ms) => ms?.toString(36))].join(" ");
+export function formatNote(note: Note): string {
+  const times = [note.writtenMs, note.deliveredMs].map((ms) => ms?.toString(36));
+  const lacks = (note.lacksJobs ? "j" : "") + (note.lacksInputs ? "i" : "");
+  return [note.run, note.digest, note.asOf, ...times, lacks].join(" ").trimEnd();
 }
 
 /**
- * Parses the {@linkcode Note}: extra data that the target stores with a copied stream. All fields
- * are undefined if the stream has no note.
+ * Parses the {@linkcode Note}: extra data that the target stores with a copied stream. No field
+ * is set if the stream has no note.
  */
 export function noteOf({ note = "" }: { readonly note?: string | undefined }): Note {
-  const [run, digest, asOf, ...times] = note.split(" ").map((field) => field || undefined);
-  const [writtenMs, deliveredMs] = times.map((ms) => ms === undefined ? ms : parseInt(ms, 36));
-  return { run, digest, asOf, writtenMs, deliveredMs };
+  const [run, digest, asOf, written, delivered, lacks = ""] = note.split(" ")
+    .map((field) => field || undefined);
+  const [writtenMs, deliveredMs] = [written, delivered]
+    .map((ms) => ms === undefined ? ms : parseInt(ms, 36));
+  const [lacksJobs, lacksInputs] = [lacks.includes("j"), lacks.includes("i")];
+  return { run, digest, asOf, writtenMs, deliveredMs, lacksJobs, lacksInputs };
 }
 
 /** When a stream has last accepted a write. Deliveries of scheduled messages don't count. */

@@ -3,14 +3,21 @@ import { CliError } from "../errors.ts";
 import { plural, type Screen } from "../output.ts";
 import { limitsText } from "../retention_policy.ts";
 import { repeatAdvice } from "./advice.ts";
+import { type Missing, missingText } from "./missing_jobs.ts";
 import type { Limits } from "./retention.ts";
 import type { ConflictKind } from "./source.ts";
 
 /** How many stream names a dry run prints. Streams with problems are always printed. */
 const NAMES_SHOWN = 5;
 
+/** What the operator should know about a stream. */
+export interface Finding {
+  readonly remark?: string | undefined;
+  readonly missing?: Missing | undefined;
+}
+
 /** The result of copying one stream. */
-export interface Outcome {
+export interface Outcome extends Finding {
   /**
    * What happened. `kept` means that the target still has the original stream, and `absent` that
    * there was nothing to copy.
@@ -27,7 +34,6 @@ export interface Outcome {
   /** The reason for a conflict or a failure. */
   readonly why?: string;
   readonly kind?: ConflictKind;
-  readonly remark?: string | undefined;
   readonly hasOtherOffsets?: boolean;
   /** The number of scheduled messages that are held. */
   readonly held?: number;
@@ -148,6 +154,16 @@ export class Report {
     return this.#where(({ is }) => kinds.includes(is));
   }
 
+  /** Names of the streams whose copies lack something that jobs need, by what that is. */
+  get missing(): Map<Missing, string[]> {
+    const kinds = new Set(
+      this.#outcomes.values().flatMap(({ missing }) => missing ? [missing] : []),
+    );
+    return new Map(
+      [...kinds].sort().map((kind) => [kind, this.#where(({ missing }) => missing === kind)]),
+    );
+  }
+
   async print(screen: Screen, { verb, isDry, wakes, keepsIds, fields }: Wording): Promise<void> {
     const written = this.named("copied", "replaced"), replaced = this.named("replaced");
     const [unchanged, kept] = [this.named("unchanged").length, this.named("kept").length];
@@ -178,6 +194,7 @@ export class Report {
       held_streams: this.#where(({ hasHeldJobs }) => hasHeldJobs).length,
       subscriptions,
       omitted: [...this.omissions],
+      ...this.missing.size > 0 && { missing: Object.fromEntries(this.missing) },
       replaced,
       offsets_changed: isDry ? undefined : otherOffsets,
       ...this.policies.size > 0 && { retention: Object.fromEntries(this.policies) },
@@ -310,6 +327,19 @@ export class Report {
       ...subscriptions > 0 ? [plural(subscriptions, "subscription")] : [],
     ].join(" and ");
     throw new CliError([`${what} ${isDry ? "would not be" : "not"} ${verb}`, ...advice].join("; "));
+  }
+
+  /** @throws {CliError} if jobs could be lost or repeated because of a token */
+  checkJobs(): void {
+    const { missing } = this;
+    if (missing.size === 0) return;
+    const repair = missing.has("earlier_jobs")
+      ? "see docs/copy.md#missing-jobs"
+      : repeatAdvice("run this again with stronger tokens (docs/copy.md#tokens)", this);
+    const problems = Array.from(missing, ([kind, names]) => missingText(kind, names));
+    throw new CliError(
+      [...problems, repair, "to accept this, add --accept-missing-jobs"].join("; "),
+    );
   }
 
   #where(test: (outcome: Outcome) => boolean | undefined): string[] {

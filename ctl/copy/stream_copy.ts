@@ -59,6 +59,8 @@ export interface StreamCopyOptions {
   readonly keepsIds: boolean;
   readonly isLive: boolean;
   readonly wakes: boolean;
+  /** What a later copy with stronger tokens has to add. */
+  readonly lacks?: Pick<Note, "lacksJobs" | "lacksInputs">;
   readonly retention: RetentionRule;
   /** Called after each write to the target, with the messages that it has stored. */
   readonly onPiece: (piece: Piece) => void;
@@ -110,7 +112,7 @@ export class StreamCopy {
 
   constructor(options: StreamCopyOptions) {
     this.#options = options;
-    const { source: { description }, scheduled, cursors, run } = options;
+    const { source: { description }, scheduled, cursors, run, lacks } = options;
     const open = cursors.filter((cursor) =>
       hasWork(cursor, description) || cursor.adopted.length > 0
     );
@@ -120,6 +122,7 @@ export class StreamCopy {
       asOf: description.work && description.as_of,
       writtenMs: acceptedMsOf(description),
       deliveredMs: description.before_deliveries && description.written_ms,
+      ...lacks,
     };
   }
 
@@ -168,7 +171,9 @@ export class StreamCopy {
   ): Promise<Copied> {
     const { source, scheduled, target, name, retention } = this.#options, { description } = source;
     const copy = new TargetStream(target, name, present, false), before = noteOf(present);
-    const isCurrent = before.digest === this.#note.digest && from.origin === source.origin;
+    const isCurrent = before.digest === this.#note.digest && from.origin === source.origin &&
+      before.lacksJobs === !!this.#note.lacksJobs &&
+      before.lacksInputs === !!this.#note.lacksInputs;
     const known = isCurrent ? [] : await target.scheduledOf(name, present, false);
     const change = isCurrent ? NO_CHANGE : scheduleChange(description, scheduled, present, known);
     const limits = ownLimitsOf(description, await target.bucketOf(name), retention);

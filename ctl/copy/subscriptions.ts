@@ -134,12 +134,9 @@ export class SubscriptionCopy {
   async cursorsOf(stream: SourceDescription, rewinds: boolean = false): Promise<TargetCursor[]> {
     const { keepsIds, report, isDry } = this.#options;
     const cursors = keepsIds && !isDry ? stream.work?.cursors ?? [] : [];
-    const isNew = ({ subscription, revision = 0 }: CopiedCursor): boolean =>
-      revision > (this.#revisions.get(subscription) ?? 0);
-    if (cursors.some(isNew)) await this.sync(() => cursors.some(isNew));
+    await this.#syncFor(cursors);
     return cursors.flatMap((cursor) => {
-      const { subscription: id, revision = 0 } = cursor, copy = this.#copies.get(id);
-      if (isNew(cursor)) this.#revisions.set(id, revision);
+      const { subscription: id } = cursor, copy = this.#copies.get(id);
       if (copy === undefined && hasWork(cursor, stream) && !report.subscriptions.has(id)) {
         report.subscriptions.set(id, {
           is: "omitted",
@@ -153,6 +150,25 @@ export class SubscriptionCopy {
       const exact = isHeldCopy || (rewinds && hasSamePattern);
       return { ...cursor, revision: undefined, version: copy.version, exact };
     });
+  }
+
+  /** Returns the cursors of a stream whose subscriptions the target lacks, or would lack. */
+  async orphansOf({ work }: SourceDescription): Promise<CopiedCursor[]> {
+    const cursors = work?.cursors ?? [];
+    await this.#syncFor(cursors);
+    return cursors.filter(({ subscription: id }) =>
+      !this.#copies.has(id) && !(this.#options.isDry && this.#originals.has(id))
+    );
+  }
+
+  /** Updates the target's subscriptions if a cursor is from a newer revision. */
+  async #syncFor(cursors: readonly CopiedCursor[]): Promise<void> {
+    const isNew = ({ subscription, revision = 0 }: CopiedCursor): boolean =>
+      revision > (this.#revisions.get(subscription) ?? 0);
+    if (cursors.some(isNew)) await this.sync(() => cursors.some(isNew));
+    for (const { subscription, revision = 0 } of cursors.filter(isNew)) {
+      this.#revisions.set(subscription, revision);
+    }
   }
 
   async #sync(): Promise<void> {

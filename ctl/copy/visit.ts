@@ -11,6 +11,7 @@ import { compareCopy } from "./compare.ts";
 import type { Names } from "./history.ts";
 import { Inputs } from "./inputs.ts";
 import type { CopyJob } from "./job.ts";
+import { missingJobs } from "./missing_jobs.ts";
 import { hasSeen, isCopyOf, type Plan, planFor, sharedLength } from "./plan.ts";
 import {
   acceptedMsOf,
@@ -20,7 +21,7 @@ import {
   originOf,
   progressOf,
 } from "./progress.ts";
-import { joinRemarks, type Outcome } from "./report.ts";
+import { type Finding, joinRemarks, type Outcome } from "./report.ts";
 import { inputsLostWith, remarkOn, rewind } from "./rewind.ts";
 import { lossIn, lossOfOriginal } from "./rollback.ts";
 import {
@@ -61,6 +62,8 @@ export class Visit {
   #isCovered = false;
   /** The source's cluster, if it isn't the target, and jobs keep their identity between them. */
   #otherCluster: string | undefined;
+  /** Whether this command has found earlier that it can't access an input of the stream. */
+  #hasHiddenInputs = false;
 
   constructor(job: CopyJob, listed: Listed, overwrites: boolean, onProgress: () => void) {
     this.#job = job;
@@ -82,10 +85,13 @@ export class Visit {
   }
 
   async #run(): Promise<Outcome> {
-    const { source, target, renaming, isDry } = this.#job.options;
+    const { source, target, renaming, report, isDry } = this.#job.options;
     const there = await target.describe(this.#to);
-    const asOf = there.stream ? noteOf(there.stream).asOf : undefined;
-    const from = await source.open(this.#listed.name, asOf);
+    const { asOf, lacksInputs } = noteOf(there.stream ?? {});
+    this.#hasHiddenInputs = report.outcomeOf(this.#to)?.missing === "inputs";
+    // This command's tokens may be stronger, so it checks all inputs once, not only changed ones.
+    const since = lacksInputs && !this.#hasHiddenInputs ? undefined : asOf;
+    const from = await source.open(this.#listed.name, since);
     const isSameCluster = from.cluster === there.cluster;
     if (this.#job.rules.isLive && isSameCluster && renaming.from.includes(this.#to)) {
       throw new FatalCopyError(
@@ -273,12 +279,15 @@ export class Visit {
     if (this.#job.options.isDry) return await this.#dryRun(plan, opened, present, planRemark);
     if (plan.is === "create") await this.#job.prepareBucket(this.#listed.name);
     const options = await this.#optionsFor(plan, opened, present);
-    const remark = joinRemarks(
-      planRemark,
-      await this.#prepareInputs(plan, options.source, present),
-    );
+    const inputs = await this.#prepareInputs(plan, options.source, present);
+    const remark = joinRemarks(planRemark, inputs.remark);
+    const missing = options.missing ?? inputs.missing;
+    const lacks = { lacksJobs: !!options.missing, lacksInputs: inputs.missing === "inputs" };
     await this.#rewindLost(lost);
-    const { hasOtherOffsets, hasNews, hasHeldMessages } = await this.#write(plan, options, there);
+    const { hasOtherOffsets, hasNews, hasHeldMessages } = await this.#write(plan, {
+      ...options,
+      lacks,
+    }, there);
     this.#isCovered = true;
     const { description } = opened;
     if (hasNews && !description.has_wakes) this.#job.news++;
@@ -287,7 +296,7 @@ export class Visit {
     );
     const is = effectOf(plan, description);
     const held = hasHeldMessages ? description.messages_for_later : 0;
-    const outcome = { is, held, hasHeldJobs, hasOtherOffsets, remark };
+    const outcome = { is, held, hasHeldJobs, hasOtherOffsets, remark, missing };
     if (this.#job.rules.mirrors) return outcome;
     return await this.#compare(options.source, opened.isExact, outcome);
   }
@@ -319,12 +328,14 @@ export class Visit {
   ): Promise<Outcome> {
     const { description } = opened;
     const { first_position, tail_position = first_position, messages_for_later } = description;
-    const remark = joinRemarks(planRemark, await this.#prepareInputs(plan, opened, present));
+    const inputs = await this.#prepareInputs(plan, opened, present);
+    const remark = joinRemarks(planRemark, inputs.remark);
+    const missing = (await this.#jobsFor(plan, description, present)).missing ?? inputs.missing;
     const is = effectOf(plan, description);
     const from = plan.is === "continue" ? plan.from.tail : first_position;
     if (is !== "unchanged") this.#job.options.report.add(0, Math.max(0, tail_position - from));
     const loss = plan.is === "replace" && present ? lossOf(present, description) : undefined;
-    return { is, held: plan.is === "leave" ? 0 : messages_for_later, remark, loss };
+    return { is, held: plan.is === "leave" ? 0 : messages_for_later, remark, loss, missing };
   }
 
   /** Reopens the jobs of those inputs that are copied, too. Their results are about to be lost. */
@@ -368,12 +379,14 @@ export class Visit {
     plan: Plan,
     { description }: Opened,
     present: CapturedStream | null,
-  ): Promise<string | undefined> {
-    if (plan.is === "leave" || this.#otherCluster === undefined) return undefined;
+  ): Promise<Finding> {
+    if (description.has_inputs) return { missing: "positions" };
+    if (plan.is === "leave" || this.#otherCluster === undefined) return {};
     const inputs = new Inputs(this.#job, this.#otherCluster, description, this.#overwrites);
-    return await inputs.prepare(
+    const found = await inputs.prepare(
       plan.is === "continue" && !!present && hasSeen(present, description),
     );
+    return this.#hasHiddenInputs && !builds(plan) ? { ...found, missing: "inputs" } : found;
   }
 
   async #lostInputs(): Promise<string[]> {
@@ -408,8 +421,8 @@ export class Visit {
     plan: Plan,
     opened: Opened,
     present: CapturedStream | null,
-  ): Promise<StreamCopyOptions> {
-    const { options, rules, subscriptions, cursorDelay } = this.#job;
+  ): Promise<StreamCopyOptions & Pick<Finding, "missing">> {
+    const { options, rules, cursorDelay } = this.#job;
     // `opened` only has the changes since the last copy. A replacement, or a copy of another
     // original, needs the full state.
     const isPartial = rules.isLive && present !== null && noteOf(present).asOf !== undefined &&
@@ -419,11 +432,7 @@ export class Visit {
       throw new Changed("the source has replaced it");
     }
     const { description } = source;
-    // If the previous copy of this stream came without cursors, the target treats its open jobs as
-    // done. Then the cursors have to move back to where they are in the source.
-    const rewinds = plan.is === "continue" && present !== null && isCopyOf(present, description) &&
-      noteOf(present).asOf === undefined && !isCopyOf(description, present);
-    const cursors = options.wakes ? [] : await subscriptions.cursorsOf(description, rewinds);
+    const { cursors, rewinds, missing } = await this.#jobsFor(plan, description, present);
     return {
       ...options,
       ...rules,
@@ -431,6 +440,7 @@ export class Visit {
       source,
       scheduled: await source.scheduled(),
       cursors,
+      missing,
       // Don't delay the cursors when they move back or the stream is replaced. A replaced stream
       // has no older cursors to use meanwhile, so all its jobs would be open.
       delayedCursors: () =>
@@ -443,6 +453,30 @@ export class Visit {
         this.#onProgress();
       },
     };
+  }
+
+  /** Returns the cursors for the copy, whether they move back, and whether open jobs are missing. */
+  async #jobsFor(
+    plan: Plan,
+    source: SourceDescription,
+    present: CapturedStream | null,
+  ): Promise<Pick<StreamCopyOptions, "cursors"> & Pick<Finding, "missing"> & { rewinds: boolean }> {
+    const { options: { wakes, renaming }, rules: { isLive }, subscriptions } = this.#job;
+    const isCopy = !builds(plan) && present !== null && isCopyOf(present, source) &&
+      !isCopyOf(source, present);
+    const { asOf, lacksJobs: lackedJobs = false } = isCopy ? noteOf(present) : {};
+    // A backup hides nothing, and a renamed copy has no jobs with any token.
+    const mayHide = isLive && renaming.keepsNames;
+    const orphans = mayHide ? await subscriptions.orphansOf(source) : [];
+    // If the previous copy of this stream came without cursors, the target treats its open jobs as
+    // done. Then the cursors have to move back to where they are in the source.
+    const rewinds = isCopy && plan.is === "continue" &&
+      (asOf === undefined || lackedJobs && orphans.length === 0);
+    const cursors = wakes ? [] : await subscriptions.cursorsOf(source, rewinds);
+    const setsCursors = rewinds && !wakes &&
+      cursors.every((one) => one.exact || !hasWork(one, source));
+    const facts = { source, orphans, lackedJobs, setsCursors, wakes };
+    return { cursors, rewinds, missing: mayHide ? missingJobs(facts) : undefined };
   }
 
   async #withoutSource({ cluster, isExact }: SourcePath, there: CapturedPath): Promise<Outcome> {

@@ -32,6 +32,7 @@ const CONTINUE = "run this again to continue";
 export interface CopyingOptions {
   readonly overwrite?: boolean;
   readonly wakeWorkers?: boolean;
+  readonly acceptMissingJobs?: boolean;
   /** Timeout without progress, in ms. */
   readonly timeout: number;
 }
@@ -95,7 +96,7 @@ export async function copy(
     ...parts,
     patienceMs: Math.min(follows ? FOLLOW_PATIENCE_MS : Infinity, timeout),
   });
-  if (follows) await follow(context, job, source, overwrite, command);
+  if (follows) await follow(context, job, source, options, command);
   const compare = (): Promise<void> => new CopyJob({ ...parts, patienceMs: timeout }).compare();
   await runJob(
     context,
@@ -107,6 +108,7 @@ export async function copy(
     await screen.note(`the source has no streams in ${place}`);
   }
   report.check("copied", isDry, job.hasReturningStreams || job.rules.isPair);
+  if (!options.acceptMissingJobs) report.checkJobs();
 }
 
 /** Returns a new id for one copy or restore, which is stored in the streams that it creates. */
@@ -199,7 +201,7 @@ async function follow(
   context: Context,
   job: CopyJob,
   source: ServerSource,
-  overwrites: boolean,
+  { overwrite: overwrites = false, acceptMissingJobs }: CopyOptions,
   command: LongCommand,
 ): Promise<void> {
   const { screen } = context;
@@ -232,12 +234,13 @@ async function follow(
   for (const what of report.omissions) {
     await screen.note(`before you switch: this leaves out ${what}`);
   }
-  report.mayHaveSwitched = report.isComplete;
-  await screen.line(
-    report.isComplete
-      ? "the target has everything, so you can switch to it; comparing both sides"
-      : "some streams are stuck; comparing both sides",
-  );
+  report.mayHaveSwitched = report.isComplete && (acceptMissingJobs || report.missing.size === 0);
+  const verdict = report.mayHaveSwitched
+    ? "the target has everything, so you can switch to it"
+    : report.isComplete
+    ? "the target's workers could skip or repeat jobs"
+    : "some streams are stuck";
+  await screen.line(`${verdict}; comparing both sides`);
 }
 
 /**

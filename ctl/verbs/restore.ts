@@ -123,6 +123,7 @@ export async function restore(
     await screen.line(`nothing was changed; to restore, add ${which}--yes`);
   }
   report.check("restored", isDry);
+  if (!options.acceptMissingJobs) report.checkJobs();
   nextStep = "the restore has already ended";
   if (isDry) return;
   await release(record);

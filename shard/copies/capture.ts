@@ -79,7 +79,20 @@ export function captureStream(
     revision: rare?.copy?.revision ?? 0,
     note: rare?.copy?.note,
     scheduled: pageOf(scheduledOf(state, stream, options)),
-    work: mayManage && since !== undefined ? workOf(state, stream, since) : undefined,
+    ...since !== undefined &&
+      (mayManage ? { work: workOf(state, stream, since) } : summaryOfWork(state, stream)),
+  };
+}
+
+/** Tells a token that doesn't get the work state whether its copy lacks anything that jobs need. */
+function summaryOfWork(
+  state: GroupState,
+  stream: Stream,
+): Pick<CapturedStream, "has_open_jobs" | "has_inputs"> {
+  return {
+    has_open_jobs: cursorsOf(state, stream)
+      .some(({ position, letters }) => position < stream.tail || letters.length > 0),
+    has_inputs: stream.rare?.inputs?.keys().some((input) => input !== COPY_INPUT) ?? false,
   };
 }
 

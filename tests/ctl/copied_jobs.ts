@@ -15,10 +15,12 @@ export class JobApp {
   readonly ursula: Ursula;
   readonly subscription: Subscription;
   readonly #server: WithUrl;
+  readonly #headers: Record<string, string>;
 
-  constructor(server: WithUrl) {
+  constructor(server: WithUrl, token?: string) {
     this.#server = server;
-    this.ursula = new Ursula(server.url);
+    this.#headers = token ? { ...JSON_TYPE, authorization: `Bearer ${token}` } : JSON_TYPE;
+    this.ursula = new Ursula(server.url, { token });
     this.subscription = this.ursula.subscription("mailer");
   }
 
@@ -27,12 +29,12 @@ export class JobApp {
   }
 
   async add(stream: string, ...jobs: string[]): Promise<void> {
-    await must(this.#server, "PUT", `/v1/stream/jobs/in/${stream}`, JSON_TYPE);
+    await must(this.#server, "PUT", `/v1/stream/jobs/in/${stream}`, this.#headers);
     await must(
       this.#server,
       "POST",
       `/v1/stream/jobs/in/${stream}`,
-      JSON_TYPE,
+      this.#headers,
       JSON.stringify(jobs),
     );
   }
@@ -43,7 +45,7 @@ export class JobApp {
       this.#server,
       "POST",
       `${SUBSCRIPTION}/claim`,
-      JSON_TYPE,
+      this.#headers,
       '{"worker":"w"}',
     );
     return claim.status === 200;
@@ -58,7 +60,7 @@ export class JobApp {
       return message;
     }, { signal: stop.signal, output: "jobs/done", onError() {} });
     await eventually(async () => {
-      const found = JSON.parse((await must(this.#server, "GET", SUBSCRIPTION)).text);
+      const found = JSON.parse((await must(this.#server, "GET", SUBSCRIPTION, this.#headers)).text);
       return found.streams_pending + found.messages_waiting + found.messages_running +
           found.workers === 0;
     }, "all jobs have run").finally(() => stop.abort());

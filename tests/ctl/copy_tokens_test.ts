@@ -5,7 +5,7 @@ import { Ursula } from "../../client/mod.ts";
 import { COPY_PATHS } from "../../protocol/mod.ts";
 import { authFileOf, bearer, tokenOf } from "../fixtures/tokens.ts";
 import { eventually } from "../http/expect.ts";
-import { must, Relay, startSmall } from "./copies.ts";
+import { must, operating, Relay, startSmall } from "./copies.ts";
 import { ctl } from "./ctl.ts";
 
 Deno.test.sanitizer({ ops: false, resources: false });
@@ -14,6 +14,8 @@ const TOKENS = authFileOf({
   all: { scopes: ["read", "write", "admin"], buckets: ["*"] },
   results: { scopes: ["read", "write"], buckets: ["results"] },
 });
+
+const ACCEPT = "--accept-missing-jobs";
 
 type Site = { readonly url: string };
 
@@ -24,6 +26,7 @@ async function start() {
   const ursula = new Ursula(url, { token: tokenOf("all") });
   return {
     url,
+    adminUrl: node.adminUrl,
     ursula,
     async addJob(job: string) {
       await ursula.subscription("mails").create({ pattern: "jobs/*" });
@@ -47,9 +50,16 @@ async function start() {
   };
 }
 
-function copy(from: Site, to: Site, path: string, fromToken = "all", toToken = "all") {
+function copy(
+  from: Site,
+  to: Site,
+  path: string,
+  fromToken = "all",
+  toToken = "all",
+  ...flags: string[]
+) {
   const env = { URSULA_FROM_TOKEN: tokenOf(fromToken), URSULA_TOKEN: tokenOf(toToken) };
-  return ctl(["copy", from.url + path, to.url + path], { env });
+  return ctl(["copy", from.url + path, to.url + path, ...flags], { env });
 }
 
 for (const path of ["/", "/jobs"]) {
@@ -84,7 +94,7 @@ Deno.test("a token for the output is enough if the target doesn't run its subscr
   await copy(primary, standby, "/jobs");
   await primary.work();
   for (const target of [standby, archive]) {
-    const { code, stdout } = await copy(primary, target, "/results", "results", "results");
+    const { code, stdout } = await copy(primary, target, "/results", "results", "results", ACCEPT);
     assert.equal(code, 0, stdout);
   }
   assert.deepEqual(await standby.work(), ["first"]);
@@ -98,7 +108,7 @@ Deno.test("a token for the output is enough if the source shows that no results 
   await staging.addJob("other");
   // The first token shows that the input is no copy. With the second, there is nothing to write.
   for (const fromToken of ["all", "results"]) {
-    const { code, stdout } = await copy(primary, staging, "/results", fromToken, "results");
+    const { code, stdout } = await copy(primary, staging, "/results", fromToken, "results", ACCEPT);
     assert.equal(code, 0, stdout);
   }
   assert.deepEqual(await staging.work(), ["first", "other"]);
@@ -119,9 +129,19 @@ for (const { source, toToken, warning } of STAGINGS) {
     const primary = source === "production" ? first : second;
     if (primary === second) await copy(first, second, "/");
     await staging.addJob("other");
-    const { code, stdout } = await copy(primary, staging, "/results", "results", toToken);
-    assert.equal(code, 0, stdout);
-    assert.match(stdout, warning);
+    for (const [expected, ...flags] of [[1], [1], [0, ACCEPT]] as const) {
+      const { code, stdout } = await copy(
+        primary,
+        staging,
+        "/results",
+        "results",
+        toToken,
+        ...flags,
+      );
+      assert.equal(code, expected, stdout);
+      assert.match(stdout, warning);
+    }
+    assert.equal((await copy(primary, staging, "/results")).code, 0);
     assert.deepEqual(await staging.work(), ["first", "other"]);
   });
 }
@@ -158,4 +178,22 @@ Deno.test("a target that doesn't say whether it has subscriptions needs a token 
   await standby.work();
   const { stdout } = await copy(standby, relay, "/results", "all", "results");
   assert.match(stdout, /target's token must be able to manage/);
+});
+
+Deno.test("restore fails if its token can't access the input of an output", async () => {
+  await using site = await start();
+  await site.addJob("first");
+  await site.work();
+  const folder = await Deno.makeTempDir();
+  try {
+    await operating(site, { URSULA_TOKEN: tokenOf("all") }).json("backup", "--to", `${folder}/b`);
+    await using other = await start();
+    const { run } = operating(other, { URSULA_TOKEN: tokenOf("results") });
+    const args = ["restore", "/results", "--from", `${folder}/b`, "--yes"];
+    const { code, stderr } = await run(...args);
+    assert.match(stderr, /can't access the inputs of \/results\/a/);
+    assert.deepEqual([code, (await run(...args, ACCEPT)).code], [1, 0]);
+  } finally {
+    await Deno.remove(folder, { recursive: true });
+  }
 });

@@ -143,7 +143,9 @@ export class Walk {
     words: readonly string[],
     nodes: Pick<Recovered, "urls"> = { urls: [] },
   ): Promise<StepOutcome> {
-    const line = words.join(" ");
+    const line = [...words, ...words.includes("--token") ? ["--accept-missing-jobs"] : []].join(
+      " ",
+    );
     const { code, stdout, stderr } = await this.#scene.start(nodes, line).result;
     const output = stdout + stderr;
     if (BUG.test(output) || code > 1 || output === "") {
