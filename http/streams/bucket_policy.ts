@@ -7,8 +7,6 @@
 import {
   type Query,
   type Route,
-  STREAM_DEFAULT_TTL,
-  STREAM_FOLDER_QUOTA,
   STREAM_MAX_AGE,
   STREAM_MAX_BYTES,
   streamKeyOf,
