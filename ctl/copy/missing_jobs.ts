@@ -46,7 +46,8 @@ export function missingJobs(
 export function missingText(kind: Missing, [first, ...others]: readonly string[]): string {
   const streams = others.length > 0 ? `${first} and ${others.length} more` : first;
   return {
-    jobs: `the source's token doesn't get the open jobs of ${streams}`,
+    jobs: `the open jobs of ${streams} are left out, because the source's token doesn't get ` +
+      "them, or the target lacks their subscription",
     earlier_jobs: `an earlier copy has left out the open jobs of ${streams}, ` +
       "and this one can't add them",
     positions: `the source's token doesn't get the output positions of ${streams}`,

@@ -284,10 +284,8 @@ export class Visit {
     const missing = options.missing ?? inputs.missing;
     const lacks = { lacksJobs: !!options.missing, lacksInputs: inputs.missing === "inputs" };
     await this.#rewindLost(lost);
-    const { hasOtherOffsets, hasNews, hasHeldMessages } = await this.#write(plan, {
-      ...options,
-      lacks,
-    }, there);
+    const copied = await this.#write(plan, { ...options, lacks }, there);
+    const { hasOtherOffsets, hasNews, hasHeldMessages } = copied;
     this.#isCovered = true;
     const { description } = opened;
     if (hasNews && !description.has_wakes) this.#job.news++;
