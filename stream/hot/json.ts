@@ -45,8 +45,12 @@ export interface NormalizeOptions {
 }
 
 /** Parser modes, named after the token that can come next. */
-const VALUE = 0, VALUE_OR_END = 1, KEY = 2, KEY_OR_END = 3, AFTER = 4, END = 5;
+export const VALUE = 0, VALUE_OR_END = 1, KEY = 2, KEY_OR_END = 3, AFTER = 4, END = 5;
 const ARRAY = 0, OBJECT = 1;
+
+/** The faults that don't follow from a mode or a token. */
+export const NO_COLON = "expected ':' after the key";
+export const TOO_DEEP = `nested deeper than ${JSON_DEPTH_MAX} levels`;
 
 const QUOTE = 0x22, COMMA = 0x2c, COLON = 0x3a, OPEN_ARRAY = 0x5b, CLOSE_ARRAY = 0x5d;
 const OPEN_OBJECT = 0x7b, CLOSE_OBJECT = 0x7d;
@@ -179,7 +183,7 @@ function convert(
         const colon = i;
         while (i < length && isSpace(input[i] as number)) i++; // i < length
         if (i >= length || input[i] !== COLON) {
-          return { fault: "expected ':' after the key", position: i };
+          return { fault: NO_COLON, position: i };
         }
         if (i > colon) {
           out = copyRun(input, run, colon, output, out);
@@ -202,7 +206,7 @@ function convert(
       mode = AFTER;
     } else if (byte === OPEN_OBJECT || byte === OPEN_ARRAY) {
       if (depth === JSON_DEPTH_MAX) {
-        return { fault: `nested deeper than ${JSON_DEPTH_MAX} levels`, position: i };
+        return { fault: TOO_DEEP, position: i };
       }
       containers[++depth] = byte === OPEN_OBJECT ? OBJECT : ARRAY;
       mode = byte === OPEN_OBJECT ? KEY_OR_END : VALUE_OR_END;
@@ -244,11 +248,13 @@ function tooMany(position: number): JsonFault {
   return { fault: "expected no more elements", position, tooMany: true };
 }
 
-function isSpace(byte: number): boolean {
+/** Whether a byte is white space in JSON. */
+export function isSpace(byte: number): boolean {
   return byte === 0x20 || byte === 0x0a || byte === 0x0d || byte === 0x09;
 }
 
-function expectation(mode: number): string {
+/** Says what has to come next in a mode. */
+export function expectation(mode: number): string {
   switch (mode) {
     case VALUE:
       return "expected a value";
