@@ -103,6 +103,8 @@ export type StoreConfig =
   & {
     /** Journals of a new store. By default, there is one for each shard that has groups. */
     readonly journalCount?: number | undefined;
+    /** The command version with which a single node begins. By default, the newest one. */
+    readonly commandVersion?: number | undefined;
   }
   & Pick<
     Config,
@@ -403,7 +405,7 @@ function newIdentity(config: StoreConfig, io: StoreIo, storeId = newId(io)): Ide
 /** Adds a formation to the identity of a node without peers, which needs nobody's agreement. */
 function withOwnFormation(identity: Identity, config: StoreConfig, io: StoreIo): Identity {
   if (!isAlone(config.cluster) || identity.formation !== undefined) return identity;
-  const id = newFormationId(io.random, COMMAND_VERSION);
+  const id = newFormationId(io.random, config.commandVersion ?? COMMAND_VERSION);
   const formation = { id, members: [memberOf(identity)], unconfirmed: [] };
   return { ...identity, formation };
 }
