@@ -1,12 +1,14 @@
 import type { LogLine, Random } from "../io/mod.ts";
 import {
   type Command,
+  type CommandOf,
   type Gaps,
   type GroupState,
   type HotMessages,
   type MessagePlan,
   type ObjectName,
   type Outcome,
+  pendingBeforeCut,
   positionAt,
   type PublishSnapshot,
   type StoreState,
@@ -28,7 +30,7 @@ export const BOOTSTRAP_AGE_MS_MAX = 60 * 60 * 1000;
  */
 const IDLE_MS = 60_000;
 
-type TrimmingCommand = PublishSnapshot | StoreState | TrimStreams;
+type TrimmingCommand = PublishSnapshot | StoreState | TrimStreams | CommandOf<"promote">;
 
 /** Limits of bootstraps: reads that return a StreamSnapshot and all messages after it. */
 export interface BootstrapBounds {
@@ -198,7 +200,7 @@ export class Bootstraps {
   /** Whether a command may trim a stream, and so remove messages that a bootstrap still needs. */
   areTrimmedBy(command: Command, { streams, folds }: GroupState): command is TrimmingCommand {
     if (command.type !== "store_state") {
-      return command.type === "publish" || command.type === "trim";
+      return command.type === "publish" || command.type === "trim" || command.type === "promote";
     }
     const stream = streams.get(command.key);
     return stream !== undefined && folds.of(stream)?.settings.trims === true;
@@ -218,8 +220,7 @@ export class Bootstraps {
       if (undoKeep !== undefined) undo.push(undoKeep);
     }
     const outcome = state.apply(command, index, stampMs, term);
-    const trims = "ok" in outcome && (outcome.ok !== "published" || !outcome.repeated);
-    if (!trims) { for (const undoKeep of undo) undoKeep(); }
+    for (const undoKeep of undo) undoKeep();
     this.#bounds.kept.enforceLimit();
     return outcome;
   }
@@ -299,10 +300,11 @@ class BootstrapSession {
   }
 
   /**
-   * Keeps the data that a command is about to trim, if any. Returns a function that releases it.
+   * Keeps the data that a command is about to trim, if any. Returns a function to call after
+   * the command, which releases that data if the stream still has it.
    */
   keep(state: GroupState, command: TrimmingCommand): (() => void) | undefined {
-    const limit = this.#limitOf(command);
+    const limit = this.#limitOf(state, command);
     const to = Math.min(limit, this.end);
     let at = this.#kept.at(-1)?.to ?? this.#position;
     if (this.broken !== undefined || at >= to) return undefined;
@@ -316,15 +318,21 @@ class BootstrapSession {
     }
     this.#count(footprintOf(added));
     this.#kept = [...before, ...added];
+    const earliest = () => state.streams.peek(this.key)?.rare?.earliest ?? 0, was = earliest();
     return () => {
+      if (earliest() > was) return;
       this.#kept = before;
       this.#release(added);
     };
   }
 
-  /** Returns the position up to which a command trims this session's stream, or 0. */
-  #limitOf(command: TrimmingCommand): number {
-    if (command.type === "trim") return command.cuts.find(({ key }) => key === this.key)?.to ?? 0;
+  /** Returns the position up to which a command may trim this session's stream, or 0. */
+  #limitOf({ streams }: GroupState, command: TrimmingCommand): number {
+    if ("cuts" in command) {
+      const to = command.cuts.findLast(({ key }) => key === this.key)?.to ?? 0;
+      const stream = to > 0 ? streams.resident.get(this.key) : undefined;
+      return Math.max(to, (stream && pendingBeforeCut(stream, to)?.offset) ?? 0);
+    }
     if (command.key !== this.key) return 0;
     return command.type === "publish" ? positionAt(this.#gaps, command.offset) : command.position;
   }

@@ -149,6 +149,22 @@ Deno.test("a publish that is refused, or repeated, leaves nothing kept", () => {
   assert.equal(rest(group, start), "one|two|three|");
 });
 
+for (const type of ["promote", "trim"] as const) {
+  Deno.test(`a bootstrap keeps nothing for a pending snapshot, until a ${type} promotes it`, () => {
+    const group = given(), set = { id: "/all", version: 1, revision: 1, home: 0 };
+    done(group, { type: "open_cursors", ...set, pattern: "**", past: 0, links: [] });
+    done(group, { type: "retain", key: KEY, retention: { maxBytes: 8 } });
+    const start = begin(group), { incarnation } = start.facts;
+    const what = { object: { number: 1, term: 1, length: 9 }, contentType: "a/b", digest: "d" };
+    done(group, { type: "publish", key: KEY, offset: 11, ...what, byClient: true });
+    assert.equal(group.kept.bytes, 0);
+    if (type === "promote") done(group, { type: "close_cursors", id: set.id, revision: 2 });
+    done(group, { type, cuts: [{ key: KEY, incarnation, to: type === "trim" ? 3 : 11 }] });
+    assert.equal(group.kept.bytes, WORDS_FOOTPRINT);
+    assert.equal(rest(group, start), "one|two|three|");
+  });
+}
+
 Deno.test("the oldest bootstrap is broken off where all keep too much, and keeps nothing", () => {
   const kept = new KeptBytes(2 * WORDS_FOOTPRINT);
   const group = given({ kept });

@@ -56,6 +56,7 @@ const STATUSES: Record<Refusal | "bucket_not_empty", number> = {
   fold_exists: 409,
   fold_limit: 409,
   fold_publishes: 409,
+  empty_body: 400,
   upgrade_unfinished: 409,
 };
 

@@ -8,6 +8,7 @@ import { DeliveryDriver } from "./later/driver.ts";
 import type { ShardRouting } from "./routing/shard_routing.ts";
 import type { Buckets } from "./streams/buckets.ts";
 import type { Forks } from "./streams/forks.ts";
+import { PromotionDriver } from "./streams/promotions.ts";
 import { RetentionDriver } from "./streams/retention.ts";
 import type { Streams } from "./streams/streams.ts";
 import { Sweep } from "./streams/sweep.ts";
@@ -45,8 +46,8 @@ export interface DriversOptions {
 
 /**
  * The background work of a shard for the groups that it leads: it wakes subscribers, runs folds,
- * delivers scheduled messages, finishes interrupted changes, and trims streams. The work begins when
- * this is created.
+ * delivers scheduled messages, finishes interrupted changes, promotes snapshots, and trims streams.
+ * The work begins when this is created.
  */
 export class Drivers {
   /** Finds an older cluster with the same data, so that only one of the two sends webhooks. */
@@ -56,6 +57,7 @@ export class Drivers {
   readonly later: DeliveryDriver;
   readonly #sweep: Sweep;
   readonly #retention: RetentionDriver;
+  readonly #promotions: PromotionDriver;
 
   constructor(options: DriversOptions) {
     const { features, forks, executor, foldBytesMax: memoryBytes, open, routing, io, log } =
@@ -93,6 +95,7 @@ export class Drivers {
       groups,
     });
     this.#retention = new RetentionDriver(shard, clock, log);
+    this.#promotions = new PromotionDriver(shard, clock, log);
   }
 
   /** Stops all of this work. The next leader of each group continues it. */
@@ -103,5 +106,6 @@ export class Drivers {
     this.folds.stop();
     this.later.stop();
     this.#retention.stop();
+    this.#promotions.stop();
   }
 }

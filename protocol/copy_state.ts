@@ -156,6 +156,8 @@ export interface CapturedStream extends StreamDescription {
    * state isn't in `base`, so a copy doesn't get it.
    */
   readonly omitted_fold?: string | undefined;
+  /** Set if the stream has a snapshot that waits for subscriptions, and so isn't in `base` yet. */
+  readonly has_pending_snapshot?: boolean | undefined;
   /** Whether this is a wake stream, in which a subscription notifies its workers of new work. */
   readonly has_wakes: boolean;
   /**

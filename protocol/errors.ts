@@ -310,7 +310,10 @@ const TABLE = {
   // StreamSnapshots.
   snapshot_not_found: refused(404, "the stream has no snapshot at this offset"),
   snapshot_beyond_tail: refused(409, "the offset of the snapshot is past the end of the stream"),
-  snapshot_conflict: refused(409, "the stream already has a different snapshot at this offset"),
+  snapshot_conflict: refused(
+    409,
+    "the stream already has a different snapshot at this offset, or a pending one after it",
+  ),
   snapshot_published: refused(
     409,
     "the current snapshot cannot be deleted; publish a newer one to replace it",

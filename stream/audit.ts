@@ -12,7 +12,7 @@ import { packedBytes } from "./cold/ranges.ts";
 import { COPY_INPUT } from "./copies/commands.ts";
 import type { GroupData } from "./group_data.ts";
 import { invariant, INVARIANTS } from "./invariant.ts";
-import { earliestOf, isResident, sizeOf, type Stream } from "./stream.ts";
+import { earliestOf, isResident, pendingOf, sizeOf, type Stream } from "./stream.ts";
 
 /**
  * States above this size aren't audited after each log entry, because that would slow down tests.
@@ -59,6 +59,11 @@ function auditStream(state: GroupData, stream: Stream): void {
     (rare?.snapshot?.offset ?? 0) <= earliestOf(stream),
     "a snapshot replaces its messages",
   );
+  const ends = [earliestOf(stream), ...pendingOf(stream).map(({ offset }) => offset), tail + 1];
+  invariant(
+    ends.length <= (softDeleted ? 2 : 4) && ends.every((end, i) => end > (ends[i - 1] ?? -1)),
+    "up to two pending snapshots follow the first message of a visible stream",
+  );
   const isAhead = (rare?.folded?.stored?.position ?? 0) > tail;
   invariant(
     !isAhead || rare?.inputs?.has(COPY_INPUT) === true,
@@ -90,6 +95,11 @@ function auditCounters(state: GroupData, streams: readonly Stream[]): void {
   const hotBytes = sum(streams, ({ log }) => log ? log.end - log.start : 0);
   invariant(state.hotBytes === hotBytes, "hot bytes add up");
   invariant(state.streamBytes === sum(streams, (one) => one.footprint), "footprints add up");
+  const pending = streams.filter(({ rare }) => rare?.pending !== undefined);
+  invariant(
+    state.withPending.size === pending.length && pending.every((one) => state.withPending.has(one)),
+    "the leader finds all pending snapshots",
+  );
   const forks = Map.groupBy(streams, ({ rare }) => rare?.fork?.source);
   for (const stream of streams) {
     invariant((stream.rare?.forks ?? 0) === (forks.get(stream)?.length ?? 0), "forks add up");
@@ -112,12 +122,13 @@ function auditObjects(state: GroupData, streams: readonly Stream[]): void {
     invariant(end <= (objects.get(number)?.length ?? -1), "a reference lies within a known object");
     counts.set(number, (counts.get(number) ?? 0) + 1);
   };
-  for (const { log, rare } of streams) {
+  for (const stream of streams) {
+    const { log, rare } = stream;
     for (let i = 0; log?.cold !== undefined && i < log.cold.count; i++) {
       const range = log.cold.range(i);
       refer(range.number, range.at + packedBytes(range));
     }
-    for (const whole of [rare?.snapshot, rare?.folded?.stored, rare?.spare]) {
+    for (const whole of [rare?.snapshot, rare?.folded?.stored, rare?.spare, ...pendingOf(stream)]) {
       if (whole !== undefined) refer(whole.number, whole.length);
     }
   }

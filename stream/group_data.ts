@@ -40,6 +40,7 @@ import { deadlineOf, DeadlineQueue } from "./write/deadlines.ts";
 import { inputBytes, setPosition } from "./write/inputs.ts";
 import { overheadOfStream } from "./write/overhead.ts";
 import { Paths } from "./write/paths.ts";
+import { setPending } from "./write/pending_snapshots.ts";
 import { Producers } from "./write/producers.ts";
 import { RetentionQueue } from "./write/retention_queue.ts";
 
@@ -65,6 +66,8 @@ export class GroupData {
   readonly waiting: WaitingTable = new WaitingTable();
   /** Streams that have reached a retention limit. */
   readonly retention: RetentionQueue = new RetentionQueue();
+  /** Streams with pending snapshots, in the order in which this replica checks them. */
+  readonly withPending: Set<Stream> = new Set();
   /** The nodes of the cluster, and which ones should have which groups. */
   placement: Placement = NO_PLACEMENT;
   /** How many members the group should have; undefined until the first membership change. */
@@ -159,6 +162,7 @@ export class GroupData {
     const { rare } = stream, { folds, retention } = this;
     if (!stream.softDeleted && deadlineOf(rare) < Infinity) this.deadlines.add(stream);
     if (rare?.fold !== undefined) folds.own.add(stream);
+    if (rare?.pending !== undefined) this.withPending.add(stream);
     if (folds.any) folds.refresh(stream);
     retention.isUsed ||= rare?.retention !== undefined;
     if (retention.isUsed) retention.refresh(stream);
@@ -282,6 +286,7 @@ export class GroupData {
     this.exportHook?.preserve(stream);
     this.cursorSets.ended(stream);
     this.waiting.removeAll(stream);
+    setPending(this, stream, []);
     this.changed.add(stream.key);
     this.onReset?.(stream.key);
     this.noteChange(stream);
@@ -343,6 +348,7 @@ export class GroupData {
     this.exportHook?.preserve(stream);
     this.cursorSets.ended(stream);
     this.waiting.removeAll(stream);
+    setPending(this, stream, []);
     stream.ended = true;
     updateSize(stream);
     this.streams.remove(stream);

@@ -113,8 +113,14 @@ export type Outcome =
     /** Size of the messages in these ranges. */
     readonly bytes: number;
   }
-  /** With `repeated`, the snapshot or state was already published, and nothing has changed. */
-  | { readonly ok: "published"; readonly facts: StreamFacts; readonly repeated: boolean }
+  | {
+    readonly ok: "published";
+    readonly facts: StreamFacts;
+    /** Whether the snapshot or state was already stored, so that nothing has changed. */
+    readonly repeated: boolean;
+    /** Set if the snapshot waits for subscriptions. Since command version 23. */
+    readonly isPending?: boolean | undefined;
+  }
   /** The stream's retention limits were updated. */
   | { readonly ok: "retained"; readonly facts: StreamFacts }
   | {

@@ -116,6 +116,8 @@ export class RareParts {
   /** Earliest available position. */
   earliest = 0;
   snapshot: StreamSnapshot | undefined = undefined;
+  /** One or two snapshots that wait for subscriptions, see `write/pending_snapshots.ts`. */
+  pending: readonly StreamSnapshot[] | undefined = undefined;
   /** The stream's own limits, which take precedence over those of its bucket. */
   retention: Retention | undefined = undefined;
   /** The stream's own fold, which takes precedence over that of its bucket. */
@@ -220,14 +222,26 @@ export function beginningOf(stream: Stream): number {
   return stream.rare?.snapshot === undefined ? earliestOf(stream) : 0;
 }
 
+const NO_SNAPSHOTS: readonly StreamSnapshot[] = [];
+
+/** Returns the pending snapshots of a stream, the oldest first. */
+export function pendingOf(stream: Stream): readonly StreamSnapshot[] {
+  return stream.rare?.pending ?? NO_SNAPSHOTS;
+}
+
+/** Returns the total size of some snapshots. */
+export function snapshotBytesOf(snapshots: readonly StreamSnapshot[] | undefined): number {
+  return snapshots?.reduce((sum, { length }) => sum + length, 0) ?? 0;
+}
+
 /**
  * Returns the size of a stream: its readable bytes, including those that it shares with forks, plus
- * its scheduled messages.
+ * its scheduled messages and pending snapshots.
  */
 export function sizeOf({ rare, tail, ended, softDeleted, waitingBytes }: Stream): number {
   const gone = rare === undefined
     ? 0
-    : Math.min(tail, rare.earliest) - (rare.snapshot?.length ?? 0);
+    : Math.min(tail, rare.earliest) - (rare.snapshot?.length ?? 0) - snapshotBytesOf(rare.pending);
   return ended || softDeleted ? 0 : tail - gone + waitingBytes;
 }
 

@@ -72,4 +72,5 @@ export type Refusal =
   | "fold_exists"
   | "fold_limit"
   | "fold_publishes"
+  | "empty_body"
   | "upgrade_unfinished";

@@ -1,6 +1,7 @@
 /** The memory that one stream or subscription takes in V8. `footprint.ts` adds it up. @module */
 
 import type { Loss } from "./commands.ts";
+import type { StreamSnapshot } from "./outcomes.ts";
 import type { RareParts, Stream } from "./stream.ts";
 import type { CursorSet } from "./subscriptions/cursor_set.ts";
 import type { Letters } from "./subscriptions/letters.ts";
@@ -53,8 +54,9 @@ function weighRare(rare: RareParts): number {
   }
   if (fork !== undefined) bytes += FORK_BYTES;
   if (retention !== undefined) bytes += PART_BYTES;
-  if (snapshot !== undefined) {
-    bytes += PART_BYTES + textBytes(snapshot.contentType) + textBytes(snapshot.digest);
+  if (snapshot !== undefined) bytes += weighSnapshot(snapshot);
+  if (rare.pending !== undefined) {
+    bytes += rare.pending.reduce((sum, one) => sum + weighSnapshot(one), PART_BYTES + ENTRY_BYTES);
   }
   if (fold !== undefined) {
     bytes += 2 * PART_BYTES + textBytes(fold.settings.fold) + textBytes(fold.settings.contentType);
@@ -64,6 +66,10 @@ function weighRare(rare: RareParts): number {
   }
   if (spare !== undefined) bytes += PART_BYTES + textBytes(spare.digest) + textBytes(spare.fold);
   return bytes;
+}
+
+function weighSnapshot({ contentType, digest }: StreamSnapshot): number {
+  return PART_BYTES + textBytes(contentType) + textBytes(digest);
 }
 
 /** Returns the memory of a subscription in its home group. */

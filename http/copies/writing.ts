@@ -212,7 +212,13 @@ async function publishAt(
   const { facts } = found.plan;
   const offset = offsetAt(facts.gaps, position);
   return respondTail(
-    await snapshots.publish({ ...base, key, incarnation: facts.incarnation, offset }),
+    await snapshots.publish({
+      ...base,
+      key,
+      incarnation: facts.incarnation,
+      offset,
+      isCopied: true,
+    }),
   );
 }
 

@@ -9,11 +9,15 @@ import {
   FREE_TEXT_BYTES,
   type GroupState,
   isDraft,
+  pendingOf,
+  planPublish,
   positionAt,
+  type PublishSnapshot,
   RECORD_BYTES,
   replacedBy,
   ROW_BYTES,
   SERVER_JSON,
+  snapshotBytesOf,
   storedAppend,
   type StreamKey,
 } from "../../stream/mod.ts";
@@ -58,16 +62,29 @@ export function growthOf(
         ? undefined
         : ofAppend(stream, command, bytes);
     }
-    case "publish": {
-      const { earliest = 0, snapshot } = stream.rare ?? {};
-      const freed = positionAt(stream.gaps, command.offset) - earliest + (snapshot?.length ?? 0);
-      const bytes = Math.max(0, command.object.length - freed),
-        overhead = command.contentType.length;
-      return bytes > 0 || overhead > FREE_TEXT_BYTES ? { bytes, overhead } : undefined;
-    }
+    case "publish":
+      return ofSnapshot(state, stream, command);
     case "fold":
       return stream.rare?.fold === undefined && bytes > 0 ? { bytes, overhead: 0 } : undefined;
   }
+}
+
+function ofSnapshot(
+  state: GroupState,
+  stream: Stream,
+  command: PublishSnapshot,
+): Growth | undefined {
+  // An offset in cold data is only proven later, so assume that it is a boundary.
+  const plan = planPublish(state, { ...command, provenIn: stream.incarnation });
+  if ("ok" in plan && plan.ok === "published") return undefined;
+  const { earliest = 0, snapshot } = stream.rare ?? {}, pending = pendingOf(stream);
+  const position = positionAt(stream.gaps, command.offset);
+  const freed = "waits" in plan && plan.waits
+    ? snapshotBytesOf(pending.slice(1))
+    : position - earliest + (snapshot?.length ?? 0) +
+      snapshotBytesOf(pending.filter(({ offset }) => offset <= position));
+  const bytes = Math.max(0, command.object.length - freed), overhead = command.contentType.length;
+  return bytes > 0 || overhead > FREE_TEXT_BYTES ? { bytes, overhead } : undefined;
 }
 
 function ofNewStream(
@@ -84,7 +101,8 @@ function ofNewStream(
   const to = fork.offset === undefined || fork.subOffset
     ? Infinity
     : positionAt(source.gaps, fork.offset);
-  const inherited = source.bytes - source.waitingBytes - Math.max(0, source.tail - to);
+  const inherited = source.bytes - source.waitingBytes - snapshotBytesOf(pendingOf(source)) -
+    Math.max(0, source.tail - to);
   return { bytes: bytes + Math.max(0, inherited), overhead };
 }
 

@@ -48,6 +48,8 @@ export interface Publication {
   readonly length: number;
   /** Digest of the bytes, to recognize the same snapshot. */
   readonly digest: string;
+  /** Set if it comes from the source of a copy, and so must not wait for subscriptions. */
+  readonly isCopied?: boolean | undefined;
 }
 
 /** A stream and the StreamSnapshot at its beginning. */
@@ -208,8 +210,9 @@ export class SnapshotGroup implements ObjectGroup {
 }
 
 function publishOf(publication: Publication, object: ObjectName): PublishSnapshot {
-  const { key, incarnation, offset, contentType, digest } = publication;
-  return { type: "publish", key, incarnation, offset, contentType, object, digest };
+  const { key, incarnation, offset, contentType, digest, isCopied } = publication;
+  const byClient = isCopied ? undefined : true;
+  return { type: "publish", key, incarnation, offset, contentType, object, digest, byClient };
 }
 
 function isCondemned(result: CommandResult): boolean {

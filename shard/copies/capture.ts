@@ -61,6 +61,7 @@ export function captureStream(
   return {
     ...description,
     omitted_fold: based === undefined || based === spare ? undefined : spare,
+    has_pending_snapshot: rare?.pending && true,
     as_of: `${state.index.toString(36)}-${state.stampMs.toString(36)}-${versionOf(state, stream)}`,
     term_ms: state.termStarts.at(-1)?.stampMs,
     created_ms: stream.createdAtMs,

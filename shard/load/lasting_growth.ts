@@ -8,6 +8,8 @@ import {
   type Command,
   type GroupState,
   isDraft,
+  pendingOf,
+  planPublish,
   POSITION_BYTES,
   replacedBy,
   servesSubscription,
@@ -72,6 +74,12 @@ export function refusedFrom(state: GroupState, command: Command): number {
     case "copy_step": {
       const isFollowing = !isDraft(command.key) && state.streams.get(command.key)?.rare?.copy;
       return isFollowing || command.isExtension ? FULLNESS.fullest : FULLNESS.fuller;
+    }
+    case "publish": {
+      // Only a pending snapshot adds memory, unless it replaces another.
+      const plan = planPublish(state, command);
+      const adds = "waits" in plan && plan.waits && pendingOf(plan.stream).length < 2;
+      return adds ? FULLNESS.fullest : Infinity;
     }
     case "store_state":
       return state.streams.get(command.key)?.rare?.folded ? Infinity : FULLNESS.fullest;

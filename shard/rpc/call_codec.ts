@@ -87,7 +87,7 @@ export const OUTCOMES: ReadonlyMap<unknown, Field<unknown>> = new Map(Object.ent
   watched: record({ moved: list(record({ key: text, group: uint })) }),
   moved: record({ target: uint, token: uint, linked: flag }),
   stored: record({ applied: list(uint), bytes: uint }),
-  published: record({ facts: streamFacts, repeated: flag }),
+  published: record({ facts: streamFacts, repeated: flag, isPending: optional(flag) }),
   condemned: record({}),
   unproven: record({}),
   subscribed: record({ created: flag, subscription }),

@@ -79,7 +79,8 @@ Deno.test("the error of decode() contains an unknown version or kind", () => {
     copy[at] = byte;
     return () => decodeAll(copy);
   };
-  assert.throws(other(3, 23), /command version 23, but this version of Ursula reads 1 to \d+/);
+  const newer = payloadOf({ type: "use_version", version: 999 }, 5);
+  assert.throws(() => decodeAll(newer), /version 999, but this version of Ursula reads 1 to \d+/);
   assert.throws(other(4, 0), /command of unknown kind 0/);
   assert.throws(other(2, 0x01), /command version/);
   assert.throws(other(0, 0xff), /malformed command: header/);

@@ -283,6 +283,15 @@ const entries: [name: string, command: Command, payload: string][] = [
     },
     "00328c0112fb4279aa4b6457b0006664656d6f2f61056a746578742f706c61696e070319012c616465662e302e3165662e302e31",
   ],
+  ["publish by a client", {
+    type: "publish",
+    key: "demo/a",
+    offset: 5,
+    contentType: "text/plain",
+    object,
+    digest: "d",
+    byClient: true,
+  }, "00298d0112fb4279aa4b6457b0006664656d6f2f61056a746578742f706c61696e070319012c6164f6f601"],
   ["use_version 1", { type: "use_version", version: 1 }, "000d840113fb4279aa4b6457b00001"],
   ["use_version 2", { type: "use_version", version: 2 }, "000d840213fb4279aa4b6457b00002"],
   [
@@ -641,6 +650,11 @@ const entries: [name: string, command: Command, payload: string][] = [
     "trim",
     { type: "trim", cuts: [{ key: "demo/a", incarnation: "f.0.1", to: 256 }] },
     "000d8301182cfb4279aa4b6457b00081836664656d6f2f6165662e302e31190100",
+  ],
+  [
+    "promote",
+    { type: "promote", cuts: [{ key: "demo/a", incarnation: "f.0.1", to: 256 }] },
+    "000d8301183afb4279aa4b6457b00081836664656d6f2f6165662e302e31190100",
   ],
   [
     "configure",

@@ -43,6 +43,7 @@ export function noteChanges(state: GroupData, command: Command): void {
     case "backfill":
     case "copy_step":
     case "set_bucket":
+    case "promote":
       return; // These note their streams themselves.
     case "trim":
     case "link":

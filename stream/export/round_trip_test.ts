@@ -53,11 +53,12 @@ function restorable(state: GroupState, key: string): unknown {
   if (stream === undefined || !("earliest" in found)) return found;
   const plan = state.readMessages(key, found.earliest, Infinity);
   assert.ok("pieces" in plan);
-  const { snapshot, folded, spare } = stream.rare ?? {}, fold = state.folds.of(stream)?.settings;
+  const { snapshot, folded, spare, pending = [] } = stream.rare ?? {};
+  const fold = state.folds.of(stream)?.settings;
   return {
     found,
     pieces: plan.pieces.map((it) => "cold" in it ? it : { ...it, slices: copySlices(it.slices) }),
-    bases: [snapshot, folded?.stored, spare].map((object) =>
+    bases: [snapshot, folded?.stored, spare, ...pending].map((object) =>
       object && state.cold.isPinned(object.number)
         ? [object, copySlices([...state.cold.pinnedPayload(object.number)])]
         : object
@@ -127,7 +128,19 @@ function withPolicy(): Script {
   return script;
 }
 
-/** Returns the states of `testdata/`, one with lost events and one with a policy, each also after a recovery. */
+/** Returns a stream with two pending snapshots. */
+function withPending(): Script {
+  const script = withFailures({ concurrency: 2 });
+  script.run(`use ${SINCE.pendingSnapshots}\npost demo/a body=b`);
+  for (const offset of [1, 2]) {
+    const object = { number: offset, term: 4, length: 7 };
+    const what = { contentType: "a/b", digest: "d", byClient: true };
+    script.apply({ type: "publish", key: "demo/a", offset, object, ...what });
+  }
+  return script;
+}
+
+/** Returns the states of `testdata/` and a few others, each also after a recovery. */
 async function fixedStates(): Promise<GroupState[]> {
   const states = [0, 1, 2, 3, 4, 5, 6, 7, 8].map((release) => {
     const state = new GroupState({ group: 3, formation: "f", pinsFlushed: true });
@@ -135,7 +148,7 @@ async function fixedStates(): Promise<GroupState[]> {
     return state;
   });
   states.push(withFailures({ concurrency: 2, maxAttempts: 1, deadLetters: "work/k" }).state);
-  states.push(withPolicy().state);
+  states.push(withPolicy().state, withPending().state);
   return [...states, ...await Promise.all(states.map(recovered))];
 }
 
@@ -265,6 +278,11 @@ Deno.test("GroupState.import() restores default TTLs and quotas that change duri
   const seen = await checkHistories(fc.noBias(policyFeature()), [SINCE.drafts]);
   const fields = ["Bucket.policy", "Bucket.quotas", "RareParts.hasDefaultTtl"];
   assert.deepEqual(fields.filter((field) => !seen.has(field)), []);
+});
+
+Deno.test("GroupState.import() restores pending snapshots that change during the export", async () => {
+  const seen = await checkHistories(fc.constant("snapshots"), [SINCE.pendingSnapshots]);
+  assert.ok(seen.has("RareParts.pending"));
 });
 
 Deno.test("GroupState.import() restores the live objects as they were when the export began", async () => {

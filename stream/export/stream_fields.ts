@@ -132,7 +132,7 @@ export const STREAM_FIELDS: Description<Stream, ImportedStream> = {
   bucket: derived("the key begins with its id"),
   incarnation: derived("from the index and the recoveries"),
   ended: derived("an export only has streams that exist"),
-  bytes: derived("from the tail, the earliest position, the StreamSnapshot and `waitingBytes`"),
+  bytes: derived("from the tail, the earliest position, StreamSnapshots and `waitingBytes`"),
   waitingBytes: derived("counted while the scheduled messages are read"),
   overhead: derived("from its other fields"),
   isParked: notReplicated("each replica parks streams by itself"),
@@ -179,6 +179,11 @@ export const RARE_FIELDS: Description<RareParts, ImportedStream> = {
   copy: stored(since(16, optional(group(copyMark)))),
   hasDefaultTtl: stored(since(16, optional(flag))),
   beforeDeliveries: stored(since(16, optional(group({ ms: number, tail: number })))),
+  pending: converted(
+    since(23, optional(list(group(snapshot)))),
+    (rare) => rare.pending,
+    (rare, pending, { state }) => rare.pending = pending?.map((one) => withTerm(state, one)),
+  ),
   producers: following(({ producers }, commandVersion) =>
     producers && recordsOf("producers", {}, producers.inOrder(commandVersion))
   ),
@@ -250,7 +255,7 @@ export interface StreamReferences {
   readonly source: string | undefined;
   /** Name of the stream's own fold, which can be the digest of a module. */
   readonly fold: string | undefined;
-  /** Numbers of the objects that contain the stream's snapshot and fold states. */
+  /** Numbers of the objects that contain the stream's snapshots and fold states. */
   readonly objects: readonly number[];
 }
 
@@ -260,6 +265,7 @@ const REFERRING = {
   snapshot: optional(group(snapshot)),
   folded: optional(group(storedState)),
   spare: optional(group(spareState)),
+  pending: optional(list(group(snapshot))),
 };
 
 /** Returns what the record of a stream refers to. @throws Error if it is damaged */
@@ -269,8 +275,9 @@ export function referencesOf(record: unknown[]): StreamReferences {
     index: number.read(STREAM.item(record, 1, "index")),
     source: REFERRING.fork.read(RARE.item(rare, 0, "fork"))?.source,
     fold: REFERRING.fold.read(RARE.item(rare, 0, "fold"))?.fold,
-    objects: (["snapshot", "folded", "spare"] as const)
-      .flatMap((name) => REFERRING[name].read(RARE.item(rare, 0, name))?.number ?? []),
+    objects: (["snapshot", "folded", "spare", "pending"] as const)
+      .flatMap<{ number: number }>((name) => REFERRING[name].read(RARE.item(rare, 0, name)) ?? [])
+      .map(({ number }) => number),
   };
 }
 

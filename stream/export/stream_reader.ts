@@ -8,7 +8,7 @@ import { SINCE } from "../codec/codec.ts";
 import { type ColdRange, packedBytes } from "../cold/ranges.ts";
 import type { GroupData } from "../group_data.ts";
 import { StreamLog } from "../hot/log.ts";
-import { rareOf, type Stream, updateSize } from "../stream.ts";
+import { pendingOf, rareOf, type Stream, updateSize } from "../stream.ts";
 import { inputBytes, setPosition } from "../write/inputs.ts";
 import { Producers, unusedSince } from "../write/producers.ts";
 import { damaged } from "./layout.ts";
@@ -97,7 +97,7 @@ export function countImported({ cold, folds }: GroupData, stream: Stream): void 
   if (rare.snapshot && objects.get(rare.snapshot.number)?.length !== rare.snapshot.length) {
     throw damaged("a snapshot without its object");
   }
-  for (const whole of [rare.snapshot, rare.folded?.stored, rare.spare]) {
+  for (const whole of [rare.snapshot, rare.folded?.stored, rare.spare, ...pendingOf(stream)]) {
     if (whole !== undefined) objects.refer(whole.number, whole.length, true);
   }
   if (rare.fold === undefined) return;

@@ -66,6 +66,7 @@ export const TABLE_FIELDS: Readonly<Record<string, Readonly<Record<string, Unsto
     transferLength: COUNTED,
     changes: notReplicated("an import begins without any, so copies look at all streams"),
     deadlines: INDEX,
+    withPending: INDEX,
     retention: notReplicated("tells the leader which streams to check; filled from their limits"),
     hotBytes: COUNTED,
     hotFootprint: COUNTED,

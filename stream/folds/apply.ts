@@ -9,12 +9,20 @@ import type { CommandOf, FoldSettings, StoreState } from "../commands.ts";
 import type { GroupData } from "../group_data.ts";
 import type { Handlers } from "../handlers.ts";
 import type { Outcome } from "../outcomes.ts";
-import { earliestOf, factsOf, rareOf, refuse, Stream, type StreamFold } from "../stream.ts";
+import {
+  earliestOf,
+  factsOf,
+  pendingOf,
+  rareOf,
+  refuse,
+  Stream,
+  type StreamFold,
+} from "../stream.ts";
 import { countLosses } from "../subscriptions/losses.ts";
 import { copyText } from "../text.ts";
 import type { StreamKey } from "../types.ts";
 import type { Bucket } from "../write/buckets.ts";
-import { adoptObject, publishSnapshot } from "../write/snapshot_commands.ts";
+import { adoptObject, promote, publishSnapshot } from "../write/snapshot_commands.ts";
 import type { FOLD_COMMANDS } from "./commands.ts";
 import { foldedTo, originOf, supports } from "./folds.ts";
 import { changeFold, inheritStates } from "./spare_states.ts";
@@ -152,6 +160,9 @@ function applyStoreState(state: GroupData, command: StoreState): Outcome {
   if (position > stream.tail || position <= from) {
     return { ok: "published", facts: factsOf(stream), repeated: true };
   }
+  // This state lacks a snapshot that has been pending since before the fold was bound.
+  const passed = pendingOf(stream).findLast(({ offset }) => offset <= position);
+  if (settings.trims && promote(state, stream, passed)) return refuse("fold_not_found", stream);
   if (!adoptObject(state, object)) return { ok: "condemned" };
   state.exportHook?.preserve(stream);
   if (settings.trims) {

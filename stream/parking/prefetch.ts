@@ -67,6 +67,7 @@ function keysOf(command: Command): readonly (StreamKey | undefined)[] {
       return command.keys;
     case "backfill": // `prefetch()` finds its streams in the state.
     case "deliver": // Streams with scheduled messages are resident.
+    case "promote": // So are those with pending snapshots.
     case "place":
     case "forget":
     case "use_version":

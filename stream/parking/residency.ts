@@ -57,6 +57,7 @@ export const GROUP_PARTS: Record<PartsOf<GroupData>, string> = {
   cursorSets: "see `CURSOR_SET_RULES`; `canPark()` also checks backfills and savepoints",
   folds: "see `GROUP_RULES`",
   waiting: "`canPark()` checks `waitingBytes`",
+  withPending: "see `GROUP_RULES`",
   cold: "`canPark()` checks for hot data and forks",
   exportHook: "exports the old object, which no longer changes",
   deadlines: UNREGISTERED,
@@ -75,6 +76,7 @@ export const GROUP_PARTS: Record<PartsOf<GroupData>, string> = {
 };
 
 const GROUP_RULES: Rules<GroupData> = {
+  withPending: ({ withPending }) => withPending,
   "folds.due": ({ folds }) => folds.due,
   "folds.failed": ({ folds }) => folds.failed,
   "folds.own": UNREGISTERED,

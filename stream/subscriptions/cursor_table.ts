@@ -214,10 +214,10 @@ export class CursorTable {
   }
 
   /**
-   * Returns the position of the first message that a worker still has to process, or that is
+   * Returns the position of the first byte that a worker still has to process, or that is
    * retained for an open dead letter at `nowMs`. Returns Infinity if there is none.
    */
-  neededFrom(stream: Stream, nowMs: number): number {
+  firstNeeded(stream: Stream, nowMs: number): number {
     let from = Infinity;
     for (const cursorSet of this.size === 0 ? [] : this.of(stream)) {
       const next = cursorSet.cursors.get(stream)?.position ?? beginningFor(cursorSet, stream);
@@ -230,7 +230,13 @@ export class CursorTable {
         from = Math.min(from, retry.from);
       }
     }
-    if (from >= stream.tail) return Infinity;
+    return from < stream.tail ? from : Infinity;
+  }
+
+  /** Returns the last known end of a message at or before {@linkcode CursorTable.firstNeeded}. */
+  neededFrom(stream: Stream, nowMs: number): number {
+    const from = this.firstNeeded(stream, nowMs);
+    if (from === Infinity) return from;
     // A worker can stop in the middle of a message, so round down to the start of that message.
     const segment = stream.log && segmentAt(stream.log, from, noneKnown);
     return segment === undefined ? from : lastBoundary(segment, from);

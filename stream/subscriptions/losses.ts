@@ -55,8 +55,8 @@ export function countLosses(state: GroupData, stream: Stream, position: number):
 }
 
 /**
- * Counts the open letters before `position` as lost. Call this before a client's snapshot replaces
- * messages. Other events aren't lost, because workers get the snapshot instead.
+ * Counts only the open letters before `position` as lost. This is the rule for the snapshots of
+ * copies, and for all snapshots before command version 23.
  */
 export function countLostLetters(state: GroupData, stream: Stream, position: number): void {
   if (state.commandVersion < SINCE.countingLostLetters || state.cursorSets.size === 0) return;

@@ -13,7 +13,7 @@ import { originOf } from "../folds/folds.ts";
 import { offsetAt } from "../gaps.ts";
 import { sliceOf } from "../hot/log.ts";
 import type { GroupState } from "../state.ts";
-import type { Stream } from "../stream.ts";
+import { pendingOf, type Stream } from "../stream.ts";
 import type { Body } from "../types.ts";
 import { COPIES } from "./copy_steps_test.ts";
 
@@ -381,12 +381,36 @@ const CURSORS: Maker[] = [
   },
 ];
 
+const publish: Maker = (state, one) => {
+  const stream = streamOf(state, one);
+  if (stream === undefined) return undefined;
+  const { key, gaps, tail } = stream,
+    object = { number: state.cold.nextNumber, term: 5, length: 7 };
+  const what = { contentType: "a/b", digest: one("d", "e"), byClient: true };
+  return { type: "publish", key, offset: offsetAt(gaps, tail), object, ...what };
+};
+
+const SNAPSHOTS: Maker[] = [
+  ...[append, append, publish, publish, publish],
+  ({ withPending }, one) => ({
+    type: "promote",
+    cuts: [...withPending].sort((a, b) => a.index - b.index).map((stream) => (
+      {
+        key: stream.key,
+        incarnation: stream.incarnation,
+        to: one(...pendingOf(stream))?.offset ?? 0,
+      }
+    )),
+  }),
+];
+
 /** A history mostly keeps to one of these, or it would never get far in any feature. */
 const FEATURES = {
   folds: FOLDS,
   home: HOME,
   cursors: [...CURSORS, ...CURSORS, ...LIMITS],
   later: LATER,
+  snapshots: [...SNAPSHOTS, ...SNAPSHOTS, ...CURSORS, ...CURSORS, ...FOLDS],
   all: [...FOLDS, ...HOME, ...CURSORS, ...TABLES, ...LATER],
   drafts: [...COPIES, ...FOLDS],
   copiedHome: [...COPIES.slice(-2), ...HOME, ...HOME],

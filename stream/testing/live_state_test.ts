@@ -133,7 +133,8 @@ function byName(objects: Iterable<object>): object[] {
 function isUnordered(owner: object, value: unknown): value is Set<object> {
   return value instanceof Set &&
     (owner instanceof FoldTable || owner instanceof CursorTable ||
-      (owner instanceof Queue && value === owner.lost));
+      (owner instanceof Queue && value === owner.lost) ||
+      (owner instanceof GroupState && value === owner.withPending));
 }
 
 const GETTERS = new Map<object, string[]>();

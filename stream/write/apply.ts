@@ -18,7 +18,7 @@ import type { WRITE_COMMANDS } from "./commands.ts";
 import { applyCreate } from "./create.ts";
 import { applyDelete, applyExpire, applyTouch } from "./lifecycle.ts";
 import { applyRetain, applyTrim } from "./retention.ts";
-import { applyPublish, applyStage } from "./snapshot_commands.ts";
+import { applyPromote, applyPublish, applyStage } from "./snapshot_commands.ts";
 
 /** Handlers of the commands for streams, buckets, fork paths, StreamSnapshots and retention. */
 export const WRITE_HANDLERS: Handlers<typeof WRITE_COMMANDS> = {
@@ -49,6 +49,7 @@ export const WRITE_HANDLERS: Handlers<typeof WRITE_COMMANDS> = {
   },
   stage: applyStage,
   publish: applyPublish,
+  promote: applyPromote,
   retain: applyRetain,
   trim: applyTrim,
 };

@@ -30,6 +30,7 @@ import { delivery } from "../later/commands.ts";
 export const KEYS_PER_COMMAND_MAX = 60;
 
 const keys = list(key, KEYS_PER_COMMAND_MAX);
+const cuts = rest(record({ key, incarnation: text, to: uint }));
 
 /** Whether streams can be created in a bucket. Its home group decides this for all groups. */
 export type BucketPhase = "open" | "closed";
@@ -263,7 +264,10 @@ export const WRITE_COMMANDS = {
     body: bytes,
   }),
 
-  /** Publishes a StreamSnapshot, which is a whole object, and trims the stream. */
+  /**
+   * Publishes a StreamSnapshot, which is a whole object, and trims the stream. If subscriptions
+   * need the messages before it, it becomes pending instead.
+   */
   publish: command(18, {
     key,
     /** The client's offset, not a position. The snapshot replaces all data before it. */
@@ -279,7 +283,18 @@ export const WRITE_COMMANDS = {
      * stream that it checked.
      */
     provenIn: optional(text),
+    /**
+     * Set unless it comes from the source of a copy, or from a node of an older release. Only such
+     * a snapshot can become pending. It is ignored before command version 23.
+     */
+    byClient: optional(flag),
   }),
+
+  /**
+   * Publishes the pending StreamSnapshots at the positions `to`, unless the messages before them
+   * are needed again. Needs command version 23.
+   */
+  promote: command(58, {}, { cuts }),
 
   /** Changes the retention limits of a stream. 0 removes a limit. */
   retain: command(43, { key, incarnation: optional(text), retention }),
@@ -288,5 +303,5 @@ export const WRITE_COMMANDS = {
    * Trims streams that have reached a retention limit. Each loses all data before its `to`, which
    * is the end of a message.
    */
-  trim: command(44, {}, { cuts: rest(record({ key, incarnation: text, to: uint })) }),
+  trim: command(44, {}, { cuts }),
 };

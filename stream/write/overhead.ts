@@ -48,8 +48,9 @@ function writerBytes({ producers, lastStreamSeq, closedBy, copy }: RareParts): n
   return bytes + copy.note.length;
 }
 
-function stateBytes({ snapshot, folded, spare }: RareParts): number {
-  return (snapshot?.contentType.length ?? 0) + (folded?.stored?.length ?? 0) +
+function stateBytes({ snapshot, folded, spare, pending }: RareParts): number {
+  const types = pending?.reduce((sum, { contentType }) => sum + contentType.length, 0) ?? 0;
+  return types + (snapshot?.contentType.length ?? 0) + (folded?.stored?.length ?? 0) +
     (folded?.failure?.detail.length ?? 0) + (spare?.length ?? 0);
 }
 

@@ -17,6 +17,8 @@ import { earliestOf, factsOf, rareOf, retentionOf, Stream, updateSize } from "..
 import { countLosses } from "../subscriptions/losses.ts";
 import { dropDeletedRetries } from "../subscriptions/retries.ts";
 import type { Bucket } from "./buckets.ts";
+import { pendingBeforeCut } from "./pending_snapshots.ts";
+import { promote } from "./snapshot_commands.ts";
 
 /** Changes the limits of a stream. */
 export function applyRetain(state: GroupData, command: CommandOf<"retain">): Outcome {
@@ -72,14 +74,20 @@ export function applyTrim(state: GroupData, { cuts }: CommandOf<"trim">): Outcom
     const stream = state.streams.get(key);
     if (stream?.incarnation !== incarnation || stream.softDeleted) continue;
     if (retentionOf(stream) === undefined) continue;
-    // Normally, keep the messages that the fold still needs. A failed fold sets no such limit,
-    // because logs of older releases contain cuts beyond the message on which it failed.
-    const needed = isStuck(stream) ? Infinity : neededFrom(state.folds, stream);
-    deleteBefore(state, stream, Math.min(to, stream.tail, needed));
+    const cut = allowedCut(state, stream, to);
+    if (cut > earliestOf(stream)) promote(state, stream, pendingBeforeCut(stream, cut));
+    // After a promotion, a fold needs all messages that follow the snapshot.
+    deleteBefore(state, stream, allowedCut(state, stream, to));
     state.retention.refresh(stream);
     state.recount(stream);
   }
   return { ok: "done" };
+}
+
+function allowedCut({ folds }: GroupData, stream: Stream, to: number): number {
+  // Normally, keep the messages that the fold still needs. A failed fold sets no such limit,
+  // because logs of older releases contain cuts beyond the message on which it failed.
+  return Math.min(to, stream.tail, isStuck(stream) ? Infinity : neededFrom(folds, stream));
 }
 
 function deleteBefore(state: GroupData, stream: Stream, to: number): void {

@@ -1,22 +1,23 @@
 /**
- * Applies the commands that store and publish a StreamSnapshot.
+ * Applies the commands that store, publish and promote a StreamSnapshot.
  *
  * @module
  */
 
 import { SINCE } from "../codec/codec.ts";
 import type { Objects } from "../cold/objects.ts";
-import type { ObjectName, PublishSnapshot, StageObject } from "../commands.ts";
+import type { CommandOf, ObjectName, PublishSnapshot, StageObject } from "../commands.ts";
 import { tidySpare } from "../folds/spare_states.ts";
 import { positionAt } from "../gaps.ts";
 import type { GroupData } from "../group_data.ts";
 import { StreamLog } from "../hot/log.ts";
 import type { Outcome, StreamSnapshot } from "../outcomes.ts";
 import { isBoundary, noneKnown } from "../read/boundaries.ts";
-import { earliestOf, factsOf, rareOf, refuse, Stream, updateSize } from "../stream.ts";
-import { countLostLetters } from "../subscriptions/losses.ts";
+import { earliestOf, factsOf, pendingOf, rareOf, refuse, Stream, updateSize } from "../stream.ts";
+import { countLosses, countLostLetters } from "../subscriptions/losses.ts";
 import { dropDeletedRetries } from "../subscriptions/retries.ts";
 import { copyText } from "../text.ts";
+import { deletesNeeded, setPending } from "./pending_snapshots.ts";
 
 /** Records the next part of an object that is uploaded in parts. Ignores repeated parts. */
 export function applyStage(state: GroupData, command: StageObject): Outcome {
@@ -49,44 +50,147 @@ function stagedOf(objects: Objects, { number, term, length }: ObjectName): numbe
   return fits ? record.staged : undefined;
 }
 
-/** Publishes a snapshot in place of the previous one, and trims the stream. */
-export function applyPublish(state: GroupData, command: PublishSnapshot): Outcome {
-  const { object, contentType, digest } = command;
-  const { folds } = state;
+/** What an accepted `publish` does. */
+export interface PublishPlan {
+  readonly stream: Stream;
+  readonly position: number;
+  /** Whether the snapshot becomes pending. */
+  readonly waits: boolean;
+}
+
+/**
+ * Checks a `publish` without changing anything. Returns its outcome if it would have no effect.
+ *
+ * @param version the command version whose rules apply
+ */
+export function planPublish(
+  state: GroupData,
+  command: PublishSnapshot,
+  version: number = state.commandVersion,
+): PublishPlan | Outcome {
+  const { object, byClient } = command;
   const stream = state.streamFor(command.key, command.incarnation);
   if (!(stream instanceof Stream)) return stream;
-  const offset = positionAt(stream.gaps, command.offset);
-  if (offset < earliestOf(stream)) return refuse("offset_trimmed", stream);
-  if (offset > stream.tail) return refuse("snapshot_beyond_tail", stream);
-  const published = stream.rare?.snapshot;
-  if (published?.offset === offset) {
-    const same = published.digest === digest && published.contentType === contentType;
-    if (!same) return refuse("snapshot_conflict", stream);
-    return { ok: "published", facts: factsOf(stream), repeated: true };
-  }
+  const position = positionAt(stream.gaps, command.offset);
+  if (position < earliestOf(stream)) return refuse("offset_trimmed", stream);
+  if (position > stream.tail) return refuse("snapshot_beyond_tail", stream);
+  const current = stream.rare?.snapshot;
+  if (current?.offset === position) return repeatOf(stream, current, command);
   if (command.provenIn !== stream.incarnation && stream.log !== undefined) {
-    const whole = isBoundary(stream.log, offset, noneKnown);
+    const whole = isBoundary(stream.log, position, noneKnown);
     if (typeof whole === "object") return { ok: "unproven" };
     if (!whole) return refuse("offset_not_boundary", stream);
   }
   // Normally, clients can't publish snapshots for a stream whose fold does so. Allow one that skips
   // the message on which the fold has failed. The alternative, removing the fold, would let
   // retention delete the fold's state.
-  const isSkipping = state.commandVersion >= SINCE.skippingFoldFailures &&
-    offset > (stream.rare?.folded?.failure?.position ?? Infinity);
-  if (folds.any && folds.of(stream)?.settings.trims && !isSkipping) {
-    return refuse("fold_publishes", stream);
+  const isRepair = version >= SINCE.skippingFoldFailures &&
+    position > (stream.rare?.folded?.failure?.position ?? Infinity);
+  const fold = state.folds.of(stream);
+  if (fold?.settings.trims && !isRepair) return refuse("fold_publishes", stream);
+  if (version < SINCE.pendingSnapshots || !byClient) return { stream, position, waits: false };
+  // A dry run has the object 0, whose length says nothing.
+  const isEmpty = object.length === 0 && object.number > 0;
+  if (isEmpty && fold && !(isRepair && failedWithoutState(stream))) {
+    return refuse("empty_body", stream);
   }
+  if (isRepair) return { stream, position, waits: false };
+  const waits = deletesNeeded(state, stream, position, state.stampMs);
+  const rival = pendingOf(stream).find(({ offset }) => offset >= position);
+  return rival?.offset === position || rival && waits
+    ? repeatOf(stream, rival, command)
+    : { stream, position, waits };
+}
+
+/** Returns the outcome of a `publish` whose place the snapshot `known` has taken. */
+function repeatOf(stream: Stream, known: StreamSnapshot, command: PublishSnapshot): Outcome {
+  const isSame = known.offset === positionAt(stream.gaps, command.offset) &&
+    known.digest === command.digest && known.contentType === command.contentType;
+  return isSame ? published(stream, true, known) : refuse("snapshot_conflict", stream);
+}
+
+function published(stream: Stream, repeated: boolean, snapshot: StreamSnapshot): Outcome {
+  const isPending = pendingOf(stream).includes(snapshot);
+  return { ok: "published", facts: factsOf(stream), repeated, ...isPending && { isPending } };
+}
+
+/** Whether a fold has failed on its first message, so that its last good state is empty. */
+function failedWithoutState(stream: Stream): boolean {
+  const { folded, snapshot } = stream.rare ?? {};
+  return folded?.failure?.position === earliestOf(stream) && !(folded.stored ?? snapshot)?.length;
+}
+
+/**
+ * Returns why a leader must not propose a `publish` to a group with older rules, which would
+ * accept it and lose jobs or the state of a fold.
+ */
+export function refuseUnderOldRules(
+  state: GroupData,
+  command: PublishSnapshot,
+): Outcome | undefined {
+  if (state.commandVersion >= SINCE.pendingSnapshots) return undefined;
+  const plan = planPublish(state, command, SINCE.pendingSnapshots);
+  if ("waits" in plan) return plan.waits ? { refused: "upgrade_unfinished" } : undefined;
+  return "refused" in plan && plan.refused === "empty_body" ? plan : undefined;
+}
+
+/** Publishes a snapshot in place of the previous one and trims the stream, or makes it pending. */
+export function applyPublish(state: GroupData, command: PublishSnapshot): Outcome {
+  const plan = planPublish(state, command);
+  if (!("waits" in plan)) return plan;
+  const { stream, position: offset } = plan, { object } = command;
   if (!adoptObject(state, object)) return { ok: "condemned" };
-  state.cold.forgetFolded(stream);
-  state.cold.setSpare(stream, undefined);
-  countLostLetters(state, stream, offset);
-  publishSnapshot(state, stream, { ...object, offset, contentType, digest });
+  const texts = { contentType: copyText(command.contentType), digest: copyText(command.digest) };
+  const snapshot = { offset, ...texts, ...object };
+  if (plan.waits) {
+    setPending(state, stream, [...pendingOf(stream).slice(0, 1), snapshot]);
+  } else {
+    // A standby gets its cursors a round late, so they would count jobs that are done.
+    const countsJobs = state.commandVersion >= SINCE.pendingSnapshots && command.byClient;
+    (countsJobs ? countLosses : countLostLetters)(state, stream, offset);
+    replaceMessages(state, stream, snapshot);
+  }
   const rare = rareOf(stream);
   if (rare.ttlSeconds !== undefined) rare.touchedMs = state.stampMs;
-  if (folds.any) folds.refresh(stream);
+  return published(stream, false, snapshot);
+}
+
+/** Promotes pending snapshots. A retry or a new subscription may hold one up again by now. */
+export function applyPromote(state: GroupData, { cuts }: CommandOf<"promote">): Outcome {
+  for (const { key, incarnation, to } of cuts) {
+    const stream = state.streamFor(key, incarnation);
+    if (!(stream instanceof Stream) || deletesNeeded(state, stream, to, state.stampMs)) continue;
+    promote(state, stream, pendingOf(stream).find(({ offset }) => offset === to));
+  }
+  return { ok: "done" };
+}
+
+/**
+ * Publishes a pending snapshot, and counts the jobs before it as lost. Returns false without one.
+ */
+export function promote(
+  state: GroupData,
+  stream: Stream,
+  snapshot: StreamSnapshot | undefined,
+): boolean {
+  if (snapshot === undefined) return false;
+  countLosses(state, stream, snapshot.offset);
+  replaceMessages(state, stream, snapshot);
+  // If retention was about to cut beyond the snapshot, it has to look again.
+  if (state.retention.isUsed) state.retention.refresh(stream, true);
+  state.folds.blockingRetention.delete(stream);
+  state.noteChange(stream);
+  state.recount(stream);
+  return true;
+}
+
+/** Publishes a client's snapshot. A fold starts again from it. */
+function replaceMessages(state: GroupData, stream: Stream, snapshot: StreamSnapshot): void {
+  state.cold.forgetFolded(stream);
+  state.cold.setSpare(stream, undefined);
+  publishSnapshot(state, stream, snapshot);
+  if (state.folds.any) state.folds.refresh(stream);
   if (state.retention.isUsed) state.retention.refresh(stream);
-  return { ok: "published", facts: factsOf(stream), repeated: false };
 }
 
 /** Registers an object before its first use. Returns false if its number is barred from use. */
@@ -111,6 +215,7 @@ export function publishSnapshot(
     length,
     digest: copyText(digest),
   });
+  setPending(state, stream, pendingOf(stream).filter((later) => later.offset > offset));
   rareOf(stream).earliest = offset;
   updateSize(stream);
   state.cold.trimUpwards(stream);
