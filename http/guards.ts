@@ -14,6 +14,7 @@
 
 import {
   bucketOf,
+  CONTENT_RANGE,
   parseStreamReference,
   type Query,
   type Route,
@@ -164,6 +165,11 @@ function serve<Context extends SharedContext>(
         return exchange.reply(respondError("origin_forbidden", {}, { message: adviceFor(origin) }));
       }
     }
+  }
+  // A resumed upload would be stored as if it were whole (RFC 9110 section 14.5).
+  if (exchange.method === "PUT" && exchange.request.headers.get(CONTENT_RANGE) !== null) {
+    const message = "Content-Range is not supported: send the whole body in one request";
+    return exchange.reply(respondError("invalid_header", {}, { message }));
   }
   const { precondition } = action;
   const refusal = precondition === "ignored"

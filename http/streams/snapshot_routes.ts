@@ -95,12 +95,16 @@ export const SNAPSHOT_ROUTES: Routes<StreamsContext> = {
       body: { content: { "application/json": anyJson(), ...ANY_DATA }, isOptional: true },
       responses: {
         204: { meaning: "It is the current snapshot.", headers: [...TAIL, SNAPSHOT_OFFSET] },
+        202: {
+          meaning: "It is stored, but pending while subscriptions need earlier messages.",
+          headers: TAIL,
+        },
       },
       errors: [
         ...NO_STREAM,
         ...["invalid_offset", "invalid_content_type", "offset_not_boundary"] as const,
         ...["offset_trimmed", "snapshot_beyond_tail", "snapshot_conflict"] as const,
-        "fold_publishes",
+        ...["fold_publishes", "invalid_json", "empty_body"] as const,
       ],
     },
     DELETE: {

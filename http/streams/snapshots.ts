@@ -26,6 +26,8 @@ import {
 } from "../../protocol/mod.ts";
 import {
   DEFAULT_CONTENT_TYPE,
+  JsonCheck,
+  mediaType,
   offsetAt,
   positionAt,
   type StreamFacts,
@@ -48,12 +50,16 @@ import {
 import type { HttpHeaders, HttpRequest } from "../request.ts";
 import type { Outgoing } from "../transport/outgoing.ts";
 import type { SnapshotsContext } from "./context.ts";
+import { markLength } from "./json_cause.ts";
 import { incarnationOf } from "./read_request.ts";
 import { unexpectedResult } from "./write_reply.ts";
-import { contentTypeProblem, isMediaType } from "./write_request.ts";
+import { contentTypeProblem, invalidJson, isMediaType } from "./write_request.ts";
 
 /** The number of Base64 characters of the digest (96 bits) that go into the entity tag. */
 const DIGEST_LETTERS = 16;
+
+/** The media types that promise one JSON value (RFC 6839). */
+const JSON_TYPES = /^application\/json$|\+json$/;
 
 type Found = FoundSnapshot & { readonly snapshot: StreamSnapshot };
 
@@ -214,15 +220,27 @@ export async function publishSnapshot(
     return respondError("invalid_content_type", {}, contentTypeProblem(contentType));
   }
   const { bodies, settings } = context;
-  // Hash each block when it arrives. Hashing everything at once would delay other requests.
+  // Hash and check each block when it arrives. Doing it all at once would delay other requests.
   const hash = createHash("sha256");
+  const check = JSON_TYPES.test(mediaType(contentType)) ? new JsonCheck() : undefined;
+  const pieces: Uint8Array[] = [];
   let length = 0;
   const blocks = await bodies.readBlocks(request, settings.snapshotBytesMax, (block) => {
-    hash.update(block);
-    length += block.length;
+    // As in an append, a byte order mark is dropped, because many parsers reject it.
+    const piece = check && pieces.length === 0 ? block.subarray(markLength(block)) : block;
+    hash.update(piece);
+    check?.add(piece);
+    pieces.push(piece);
+    length += piece.length;
   });
   if (typeof blocks === "string") {
     return respondBodyError(blocks, settings.snapshotBytesMax, "snapshot");
+  }
+  // An empty body has no pieces, and only trims the stream.
+  const [first] = pieces, fault = check?.end();
+  if (first !== undefined && fault !== undefined) {
+    const problem = invalidJson("snapshot", first, fault);
+    return respondError(problem.error, {}, problem);
   }
   return await bodies.budget.hold(length, async () => {
     const result = await context.snapshots.publish({
@@ -233,7 +251,7 @@ export async function publishSnapshot(
       ),
       offset,
       contentType,
-      pieces: blocks,
+      pieces,
       length,
       digest: hash.digest("base64"),
     });
@@ -241,10 +259,12 @@ export async function publishSnapshot(
       if (result.ok !== "published") throw unexpectedResult(result.ok);
       const { facts } = result;
       const headers = tailHeaders(facts);
+      if (result.isPending) return respond(202, headers);
       headers[STREAM_SNAPSHOT_OFFSET] = offsetText(facts, positionAt(facts.gaps, offset));
       return respond(204, headers);
     }
-    return respondFailure(result);
+    const isEmpty = "refused" in result && result.refused === "empty_body";
+    return isEmpty ? respondSnapshotError("empty_body") : respondFailure(result);
   });
 }
 
@@ -257,6 +277,7 @@ function parseSnapshotOffset(text: string): number | undefined {
 const MESSAGES: Partial<Record<ErrorCode, string>> = {
   invalid_offset:
     "the offset in the path is not valid: use a value from a Stream-Next-Offset header",
+  empty_body: "the snapshot is empty, which would reset the stream's fold: send the state",
 };
 
 /** Creates an error response, with a message that is worded for snapshot requests. */

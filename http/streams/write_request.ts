@@ -400,7 +400,7 @@ export function messagesBody(
 
 /** Explains why a text isn't valid JSON. */
 export function invalidJson(
-  what: "body" | "item",
+  what: "body" | "item" | "snapshot",
   text: Uint8Array,
   problem: JsonFault,
 ): RequestProblem {

@@ -5,6 +5,7 @@ from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
 from typing import Any
 
+import httpx
 from network import eventually
 
 from ursula import AsyncSubscription, AsyncUrsula
@@ -19,6 +20,12 @@ async def subscribe(
         await ursula.stream(f"{bucket}/in/{name}").create()
         await ursula.stream(f"{bucket}/in/{name}").extend(messages)
     return subscription
+
+
+def publish_at_once(url: str, bucket: str, name: str, position: int, state: object) -> None:
+    """Publishes a snapshot of jobs as a copy does, which doesn't wait for subscriptions."""
+    headers = {"stream-copy-start": str(position), "stream-copy-base": "snapshot"}
+    httpx.put(f"{url}/{bucket}/in%2F{name}/copy", headers=headers, json=state).raise_for_status()
 
 
 async def finished(subscription: AsyncSubscription) -> None:

@@ -11,7 +11,7 @@ from datetime import UTC, datetime, timedelta
 import httpx
 import pytest
 from network import Forward, Proxy, background, content, eventually
-from subscriptions import finished, subscribe, webhook_receiver
+from subscriptions import finished, publish_at_once, subscribe, webhook_receiver
 
 from ursula import AsyncEvent, AsyncEvents, AsyncUrsula, Event, Subscription, Ursula
 from ursula._event_page import PageReader
@@ -185,7 +185,7 @@ async def test_a_busy_stream_gives_others_a_turn(ursula: AsyncUrsula, bucket: st
 
 @pytest.mark.parametrize("takes_snapshots", [False, True])
 def test_a_snapshot_is_no_event(
-    plain: Ursula, bucket: str, takes_snapshots: bool, caplog: pytest.LogCaptureFixture
+    url: str, plain: Ursula, bucket: str, takes_snapshots: bool, caplog: pytest.LogCaptureFixture
 ) -> None:
     @dataclass
     class Receipt:
@@ -200,7 +200,7 @@ def test_a_snapshot_is_no_event(
         return Receipt(event.message)
 
     subscription = plain_jobs(plain, bucket)
-    plain.stream(f"{bucket}/in/a").publish_snapshot("two", f"{4:020}")
+    publish_at_once(url, bucket, "a", 4, "two")
     on_snapshot = states.setdefault if takes_snapshots else None
     subscription.consume(handle, on_snapshot=on_snapshot, output=f"{bucket}/out", stop=stop)
     assert list(plain.stream(f"{bucket}/out").read(live=False)) == [{"order": 3}]

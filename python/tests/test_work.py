@@ -9,7 +9,7 @@ from typing import Any
 import httpx
 import pytest
 from network import Forward, Proxy, background, content, eventually, unreliable
-from subscriptions import finished, subscribe, webhook_receiver
+from subscriptions import finished, publish_at_once, subscribe, webhook_receiver
 
 from ursula import (
     AsyncEvents,
@@ -440,7 +440,7 @@ async def test_a_worker_that_ends_gives_back_what_it_has_not_done(
 
 
 async def test_a_handler_gets_the_snapshot_that_replaced_its_events(
-    ursula: AsyncUrsula, bucket: str
+    url: str, ursula: AsyncUrsula, bucket: str
 ) -> None:
     seen: list[object] = []
 
@@ -448,7 +448,7 @@ async def test_a_handler_gets_the_snapshot_that_replaced_its_events(
         seen.extend([events.snapshot.state] if events.snapshot else events.messages)
 
     subscription = await subscribe(ursula, bucket, {"a": [1, 2, 3]})
-    await ursula.stream(f"{bucket}/in/a").publish_snapshot("two", f"{4:020}")
+    publish_at_once(url, bucket, "a", 4, "two")
     async with background(subscription.work(handle)):
         await finished(subscription)
     assert seen == ["two", 3]

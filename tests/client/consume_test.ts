@@ -11,7 +11,7 @@ import {
   UrsulaError,
 } from "../../client/mod.ts";
 import { eventually } from "../http/expect.ts";
-import { sharedServer } from "./server.ts";
+import { publishAtOnce, sharedServer } from "./server.ts";
 
 const server = await sharedServer();
 const ursula = new Ursula(server.url);
@@ -152,7 +152,7 @@ Deno.test("batchSize limits each call, and must be a count", async () => {
 Deno.test("a snapshot goes to onSnapshot, or is reported as a loss", async () => {
   for (const takes of [true, false]) {
     const { subscription, stream } = await given(`replaced-${takes}`, 2);
-    await stream.publishSnapshot("state", (await stream.last(1)).start);
+    await publishAtOnce(`${server.url}/${stream.name}`, (await stream.last(1)).start, "state");
     const seen: unknown[] = [];
     await (await subscription.claim())?.consume(({ message }) => seen.push(message), {
       onSnapshot: takes ? (state, name) => seen.push([state, name]) : undefined,

@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { GiveUp, Ursula } from "../../client/mod.ts";
 import { eventually } from "../http/expect.ts";
-import { sharedServer } from "./server.ts";
+import { publishAtOnce, sharedServer } from "./server.ts";
 
 const server = await sharedServer();
 const ursula = new Ursula(server.url);
@@ -84,7 +84,7 @@ Deno.test("a worker only gives up the event that fails, also right after a snaps
   for (const [name, messages] of Object.entries(letters)) {
     const stream = ursula.stream<number>(name);
     await stream.create();
-    await stream.publishSnapshot("earlier", (await stream.append(9)).offset);
+    await publishAtOnce(`${server.url}/${name}`, (await stream.append(9)).offset, "earlier");
     for (const message of messages) await stream.append(message);
   }
   const sorted: Record<string, unknown[]> = {};

@@ -399,6 +399,58 @@ file.test("a bucketed stream has snapshots, and a bucket that is not there has n
   assertStatus(await api.get(`/${bucket}/x/snapshot`), 307);
 });
 
+const JSON_TYPE = { "content-type": "application/json" };
+
+file.test("a broken snapshot is refused at every size, and deletes nothing", async () => {
+  const { api } = node();
+  const path = await api.create(TEXT, "hello");
+  const large = JSON.stringify(Array(10_000).fill("é\n".repeat(20)));
+  for (
+    const [body, reason] of [
+      ['{"items":["bread"', /ends early.* at byte 17/],
+      ['{"total":NaN}', /NaN or Infinity.* at byte 9/],
+      ["{} {}", /more than one value/],
+      [" ", /ends early/],
+      ["\ufeff", /ends early/],
+      [large.slice(0, -1), /ends early.* at byte 830000/],
+      [`${large.slice(0, -1)},NaN]`, /at byte 830001/],
+    ] as const
+  ) {
+    const answer = await publish(api, path, 5, body, JSON_TYPE);
+    assertError(answer, "invalid_json", body.slice(0, 20));
+    assert.match(answer.text, reason);
+  }
+  for (const type of ["Application/JSON; charset=utf-8", "application/geo+json"]) {
+    assertError(await publish(api, path, 5, "[1,", { "content-type": type }), "invalid_json", type);
+  }
+  const rest = { "content-type": TEXT, "content-range": "bytes 3-4/5" };
+  assertError(await publish(api, path, 5, "lo", rest), "invalid_header");
+  assertError(await api.send("PUT", fresh(), { headers: rest, body: "lo" }), "invalid_header");
+  assert.equal((await api.get(path)).text, "hello");
+});
+
+file.test("a JSON snapshot is stored as it is, except for a byte order mark", async () => {
+  const { api } = node();
+  const path = await api.create(TEXT, "hello"), body = ` [ "${"é".repeat(200_000)}", 1.0 ]\n`;
+  assertStatus(await publish(api, path, 5, `\ufeff${body}`, JSON_TYPE), 204);
+  const read = await api.get(`${snapshotsOf(path)}/5`);
+  assert.equal(read.text, body);
+  assert.equal(read.headers.get("content-length"), `${Buffer.byteLength(body)}`);
+});
+
+file.test("an empty snapshot trims a stream, unless it has a fold", async () => {
+  const { api } = node();
+  const path = await api.create("application/json", "{}");
+  const fold = snapshotsOf(path).replace(/snapshot$/, "fold");
+  assertStatus(await api.put(fold, "application/json", '{"builtin":"json-merge-patch"}'), 201);
+  for (const headers of [JSON_TYPE, {}]) {
+    assertError(await publish(api, path, 3, undefined, headers), "empty_body");
+  }
+  assert.equal((await api.get(path)).text, "[{}]");
+  assertStatus(await api.delete(fold), 204);
+  assertStatus(await publish(api, path, 3, undefined, JSON_TYPE), 204);
+});
+
 file.test("other methods are 405, and Allow names those that there are", async () => {
   const { api } = node();
   const path = await api.create(TEXT, "hello");

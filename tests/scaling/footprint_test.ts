@@ -144,6 +144,22 @@ const KINDS: Record<string, Kind> = {
     ],
     remove: (n) => [remove(n)],
   },
+  "streams with pending snapshots": {
+    count: 5_000,
+    before: [cursors(0, { pattern: "**" })],
+    add: (n, { cold }) => [
+      create(n),
+      ...[0, 1].flatMap((more): Command[] => [appendOf(keyOf(n), "", { body: BODY }), {
+        type: "publish",
+        key: keyOf(n),
+        offset: (more + 1) * BODY.data.end,
+        contentType: nameOf(n, 16),
+        digest: nameOf(n, 44),
+        object: { number: cold.nextNumber + more, term: 1, length: 9 },
+        byClient: true,
+      }]),
+    ],
+  },
   "producers": {
     count: 4 * COUNT,
     add: (
