@@ -18,6 +18,7 @@ import {
   newSlab,
   type ObjectName,
   offsetAt,
+  pendingOf,
   positionAt,
   sliceOf,
   type Stream,
@@ -98,6 +99,11 @@ export class BackupGroupReader {
       read: (offset) => this.#pieces(stream, Number(offset)),
       base: () =>
         object ? this.#bytes(object, 0, object.length) : Promise.resolve(new Uint8Array(0)),
+      pending: pendingOf(stream).map((snapshot) => ({
+        position: snapshot.offset,
+        contentType: snapshot.contentType,
+        bytes: () => this.#bytes(snapshot, 0, snapshot.length),
+      })),
       module: () => Promise.resolve(module ?? new Uint8Array(0)),
       scheduled: () => Promise.resolve([...scheduledOf(state, stream, { mayManage: true })]),
     };

@@ -207,7 +207,8 @@ function copiedLength(copy: SourceDescription, original: SourceDescription): num
   return original.offsets && Math.min(progress.tail, kept?.to ?? 0);
 }
 
-function offsetAt(offsets: readonly LineageSegment[], position: number): string {
+/** Returns the offset of a position, given the `offsets` of a stream. */
+export function offsetAt(offsets: readonly LineageSegment[], position: number): string {
   const segment = offsets.find(({ to }) => position < to) ?? offsets.at(-1);
   return formatOffset(position + (segment?.shift ?? 0));
 }

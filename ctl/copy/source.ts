@@ -32,6 +32,12 @@ export interface SourceStream {
   read(offset: string): AsyncIterable<Piece>;
   /** Returns the base: the snapshot or fold state that replaces the deleted messages. */
   base(): Promise<Uint8Array>;
+  /** Its pending snapshots, the oldest first. Only a backup has them. */
+  readonly pending?: readonly {
+    readonly position: number;
+    readonly contentType: string;
+    readonly bytes: () => Promise<Uint8Array>;
+  }[];
   /** Returns the WebAssembly module of the stream's fold. */
   module(): Promise<Uint8Array>;
   /**

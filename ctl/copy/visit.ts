@@ -21,6 +21,7 @@ import {
   originOf,
   progressOf,
 } from "./progress.ts";
+import { restorePending } from "./pending_snapshots.ts";
 import { type Finding, joinRemarks, type Outcome } from "./report.ts";
 import { inputsLostWith, remarkOn, rewind } from "./rewind.ts";
 import { lossIn, lossOfOriginal } from "./rollback.ts";
@@ -296,7 +297,12 @@ export class Visit {
     const held = hasHeldMessages ? description.messages_for_later : 0;
     const outcome = { is, held, hasHeldJobs, hasOtherOffsets, remark, missing };
     if (this.#job.rules.mirrors) return outcome;
-    return await this.#compare(options.source, opened.isExact, outcome);
+    const compared = await this.#compare(options.source, opened.isExact, outcome);
+    // Without the jobs that hold them up, pending snapshots would delete the restored messages.
+    const omitted = hasHeldJobs
+      ? await restorePending(opened, options.target, this.#to)
+      : undefined;
+    return { ...compared, remark: joinRemarks(compared.remark, omitted) };
   }
 
   #isFailback(description: SourceDescription, present: CapturedStream | null): boolean {

@@ -6,6 +6,7 @@ import { ADMIN_PATHS } from "../../protocol/mod.ts";
 import { s3Flags, startS3 } from "../cold/s3_servers.ts";
 import { eventually } from "../http/expect.ts";
 import { NodeWithin } from "../http/node.ts";
+import { JobApp, jobsOf } from "./copied_jobs.ts";
 import { ask, BYTES, fillBucket, JSON_TYPE, must, operating, Relay, viewsOf } from "./copies.ts";
 
 Deno.test.sanitizer({ ops: false, resources: false });
@@ -159,4 +160,31 @@ Deno.test("restore into a recovered cluster names the streams whose earlier offs
   );
   assert.deepEqual(stdout.match(/^.*offsets.*$/gm), ["/again/old: its offsets have changed"]);
   assert.equal((await ask(node, "GET", "/again/old")).text, "[1,2,3]");
+});
+
+Deno.test("pending snapshots come back with their jobs, in a restore and in a recovery", async () => {
+  await using node = await NodeWithin.start({ args: GROUPS });
+  const { json } = operating(node), app = new JobApp(node), folder = `${node.dataDir}/../backups`;
+  const path = "/jobs/in%2Fa";
+  await app.subscribe();
+  await app.add("a", "x", "y");
+  for (const [offset, state] of [[4, '"x"'], [8, '"xy"']] as const) {
+    const { status } = await must(node, "PUT", `${path}/snapshot/${offset}`, JSON_TYPE, state);
+    assert.equal(status, 202);
+  }
+  await json("backup", "--to", folder);
+  await json("rm", "/jobs/in/a", "--yes");
+  await json("restore", "/jobs/in/a", "--from", folder, "--as", "/jobs/other", "--yes");
+  assert.equal((await ask(node, "GET", "/jobs/other")).text, '["x","y"]');
+  await json("restore", "/jobs/in/a", "--from", folder, "--yes");
+
+  await using recovered = await NodeWithin.start({ args: [...GROUPS, "--recover", folder] });
+  await eventually(async () => (await ask(recovered, "GET", "/readyz")).status === 200, "ready");
+  for (const server of [node, recovered]) {
+    assert.equal((await ask(server, "GET", path)).text, '["x","y"]');
+    await operating(server).json("subscriptions", "resume");
+    assert.deepEqual(jobsOf(await new JobApp(server).work()), ["x", "y"]);
+    const isPromoted = async () => (await ask(server, "GET", `${path}/snapshot`)).text === '"xy"';
+    await eventually(isPromoted, "the newest snapshot is promoted");
+  }
 });
