@@ -12,7 +12,7 @@ import { findCommit } from "../../io/commit.ts";
 import { COMMAND_VERSION, COMMAND_VERSION_MIN } from "../../stream/mod.ts";
 import { ctl, ctlJson } from "../ctl/ctl.ts";
 import { Supervisor } from "../ctl/supervisor.ts";
-import { assertStatus, eventually } from "../http/expect.ts";
+import { assertError, assertStatus, eventually } from "../http/expect.ts";
 import { isLong } from "../long.ts";
 import { hasRelease, PREVIOUS, type Release, RELEASES, withRelease } from "../releases.ts";
 import { Cluster, type ClusterOptions } from "./cluster.ts";
@@ -192,9 +192,27 @@ async function upgradeNodeByNode(operated: Operated): Promise<void> {
     // On a busy machine, there are gaps even without an upgrade.
     await load.fault("nothing", () => {}, { ...PATIENT, afterMs: 5_000 });
     await roll();
+    const { url } = cluster.node(1), json = { "content-type": "application/json" };
+    const put = (path: string, body: unknown) =>
+      send(url + path, "PUT", { headers: json, body: JSON.stringify(body) });
+    const settings = { type: "pull-wake", pattern: "upgrade/jobs", wake_stream: "upgrade/wakes" };
+    assertStatus(await put("/v1/stream/__ds/subscriptions/idle", settings), 201);
+    for (const name of ["jobs", "plain"]) {
+      assertStatus(await put(`/v1/stream/upgrade/${name}`, 1), 201);
+    }
+    assertError(await put("/upgrade/jobs/snapshot/2", "one"), "upgrade_unfinished");
+    // Node 2 gets this entry from the log when it has the old release again.
+    await cluster.node(2).stop();
+    assertStatus(await put("/upgrade/plain/snapshot/2", "one"), 204);
+    cluster.node(2).command = old;
+    await cluster.node(2).start();
+    const isRead = async () =>
+      (await send(`${cluster.node(2).url}/upgrade/plain/snapshot/2`, "GET")).text === '"one"';
+    await eventually(isRead, "the old release reads the snapshot");
     await roll(old);
     await roll();
     await ctlJson(["upgrade", ...at, "--finish"]);
+    assertStatus(await put("/upgrade/jobs/snapshot/2", "one"), 202);
 
     const last = cluster.node(3);
     last.command = old;

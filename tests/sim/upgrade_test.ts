@@ -9,33 +9,39 @@ import assert from "node:assert/strict";
 import type { Subscriptions } from "../../node/subscriptions/subscriptions.ts";
 import { finishUpgrade } from "../../node/upgrade.ts";
 import { ClusterStage } from "./cluster_stage.ts";
-import { COMMAND_VERSION, COMMAND_VERSION_MIN, SINCE } from "../../stream/mod.ts";
-import { NO_POSITION } from "../../stream/write/inputs.ts";
+import { COMMAND_VERSION, COMMAND_VERSION_MIN } from "../../stream/mod.ts";
 import type { SimNode } from "./sim_node.ts";
 import { appendOf } from "./stage.ts";
 
 const KEY = "alpha/one";
-/** The last command version in which the position of an input has no recovery. */
-const OLD = SINCE.recoveryIds - 1;
+const OLD = COMMAND_VERSION_MIN;
 
-/** Starts three nodes that only know the old command version. */
-async function oldCluster(memory = false): Promise<ClusterStage> {
+/** Starts three nodes that only know an old command version. */
+async function oldCluster(memory = false, version = OLD): Promise<ClusterStage> {
   const stage = new ClusterStage(1, {}, { memory });
-  for (const node of stage.nodes) node.commandVersion = OLD;
+  for (const node of stage.nodes) node.commandVersion = version;
   await stage.start();
   await stage.create(stage.node(1), KEY);
   return stage;
 }
 
-/** Creates a stream, and stores an input's position in it. Returns whether the new rules applied. */
+/**
+ * Creates a stream with an open job, and publishes a snapshot after it. The new rules make that
+ * pending, and under the old ones it is refused. Returns whether the new rules applied.
+ */
 async function hasNewRules(stage: ClusterStage, at: SimNode, key: string): Promise<boolean> {
   await stage.create(at, key);
-  const input = { input: KEY, from: NO_POSITION, to: "1" };
-  const command = { ...appendOf(key, "x"), input, inputRecovery: { to: "r" } };
-  const result = await stage.do(at, ({ streams }) => streams.append(command));
-  assert.ok("ok" in result && result.ok === "appended", JSON.stringify(result));
-  return stage.group(stage.leader() ?? assert.fail()).state.streams.get(key)?.rare?.inputs
-    ?.get(KEY)?.includes("r") === true;
+  const set = { id: `/${key}`, version: 1, revision: 1, home: 0, links: [key] };
+  for (const command of [{ type: "open_cursors", ...set } as const, appendOf(key, "x")]) {
+    assert.ok("ok" in await stage.do(at, ({ access }) => access.submit(0, command)));
+  }
+  const state = { contentType: "a/b", pieces: [Uint8Array.of(1)], length: 1, digest: "d" };
+  const publication = { key, incarnation: undefined, offset: 1, ...state };
+  const result = await stage.do(at, ({ snapshots }) => snapshots.publish(publication));
+  assert.equal(await stage.text(at, key), "x");
+  if ("isPending" in result) return true;
+  assert.deepEqual(result, { refused: "upgrade_unfinished" });
+  return false;
 }
 
 async function restart(stage: ClusterStage, node: SimNode, commandVersion?: number) {
@@ -127,23 +133,31 @@ Deno.test("nodes can be upgraded and downgraded one by one, until an operator fi
 Deno.test("a command of the new version is refused until the upgrade is finished", async () => {
   const stage = await oldCluster();
   for (const node of stage.nodes) await restart(stage, node);
-  // Let every command need the new version, as `versionFor()` would say of a new one.
+  const promote = (node: SimNode) =>
+    stage.do(node, ({ access }) => access.submit(0, { type: "promote", cuts: [] }));
   for (const node of stage.nodes) {
-    const { versions } = stage.group(node), prepare = versions.prepare.bind(versions);
-    versions.prepare = (_needed, leader, raft) => prepare(COMMAND_VERSION, leader, raft);
-  }
-  const append = (node: SimNode) =>
-    stage.do(node, ({ streams }) => streams.append(appendOf(KEY, `${node.id};`)));
-  for (const node of stage.nodes) {
-    assert.deepEqual(await append(node), { refused: "upgrade_unfinished" });
+    assert.deepEqual(await promote(node), { refused: "upgrade_unfinished" });
   }
   assert.deepEqual(await finish(stage, stage.node(1)), FINISHED);
-  for (const node of stage.nodes) assert.ok("ok" in await append(node));
-  assert.equal(await stage.text(stage.node(1), KEY), "1;2;3;");
+  for (const node of stage.nodes) assert.deepEqual(await promote(node), { ok: "done" });
+});
+
+Deno.test("a new leader promotes a snapshot that became pending under an earlier one", async () => {
+  const stage = new ClusterStage();
+  await stage.start();
+  assert.equal(await hasNewRules(stage, stage.node(1), KEY), true);
+  const leader = stage.leader() ?? assert.fail(), [follower] = stage.followers();
+  leader.kill();
+  await stage.until(() => stage.leader() !== undefined);
+  const close = { type: "close_cursors", id: `/${KEY}`, revision: 2 } as const;
+  assert.ok("ok" in await stage.do(follower, ({ access }) => access.submit(0, close)));
+  await stage.clock.until(leader.start());
+  await stage.until(() => stage.nodes.every((node) => stage.group(node).state.snapshot(KEY)));
+  await settled(stage);
 });
 
 Deno.test("old data moves to the last release's version with its next command, although a member is down", async () => {
-  const stage = await oldCluster();
+  const older = OLD - 1, stage = await oldCluster(false, older);
   const [first, second, third] = stage.nodes as [SimNode, SimNode, SimNode];
   for (const node of stage.nodes) await stage.clock.until(node.stop());
   for (const node of [first, second]) {
@@ -152,14 +166,14 @@ Deno.test("old data moves to the last release's version with its next command, a
     await stage.clock.until(node.start());
   }
   await stage.until(() => [first, second].every((node) => stage.group(node).ready));
-  assert.equal(stage.group(first).state.commandVersion, OLD);
-  assert.equal(await hasNewRules(stage, first, "alpha/after"), true);
+  assert.equal(stage.group(first).state.commandVersion, older);
+  assert.equal(await hasNewRules(stage, first, "alpha/after"), false);
   assert.equal(stage.group(first).state.commandVersion, COMMAND_VERSION_MIN);
 
   // The third node only gets the log once it has the new release.
   await stage.clock.until(third.start());
   await stage.clock.run(10_000);
-  assert.equal(stage.group(third).state.commandVersion, OLD);
+  assert.equal(stage.group(third).state.commandVersion, older);
   await restart(stage, third);
   await settled(stage);
   assert.equal(await stage.text(third, "alpha/after"), "x");
