@@ -141,7 +141,10 @@ export class ReplicaChecker {
           const sizes = [...state.streams.values()].filter((one) =>
             one.bucket === bucket && !one.softDeleted
           )
-            .map(({ tail, rare }) => tail - (rare?.earliest ?? 0) + (rare?.snapshot?.length ?? 0));
+            .flatMap(({ tail, rare }) => [
+              tail - (rare?.earliest ?? 0),
+              ...[rare?.snapshot, ...rare?.pending ?? []].map((one) => one?.length ?? 0),
+            ]);
           for (const message of state.waiting.byStream.all()) {
             if (message.stream.bucket === bucket) sizes.push(weighMessage(message));
           }

@@ -95,7 +95,7 @@ Deno.test("the checker finds a home group that accepts acknowledgements of old w
       if (!isAck || present === undefined || present.settings.parallel) return command;
       return { ...command, generation: present.generation, wakeId: present.wakeId };
     }),
-    { first: 3 },
+    { first: 6 },
   );
   assert.match(found, /^leases: .* (acknowledged|takes an acknowledgement) after/);
 });
@@ -116,6 +116,20 @@ Deno.test("the checker finds a state that is stored at a wrong offset", async ()
     await noticed(early, { features: FOCUSED.folds }),
     /^features: scene\/\d+: the state (at|after) /,
   );
+});
+
+const SNAPSHOTS = { features: ["snapshots", "lone_workers"], faults: [] };
+
+Deno.test("the checker finds a snapshot that deletes jobs", async () => {
+  const eager = replacing((command) =>
+    command.type === "publish" ? { ...command, byClient: undefined } : command
+  );
+  assert.match(await noticed(eager, SNAPSHOTS), /gets a snapshot instead of the messages/);
+});
+
+Deno.test("the checker finds a snapshot that stays pending", async () => {
+  const idle = replacing((command) => command.type === "promote" ? NOTHING : command);
+  assert.match(await noticed(idle, SNAPSHOTS), /is never promoted/);
 });
 
 Deno.test("the checker finds groups that don't know a bucket's fold", async () => {

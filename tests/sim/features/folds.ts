@@ -55,7 +55,7 @@ export function folds(scene: Scene): Trait {
       // The next fold has to begin with this snapshot, and not with the older state that was kept.
       await scene.append(history, [scene.nextMessage()]);
       await history.appending;
-      await publish(history, history.stored);
+      await publish(scene, history, history.stored);
     }
     if (!hadFold || !scene.hasFold) await bind(history, fold);
   }
@@ -134,7 +134,7 @@ export function failingFolds(scene: Scene): Trait {
   /** Skips the message at which the fold has failed. Returns false if there is none. */
   async function repair(history: History): Promise<boolean> {
     const failed = await checkFold(history);
-    if (failed !== undefined) await publish(history, failed + 1);
+    if (failed !== undefined) await publish(scene, history, failed + 1);
     return failed !== undefined;
   }
 

@@ -38,6 +38,10 @@ export class History implements Settings {
   isForked = false;
   /** Number of messages in the latest snapshot that a user has sent. */
   published = 0;
+  /** The same for the snapshots that the nodes have accepted, pending or not. */
+  accepted = 0;
+  /** The same for those that may not wait for workers, such as the repair of a fold. */
+  forced = 0;
   /** Whether a limit may have deleted messages. */
   wasLimited = false;
   /** Whether a limit may have deleted messages that no fold has seen. */

@@ -19,6 +19,7 @@ export function forks(scene: Scene): Trait {
     fork.stored = fork.inherited = count;
     fork.isForked = source.isForked = true;
     fork.published = source.published;
+    fork.forced = source.forced;
     fork.wasLimited = source.wasLimited;
     // A fork that starts before the stored state only has the messages that are left.
     fork.hasLost = !source.isWhole || (source.wasLimited && count < source.stored);

@@ -32,6 +32,8 @@ const MISTAKES: readonly Mistake[] = [
   ["DELETE", "/@", { "stream-incarnation": "0" }],
   ["PUT", `/@/snapshot/${FAR}`, {}, "{}"],
   ["PUT", "/@/snapshot/00000000000000000001", {}, "{}"],
+  ["PUT", "/@/snapshot/0", {}, "[1,"],
+  ["PUT", "/@/snapshot/0", { "content-range": "bytes 1-2/3" }, "{}"],
   ["PUT", "/@/fold", {}, '{"builtin":"none"}'],
   ["PUT", "/@/fold", { "content-type": "application/wasm" }, "no module"],
   ["PUT", "/@/fold", { "stream-incarnation": "0" }, FOLD],

@@ -18,6 +18,7 @@ const THINK_MS_MAX = 400;
 export const FOCUSED = {
   subscriptions: ["leases", "forks", "replace", "erase"],
   folds: ["failing_folds", "trim", "snapshots", "replace"],
+  snapshots: ["snapshots", "deciding_workers", "lone_workers", "forks"],
   audiences: ["audience", "tokens"],
 } as const;
 

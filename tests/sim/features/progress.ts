@@ -61,9 +61,9 @@ export class Progress {
     if (snapshot === undefined && before > 0 && !this.#isWorker && !isGapReported) {
       throw wrong(`isn't told that it misses the messages from ${before} to ${from}`);
     }
-    // A fold with `trim` waits for workers.
-    if (this.#isWorker && !history.wasLimited && from > history.published) {
-      throw wrong(`gets the state of a fold instead of the messages from ${before} to ${from}`);
+    // Snapshots, and folds with `trim`, wait for workers.
+    if (this.#isWorker && !history.wasLimited && from > history.forced) {
+      throw wrong(`gets a snapshot instead of the messages from ${before} to ${from}`);
     }
     this.#skipped.set(history, from);
   }

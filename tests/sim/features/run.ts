@@ -175,10 +175,9 @@ export class FeatureRun implements FeatureWorld {
     for (const url of this.#isCalm ? this.urls : []) {
       const response = await new Caller(this, "operator").connect([url]).send("/__ursula/health");
       const health = response.text();
-      // Limits don't wait for workers.
+      // Limits and the repairs of folds don't wait for workers.
       const has = (name: string) => this.#features.some((feature) => feature === FEATURES[name]);
-      const mayLose = has("limits") || this.mayLoseLetters ||
-        (has("snapshots") && has("deciding_workers"));
+      const mayLose = has("limits") || has("failing_folds") || this.mayLoseLetters;
       const hasLost = mayLose && health.includes("subscriptions have lost events");
       if (!hasLost && !health.includes("Everything works")) {
         throw new Violation("calm", `${url}: ${health}`);

@@ -1,25 +1,61 @@
 /**
- * Snapshots by hand.
+ * Snapshots by hand. `progress.ts` checks that they cost workers no job.
  *
  * @module
  */
 
+import { pause } from "../../../io/mod.ts";
+import { earliestOf, pendingOf } from "../../../stream/stream.ts";
+import { deletesNeeded } from "../../../stream/write/pending_snapshots.ts";
 import { unless } from "./caller.ts";
 import type { History } from "./history.ts";
+import { POISON } from "./kinds.ts";
+import { ARRIVED_MS, LOOK_MS } from "./progress.ts";
 import type { Scene, Trait } from "./scene.ts";
 
 /** The owner publishes snapshots, at the end of a stream or shortly before it. */
-export function snapshots({ random }: Scene): Trait {
+export function snapshots(scene: Scene): Trait {
+  const { random, world } = scene;
+
+  /** Says why a replica doesn't have the stream's snapshots as it should have in the end. */
+  function problemOf(history: History): string | undefined {
+    for (const state of world.states ?? []) {
+      const stream = state.streams.get(history.name);
+      if (stream === undefined || stream.incarnation !== history.owner.incarnation) continue;
+      const pending = pendingOf(stream).map(({ offset }) => offset);
+      if (
+        Math.max(earliestOf(stream), ...pending) < Number(history.offsetAfter(history.accepted))
+      ) {
+        return `the snapshot after ${history.accepted} messages is lost`;
+      }
+      const due = pending.find((offset) => !deletesNeeded(state, stream, offset, state.stampMs));
+      if (due !== undefined) return `the snapshot at ${due} is never promoted`;
+    }
+  }
+
   return {
-    actions: { publish: (history) => publish(history, history.stored - random.below(4)) },
+    actions: { publish: (history) => publish(scene, history, history.stored - random.below(4)) },
+    async audit() {
+      const { clock } = world, untilMs = clock.monotonicMs() + ARRIVED_MS;
+      for (const history of scene.living) {
+        for (let problem; (problem = problemOf(history)); await pause(clock, LOOK_MS)) {
+          if (clock.monotonicMs() > untilMs) throw history.violation(problem);
+        }
+      }
+    },
   };
 }
 
 /** Publishes the state after this number of messages, unless a fold with `trim` forbids it. */
-export async function publish(history: History, count: number): Promise<void> {
+export async function publish({ world }: Scene, history: History, count: number): Promise<void> {
   if (count <= 0) return;
-  const { stream, published } = history;
-  history.published = Math.max(published, count);
+  const { stream, messages } = history;
+  history.published = Math.max(history.published, count);
+  // Under the old rules, a leader can't see a job that is reopened while it proposes the snapshot.
+  if (world.wasOlder || messages.slice(0, count).includes(POISON)) {
+    history.forced = Math.max(history.forced, count);
+  }
   const request = stream.publishSnapshot(history.stateAfter(count), history.offsetAfter(count));
-  await unless(/fold_publishes/, request);
+  const refusals = world.wasOlder ? /fold_publishes|upgrade_unfinished/ : /fold_publishes/;
+  if (await unless(refusals, request)) history.accepted = Math.max(history.accepted, count);
 }

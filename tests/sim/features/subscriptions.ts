@@ -86,7 +86,9 @@ export function webhooks(scene: Scene): Trait {
       }
       const run = async () => {
         await wake.process(subscriber.handle, { onError: subscriber.onError });
-        if (random.chance(REPLAY_CHANCE)) await wake.process(refuseReplay);
+        if (random.chance(REPLAY_CHANCE)) {
+          await wake.process(refuseReplay, { onError: subscriber.onError });
+        }
       };
       await unless(/FENCED|TOKEN_/, run());
     } catch (error) {
@@ -177,9 +179,8 @@ class Subscriber {
   /** A clock that jumps ahead ends the time for which a fold keeps dead letters. */
   get #mayLose(): boolean {
     const { world, histories } = this.#scene;
-    const mayLoseLetters = world.mayLoseLetters || histories.some(({ published }) => published > 0);
-    return world.hadWrongClock || (mayLoseLetters && this.#id === "deciding") ||
-      histories.some(({ wasLimited }) => wasLimited);
+    return world.hadWrongClock || (world.mayLoseLetters && this.#id === "deciding") ||
+      histories.some(({ wasLimited, forced }) => wasLimited || forced > 0);
   }
 
   readonly onError = (error: unknown): void => {

@@ -190,7 +190,7 @@ export class SubscriptionModel {
     if (cursor.linkedMs < fromMs && acked < cursor.min) {
       throw wrong(`it was linked at ${cursor.min}`);
     }
-    const max = Math.max(cursor.max, history.published);
+    const max = Math.max(cursor.max, history.forced);
     if (acked > max && !history.wasLimited && this.covers(history)) {
       throw wrong(`nobody has processed more than ${max}`);
     }
