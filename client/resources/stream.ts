@@ -290,10 +290,11 @@ export class Stream<T = unknown, S = unknown> {
 
   /**
    * Replaces all messages before an offset with the state that results from them. New readers start
-   * there.
+   * there, as soon as subscriptions have processed those messages.
    *
    * @param offset the offset of the last {@linkcode Batch} in the state
-   * @returns false if somebody else has published a snapshot at this offset or later
+   * @returns true once it is stored; false if somebody else has published a snapshot at this offset
+   * or later
    * @throws {UrsulaError} `incarnation_mismatch` if the stream doesn't have the given `incarnation`
    */
   async publishSnapshot(

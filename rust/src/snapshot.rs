@@ -72,8 +72,9 @@ pub struct Page<T> {
 }
 
 impl<F: Format> DurableStream<F> {
-    /// Stores a JSON snapshot, and **deletes all messages before `position`**. Returns false if
-    /// there is another snapshot at this position or a later one.
+    /// Stores a JSON snapshot, and **deletes all messages before `position`** as soon as
+    /// subscriptions have processed them. Returns true once it is stored, and false if there is
+    /// another snapshot at this position or a later one.
     pub async fn publish_snapshot<S>(&self, state: &S, position: &Position) -> Result<bool>
     where
         S: Serialize + ?Sized,

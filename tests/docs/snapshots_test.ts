@@ -1,7 +1,9 @@
 import assert from "node:assert/strict";
+import { spawnSync } from "node:child_process";
 import { Ursula } from "../../client/mod.ts";
 import { type Edit, SharedDocument } from "../../docs/examples/shared_document.ts";
 import { createNode } from "../../server/launch.ts";
+import { blocksOf } from "./page.ts";
 
 const NAME = "documents/minutes";
 
@@ -67,3 +69,23 @@ Deno.test("the shared document of docs/folds.md opens from its snapshot", () =>
     await readUntil(reader, last);
     assert.deepEqual([...reader.fields].sort(), [...writer.fields].sort());
   }));
+
+Deno.test("the repair of a fold publishes nothing if a request fails, or the fold works", async () => {
+  const page = await Deno.readTextFile(new URL("../../docs/folds.md", import.meta.url));
+  const recipe = blocksOf(page).find(({ code }) => code.includes("/snapshot/")) ?? assert.fail();
+  const cwd = await Deno.makeTempDir();
+  const publishes = (failing: number, header: string): boolean => {
+    // Like the real one, this only fails for an error response if it has the flag `-f`.
+    const curl = `curl() {
+      echo "$@"; printf 'stream-next-offset: 1\\r\\n${header}: x\\r\\n' > headers.txt
+      [[ $((++calls)) != ${failing} || $1 != -f* ]]
+    }`;
+    return spawnSync("bash", ["-c", `${curl}\n${recipe.code}`], { cwd }).stdout.includes("PUT");
+  };
+  try {
+    assert.deepEqual([0, 1, 2].map((n) => publishes(n, "stream-fold-error")), [true, false, false]);
+    assert.equal(publishes(0, "etag"), false);
+  } finally {
+    await Deno.remove(cwd, { recursive: true });
+  }
+});

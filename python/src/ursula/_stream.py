@@ -288,7 +288,8 @@ class AsyncStream(Generic[T]):
     ) -> bool:
         """Permanently replaces all messages before an offset with a state: JSON or bytes.
 
-        Returns False if there is another snapshot at this offset or later.
+        Returns True once it is stored. Readers get it when subscriptions have processed those
+        messages. Returns False if there is another snapshot at this offset or later.
 
         Args:
             incarnation: The incarnation of the batch with this offset, to detect if the stream was

@@ -185,6 +185,19 @@ export const GAPS: Scenario[] = [
     },
   })),
   {
+    name: "publishing succeeds with a snapshot that waits for a subscription",
+    async run({ client, server, bucket, stream }) {
+      const settings = { type: "pull-wake", pattern: stream, wake_stream: `${bucket}/wakes` };
+      await server.put(`v1/stream/__ds/subscriptions/${bucket}`, settings);
+      const [first = "", second = ""] = await server.create(stream, ["a", "b"]);
+      const publish = (offset: string, state: string) =>
+        client.run({ op: "publishSnapshot", stream, state, offset });
+      assert.deepEqual([await publish(second, "ab"), await publish(second, "ab")], [true, true]);
+      assert.deepEqual([await publish(second, "x"), await publish(first, "a")], [false, false]);
+      assert.deepEqual(await server.messages(stream), ["a", "b"]);
+    },
+  },
+  {
     name: "a snapshot that replaces messages is no gap",
     async run({ client, server, stream }) {
       const offsets = await server.create(stream, ["a", "b", "c"]);
