@@ -1,60 +1,145 @@
 /**
- * Protects a server without an auth file that only this machine can reach. Any web page in a
- * browser on this machine could change data, so requests from pages of other machines are refused.
+ * Protects a server without an auth file. A browser can reach it where the author of a website
+ * can't, so requests that such a site has caused are refused.
  *
  * @module
  */
 
 import { hostname, networkInterfaces } from "node:os";
+import { isNearby, parseHost, withoutDot } from "../io/egress/mod.ts";
 import { isLoopback } from "../protocol/mod.ts";
-import type { HttpRequest } from "./request.ts";
+import { isOnLoopback, portOf } from "./listen_address.ts";
+import { type Reply, respondError } from "./reply.ts";
+import { authorityOf, type HttpRequest } from "./request.ts";
 import type { HttpSettings } from "./settings.ts";
 
-/**
- * Whether a request comes from a page of another machine that `--cors-origin` doesn't contain.
- *
- * An app behind a proxy on this machine has pages of another origin, too. For these, browsers send
- * in `Sec-Fetch-Site` that page and server belong together. Old browsers never send this header,
- * and others don't if the page was loaded over plain HTTP from another machine. In this case, a URL
- * without a port shows that there is a proxy, because this server has a port, even if a page
- * reaches it by another name (DNS rebinding). nginx can send this server's own address as the host,
- * but then adds `Connection: close`, which pages can't do.
- */
-export function isForeignPage(
-  { headers, url }: Pick<HttpRequest, "headers" | "url">,
-  origin: string,
-  corsOrigins: HttpSettings["corsOrigins"],
-): boolean {
-  if (Array.isArray(corsOrigins) && corsOrigins.includes(origin)) return false;
-  if (isThisMachine(URL.parse(origin)?.hostname ?? "")) return false;
-  const site = headers.get("sec-fetch-site");
-  if (site !== null) return site === "cross-site";
-  if (headers.get("connection")?.toLowerCase() === "close") return false;
-  const host = URL.parse(url);
-  return host === null || host.port !== "" || isThisMachine(host.hostname);
-}
+type Request = Pick<HttpRequest, "headers" | "url">;
+type Settings = Pick<HttpSettings, "corsOrigins" | "publicUrl" | "nodeUrls" | "address">;
 
-/**
- * Returns the message for a refused origin that `--cors-origin` can't list. Any site can have the
- * origin `null`, with a sandboxed frame.
- */
-export function adviceFor(origin: string): string | undefined {
-  if (origin !== "null" && !origin.startsWith("file:")) return undefined;
-  return "a local file or a sandboxed frame has no origin, and can't do this here: " +
-    "serve the page from http://localhost";
-}
+const FOREIGN_ORIGIN = "without --auth-file, this server refuses pages of other sites: " +
+  "add the page's origin to --cors-origin";
+/** `--cors-origin` can't list the origin `null`, because any site can have it in a frame. */
+const NO_ORIGIN = "a local file or a sandboxed frame has no origin, and can't do this here: " +
+  "serve the page from http://localhost";
+const UNKNOWN_PAGE = "without --auth-file, this server must know which page embeds a stream: " +
+  "give the element the attribute crossorigin";
+const FOREIGN_HOST = "without --auth-file, this server refuses a Host that a website could own: " +
+  "use localhost or an IP address, or put this name in --public-url";
 
-/** Whether a host is this machine. @param host as in a URL, in lower case */
-function isThisMachine(host: string): boolean {
-  if (host === "") return false;
-  const address = host.replace(/^\[|\]$/g, "");
-  if (isLoopback(address) || host.endsWith(".localhost") || host === hostname().toLowerCase()) {
-    return true;
+/** The top-level domains that nobody can register. */
+const LOCAL_DOMAIN = /\.(?:localhost|local|internal)$/;
+const HOST_AND_PORT = /^(.*?)(?::(\d*))?$/s;
+
+/** Tells which requests come from websites. */
+export class ForeignPages {
+  readonly #settings: Settings;
+  /** The origins that the options name. */
+  readonly #origins: readonly string[];
+  /** The hosts that the options name. */
+  readonly #hosts: readonly string[];
+  /** The last `Host` that was accepted. The next request mostly has it, too. */
+  #accepted = "";
+
+  constructor(settings: Settings) {
+    const { corsOrigins, publicUrl, nodeUrls = [] } = settings;
+    const listed = typeof corsOrigins === "string" ? [] : corsOrigins;
+    const own = publicUrl === undefined ? [] : [new URL(publicUrl).origin];
+    this.#settings = settings;
+    this.#origins = [...listed, ...own];
+    this.#hosts = [...this.#origins, ...nodeUrls].map((url) => withoutDot(hostOf(url)));
   }
+
+  /** Returns the response for a request that a website may have caused, and nothing for others. */
+  refusalOf(request: Request, method: string): Reply | undefined {
+    if (this.#hasForeignHost(request)) {
+      return respondError("host_forbidden", {}, { message: FOREIGN_HOST });
+    }
+    const message = this.#problemOf(request, method);
+    return message === undefined ? undefined : respondError("origin_forbidden", {}, { message });
+  }
+
+  /**
+   * A site can have its name resolve to this machine (DNS rebinding). Its pages then count as the
+   * server's own, and only `Host` shows that. With another port, the name is that of a proxy.
+   */
+  #hasForeignHost(request: Request): boolean {
+    const authority = authorityOf(request), { address } = this.#settings;
+    if (authority === this.#accepted || !isOnLoopback(address)) return false;
+    const [, host = "", written] = HOST_AND_PORT.exec(authority) ?? [];
+    const port = Number(written || (request.url.startsWith("https:") ? 443 : 80));
+    if (port === portOf(address) && this.#canBeRebound(host)) return true;
+    this.#accepted = authority;
+    return false;
+  }
+
+  /** Whether a stranger could decide what a host resolves to. */
+  #canBeRebound(host: string): boolean {
+    const name = withoutDot(host);
+    return name.includes(".") && parseHost(name) === undefined &&
+      !LOCAL_DOMAIN.test(name) && !this.#hosts.includes(name) && !isOwnName(name);
+  }
+
+  /** Why the page that has sent a request is refused; undefined if it isn't, or if there is none. */
+  #problemOf(request: Request, method: string): string | undefined {
+    const { headers } = request;
+    let origin = headers.get("origin");
+    if (origin === null) {
+      // Elements such as `<script>` and `<img>` read without an `Origin`.
+      const isEmbedded = (method === "GET" || method === "HEAD") &&
+        headers.get("sec-fetch-site") === "cross-site" &&
+        headers.get("sec-fetch-mode") === "no-cors";
+      if (!isEmbedded) return undefined;
+      origin = URL.parse(headers.get("referer") ?? "")?.origin ?? null;
+      if (origin === null) return UNKNOWN_PAGE;
+    }
+    if (this.#origins.includes(origin) || this.#isOwnPage(request, origin)) return undefined;
+    if (isLocal(hostOf(origin))) return undefined;
+    return origin === "null" || origin.startsWith("file:") ? NO_ORIGIN : FOREIGN_ORIGIN;
+  }
+
+  /**
+   * Whether a page is the console, or belongs to an app that shares a proxy with this server.
+   * Browsers say so in `Sec-Fetch-Site`, but not over plain HTTP to another machine, and old ones
+   * never do. Then the page's host must be the requested one.
+   */
+  #isOwnPage(request: Request, origin: string): boolean {
+    const { headers } = request;
+    const site = headers.get("sec-fetch-site");
+    if (site !== null && site !== "cross-site") return true;
+    const page = URL.parse(origin), asked = URL.parse(request.url);
+    if (page === null || asked === null) return false;
+    // A proxy may leave the port out.
+    const isSame = asked.port === "" ? page.hostname === asked.hostname : page.host === asked.host;
+    if (!isOnLoopback(this.#settings.address)) return isSame;
+    if (isSame && !this.#canBeRebound(asked.hostname)) return true;
+    if (site !== null) return false;
+    // Another name could be rebound, unless a proxy has it. A URL without a port shows that there is
+    // one, and so does `Connection: close`, which nginx adds and pages can't.
+    const isFromNginx = headers.get("connection")?.toLowerCase() === "close";
+    if (isSame) return asked.port === "" || isFromNginx;
+    // By default, nginx replaces the host with its own name for this server.
+    return isFromNginx && (isLoopback(asked.hostname) || !asked.hostname.includes("."));
+  }
+}
+
+/** Whether a host is this machine, or an address in a private network. @param host as in a URL */
+function isLocal(host: string): boolean {
+  if (host === "localhost" || host.endsWith(".localhost")) return true;
+  const address = parseHost(host);
+  if (address === undefined) return isOwnName(host);
+  if (isNearby(address)) return true;
   try {
-    return Object.values(networkInterfaces()).flat().some((own) => own?.address === address);
+    return Object.values(networkInterfaces()).flat().some((own) => own?.address === address.text);
   } catch {
     // A sandbox can forbid listing the network interfaces, as `deploy/ursula.service` does.
     return false;
   }
+}
+
+function isOwnName(host: string): boolean {
+  return host !== "" && host === hostname().toLowerCase();
+}
+
+function hostOf(url: string): string {
+  return URL.parse(url)?.hostname ?? "";
 }

@@ -1,47 +1,108 @@
 import assert from "node:assert/strict";
 import { hostname } from "node:os";
-import { isForeignPage } from "./foreign_pages.ts";
+import { ForeignPages } from "./foreign_pages.ts";
+import { shareAddress } from "./listen_address.ts";
 
 const HERE = "127.0.0.1:4437";
+const CROSS_SITE = { "sec-fetch-site": "cross-site" };
+const NGINX = { connection: "close" };
 
-/** Whether a request from a page at `origin` is refused. */
-function asked(origin: string, host: string, more: Record<string, string> = {}) {
-  const request = new Request(`http://${host}/shop/a`, { method: "POST", headers: more });
-  return isForeignPage(request, origin, ["https://named.example"]);
+/** Returns a function that gives the error code for a request, or `served`. */
+function serverAt(listen: string, port = 4437) {
+  const pages = new ForeignPages({
+    address: shareAddress({ hostname: listen, port }),
+    corsOrigins: ["https://named.example"],
+    publicUrl: "https://public.example/streams",
+    nodeUrls: ["http://node1.example:4437"],
+  });
+  return (host: string, headers: Record<string, string> = {}) => {
+    const request = { url: `http://${host}/shop/a`, headers: new Headers(headers) };
+    return pages.refusalOf(request, "GET")?.errorCode ?? "served";
+  };
 }
 
-Deno.test("pages of this machine can do everything", () => {
-  const site = { "sec-fetch-site": "cross-site" };
-  for (
-    const name of ["localhost", "app.localhost", "127.0.0.1", "127.1.2.3", "[::1]", hostname()]
-  ) {
-    assert.equal(asked(`http://${name.toLowerCase()}:3000`, HERE, site), false, name);
-    assert.equal(asked(`http://${name.toLowerCase()}:3000`, HERE), false, name);
-  }
-});
+const onLoopback = serverAt("127.0.0.1"), everywhere = serverAt("::");
 
-Deno.test("pages of other machines can't change anything, unless they are allowed", () => {
-  for (const origin of ["https://evil.example", "http://localhost.evil.example", "null"]) {
-    assert.equal(asked(origin, HERE, { "sec-fetch-site": "cross-site" }), true, origin);
-    assert.equal(asked(origin, HERE), true, origin);
-    assert.equal(asked(origin, "localhost:4437"), true, origin);
-  }
-  assert.equal(asked("https://named.example", HERE, { "sec-fetch-site": "cross-site" }), false);
-});
-
-Deno.test("a page can't use a name that resolves to this machine", () => {
-  // For such addresses, browsers don't send Sec-Fetch-Site.
-  assert.equal(asked("http://evil.example:4437", "evil.example:4437"), true);
-});
-
-Deno.test("pages of an app behind a proxy on this machine can do everything", () => {
-  const app = "https://app.example";
-  for (const site of ["same-origin", "same-site"]) {
-    for (const host of ["app.example", HERE]) {
-      assert.equal(asked(app, host, { "sec-fetch-site": site }), false, `${site} ${host}`);
+Deno.test("ForeignPages serves this machine, private addresses and the origins of the options", () => {
+  const names = ["localhost", "app.localhost", hostname().toLowerCase()];
+  const addresses = ["127.1.2.3", "[::1]", "0.0.0.0", "10.0.0.5", "172.31.0.1", "192.168.1.5"];
+  const hosts = [...names, ...addresses, "100.64.0.1", "[fd00::1]"];
+  const named = ["https://named.example", "https://public.example", "capacitor://localhost"];
+  for (const origin of [...hosts.map((host) => `http://${host}:3000`), ...named]) {
+    for (const ask of [onLoopback, everywhere]) {
+      assert.equal(ask(HERE, { origin, ...CROSS_SITE }), "served", origin);
+      assert.equal(ask(HERE, { origin }), "served", origin);
     }
   }
-  // For plain HTTP, and in old browsers.
-  assert.equal(asked("http://app.example", "app.example"), false);
-  assert.equal(asked("http://app.example", HERE, { connection: "close" }), false);
+});
+
+Deno.test("ForeignPages refuses other origins, under whatever name they reach the server", () => {
+  const names = ["evil.example", "localhost.evil.example", "10.0.0.5.evil.example"];
+  const hosts = [...names, "172.32.0.1", "203.0.113.7", "[2606:4700::1]", "named.example"];
+  for (const origin of [...hosts.map((host) => `http://${host}`), "null", "file://", ""]) {
+    for (const ask of [onLoopback, everywhere]) {
+      for (const host of [HERE, "192.168.1.5", "server", "streams.example"]) {
+        assert.equal(ask(host, { origin, ...CROSS_SITE }), "origin_forbidden", origin);
+        assert.equal(ask(host, { origin }), "origin_forbidden", `${origin} ${host}`);
+      }
+      assert.equal(ask("streams.example", { origin, ...NGINX }), "origin_forbidden", origin);
+    }
+    assert.equal(everywhere(HERE, { origin, ...NGINX }), "origin_forbidden", origin);
+  }
+});
+
+Deno.test("ForeignPages serves the server's own origin, unless it could be rebound to loopback", () => {
+  const own = (ask: typeof onLoopback, host: string) => ask(host, { origin: `http://${host}` });
+  for (const host of ["streams.example:4437", "streams.example:8080", "203.0.113.7:4437"]) {
+    assert.equal(own(everywhere, host), "served", host);
+  }
+  const otherPort = { origin: "http://streams.example:3000" };
+  assert.equal(everywhere("streams.example:4437", otherPort), "origin_forbidden");
+  for (const host of ["host.docker.internal:4437", "mac.local:9000", "public.example:4437"]) {
+    assert.equal(own(onLoopback, host), "served", host);
+  }
+  assert.equal(own(onLoopback, "evil.example:9000"), "origin_forbidden");
+});
+
+Deno.test("ForeignPages serves an app behind the same proxy", () => {
+  for (const ask of [onLoopback, everywhere]) {
+    for (const site of ["same-origin", "same-site"]) {
+      for (const host of ["app.example", HERE]) {
+        const headers = { origin: "https://app.example", "sec-fetch-site": site };
+        assert.equal(ask(host, headers), "served", `${site} ${host}`);
+      }
+    }
+    // For plain HTTP, and in old browsers.
+    assert.equal(ask("app.example", { origin: "http://app.example" }), "served");
+    assert.equal(ask("app.example", { origin: "http://app.example:8080" }), "served");
+  }
+  for (const host of [HERE, "upstream", "app.example:8080"]) {
+    assert.equal(onLoopback(host, { origin: "http://app.example:8080", ...NGINX }), "served", host);
+  }
+});
+
+Deno.test("ForeignPages refuses a dotted Host with the server's port, only on loopback", () => {
+  const local = ["a.localhost", "mac.local", "host.docker.internal", "localhost.", hostname()];
+  const named = ["named.example", "PUBLIC.example.", "node1.example"];
+  for (const host of [...local, ...named, "ursula", "203.0.113.7", "[::ffff:127.0.0.1]"]) {
+    assert.equal(onLoopback(`${host}:4437`), "served", host);
+  }
+  for (const host of ["evil.example", "EVIL.example.", "a.local.evil.example", "10.0.0.5.a.io"]) {
+    for (const proxied of [host, `${host}:443`, `${host}:44370`]) {
+      assert.equal(onLoopback(proxied), "served", proxied);
+      assert.equal(onLoopback(`${host}:4437`), "host_forbidden", host);
+    }
+    assert.equal(everywhere(`${host}:4437`), "served", host);
+    assert.equal(serverAt("127.0.0.1", 80)(host), "host_forbidden", host);
+  }
+});
+
+Deno.test("ForeignPages judges an element that embeds a stream by its Referer", () => {
+  const embedded = { ...CROSS_SITE, "sec-fetch-mode": "no-cors" };
+  assert.equal(onLoopback(HERE, { ...embedded, referer: "http://localhost:5173/" }), "served");
+  const referer = "https://evil.example/";
+  assert.equal(onLoopback(HERE, { ...embedded, referer }), "origin_forbidden");
+  assert.equal(onLoopback(HERE, embedded), "origin_forbidden");
+  const link = { ...CROSS_SITE, "sec-fetch-mode": "navigate", referer };
+  assert.equal(onLoopback(HERE, link), "served");
 });

@@ -3,10 +3,11 @@
  * routes, so a route can't forget one:
  *
  * ```text
- * token ──► permissions ──► limits ────────► origin ──► precondition ──► turn ──► handler
- * 401       403             429, 503, 507    403        400              503
+ * token ──► permissions ──► limits ────────► precondition ──► turn ──► handler
+ * 401       403             429, 503, 507    400              503
  * ```
  *
+ * Without an auth file, `foreign_pages.ts` takes the place of the first two, before the routing.
  * `tests/http/guards_test.ts` tries all of them on every route.
  *
  * @module
@@ -24,7 +25,6 @@ import { type Handling, READ } from "./action.ts";
 import { type AuthResult, type Need, refusalOf } from "./auth/mod.ts";
 import type { SharedContext } from "./context.ts";
 import { type Exchange, OPERATION } from "./exchange.ts";
-import { adviceFor, isForeignPage } from "./foreign_pages.ts";
 import { type Reply, respondError } from "./reply.ts";
 import type { HttpHeaders } from "./request.ts";
 import { readFields, refusePrecondition } from "./streams/write_request.ts";
@@ -152,19 +152,8 @@ function serve<Context extends SharedContext>(
   action: Handling<Context>,
 ): void {
   if (exchange.method !== "GET" && exchange.method !== "HEAD") {
-    const { request, arrival } = exchange;
-    const { origin } = exchange.fields = readFields(request.headers);
+    exchange.fields = readFields(exchange.request.headers);
     if (exchange.credentials !== undefined && !exchange.isItem) context.bodies.guard(exchange);
-    const { refusesForeignPages, corsOrigins } = context.settings;
-    // A program that embeds the node decides itself which requests to accept.
-    const isDirect = arrival !== undefined && !arrival.isEmbedded;
-    // A POST that opens SSE for many streams is only a read.
-    const mayChange = exchange.operation !== OPERATION.sse;
-    if (origin !== undefined && refusesForeignPages && isDirect && mayChange) {
-      if (isForeignPage(request, origin, corsOrigins)) {
-        return exchange.reply(respondError("origin_forbidden", {}, { message: adviceFor(origin) }));
-      }
-    }
   }
   // A resumed upload would be stored as if it were whole (RFC 9110 section 14.5).
   if (exchange.method === "PUT" && exchange.request.headers.get(CONTENT_RANGE) !== null) {

@@ -4,6 +4,7 @@ import type { Credentials } from "./auth/mod.ts";
 import { consolePath } from "./console/mod.ts";
 import { Cors } from "./cors.ts";
 import { Exchange, type ExchangeServices, OPERATION } from "./exchange.ts";
+import { ForeignPages } from "./foreign_pages.ts";
 import { guard, operationOf } from "./guards.ts";
 import { refuseItem } from "./multi_write/mod.ts";
 import type { HttpContext } from "./plane_context.ts";
@@ -36,6 +37,7 @@ export function createHandler(
 ): Handler {
   const { clock, traffic, outgoing, stalled, settings, limiter } = context;
   const cors = new Cors(settings.corsOrigins);
+  const pages = settings.refusesForeignPages ? new ForeignPages(settings) : undefined;
   const retryMs = () => context.liveReaders.retryMs(context.random.next());
   const services: ExchangeServices = {
     clock,
@@ -75,6 +77,10 @@ export function createHandler(
       const exchange = begin(request, method, resolve, arrival);
       try {
         if (method === "OPTIONS") return preflight(cors, exchange);
+        // A program that embeds the node decides itself which requests to accept.
+        const isDirect = arrival !== undefined && !arrival.isEmbedded;
+        const refusal = isDirect ? pages?.refusalOf(request, method) : undefined;
+        if (refusal !== undefined) return exchange.reply(refusal);
         const { url } = request;
         dispatch(context, routes, exchange, url, url.indexOf("/", SCHEME_LENGTH + 1));
       } catch (reason) {

@@ -28,3 +28,11 @@ export interface HttpRequest extends Pick<Request, "method" | "url" | "body" | "
  * of it. Deno's server uses the same size.
  */
 export const HTTP2_WINDOW_BYTES: number = 1024 * 1024;
+
+const SCHEME_END = "://";
+
+/** Returns the requested host and port in lower case. With HTTP/2, only the URL has them. */
+export function authorityOf({ headers, url }: Pick<HttpRequest, "headers" | "url">): string {
+  const start = url.indexOf(SCHEME_END) + SCHEME_END.length;
+  return (headers.get("host") ?? url.slice(start, url.indexOf("/", start))).toLowerCase();
+}

@@ -1,5 +1,6 @@
 import type { WebhookAllowList } from "../io/egress/mod.ts";
 import type { Limits } from "./auth/mod.ts";
+import type { SharedAddress } from "./listen_address.ts";
 
 /** More than any part of a body whose limit isn't an option, such as the manifest of a copy. */
 const OTHER_BYTES_MAX = 32 << 20;
@@ -10,11 +11,11 @@ export interface HttpSettings {
   readonly sseMaxAgeMs: number;
   /** `*`, `off`, or the allowed origins. */
   readonly corsOrigins: "*" | "off" | readonly string[];
-  /**
-   * Whether to refuse changes by pages of other machines, because only this machine can reach the
-   * server, and it needs no tokens.
-   */
+  /** Whether to refuse the requests of websites, because the server needs no tokens. */
   readonly refusesForeignPages?: boolean;
+  readonly address: SharedAddress;
+  /** The URLs that the options give the cluster's nodes. */
+  readonly nodeUrls?: readonly string[];
   readonly console: boolean;
   /** How long deleted data stays on disks and in backups; undefined if there is no limit. */
   readonly erasedWithinMs?: number | undefined;

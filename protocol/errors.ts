@@ -345,13 +345,13 @@ const TABLE = {
   ),
   origin_forbidden: refused(
     403,
-    "web pages of other machines can't do this here: the admin address only accepts its own " +
+    "web pages of other sites can't do this here: the admin address only accepts its own " +
       "console, and the other one those of --cors-origin",
   ),
   host_forbidden: refused(
     403,
-    "the admin address does not accept this Host header: use an IP, localhost or a name from " +
-      "--admin-host",
+    "this address does not accept this Host header: use an IP or localhost, or list the name in " +
+      "--admin-host or, for the client address, --public-url",
   ),
   not_leader: refusedForNow(
     409,

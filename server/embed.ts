@@ -3,6 +3,7 @@ import { type AdminOptions, createAdminHandler } from "../http/admin/mod.ts";
 import { type AuditLog, auditLogOf } from "../http/audit_log.ts";
 import { Gate, TokenDays } from "../http/auth/mod.ts";
 import type { Handler } from "../http/handler.ts";
+import { setAddress, type SharedAddress } from "../http/listen_address.ts";
 import type { NodeIdentity } from "../http/metrics/context.ts";
 import { unformedHealth } from "../http/metrics/health.ts";
 import { Samples } from "../http/metrics/history.ts";
@@ -302,6 +303,7 @@ class EmbeddedNode implements UrsulaNode {
   readonly #security: Security;
   readonly #gate: Gate | undefined;
   readonly #handles: FileHandleMonitor;
+  readonly #address: SharedAddress;
   readonly #embedded: EmbeddedServer;
   readonly #logs: Pick<AdminOptions, "audit" | "requestLog">;
   #resolveClosed!: (reason: Error | undefined) => void;
@@ -323,6 +325,7 @@ class EmbeddedNode implements UrsulaNode {
     this.#security = parts.security;
     this.#gate = parts.gate;
     this.#handles = parts.handles;
+    this.#address = parts.settings.address;
     this.#embedded = new EmbeddedServer(this.#handle, clock, parts.config.publicUrl);
     this.fetch = this.#embedded.fetch;
     this.closed = new Promise((resolve) => this.#resolveClosed = resolve);
@@ -352,6 +355,7 @@ class EmbeddedNode implements UrsulaNode {
       this.#plane?.handle ?? this.#handle,
       { hostname, port, shared, isForClients: true, weight, flag: "--listen" },
     );
+    setAddress(this.#address, listener);
     if (this.#plane !== undefined) await this.#listenEverywhere();
     return this.#addressOf(listener);
   }

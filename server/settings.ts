@@ -1,5 +1,6 @@
 import { totalmem } from "node:os";
 import { resolve } from "node:path";
+import { shareAddress } from "../http/listen_address.ts";
 import type { NodeIdentity } from "../http/metrics/context.ts";
 import type { HttpSettings } from "../http/settings.ts";
 import { sharedBodyCount } from "../http/transport/body_budget.ts";
@@ -27,8 +28,10 @@ export function settingsOf(
   return {
     longPollTimeoutMs: config.longPollTimeoutMs,
     sseMaxAgeMs: config.sseMaxAgeMs,
-    corsOrigins: config.corsOrigin,
-    refusesForeignPages: isLoopback(config.listen.hostname) && !asksForTokens(config),
+    corsOrigins: config.corsOrigin ?? "*",
+    refusesForeignPages: !asksForTokens(config) && config.corsOrigin !== "*",
+    address: shareAddress(config.listen),
+    nodeUrls: config.cluster.peers.map(({ url }) => url),
     console: config.console,
     erasedWithinMs: erasedWithinMs(config),
     publicUrl: config.publicUrl,

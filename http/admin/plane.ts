@@ -6,7 +6,7 @@ import { handleConsole } from "../console/mod.ts";
 import type { Handler } from "../handler.ts";
 import { respondUnformed } from "../metrics/readiness.ts";
 import { type Reply, respondError, respondUnexpected } from "../reply.ts";
-import type { HttpHeaders, HttpRequest } from "../request.ts";
+import { authorityOf, type HttpHeaders, type HttpRequest } from "../request.ts";
 import type { RequestLog } from "../request_log.ts";
 import { needsOf, routeOf } from "../routes.ts";
 import { readFields, refusePrecondition } from "../streams/write_request.ts";
@@ -178,7 +178,6 @@ function partsOf(url: string): { path: string; search: string } {
 /** An IPv4 address, or an IPv6 address in brackets. */
 const IP_LITERAL = /^(?:\d{1,3}(?:\.\d{1,3}){3}|\[[0-9A-Fa-f:.]+\])$/;
 const PORT = /:\d*$/;
-const SCHEME_END = "://";
 
 /**
  * Rejects requests from all web pages except the console, because an operator's browser can
@@ -195,12 +194,6 @@ function webPageRefusal(request: HttpRequest, hostNames: readonly string[]): Err
   const host = authority.replace(PORT, "");
   const isKnown = host === "localhost" || IP_LITERAL.test(host) || hostNames.includes(host);
   return isKnown ? undefined : "host_forbidden";
-}
-
-/** Returns the requested host and port in lower case. With HTTP/2, only the URL has them. */
-function authorityOf({ headers, url }: HttpRequest): string {
-  const start = url.indexOf(SCHEME_END) + SCHEME_END.length;
-  return (headers.get("host") ?? url.slice(start, url.indexOf("/", start))).toLowerCase();
 }
 
 /**

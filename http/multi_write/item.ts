@@ -12,7 +12,7 @@ import { type Item, ITEM_HEADER } from "./request.ts";
 /** Headers that describe the multi-write's own body or response, so items don't inherit them. */
 const NOT_INHERITED = /^(?:content-|accept|prefer$|transfer-encoding$)/;
 
-/** The parts of a multi-write that all items inherit: the caller, the origin and the host. */
+/** The parts of a multi-write that all items inherit: the caller and the host. */
 export class Envelope {
   readonly request: HttpRequest;
   /** Caches header values, because all items look up mostly the same names. */

@@ -81,8 +81,6 @@ export interface WriteFields {
   /** Likewise, `Stream-Input-Recovery`. */
   inputRecovery: string | undefined;
   delivery: DeliveryFields | undefined;
-  /** Origin of the web page that has sent the request. */
-  origin: string | undefined;
   /** The name of a precondition header in the request that no write supports, if any. */
   unsupported: string | undefined;
 }
@@ -114,7 +112,6 @@ export function readFields(headers: Pick<HttpHeaders, "get">): WriteFields {
     inputOwner: input && (headers.get(STREAM_INPUT_OWNER) ?? undefined),
     inputRecovery: input && (headers.get(STREAM_INPUT_RECOVERY) ?? undefined),
     delivery: readDelivery(headers),
-    origin: headers.get("origin") ?? undefined,
     unsupported,
   };
 }

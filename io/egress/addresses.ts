@@ -47,6 +47,11 @@ export function parseAddress(text: string): IpAddress | undefined {
   return { text: canonical, length: 128, value: joined([...head, ...zeros, ...tail], 16n) };
 }
 
+/** Parses the host of a URL. Undefined if it is a name. */
+export function parseHost(hostname: string): IpAddress | undefined {
+  return parseAddress(hostname.replace(/^\[|\]$/g, ""));
+}
+
 function joined(parts: readonly number[], bits: bigint): bigint {
   return parts.reduce((value, part) => value << bits | BigInt(part), 0n);
 }
@@ -149,4 +154,12 @@ function ipv4From(bits: bigint): IpAddress {
 /** Whether an address leads back to this machine. */
 export function isLoopback(address: IpAddress): boolean {
   return specialAddress(address)?.what === "a loopback address";
+}
+
+/** The kinds of addresses in a private network. VPNs such as Tailscale use shared ones. */
+const NEARBY = /^an? (?:loopback|unspecified|private|shared|link-local) address$/;
+
+/** Whether an address belongs to this machine or to a private network. */
+export function isNearby(address: IpAddress): boolean {
+  return NEARBY.test(specialAddress(address)?.what ?? "");
 }

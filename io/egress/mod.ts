@@ -72,10 +72,18 @@ export function isDelivered(result: WebhookResult): result is WebhookResponse {
   return "status" in result && result.status >= 200 && result.status < 300;
 }
 
-export { type WebhookAllowList, webhookAllowList } from "./allow_list.ts";
+export { type WebhookAllowList, webhookAllowList, withoutDot } from "./allow_list.ts";
 export { HttpWebhookClient, type HttpWebhookClientOptions } from "./client.ts";
 export { type ConnectionOptions, Sockets } from "./connection.ts";
 export { type DestinationOptions, Destinations, EgressError, resolveHost } from "./destinations.ts";
 export { openResponse, type OutgoingRequest } from "./open_response.ts";
 export { UrlPatterns, urlPatterns, urlPatternWarning } from "./url_patterns.ts";
-export { type IpAddress, type IpRange, isIn, parseAddress, parseRange } from "./addresses.ts";
+export {
+  type IpAddress,
+  type IpRange,
+  isIn,
+  isNearby,
+  parseAddress,
+  parseHost,
+  parseRange,
+} from "./addresses.ts";

@@ -21,7 +21,7 @@ const MAPPED_BITS = 96;
 export function narrowPatternWarnings(options: Patterns): string[] {
   const { corsOrigin, proxyAllow, trustedProxies, webhookAllow } = options;
   return [
-    ...warnings("--cors-origin", typeof corsOrigin === "string" ? [] : corsOrigin, doubtOrigin),
+    ...warnings("--cors-origin", typeof corsOrigin === "object" ? corsOrigin : [], doubtOrigin),
     ...warnings("--proxy-allow", proxyAllow, urlPatternWarning),
     ...warnings("--trusted-proxy", trustedProxies, doubtNetwork),
     ...warnings("--webhook-allow", webhookAllow, doubtNetwork),

@@ -295,9 +295,11 @@ export const OPTIONS: { readonly [K in OptionKey]: Option<OptionValues[K]> } = {
     flag: "cors-origin",
     group: "Clients",
     kind: kinds.corsOrigin,
-    fallback: "*",
+    fallback: undefined,
+    fallbackText: "local ones",
     help: "Origins allowed by CORS",
-    details: "Separate them with commas; `off` allows none.",
+    details:
+      "Separate them with commas; `off` allows none. With `--auth-file`, the default is `*`.",
   },
   publicUrl: {
     flag: "public-url",

@@ -158,8 +158,8 @@ export interface OptionValues {
   readonly longPollTimeoutMs: number;
   /** When to end an SSE response, in ms. */
   readonly sseMaxAgeMs: number;
-  /** Origins of web pages that can call the server. */
-  readonly corsOrigin: CorsOrigin;
+  /** Origins of web pages that can call the server. Default: all with `authFile`, else local ones. */
+  readonly corsOrigin: CorsOrigin | undefined;
   /** URL at which clients reach the node. Default: derived from each request. */
   readonly publicUrl: string | undefined;
   /** File with tokens and issuers. Without it, anyone can do anything. */

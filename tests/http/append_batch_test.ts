@@ -330,7 +330,7 @@ Deno.test("only long responses are compressed", async () => {
 
 Deno.test("a web page can send a batch and read the response", async () => {
   const path = await api.create(TEXT);
-  const origin = "https://app.example";
+  const origin = "http://localhost:5173";
   const preflight = await api.send("OPTIONS", batchPath(path), {
     headers: {
       origin,

@@ -104,21 +104,3 @@ Deno.test("a server doesn't start if it can't write its audit log", async () => 
   const starting = start({ memory: true, args: ["--audit-log", "/no/such/folder/log"] });
   await assert.rejects(starting, /cannot write to (\w:)?.no.such.folder.log \(--audit-log\)/);
 });
-
-Deno.test("without an auth file, web pages of other machines can't change anything", async () => {
-  await using server = await start({ memory: true });
-  const put = (origin: string, more = {}) =>
-    send(`${server.url}/v1/stream/a`, "PUT", { headers: { ...TEXT, origin, ...more } });
-  const crossSite = { "sec-fetch-site": "cross-site" };
-  assertError(await put("https://evil.example", crossSite), "origin_forbidden");
-  assertError(await put("https://evil.example"), "origin_forbidden");
-  const ofFile = await put("null", crossSite);
-  assertError(ofFile, "origin_forbidden");
-  assert.match(ofFile.text, /serve the page from http:..localhost/);
-  assert.doesNotMatch(ofFile.text, /cors-origin/);
-  assertStatus(await put("http://localhost:3000", crossSite), 201);
-  assertStatus(await put("https://app.example", { "sec-fetch-site": "same-origin" }), 200);
-  assertStatus(await put("https://app.example", { connection: "close" }), 200);
-  await server.restart(["--cors-origin", "https://evil.example"]);
-  assertStatus(await put("https://evil.example", crossSite), 201);
-});

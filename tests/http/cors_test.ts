@@ -8,7 +8,7 @@ const api = serve();
 const file = new TestFile();
 const off = file.serve("--cors-origin", "off");
 const listed = file.serve("--cors-origin", "https://app.example,https://b.example");
-const ORIGIN = { origin: "https://app.example" };
+const ORIGIN = { origin: "http://localhost:5173" };
 
 /** Headers that a web page must be able to read. */
 const EXPOSED = [
@@ -151,8 +151,10 @@ file.test("--cors-origin with origins only allows those, and sends Vary", async 
     assert.equal(headers.get("vary"), "accept-encoding, origin");
   }
   for (const origin of ["", "https://c.example", "https://app.example.evil.example", "null"]) {
-    const { headers } = await listed.get(path, origin === "" ? {} : { origin });
-    assert.equal(headers.get("vary"), "accept-encoding, origin", origin);
+    const { headers, status } = await listed.get(path, origin === "" ? {} : { origin });
+    // Over a connection, a server without tokens also refuses the request.
+    const vary = status === 403 ? "origin" : "accept-encoding, origin";
+    assert.equal(headers.get("vary"), vary, origin);
     for (const [name] of headers) assert.ok(!name.startsWith("access-control-"), name);
   }
 });

@@ -72,6 +72,7 @@ export class GuardedNode implements AsyncDisposable {
     };
   }
 
+  /** Has no auth file if `settings` refuse foreign pages, like a real node. */
   static async start(settings: Partial<HttpSettings> = {}): Promise<GuardedNode> {
     // The state of each fold is the last message.
     const executor = {
@@ -87,7 +88,7 @@ export class GuardedNode implements AsyncDisposable {
       close: () => {},
     };
     const all = { proxyAllow: UPSTREAMS, ...settings };
-    const file = authFileOf({ all: ALL });
+    const file = settings.refusesForeignPages ? undefined : authFileOf({ all: ALL });
     const node: GuardedNode = new GuardedNode(
       await givenPlane(all, {}, undefined, file, undefined, undefined, executor),
     );

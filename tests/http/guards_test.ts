@@ -198,6 +198,18 @@ Deno.test("no shared cache may store the response to a request that needs a toke
   });
 });
 
+Deno.test("without an auth file, every route refuses websites, and serves local pages", async () => {
+  await using node = await GuardedNode.start({ refusesForeignPages: true });
+  await tryAll(node, async (trial) => {
+    const from = (more: Record<string, string>) =>
+      trial.send({ headers: { ...trial.sent.headers, ...more } });
+    const site = { "sec-fetch-site": "cross-site" };
+    assertStatus(await from({ ...site, origin: "https://news.example" }), 403);
+    assertStatus(await from({ host: "news.example:4437" }), 403);
+    assertServed(trial, await from({ ...site, origin: "http://localhost:5173" }));
+  });
+});
+
 /** The only requests that no limit refuses. */
 const FREE = /^GET \/(healthz|readyz)$|\/(ack|release|callback)\b/;
 

@@ -11,6 +11,7 @@ import { exportJWK, generateKeyPair, SignJWT } from "jose";
 import { deadUrl } from "../ctl/front.ts";
 import { certify, makeAuthority, writeCertified } from "../fixtures/certificates.ts";
 import { eventually } from "../http/expect.ts";
+import { exchange, request as rawRequest } from "../http/raw.ts";
 import { isLong } from "../long.ts";
 import { type ServerProcess, startServer } from "../server.ts";
 import { ON_DENO, onNode } from "./program.ts";
@@ -114,9 +115,18 @@ for (const [runtime, command] of Object.entries(RUNTIMES)) {
     await logged(server, /unknown authority; set NODE_EXTRA_CA_CERTS/);
   });
 
+  Deno.test(`on ${runtime}, a server without tokens refuses websites`, async () => {
+    await using server = await start([]);
+    const ask = async (headers: Record<string, string>) =>
+      (await exchange(server.address, rawRequest("GET", "/", headers)))?.status;
+    assert.equal(await ask({ origin: "http://localhost:5173" }), 200);
+    assert.equal(await ask({ origin: "https://news.example" }), 403);
+    assert.equal(await ask({ host: `news.example:${server.address.port}` }), 403);
+  });
+
   Deno.test(`on ${runtime}, ursulactl uses a proxy, and says why it can't connect`, async () => {
     await using proxy = await givenProxy();
-    await using server = await start(TLS);
+    await using server = await start([...TLS, "--public-url", `https://${HOST}`]);
     const trusting = { ...proxy.env, DENO_CERT: AUTHORITY_FILE };
     const check = (url: string, env = {}) => ctl(["check-url", url, "--open", "1s"], env);
     const at = (host: string) => server.url.replace("127.0.0.1", host);

@@ -51,4 +51,5 @@ export const SLOW_FILES: readonly string[] = [
   "tests/http/retention_test.ts",
   "tests/http/shared_store_test.ts",
   "tests/http/tls_test.ts",
+  "tests/http/websites_test.ts",
 ];
