@@ -1,6 +1,6 @@
 import type { WebhookAllowList } from "../io/egress/mod.ts";
 import type { Limits } from "./auth/mod.ts";
-import type { SharedAddress } from "./listen_address.ts";
+import { isOnLoopback, type SharedAddress } from "./listen_address.ts";
 
 /** More than any part of a body whose limit isn't an option, such as the manifest of a copy. */
 const OTHER_BYTES_MAX = 32 << 20;
@@ -52,7 +52,7 @@ export interface HttpSettings {
   readonly webhooks: {
     /** Addresses that webhooks can reach although they aren't public. */
     readonly allow: WebhookAllowList;
-    /** Whether webhooks can reach this machine. */
+    /** Whether the options suggest that all users are local. Use {@linkcode isDevelopment}. */
     readonly isDevelopment: boolean;
     /** Maximum number of concurrent webhook requests of the node. */
     readonly requestsMax: number;
@@ -65,6 +65,8 @@ export interface HttpSettings {
    * Patterns of the URLs that the proxy can send requests to. If there are none, the proxy is off.
    */
   readonly proxyAllow?: readonly string[];
+  /** Whether the proxy can reach this machine under a host that `proxyAllow` names. */
+  readonly proxiesToLoopback?: boolean;
   /** The path of the audit log, which records changes by operators. */
   readonly auditLog?: string | undefined;
   readonly logRequests: boolean;
@@ -74,4 +76,9 @@ export interface HttpSettings {
 export function bodyBytesMaxOf(settings: HttpSettings): number {
   const { appendBytesMax, batchBytesMax, snapshotBytesMax } = settings;
   return Math.max(appendBytesMax, batchBytesMax, snapshotBytesMax) + OTHER_BYTES_MAX;
+}
+
+/** Whether all users are local, so that their webhooks may reach this machine. */
+export function isDevelopment(settings: Pick<HttpSettings, "webhooks" | "address">): boolean {
+  return settings.webhooks.isDevelopment && isOnLoopback(settings.address);
 }

@@ -52,7 +52,8 @@ export function settingsOf(
     logRequests: config.logRequests,
     webhooks: {
       allow: config.webhookAllow,
-      isDevelopment: isLoopback(config.listen.hostname),
+      isDevelopment: isLoopback(config.listen.hostname) && !asksForTokens(config) &&
+        config.trustedProxies.length === 0,
       requestsMax: WEBHOOKS_MAX,
     },
     limits: {
@@ -64,6 +65,7 @@ export function settingsOf(
     },
     trustedProxies: config.trustedProxies,
     proxyAllow: config.proxyAllow,
+    proxiesToLoopback: isLoopback(config.listen.hostname),
     liveReadersMax: Math.ceil(memory.liveReaders / shards),
     memoryLimitsReaders: memory.liveReaders < config.maxLiveReaders,
   };

@@ -4,6 +4,7 @@ import type { Readable } from "node:stream";
 import { pipeline } from "node:stream";
 import { createBrotliDecompress, createUnzip } from "node:zlib";
 import {
+  type ConnectionOptions,
   Destinations,
   EgressError,
   openResponse,
@@ -13,7 +14,7 @@ import {
   UrlPatterns,
 } from "../../io/egress/mod.ts";
 import type { Clock } from "../../io/mod.ts";
-import type { HttpSettings } from "../settings.ts";
+import { type HttpSettings, isDevelopment } from "../settings.ts";
 
 /**
  * The timeout for the upstream response's headers. It is long because an AI model that doesn't
@@ -34,23 +35,22 @@ export interface UpstreamResponse {
 }
 
 /** Which URLs and addresses requests can reach. */
-export type UpstreamSettings = Pick<HttpSettings, "webhooks" | "proxyAllow">;
+export type UpstreamSettings = Pick<
+  HttpSettings,
+  "webhooks" | "address" | "proxyAllow" | "proxiesToLoopback"
+>;
 
-/** Sends requests to other servers, with the same rules for addresses as for webhooks. */
+/**
+ * Sends requests to other servers. Addresses have the same rules as for webhooks, except that the
+ * operator can name a model on this machine in `--proxy-allow`.
+ */
 export class Upstream {
+  readonly #settings: UpstreamSettings;
   readonly #clock: Clock;
-  readonly #destinations: Destinations;
-  readonly #allowed: readonly string[];
 
-  constructor({ webhooks, proxyAllow = [] }: UpstreamSettings, clock: Clock) {
-    this.#allowed = proxyAllow;
+  constructor(settings: UpstreamSettings, clock: Clock) {
+    this.#settings = settings;
     this.#clock = clock;
-    this.#destinations = new Destinations({
-      ...webhooks,
-      areNamed: true,
-      resolve: resolveHost,
-      clock,
-    });
   }
 
   /**
@@ -73,13 +73,8 @@ export class Upstream {
     const timer = this.#clock.setTimer(HEADERS_MS_MAX, () => {
       reject(new EgressError("timeout", `no response within ${HEADERS_MS_MAX / 1000} s`));
     });
-    const clock = this.#clock;
-    const options = { destinations: this.#destinations, clock, env: process.env };
     try {
-      const asked = openResponse(url, request, sockets, {
-        ...options,
-        byName: hasNamedHost(this.#allowed, url),
-      });
+      const asked = openResponse(url, request, sockets, this.#optionsFor(url));
       const response = await Promise.race([end, asked]);
       const { statusCode: status = 0, headers } = response;
       return { status, headers, body: decoded(response), end: () => sockets.end() };
@@ -91,6 +86,19 @@ export class Upstream {
       for (const signal of signals) signal.removeEventListener("abort", abort);
     }
   }
+
+  #optionsFor(url: URL): ConnectionOptions & { readonly destinations: Destinations } {
+    const settings = this.#settings, clock = this.#clock;
+    const byName = hasNamedHost(settings.proxyAllow ?? [], url);
+    const destinations = new Destinations({
+      allow: settings.webhooks.allow,
+      isDevelopment: isDevelopment(settings) || (byName && settings.proxiesToLoopback === true),
+      areNamed: true,
+      resolve: resolveHost,
+      clock,
+    });
+    return { destinations, clock, env: process.env, byName };
+  }
 }
 
 /**
@@ -98,7 +106,8 @@ export class Upstream {
  * to. For subdomains, only with TLS: a machine in the private network has no certificate for them.
  */
 export function hasNamedHost(allowed: readonly string[], url: URL): boolean {
-  const named = /^(?:https?:\/\/|https:\/\/[\w.*-]*\.(?=[\w-]+\.))[\w.-]+(?:[:/]|$)/;
+  const named =
+    /^(?:https?:\/\/|https:\/\/[\w.*-]*\.(?=[\w-]+\.))(?:[\w.-]+|\[[\\:\w]+\])(?:[:/]|$)/;
   return new UrlPatterns(allowed.filter((pattern) => named.test(pattern))).matches(url);
 }
 

@@ -1,25 +1,39 @@
 import assert from "node:assert/strict";
 import { brotliCompressSync, gzipSync } from "node:zlib";
 import { SystemClock } from "../../io/clock.ts";
+import { SETTINGS } from "../../tests/fixtures/plane.ts";
 import { givenUpstream } from "../../tests/fixtures/upstream.ts";
-import { hasNamedHost, startOf, Upstream } from "./upstream.ts";
+import { hasNamedHost, startOf, Upstream, type UpstreamSettings } from "./upstream.ts";
 
 const REQUEST = { method: "GET", headers: () => ({}), body: new Uint8Array() };
 
-function upstreamOf(allow: string[], isDevelopment: boolean): Upstream {
-  return new Upstream({ webhooks: { allow, isDevelopment, requestsMax: 1 } }, new SystemClock());
+function upstreamOf(
+  allow: string[],
+  isDevelopment: boolean,
+  more: Partial<UpstreamSettings> = {},
+): Upstream {
+  const webhooks = { allow, isDevelopment, requestsMax: 1 };
+  return new Upstream({ ...SETTINGS, webhooks, ...more }, new SystemClock());
 }
 
 Deno.test("Upstream only connects to private addresses that the operator allows", async () => {
   await using server = await givenUpstream();
   const url = new URL(server.url);
   const { signal } = new AbortController();
-  await assert.rejects(
-    upstreamOf([], false).send(url, REQUEST, signal),
-    /localhost resolves to a loopback address/,
-  );
+  const allowing = (pattern: string, proxiesToLoopback: boolean) =>
+    upstreamOf([], false, { proxyAllow: [pattern], proxiesToLoopback });
+  for (const upstream of [allowing(`${url}*`, false), allowing("http://*:*/*", true)]) {
+    const sent = upstream.send(url, REQUEST, signal);
+    await assert.rejects(sent, /localhost resolves to a loopback address/);
+  }
   assert.equal(server.count, 0);
-  for (const upstream of [upstreamOf(["localhost"], false), upstreamOf([], true)]) {
+  for (
+    const upstream of [
+      upstreamOf(["localhost"], false),
+      upstreamOf([], true),
+      allowing(`${url}*`, true),
+    ]
+  ) {
     const sent = upstream.send(url, REQUEST, signal);
     (await server.next()).response.end("tea");
     const response = await sent;
@@ -59,8 +73,7 @@ Deno.test("Upstream waits ten minutes for the headers of a response", async () =
     if (delays.push(ms) === 1) expire = call;
     return setTimer(ms, call);
   };
-  const webhooks = { allow: [], isDevelopment: true, requestsMax: 1 };
-  const sent = new Upstream({ webhooks }, clock).send(new URL(server.url), REQUEST);
+  const sent = new Upstream(SETTINGS, clock).send(new URL(server.url), REQUEST);
   await server.next();
   assert.equal(delays[0], 600_000);
   expire();
@@ -70,6 +83,7 @@ Deno.test("Upstream waits ten minutes for the headers of a response", async () =
 Deno.test("hasNamedHost() is only true if no user can choose what the host resolves to", () => {
   const rows: [pattern: string, url: string, isNamed: boolean][] = [
     ["https://api.example.com/*", "https://api.example.com/v1", true],
+    ["http://[::1]:8000/*", "http://[::1]:8000/", true],
     ["http://models:*/*", "http://models:8000/", true],
     ["https://*.example.com/*", "https://a.example.com/", true],
     ["https://models.*.example.com/*", "https://models.eu.example.com/", true],

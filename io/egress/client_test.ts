@@ -197,7 +197,7 @@ Deno.test("HttpWebhookClient checks what the host resolves to at each connection
     let asked = 0;
     const resolve = () => Promise.resolve([(asked++, "127.0.0.1")]);
     const refused = clientOf({ isDevelopment: false, resolve }).send(requestTo(url));
-    assert.equal(told(await refused), "refused: worker.example resolves to a loopback address");
+    assert.match(told(await refused), /^refused: worker\.example resolves to a loopback address: /);
     assert.equal(asked, 1);
     assert.deepEqual(received, []);
   });

@@ -1,6 +1,12 @@
 import { resolveName } from "../dns.ts";
 import type { Clock } from "../mod.ts";
-import { type IpAddress, isLoopback, parseAddress, specialAddress } from "./addresses.ts";
+import {
+  type IpAddress,
+  isLoopback,
+  parseAddress,
+  parseHost,
+  specialAddress,
+} from "./addresses.ts";
 import { AllowedTargets, type WebhookAllowList } from "./allow_list.ts";
 import type { WebhookFailure, WebhookFailureKind } from "./mod.ts";
 
@@ -10,6 +16,8 @@ const URL_LENGTH_MAX = 2048;
  * 5 s after which a resolver tries the next name server.
  */
 const CHECK_MS_MAX = 8_000;
+
+const NEEDS_HTTPS = "the URL must begin with https://";
 
 /** Why a webhook can't be sent. The message becomes the detail of a {@linkcode WebhookFailure}. */
 export class EgressError extends Error {
@@ -25,10 +33,7 @@ export class EgressError extends Error {
 export interface DestinationOptions {
   /** The non-public addresses and hosts that webhooks may reach. */
   readonly allow: WebhookAllowList;
-  /**
-   * Whether webhooks may reach this machine, even over `http://`. Only set if no other machine can
-   * reach the server, because every user who can create subscriptions is then local.
-   */
+  /** Whether webhooks may reach this machine, even if `allow` lacks it. Read for each request. */
   readonly isDevelopment: boolean;
   /** Whether the operator has configured the URLs, in which case `http://` is allowed, too. */
   readonly areNamed?: boolean;
@@ -84,8 +89,7 @@ export class Destinations {
     }
     const url = URL.parse(text);
     if (url === null) throw refused("the URL is not valid");
-    const isHttp = url.protocol === "http:" && this.#options.isDevelopment;
-    if (url.protocol !== "https:" && !isHttp) throw refused("the URL must begin with https://");
+    if (url.protocol !== "https:" && url.protocol !== "http:") throw refused(NEEDS_HTTPS);
     if (url.username + url.password !== "") {
       throw refused("the URL must not contain a user name or password");
     }
@@ -102,22 +106,30 @@ export class Destinations {
    * could add a private address to a public one. @throws EgressError
    */
   async addressesOf(url: URL): Promise<readonly IpAddress[]> {
-    const host = url.hostname.replace(/^\[|\]$/g, "");
-    const literal = parseAddress(host);
-    const addresses = literal === undefined ? await this.#resolve(url) : [literal];
-    for (const address of addresses) {
-      const isLocal = this.#options.isDevelopment && isLoopback(address);
-      if (isLocal) continue;
-      if (url.protocol === "http:" && !this.#options.areNamed) {
-        throw refused("http:// only works for this machine: use https://");
-      }
-      const special = specialAddress(address);
-      const isOpen = special === undefined || this.#allowed.hasHost(url.hostname) ||
-        this.#allowed.hasAddress(address);
-      if (isOpen) continue;
-      throw refused(`${host} ${literal === undefined ? "resolves to" : "is"} ${special.what}`);
+    const { isDevelopment, areNamed } = this.#options;
+    const needsLoopback = url.protocol === "http:" && !areNamed;
+    const literal = parseHost(url.hostname);
+    const found = literal === undefined
+      ? await this.#resolve(url).catch((reason) => {
+        throw needsLoopback && !isDevelopment ? refused(NEEDS_HTTPS) : reason;
+      })
+      : [literal];
+    if (needsLoopback && !found.every(isLoopback)) {
+      throw refused(
+        isDevelopment ? "http:// only works for this machine: use https://" : NEEDS_HTTPS,
+      );
     }
-    return addresses;
+    const isOpen = (address: IpAddress) =>
+      specialAddress(address) === undefined || (isDevelopment && isLoopback(address)) ||
+      this.#allowed.hasHost(url.hostname) || this.#allowed.hasAddress(address);
+    const open = found.filter(isOpen);
+    // `localhost` has an address in each family, and the operator may have listed only one.
+    if (open.length > 0 && found.every(isLoopback)) return open;
+    const closed = found.find((address) => !isOpen(address));
+    if (closed === undefined) return found;
+    const host = literal === undefined ? `${url.hostname} resolves to` : `${literal.text} is`;
+    const advice = isLoopback(closed) ? ": add it to the server's --webhook-allow" : "";
+    throw refused(`${host} ${specialAddress(closed)?.what}${advice}`);
   }
 
   /** Whether the operator has allowed the URL's host by name, whatever it resolves to. */

@@ -5,6 +5,7 @@ import { parseAddress, specialAddress } from "./addresses.ts";
 import { type DestinationOptions, Destinations, resolveHost } from "./destinations.ts";
 
 const PUBLIC = "8.8.8.8";
+const LOOPBACK = "a loopback address: add it to the server's --webhook-allow";
 
 /** The failure of a check, as `kind: detail`. Nothing connects to the addresses. */
 async function check(url: string, options: Partial<DestinationOptions> = {}) {
@@ -40,7 +41,7 @@ Deno.test("Destinations.check() says what is wrong with a URL", async () => {
     ["https://", "the URL is not valid"],
     ["https://1.2.3.4.5/", "the URL is not valid"],
     ["http://worker.example/", "the URL must begin with https://"],
-    ["http://127.0.0.1:3000/", "the URL must begin with https://"],
+    ["http://127.0.0.1:3000/", `127.0.0.1 is ${LOOPBACK}`],
     ["ftp://worker.example/", "the URL must begin with https://"],
     ["file:///etc/passwd", "the URL must begin with https://"],
     ["https://a@worker.example/", "the URL must not contain a user name or password"],
@@ -59,10 +60,10 @@ Deno.test("Destinations.check() refuses a host if any of its addresses isn't pub
   const refusal = "refused: worker.example resolves to";
   assert.equal(await check(url, resolvingTo(PUBLIC, "10.0.0.1")), `${refusal} a private address`);
   assert.equal(await check(url, resolvingTo("fe80::1%eth0")), `${refusal} a special address`);
-  assert.equal(await check("https://[::1]/"), "refused: ::1 is a loopback address");
+  assert.equal(await check("https://[::1]/"), `refused: ::1 is ${LOOPBACK}`);
   assert.equal(
     await check("https://localhost/", resolvingTo("127.0.0.1")),
-    `${refusal.replace("worker.example", "localhost")} a loopback address`,
+    `${refusal.replace("worker.example", "localhost")} ${LOOPBACK}`,
   );
 });
 
@@ -92,6 +93,27 @@ Deno.test("Destinations.check() accepts what the operator allows", async () => {
   for (const [url, allow, isOpen] of rows) {
     assert.equal(await check(url, { allow, ...inside }) === undefined, isOpen, `${url} ${allow}`);
   }
+});
+
+Deno.test("Destinations accepts http:// for the loopback addresses that the operator allows", async () => {
+  const both = resolvingTo("::1", "127.0.0.1");
+  const rows: [string, string[], Partial<DestinationOptions>, boolean][] = [
+    ["http://127.0.0.1:3000/", ["127.0.0.1"], {}, true],
+    ["http://127.0.0.2:3000/", ["127.0.0.0/8"], {}, true],
+    ["http://[::1]:3000/", ["::1"], {}, true],
+    ["http://localhost:3000/", ["localhost"], both, true],
+    ["http://127.0.0.2:3000/", ["127.0.0.1"], {}, false],
+    ["http://localhost:3000/", ["10.0.0.0/8"], both, false],
+    ["http://worker.example/", ["127.0.0.1"], resolvingTo("127.0.0.1", PUBLIC), false],
+    ["http://worker.example/", ["127.0.0.1", "worker.example"], resolvingTo(), false],
+  ];
+  for (const [url, allow, options, isOpen] of rows) {
+    const problem = await check(url, { allow, ...options });
+    assert.equal(problem?.split(":")[0], isOpen ? undefined : "refused", `${url} ${allow}`);
+  }
+  const options = { allow: ["127.0.0.1"], isDevelopment: false, clock: new SystemClock(), ...both };
+  const addresses = await new Destinations(options).addressesOf(new URL("http://localhost:3000"));
+  assert.deepEqual(addresses.map(({ text }) => text), ["127.0.0.1"]);
 });
 
 Deno.test("Destinations.check() only accepts this machine in addition during development", async () => {
@@ -142,7 +164,8 @@ Deno.test("Destinations.check() decides by the address, however the URL spells i
     const address = parseAddress(new URL(url).hostname);
     assert.equal(address?.value, BigInt(value), text);
     const what = specialAddress(address)?.what;
-    const expected = what === undefined ? undefined : `refused: ${address.text} is ${what}`;
+    const said = what === "a loopback address" ? LOOPBACK : what;
+    const expected = said === undefined ? undefined : `refused: ${address.text} is ${said}`;
     assert.equal(await check(url, { resolve }), expected, text);
   }));
 });

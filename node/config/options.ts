@@ -318,9 +318,7 @@ export const OPTIONS: { readonly [K in OptionKey]: Option<OptionValues[K]> } = {
     fallback: [],
     fallbackText: "none",
     help: "Private addresses allowed for webhooks",
-    details:
-      "To prevent SSRF, webhooks and `/v1/proxy` otherwise reach only public addresses, and this " +
-      "machine if `--listen` is a loopback address.",
+    details: "It also applies to `/v1/proxy`. See [SSRF](security.md#webhooks-and-ssrf).",
     repeatable: true,
   },
   proxyAllow: {

@@ -47,8 +47,8 @@ export async function openServer(resources: AsyncDisposableStack): Promise<Serve
   }));
   const file = resources.adopt(await Deno.makeTempFile(), (path) => Deno.remove(path));
   await Deno.writeTextFile(file, JSON.stringify({ tokens }));
-  const options = { memory: true, env: SMALL, args: ["--auth-file", file] };
-  return new Server(resources.use(await startServer(options)).url);
+  const args = ["--auth-file", file, "--webhook-allow", "127.0.0.1"];
+  return new Server(resources.use(await startServer({ memory: true, env: SMALL, args })).url);
 }
 
 /** Prepares streams, and shows what is really stored. Streams have names such as `bucket/a`. */
