@@ -11,6 +11,7 @@ import { clusterFileEntries, clusterOf } from "./cluster.ts";
 import { coldOf } from "./cold.ts";
 import { defaultCores } from "./cores.ts";
 import { CLIENT_VARIABLES, idleOptionWarnings } from "./idle_options.ts";
+import { refuseMistypedVariables } from "./mistyped_variables.ts";
 import { narrowPatternWarnings } from "./narrow_patterns.ts";
 import {
   envName,
@@ -38,7 +39,7 @@ import { nearest, successorOf, wasDropped } from "./unknown_names.ts";
 export interface ConfigSources {
   /** Flags without their dashes, and their values. */
   readonly flags: ReadonlyMap<string, string>;
-  /** Environment variables. Only non-empty ones whose names begin with `URSULA_` are used. */
+  /** Environment variables. Only non-empty ones whose names begin with `URSULA_` set options. */
   readonly env: Readonly<Record<string, string | undefined>>;
   /** Reads a config file as text. */
   readonly readFile: (path: string) => Promise<string>;
@@ -80,7 +81,7 @@ const CONFIG_FILE_ENV = envName("config");
 /**
  * The configuration of a program.
  *
- * @throws {ConfigError} at the first invalid value, and at unknown flags and keys
+ * @throws {ConfigError} at the first invalid value, at unknown flags and keys, and at some variables
  */
 export async function resolveConfig(sources: ConfigSources): Promise<ResolvedConfig> {
   const warnings: string[] = [];
@@ -96,6 +97,11 @@ export async function resolveConfig(sources: ConfigSources): Promise<ResolvedCon
     ? []
     : await givenByCluster(named, sources.readFile, home);
   const given = [...fromFile, ...fromCluster, ...explicit];
+  const givenFlags = given.map(({ key }) => OPTIONS[key].flag);
+  refuseMistypedVariables(
+    sources.env,
+    filePath === undefined ? givenFlags : [...givenFlags, "config"],
+  );
   for (const one of given) warnings.push(...unitWarnings(one, home));
   const resolved = layer(given, sources.machine);
   warnings.push(...narrowPatternWarnings(resolved.config));

@@ -135,6 +135,46 @@ Deno.test("resolveConfig() warns about unknown variables of its own prefix alone
   assert.equal(config.logLevel, "info");
 });
 
+Deno.test("resolveConfig() refuses a typo of a variable that protects data, if that is unset", async () => {
+  const typos = {
+    URSULA_AUTH_FILE: [
+      "URSULA_AUTHFILE",
+      "URSLA_AUTH_FILE",
+      "URSULA_ATUH_FIEL",
+      "ursula_auth_file",
+    ],
+    URSULA_DATA_DIR: ["URSULA_DATADIR", "URSULA_DAT_DIRS"],
+    URSULA_CLUSTER_SECRET: ["URSULA_CLUSTERSECRETS"],
+    URSULA_TLS_CERT: ["URSULA_SSL_CERT", "URSULA_TLS_CRT"],
+    URSULA_TLS_KEY: ["URSULA_TSL_KEY"],
+    URSULA_CONFIG: ["URSULA_CONFG"],
+  };
+  const flags = { "auth-file": "a", "tls-cert": "c", "tls-key": "k" };
+  const file = '{ "data_dir": "d", "cluster_secret": "s" }';
+  for (const [meant, names] of Object.entries(typos)) {
+    for (const name of names) {
+      const env = { [name]: "x" };
+      const message = `unknown variable ${name}; rename it to ${meant}, or unset it`;
+      await assert.rejects(resolve({ env }), { name: "ConfigError", message });
+      await resolve({ env, flags, file });
+    }
+  }
+  const others = ["URSULA_HOME", "URSULA_ADMIN_PORT", "URSULA_CONF", "URSULA_DATA"];
+  const env = Object.fromEntries(others.map((name) => [name, "x"]));
+  const link = { URSULA_TLS_PORT: "tcp://10.0.0.1:443" };
+  const { warnings } = await resolve({ env: { ...env, ...link, URSULA_DATADIR: "" } });
+  assert.equal(warnings.length, others.length + 1);
+});
+
+Deno.test("resolveConfig() refuses any URSULA_AUTH variable without an auth file", async () => {
+  const rows = [["URSULA_AUTH", "on"], ["URSULA_AUTH_PATH", ""], ["URSULA_AUTH_FILE", ""]] as const;
+  for (const [name, value] of rows) {
+    const env = { [name]: value };
+    await assert.rejects(resolve({ env }), new RegExp(`set URSULA_AUTH_FILE .* or unset ${name}$`));
+    assert.equal((await resolve({ env, file: '{ "auth_file": "a" }' })).config.authFile, "a");
+  }
+});
+
 Deno.test("resolveConfig() warns about settings that others make useless", async () => {
   const warned = async (layers: Layers) => (await resolve(layers)).warnings.join("\n");
   const join = { join: "127.0.0.1:14437" }, auth = { "auth-file": "auth.json" };
