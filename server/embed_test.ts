@@ -106,6 +106,10 @@ test("listen() throws when it is called twice, or if the address is in use", asy
   await two.close();
 });
 
+test("createNode() refuses a backup interval without S3", async () => {
+  await assert.rejects(createNode({ ...MEMORY, backupIntervalMs: 60_000 }), /--cold-backend s3/);
+});
+
 test("createNode() releases all resources if it fails", async () => {
   await withDirectory(async (dataDir) => {
     for (const cores of variants([2, 1])) {

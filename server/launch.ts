@@ -16,6 +16,7 @@ import {
   type ConfigInput,
   hasClusterOption,
   narrowPatternWarnings,
+  refuseIdleBackups,
 } from "../node/config/mod.ts";
 import { createLog, type Log } from "../node/log.ts";
 import { type MemoryBudget, memoryBudgetOf } from "../node/memory_budget.ts";
@@ -27,6 +28,7 @@ import type { UrsulaNode } from "./ursula_node.ts";
 /** Starts a node in this program, with defaults for missing options. It logs to standard error. */
 export async function createNode(input: ConfigInput = {}): Promise<UrsulaNode> {
   const config = configFromInput(input, availableResources());
+  refuseIdleBackups(config, (key) => key !== "raftClusterConfig" && input[key] !== undefined);
   const log = createLog(
     { level: config.logLevel, format: config.logFormat },
     (line) => console.error(line.trimEnd()),

@@ -1,11 +1,11 @@
 /**
- * Warnings about settings that have no effect, because of others.
+ * Settings that have no effect, because of others.
  *
  * @module
  */
 
-import type { OptionKey } from "./options.ts";
-import type { Config } from "./types.ts";
+import { type OptionKey, OPTIONS } from "./options.ts";
+import { type Config, ConfigError } from "./types.ts";
 
 /**
  * Environment variables that are meant for clients and `ursulactl`. They are often set in the
@@ -44,4 +44,21 @@ export function idleOptionWarnings(
     );
   }
   return warnings;
+}
+
+/**
+ * @param isGiven whether the operator has set an option
+ * @throws {ConfigError} if the operator counts on automatic backups that the node won't make
+ */
+export function refuseIdleBackups(config: Config, isGiven: (key: OptionKey) => boolean): void {
+  // A node that joins gets the backend from its cluster.
+  const mayGetS3 = config.cluster.join !== undefined && !isGiven("coldBackend");
+  if (config.coldBackend === "s3" || config.coldMoveTo !== undefined || mayGetS3) return;
+  for (const key of ["backupIntervalMs", "backupRetentionMs"] as const) {
+    if (!isGiven(key) || config[key] === 0) continue;
+    throw new ConfigError(
+      `--${OPTIONS[key].flag} has no effect, because automatic backups need ` +
+        `--${OPTIONS.coldBackend.flag} s3; remove it, and schedule "ursulactl backup --to FOLDER"`,
+    );
+  }
 }

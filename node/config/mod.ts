@@ -10,6 +10,7 @@ export { adminProblem } from "./admin.ts";
 export { hasClusterOption, isAlone, isAnyHost } from "./cluster.ts";
 export { asksForTokens } from "./security_options.ts";
 export type { CorsOrigin, HostPort, RaftPeer } from "./kinds.ts";
+export { refuseIdleBackups } from "./idle_options.ts";
 export { printConfig } from "./print.ts";
 export { narrowPatternWarnings } from "./narrow_patterns.ts";
 export { memoryWarning } from "./profiles.ts";

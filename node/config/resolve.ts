@@ -10,7 +10,7 @@ import { adminListenOf } from "./admin.ts";
 import { clusterFileEntries, clusterOf } from "./cluster.ts";
 import { coldOf } from "./cold.ts";
 import { defaultCores } from "./cores.ts";
-import { CLIENT_VARIABLES, idleOptionWarnings } from "./idle_options.ts";
+import { CLIENT_VARIABLES, idleOptionWarnings, refuseIdleBackups } from "./idle_options.ts";
 import { refuseMistypedVariables } from "./mistyped_variables.ts";
 import { narrowPatternWarnings } from "./narrow_patterns.ts";
 import {
@@ -106,6 +106,7 @@ export async function resolveConfig(sources: ConfigSources): Promise<ResolvedCon
   const resolved = layer(given, sources.machine);
   warnings.push(...narrowPatternWarnings(resolved.config));
   const isGiven = (option: OptionKey) => given.some(({ key }) => key === option);
+  refuseIdleBackups(resolved.config, isGiven);
   warnings.push(...idleOptionWarnings(resolved.config, isGiven, sources.env));
   const dataDir = given.findLast(({ key }) => key === "dataDir")?.raw;
   return {

@@ -175,6 +175,21 @@ Deno.test("resolveConfig() refuses any URSULA_AUTH variable without an auth file
   }
 });
 
+Deno.test("resolveConfig() refuses options for automatic backups without S3", async () => {
+  const s3 = { "cold-backend": "s3", "cold-s3-bucket": "ursula" };
+  const join = { join: "127.0.0.1:14437" };
+  for (const [flag, value] of [["backup-interval", "5m"], ["backup-retention", "14d"]] as const) {
+    const given = { [flag]: value },
+      refusal = new RegExp(`--${flag} .*--cold-backend s3; remove it`);
+    for (const more of [{}, { "raft-memory": "on" }, { ...join, "cold-backend": "fs" }]) {
+      await assert.rejects(resolve({ flags: { ...given, ...more } }), refusal);
+    }
+    for (const more of [s3, join, { "cold-move-to": "s3://ursula" }, { [flag]: "0" }]) {
+      await resolve({ flags: { ...given, ...more } });
+    }
+  }
+});
+
 Deno.test("resolveConfig() warns about settings that others make useless", async () => {
   const warned = async (layers: Layers) => (await resolve(layers)).warnings.join("\n");
   const join = { join: "127.0.0.1:14437" }, auth = { "auth-file": "auth.json" };
