@@ -220,6 +220,8 @@ function readIssuer(where: string, value: unknown): IssuerEntry {
   const permissions = readEntryPermissions(fields, streams !== undefined);
   return {
     ...permissions,
+    // An issuer's tokens are mostly those of users, who must not block each other's streams.
+    readOnlyForks: permissions.readOnlyForks ?? false,
     streams,
     source: sourceOf({ type: "issuer", name: permissions.name, id: issuer }, value),
     claims: claims ?? new Map(),

@@ -163,7 +163,7 @@ function missingToFork(
 ): string | undefined {
   return isForked && readOnlyForks === false && streams?.allow("delete", stream) === false
     ? "lacks the permission delete for the source, which a fork needs " +
-      "because read_only_forks is false"
+      "because read_only_forks is false; set it to true in the auth file to allow such forks"
     : undefined;
 }
 

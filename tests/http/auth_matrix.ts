@@ -38,15 +38,19 @@ const TOKENS: Readonly<Record<string, GivenToken>> = {
 const NAMES = ["none", ...Object.keys(TOKENS)];
 /** A signed URL, which anyone can read with. */
 const URL_COLUMN = "url";
-/** Users of an issuer with `streams`, and their subjects. The requests are for the stream `1`. */
-const USERS = { own_folder: "1", other_folder: "2" };
+/** Users of an issuer with `streams`, and their claims. The requests are for the stream `1`. */
+const USERS = {
+  own_folder: { sub: "1" },
+  other_folder: { sub: "2" },
+  reads_others: { sub: "1", shared: "orders" },
+};
 
 /** Returns the table as text. */
 export async function authMatrix(): Promise<string> {
   await using node = await GuardedNode.start();
   node.allow(TOKENS, {
     ...STREAMS,
-    streams: { "{in}/{sub}/**": PERMISSIONS, "{all}/**": PERMISSIONS },
+    streams: { "{in}/{sub}/**": PERMISSIONS, "{all}/**": PERMISSIONS, "{shared}/**": ["read"] },
   });
   const { runtime, plane: { context, handleAdmin } } = node.given;
   const admin = createAdminHandler({
@@ -106,8 +110,10 @@ async function cellsOf(
     "ursula-url+jwt",
   );
   await fill(ask({}, `?token=${token}`));
-  for (const sub of Object.values(USERS)) {
-    await fill(ask({ authorization: `Bearer ${await node.sign({ in: "orders", sub })}` }, ""));
+  for (const claims of Object.values(USERS)) {
+    await fill(
+      ask({ authorization: `Bearer ${await node.sign({ in: "orders", ...claims })}` }, ""),
+    );
   }
   return cells;
 }
