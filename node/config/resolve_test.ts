@@ -227,7 +227,9 @@ Deno.test("configFromInput() takes what a program gives, and checks it alike", (
 
 Deno.test("OPTIONS reads back every default and every value of a profile", async () => {
   for (const profile of ["none", ...Object.keys(PROFILES)]) {
-    const { config } = await resolve({ flags: { profile } });
+    // Only a node with S3 accepts the default interval of backups as an option.
+    const s3 = { "cold-backend": "s3", "cold-s3-bucket": "ursula" };
+    const { config } = await resolve({ flags: { profile, ...s3 } });
     const { cluster: _, raftClusterConfig: __, ...input } = config;
     assert.deepEqual(configFromInput(input, machine), config);
     const asText = OPTION_KEYS.filter((key) => config[key] !== undefined).map((key) => {
