@@ -54,7 +54,8 @@ Deno.test("a user only reads, lists, forks and subscribes to the streams of her 
       "stream-forked-from": `/v1/stream/${from}/a`,
     });
   assert.deepEqual([await fork(KIMS, LEES), await fork(LEES, KIMS)], [403, 403]);
-  assert.equal(await fork(KIMS, "orgs/acme"), 201);
+  assert.equal(await fork(KIMS, "orgs/acme"), 403);
+  assert.equal(await fork(KIMS, KIMS), 201);
   const subscribe = (id: string, pattern: string) =>
     kim.status("PUT", `/v1/stream/__ds/subscriptions/${id}`, {
       type: "pull-wake",
