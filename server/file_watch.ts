@@ -1,10 +1,13 @@
 import { readFile, stat } from "node:fs/promises";
 import { BackgroundTask, type Clock, logFailure, messageOf } from "../io/mod.ts";
+import { Serial } from "../io/serial.ts";
 import { retryOnShortage } from "../io/shortage.ts";
 import type { Log } from "../node/log.ts";
 
 /** How often to check the files. */
 const POLL_MS = 500;
+/** Invalid files that have stayed the same for this long aren't still being written. */
+const SETTLED_MS = 2_000;
 
 /** Access to files that operators write. */
 export interface SettingsFiles {
@@ -32,11 +35,17 @@ export interface WatchedFiles<T> {
   readonly isSame: (one: T, other: T) => boolean;
   /** Starts to use a new version. */
   readonly use: (content: T) => Promise<void>;
+  /**
+   * Called once for files that stay invalid. Returns `content` with the changes that must not wait
+   * for a correction, and a warning for the log; undefined if there are none.
+   */
+  readonly salvage?: (content: T) => Promise<{ content: T; warning: string } | undefined>;
 }
 
 /** Reloads files when they change. If the new version is invalid, the old one stays in use. */
 export class FileWatch<T> {
   readonly #files: WatchedFiles<T>;
+  readonly #clock: Clock;
   readonly #log: Log;
   readonly #source: SettingsFiles;
   #content: T;
@@ -44,14 +53,17 @@ export class FileWatch<T> {
   #seen = "";
   /** The last version that couldn't be read. */
   #failed = "";
+  /** The version at the last check, and when to salvage it if it is invalid. */
+  #latest = { version: "", salvageMs: Infinity };
   #problem: string | undefined;
-  #reading: Promise<unknown> = Promise.resolve();
+  readonly #reads = new Serial();
   readonly #task: BackgroundTask;
 
   constructor(files: WatchedFiles<T>, clock: Clock, log: Log, source: SettingsFiles = systemFiles) {
     this.#source = source;
     this.#files = files;
     this.#content = files.content;
+    this.#clock = clock;
     this.#log = log;
     this.#task = new BackgroundTask({
       step: () => this.#poll(),
@@ -79,8 +91,11 @@ export class FileWatch<T> {
    * the files are still the same at the next check.
    */
   async #poll(): Promise<void> {
-    const paths = this.#files.paths(this.#content);
-    const version = (await Promise.all(paths.map(this.#source.versionOf))).join(";");
+    const version = await this.#version(), nowMs = this.#clock.monotonicMs();
+    if (version !== this.#latest.version) this.#latest = { version, salvageMs: nowMs + SETTLED_MS };
+    if (this.#problem !== undefined && nowMs >= this.#latest.salvageMs) {
+      await this.#reads.run(() => this.#salvage());
+    }
     // The first check always reads the files, because they may have changed since the node has
     // started.
     if (version === this.#seen) return;
@@ -93,8 +108,25 @@ export class FileWatch<T> {
     this.#report(outcome, false);
   }
 
+  async #version(): Promise<string> {
+    const paths = this.#files.paths(this.#content);
+    return (await Promise.all(paths.map(this.#source.versionOf))).join(";");
+  }
+
+  async #salvage(): Promise<void> {
+    const salvaged = await this.#files.salvage?.(this.#content);
+    // A program may have begun to write the files since the check.
+    const isSettled = salvaged !== undefined && await this.#version() === this.#latest.version;
+    if (isSettled && !this.#task.signal.aborted) {
+      await this.#files.use(salvaged.content);
+      this.#content = salvaged.content;
+      this.#log("warn", salvaged.warning);
+    }
+    this.#latest.salvageMs = Infinity;
+  }
+
   #read(): Promise<Outcome> {
-    const read = this.#reading.then(async (): Promise<Outcome> => {
+    return this.#reads.run(async (): Promise<Outcome> => {
       try {
         const content = await this.#files.read();
         if (this.#task.signal.aborted || this.#files.isSame(content, this.#content)) {
@@ -107,8 +139,6 @@ export class FileWatch<T> {
         return { isNew: false, problem: messageOf(reason) };
       }
     });
-    this.#reading = read;
-    return read;
   }
 
   /** Logs the outcome of a read if it is new. @param isAsked whether to log it even if it isn't */

@@ -7,6 +7,7 @@ import {
   isSameAuth,
   parseAuthFile,
   readAuthTexts,
+  withoutRemovedTokens,
 } from "../http/auth/mod.ts";
 import {
   type CertificateFacts,
@@ -172,6 +173,17 @@ export class Security {
         paths: (texts) => authPaths(auth, texts),
         isSame: isSameAuth,
         use: (texts) => this.#renew({ auth: texts }),
+        async salvage(texts) {
+          // The log already says why a file can't be read.
+          const invalid = await source.read(auth).catch(() => undefined);
+          const rest = invalid && withoutRemovedTokens(texts, invalid);
+          return rest && {
+            content: rest.texts,
+            warning:
+              `auth file ${auth}: it is invalid, but the tokens that it lacks are revoked: ` +
+              rest.names.join(", "),
+          };
+        },
       });
     }
     if (tls !== undefined && setup.tls !== undefined) {

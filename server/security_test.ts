@@ -1,4 +1,6 @@
 import assert from "node:assert/strict";
+import { Buffer } from "node:buffer";
+import { parseAuthFile } from "../http/auth/mod.ts";
 import { type Config, configFromInput } from "../node/config/mod.ts";
 import { authFileOf } from "../tests/fixtures/tokens.ts";
 import { SimClock } from "../tests/sim/clock.ts";
@@ -45,4 +47,37 @@ Deno.test("shards that start later get the tokens that the others use", async ()
   assert.deepEqual(security.problems, []);
   security.close();
   await Deno.remove(folder, { recursive: true });
+});
+
+Deno.test("a token that an invalid file lacks is revoked once the file has settled", async () => {
+  const entry = { scopes: ["read"], buckets: ["*"] };
+  const whole = authFileOf({ kept: entry, leaked: entry });
+  const clock = new SimClock(), lines: string[] = [];
+  let file: string | undefined = whole;
+  const { cluster } = configFromInput({}, { cores: 1 });
+  const config = { authFile: "auth.json", cluster } as Config; // the only parts that are used
+  const security = await Security.open(config, clock, (_level, line) => void lines.push(line), {
+    read: () =>
+      file === undefined ? Promise.reject(new Error("none")) : Promise.resolve(Buffer.from(file)),
+    versionOf: () => Promise.resolve(`${file}`),
+  });
+  let inUse = whole;
+  security.onRenew = ({ auth }) => Promise.resolve(void (inUse = auth?.text ?? ""));
+  const namesAfter = async (text: string | undefined, ms: number) => {
+    file = text;
+    await clock.run(ms);
+    return parseAuthFile(inUse).tokens.map(({ name }) => name).join();
+  };
+  const typo = `${fileFor("kept")}}`;
+  assert.equal(await namesAfter(undefined, 5_000), "kept,leaked");
+  assert.equal(await namesAfter("", 5_000), "kept,leaked");
+  assert.equal(await namesAfter(`${typo}}`, 1_900), "kept,leaked");
+  assert.equal(await namesAfter(typo, 1_900), "kept,leaked");
+  assert.equal(await namesAfter(typo, 700), "kept");
+  assert.equal(await namesAfter(`${whole}}`, 5_000), "kept");
+  assert.equal(security.problems.length, 1);
+  assert.deepEqual(lines.flatMap((line) => /revoked: (.*)/.exec(line)?.[1] ?? []), ["leaked"]);
+  assert.equal(await namesAfter(whole, 600), "kept,leaked");
+  assert.deepEqual(security.problems, []);
+  security.close();
 });

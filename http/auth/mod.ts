@@ -34,5 +34,6 @@ export { TokenDays } from "./token_days.ts";
 export type { Permission } from "./stream_permissions.ts";
 export { type AuthResult, Gate } from "./gate.ts";
 export { NO_TOKEN, refusalOf, respondForbidden } from "./refusals.ts";
+export { withoutRemovedTokens } from "./removed_tokens.ts";
 export { authFileWarnings } from "./warnings.ts";
 export { authPaths, type AuthTexts, isSameAuth, readAuthTexts } from "./texts.ts";
