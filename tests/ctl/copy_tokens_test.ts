@@ -1,8 +1,9 @@
-/** Copies of an output with tokens that don't cover its input. */
+/** Copies with the tokens of the guide, and of an output with tokens that don't cover its input. */
 
 import assert from "node:assert/strict";
 import { Ursula } from "../../client/mod.ts";
 import { COPY_PATHS } from "../../protocol/mod.ts";
+import { readProjectFile } from "../conventions/source.ts";
 import { authFileOf, bearer, tokenOf } from "../fixtures/tokens.ts";
 import { eventually } from "../http/expect.ts";
 import { must, operating, Relay, startSmall } from "./copies.ts";
@@ -10,7 +11,17 @@ import { ctl } from "./ctl.ts";
 
 Deno.test.sanitizer({ ops: false, resources: false });
 
+const GUIDE = await readProjectFile("docs/copy.md");
+
+/** The scopes that the guide names for the token in a variable. */
+function scopesOf(variable: string): string[] {
+  const [item = ""] = new RegExp(`^- \\*\\*\`${variable}\`.*(\\n  .*)*`, "m").exec(GUIDE) ?? [];
+  return ["read", "write", "admin"].filter((scope) => new RegExp(`\\b${scope}\\b`, "i").test(item));
+}
+
 const TOKENS = authFileOf({
+  source: { scopes: scopesOf("URSULA_FROM_TOKEN"), buckets: ["*"] },
+  target: { scopes: scopesOf("URSULA_TOKEN"), buckets: ["*"] },
   all: { scopes: ["read", "write", "admin"], buckets: ["*"] },
   results: { scopes: ["read", "write"], buckets: ["results"] },
 });
@@ -61,6 +72,27 @@ function copy(
   const env = { URSULA_FROM_TOKEN: tokenOf(fromToken), URSULA_TOKEN: tokenOf(toToken) };
   return ctl(["copy", from.url + path, to.url + path, ...flags], { env });
 }
+
+Deno.test("the tokens of the guide can fill a standby, and fail over to it", async () => {
+  await using primary = await start();
+  await using standby = await start();
+  await primary.addJob("first");
+  const copied = await copy(primary, standby, "/", "source", "target");
+  assert.equal(copied.code, 0, copied.stdout + copied.stderr);
+  const resume = (token: string) =>
+    operating(standby, { URSULA_TOKEN: tokenOf(token) }).run("subscriptions", "resume");
+  assert.match((await resume("source")).stderr, /scope admin/);
+  const resumed = await resume("target");
+  assert.match(resumed.stdout, /^1 subscription can run now/, resumed.stderr);
+  assert.match(GUIDE, /\[fail over\]\(#fail-over\)[^.]*`admin`/);
+  const jobs: unknown[] = [];
+  await eventually(async () => {
+    const wake = await standby.ursula.subscription("mails").claim();
+    await wake?.consume(({ message }) => void jobs.push(message));
+    return Boolean(wake);
+  }, "there is a claim");
+  assert.deepEqual(jobs, ["first"]);
+});
 
 for (const path of ["/", "/jobs"]) {
   Deno.test(`after a copy of ${path}, results only return with tokens for their input`, async () => {
