@@ -77,6 +77,15 @@ Deno.test("metricRows() has the same values as the text, each with a known instr
   assert.deepEqual(written, textOf(BUSY).split("\n").filter((line) => /^\w/.test(line)));
 });
 
+Deno.test("a bucket's label is its name, even if that looks like a number", () => {
+  const names = ["42", "0042", "00042", "1234567890123456789", "1234567890123456790"];
+  const buckets = Object.fromEntries(names.map((name) => [name, 1]));
+  const facts = nodeFacts([shardFacts({ groups: [groupFacts()], buckets })]);
+  const rows = metricRows(facts).filter(({ name }) => name === "ursula_bucket_bytes");
+  assert.deepEqual(rows.map(({ labels }) => labels.bucket), names);
+  for (const name of names) assert.ok(textOf(facts).includes(`{bucket="${name}"} 1\n`), name);
+});
+
 Deno.test("metricsText() has every metric of the table for a busy node", () => {
   const families = readMetrics(textOf(BUSY));
   assert.deepEqual([...families.keys()], METRICS.map(({ name }) => name));

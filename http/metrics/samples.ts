@@ -2,6 +2,9 @@ import type { MetricRow } from "../../io/mod.ts";
 import type { Histogram, JsonObject } from "./json.ts";
 import type { Metric } from "./metric.ts";
 
+/** The labels that OpenTelemetry gets as numbers. Others stay text, even a bucket such as `0042`. */
+const NUMERIC_LABELS: readonly string[] = ["group", "node_id", "peer", "status"];
+
 /** Returns the samples of a metric. A histogram has one per bucket, a sum and a count. */
 export function samplesOf({ name, path, type, labels }: Metric, report: JsonObject): MetricRow[] {
   if (path === "") {
@@ -9,7 +12,10 @@ export function samplesOf({ name, path, type, labels }: Metric, report: JsonObje
     return [{ name, value: 1, labels: Object.fromEntries(fields) }];
   }
   return lookUp(report, path).flatMap(({ value, labels: values }): MetricRow[] => {
-    const named = Object.fromEntries(labels.map((label, at) => [label, values[at] ?? ""]));
+    const named = Object.fromEntries(labels.map((label, at) => {
+      const text = values[at] ?? "";
+      return [label, NUMERIC_LABELS.includes(label) ? Number(text) : text];
+    }));
     if (type === "histogram") {
       const { buckets, sum_seconds, count } = value as Histogram;
       return [
@@ -47,9 +53,7 @@ function follow({ value, labels }: Found, step: string): Found[] {
   if (value === null) return [];
   const fields = value as Record<string, unknown>;
   if (step === "*") {
-    return Object.entries(fields).map(([name, value]) => {
-      return { value, labels: [...labels, /^\d+$/.test(name) ? Number(name) : name] };
-    });
+    return Object.entries(fields).map(([name, value]) => ({ value, labels: [...labels, name] }));
   }
   if (!step.endsWith("[]")) return [{ value: fields[step], labels }];
   const elements = fields[step.slice(0, -2)] as { id: number }[];
