@@ -11,6 +11,7 @@ import {
   parseManifest,
 } from "./manifest.ts";
 import { Screen } from "./output.ts";
+import { shellWord } from "./shell.ts";
 import { connect } from "./streams.ts";
 
 /** Options of every command. */
@@ -74,8 +75,9 @@ export class Context {
    */
   get nodeOptions(): string {
     const { config, url } = this.#options;
-    if (config !== undefined) return `--config ${config === "-" ? "nodes.json" : config}`;
-    return (url ?? [DEFAULT_URL]).map((one) => `--url ${one}`).join(" ");
+    const word = (text: string) => shellWord(text, this.machine.usesCmd);
+    if (config !== undefined) return `--config ${config === "-" ? "nodes.json" : word(config)}`;
+    return (url ?? [DEFAULT_URL]).map((one) => `--url ${word(one)}`).join(" ");
   }
 
   /** Rejects `--config -`. Called by commands that read their data from standard input. */

@@ -26,6 +26,7 @@ export * from "./exemption.ts";
 export * from "./gateways.ts";
 export * from "./log_position.ts";
 export * from "./loopback.ts";
+export * from "./shell.ts";
 export * from "./headers.ts";
 export * from "./health/health.ts";
 export { impairmentsOf, impairmentsText } from "./health/impairments.ts";

@@ -1,3 +1,5 @@
+import { quoted } from "../../protocol/shell.ts";
+
 /** A request that a user can repeat in a shell. */
 export interface CurlRequest {
   readonly method?: "GET" | "HEAD" | "PUT" | "POST" | "DELETE";
@@ -15,8 +17,6 @@ export interface CurlRequest {
   readonly inLines?: boolean;
 }
 
-const PLAIN = /^[\w@%+=:,./-]+$/;
-
 /** Returns the `curl` command for a request. */
 export function curlCommand(request: CurlRequest): string {
   const { url, headers = {}, data, file, live, token, inLines } = request;
@@ -26,17 +26,12 @@ export function curlCommand(request: CurlRequest): string {
   if (live) first.push("-N");
   if (method === "HEAD") first.push("-I");
   else if (method !== byItself) first.push("-X", method);
-  const options = [[...first, quote(url)].join(" ")];
+  const options = [[...first, quoted(url)].join(" ")];
   if (token) options.push('-H "Authorization: Bearer $TOKEN"');
   for (const [name, value] of Object.entries(headers)) {
-    options.push(`-H ${quote(`${name}: ${value}`)}`);
+    options.push(`-H ${quoted(`${name}: ${value}`)}`);
   }
-  if (data !== undefined) options.push(`--data-raw ${quote(data)}`);
-  if (file !== undefined) options.push(`--data-binary ${quote(`@${file}`)}`);
+  if (data !== undefined) options.push(`--data-raw ${quoted(data)}`);
+  if (file !== undefined) options.push(`--data-binary ${quoted(`@${file}`)}`);
   return options.join(inLines ? " \\\n  " : " ");
-}
-
-/** Quotes a word for a POSIX shell. */
-function quote(text: string): string {
-  return PLAIN.test(text) ? text : `'${text.replaceAll("'", `'\\''`)}'`;
 }

@@ -1,3 +1,5 @@
+import { quoted } from "../../protocol/shell.ts";
+
 /** Languages of programs that print the existing messages of a stream, and then each new one. */
 export const LANGUAGES = ["curl", "JavaScript", "Python"] as const;
 /** One of {@linkcode LANGUAGES}. */
@@ -10,13 +12,14 @@ export type Language = typeof LANGUAGES[number];
  * @param token whether the server needs an access token, from the variable `TOKEN`
  */
 export function programOf(language: Language, url: string, token: boolean): string {
-  const quoted = JSON.stringify(url);
+  const literal = JSON.stringify(url);
   if (language === "curl") {
-    return `curl -N ${token ? '-H "Authorization: Bearer $TOKEN" ' : ""}'${url}?last=10&live=sse'`;
+    const header = token ? '-H "Authorization: Bearer $TOKEN" ' : "";
+    return `curl -N ${header}${quoted(`${url}?last=10&live=sse`)}`;
   }
   if (language === "JavaScript") {
     const options = token ? ", { headers }" : "";
-    return `const url = ${quoted};
+    return `const url = ${literal};
 ${token ? "const headers = { authorization: `Bearer ${process.env.TOKEN}` };\n" : ""}\
 let offset = "-1";
 let closed = false;
@@ -33,7 +36,7 @@ while (!closed) {
   }
   return `${token ? "import os\n" : ""}from urllib.request import Request, urlopen
 
-url = ${quoted}
+url = ${literal}
 headers = {${token ? `"Authorization": f"Bearer {os.environ['TOKEN']}"` : ""}}
 offset, closed = "-1", False
 while not closed:

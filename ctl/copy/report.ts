@@ -2,6 +2,7 @@ import { bucketOf, formatSize } from "../../protocol/mod.ts";
 import { CliError } from "../errors.ts";
 import { plural, type Screen } from "../output.ts";
 import { limitsText } from "../retention_policy.ts";
+import { shellWord } from "../shell.ts";
 import { repeatAdvice } from "./advice.ts";
 import { type Missing, missingText } from "./missing_jobs.ts";
 import type { Limits } from "./retention.ts";
@@ -287,7 +288,9 @@ export class Report {
     const paths = this.#where(({ held = 0, hasHeldJobs }) => held > 0 || hasHeldJobs);
     const buckets = new Set(subscriptions > 0 ? [] : paths.map((path) => bucketOf(path.slice(1))));
     const bucket = this.#bucket ?? (buckets.size === 1 ? `${[...buckets]}` : undefined);
-    const resume = `ursulactl subscriptions resume${bucket ? ` --bucket ${bucket}` : ""}`;
+    const resume = `ursulactl subscriptions resume${
+      bucket ? ` --bucket ${shellWord(bucket)}` : ""
+    }`;
     const until = this.isComplete
       ? "until you run"
       : "until this command has succeeded, and you run";

@@ -1,5 +1,6 @@
 import { CliError } from "../errors.ts";
 import { plural } from "../output.ts";
+import { shellWord } from "../shell.ts";
 import type { CopyJob } from "./job.ts";
 import { noteOf } from "./progress.ts";
 import { deletingLimit, type Limits } from "./retention.ts";
@@ -33,7 +34,7 @@ export async function checkRestore(
     isOwn ||= deletingLimit(description, {}, retention) !== undefined;
   });
   if (isEmpty) {
-    const below = from.isStream ? `; for the streams below it, use ${from}/` : "";
+    const below = from.isStream ? `; for the streams below it, use ${shellWord(`${from}/`)}` : "";
     throw new CliError(
       `this backup has nothing of ${from}; choose one from before the deletion with --before or --backup${below}`,
     );
@@ -41,7 +42,7 @@ export async function checkRestore(
   if (affected.size === 0) return;
   const flags = Array.from(ofBucket, (limit) => `--${limit.replace("_", "-")} 0`).join(" ");
   const steps = [
-    ...flags ? [`run "ursulactl retain /${to.bucket} ${flags}"`] : [],
+    ...flags ? [`run "ursulactl retain ${shellWord(`/${to.bucket}`)} ${flags}"`] : [],
     ...isOwn ? ["add --retention drop"] : [],
   ];
   throw new CliError(

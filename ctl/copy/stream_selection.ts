@@ -1,5 +1,6 @@
 import { DEFAULT_BUCKET } from "../../protocol/mod.ts";
 import { UsageError } from "../errors.ts";
+import { shellWord } from "../shell.ts";
 
 const FLAT = /\/v1\/streams?(?=\/|$)/;
 
@@ -55,7 +56,9 @@ export class Renaming {
   /** @param to undefined to keep the names @throws {UsageError} */
   constructor(from: StreamSelection, to: StreamSelection = from) {
     if (to.isStream && !from.isStream) {
-      throw new UsageError(`${to} is one stream; for the streams below it, use ${to}/`);
+      throw new UsageError(
+        `${to} is one stream; for the streams below it, use ${shellWord(`${to}/`)}`,
+      );
     }
     this.from = from;
     // Like a file copied into a directory, the stream keeps the last part of its name.
@@ -103,7 +106,7 @@ export interface SelectionUrl {
  */
 export function parsePlaceUrl(text: string): SelectionUrl | undefined {
   if (/^(?:[\w.-]+|\[[\da-f:]+\]):\d+(?:\/|$)/i.test(text)) {
-    throw new UsageError(`${text} looks like a server: write http://${text}`);
+    throw new UsageError(`${text} looks like a server: write ${shellWord(`http://${text}`)}`);
   }
   if (!text.includes("://")) return undefined;
   try {

@@ -17,6 +17,7 @@ import { long, LongCommand } from "../long_command.ts";
 import { makeBackup, OperationLost } from "../operations.ts";
 import { plural } from "../output.ts";
 import { askInTurn } from "../round_robin.ts";
+import { shellWord } from "../shell.ts";
 import { groupIds } from "../view.ts";
 import { deleteBackup, list, prune, timeText, verify } from "./backups.ts";
 
@@ -26,7 +27,7 @@ export const BACKUP_ACTIONS = ["ls", "verify", "prune"] as const;
 /** Validates the first argument of `backup`, where users often put a folder by mistake. */
 export function parseBackupAction(text: string): string {
   if (BACKUP_ACTIONS.some((action) => action === text)) return text;
-  const folder = /[./]/.test(text) && !text.includes("://") ? text : "FOLDER";
+  const folder = /[./]/.test(text) && !text.includes("://") ? shellWord(text) : "FOLDER";
   throw new InvalidArgumentError(
     `Allowed choices are ${
       BACKUP_ACTIONS.join(", ")

@@ -1,3 +1,4 @@
+import { quoted } from "../../protocol/mod.ts";
 import type { Cluster } from "../cluster.ts";
 import type { Context } from "../context.ts";
 import { Aborted, UsageError } from "../errors.ts";
@@ -22,8 +23,6 @@ export interface RestartOptions {
 
 const POLL_MS = 200;
 const DRAIN_EVERY_MS = 50;
-/** Text that needs no quotes in a shell command. */
-const PLAIN = /^[A-Za-z0-9_@%+=:,./-]+$/;
 /** Text that double quotes don't protect on Windows. */
 const UNQUOTABLE = /["%\r\n]|\\$/;
 /**
@@ -147,21 +146,16 @@ export function fillIn(
           "set it, as a string, in the file that you pass to --config",
       );
     }
-    return quoted(value, isForCmd);
+    return isForCmd ? quotedForCmd(value) : quoted(value);
   });
 }
 
-/**
- * Quotes a value for `sh`, or for `cmd.exe`.
- *
- * @throws {UsageError} if `cmd.exe` would interpret the value even in quotes
- */
-function quoted(value: string, isForCmd: boolean): string {
-  if (isForCmd && UNQUOTABLE.test(value)) {
+/** @throws {UsageError} if `cmd.exe` would interpret the value even in quotes */
+function quotedForCmd(value: string): string {
+  if (UNQUOTABLE.test(value)) {
     throw new UsageError(`--restart-cmd: ${JSON.stringify(value)} can't be quoted for cmd.exe`);
   }
-  if (PLAIN.test(value)) return value;
-  return isForCmd ? `"${value}"` : `'${value.replaceAll("'", `'\\''`)}'`;
+  return quoted(value) === value ? value : `"${value}"`;
 }
 
 /** Prints what a restart would do, and whether it could start now. */

@@ -3,6 +3,7 @@ import { formatSize } from "../../protocol/mod.ts";
 import type { Context } from "../context.ts";
 import { CliError, UsageError } from "../errors.ts";
 import { plural } from "../output.ts";
+import { shellWord } from "../shell.ts";
 import { parseStreamName, whyFailed } from "../streams.ts";
 
 /** How many names to show before anything is deleted. */
@@ -24,7 +25,9 @@ export async function rm(
   const { screen } = context;
   if (BUCKET.test(place.slice(0, -1)) && place.endsWith("/")) {
     const bucket = place.slice(0, -1);
-    throw new UsageError(`expected a stream or a prefix; for the whole bucket, use ${bucket}`);
+    throw new UsageError(
+      `expected a stream or a prefix; for the whole bucket, use ${shellWord(bucket)}`,
+    );
   }
   const [, whole] = BUCKET.exec(place) ?? [];
   const { bucket: name, stream: prefix, key } = whole === undefined
@@ -47,7 +50,8 @@ export async function rm(
     );
   }
   if (found.length === 0 && which.exact && await hasStreams(bucket, `${prefix}/`)) {
-    throw new CliError(`there is no stream /${key}; to delete those below it, use /${key}/`);
+    const below = shellWord(`/${key}/`);
+    throw new CliError(`there is no stream /${key}; to delete those below it, use ${below}`);
   }
   if (!yes && (found.length > 0 || whole !== undefined)) {
     const bytes = found.reduce((sum, { bytes }) => sum + bytes, 0);

@@ -34,7 +34,10 @@ for (const file of await readdir(join(ROOT, "dist/packages"))) {
 await write(join(project, "package.json"), `${JSON.stringify(manifest, null, 2)}\n`);
 await write(join(project, ".gitignore"), "node_modules/\ndist/\ndata/\nbackup/\n.env\n");
 execSync("npm install --no-audit --no-fund", { cwd: project, stdio: "inherit" });
-console.log(`\nYour chat is ready:\n\n  cd ${name}\n  npm test\n  npm start`);
+// This script runs on Node 20, which can't import `protocol/shell.ts`.
+const word = process.platform === "win32" ? `"${name}"` : `'${name.replaceAll("'", "'\\''")}'`;
+const folder = /^[\w./-]+$/.test(name) ? name : word;
+console.log(`\nYour chat is ready:\n\n  cd ${folder}\n  npm test\n  npm start`);
 
 /**
  * @param {string} problem

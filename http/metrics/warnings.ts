@@ -4,6 +4,7 @@ import {
   type Impairment,
   named,
   type NodeWarning,
+  quoted,
 } from "../../protocol/mod.ts";
 import type { RefusedFor, ShardFacts } from "../../shard/mod.ts";
 import { nodeOf } from "../../storage/member.ts";
@@ -263,7 +264,7 @@ function laterProblemsOf(shards: readonly ShardFacts[]): Warning[] {
     const buckets = facts.filter(({ held }) => held > 0).map(({ heldIn }) => heldIn);
     // Add `--bucket` to the suggested command if possible. Without it, the command also
     // releases the messages of all other buckets, and webhooks.
-    const only = buckets.includes(undefined) ? "" : ` --bucket ${buckets[0]}`;
+    const only = buckets.includes(undefined) ? "" : ` --bucket ${quoted(`${buckets[0]}`)}`;
     warnings.push([
       "messages_held",
       `holds back ${countOf(held, "scheduled message")}, which another cluster may have ` +

@@ -210,3 +210,8 @@ Deno.test("backups count as failing while garbage collection finds a listing inc
   const failing = [fine, short].map((shard) => backupsReport([shard], String)?.failing);
   assert.deepEqual(failing, [false, true]);
 });
+
+Deno.test("warningsOf() quotes the bucket of held messages", () => {
+  const later = { waiting: 1, held: 1, heldIn: "a $(b)", overdueMs: 0, delivered: 0 };
+  assert.match(warningsWith({ later }).join(), / --bucket 'a \$\(b\)'$/);
+});

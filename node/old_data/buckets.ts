@@ -4,6 +4,7 @@
  * @module
  */
 
+import { quoted } from "../../protocol/mod.ts";
 import { storedBackups } from "../../storage/backups/mod.ts";
 import {
   ColdError,
@@ -17,7 +18,6 @@ import {
   type StoredBackup,
 } from "../../storage/cold/mod.ts";
 import type { BucketLocation } from "./notes.ts";
-import { quoted } from "./shell.ts";
 
 /** The cluster that looks for old data. */
 export interface OwnCluster {

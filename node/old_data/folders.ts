@@ -5,10 +5,10 @@
  */
 
 import { type Disk, isMissingFile } from "../../io/mod.ts";
+import { quoted } from "../../protocol/mod.ts";
 import { IDENTITY_FILE } from "../../storage/identity.ts";
 import { whySetAside } from "../formation/old_data.ts";
 import { type FolderLocation, noteOf } from "./notes.ts";
-import { quoted } from "./shell.ts";
 
 /** The name of a cluster's folder, in a cold store or among backups. */
 const FORMATION = /^[0-9a-f]{16,64}$/;

@@ -1,4 +1,5 @@
-import type { BackupManifest } from "../../protocol/mod.ts";
+import { isWindows } from "../../io/runtime.ts";
+import { type BackupManifest, quotedFor } from "../../protocol/mod.ts";
 import {
   intactBackups,
   listedBackups,
@@ -92,7 +93,7 @@ export async function alternativesIn(
   const names: string[] = [];
   for await (const id of intactBackups(store, formation)) {
     const name = isShared ? `${formation}/${id}` : `${store.name}/${manifestKey(formation, id)}`;
-    if (names.push(`--recover ${name}`) === ALTERNATIVES_MAX) break;
+    if (names.push(`--recover ${quotedFor(isWindows, name)}`) === ALTERNATIVES_MAX) break;
   }
   return names.length === 0
     ? `no backup in ${store.name}/${formation} is intact`

@@ -6,6 +6,7 @@
  */
 
 import { isLoopback } from "../loopback.ts";
+import { quoted } from "../shell.ts";
 import type { ClusterState, NodeState } from "./health.ts";
 
 /** A node's data directory, as `deploy/ursula.service` configures it. */
@@ -55,11 +56,12 @@ export function recoverCommands(
     return mountCommands(lost);
   }
   const each = `for host in ${hosts.join(" ")}; do`;
+  const from = quoted(source.host);
   const recovery = [
     ...setAside(each),
     // The first node forms the new cluster, so copy the data to it if another node has it.
-    ...(source.host === first ? [] : [
-      `ssh ${source.host} tar -cf - -C $old . | ssh ${first} "rm -rf $old/* && tar -xf - -C $old"`,
+    ...(from === first ? [] : [
+      `ssh ${from} tar -cf - -C $old . | ssh ${first} "rm -rf $old/* && tar -xf - -C $old"`,
     ]),
     `${each} ssh $host "echo URSULA_RECOVER=$old >> ${OPTIONS} && systemctl start ursula"; done`,
     ctlCommand("wait-ready", manifest),
@@ -117,12 +119,12 @@ export function mountCommands(nodes: readonly NodeState[]): string[] {
 }
 
 /**
- * Returns the hosts that `ssh` can reach. A loopback address isn't one: the node was started by
+ * Returns the hosts that `ssh` can reach, quoted. A loopback address isn't one: the node was started by
  * hand, or is behind a tunnel. Returns an empty list if nodes share a machine, because each of them
  * then has a service with a different name.
  */
 function hostsOf(nodes: readonly NodeState[]): string[] {
   const hosts = nodes.flatMap(({ host }) => host ?? [])
     .filter((host) => !isLoopback(host.replace(/^\[|\]$/g, "")));
-  return new Set(hosts).size < hosts.length ? [] : hosts;
+  return new Set(hosts).size < hosts.length ? [] : hosts.map(quoted);
 }

@@ -167,6 +167,14 @@ Deno.test("healthOf() doesn't advise starting a node that runs without its data"
   assert.match(healthOf({ ...cluster, seenFrom: 2 }).sentence, /which can't reach node 1\. /);
 });
 
+Deno.test("healthOf() quotes the hosts in its commands", () => {
+  const cluster = given({ 1: "x", 2: "y", 3: "c" });
+  const nodes = cluster.nodes.map((node) => ({ ...node, host: `$(node${node.id})` }));
+  const commands = healthOf({ ...cluster, nodes }).commands.join("\n");
+  assert.match(commands, /for host in '\$\(node1\)'/);
+  assert.doesNotMatch(commands, /[^']\$\(node/);
+});
+
 Deno.test("healthOf() suggests neither ssh nor systemctl for nodes on loopback", () => {
   const [down, emptied, lost] = [{ 1: "a", 3: "c" }, { ...THREE, 2: "x" }, {
     1: "x",

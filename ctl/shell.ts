@@ -1,0 +1,7 @@
+import { isWindows } from "../io/runtime.ts";
+import { quotedFor } from "../protocol/mod.ts";
+
+/** Returns a name as one word of a command that the user may paste into a shell on this machine. */
+export function shellWord(name: string, usesCmd: boolean = isWindows): string {
+  return quotedFor(usesCmd, name);
+}

@@ -1,4 +1,0 @@
-/** Returns a text as one word of a shell command. */
-export function quoted(text: string): string {
-  return /^[\w./:@=+-]+$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`;
-}
