@@ -447,7 +447,7 @@ export function buildProgram(
           "0 removes it, so that a folder has its bucket's",
       )
         .argParser(parseBytes),
-      flag("--yes", "don't ask before a number without a unit deletes messages"),
+      flag("--yes", "accept a number without a unit, even if it deletes messages"),
       DRY_RUN,
     ],
     retain,

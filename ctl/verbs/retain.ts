@@ -28,6 +28,8 @@ import {
  * days that is misread as seconds.
  */
 const IMMINENT_MS = 15 * 60_000;
+/** In a script, a shorter age needs a unit even without messages, because it runs before they come. */
+const BARE_AGE_MS_MIN = 3_600_000;
 
 /** Options of {@linkcode retain}. */
 export interface RetainOptions {
@@ -75,8 +77,10 @@ export async function retain(
   const changes = changesOf(options);
   const change = changerOf(key, changes);
   const ursula = await context.streams();
-  const warning = !dryRun && !yes && screen.canAsk &&
-    await missingUnitWarning(ursula, key, options);
+  const warning = !dryRun && !yes && await missingUnitWarning(ursula, key, options, screen.canAsk);
+  if (warning && !screen.canAsk) {
+    throw new CliError(`${warning} Nothing was changed; add a unit, such as 7d or 10MB, or --yes`);
+  }
   if (warning && !await screen.confirm(`${warning} Continue?`)) {
     throw new CliError("nothing was changed; add a unit, such as 7d or 10MB");
   }
@@ -233,6 +237,7 @@ async function missingUnitWarning(
   ursula: Ursula,
   key: string,
   { maxAge, maxBytes, defaultTtl }: RetainOptions,
+  canAsk: boolean,
 ): Promise<string | undefined> {
   if (defaultTtl?.hasUnit === false && defaultTtl.value > 0) {
     return `Without a unit, --default-ttl means ${plural(defaultTtl.value / 1_000, "second")}.`;
@@ -247,7 +252,10 @@ async function missingUnitWarning(
   const isAtRisk = (stream: ListedStream): boolean =>
     (ms > 0 && stream.bytes > 0 && stream.createdAt.getTime() + ms < Date.now() + IMMINENT_MS) ||
     (bytes > 0 && stream.bytes > bytes);
-  if (meanings.length === 0 || !await mayHave(ursula, key, isAtRisk)) return undefined;
+  const isSuspect = !canAsk && ms > 0 && ms < BARE_AGE_MS_MIN;
+  if (meanings.length === 0 || !(isSuspect || await mayHave(ursula, key, isAtRisk))) {
+    return undefined;
+  }
   return `Without a unit, ${meanings.join(" and ")}. This can delete stored messages of /${key}.`;
 }
 
@@ -268,6 +276,8 @@ async function mayHave(
     return false;
   } catch (error) {
     if (error instanceof UrsulaError && error.status === 403) return true;
+    // The command may be about to create the bucket.
+    if (error instanceof UrsulaError && error.status === 404) return false;
     throw error;
   }
 }

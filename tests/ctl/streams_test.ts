@@ -464,8 +464,11 @@ Deno.test("retain changes the limits of a stream or bucket", async () => {
   await printed(run("retain", "/kept", ["--max-age", "0"]));
   assert.deepEqual(await limits(), [null, "1000"]);
   assert.match((await run("retain", "/kept")).stderr, /--max-age or --max-bytes is required/);
-  assert.match((await run("retain", "/missing", ["--max-age", "1"])).stderr, /does not exist/);
-  assert.match((await run("retain", "/kept/missing", ["--max-age", "1"])).stderr, /does not exist/);
+  assert.match((await run("retain", "/missing", ["--max-age", "1s"])).stderr, /does not exist/);
+  assert.match(
+    (await run("retain", "/kept/missing", ["--max-age", "1s"])).stderr,
+    /does not exist/,
+  );
 });
 
 Deno.test("retain exempts a stream with 0, and says which policy results", async () => {
@@ -533,8 +536,31 @@ Deno.test("in a terminal, retain asks before a number without a unit deletes mes
     .concat("--max-age 604800", "--max-bytes 21", "--max-bytes 7B");
   for (const args of unasked) await printed(retain(`/asked ${args}`));
   await printed(retain("/asked/a --max-age 7"));
-  await printed(retain("/asked --max-age 7", "", false));
+  await printed(retain("/asked --max-age 7 --yes", "", false));
   assert.deepEqual(await limits(), ["7", "7"]);
+});
+
+Deno.test("in a script, retain refuses a number without a unit that could delete messages", async () => {
+  await appended("/scripted/full", "a message of 21 bytes");
+  await fetch(`${server().url}/scripted/empty`, { method: "PUT" }).then((one) => one.text());
+  const retain = (place: string, args: string) => run("retain", place, args.split(" "));
+  const refused = [
+    ["/scripted", "--max-bytes 7"],
+    ["/scripted", "--default-ttl 86400"],
+    ["/scripted/empty", "--max-age 1"],
+    ["/scripted/empty", "--max-age 3599"],
+  ] as const;
+  for (const [place, args] of refused) {
+    const { code, stderr } = await retain(place, args);
+    assert.match(stderr, /Without a unit, .* Nothing was changed; add a unit.* or --yes/, args);
+    assert.equal(code, 1);
+  }
+  const { headers } = await fetch(`${server().url}/scripted/empty`, { method: "HEAD" });
+  assert.deepEqual([headers.get("stream-max-age"), headers.get("stream-max-bytes")], [null, null]);
+  for (const args of ["--max-age 3600", "--max-age 3s", "--max-age 3 --dry-run", "--max-bytes 7"]) {
+    await printed(retain("/scripted/empty", args));
+  }
+  await printed(retain("/scripted-anew", "--max-age 604800 --default-ttl 30d"));
 });
 
 Deno.test("a name such as .. never leads to another route", async () => {
