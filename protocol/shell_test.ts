@@ -1,5 +1,4 @@
 import assert from "node:assert/strict";
-import { execFileSync } from "node:child_process";
 import fc from "fast-check";
 import { needing } from "../tests/platform.ts";
 import { quoted, quotedFor } from "./shell.ts";
@@ -7,8 +6,9 @@ import { quoted, quotedFor } from "./shell.ts";
 Deno.test(needing("a POSIX shell", "quoted() makes each text one word of a shell"), () => {
   const unit = fc.constantFrom(..."a1 \n'\"\\$()`*?[]{},;&|<>~#=!%-é");
   const texts = ["", "a $(echo b)", ...fc.sample(fc.string({ unit }), { numRuns: 300, seed: 1 })];
-  const printed = execFileSync("sh", ["-c", `printf '%s\\0' ${texts.map(quoted).join(" ")}`]);
-  assert.deepEqual(`${printed}`.split("\0").slice(0, -1), texts);
+  const args = ["-c", `printf '%s\\0' ${texts.map(quoted).join(" ")}`];
+  const { stdout } = new Deno.Command("sh", { args }).outputSync();
+  assert.deepEqual(new TextDecoder().decode(stdout).split("\0").slice(0, -1), texts);
 });
 
 Deno.test("quotedFor() uses no single quotes on Windows, and leaves out what it can't quote", () => {

@@ -3,10 +3,11 @@
 import assert from "node:assert/strict";
 import { authFileOf, bearer } from "../fixtures/tokens.ts";
 import { send, start } from "./client.ts";
-import { assertError, assertStatus, eventually } from "./expect.ts";
+import { assertStatus, eventually } from "./expect.ts";
 import { startExposed } from "./exposed_node.ts";
 
 const HOOK = "/v1/stream/__ds/subscriptions/hook";
+const REFUSAL = /WEBHOOK_URL_REJECTED.*--webhook-allow/;
 const headers = { ...bearer("backend"), "content-type": "application/json" };
 
 function subscribe(server: { readonly url: string }, url: string) {
@@ -37,9 +38,7 @@ Deno.test("with tokens or a proxy, jobs of a local webhook wait for --webhook-al
   await Deno.writeTextFile(authFile, authFileOf({ backend }));
   for (const args of [["--trusted-proxy", "127.0.0.1"], ["--auth-file", authFile]]) {
     await server.restart(args);
-    const refused = await subscribe(server, url);
-    assertError(refused, "WEBHOOK_URL_REJECTED");
-    assert.match(refused.text, /--webhook-allow/);
+    assert.match((await subscribe(server, url)).text, REFUSAL);
   }
   assertStatus(await send(`${server.url}/v1/stream/jobs/1`, "PUT", { headers, body: "1" }), 201);
   await eventually(async () => {
@@ -53,5 +52,5 @@ Deno.test("with tokens or a proxy, jobs of a local webhook wait for --webhook-al
 
 Deno.test("a node that listen() has exposed refuses webhooks to its own machine", async () => {
   await using exposed = await startExposed();
-  assertError(await subscribe(exposed, "http://127.0.0.1:8000/"), "WEBHOOK_URL_REJECTED");
+  assert.match((await subscribe(exposed, "http://127.0.0.1:8000/")).text, REFUSAL);
 });
