@@ -39,6 +39,8 @@ export class ForeignPages {
   readonly #hosts: readonly string[];
   /** The last `Host` that was accepted. The next request mostly has it, too. */
   #accepted = "";
+  /** Likewise, the last local origin. */
+  #local: string | undefined;
 
   constructor(settings: Settings) {
     const { corsOrigins, publicUrl, nodeUrls = [] } = settings;
@@ -92,8 +94,9 @@ export class ForeignPages {
       origin = URL.parse(headers.get("referer") ?? "")?.origin ?? null;
       if (origin === null) return UNKNOWN_PAGE;
     }
-    if (this.#origins.includes(origin) || this.#isOwnPage(request, origin)) return undefined;
-    if (isLocal(hostOf(origin))) return undefined;
+    if (origin === this.#local || this.#origins.includes(origin)) return undefined;
+    if (this.#isOwnPage(request, origin)) return undefined;
+    if (isLocal(hostOf(origin))) return void (this.#local = origin);
     return origin === "null" || origin.startsWith("file:") ? NO_ORIGIN : FOREIGN_ORIGIN;
   }
 
