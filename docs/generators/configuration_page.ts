@@ -47,10 +47,8 @@ export function configurationPage(): string {
     "If a value below ends with `…`, you can repeat the flag, or separate several values with commas. " +
     "Defaults and ranges are in parentheses. Secrets have no flags, because all users of a machine can read a command line.",
     "",
-    "An unknown variable causes a warning. It stops the start if it looks like a typo of " +
-    "`URSULA_AUTH_FILE`, `URSULA_DATA_DIR`, `URSULA_CLUSTER_SECRET`, `URSULA_TLS_…` or " +
-    "`URSULA_CONFIG`, and that option is unset. Without an auth file, so does any `URSULA_AUTH…` " +
-    "variable, even an empty one.",
+    "An unknown variable causes a warning, or stops the start if it looks like a typo of an unset " +
+    "option that protects data.",
     "",
     "`--print-config` shows all values and where they come from. There are also `--help` and " +
     "`--version`.",

@@ -46,10 +46,9 @@ export function refuseMistypedVariables(
       }
     }
     if (spelled.startsWith("URSULA_AUTH") && !given.includes(OPTIONS.authFile.flag)) {
+      const state = name === authFile ? "empty" : "unknown";
       throw new ConfigError(
-        `${name} is ${
-          name === authFile ? "empty" : "unknown"
-        }, so the server would need no tokens; ` +
+        `${name} is ${state}, so the server would need no tokens; ` +
           `set ${authFile} to the path of an auth file, or unset ${name}`,
       );
     }
