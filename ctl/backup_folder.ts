@@ -114,7 +114,7 @@ export class BackupFolder {
   async change(): Promise<FolderChange> {
     const { files } = this.#machine;
     const unfinished = `${this.path}/${UNFINISHED}`;
-    const lock = await writing(unfinished, files.lock(`${unfinished}/${CHECKSUMS}`));
+    const lock = await writing(unfinished, files.lock(`${unfinished}/${CHECKSUMS}`, this.path));
     if (lock === undefined) {
       throw new CliError(`${this.path}: another ursulactl is using this folder`);
     }

@@ -34,8 +34,12 @@ export interface Files {
   list(path: string): Promise<string[]>;
   /** Fsyncs a folder, which makes its entries durable. */
   syncFolder(path: string): Promise<void>;
-  /** Locks a file, creating it if needed. Returns undefined if another process holds the lock. */
-  lock(path: string): Promise<LockedFile | undefined>;
+  /**
+   * Locks a file, creating it if needed. Returns undefined if another process holds the lock.
+   *
+   * @param root a directory above the file. If it is new, only its owner can enter it.
+   */
+  lock(path: string, root?: string): Promise<LockedFile | undefined>;
 }
 
 /** What ursulactl needs from its environment. Tests replace it. */

@@ -1,5 +1,5 @@
 import { type ChildProcess, spawn } from "node:child_process";
-import { mkdir, open, readdir, readFile, rename, stat, unlink } from "node:fs/promises";
+import { open, readdir, readFile, rename, stat, unlink } from "node:fs/promises";
 import { constants } from "node:os";
 import { dirname } from "node:path";
 import process from "node:process";
@@ -9,6 +9,7 @@ import { trustAuthorities } from "../io/authorities.ts";
 import { noProxyOf } from "../io/egress/proxies.ts";
 import { fetchWithProxy, proxyWarning } from "../io/fetch.ts";
 import { retryWhileInUse } from "../io/file_in_use.ts";
+import { makeInnerFolder, makePrivateDirectory } from "../io/folders.ts";
 import { type FileLock, lockedFile } from "../io/lock.ts";
 import { isWindows } from "../io/runtime.ts";
 import { decodeText } from "../protocol/mod.ts";
@@ -54,13 +55,13 @@ const ownFiles: Files = {
     }
   },
   async write(path, parts) {
-    await makeFolderOf(path);
+    await makeInnerFolder(dirname(path));
     await using file = await open(path, "w");
     for await (const part of parts) await file.writeFile(part);
     await file.sync();
   },
   async rename(from, to) {
-    await makeFolderOf(to);
+    await makeInnerFolder(dirname(to));
     await retryWhileInUse(() => rename(from, to));
   },
   remove: (path) => unlessMissing(retryWhileInUse(() => unlink(path)), undefined),
@@ -71,8 +72,9 @@ const ownFiles: Files = {
     await using folder = await open(path);
     await folder.sync();
   },
-  async lock(path) {
-    await makeFolderOf(path);
+  async lock(path, root) {
+    if (root !== undefined) await makePrivateDirectory(root);
+    await makeInnerFolder(dirname(path));
     const lock = await lockedFile(path, false);
     return lock && {
       text: textOf(lock),
@@ -95,10 +97,6 @@ function textOf(file: FileLock): string {
 function appendTo(file: FileLock, text: string): void {
   const bytes = new TextEncoder().encode(text);
   for (let done = 0; done < bytes.length;) done += file.write(bytes.subarray(done), file.size());
-}
-
-async function makeFolderOf(path: string): Promise<void> {
-  await mkdir(dirname(path), { recursive: true });
 }
 
 async function unlessMissing<T, F>(result: Promise<T>, fallback: F): Promise<T | F> {

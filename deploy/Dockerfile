@@ -29,7 +29,7 @@ RUN ln -s /opt/ursula/dist/npm/mod.js /usr/local/bin/ursula \
     && ln -s /opt/ursula/dist/npm/ctl/mod.js /usr/local/bin/ursulactl \
     # Earlier manifests start /tini and /opt/ursula/deploy/ursula.
     && ln -s /usr/bin/tini /tini \
-    && mkdir /data \
+    && mkdir -m 700 /data \
     && chown 1993:1993 /data
 
 # Kubernetes needs the number to see that it is not root.

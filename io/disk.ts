@@ -5,10 +5,11 @@
  */
 
 import * as fs from "node:fs";
-import { access, mkdir, readdir, rename, stat, statfs, unlink } from "node:fs/promises";
+import { access, readdir, rename, stat, statfs, unlink } from "node:fs/promises";
 import { dirname } from "node:path";
 import { messageOf } from "./errors.ts";
 import { retryWhileInUse } from "./file_in_use.ts";
+import { makeInnerFolder, makePrivateDirectory } from "./folders.ts";
 import { lockedFile } from "./lock.ts";
 import {
   type Disk,
@@ -40,11 +41,11 @@ export const systemDisk: Disk = {
       close: () => fs.closeSync(handle),
     };
   },
-  async makeDirectory(path: string): Promise<void> {
+  async makeDirectory(path, { isPrivate } = { isPrivate: false }): Promise<void> {
     const made: string[] = [];
     // Even the root can be missing, if it is a Windows drive.
     for (let at = path; at !== dirname(at) && await isMissing(at); at = dirname(at)) made.push(at);
-    await mapped(path, mkdir(path, { recursive: true }));
+    await mapped(path, isPrivate ? makePrivateDirectory(path) : makeInnerFolder(path));
     for (const folder of made) {
       if (await mayRead(dirname(folder))) await systemDisk.syncDirectory(dirname(folder));
     }

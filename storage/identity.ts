@@ -146,14 +146,16 @@ export class IdentityMismatch extends Error {
 /**
  * Locks a data directory or a similar folder, and creates it if needed.
  *
+ * @param isPrivate whether only its owner can enter a new folder; false inside a data directory
  * @throws DiskError `locked` if another process uses it
  */
 export async function lockDirectory(
   disk: Disk,
   directory: string,
   { what, lock }: LockedFolder = DATA_DIRECTORY,
+  isPrivate: boolean = true,
 ): Promise<DiskLock> {
-  await disk.makeDirectory(directory);
+  await disk.makeDirectory(directory, { isPrivate });
   try {
     return await disk.lock(`${directory}/${lock}`);
   } catch (error) {

@@ -321,7 +321,8 @@ async function prepareFolder(
       `${root}: the folder for cold objects cannot contain the data directory; choose another one`,
     );
   }
-  const lock = await lockDirectory(disk, root, COLD_FOLDER);
+  const isInside = directory !== undefined && root.startsWith(`${directory}/`);
+  const lock = await lockDirectory(disk, root, COLD_FOLDER, !isInside);
   try {
     const leftovers = await prepareColdFolder(disk, root);
     if (leftovers > 0) {

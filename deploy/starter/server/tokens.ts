@@ -50,7 +50,7 @@ export async function loadKeys(dataDir: string): Promise<Keys> {
     };
     const token = randomBytes(32).toString("hex");
     const tokens = [{ ...OPERATOR, sha256: createHash("sha256").update(token).digest("hex") }];
-    await mkdir(dataDir, { recursive: true });
+    await mkdir(dataDir, { recursive: true, mode: 0o700 });
     await writeFile(`${dataDir}/${ISSUER.jwks_file}`, JSON.stringify({ keys }));
     await writeFile(authFile, JSON.stringify({ issuers: [USERS, BACKEND], tokens }, null, 2));
     await writeFile(`${dataDir}/operator-token`, token, { mode: 0o600 });
