@@ -34,6 +34,7 @@ export {
   memoryWarning,
   narrowPatternWarnings,
 } from "./config/mod.ts";
+export { listenForOldCluster } from "./formation/old_cluster.ts";
 export { createLog, type Log } from "./log.ts";
 export { type MemoryBudget, memoryBudgetOf } from "./memory_budget.ts";
 export { Node } from "./node.ts";

@@ -83,7 +83,7 @@ export class AcceptedConnections {
     const expects = (hello: Hello) => this.#expects(hello, connection);
     try {
       const setup = { self, secret, otherSecret, clock, random, processId, shard, expects };
-      const hello = await accept(connection, setup);
+      const hello = await accept(connection, { ...setup, onStranger: this.#context.onStranger });
       if (this.#closed) return connection.close();
       const accepted: AcceptedConnection = new AcceptedConnection(
         connection,

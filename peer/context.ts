@@ -38,6 +38,7 @@ export interface PlaneContext {
   readonly trafficWith: (nodeId: number) => PeerTraffic;
   readonly onMessage: PeerPlaneOptions["onMessage"];
   readonly onCall: PeerPlaneOptions["onCall"];
+  readonly onStranger?: PeerPlaneOptions["onStranger"];
   /**
    * Returns the id of the flow, a sequence of messages that stay in order, to which calls of this
    * kind and their replies belong. Undefined if their order doesn't matter.

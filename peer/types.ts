@@ -173,4 +173,9 @@ export interface PeerPlaneOptions {
   readonly unordered?: readonly PeerKind[];
   /** Called when a peer connects, disconnects, or changes its store or formation. */
   readonly onPeer?: (nodeId: number) => void;
+  /**
+   * If set, only guests can connect. Other nodes are reported here once they have proven the secret,
+   * whatever their settings are. For them, this node stays down.
+   */
+  readonly onStranger?: ((stranger: PeerSelf, remote: string) => void) | undefined;
 }

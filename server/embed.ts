@@ -33,6 +33,7 @@ import {
   type Io,
   isAlone,
   isInStore,
+  listenForOldCluster,
   type Log,
   type MemoryBudget,
   memoryBudgetOf,
@@ -46,7 +47,13 @@ import {
 import { closeMachine, type Machine, openColdOf, systemMachine } from "./machine.ts";
 import { renewNetwork, Security, type SecuritySetup } from "./security.ts";
 import { type PlaneSetup, settingsOf } from "./settings.ts";
-import { handleUnformed, JoiningPorts, type Unformed } from "./unformed.ts";
+import {
+  handleUnformed,
+  JoiningPorts,
+  type ServedNode,
+  type Unformed,
+  unopenedNode,
+} from "./unformed.ts";
 import type { ListenAddress, UrsulaNode } from "./ursula_node.ts";
 
 export { systemMachine };
@@ -72,7 +79,8 @@ interface PortOptions {
 
 /**
  * Assembles and starts a node from a complete configuration. If its cluster hasn't formed yet, this
- * resolves without waiting for that. It does wait until `--join` has given the node its id.
+ * resolves without waiting for that. It does wait until `--join` has given the node its id, and
+ * while an empty server listens for an existing cluster.
  *
  * @throws if the node can't start, after it has released all that it had opened
  */
@@ -92,6 +100,9 @@ export async function startNode(
     const { auth } = security.setup;
     gate = auth && new Gate(auth, machine.clock, (line) => log("warn", line));
     const parts = await prepareParts(config, log, machine, security, gate, options);
+    const problem = await listenForOldCluster(parts.config, parts.io, lineLogOf(log));
+    // Don't fail: a supervisor would restart the node until no member happens to call in time.
+    if (problem !== undefined) return new EmbeddedNode(parts, unopenedNode(problem));
     const ticker = () => isStarting ? undefined : node?.runtime?.shard.ticker ?? machine.clock;
     machine.heap?.limitGarbage?.(parts.memory.shortBytes, ticker);
     // The node writes to disk while it opens, so it can fail before `embedded` exists.
@@ -292,14 +303,14 @@ function requestLogOf(log: Log): LogRequest {
   return (fields) => log("info", "request", { ...fields, shard: 0 });
 }
 
-/** A node and its listeners. Created once the data directory is open. */
+/** A node and its listeners. Created once the data directory is open, or must stay closed. */
 class EmbeddedNode implements UrsulaNode {
   readonly fetch: UrsulaNode["fetch"];
   readonly closed: Promise<Error | undefined>;
   readonly #config: Config;
   readonly #log: Log;
   readonly #machine: Machine;
-  readonly #node: Node;
+  readonly #node: ServedNode;
   readonly #security: Security;
   readonly #gate: Gate | undefined;
   readonly #handles: FileHandleMonitor;
@@ -313,7 +324,7 @@ class EmbeddedNode implements UrsulaNode {
   #adminListener: Listener | undefined;
   #ending: Promise<void> | undefined;
 
-  constructor(parts: Parts, node: Node) {
+  constructor(parts: Parts, node: ServedNode) {
     const { clock } = parts.machine;
     const write = requestLogOf(parts.log);
     const requestLog = parts.config.logRequests ? { clock, write } : undefined;

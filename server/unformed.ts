@@ -14,7 +14,7 @@ import type { HttpHeaders, HttpRequest } from "../http/request.ts";
 import { needsOf, routeOf } from "../http/routes.ts";
 import type { Listener } from "../http/transport/mod.ts";
 import type { LogLine } from "../io/mod.ts";
-import { adminProblem, asksForTokens, type Config } from "../node/mod.ts";
+import { adminProblem, asksForTokens, type Config, type Node } from "../node/mod.ts";
 import { ADMIN_PATHS, type FormationProblem, UNKNOWN_ID } from "../protocol/mod.ts";
 import type { Machine } from "./machine.ts";
 import type { Security } from "./security.ts";
@@ -25,6 +25,36 @@ export interface Unformed {
   readonly gate: Gate | undefined;
   /** Why the node has no cluster, if known. */
   readonly problem: FormationProblem | undefined;
+}
+
+/** What a server uses of its node. */
+export type ServedNode = Pick<
+  Node,
+  | "formationProblem"
+  | "connectionWeightOf"
+  | "admitPeers"
+  | "listenEverywhere"
+  | "renew"
+  | "handOver"
+  | "drainRequests"
+  | "stop"
+  | "abandon"
+>;
+
+/** Stands in for a node that must not open its data directory. It never gets a cluster. */
+export function unopenedNode(formationProblem: FormationProblem): ServedNode {
+  const nothing = (): Promise<void> => Promise.resolve();
+  return {
+    formationProblem,
+    connectionWeightOf: () => 1,
+    admitPeers: nothing,
+    listenEverywhere: nothing,
+    renew: nothing,
+    handOver: nothing,
+    drainRequests: nothing,
+    stop: nothing,
+    abandon() {},
+  };
 }
 
 /** Responds to a client's request while the node has no cluster yet. */

@@ -48,7 +48,8 @@ export class WaitingNode {
     const waiting: Waiting = { refused: "it has no data either", waiting: guest.storeId };
     const reply = new TextEncoder().encode(JSON.stringify(waiting));
     const { listen } = config.cluster;
-    const plane = listen && await listenAsGuest(guest, listen, reply);
+    const plane = listen &&
+      await listenAsGuest(guest, listen, { onCall: (_, respond) => respond(reply) });
     return new WaitingNode(guest, recovery, async () => {
       recovery?.close();
       await plane?.close();

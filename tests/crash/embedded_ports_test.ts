@@ -1,7 +1,12 @@
 /** An embedded node only opens its port for other nodes if the program may want a cluster. */
 
 import assert from "node:assert/strict";
+import { SystemClock } from "../../io/clock.ts";
+import { systemRandom } from "../../io/random.ts";
+import { tcpNetwork } from "../../io/tcp.ts";
 import { type ConfigInput, createNode, type UrsulaNode } from "../../mod.ts";
+import { PeerPlane } from "../../peer/mod.ts";
+import { COMMAND_VERSION } from "../../stream/mod.ts";
 import { freePorts } from "../cluster/ports.ts";
 import { eventually } from "../http/expect.ts";
 import { needing } from "../platform.ts";
@@ -93,4 +98,32 @@ Deno.test({
     assert.equal(await listenersOn(app.peerPort), 1);
     await eventually(hasNotes, "the cluster works again", 90_000);
   },
+});
+
+Deno.test("an empty embedded node stays up, but not ready, if a member calls it", async () => {
+  await using app = await givenApp();
+  const secret = "a secret that all nodes of this cluster share";
+  const clock = new SystemClock();
+  const commandVersions = { min: COMMAND_VERSION, max: COMMAND_VERSION };
+  const settings = { clusterId: "ursula", groupCount: 2, commandVersions, coldStore: "own" };
+  const member = new PeerPlane({
+    self: { nodeId: 2, storeId: "b", formationId: "f", ...settings },
+    peers: [{ nodeId: 1, hostname: "127.0.0.1", port: app.peerPort }],
+    io: { clock, random: systemRandom, network: tcpNetwork },
+    secret: new TextEncoder().encode(secret),
+    processId: "0123456789abcdef",
+    log() {},
+    onMessage() {},
+    onCall() {},
+  });
+  await using node = await app.start({ clusterSecret: secret, cores: 2 })
+    .finally(() => member.close().then(() => clock.close()));
+  const { url } = await node.listen();
+  assert.equal(await (await fetch(`${url}/healthz`)).text(), "ok\n");
+  for (const [method, path] of [["GET", "/readyz"], ["PUT", NOTES]] as const) {
+    const response = await node.fetch(url + path, { method });
+    assert.equal(response.status, 503);
+    assert.match((await response.json()).error.message, /node 2 .*--join.*stop the old nodes/);
+  }
+  assert.deepEqual([...Deno.readDirSync(app.dataDir)], []);
 });

@@ -168,7 +168,7 @@ function loseDisk(operator: Operator, machine: SimNode): boolean {
   operator.recent = machine;
   if (machine.running) machine.cutPower();
   machine.wipe();
-  // The first server would begin a new cluster, and the node that another has joined may be gone.
+  // The first server needs `--join` to return, and the node that another has joined may be gone.
   if (machine.options.raftPeers === undefined) {
     const join = operator.nodes.filter((other) => other !== machine).map(peerAddress);
     machine.options = { ...machine.options, join };
