@@ -32,6 +32,7 @@ export type ServerErrorCode =
   | "cold_unavailable"
   | "connection_limit"
   | "content_type_mismatch"
+  | "directory_gone"
   | "disk_full"
   | "empty_body"
   | "empty_json_array"

@@ -46,6 +46,8 @@ export interface Unavailable {
   readonly object?: string;
   /** Only for `overloaded`: whether the disks are low on space. */
   readonly isDiskFull?: boolean;
+  /** Only for `overloaded`: whether the data directories that the group needs have vanished. */
+  readonly isDirectoryGone?: boolean;
   /** Only for `overloaded`: whether the cause is a damaged table of parked streams on this node. */
   readonly isDamaged?: boolean;
   /** Only for `overloaded`: the node whose memory is full, and what uses most of that memory. */

@@ -140,10 +140,11 @@ const REPEAT_APPEND_HINT =
   "the server does not know whether the append was applied; repeat it with the same producer headers";
 
 function respondUnavailable(
-  { unavailable: reason, object, isDiskFull, isDamaged, fullMemory }: Unavailable,
+  { unavailable: reason, object, isDiskFull, isDirectoryGone, isDamaged, fullMemory }: Unavailable,
   hasProducer: boolean,
 ): Reply {
   if (isDiskFull) return respondError("disk_full");
+  if (isDirectoryGone) return respondError("directory_gone");
   if (isDamaged) return respondError("table_damaged");
   if (fullMemory !== undefined) {
     const { what, help } = memoryWords(fullMemory.use);

@@ -77,8 +77,8 @@ export const systemDisk: Disk = {
 
 function readSync(path: string, handle: number, into: Uint8Array, position: number): number {
   // Fail if the file was unlinked. Otherwise, reads would succeed until the next start, and the
-  // loss would go unrepaired.
-  if (reading(path, () => fs.fstatSync(handle)).nlink === 0) {
+  // loss would go unrepaired. Without its folder, nothing can be repaired, and this is the last copy.
+  if (reading(path, () => fs.fstatSync(handle)).nlink === 0 && fs.existsSync(dirname(path))) {
     throw new DiskError("not_found", path, "the file was removed");
   }
   let done = 0;
@@ -174,7 +174,7 @@ class SystemFile implements DiskFile {
       .catch(() => undefined);
     if (again === undefined) return undefined;
     const [own, other] = [fs.fstatSync(this.#handle), fs.fstatSync(again)];
-    if (own.ino !== 0 && own.ino === other.ino && own.dev === other.dev) return again;
+    if (own.ino !== 0 && isSameFile(own, other)) return again;
     fs.closeSync(again);
   }
 
@@ -188,6 +188,15 @@ class SystemFile implements DiskFile {
 
   async size(): Promise<number> {
     return (await this.#called<fs.Stats>((done) => fs.fstat(this.#handle, done))).size;
+  }
+
+  async isAt(path: string): Promise<boolean> {
+    try {
+      return isSameFile(fs.fstatSync(this.#handle), await stat(path));
+    } catch (error) {
+      if (codeOf(error) === "ENOENT" || codeOf(error) === "ENOTDIR") return false;
+      throw diskError(path, error);
+    }
   }
 
   truncate(length: number): Promise<void> {
@@ -204,6 +213,11 @@ class SystemFile implements DiskFile {
   #called<T>(call: Call<T>): Promise<T> {
     return mapped(this.path, called(call));
   }
+}
+
+function isSameFile(one: fs.Stats, other: fs.Stats): boolean {
+  // On Windows, `stat` and `fstat` can report different devices for one file.
+  return one.ino === other.ino && (isWindows || one.dev === other.dev);
 }
 
 /** Calls a function of `node:fs`, which passes its result to `done`. */

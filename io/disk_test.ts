@@ -67,3 +67,46 @@ Deno.test(
     await Deno.remove(directory, { recursive: true });
   },
 );
+
+Deno.test(
+  needing(
+    "a POSIX shell",
+    "isAt() is false for nothing or another file, and fails if it can't tell",
+  ),
+  async () => {
+    const root = await Deno.makeTempDir({ prefix: "ursula-io-" }), path = `${root}/data/journal`;
+    await systemDisk.makeDirectory(`${root}/data`);
+    const file = await systemDisk.open(path, { create: true });
+    try {
+      assert.equal(await file.isAt(path), true);
+      await Deno.rename(`${root}/data`, `${root}/away`);
+      assert.equal(await file.isAt(path), false);
+      await Deno.symlink(`${root}/data`, `${root}/data`);
+      await assert.rejects(file.isAt(path), { code: "failed" });
+      await Deno.remove(`${root}/data`);
+      await Deno.mkdir(`${root}/data`);
+      await Deno.copyFile(`${root}/away/journal`, path);
+      assert.equal(await file.isAt(path), false);
+    } finally {
+      file.close();
+      await Deno.remove(root, { recursive: true });
+    }
+  },
+);
+
+Deno.test(
+  needing("a POSIX shell", "a removed file stays readable only if its folder is gone, too"),
+  async () => {
+    const root = await Deno.makeTempDir({ prefix: "ursula-io-" }), path = `${root}/table`;
+    await Deno.writeTextFile(path, "rows");
+    const file = systemDisk.openSync(path), read = () => file.read(new Uint8Array(8), 0);
+    try {
+      await Deno.remove(path);
+      assert.throws(read, { code: "not_found" });
+      await Deno.remove(root);
+      assert.equal(read(), 4);
+    } finally {
+      file.close();
+    }
+  },
+);

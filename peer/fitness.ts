@@ -29,6 +29,8 @@ export const FITNESS = {
    * works without this node.
    */
   network: 1 << 5,
+  /** Impairment: the node's data directory has vanished, so it stores nothing. */
+  directoryGone: 1 << 6,
   /** The node has failed repeatedly, so groups that it handed over don't return to it yet. */
   onProbation: 1 << 8,
   /** The node's cold store probe is failing. This prompts the other nodes to probe, too. */
@@ -49,6 +51,7 @@ export const FITNESS = {
 } as const;
 
 const NAMES: readonly (readonly [Impairment, Fitness])[] = [
+  ["directory_gone", FITNESS.directoryGone],
   ["network", FITNESS.network],
   ["file_handles", FITNESS.fileHandles],
   ["slow_disk", FITNESS.slowDisk],

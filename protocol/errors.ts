@@ -400,6 +400,11 @@ const TABLE = {
     503,
     "the disk is almost full, so the server only accepts reads and deletes until there is space",
   ),
+  directory_gone: refusedForNow(
+    503,
+    "the data directory has vanished, so the server only serves reads; put the directory back, or " +
+      "copy the streams out before a restart",
+  ),
   memory_full: refusedForNow(
     503,
     "the memory of a node is full, so the server accepts nothing new; the message says what helps",

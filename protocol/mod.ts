@@ -31,6 +31,7 @@ export * from "./headers.ts";
 export * from "./health/health.ts";
 export { impairmentsOf, impairmentsText } from "./health/impairments.ts";
 export * from "./health/codes.ts";
+export { IF_GONE } from "./health/directories.ts";
 export * from "./health/lockouts.ts";
 export {
   largestUse,

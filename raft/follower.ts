@@ -35,7 +35,8 @@ export function onAppend<P extends Payload>(core: Core<P>, message: Append<P>): 
     reject(core, message);
     return;
   }
-  if (!core.accepting && lastNew > log.last) {
+  // A new leader's empty entry needs no room, and the leader serves no reads before it is committed.
+  if (!core.accepting && lastNew > log.last && entries.some(({ kind }) => kind !== "noop")) {
     replyToHeartbeat(core, message.from, 0, 0);
     return;
   }

@@ -42,3 +42,14 @@ Deno.test("a follower that is full still acknowledges the entries that it has", 
     [4],
   );
 });
+
+Deno.test("a follower that is full accepts a new leader's empty entry, but no command", () => {
+  const a = new Member({ term: 2, log: [1, 1, 2, 2] });
+  a.raft.acceptEntries(false);
+  const entries = [{ index: 5, term: 3, kind: "noop" }] as const;
+  const from = { from: "b", to: "a", term: 3, prevIndex: 4, prevTerm: 2, commit: 0 };
+  a.hear({ type: "append", ...from, entries }).flush();
+  assert.equal(a.raft.lastIndex, 5);
+  a.hear(append(3, 5, 3, [3])).flush();
+  assert.equal(a.raft.lastIndex, 5);
+});

@@ -310,8 +310,8 @@ export class Raft<P extends Payload> {
   }
 
   /**
-   * Sets whether this member has room for entries. A follower without room refuses them. A leader
-   * refuses proposals if no majority has room, which includes itself.
+   * Sets whether this member has room for entries. A follower without room refuses them, except
+   * for the empty entry of a new leader. A leader refuses proposals if no majority has room, which includes itself.
    */
   acceptEntries(accepting: boolean): void {
     this.#core.accepting = accepting;

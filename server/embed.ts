@@ -44,6 +44,7 @@ import {
   stagesOf,
   withKnownNodes,
 } from "../node/mod.ts";
+import { DataDirectory } from "../storage/data_directory.ts";
 import { closeMachine, type Machine, openColdOf, systemMachine } from "./machine.ts";
 import { renewNetwork, Security, type SecuritySetup } from "./security.ts";
 import { type PlaneSetup, settingsOf } from "./settings.ts";
@@ -192,7 +193,11 @@ async function prepareParts(
   const audit = auditLogOf(settings, config.nodeId, clock, lineLogOf(log));
   await audit?.check();
   const openCold = openColdOf(machine, memory, lineLogOf(log));
-  const io = { clock, random, disk, network, tracer, openCold, ...machine.probe?.io };
+  const dataDirectory = config.raftMemory
+    ? undefined
+    : new DataDirectory(disk, absolutePath(config.dataDir));
+  const files = { disk: dataDirectory?.disk ?? disk, dataDirectory };
+  const io = { clock, random, ...files, network, tracer, openCold, ...machine.probe?.io };
   const handles = new FileHandleMonitor(clock, machine.handleUse);
   const identity = {
     nodeId: config.nodeId,
@@ -267,7 +272,7 @@ async function openFirstPlane(
   runtime: ShardRuntime,
 ): Promise<ClientPlane> {
   const { config, log, machine, io, settings, identity, security, gate, audit, handles } = parts;
-  const { clock, disk, usage } = machine;
+  const { clock, usage } = machine, { disk } = io;
   const onError = (reason: unknown) => log("error", describe(reason));
   const planes = () => runtime.planes();
   const samples = new Samples({ clock, planes, usage, onError });
@@ -315,6 +320,7 @@ class EmbeddedNode implements UrsulaNode {
   readonly #gate: Gate | undefined;
   readonly #handles: FileHandleMonitor;
   readonly #address: SharedAddress;
+  readonly #directory: DataDirectory | undefined;
   readonly #embedded: EmbeddedServer;
   readonly #logs: Pick<AdminOptions, "audit" | "requestLog">;
   #resolveClosed!: (reason: Error | undefined) => void;
@@ -337,6 +343,7 @@ class EmbeddedNode implements UrsulaNode {
     this.#gate = parts.gate;
     this.#handles = parts.handles;
     this.#address = parts.settings.address;
+    this.#directory = parts.io.dataDirectory;
     this.#embedded = new EmbeddedServer(this.#handle, clock, parts.config.publicUrl);
     this.fetch = this.#embedded.fetch;
     this.closed = new Promise((resolve) => this.#resolveClosed = resolve);
@@ -497,7 +504,8 @@ class EmbeddedNode implements UrsulaNode {
     this.#gate?.close();
     await this.#node.stop();
     const { raftMemory } = this.#config;
-    this.#log("info", raftMemory ? "stopped" : "stopped: all acknowledged writes are on disk");
+    if (this.#directory?.isGone) this.#log("warn", "stopped without its data directory");
+    else this.#log("info", raftMemory ? "stopped" : "stopped: all acknowledged writes are on disk");
     closeMachine(this.#machine);
     this.#resolveClosed(undefined);
   }

@@ -307,7 +307,7 @@ export interface ShardOwnFacts {
     readonly freeBytesMin: number;
     readonly low: boolean;
     readonly full: boolean;
-    /** Whether the data directory has vanished since the start. */
+    /** Whether the data directory has vanished, and isn't back. */
     readonly isGone?: boolean;
     readonly refused: number;
     /** How many of the refusals were for this disk. The others were for the disks of other nodes. */

@@ -12,7 +12,7 @@ import type { ShardHooks, ShardIo, ShardSetup } from "./setup.ts";
 /** The least time between two log lines about a replay. */
 const PROGRESS_MS = 3_000;
 
-type FilesIo = Pick<ShardIo, "clock" | "random" | "disk">;
+type FilesIo = Pick<ShardIo, "clock" | "random" | "disk" | "dataDirectory">;
 
 interface FilesHooks extends Pick<ShardHooks, "log" | "onFatal" | "onState" | "onLog"> {
   /** Called after each sync of the journal. */
@@ -111,6 +111,7 @@ async function replay(
   );
   const { journal, groups: stored } = await Journal.open({
     ...io,
+    disk: io.dataDirectory?.waitingDisk ?? io.disk,
     directory: `${directory}/journal`,
     number,
     segmentBytes: setup.segmentBytes,

@@ -10,8 +10,9 @@ import {
   retainedBytesMax,
   type VersionOf,
 } from "../group/mod.ts";
-import type { Clock, LogLine } from "../io/mod.ts";
+import { type Clock, isGoneDirectory, type LogLine } from "../io/mod.ts";
 import { ColdError, within } from "../storage/cold/mod.ts";
+import { DataDirectory } from "../storage/data_directory.ts";
 import { firstCommandVersion } from "../storage/formation_id.ts";
 import { type Journal, MemoryLog } from "../storage/journal/mod.ts";
 import { nodeOf } from "../storage/member.ts";
@@ -31,7 +32,7 @@ import { CoreContention, Lane } from "./lane.ts";
 import { groupsOf, openFiles } from "./lane_files.ts";
 import { DiskPace, DiskSpace } from "./load/disk.ts";
 import { Durations } from "./load/durations.ts";
-import { GroupTables, Parking, PARKING_POLICY } from "./parking/mod.ts";
+import { GroupTables, openOnlyCopy, Parking, PARKING_POLICY } from "./parking/mod.ts";
 import { afterSnapshot, newReplica } from "./replica.ts";
 import { Heartbeats } from "./replication/heartbeats.ts";
 import { LeaderBalancer } from "./replication/leader_balancer.ts";
@@ -169,14 +170,11 @@ function ownWallOf(
   return new OwnClock(clock, lastStampMs, index === 0 ? log : () => {});
 }
 
-function tellGone({ index, directory }: ShardSetup, log: LogLine): void {
-  // All shards notice it, but one line is enough.
-  if (index !== 0) return;
-  log(
-    `the data directory ${directory} has vanished, so a restart won't find this node's data, not ` +
-      "even new writes; copy the streams out first, with ursulactl copy",
-    "error",
-  );
+/** Returns I/O that protects the data directory, if there is one. */
+function withDirectory(io: ShardIo, { directory }: ShardSetup): ShardIo {
+  if (directory === undefined || io.dataDirectory !== undefined) return io;
+  const dataDirectory = new DataDirectory(io.disk, directory);
+  return { ...io, disk: dataDirectory.disk, dataDirectory };
 }
 
 function otherNodes({ cluster: { self, peers: known } }: ShardSetup, peers: Peers) {
@@ -193,10 +191,11 @@ function otherNodes({ cluster: { self, peers: known } }: ShardSetup, peers: Peer
  */
 export async function openShard(
   setup: ShardSetup,
-  io: ShardIo,
+  givenIo: ShardIo,
   given: ShardHooks,
   peers: Peers,
 ): Promise<OpenShard> {
+  const io = withDirectory(givenIo, setup), { dataDirectory: directory } = io;
   const others = () => otherNodes(setup, peers);
   // This runs for each append, so it must be cheap.
   const isAlone = () => peers.isAlone ?? others().length === 0;
@@ -209,7 +208,9 @@ export async function openShard(
     notedMs = nowMs;
     given.forNode?.({ task: "note_write" }).catch(() => {});
   };
-  const hooks: LaneHooks = { ...given, onFatal: once(given.onFatal), onSync };
+  // A journal only fails for its missing directory when the shard stops.
+  const onFatal = once((reason) => isGoneDirectory(reason) || given.onFatal(reason));
+  const hooks: LaneHooks = { ...given, onFatal, onSync };
   const lanes: OpenLane[] = [];
   const raftSender = new RaftSender(peers, setup, hooks.log);
   const tier = setup.cold && await ColdTier.open(setup.cold, io);
@@ -263,8 +264,8 @@ export async function openShard(
     hooks.log,
     isAlone,
     written,
-    () => tellGone(setup, hooks.log),
   );
+  directory?.watch(journals, ticker, () => ticker.wake());
   const ids = parts.groups.map(({ id }) => id);
   const backups = openGroupBackups(setup, io, ids, tier, hooks.log);
   const parking = parkingOf(lanes, setup, io, hooks, ticker, space, () => shard.fullestPart);
@@ -282,7 +283,7 @@ export async function openShard(
     schedulers: lanes.flatMap(({ scheduler }) => scheduler ?? []),
     contention,
     pace,
-    fitness: new FitnessMonitor({ ...parts, setup, peers, pace, room: space, tier, io }),
+    fitness: new FitnessMonitor({ ...parts, setup, peers, pace, room: space, directory, tier, io }),
     disk: space,
     journal: space && (() => journalFactsOf(journals, syncs.cells)),
     cluster: clusterPartsOf(peers, raftSender, lanes, setup, io, hooks, cold),
@@ -299,24 +300,30 @@ export async function openShard(
   });
   if (isAlone()) await shard.lead();
   keepTablesOpen(setup.openTablesMax);
+  parts.groups.forEach(openOnlyCopy);
   return {
     shard,
     tier,
     async stop() {
       space?.stop();
+      directory?.stop();
       await Promise.all([backups?.stop(), shard.stop()]);
       tier?.close();
+      await directory?.check();
       for (const { lane, scheduler, journal } of lanes) {
         await scheduler?.stop();
         // A RaftSnapshot may have just finished. The journal still has to record where it ends.
         await lane.drain();
         lane.storeCommitIndexes();
-        await journal?.close();
+        await journal?.close().catch((reason) => {
+          if (!isGoneDirectory(reason)) throw reason;
+        });
       }
       keepTablesOpen(0);
     },
     abandon() {
       space?.stop();
+      directory?.stop();
       void backups?.stop();
       shard.abandon();
       keepTablesOpen(0);

@@ -2,7 +2,8 @@ import type { Group } from "../group/mod.ts";
 import type { Clock, Disk, LogLine, Random, Tracer } from "../io/mod.ts";
 import type { PeerAddress, PeerSelf, ShardPlace } from "../peer/mod.ts";
 import type { MemberId } from "../raft/mod.ts";
-import type { ColdBackend, ColdStore, LivesTiming } from "../storage/cold/mod.ts";
+import type { ColdBackend, ColdIo, LivesTiming } from "../storage/cold/mod.ts";
+import type { DataDirectory } from "../storage/data_directory.ts";
 import type { RecordLog, StoredGroup } from "../storage/types.ts";
 import type { Command, GroupState } from "../stream/mod.ts";
 import type { MemorySetup } from "./load/state_memory.ts";
@@ -214,10 +215,12 @@ export interface ShardIo {
   readonly clock: Clock;
   readonly random: Random;
   readonly disk: Disk;
+  /** Set if other parts of this thread change the data directory, too. `disk` is then its disk. */
+  readonly dataDirectory?: DataDirectory | undefined;
   /** Undefined if there is no tracing. */
   readonly tracer?: Tracer | undefined;
   /** Replaces the real cold store, for the simulator. */
-  readonly openCold?: ((backend: ColdBackend) => Promise<ColdStore>) | undefined;
+  readonly openCold?: ColdIo["openCold"];
 }
 
 /** Proposes a command to a group's leader on any node. Returns false if startup isn't done. */

@@ -12,7 +12,7 @@ import {
   type WireItem,
 } from "../group/mod.ts";
 import { type Clock, type LogLine, pause, type Random } from "../io/mod.ts";
-import { FITNESS } from "../peer/mod.ts";
+import { FITNESS, type Fitness } from "../peer/mod.ts";
 import { isSoleVoter, type MemberId } from "../raft/mod.ts";
 import type { Command, ObjectName, StreamFacts, StreamKey } from "../stream/mod.ts";
 import type { GroupBackups } from "./backups/group_backups.ts";
@@ -61,6 +61,7 @@ const CHECK_MS = 1_000;
 const HAND_OVER_MS = 2_000;
 const HAND_OVER_POLL_MS = 2;
 
+const DIRECTORY_GONE: Unavailable = { unavailable: "overloaded", isDirectoryGone: true };
 const NOTHING = new Uint8Array(0);
 const NO_TROUBLE: ColdTrouble = { uploads: undefined, reads: undefined };
 
@@ -121,6 +122,10 @@ export class Shard {
   #ownDiskRefusals = 0;
   /** Groups that this shard leads, and in which no majority of the voters has free disk space. */
   #groupsOutOfDisk: ReadonlySet<number> = new Set();
+  /** Whether the node's data directory has vanished, as of the last tick. */
+  #isGone = false;
+  /** Groups that this shard leads, and in which no majority of the voters has its data directory. */
+  #groupsGone: ReadonlySet<number> = new Set();
   /** Whether some group may be too full to accept writes, as of the last tick. */
   #mayLackRoom = false;
   #stopping = false;
@@ -271,6 +276,10 @@ export class Shard {
   ): void {
     this.ticker.wake();
     const replica = this.group(group), { state, leads } = replica, { quotas } = this;
+    // Reads go on, so their streams must not expire.
+    if (leads && this.#mayLackRoom && this.#isGoneFor(group) && command.type !== "touch") {
+      return done(DIRECTORY_GONE);
+    }
     const damaged = leads ? replica.prefetch(command) : undefined;
     if (damaged !== undefined) return done(damaged);
     if (!state.mayHaveQuotas || !leads || !quotas) {
@@ -379,7 +388,7 @@ export class Shard {
         freeBytesMin: this.#disk?.freeBytesMin ?? 0,
         low: this.#diskLow,
         full: this.#disk?.full ?? false,
-        isGone: this.#disk?.isGone ?? false,
+        isGone: this.#isGone,
         refused: this.#diskRefusals,
         refusedAsLow: this.#ownDiskRefusals,
       },
@@ -507,12 +516,18 @@ export class Shard {
     return this.#disk?.low ?? false;
   }
 
+  /** Whether a group that this shard leads can't store commands, for lack of data directories. */
+  #isGoneFor(group: number): boolean {
+    return this.#isGone || this.#groupsGone.has(group);
+  }
+
   /**
    * Refuses a command that adds data to a group, if there is no room for it.
    *
    * @param isSpared whether the memory reserve has admitted the command
    */
   refusal(group: number, isSpared: boolean = false): Unavailable | undefined {
+    if (this.#isGoneFor(group)) return DIRECTORY_GONE;
     const isDiskFull = this.#diskLow || this.#groupsOutOfDisk.has(group);
     if (this.#diskLow) this.#ownDiskRefusals++;
     if (isDiskFull) this.#diskRefusals++;
@@ -548,9 +563,11 @@ export class Shard {
     if (this.ticker.isAsleep && nowMs - this.#checkedMs >= CHECK_MS) this.#ticks.align();
     this.#cluster.heartbeats.tick(nowMs);
     const all = this.#ticks.tick(nowMs, this.#stalls.graceMs);
-    if (all) { for (const one of this.#schedulers) one.maybeSnapshot(this.#disk?.freeBytes); }
     this.#updateLimits(nowMs);
-    this.cold?.tick(nowMs, this.#hot);
+    if (!this.#isGone) {
+      if (all) { for (const one of this.#schedulers) one.maybeSnapshot(this.#disk?.freeBytes); }
+      this.cold?.tick(nowMs, this.#hot);
+    }
     this.#pace?.tick(nowMs);
     this.fitness.tick();
     this.#sweeper?.poll(nowMs);
@@ -564,7 +581,9 @@ export class Shard {
     this.#hot.observe(hotBytes, this.memory.hotPart, this.#ticks.unappliedBytes);
     this.#memoryGuard.tick();
     this.#disk?.tick?.();
-    this.#mayLackRoom = this.#hot.overloaded || this.#diskLow || this.#groupsOutOfDisk.size > 0;
+    this.#isGone = this.fitness.checkDirectory();
+    this.#mayLackRoom = this.#hot.overloaded || this.#diskLow || this.#isGone ||
+      this.#groupsOutOfDisk.size + this.#groupsGone.size > 0;
   }
 
   #tickCluster(cluster: ClusterParts, nowMs: number): void {
@@ -573,10 +592,11 @@ export class Shard {
     // accepting entries then: they would pile up in memory, and no limit would count them.
     const isStuck = this.fitness.has(FITNESS.fileHandles) &&
       this.#groups.values().some(({ waitsForTables }) => waitsForTables);
-    const hasRoom = !this.#hot.full && this.#disk?.full !== true && !isStuck;
+    const takesNothing = this.#hot.full || this.#isGone;
+    const hasRoom = !takesNothing && this.#disk?.full !== true && !isStuck;
     // Groups without a majority that has disk space still accept entries on a full disk, because
     // their leaders then only send entries that add no data, such as deletes.
-    this.#ticks.setRoom(hasRoom, this.#hot.full ? new Set() : this.#groupsOutOfDisk);
+    this.#ticks.setRoom(hasRoom, takesNothing ? new Set() : this.#groupsOutOfDisk);
     if (nowMs - this.#checkedMs < CHECK_MS) return;
     this.#checkedMs = nowMs;
     receiver.tick(nowMs);
@@ -595,9 +615,14 @@ export class Shard {
     if (fitness.has(FITNESS.coldStore) && !this.#groups.values().some(({ leads }) => leads)) {
       this.cold?.reads.abortAsUnavailable();
     }
-    this.#groupsOutOfDisk = new Set(
-      [...this.#groups.values()].filter((group) => balancer.lacksDisk(group)).map(({ id }) => id),
-    );
+    const stoppedBy = (flag: Fitness) =>
+      new Set(
+        this.#groups.values().filter((group) => balancer.lacksDisk(group, flag)).map(({ id }) =>
+          id
+        ),
+      );
+    this.#groupsOutOfDisk = stoppedBy(FITNESS.fullDisk);
+    this.#groupsGone = stoppedBy(FITNESS.directoryGone);
     for (const group of this.#groups.values()) {
       // This replica gets no new data, so end its watches and let readers move to other nodes.
       if (this.#pace?.hangs || fitness.has(FITNESS.network)) group.endWatches();

@@ -21,7 +21,7 @@ import {
   streamIdOf,
 } from "../../protocol/mod.ts";
 import { CallError } from "../client.ts";
-import { type Gatherer, isJsonType, PIECE_BYTES } from "./pieces.ts";
+import { type Gatherer, isJsonType, type Piece, PIECE_BYTES } from "./pieces.ts";
 import { asChange, readPieces, uncached } from "./protocol_reader.ts";
 import { type Call, type Remote, type Reply, unless } from "./remote.ts";
 import { Changed, type SourceBucket, type SourceDescription, type SourceStream } from "./source.ts";
@@ -90,9 +90,21 @@ export function ursulaStream(
     );
   const gather = (reply: Reply, into: Gatherer): Promise<void> =>
     gatherParts(reply, into, isJsonType(content_type));
+  async function* read(from: string): AsyncGenerator<Piece> {
+    let offset = from;
+    try {
+      yield* readPieces(description, from, (next) => request(offset = next), gather);
+    } catch (error) {
+      if (!(error instanceof CallError) || error.status !== 0 || error.isLate) throw error;
+      // A multipart response just breaks off if cold data is missing. A normal read says why.
+      const query = { offset, incarnation, max_bytes: `${PIECE_BYTES}` };
+      const why = await remote.send(uncached(paths.flat, query)).catch((reason) => reason);
+      throw why instanceof CallError && why.code === "cold_damaged" ? why : error;
+    }
+  }
   return {
     description,
-    read: (offset) => readPieces(description, offset, request, gather),
+    read,
     base: () => bytesAt(pathBelow(paths, "copy-base", description.base?.offset)),
     module: () => bytesAt(foldSourceOf(name), AS_MODULE),
     scheduled: () => scheduledOf(remote, name, description, false),

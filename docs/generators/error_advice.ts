@@ -95,6 +95,7 @@ export const ADVICE: { readonly [Code in ErrorCode]?: string } = {
   node_absent: "Start the node or repair its connection, and retry.",
   no_cold_store: "Start the server with [cold storage](cold-storage.md).",
   disk_full: "Free space or enlarge the disk, and retry.",
+  directory_gone: "See [Health codes](reference/operations.md#health-codes).",
   memory_full: "See [When memory is full](operations.md#when-memory-is-full).",
   cold_damaged: "Restore the object that the message names. See [Errors and alerts](alerts.md).",
   outcome_unknown: "With an idempotent producer, retry the request. Without one, the status is " +

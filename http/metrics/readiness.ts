@@ -10,7 +10,8 @@ import { peersOf } from "./peers.ts";
  * leader since its start, reaches a majority, and isn't shutting down. Otherwise 503 with a reason.
  *
  * A group without a leader is only noted in the response, because no other node would do better.
- * So is an almost full disk, as long as the node can serve reads.
+ * So is an almost full disk, as long as the node can serve reads, and a data directory that has
+ * vanished, because a supervisor might end the node that has the last copy.
  */
 export function readiness(facts: NodeFacts): Reply {
   const message = whyNotReady(facts);
@@ -20,11 +21,13 @@ export function readiness(facts: NodeFacts): Reply {
   const ids = leaderless.map(({ id }) => id).join(", ");
   if (ids !== "") remarks.push(`groups without a leader: ${ids}`);
   if (facts.shards.some(({ disk }) => disk.low)) remarks.push(DISK_LOW);
+  if (facts.shards.some(({ disk }) => disk.isGone)) remarks.push(DIRECTORY_GONE);
   const text = `${remarks.join("; ")}\n`;
   return respond(200, { "content-type": "text/plain", "cache-control": "no-store" }, text);
 }
 
 const DISK_LOW = "the disk is almost full, and writes that add data are rejected";
+const DIRECTORY_GONE = "the data directory has vanished, and this node stores no writes";
 
 /** Whether groups are placed on subsets of the nodes, instead of on all nodes. */
 export function isPlaced({ shards }: Pick<NodeFacts, "shards">): boolean {

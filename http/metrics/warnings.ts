@@ -1,6 +1,7 @@
 import {
   type ColdMoveMetrics,
   formatSize,
+  IF_GONE,
   type Impairment,
   named,
   type NodeWarning,
@@ -46,8 +47,7 @@ export function warningsOf(facts: NodeFacts): NodeWarning[] {
 }
 
 function goneDirectoryOf(shards: readonly ShardFacts[]): Warning[] {
-  const message = "has lost its data directory, so a restart won't find its data; copy the " +
-    "streams out first, with ursulactl copy";
+  const message = `has lost its data directory, so it stores no writes; ${IF_GONE}`;
   return shards.some(({ disk }) => disk.isGone) ? [["directory_gone", message]] : [];
 }
 

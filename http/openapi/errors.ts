@@ -50,7 +50,7 @@ const OF_TOKENS: readonly ErrorCode[] = ["unauthorized", "forbidden", "keys_unav
 const OF_WEBSITES: readonly ErrorCode[] = ["origin_forbidden", "host_forbidden"];
 const OF_CHANGES: readonly ErrorCode[] = [
   ...["invalid_header", "upgrade_unfinished", "disk_full", "memory_full"] as const,
-  ...["invalid_delivery", "outcome_unknown"] as const,
+  ...["directory_gone", "invalid_delivery", "outcome_unknown"] as const,
 ];
 const OF_BODIES: readonly ErrorCode[] = [
   ...["body_broken_off", "request_timeout", "payload_too_large", "body_encoded"] as const,

@@ -24,10 +24,12 @@ export function withImpairments(
   return nodes.every((node, at) => node === table.nodes[at]) ? undefined : { ...table, nodes };
 }
 
-/** The nodes whose disk is full in `next`, and wasn't in `table`. */
+/** The nodes that can't store data in `next`, and could in `table`. */
 export function newlyFull(table: PlacementTable, next: PlacementTable): number[] {
   const fullIn = ({ nodes }: PlacementTable) =>
-    nodes.filter(({ impairments }) => impairments?.includes("full_disk")).map(({ id }) => id);
+    nodes.filter(({ impairments = [] }) =>
+      impairments.includes("full_disk") || impairments.includes("directory_gone")
+    ).map(({ id }) => id);
   return fullIn(next).filter((id) => !fullIn(table).includes(id));
 }
 

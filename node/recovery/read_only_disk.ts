@@ -71,6 +71,10 @@ class ReadOnlyFile implements DiskFile {
     return this.#file.size();
   }
 
+  isAt(path: string): Promise<boolean> {
+    return this.#file.isAt(path);
+  }
+
   close(): void {
     this.#file.close();
   }

@@ -233,6 +233,7 @@ export type UnreachableCause = "silent" | "dns" | "tls_stalls";
 
 /** A fault that keeps a running node from doing some of its work. See `peer/fitness.ts`. */
 export type Impairment =
+  | "directory_gone"
   | "network"
   | "file_handles"
   | "slow_disk"

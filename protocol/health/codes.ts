@@ -42,7 +42,7 @@ export const HEALTH_CODES = {
   directory_gone: {
     severity: "page",
     meaning:
-      "The data directory of a running node has vanished. Copy the streams out before it restarts.",
+      "The data directory of a running node has vanished, so it stores no writes. Don't restart it yet.",
   },
   data_lost: {
     severity: "page",

@@ -112,8 +112,12 @@ export interface ClusterState {
 export function healthOf(cluster: ClusterState): Health {
   const groups = groupsOf(cluster);
   if (groups.length === 0) return withoutGroups(cluster);
-  const health = confirmedLost(cluster) ?? unstable(cluster, groups) ?? stopped(cluster, groups) ??
-    goneDirectories(cluster.nodes) ?? weakened(cluster, groups) ??
+  const gone = goneDirectories(cluster.nodes, groups);
+  const stop = stopped(cluster, groups);
+  // A node without its directory is stalled, too.
+  const worse = gone !== undefined && stop?.code === "stalled" ? undefined : stop;
+  const health = confirmedLost(cluster) ?? unstable(cluster, groups) ?? worse ??
+    gone ?? weakened(cluster, groups) ??
     lacksMemory(cluster, "memory_full") ??
     shortage(cluster, groups) ?? lacksMemory(cluster, "memory_short") ?? unused(cluster) ??
     failingBackups(cluster.nodes) ?? working(cluster, groups);
@@ -121,7 +125,7 @@ export function healthOf(cluster: ClusterState): Health {
   // Failing requests are reported first, unless the other problem is urgent (severity `page`). Then
   // they are likely to be its result.
   const first = cause.severity === "page" ? cause : failingRequests(cluster.nodes) ?? cause;
-  return withGoneDirectories(cluster.nodes, withOtherImpairments(cluster.nodes, first));
+  return withGoneDirectories(gone, withOtherImpairments(cluster.nodes, first));
 }
 
 /** Reports running nodes that look down because their peers reject them, if there are any. */

@@ -10,6 +10,7 @@ import type { NodeState } from "./health.ts";
 import { is, named, say } from "./words.ts";
 
 const TEXTS: Readonly<Record<Impairment, string>> = {
+  directory_gone: "its data directory has vanished",
   network: "its connections to other nodes fail",
   file_handles: "it is out of file descriptors",
   slow_disk: "its disk is slow or hangs",
@@ -39,7 +40,10 @@ export function impairmentsText(impairments: readonly Impairment[]): string {
 export function withOtherImpairments(nodes: readonly NodeState[], health: Health): Health {
   if (health.severity === "ok") return health;
   const others = nodes.filter(({ id }) => !health.nodes.includes(id)).flatMap(({ id }) => {
-    const text = impairmentsText(impairmentsOf(nodes, id));
+    // A vanished directory gets a sentence of its own.
+    const text = impairmentsText(
+      impairmentsOf(nodes, id).filter((one) => one !== "directory_gone"),
+    );
     return text === "" ? [] : `Also, node ${id} is impaired: ${text}.`;
   });
   return { ...health, sentence: [health.sentence, ...others].join(" ") };

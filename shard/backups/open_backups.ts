@@ -5,6 +5,7 @@ import type { ColdTier } from "../cold/tier.ts";
 import type { ShardIo, ShardSetup } from "../setup.ts";
 import { GroupBackups } from "./group_backups.ts";
 import { OwnBackups } from "./own_backups.ts";
+import { RescueStore } from "./rescue_store.ts";
 
 /** Folder in the data directory for backups of a node without cold storage. */
 const FOLDER = "backups";
@@ -16,7 +17,7 @@ const OWN_MS = 3_600_000;
  * are kept in the data directory (in memory with `--raft-memory`) until they are copied out.
  */
 export function openGroupBackups(
-  { backups, cold, directory }: ShardSetup,
+  { backups, cold, directory, hotBytesMax }: ShardSetup,
   { clock, random, disk }: ShardIo,
   groups: readonly number[],
   tier: ColdTier | undefined,
@@ -34,7 +35,9 @@ export function openGroupBackups(
       ? new MemoryColdStore()
       : new FsColdStore({ disk, random, root: `${directory}/${FOLDER}` }),
   );
-  const own = new OwnBackups(held, formation, groups, clock, log);
+  // Without its directory, a node takes no writes, which frees as much memory as hot data may use.
+  const store = new RescueStore(held, hotBytesMax);
+  const own = new OwnBackups(store, formation, groups, clock, log);
   // `held` defers the deletion of the objects that a backup needs until they are copied.
-  return new GroupBackups({ ...common, store: held, users: undefined, own, keepsMs: OWN_MS });
+  return new GroupBackups({ ...common, store, users: undefined, own, keepsMs: OWN_MS });
 }

@@ -17,6 +17,8 @@ const REPLACED_MS = 3_600_000;
 const FIRST_MS = 60_000;
 const EVERY_MS = 3_600_000;
 
+type OwnStore = Pick<HeldStore, "hold" | "release" | "list" | "delete">;
+
 interface Held {
   readonly group: number;
   /** Objects whose bytes are in the state itself. The store may not have them yet. */
@@ -31,7 +33,7 @@ interface Held {
  * after that or after a restart.
  */
 export class OwnBackups {
-  readonly #store: HeldStore;
+  readonly #store: OwnStore;
   readonly #formation: string;
   readonly #clock: Clock;
   /**
@@ -42,7 +44,7 @@ export class OwnBackups {
   readonly #task: BackgroundTask;
 
   constructor(
-    store: HeldStore,
+    store: OwnStore,
     formation: string,
     groups: readonly number[],
     clock: Clock,

@@ -15,8 +15,10 @@
 import type { Group } from "../../group/mod.ts";
 import type { Clock, Disk, LogLine } from "../../io/mod.ts";
 import { FITNESS, type Fitness, IMPAIRED, rankOf } from "../../peer/mod.ts";
+import { IF_GONE } from "../../protocol/mod.ts";
 import { everyMember, type MemberId } from "../../raft/mod.ts";
 import { probeKey } from "../../storage/cold/mod.ts";
+import type { DataDirectory } from "../../storage/data_directory.ts";
 import { nodeOf } from "../../storage/member.ts";
 import type { ColdTier } from "../cold/tier.ts";
 import type { DiskPace, DiskRoom } from "../load/disk.ts";
@@ -40,12 +42,13 @@ const SHORTAGE_MS = 15_000;
 
 /** Options of {@linkcode FitnessMonitor}. */
 export interface FitnessMonitorOptions {
-  readonly setup: Pick<ShardSetup, "index" | "member" | "fitness">;
+  readonly setup: Pick<ShardSetup, "index" | "member" | "fitness" | "directory">;
   readonly groups: readonly Group[];
   readonly peers: Peers;
   /** Measures the disk's write speed. Undefined in memory mode, and so is the field `room`. */
   readonly pace: Pick<DiskPace, "slow" | "tooSlowToLead"> | undefined;
   readonly room: Pick<DiskRoom, "low"> | undefined;
+  readonly directory?: Pick<DataDirectory, "isGone"> | undefined;
   readonly tier: ColdTier | undefined;
   readonly io: { readonly clock: Clock; readonly disk: Pick<Disk, "shortage"> };
   readonly log: LogLine;
@@ -65,6 +68,7 @@ export class FitnessMonitor {
   #led = new Map<Group, number>();
   /** When this shard last waited for a file descriptor, on the monotonic clock. */
   #waitedMs = -Infinity;
+  #wasGone = false;
 
   constructor(options: FitnessMonitorOptions) {
     const { setup: { index, member, fitness: cells }, peers, tier, io: { clock }, log } = options;
@@ -106,6 +110,20 @@ export class FitnessMonitor {
     // For the disk, ask `pace` whether writes are slow right now. The `slowDisk` flag can't tell,
     // because it stays set long after the last slow write.
     return this.has(IMPAIRED & ~FITNESS.slowDisk) || this.#options.pace?.tooSlowToLead === true;
+  }
+
+  /** Whether any shard of the node misses its journal now. Also works after a sleep. */
+  checkDirectory(): boolean {
+    const { directory, setup, log } = this.#options;
+    this.#node.set(FITNESS.directoryGone, directory?.isGone ?? false);
+    this.#node.refresh();
+    const isGone = this.has(FITNESS.directoryGone);
+    if (isGone !== this.#wasGone && setup.index === 0) {
+      const what = `the data directory ${setup.directory}`;
+      if (isGone) log(`${what} has vanished, so this node stores no writes; ${IF_GONE}`, "error");
+      else log(`${what} is back; this node accepts writes`);
+    }
+    return this.#wasGone = isGone;
   }
 
   /** Call this on each tick. */

@@ -2,7 +2,6 @@ import {
   BackgroundTask,
   type Clock,
   type Disk,
-  DiskError,
   type LogLine,
   StallFreeClock,
 } from "../../io/mod.ts";
@@ -119,8 +118,6 @@ export interface DiskRoom {
   readonly low: boolean;
   /** Whether space is so low that this node also stops accepting entries from other leaders. */
   readonly full: boolean;
-  /** Whether the data directory has vanished since the start. */
-  readonly isGone?: boolean;
   /** Call this several times a second. */
   tick?(): void;
 }
@@ -131,9 +128,6 @@ export class DiskSpace implements DiskRoom {
   freeBytesMin = FREE_BYTES_MIN;
   low = false;
   full = false;
-  /** Never reset: even if the directory is made again, the open journals are the deleted files. */
-  isGone = false;
-  readonly #onGone: () => void;
   readonly #io: { readonly disk: Disk };
   readonly #path: string;
   readonly #log: LogLine;
@@ -150,10 +144,7 @@ export class DiskSpace implements DiskRoom {
     isAlone: () => boolean = () => false,
     /** Bytes that the journals have written since the start. */
     written: () => number = () => 0,
-    /** Called once if the directory vanishes. */
-    onGone: () => void = () => {},
   ) {
-    this.#onGone = onGone;
     this.#written = written;
     this.#isAlone = isAlone;
     this.#io = io;
@@ -187,19 +178,10 @@ export class DiskSpace implements DiskRoom {
   async #measure(): Promise<void> {
     const { disk } = this.#io;
     this.#seenBytes = this.#written();
-    const free = await disk.freeBytes(this.#path).catch((reason) => {
-      if (reason instanceof DiskError && reason.code === "not_found") this.#noteGone();
-      throw reason;
-    });
+    const free = await disk.freeBytes(this.#path);
     // Only the size of a small volume matters, and each call wakes another thread.
     const isLarge = free * FREE_PART_MIN >= FREE_BYTES_MIN;
     this.#update(free, isLarge ? Infinity : await disk.volumeBytes(this.#path));
-  }
-
-  #noteGone(): void {
-    if (this.isGone || this.#task.signal.aborted) return;
-    this.isGone = true;
-    this.#onGone();
   }
 
   #update(free: number, volume: number): void {

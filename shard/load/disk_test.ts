@@ -97,12 +97,10 @@ const MIB = 1024 * 1024;
 function watched() {
   const clock = new SimClock();
   const room = { bytes: 2048 * MIB, written: 0, fails: false, looks: 0, volume: 100_000 * MIB };
-  const directory = { exists: true };
   const disk = {
     freeBytes(path: string) {
       room.looks++;
       assert.equal(path, "/data");
-      if (!directory.exists) return Promise.reject(new DiskError("not_found", path, "ENOENT"));
       return room.fails
         ? Promise.reject(new DiskError("failed", path, "no"))
         : Promise.resolve(room.bytes);
@@ -118,7 +116,7 @@ function watched() {
     await clock.run(1_000);
     return lines.length > before ? [space.low] : [];
   };
-  return { clock, room, directory, space, lines, after };
+  return { clock, room, space, lines, after };
 }
 
 Deno.test("DiskSpace says low below 512 MiB, and enough from 1 GiB on", async () => {
@@ -164,23 +162,11 @@ Deno.test("DiskSpace looks at once", async () => {
 });
 
 Deno.test("DiskSpace goes on looking when the disk does not say", async () => {
-  const { room, space, after } = watched();
+  const { room, after } = watched();
   room.fails = true;
   assert.deepEqual(await after(0), []);
-  assert.equal(space.isGone, false);
   room.fails = false;
   assert.deepEqual(await after(0), [true]);
-});
-
-Deno.test("DiskSpace remembers that its directory has vanished, even if a new one is made", async () => {
-  const { clock, directory, space } = watched();
-  await clock.run(1_000);
-  assert.equal(space.isGone, false);
-  for (const exists of [false, true]) {
-    directory.exists = exists;
-    await clock.run(5_000);
-    assert.deepEqual([space.isGone, space.low, space.full], [true, false, false]);
-  }
 });
 
 Deno.test("DiskSpace.stop() ends the looking, even of a look under way", async () => {

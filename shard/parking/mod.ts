@@ -18,7 +18,7 @@ import { Parker } from "./parker.ts";
 import type { GroupTables, ParkingParts } from "./parts.ts";
 import { Scrubber } from "./scrubber.ts";
 
-export { GroupTables, PARKING_POLICY, type ParkingPolicy } from "./parts.ts";
+export { GroupTables, openOnlyCopy, PARKING_POLICY, type ParkingPolicy } from "./parts.ts";
 
 const STEP_MS = 250;
 const STEP_MS_MIN = 10;

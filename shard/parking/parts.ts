@@ -7,6 +7,7 @@
 import { Buffer } from "node:buffer";
 import type { Group } from "../../group/mod.ts";
 import type { Clock, LogLine, Random } from "../../io/mod.ts";
+import { isSoleVoter } from "../../raft/mod.ts";
 import {
   BLOCK_BYTES,
   TABLE_ID_LENGTH,
@@ -67,6 +68,12 @@ export interface TableContent {
   readonly commit: (table: ParkedTable | undefined) => void;
 }
 
+/** Opens the tables of a group's only voter, so that they outlast a vanished data directory. */
+export function openOnlyCopy({ core, member, state }: Group): void {
+  if (!isSoleVoter(core.membership, member)) return;
+  for (const table of state.streams.tables) table.keepOpen();
+}
+
 /** A replica together with the store for its tables. */
 export class GroupTables {
   readonly group: Group;
@@ -116,6 +123,7 @@ export class GroupTables {
       await file.append(encoder.end(deletions ?? encoder.tombstones));
       const table = await file.finish();
       if (group.state === state) commit(table);
+      openOnlyCopy(group);
     } finally {
       await file.close();
     }

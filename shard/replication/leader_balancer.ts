@@ -121,11 +121,13 @@ export class LeaderBalancer {
   /**
    * Whether no majority of the group's voters has free disk space. The leader then only accepts
    * commands that add no data.
+   *
+   * @param flag another reason why a node can't store entries
    */
-  lacksDisk(group: Group): boolean {
+  lacksDisk(group: Group, flag: Fitness = FITNESS.fullDisk): boolean {
     const { voters } = group.status().membership;
     const low = voters.filter((id) =>
-      (id === group.member ? this.#fitness : this.#fitnessOf(id)) & FITNESS.fullDisk
+      (id === group.member ? this.#fitness : this.#fitnessOf(id)) & flag
     );
     return 2 * (voters.length - low.length) <= voters.length;
   }

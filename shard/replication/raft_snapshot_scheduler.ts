@@ -1,5 +1,5 @@
 import type { Group } from "../../group/mod.ts";
-import { type Clock, DiskError } from "../../io/mod.ts";
+import { type Clock, lacksPlace } from "../../io/mod.ts";
 import { everyMember, type SnapshotMark } from "../../raft/mod.ts";
 import type { Journal } from "../../storage/journal/mod.ts";
 import type { RaftSnapshots } from "../../storage/raft_snapshots/mod.ts";
@@ -210,9 +210,8 @@ export class RaftSnapshotScheduler {
   #begin(work: () => Promise<void>): void {
     this.#running = work()
       .catch((reason) => {
-        // A full disk isn't fatal here: the journal still has all entries. Try again later, when
-        // there may be room.
-        if (reason instanceof DiskError && reason.code === "full") {
+        // This isn't fatal here: the journal still has all entries. Try again later.
+        if (lacksPlace(reason)) {
           this.#callsToSkip = FULL_CALLS;
           return;
         }
@@ -247,7 +246,13 @@ export class RaftSnapshotScheduler {
 
   async #write(group: Group): Promise<SnapshotMark> {
     const { mark, chunks, tables } = group.snapshot(), release = retainTables(tables);
-    await this.#store.write(group.id, { ...storedMark(mark), tables }, chunks).finally(release);
+    try {
+      await this.#store.write(group.id, { ...storedMark(mark), tables }, chunks);
+    } finally {
+      release();
+      // If the file couldn't be created, the export is still unread, and would block all others.
+      for (const _unread of chunks) break;
+    }
     // If the tables have changed during the write, the group needs another RaftSnapshot. Add it at
     // the end of the set, so that the other groups go first.
     if (this.#unsaved.delete(group) && group.state.streams.tables !== tables) {

@@ -134,6 +134,7 @@ const unavailable: Field<Unavailable> = record({
   leader: optional(text),
   object: optional(text),
   isDiskFull: optional(flag),
+  isDirectoryGone: optional(flag),
   isDamaged: optional(flag),
   fullMemory: optional(record({ node: uint, use: text })),
 });

@@ -22,7 +22,7 @@ export interface ColdIo {
   readonly disk: Disk;
   readonly random: Random;
   /** Lets the simulator substitute its own store. */
-  readonly openCold?: ((backend: ColdBackend) => Promise<ColdStore>) | undefined;
+  readonly openCold?: ((backend: ColdBackend, disk: Disk) => Promise<ColdStore>) | undefined;
 }
 
 /**
@@ -31,7 +31,7 @@ export interface ColdIo {
  * @throws RangeError if the options aren't valid
  */
 export async function openColdStore(backend: ColdBackend, io: ColdIo): Promise<ColdStore> {
-  if (io.openCold !== undefined) return await io.openCold(backend);
+  if (io.openCold !== undefined) return await io.openCold(backend, io.disk);
   switch (backend.kind) {
     case "memory":
       return new MemoryColdStore();

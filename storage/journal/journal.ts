@@ -238,6 +238,17 @@ export class Journal implements ReadableLog {
     return this.#maker.isShort;
   }
 
+  /**
+   * Whether the path of the current file still names that file. Undefined if that is unknown, because
+   * the disk has failed to say, or the journal has closed the file meanwhile.
+   */
+  async isInPlace(): Promise<boolean | undefined> {
+    const segment = this.#segments.findLast(({ isRenamed }) => isRenamed);
+    const file = segment?.file;
+    const isThere = await (segment && file?.isAt(segment.path).catch(() => undefined));
+    return segment?.file === file ? isThere : undefined;
+  }
+
   /** Returns statistics about the journal. */
   usage(): JournalUsage {
     const segments = this.#segments;
@@ -279,7 +290,7 @@ export class Journal implements ReadableLog {
     try {
       await this.#maker.close();
     } finally {
-      for (const segment of this.#segments) segment.file?.close();
+      for (const segment of this.#segments) segment.close();
     }
   }
 
@@ -413,8 +424,7 @@ export class Journal implements ReadableLog {
   #placed(segment: Segment): void {
     for (const older of this.#segments) {
       if (older === segment) break;
-      older.file?.close();
-      older.file = undefined;
+      older.close();
     }
     this.#retention.hurry();
   }

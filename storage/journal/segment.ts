@@ -49,4 +49,10 @@ export class Segment {
     this.salt = salt;
     this.size = size;
   }
+
+  /** Closes the file, if it is open. */
+  close(): void {
+    this.file?.close();
+    this.file = undefined;
+  }
 }

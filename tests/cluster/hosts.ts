@@ -37,6 +37,8 @@ export interface Host {
   continue(): void;
   /** Deletes a folder with all that is in it. */
   remove(path: string): Promise<void>;
+  /** Moves a folder to a path that is free. */
+  move(from: string, to: string): Promise<void>;
   /** Copies the data directory. The result replaces it with that copy. */
   save(): Promise<() => Promise<void>>;
   /** Returns the output of all starts. */

@@ -154,6 +154,10 @@ export class LocalHost implements Host {
     return Deno.remove(path, { recursive: true });
   }
 
+  move(from: string, to: string): Promise<void> {
+    return Deno.rename(from, to);
+  }
+
   async save(): Promise<() => Promise<void>> {
     const copy = `${this.dataDir}-copy`;
     await cp(this.dataDir, copy, { recursive: true });

@@ -154,6 +154,10 @@ export class SimHost implements Host {
     return Promise.resolve(this.disk.removeAll(path));
   }
 
+  move(from: string, to: string): Promise<void> {
+    return Promise.resolve(this.disk.moveAll(from, to));
+  }
+
   save(): Promise<() => Promise<void>> {
     const copy = this.disk.copy();
     return Promise.resolve(() => Promise.resolve(this.node.putBack(copy)));

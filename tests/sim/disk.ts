@@ -182,6 +182,24 @@ export class SimDisk implements Disk {
     for (const name of [...directories].filter(isIn)) directories.delete(name);
   }
 
+  /** Moves a folder with all that is in it, as `mv` does. */
+  moveAll(from: string, to: string): void {
+    const medium = this.#medium, isIn = (name: string) => `${name}/`.startsWith(`${from}/`);
+    if (medium.directories.has(to)) throw new Error(`${to} exists`);
+    for (const name of [...medium.directories].filter(isIn)) {
+      medium.directories.delete(name);
+      medium.directories.add(to + name.slice(from.length));
+    }
+    for (const name of this.paths().filter(isIn)) {
+      medium.change(name, { path: to + name.slice(from.length), inode: this.#inode(name) });
+    }
+  }
+
+  /** Whether a path names this file. Only for {@linkcode SimFile}. */
+  names(path: string, inode: Inode): boolean {
+    return this.#medium.names.get(path) === inode;
+  }
+
   /** Returns the size of all files together. */
   usedBytes(): number {
     return this.#medium.usedBytes();
@@ -210,7 +228,8 @@ export class SimDisk implements Disk {
     this.openFiles++;
     return {
       read: (into, position) => {
-        if (this.#inode(path) !== inode) throw missing(path);
+        const hasFolder = this.#medium.directories.has(parentOf(path));
+        if (hasFolder && !this.names(path, inode)) throw missing(path);
         const found = inode.bytes.subarray(position, inode.length).subarray(0, into.length);
         into.set(found);
         return found.length;
@@ -414,6 +433,10 @@ class SimFile implements DiskFile {
 
   size(): Promise<number> {
     return this.disk.run(undefined, this.path, () => this.inode.length);
+  }
+
+  isAt(path: string): Promise<boolean> {
+    return Promise.resolve(this.disk.names(path, this.inode));
   }
 
   truncate(length: number): Promise<void> {

@@ -458,8 +458,8 @@ export class SimNode implements SimHost {
     this.oldestVersion = Math.min(this.oldestVersion, max);
     return {
       io: {
-        openCold: async (backend) => {
-          const store = await this.#openCold(backend, io);
+        openCold: async (backend, disk) => {
+          const store = await this.#openCold(backend, { ...io, disk });
           return backend === tier ? this.#watchCold(process, store) : store;
         },
         foldExecutor: hooks.foldExecutor?.(io.clock) ?? foldsInThisThread(io.clock),
