@@ -36,22 +36,34 @@ Deno.test("checkUpdate() accepts what Yjs writes, and nothing shorter", () => {
   }
 });
 
+/**
+ * Reads an update as `applyUpdate()` does, which ignores flags on a skipped range. `decodeUpdate()`
+ * would take such a range for an item, and misread the bytes after it.
+ */
+class ApplyingDecoder extends Y.UpdateDecoderV1 {
+  override readInfo(): number {
+    const info = super.readInfo(), skipped = 10;
+    return (info & 0x1f) === skipped ? skipped : info;
+  }
+}
+
 Deno.test("checkUpdate() refuses exactly the damaged updates that Yjs can't decode", () => {
   const damage = fc.array(fc.tuple(fc.nat(), fc.nat(255)), { minLength: 1, maxLength: 3 });
   const property = fc.property(fc.constantFrom(...updatesOfAllKinds()), damage, (whole, edits) => {
     const update = whole.slice();
     for (const [at, byte] of edits) update[at % update.length] = byte;
     const fault = faultOf(checkUpdate(update));
-    if (fault !== undefined) return void assert.throws(() => Y.decodeUpdate(update), fault);
+    const decode = () => Y.decodeUpdateV2(update, ApplyingDecoder);
+    if (fault !== undefined) return void assert.throws(decode, fault);
     try {
-      Y.decodeUpdate(update);
+      decode();
     } catch (error) {
-      // Only a subdocument finds out whether its options make sense. And `decodeUpdate()` refuses
-      // needless flags on a skipped range, which `applyUpdate()` ignores.
-      assert.match((error as Error).stack ?? "", /createDocFromOpts|Array\.contentRefs/);
+      // Only a subdocument finds out whether its options make sense.
+      assert.match((error as Error).stack ?? "", /createDocFromOpts/);
     }
   });
-  fc.assert(property, { numRuns: 3_000 });
+  const flaggedSkip = hex("0101070f2a01016d08806f63756d656e7405696e6e6572760000");
+  fc.assert(property, { numRuns: 3_000, examples: [[flaggedSkip, []]] });
 });
 
 Deno.test("checkMessage() says which update is wrong, and why", () => {
