@@ -14,9 +14,14 @@ export type BuiltinFold = keyof typeof BUILTIN_FOLDS | typeof COMPACTING_FOLD;
 
 /**
  * A reducer that needs no WebAssembly module. `yjs/trim` is the variant of `yjs` for a fold that
- * deletes (trims) the messages that its stored state contains.
+ * deletes (trims) the messages that its stored state contains. The variants with `/numeric` also
+ * take numbers as keys.
  */
-export type BuiltinReducer = BuiltinFold | "yjs/trim";
+export type BuiltinReducer =
+  | BuiltinFold
+  | "yjs/trim"
+  | "latest-by-key/numeric"
+  | "totals-by-key/numeric";
 
 /** Whether `fold` names a built-in fold for Yjs documents. */
 export function isYjs(fold: unknown): boolean {

@@ -205,3 +205,18 @@ Deno.test("totals-by-key adds up numbers, however messages are divided", () => {
   ]);
   assert.throws(() => fold(`{"a":1}`), /isn't one of totals-by-key/);
 });
+
+Deno.test("with numeric keys, folds by key take a number as its exact text", () => {
+  const keys = ["9007199254740993", "9007199254740992", "1.0", "-1e3", "17", `"17"`, "true", "[1]"];
+  const messages = keys.map((key) => `{"key": ${key}, "value": 1}`);
+  for (const Fold of [LatestByKey, TotalsByKey]) {
+    const open = (state = "") => new Fold(bytes(state), { numericKeys: true });
+    const [state, skipped] = folded(open(), ...messages);
+    assert.deepEqual([Object.keys(JSON.parse(state)).sort(), skipped], [
+      keys.slice(0, 5).sort(),
+      2,
+    ]);
+    assert.ok(!folded(open(state), `{"key":1.0,"value":null}`)[0].includes(`"1.0"`));
+    assert.equal(folded(new Fold(bytes("")), ...messages)[1], keys.length - 1);
+  }
+});

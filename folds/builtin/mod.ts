@@ -62,13 +62,15 @@ export class Builtins {
       case "json-merge-patch":
         return new JsonMergePatch(state);
       case "latest-by-key":
-        return new LatestByKey(state);
+      case "latest-by-key/numeric":
+        return new LatestByKey(state, { numericKeys: fold !== "latest-by-key" });
       case "state-protocol":
         return new StateProtocol(state);
       case "state-protocol/compact":
         return new CompactedChanges(state);
       case "totals-by-key":
-        return new TotalsByKey(state);
+      case "totals-by-key/numeric":
+        return new TotalsByKey(state, { numericKeys: fold !== "totals-by-key" });
       case "yjs":
       case "yjs/trim":
         if (yjs === undefined) throw new Error("invariant: yjs is loaded");

@@ -1,5 +1,6 @@
 import { FoldError, type Reducer } from "../reducer.ts";
 import { jsonText } from "./json_text.ts";
+import { keyedMessageOf, type KeyOptions } from "./keyed_messages.ts";
 
 /** The aggregates of one key's values. */
 interface Totals {
@@ -18,8 +19,10 @@ export class TotalsByKey implements Reducer {
   /** Worth caching, because parsing a large state again takes longer than folding a message. */
   readonly isReusable = true;
   readonly #totals: Map<string, Totals>;
+  readonly #options: KeyOptions;
 
-  constructor(state: Uint8Array) {
+  constructor(state: Uint8Array, options: KeyOptions = {}) {
+    this.#options = options;
     const text = state.length === 0 ? "{}" : jsonText(state);
     const value: unknown = text === undefined ? undefined : JSON.parse(text);
     const isStates = typeof value === "object" && value !== null && !Array.isArray(value) &&
@@ -30,9 +33,9 @@ export class TotalsByKey implements Reducer {
 
   fold(message: Uint8Array): boolean {
     const text = jsonText(message);
-    if (text === undefined) return false;
-    const { key, value } = (JSON.parse(text) ?? {}) as { key?: unknown; value?: unknown };
-    if (typeof key !== "string") return false;
+    const keyed = text === undefined ? undefined : keyedMessageOf(text, this.#options);
+    if (keyed === undefined) return false;
+    const key: string = JSON.parse(keyed.key), value: unknown = JSON.parse(keyed.value);
     if (value === null) {
       this.#totals.delete(key);
       return true;
