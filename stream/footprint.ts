@@ -58,7 +58,8 @@ export function footprintOf(state: GroupData): Footprint {
     buckets: buckets.count() * BUCKET_BYTES + buckets.policyBytes() +
       buckets.tombstoneCount() * TOMBSTONE_BYTES,
     folds: folds.moduleBytes() + folds.modules.size * BUCKET_FOLD_BYTES +
-      folds.buckets.size * BUCKET_FOLD_BYTES + (folds.due.size + folds.failed.size) * ENTRY_BYTES,
+      folds.buckets.size * BUCKET_FOLD_BYTES +
+      (folds.due.size + folds.failed.size + folds.unused.size) * ENTRY_BYTES,
     references: cold.objects.count * OBJECT_BYTES +
       (cold.objects.references - state.streams.parkedReferences) * RANGE_BYTES,
     later: state.waiting.bytes,

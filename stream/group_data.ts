@@ -12,8 +12,9 @@ import { COPY_INPUT } from "./copies/commands.ts";
 import { finalKeyOf, isDraft } from "./copies/drafts.ts";
 import type { TermStart } from "./copies/term_starts.ts";
 import { Recoveries } from "./export/recoveries.ts";
-import { FoldTable } from "./folds/folds.ts";
-import { changeFold } from "./folds/spare_states.ts";
+import { type BucketFold, FoldTable } from "./folds/folds.ts";
+import { followBucket } from "./folds/spare_states.ts";
+import { stateNameIn } from "./folds/state_names.ts";
 import { overheadOf, StreamLog } from "./hot/log.ts";
 import { invariant } from "./invariant.ts";
 import { WaitingTable } from "./later/table.ts";
@@ -323,8 +324,8 @@ export class GroupData {
 
   /** Removes the fold of a bucket in this group. */
   removeBucketFold(id: string): void {
-    const before = this.folds.buckets.get(id)?.settings;
-    this.folds.release(before);
+    const before = this.folds.buckets.get(id);
+    this.folds.release(before?.settings);
     this.folds.buckets.delete(id);
     this.restartFolds(this.buckets.get(id), before);
   }
@@ -333,12 +334,17 @@ export class GroupData {
    * Restarts the folds of a bucket's streams after the bucket's fold has changed.
    *
    * @param before the bucket's previous fold
+   * @param discarded see {@linkcode followBucket}
    */
-  restartFolds(bucket: Bucket | undefined, before: FoldSettings | undefined): void {
+  restartFolds(
+    bucket: Bucket | undefined,
+    before: BucketFold | undefined,
+    discarded?: FoldSettings,
+  ): void {
     if (bucket?.streams) this.streams.noteSettingsChange();
     for (const stream of bucket?.resident() ?? []) {
       if (stream.rare?.fold !== undefined) continue;
-      changeFold(this, stream, before);
+      followBucket(this, stream, stateNameIn(before), discarded);
       this.recount(stream);
     }
   }

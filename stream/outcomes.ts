@@ -175,6 +175,9 @@ export type Outcome =
     readonly version: number;
     /** Whether all groups have this version. Only matters for the fold of a bucket. */
     readonly settled: boolean;
+    /** What the group has decided, see `FoldSettings` and `BucketFold`. */
+    readonly numericKeys?: boolean | undefined;
+    readonly discardedIn?: number | undefined;
   }
   /**
    * The object's number was already used or condemned. Nothing has changed. Upload the object with
@@ -243,6 +246,8 @@ export interface StreamSnapshot extends ObjectName {
   readonly offset: number;
   readonly contentType: string;
   readonly digest: string;
+  /** The built-in fold that has published it, or `DISCARDED`. Unknown before command version 23. */
+  readonly fold?: string | undefined;
 }
 
 /** The settings of a subscription. */

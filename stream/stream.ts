@@ -54,11 +54,13 @@ export interface StoredState extends ObjectName {
   /** The state contains all messages before this position. */
   readonly position: number;
   readonly digest: string;
+  /** Set if a fold with `trims` has skipped all messages, and so hasn't published the state. */
+  readonly isUnused?: boolean | undefined;
 }
 
 /** A stored state of a fold that the stream no longer has. */
 export interface SpareState extends StoredState {
-  /** Name or digest of the fold that produced the state. */
+  /** Names the fold that produced the state, see `folds/state_names.ts`. */
   readonly fold: string;
 }
 

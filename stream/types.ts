@@ -73,4 +73,5 @@ export type Refusal =
   | "fold_limit"
   | "fold_publishes"
   | "empty_body"
+  | "fold_state_needed"
   | "upgrade_unfinished";

@@ -58,6 +58,7 @@ function weighRare(rare: RareParts): number {
   if (rare.pending !== undefined) {
     bytes += rare.pending.reduce((sum, one) => sum + weighSnapshot(one), PART_BYTES + ENTRY_BYTES);
   }
+  bytes += textBytes(snapshot?.fold);
   if (fold !== undefined) {
     bytes += 2 * PART_BYTES + textBytes(fold.settings.fold) + textBytes(fold.settings.contentType);
   }

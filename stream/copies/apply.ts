@@ -84,7 +84,7 @@ function applyBeginCopy(state: GroupData, command: CommandOf<"begin_copy">): Out
   if (base?.state !== undefined) {
     const { fold, position } = base.state;
     const texts = { fold: copyText(fold), digest: copyText(base.digest) };
-    state.cold.setSpare(stream, { ...base.object, position, ...texts });
+    state.cold.setSpare(stream, { ...base.object, position, ...texts, isUnused: undefined });
   } else if (base !== undefined) {
     const { object, contentType, digest } = base;
     publishSnapshot(state, stream, { ...object, offset: position, contentType, digest });

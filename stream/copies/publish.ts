@@ -56,7 +56,7 @@ export function publish(state: GroupData, draft: Stream, publication: Publicatio
   rare.touchedMs = ttl === undefined ? 0 : state.stampMs;
   if (deadlineOf(rare) < Infinity) state.deadlines.add(stream);
   if (maxAgeSeconds || maxBytes) setRetention(state, stream, { maxAgeSeconds, maxBytes });
-  changeFold(state, stream, rare.fold?.settings);
+  changeFold(state, stream, rare.fold?.settings.fold);
   return stream;
 }
 

@@ -56,6 +56,7 @@ export const foldSettings = {
   takes: oneOf("json", "bytes", "all"),
   storeEvery: number,
   trims: flag,
+  numericKeys: since(23, optional(flag)),
 } satisfies TypesOf<FoldSettings>;
 
 /** Settings of a subscription with `concurrency`, which lets several workers run at once. */
@@ -266,7 +267,10 @@ export const RECORDS = {
     bucket: text,
     version: number,
     isSettled: flag,
-    settings: optional(group(foldSettings)),
+    settings: optional<FoldSettings>(group(foldSettings)),
+    discardedIn: since(23, optional(number)),
+    discardedBelow: since(23, optional(group({ json: number, bytes: number }))),
+    stateName: since(23, optional(text)),
   }),
 
   // Since command version 6.

@@ -274,6 +274,11 @@ Deno.test("GroupState.import() restores drafts, copies and holds that change dur
   assert.deepEqual(fields.filter((field) => !seen.has(field)), []);
 });
 
+Deno.test("GroupState.import() restores folds that are replaced during the export", async () => {
+  const seen = await checkHistories(fc.constant("swaps"), [SINCE.replacingFolds]);
+  assert.ok(seen.has("RareParts.spare"));
+});
+
 Deno.test("GroupState.import() restores default TTLs and quotas that change during the export", async () => {
   const seen = await checkHistories(fc.noBias(policyFeature()), [SINCE.drafts]);
   const fields = ["Bucket.policy", "Bucket.quotas", "RareParts.hasDefaultTtl"];

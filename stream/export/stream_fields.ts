@@ -85,14 +85,16 @@ const snapshot = {
   number,
   length: number,
   digest: text,
+  fold: since(23, optional(text)),
 } satisfies TypesOf<WithoutTerm<StreamSnapshot>>;
-const fold = { version: number, ...foldSettings } satisfies TypesOf<
-  Omit<StreamFold, "settings"> & StreamFold["settings"]
+type FlatFold = Omit<StreamFold, "settings"> & StreamFold["settings"];
+const fold = { version: number, ...foldSettings } satisfies TypesOf<FlatFold>;
+const stateObject = { number, length: number, position: number, digest: text };
+const isUnused = since(23, optional(flag));
+const storedState = { ...stateObject, isUnused } satisfies TypesOf<WithoutTerm<StoredState>>;
+const spareState = { ...stateObject, fold: text, isUnused } satisfies TypesOf<
+  WithoutTerm<SpareState>
 >;
-const storedState = { number, length: number, position: number, digest: text } satisfies TypesOf<
-  WithoutTerm<StoredState>
->;
-const spareState = { ...storedState, fold: text } satisfies TypesOf<WithoutTerm<SpareState>>;
 const segment: Type<LineageSegment> = group({
   incarnation: text,
   shift: number,
@@ -155,14 +157,22 @@ export const RARE_FIELDS: Description<RareParts, ImportedStream> = {
     ({ fork }) => fork && { ...fork, source: fork.source.key },
     readFork,
   ),
-  snapshot: converted(since(1, optional(group(snapshot))), (rare) => rare.snapshot, readSnapshot),
+  snapshot: converted(
+    since<WithoutTerm<StreamSnapshot> | undefined>(1, optional(group(snapshot))),
+    (rare) => rare.snapshot,
+    readSnapshot,
+  ),
   fold: converted(
-    since(4, optional(group(fold))),
+    since<FlatFold | undefined>(4, optional(group(fold))),
     ({ fold }) => fold && { version: fold.version, ...fold.settings },
     readFold,
   ),
   folded: several(
-    converted(since(4, optional(group(storedState))), (rare) => rare.folded?.stored, readState),
+    converted(
+      since<WithoutTerm<StoredState> | undefined>(4, optional(group(storedState))),
+      (rare) => rare.folded?.stored,
+      readState,
+    ),
     converted(
       since<FoldFailure | undefined>(4, optional(group(failure))),
       (rare) => rare.folded?.failure,
@@ -171,7 +181,7 @@ export const RARE_FIELDS: Description<RareParts, ImportedStream> = {
   ),
   retention: stored(since(6, optional(retention))),
   spare: converted(
-    since(10, optional(group(spareState))),
+    since<WithoutTerm<SpareState> | undefined>(10, optional(group(spareState))),
     (rare) => rare.spare,
     (rare, spare, { state }) => rare.spare = spare && withTerm(state, spare),
   ),
@@ -334,10 +344,12 @@ function readSnapshot(
   published: WithoutTerm<StreamSnapshot> | undefined,
   { state }: ImportedStream,
 ): void {
-  rare.snapshot = published && withTerm(state, published);
+  if (published === undefined) return;
+  const { fold, ...unnamed } = published;
+  rare.snapshot = withTerm(state, fold === undefined ? unnamed : published);
 }
 
-function readFold(rare: RareParts, own: ValuesOf<typeof fold> | undefined): void {
+function readFold(rare: RareParts, own: FlatFold | undefined): void {
   if (own === undefined) return;
   const { version, ...settings } = own;
   rare.fold = { version, settings };

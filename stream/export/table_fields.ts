@@ -153,6 +153,7 @@ export const TABLE_FIELDS: Readonly<Record<string, Readonly<Record<string, Unsto
     ownCount: GETTER,
     due: INDEX,
     failed: INDEX,
+    unused: INDEX,
     blockingRetention: notReplicated("the leader finds these streams when it checks their limits"),
     any: GETTER,
   } satisfies Rest<FoldTable>,

@@ -5,7 +5,7 @@
  */
 
 import { SINCE } from "../codec/codec.ts";
-import type { CommandOf, FoldSettings, StoreState } from "../commands.ts";
+import type { CommandOf, FoldConsent, FoldSettings, StoreState } from "../commands.ts";
 import type { GroupData } from "../group_data.ts";
 import type { Handlers } from "../handlers.ts";
 import type { Outcome } from "../outcomes.ts";
@@ -24,8 +24,10 @@ import type { StreamKey } from "../types.ts";
 import type { Bucket } from "../write/buckets.ts";
 import { adoptObject, promote, publishSnapshot } from "../write/snapshot_commands.ts";
 import type { FOLD_COMMANDS } from "./commands.ts";
-import { foldedTo, originOf, supports } from "./folds.ts";
-import { changeFold, inheritStates } from "./spare_states.ts";
+import { type BucketFold, foldedTo, KEYED_FOLDS, originOf, supports } from "./folds.ts";
+import { losesOnlyCopy } from "./only_copies.ts";
+import { changeFold, discardStates, inheritStates } from "./spare_states.ts";
+import { DISCARDED, inherits, isModule, nameSnapshot, stateNameIn } from "./state_names.ts";
 
 /** Handlers of the commands for folds. */
 export const FOLD_HANDLERS: Handlers<typeof FOLD_COMMANDS> = {
@@ -39,59 +41,89 @@ export const FOLD_HANDLERS: Handlers<typeof FOLD_COMMANDS> = {
 
 function isSame(one: FoldSettings, other: FoldSettings): boolean {
   return one.fold === other.fold && one.storeEvery === other.storeEvery &&
-    one.trims === other.trims;
+    one.trims === other.trims && one.numericKeys === other.numericKeys;
 }
 
-function ownSettings({ fold, contentType, takes, storeEvery, trims }: FoldSettings): FoldSettings {
-  return { fold: copyText(fold), contentType: copyText(contentType), takes, storeEvery, trims };
+/**
+ * Returns the settings that a command asks for, as they are stored.
+ *
+ * @param usual the value of `numericKeys` if the command has none
+ */
+function settingsFor(state: GroupData, asked: FoldSettings, usual: boolean): FoldSettings {
+  const { fold, contentType, takes, storeEvery, trims, numericKeys = usual } = asked;
+  const isKeyed = state.commandVersion >= SINCE.numericKeys && KEYED_FOLDS.includes(fold);
+  const texts = { fold: copyText(fold), contentType: copyText(contentType) };
+  return { ...texts, takes, storeEvery, trims, numericKeys: isKeyed && numericKeys || undefined };
 }
 
-/** Adds a fold to a stream, or removes it. */
+/** Whether a caller who doesn't mention `numericKeys` wants them, if the fold `had` is bound. */
+function wantsNumericKeys({ replaces }: FoldConsent, had: FoldSettings | undefined): boolean {
+  return replaces || had === undefined || had.numericKeys === true;
+}
+
+function folding(
+  created: boolean,
+  { version, settings, isSettled: settled = true, discardedIn }:
+    & Pick<BucketFold, "version" | "settings">
+    & Partial<BucketFold>,
+): Outcome {
+  return {
+    ...{ ok: "folding", created, version, settled },
+    ...settings?.numericKeys && { numericKeys: true },
+    ...discardedIn !== undefined && { discardedIn },
+  };
+}
+
+/** Adds a fold to a stream, replaces it, or removes it. */
 function applyFold(state: GroupData, command: CommandOf<"fold">): Outcome {
-  const { settings } = command;
+  const { replaces = false, discards = false } = command;
   const { folds } = state;
   const stream = state.streamFor(command.key, command.incarnation);
   if (!(stream instanceof Stream)) return stream;
   const old = stream.rare?.fold;
+  const settings = command.settings &&
+    settingsFor(state, command.settings, wantsNumericKeys(command, old?.settings));
   if (settings === undefined) {
     if (old === undefined) return refuse("fold_not_found", stream);
   } else {
-    if (old !== undefined) {
-      if (!isSame(old.settings, settings)) return refuse("fold_exists", stream);
-      return { ok: "folding", created: false, version: old.version, settled: true };
-    }
+    if (old !== undefined && isSame(old.settings, settings)) return folding(false, old);
+    if (old !== undefined && !replaces) return refuse("fold_exists", stream);
     if (!supports(settings, stream)) return refuse("content_type_mismatch", stream);
-    if (!folds.use(settings, command.body)) return refuse("fold_limit", stream);
   }
+  const next = settings ?? folds.buckets.get(stream.bucket.id)?.settings;
+  const isGuarded = state.commandVersion >= SINCE.replacingFolds && !discards;
+  if (isGuarded && losesOnlyCopy(state, stream, next, replaces)) {
+    return refuse("fold_state_needed", stream);
+  }
+  if (settings && !folds.use(settings, command.body)) return refuse("fold_limit", stream);
   state.exportHook?.preserve(stream);
-  const before = folds.of(stream)?.settings;
+  const before = folds.of(stream)?.settings.fold;
   const version = 2 * state.index;
-  rareOf(stream).fold = settings && { version, settings: ownSettings(settings) };
+  rareOf(stream).fold = settings && { version, settings };
   if (settings === undefined) folds.own.delete(stream);
   else folds.own.add(stream);
   if (settings !== undefined) folds.countOwn(stream, settings, 1);
   if (old !== undefined) folds.countOwn(stream, old.settings, -1);
   folds.release(old?.settings);
-  changeFold(state, stream, before);
-  return { ok: "folding", created: settings !== undefined, version, settled: true };
+  if (discards) discardStates(state, stream);
+  else changeFold(state, stream, before, replaces);
+  return folding(settings !== undefined, { version, settings });
 }
 
-/** Adds a fold to a bucket, or removes it. */
+/** Adds a fold to a bucket, replaces it, or removes it. */
 function applyFoldBucket(state: GroupData, command: CommandOf<"fold_bucket">): Outcome {
-  const { settings } = command;
   const { folds, buckets } = state;
-  const bucket = buckets.get(command.bucket);
   const old = folds.buckets.get(command.bucket);
   const isHome = command.version === 0;
+  const settings = command.settings &&
+    settingsFor(state, command.settings, isHome && wantsNumericKeys(command, old?.settings));
   if (isHome) {
-    if (bucket?.phase !== "open") return { refused: "bucket_not_found" };
-    const had = old?.settings;
-    if (had === undefined && settings === undefined) return { refused: "fold_not_found" };
-    if (old !== undefined && had !== undefined && settings !== undefined) {
-      if (!isSame(had, settings)) return { refused: "fold_exists" };
-      return { ok: "folding", created: false, version: old.version, settled: old.isSettled };
-    }
-  } else if (command.version <= (old?.version ?? 0) || isOutdated(bucket, command.version)) {
+    const outcome = declineAtHome(state, command, settings);
+    if (outcome !== undefined) return outcome;
+  } else if (
+    command.version <= (old?.version ?? 0) ||
+    isOutdated(buckets.get(command.bucket), command.version)
+  ) {
     return { ok: "folding", created: false, version: old?.version ?? 0, settled: true };
   }
   if (settings !== undefined && !folds.use(settings, command.body, !isHome)) {
@@ -99,16 +131,61 @@ function applyFoldBucket(state: GroupData, command: CommandOf<"fold_bucket">): O
   }
   folds.release(old?.settings);
   const version = isHome ? state.index : command.version;
-  folds.buckets.set(copyText(command.bucket), {
-    version,
-    settings: settings && ownSettings(settings),
+  const decided = command.discards ? version : command.replaces ? 0 : undefined;
+  const discardedIn = isHome ? decided : command.discardedIn;
+  const fold = setBucketFold(state, command.bucket, {
+    ...{ version, settings, discardedIn },
     isSettled: !isHome,
   });
-  const isOther = old?.settings === undefined || settings === undefined ||
-    !isSame(old.settings, settings);
-  if (isOther) state.restartFolds(bucket, old?.settings);
   if (state.commandVersion < SINCE.bucketFoldTombstones) tidy(state);
-  return { ok: "folding", created: settings !== undefined, version, settled: !isHome };
+  return folding(settings !== undefined, fold);
+}
+
+/** In the home group: returns the outcome of a command that leaves the bucket's fold as it is. */
+function declineAtHome(
+  state: GroupData,
+  { bucket, replaces, discards, isHarmless }: CommandOf<"fold_bucket">,
+  settings: FoldSettings | undefined,
+): Outcome | undefined {
+  if (state.buckets.get(bucket)?.phase !== "open") return { refused: "bucket_not_found" };
+  const old = state.folds.buckets.get(bucket), had = old?.settings;
+  if (had === undefined && settings === undefined) return { refused: "fold_not_found" };
+  if (old === undefined) return undefined;
+  if (had !== undefined && settings !== undefined) {
+    if (isSame(had, settings)) return folding(false, old);
+    if (!replaces) return { refused: "fold_exists" };
+    if (inherits(settings.fold, had.fold, true)) return undefined;
+  }
+  // Other groups have streams, too, so the caller has to search them first.
+  const mayLose = state.commandVersion >= SINCE.replacingFolds && !discards && !isHarmless;
+  return mayLose ? { refused: "fold_state_needed" } : undefined;
+}
+
+/** Stores a change of a bucket's fold in this group, and passes on or discards the states. */
+function setBucketFold(state: GroupData, id: string, change: BucketFold): BucketFold {
+  const { folds, buckets, cold } = state, { settings } = change;
+  const old = folds.buckets.get(id), had = old?.settings;
+  const isDiscarding = (change.discardedIn ?? 0) > (old?.discardedIn ?? 0);
+  // A group that has never had a fold of the bucket has none of its states.
+  const discarded = old && isDiscarding ? had ?? settings : undefined;
+  const below = (type: "json" | "bytes"): number =>
+    discarded?.takes === type || discarded?.takes === "all"
+      ? cold.nextNumber
+      : old?.discardedBelow?.[type] ?? 0;
+  const keepsName = state.commandVersion >= SINCE.replacingFolds && !isDiscarding &&
+    isModule(had?.fold ?? "") && isModule(settings?.fold ?? "");
+  const fold: BucketFold = {
+    ...change,
+    discardedIn: isDiscarding ? change.discardedIn : old?.discardedIn ?? change.discardedIn,
+    discardedBelow: discarded
+      ? { json: below("json"), bytes: below("bytes") }
+      : old?.discardedBelow,
+    stateName: keepsName ? stateNameIn(old) : undefined,
+  };
+  folds.buckets.set(copyText(id), fold);
+  const isOther = had === undefined || settings === undefined || !isSame(had, settings);
+  if (isOther || discarded) state.restartFolds(buckets.get(id), old, discarded);
+  return fold;
 }
 
 /**
@@ -151,7 +228,7 @@ export function forgetBucketFold(state: GroupData, id: string): void {
 
 /** Stores the state of a fold, unless a newer state is already stored. */
 function applyStoreState(state: GroupData, command: StoreState): Outcome {
-  const { object, digest, position } = command;
+  const { object, digest, position, isUnused } = command;
   const { folds, cold: { objects } } = state;
   const found = findFold(state, command);
   if ("outcome" in found) return found.outcome;
@@ -165,13 +242,17 @@ function applyStoreState(state: GroupData, command: StoreState): Outcome {
   if (settings.trims && promote(state, stream, passed)) return refuse("fold_not_found", stream);
   if (!adoptObject(state, object)) return { ok: "condemned" };
   state.exportHook?.preserve(stream);
-  if (settings.trims) {
+  if (stream.rare?.spare?.fold === DISCARDED) state.cold.setSpare(stream, undefined);
+  if (settings.trims && !isUnused) {
     const { contentType } = settings;
     // Publishing the state deletes the messages before `position`. Count those that workers haven't
     // processed as lost. There only are any if a retention limit or the age of a dead letter has
     // forced the deletion.
     countLosses(state, stream, position);
     publishSnapshot(state, stream, { ...object, offset: position, contentType, digest });
+    if (state.commandVersion >= SINCE.replacingFolds && !isModule(settings.fold)) {
+      nameSnapshot(stream, settings.fold);
+    }
     // The state is now a StreamSnapshot. The stream may still have a separately stored state, from
     // an earlier fold that didn't trim the stream. Drop that state.
     const { stored, failure } = stream.rare?.folded ?? {};
@@ -183,7 +264,7 @@ function applyStoreState(state: GroupData, command: StoreState): Outcome {
     const { number, term, length } = object;
     objects.refer(number, length, true);
     state.cold.dropStored(stream);
-    const stored = { number, term, length, position, digest: copyText(digest) };
+    const stored = { number, term, length, position, digest: copyText(digest), isUnused };
     rareOf(stream).folded = { stored };
   }
   folds.refresh(stream);
@@ -244,7 +325,8 @@ function findFold(
 export function inheritProgress(state: GroupData, stream: Stream, source: Stream): void {
   const stored = source.rare?.folded?.stored;
   const fold = state.folds.of(stream)?.settings, other = state.folds.of(source)?.settings;
-  const isAlike = fold?.fold === other?.fold && fold?.trims === other?.trims;
+  const isAlike = fold?.fold === other?.fold && fold?.trims === other?.trims &&
+    fold?.numericKeys === other?.numericKeys;
   if (stored !== undefined && stored.position <= stream.tail && isAlike) {
     state.cold.objects.refer(stored.number, stored.length, true);
     rareOf(stream).folded = { stored };

@@ -32,6 +32,20 @@ export const foldSettings = {
   storeEvery: uint,
   /** Whether to publish the state as a StreamSnapshot, which trims the stream. */
   trims: flag,
+  /**
+   * Whether a fold by key also takes numbers as keys. Since command version 23. If a caller leaves
+   * it out, a new binding has it, and an existing one matches either way.
+   */
+  numericKeys: optional(flag),
+};
+
+/** What a caller allows a change of a fold to do. Since command version 23. */
+export type FoldConsent = ObjectOf<typeof foldConsent>;
+const foldConsent = {
+  /** Whether the fold takes the place of another one, and continues from its state if it can. */
+  replaces: optional(flag),
+  /** Whether to discard the state, even if it is the only copy of deleted messages. */
+  discards: optional(flag),
 };
 
 /** The commands for folds. They are part of `COMMANDS`. */
@@ -45,6 +59,7 @@ export const FOLD_COMMANDS = {
     incarnation: optional(text),
     settings: optional(record(foldSettings)),
     body: bytes,
+    ...foldConsent,
   }),
 
   /** Sets or removes the fold for all streams of a bucket that don't have a fold of their own. */
@@ -54,6 +69,11 @@ export const FOLD_COMMANDS = {
     version: uint,
     settings: optional(record(foldSettings)),
     body: bytes,
+    ...foldConsent,
+    /** For the home group: no stream loses the only copy of messages, see `only_copies.ts`. */
+    isHarmless: optional(flag),
+    /** For the other groups: see `BucketFold` in `folds/folds.ts`. */
+    discardedIn: optional(uint),
   }),
 
   /** Records in the home group that all groups have this version of the bucket's fold. */
@@ -70,6 +90,8 @@ export const FOLD_COMMANDS = {
     position: uint,
     object: inline(objectName),
     digest: text,
+    /** The fold has skipped all messages, so it must not trim them. Since command version 23. */
+    isUnused: optional(flag),
   }),
 
   /** Records that a fold has failed, and why. */

@@ -10,6 +10,7 @@
  * | --- | --- | --- |
  * | no | {@linkcode FoldProgress} | the stream keeps all messages |
  * | yes | the stream's StreamSnapshot | the stream loses the messages that are part of the state |
+ * | yes, but it has skipped all messages | {@linkcode FoldProgress} | the stream is _unused_, and keeps them |
  *
  * @module
  */
@@ -32,6 +33,9 @@ export const MODULE_BYTES_MAX = 64 * 1024 * 1024;
  */
 export const COMPACTING_FOLD = "state-protocol/compact";
 
+/** The built-in folds that have the setting `numericKeys`. */
+export const KEYED_FOLDS: readonly string[] = ["latest-by-key", "totals-by-key"];
+
 /** A state above this size is stored less often, because the whole state is written each time. */
 const LARGE_STATE_BYTES = 1024 * 1024;
 
@@ -43,6 +47,21 @@ export interface BucketFold {
   readonly settings: FoldSettings | undefined;
   /** Whether all groups have this version. Only the home group tracks this. */
   isSettled: boolean;
+  /**
+   * The version of the last change that has discarded states, so that a group notices it even if it
+   * misses that version. 0 if a fold was only replaced, which groups with older rules must refuse.
+   */
+  readonly discardedIn?: number | undefined;
+  /**
+   * In this group, the states in objects below these numbers are discarded: those of JSON streams,
+   * and those of other streams.
+   */
+  readonly discardedBelow?: { readonly json: number; readonly bytes: number } | undefined;
+  /**
+   * If a module has replaced others: the digest of the first one. It stays the name of the states,
+   * because the rows of parked streams have it.
+   */
+  readonly stateName?: string | undefined;
 }
 
 /** A change to a bucket's fold that isn't in all groups yet. */
@@ -50,6 +69,7 @@ export interface UnsettledFold {
   readonly bucket: string;
   readonly version: number;
   readonly settings: FoldSettings | undefined;
+  readonly discardedIn?: number | undefined;
 }
 
 /** The code of a fold that a client has uploaded. */
@@ -76,6 +96,8 @@ export class FoldTable {
   readonly blockingRetention = new Map<Stream, number>();
   /** Streams whose fold has failed. */
   readonly failed = new Set<Stream>();
+  /** Streams that a fold doesn't trim, because it has used none of their messages. */
+  readonly unused = new Set<Stream>();
   #moduleBytes = 0;
   /** Number of streams that use a module as their own fold, by bucket and digest. */
   readonly #ownModules = new Map<string, Map<string, number>>();
@@ -122,7 +144,7 @@ export class FoldTable {
       stream.tail - foldedTo(stream) >= storeAfter(stream, fold) && !isDraft(stream.key);
   }
 
-  /** Updates `due` and `failed`. Call this after changes to the stream or its fold. */
+  /** Updates `due`, `failed` and `unused`. Call this after changes to the stream or its fold. */
   refresh(stream: Stream): void {
     const progress = stream.rare?.folded;
     if (this.isDue(stream)) this.due.add(stream);
@@ -130,6 +152,8 @@ export class FoldTable {
     // A soft-deleted stream only remains for its forks, and its fold can't be repaired.
     if (progress?.failure !== undefined && !stream.softDeleted) this.failed.add(stream);
     else if (this.failed.size > 0) this.failed.delete(stream);
+    if (progress?.stored?.isUnused && !stream.softDeleted) this.unused.add(stream);
+    else if (this.unused.size > 0) this.unused.delete(stream);
   }
 
   /**
@@ -203,6 +227,7 @@ export class FoldTable {
     this.due.delete(stream);
     this.blockingRetention.delete(stream);
     this.failed.delete(stream);
+    this.unused.delete(stream);
   }
 
   /** Removes the fold of a stream that has ended. */
@@ -224,7 +249,9 @@ export class FoldTable {
   unsettled(): UnsettledFold[] {
     return Array.from(this.buckets)
       .filter(([, { isSettled }]) => !isSettled)
-      .map(([bucket, { version, settings }]) => ({ bucket, version, settings }));
+      .map(([bucket, { version, settings, discardedIn }]) => (
+        { bucket, version, settings, ...discardedIn !== undefined && { discardedIn } }
+      ));
   }
 }
 

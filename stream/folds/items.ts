@@ -17,7 +17,10 @@ export function foldItems({ modules, buckets }: FoldTable): Item[] {
       items.push(recordOf("module", { digest, part: bytes.subarray(at, at + RAW_BYTES_MAX) }));
     }
   }
-  for (const [bucket, fold] of buckets) items.push(recordOf("bucketFold", { bucket, ...fold }));
+  for (const [bucket, fold] of buckets) {
+    const { discardedIn, discardedBelow, stateName } = fold;
+    items.push(recordOf("bucketFold", { bucket, ...fold, discardedIn, discardedBelow, stateName }));
+  }
   return items;
 }
 

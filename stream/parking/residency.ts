@@ -12,7 +12,7 @@
 import { SINCE } from "../codec/codec.ts";
 import { isDraft } from "../copies/drafts.ts";
 import type { FieldOf } from "../export/description.ts";
-import { lastingStateOf } from "../folds/spare_states.ts";
+import { hasMissedDiscarding, lastingStateOf } from "../folds/spare_states.ts";
 import type { GroupData } from "../group_data.ts";
 import type { Stream } from "../stream.ts";
 import { awaitsBackfill, type CursorSet } from "../subscriptions/cursor_set.ts";
@@ -79,6 +79,7 @@ const GROUP_RULES: Rules<GroupData> = {
   withPending: ({ withPending }) => withPending,
   "folds.due": ({ folds }) => folds.due,
   "folds.failed": ({ folds }) => folds.failed,
+  "folds.unused": ({ folds }) => folds.unused,
   "folds.own": UNREGISTERED,
   "folds.blockingRetention": UNREGISTERED,
 };
@@ -114,7 +115,7 @@ export function canPark(state: GroupData, stream: Stream): boolean {
     // such a change would have to drop the state and update its object's reference count.
     if (version < SINCE.parkingFoldStates || !lastingStateOf(state, stream)) return false;
   }
-  if (isInGroupTable(state, stream)) return false;
+  if (isInGroupTable(state, stream) || hasMissedDiscarding(state, stream)) return false;
   const parts = (log?.cold?.count ?? 0) + (rare?.producers?.size ?? 0) + (rare?.inputs?.size ?? 0);
   if (parts > PARTS_MAX) return false;
   for (const cursorSet of cursorSets.backfilling) {

@@ -18,7 +18,7 @@ import { array, damaged } from "../export/layout.ts";
 import { freeze } from "../export/stream_fields.ts";
 import { StreamReader } from "../export/stream_reader.ts";
 import { foldedTo } from "../folds/folds.ts";
-import { attachLastingState, lastingStateOf } from "../folds/spare_states.ts";
+import { catchUp, lastingStateOf } from "../folds/spare_states.ts";
 import type { GroupData } from "../group_data.ts";
 import { earliestOf, rareOf, sizeOf, type Stream } from "../stream.ts";
 import { deadlineOf } from "../write/deadlines.ts";
@@ -76,7 +76,7 @@ export function decodeRow(state: GroupData, value: Uint8Array): Stream {
   const reader = new StreamReader(state, records.shift() ?? [], recoveries);
   for (const record of records) reader.add(record);
   const stream = reader.finish();
-  attachLastingState(state, stream);
+  catchUp(state, stream);
   stream.bytes = sizeOf(stream);
   stream.overhead = overheadOfStream(stream);
   stream.isParked = true;

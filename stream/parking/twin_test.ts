@@ -13,7 +13,7 @@ import { SimRandom } from "../../tests/sim/random.ts";
 import { SINCE } from "../codec/codec.ts";
 import { sinceOf } from "../testing/since_of_test.ts";
 import type { Command } from "../commands.ts";
-import { COMPACTING_FOLD } from "../folds/folds.ts";
+import { COMPACTING_FOLD, originOf } from "../folds/folds.ts";
 import { footprintOf } from "../footprint.ts";
 import type { GroupState } from "../state.ts";
 import { linkedStreams } from "../subscriptions/linked_streams.ts";
@@ -268,4 +268,71 @@ Deno.test("a stream that retention has trimmed is parked, and follows each chang
     ),
     { numRuns: isLong ? 3_000 : 100 },
   );
+});
+
+Deno.test("a parked stream follows when its bucket's fold is replaced, or its state discarded", async () => {
+  const keys = ["demo/bytes", "demo/json"];
+  const folds = ["latest-by-key", "yjs", ...["a", "b", "c"].map((digit) => digit.repeat(64))];
+  const step = fc.noBias(fc.record({
+    action: fc.constantFrom(
+      ...["bucket", "bucket", "bucket", "own", "disown", "disown", "unused", "upgrade"],
+      ...["append", "append", "store", "store", "trim", "trim", "compact", "compact"],
+    ),
+    key: fc.constantFrom(...keys),
+    fold: fc.constantFrom(undefined, ...folds, ...folds.slice(2)),
+    trims: fc.constantFrom(false, false, true),
+    discards: fc.constantFrom(undefined, undefined, undefined, true),
+  }));
+  type Step = typeof step extends fc.Arbitrary<infer T> ? T : never;
+  const commandOf = (state: GroupState, { action, key, fold, trims, discards }: Step): Command => {
+    const stream = state.streams.get(key) ?? assert.fail(), { incarnation, tail } = stream;
+    if (action === "upgrade") return { type: "use_version", version: SINCE.replacingFolds };
+    if (action === "append") return { ...appendOf(key, "1,"), contentType: stream.type.text };
+    if (action === "trim") return { type: "trim", cuts: [{ key, incarnation, to: tail }] };
+    if (action === "store" || action === "unused") {
+      const bound = state.folds.of(stream);
+      return {
+        ...{ type: "store_state", key, incarnation, position: tail, digest: "d" },
+        ...{ fold: bound?.version ?? 0, origin: bound ? originOf(stream, bound) : 0 },
+        object: { number: state.cold.nextNumber, term: 1, length: 3 },
+        isUnused: action === "unused" || undefined,
+      };
+    }
+    const takes = fold === "yjs" ? "bytes" : fold === "latest-by-key" ? "json" : "all";
+    const settings = fold === undefined || action === "disown"
+      ? undefined
+      : { fold, contentType: "a/b", takes, storeEvery: 9, trims } as const;
+    const isNew = state.commandVersion >= SINCE.replacingFolds;
+    const change = { settings, body: undefined, ...isNew && { replaces: true, discards } };
+    return action === "bucket"
+      ? { type: "fold_bucket", bucket: "demo", version: 0, ...change, isHarmless: isNew }
+      : { type: "fold", key, ...change };
+  };
+  let caughtUp = 0;
+  const property = fc.asyncProperty(
+    fc.array(step, { minLength: 40 }),
+    fc.nat(),
+    async (steps, seed) => {
+      const twins = new Twins(seed, new Set()), { script } = twins;
+      const retention = { maxAgeSeconds: 60 };
+      await twins.apply({ type: "use_version", version: SINCE.replacingFolds - seed % 2 });
+      await twins.apply(openBucketOf("demo"));
+      await twins.apply(createOf("demo/bytes", { retention }));
+      await twins.apply(createOf("demo/json", { retention, contentType: "application/json" }));
+      for (const one of steps) {
+        await twins.disturb();
+        const hasStates = keys.some((key) => script.state.streams.get(key)?.rare?.folded);
+        if (one.action === "bucket" && twins.parked === 2 && hasStates) caughtUp++;
+        for (
+          const action of one.action === "compact" ? ["append", "store", "trim"] : [one.action]
+        ) {
+          await twins.apply(commandOf(script.state, { ...one, action } as Step));
+          script.flush(1_000);
+          await twins.follow();
+        }
+      }
+    },
+  );
+  await fc.assert(property, isLong ? { numRuns: 3_000 } : { numRuns: 50, seed: 1 });
+  assert.ok(caughtUp > 10, `only ${caughtUp} changes have met a parked state`);
 });

@@ -221,6 +221,39 @@ const FOLDS: Maker[] = [
   },
 ];
 
+function swapOf(one: Choose) {
+  const { settings, body } = foldOf(one);
+  const other = body
+    ? { fold: one("8e", "7d").repeat(32) }
+    : one({ fold: "totals-by-key", takes: "json" }, { fold: "text", takes: "bytes" });
+  return {
+    settings: settings && {
+      ...settings,
+      ...one(other, {}),
+      numericKeys: one(undefined, undefined, true, false),
+    },
+    body,
+    replaces: one(true, true, undefined),
+    discards: one(undefined, undefined, true),
+  };
+}
+
+/** Changes of folds with the fields of command version 23. */
+const SWAPS: Maker[] = [
+  ({ streams }, one) => ({ type: "fold", key: one(...streams.keys()) ?? "a/b", ...swapOf(one) }),
+  (_, one) => ({
+    type: "fold_bucket",
+    bucket: one("demo", "work"),
+    version: 0,
+    ...swapOf(one),
+    isHarmless: one(undefined, true),
+  }),
+  (state, one) => {
+    const command = storeState(state, one);
+    return command?.type === "store_state" ? { ...command, isUnused: true } : undefined;
+  },
+];
+
 const lease: Maker = ({ subscriptions, index }, one) => {
   const subscription = one(...subscriptions.all());
   if (subscription === undefined) return undefined;
@@ -407,6 +440,7 @@ const SNAPSHOTS: Maker[] = [
 /** A history mostly keeps to one of these, or it would never get far in any feature. */
 const FEATURES = {
   folds: FOLDS,
+  swaps: [...FOLDS, ...SWAPS, ...SWAPS, storeState, storeState],
   home: HOME,
   cursors: [...CURSORS, ...CURSORS, ...LIMITS],
   later: LATER,

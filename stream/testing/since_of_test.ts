@@ -53,6 +53,7 @@ function sinceOfFields(command: Command): number {
       return command.input === undefined ? 1 : 6;
     case "fold":
     case "fold_bucket":
+      if ("isHarmless" in command && command.isHarmless) return 23;
       return command.settings?.fold === COMPACTING_FOLD ? 9 : 1;
     case "ack":
       if (command.turn !== undefined || command.next === true) return 8;

@@ -8,6 +8,7 @@ import { SINCE } from "../codec/codec.ts";
 import type { Objects } from "../cold/objects.ts";
 import type { CommandOf, ObjectName, PublishSnapshot, StageObject } from "../commands.ts";
 import { tidySpare } from "../folds/spare_states.ts";
+import { snapshotFor } from "../folds/state_names.ts";
 import { positionAt } from "../gaps.ts";
 import type { GroupData } from "../group_data.ts";
 import { StreamLog } from "../hot/log.ts";
@@ -91,7 +92,7 @@ export function planPublish(
   if (version < SINCE.pendingSnapshots || !byClient) return { stream, position, waits: false };
   // A dry run has the object 0, whose length says nothing.
   const isEmpty = object.length === 0 && object.number > 0;
-  if (isEmpty && fold && !(isRepair && failedWithoutState(stream))) {
+  if (isEmpty && fold && !(isRepair && failedWithoutState(stream, fold.settings.fold))) {
     return refuse("empty_body", stream);
   }
   if (isRepair) return { stream, position, waits: false };
@@ -115,8 +116,8 @@ function published(stream: Stream, repeated: boolean, snapshot: StreamSnapshot):
 }
 
 /** Whether a fold has failed on its first message, so that its last good state is empty. */
-function failedWithoutState(stream: Stream): boolean {
-  const { folded, snapshot } = stream.rare ?? {};
+function failedWithoutState(stream: Stream, fold: string): boolean {
+  const folded = stream.rare?.folded, snapshot = snapshotFor(stream, fold);
   return folded?.failure?.position === earliestOf(stream) && !(folded.stored ?? snapshot)?.length;
 }
 
