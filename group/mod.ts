@@ -86,5 +86,5 @@ export {
   NEW_BYTES_MAX,
   type Watcher,
 } from "./watch.ts";
-export { compactedFacts } from "./results.ts";
+export { type CompactedFacts, compactedFacts } from "./results.ts";
 export { refuseIfUnreadable } from "./results.ts";

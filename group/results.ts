@@ -144,7 +144,8 @@ export function readState(
   if (
     state.folds.isCompacted(stream) && (incarnation ?? stream.incarnation) === stream.incarnation
   ) {
-    return { refused: "fold_exists", facts: factsOf(stream) };
+    const facts = { ...factsOf(stream), foldVersion: state.folds.of(stream)?.version };
+    return { refused: "fold_exists", facts };
   }
   const found = since !== undefined
     ? state.readSince(key, stampFor(since, time), maxBytes, incarnation)
@@ -213,10 +214,16 @@ export function factsRead(result: ReadResult): StreamFacts | undefined {
   return "plan" in result ? result.plan.facts : compactedFacts(result);
 }
 
+/** The metadata of a compacted stream. */
+export interface CompactedFacts extends StreamFacts {
+  /** Identifies the fold. Another one can have other rows at the same position. */
+  readonly foldVersion?: number | undefined;
+}
+
 /**
  * Returns the stream's metadata if a read with `refuseIfCompacted` was refused because the stream
  * is compacted. Returns undefined for any other result.
  */
-export function compactedFacts(result: ReadResult): StreamFacts | undefined {
+export function compactedFacts(result: ReadResult): CompactedFacts | undefined {
   return "refused" in result && result.refused === "fold_exists" ? result.facts : undefined;
 }

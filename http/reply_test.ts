@@ -57,6 +57,7 @@ const STATUSES: Record<Refusal | "bucket_not_empty", number> = {
   fold_limit: 409,
   fold_publishes: 409,
   empty_body: 400,
+  fold_state_needed: 409,
   upgrade_unfinished: 409,
 };
 

@@ -38,6 +38,8 @@ export interface FoldJson {
   readonly module?: string | undefined;
   readonly snapshot_every: number;
   readonly trim: boolean;
+  /** Only set for the folds that have this setting. */
+  readonly numeric_keys?: boolean | undefined;
 }
 
 /** The snapshot or stored fold state that replaces a stream's deleted messages. */

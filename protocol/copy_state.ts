@@ -158,6 +158,8 @@ export interface CapturedStream extends StreamDescription {
   readonly omitted_fold?: string | undefined;
   /** Set if the stream has a snapshot that waits for subscriptions, and so isn't in `base` yet. */
   readonly has_pending_snapshot?: boolean | undefined;
+  /** Changes whenever the stream's fold is bound or replaced; 0 without a fold. */
+  readonly fold_version?: number | undefined;
   /** Whether this is a wake stream, in which a subscription notifies its workers of new work. */
   readonly has_wakes: boolean;
   /**

@@ -324,7 +324,16 @@ const TABLE = {
   invalid_fold: refused(400, "the fold is not valid"),
   invalid_update: refused(400, "a Yjs update is cut off or can't be read"),
   fold_not_found: refused(404, "there is no fold for this stream or bucket"),
-  fold_exists: refused(409, "there is another fold; delete it first"),
+  fold_exists: refused(409, "there is another fold; send Stream-Replace: true to replace it"),
+  fold_state_needed: refused(
+    409,
+    "a fold's state may be all that remains of deleted messages; send Stream-Replace: true with " +
+      "the same kind of fold to keep it, or Stream-Discard-State: true to give it up",
+  ),
+  fold_failed: refused(
+    409,
+    "the fold has stopped at a message; for the state before it, send Prefer: handling=lenient",
+  ),
   fold_limit: refused(409, "there are too many different modules; delete folds that use them"),
   fold_publishes: refused(409, "the fold of this stream publishes its snapshots"),
   fold_behind: refusedForNow(503, "the state doesn't have all messages yet; try again"),

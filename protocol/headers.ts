@@ -80,7 +80,7 @@ export const STREAM_FORK_SUB_OFFSET = "stream-fork-sub-offset";
 export const STREAM_SSE_DATA_ENCODING = "stream-sse-data-encoding";
 /**
  * If `true` when creating a stream, a producer with a higher epoch replaces the existing stream,
- * unless that is closed.
+ * unless that is closed. For a fold, it replaces the one that is bound.
  */
 export const STREAM_REPLACE = "stream-replace";
 /** Incarnation of the stream in a response, or the one that a request is for. */
@@ -120,6 +120,8 @@ export const STREAM_MESSAGE_ID = "stream-message-id";
 /** `true` if a scheduled message is held until an operator releases it. */
 export const STREAM_HELD = "stream-held";
 
+/** `true` lets a change of a fold discard its state, even if that replaces deleted messages. */
+export const STREAM_DISCARD_STATE = "stream-discard-state";
 /** Why a fold can't process all messages. */
 export const STREAM_FOLD_ERROR = "stream-fold-error";
 
@@ -204,6 +206,7 @@ export const ALLOWED_REQUEST_HEADERS: readonly string[] = [
   STREAM_FORK_OFFSET,
   STREAM_FORK_SUB_OFFSET,
   STREAM_REPLACE,
+  STREAM_DISCARD_STATE,
   STREAM_INCARNATION,
   STREAM_INPUT,
   STREAM_INPUT_OWNER,

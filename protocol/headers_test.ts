@@ -12,6 +12,7 @@ Deno.test("EXPOSED_HEADERS contains all protocol headers of responses", () => {
   const requestsOnly = new Set<string>([
     headers.PRODUCER_ID,
     headers.STREAM_REPLACE,
+    headers.STREAM_DISCARD_STATE,
     headers.STREAM_DELAY,
     headers.STREAM_MESSAGE_KEY,
     headers.STREAM_HELD,

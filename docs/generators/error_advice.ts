@@ -85,6 +85,7 @@ export const ADVICE: { readonly [Code in ErrorCode]?: string } = {
   invalid_update: "Send whole updates in the format V1, each after its length.",
   fold_not_found: "Add a [fold](folds.md) first.",
   fold_publishes: "Leave snapshots to the fold, or delete it first.",
+  fold_failed: "To repair it, see [folds](folds.md#if-a-message-cant-be-folded).",
   invalid_group: "Use a number below `--raft-group-count`.",
   invalid_node: "Use an id from `GET /__ursula/nodes`.",
   not_a_voter: "Choose a voter, or make the node one first.",

@@ -81,7 +81,8 @@ Deno.test("GET folds lists failed ones first", async () => {
 
   const { folds, has_more } = await node.list();
   assert.equal(has_more, false);
-  const ofBucket = { of: "bucket", builtin, module: null, snapshot_every: 10, trim: false };
+  const settings = { builtin, module: null, snapshot_every: 10, trim: false, numeric_keys: true };
+  const ofBucket = { of: "bucket", ...settings };
   assert.deepEqual(folds, [
     {
       bucket: "demo",

@@ -69,6 +69,7 @@ const STREAM = named(
       module: optional(text("The SHA-256 of a WebAssembly module.")),
       snapshot_every: integer("The state is stored after this many bytes of messages."),
       trim: flag("Each stored state deletes its messages."),
+      numeric_keys: optional(flag("A fold by key also takes numbers as keys.")),
     }, "Its fold, or that of its bucket.")),
     has_own_fold: flag("The fold is its own."),
     has_forks: flag("Forks would keep its path taken if it was deleted."),

@@ -6,7 +6,7 @@
  */
 
 import { storedChanges } from "../../folds/mod.ts";
-import { compactedFacts, type ReadRequest } from "../../group/mod.ts";
+import { type CompactedFacts, compactedFacts, type ReadRequest } from "../../group/mod.ts";
 import { COMPACTING_FOLD, sliceOf, type StreamFacts, type StreamKey } from "../../stream/mod.ts";
 import { type Reply, respondError } from "../reply.ts";
 import { jsonArray, type RowsPlan } from "../transport/client_bytes.ts";
@@ -35,12 +35,12 @@ export interface Compacted {
 export async function findCompacted(
   context: FoldsContext,
   key: StreamKey,
-  known: StreamFacts,
+  known: CompactedFacts,
   waitMs: number,
 ): Promise<Compacted | Reply | undefined> {
   const { recentReads } = context;
-  const { incarnation, tail } = known;
-  const nameAt = (position: number) => `${incarnation}:rows:${position}`;
+  const { incarnation, tail, foldVersion } = known;
+  const nameAt = (position: number) => `${incarnation}:rows${foldVersion}:${position}`;
   const kept = recentReads.get(nameAt(tail));
   if (kept !== undefined) return { facts: known, next: tail, body: kept };
   const asked = { incarnation, wantsState: true, wantsChanges: true, touch: false, waitMs };

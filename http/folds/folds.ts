@@ -28,16 +28,20 @@ import {
   type Query,
   type Route,
   STREAM_CLOSED,
+  STREAM_DISCARD_STATE,
   STREAM_FOLD_ERROR,
   STREAM_NEXT_OFFSET,
+  STREAM_REPLACE,
   STREAM_UP_TO_DATE,
 } from "../../protocol/mod.ts";
 import type { FoldedState, FoldQuestion } from "../../shard/mod.ts";
 import {
   COMPACTING_FOLD,
+  type FoldConsent,
   type FoldFailure,
   type FoldSettings,
   isJson,
+  KEYED_FOLDS,
   mediaType,
   offsetAt,
   type Refusal,
@@ -63,6 +67,7 @@ import {
 } from "../reply.ts";
 import { incarnationOf } from "../streams/read_request.ts";
 import { snapshotBytes } from "../streams/snapshots.ts";
+import { isTrue } from "../streams/write_request.ts";
 import type { FoldsContext } from "./context.ts";
 
 const WASM = "application/wasm";
@@ -74,7 +79,7 @@ export const STORE_EVERY: number = 1 << 20;
 const BACKOFF: Backoff = { minMs: 20, maxMs: 200 };
 /**
  * Matches `Prefer: handling=lenient` (RFC 7240 section 4.4), with which a client asks not to
- * get an error if there is no fold.
+ * get an error if there is no fold, or if it has failed.
  */
 const PREFERS_LENIENT = /\bhandling\s*=\s*"?lenient\b/i;
 const NO_TRIM =
@@ -93,17 +98,20 @@ export async function putFold(
   { key, bucket }: Route,
   query: Query,
 ): Promise<Reply> {
+  const consent = consentOf(exchange);
   const wanted = await readFold(context, exchange, key || `${bucket}/`, query);
   if ("status" in wanted) return wanted;
   const result = key === ""
-    ? await context.folds.changeBucket(bucket, wanted)
+    ? await context.folds.changeBucket(bucket, wanted, consent)
     : await context.folds.change(
       keyOrDraft(exchange, key),
       incarnationOf(query, exchange.request.headers),
       wanted,
+      consent,
     );
   if (!("ok" in result)) return respondRefusal(result);
-  return respondJson(result.created ? 201 : 200, settingsJson(settingsOf(wanted)));
+  const settings = settingsOf({ ...wanted, numericKeys: result.numericKeys });
+  return respondJson(result.created ? 201 : 200, settingsJson(settings));
 }
 
 /** `DELETE …/fold`: removes a fold. Snapshots and messages stay. */
@@ -113,9 +121,11 @@ export async function deleteFold(
   { key, bucket }: Route,
   query: Query,
 ): Promise<Reply> {
+  const consent = { discards: consentOf(exchange).discards };
+  const incarnation = incarnationOf(query, exchange.request.headers);
   const result = key === ""
-    ? await context.folds.changeBucket(bucket, undefined)
-    : await context.folds.change(key, incarnationOf(query, exchange.request.headers), undefined);
+    ? await context.folds.changeBucket(bucket, undefined, consent)
+    : await context.folds.change(key, incarnation, undefined, consent);
   return "ok" in result ? respond(204, {}) : respondRefusal(result);
 }
 
@@ -139,7 +149,7 @@ export async function getFold(
     wantsState: false,
     touch: false,
     waitMs: STATUS_MS,
-    isOptional: PREFERS_LENIENT.test(headers.get(PREFER) ?? ""),
+    isOptional: prefersLenient(exchange.request),
   });
   if ("status" in found) return found;
   const { facts, folded: { settings, isBucket, position, failure } } = found;
@@ -176,8 +186,13 @@ export async function getState(
   if ("status" in found) return found;
   const { facts, folded } = found;
   if (isBeyondTail(facts, asked)) return respondBeyondTail(facts);
-  const { settings, isWhole, state } = folded;
+  const { settings, isWhole, state, failure } = folded;
   if (!isWhole) return respondError("fold_behind");
+  // Readers of a Yjs document go on with the updates after its state, so they miss nothing.
+  const isLenient = isHead || settings.fold === "yjs" || prefersLenient(request);
+  if (failure !== undefined && !isLenient) {
+    return respondError("fold_failed", { [STREAM_FOLD_ERROR]: failureText(failure) });
+  }
   const headers = stateHeaders(found);
   if (matchesEtag(request.headers.get(IF_NONE_MATCH), headers[ETAG] ?? "")) {
     return respond(304, headers);
@@ -250,7 +265,14 @@ async function readFold(
   }
   const asked = isModule ? {} : parseObject(bytes);
   if (asked === undefined) return notValid("the body must be a JSON object");
-  const { builtin, snapshot_every: every, trim, compact = false, ...others } = asked;
+  const {
+    builtin,
+    snapshot_every: every,
+    trim,
+    compact = false,
+    numeric_keys: numericKeys,
+    ...others
+  } = asked;
   const [unknown] = Object.keys(others);
   if (unknown !== undefined) return notValid(`there is no setting ${JSON.stringify(unknown)}`);
   const size = every ?? query.snapshotEvery ?? STORE_EVERY;
@@ -261,6 +283,12 @@ async function readFold(
   const trims = trim ?? flagOf(query.trim);
   if (typeof trims !== "boolean") return notValid("trim must be true or false");
   if (typeof compact !== "boolean") return notValid("compact must be true or false");
+  if (numericKeys !== undefined) {
+    if (typeof numericKeys !== "boolean") return notValid("numeric_keys must be true or false");
+    if (!KEYED_FOLDS.some((name) => name === builtin)) {
+      return notValid(`only ${KEYED_FOLDS.join(" and ")} have numeric_keys`);
+    }
+  }
   if (compact) {
     if (builtin !== "state-protocol") return notValid("only state-protocol can compact a stream");
     return trims ? notValid(NO_TRIM) : { fold: COMPACTING_FOLD, storeEvery, trims };
@@ -278,7 +306,17 @@ async function readFold(
   if (typeof builtin !== "string" || !names.includes(builtin)) {
     return notValid(`builtin must be one of: ${names.join(", ")}`);
   }
-  return { fold: builtin as BuiltinFold, storeEvery, trims };
+  return { fold: builtin as BuiltinFold, storeEvery, trims, numericKeys };
+}
+
+/** Reads what a request allows a change of a fold to do. */
+function consentOf({ request: { headers } }: Exchange): FoldConsent {
+  const isSet = (name: string) => isTrue(headers.get(name) ?? undefined) || undefined;
+  return { replaces: isSet(STREAM_REPLACE), discards: isSet(STREAM_DISCARD_STATE) };
+}
+
+function prefersLenient({ headers }: Exchange["request"]): boolean {
+  return PREFERS_LENIENT.test(headers.get(PREFER) ?? "");
 }
 
 /** Parses a flag in a query. `?trim` without a value also sets it. */

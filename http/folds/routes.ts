@@ -64,6 +64,17 @@ const EVERY = integer(
 );
 const TRIM = flag("Publishes each stored state as a snapshot, which deletes its messages.");
 const COMPACT = flag("With `state-protocol`: readers from the beginning get the current rows.");
+const NUMERIC_KEYS = flag(
+  "With a fold by key: a number is a key, too. New bindings have it by default.",
+);
+const REPLACE = header(
+  "Stream-Replace",
+  flag("Replaces another fold. The same built-in, or a module after a module, keeps the state."),
+);
+const DISCARD = header(
+  "Stream-Discard-State",
+  flag("Discards the state, even if it is all that remains of deleted messages."),
+);
 
 const SETTINGS = {
   builtin: optional(BUILTIN),
@@ -72,6 +83,7 @@ const SETTINGS = {
   snapshot_every: EVERY,
   trim: TRIM,
   compact: optional(COMPACT),
+  numeric_keys: optional(NUMERIC_KEYS),
 };
 const FOLD = named("Fold", object(SETTINGS));
 
@@ -83,7 +95,7 @@ function foldOrModule(fold: Schema): Outcome {
 }
 
 const PUT: Omit<Description, "id"> = {
-  parameters: [inQuery("snapshot_every", EVERY), inQuery("trim", TRIM)],
+  parameters: [inQuery("snapshot_every", EVERY), inQuery("trim", TRIM), REPLACE, DISCARD],
   body: {
     content: {
       "application/json": named(
@@ -94,6 +106,7 @@ const PUT: Omit<Description, "id"> = {
             snapshot_every: optional(EVERY),
             trim: optional(TRIM),
             compact: optional(COMPACT),
+            numeric_keys: optional(NUMERIC_KEYS),
           },
           undefined,
           { additionalProperties: false },
@@ -102,8 +115,11 @@ const PUT: Omit<Description, "id"> = {
       "application/wasm": about(BYTES, "A module of your own. Its settings are in the query."),
     },
   },
-  responses: { 201: json("The fold is new.", FOLD), 200: json("The same fold exists.", FOLD) },
-  errors: ["invalid_fold", "fold_exists", "fold_limit"],
+  responses: {
+    201: json("The fold is new, or has replaced another.", FOLD),
+    200: json("The same fold exists.", FOLD),
+  },
+  errors: ["invalid_fold", "fold_exists", "fold_state_needed", "fold_limit"],
 };
 
 const REMOVED = { 204: { meaning: "The fold is removed. Messages and snapshots stay." } };
@@ -169,9 +185,9 @@ export const FOLD_ROUTES: Routes<FoldsContext & CopiesContext> = {
       open: "briefly",
       operation: OPERATION.fold,
       handle: deleteFold,
-      parameters: IF_INCARNATION,
+      parameters: [...IF_INCARNATION, DISCARD],
       responses: REMOVED,
-      errors: [...NO_STREAM, "fold_not_found"],
+      errors: [...NO_STREAM, "fold_not_found", "fold_state_needed"],
     },
   },
   "/{bucket}/{stream}/state": {
@@ -187,6 +203,7 @@ export const FOLD_ROUTES: Routes<FoldsContext & CopiesContext> = {
         inQuery("offset", position("Fails if the stream ends before this offset.", "-1", "now")),
         ...IF_INCARNATION,
         IF_NONE_MATCH,
+        header("Prefer", text("`handling=lenient` asks for the last good state of a failed fold.")),
       ],
       responses: {
         200: {
@@ -202,6 +219,7 @@ export const FOLD_ROUTES: Routes<FoldsContext & CopiesContext> = {
         "offset_beyond_tail",
         "fold_not_found",
         "fold_behind",
+        "fold_failed",
       ],
     },
   },
@@ -238,8 +256,9 @@ export const FOLD_ROUTES: Routes<FoldsContext & CopiesContext> = {
       open: "briefly",
       operation: OPERATION.fold,
       handle: deleteFold,
+      parameters: [DISCARD],
       responses: REMOVED,
-      errors: ["fold_not_found", "bucket_not_found", "bucket_busy"],
+      errors: ["fold_not_found", "fold_state_needed", "bucket_not_found", "bucket_busy"],
     },
   },
 };

@@ -9,7 +9,12 @@
  * @module
  */
 
-import { compactedFacts, READ_SOURCE, type ReadRequest } from "../../group/mod.ts";
+import {
+  type CompactedFacts,
+  compactedFacts,
+  READ_SOURCE,
+  type ReadRequest,
+} from "../../group/mod.ts";
 import {
   CACHE_CONTROL,
   type ErrorCode,
@@ -20,7 +25,7 @@ import {
   STREAM_CURSOR,
 } from "../../protocol/mod.ts";
 import type { MaybePromise } from "../../shard/mod.ts";
-import type { ReadPlan, StreamFacts, StreamKey } from "../../stream/mod.ts";
+import type { ReadPlan, StreamKey } from "../../stream/mod.ts";
 import { matchesEtag } from "../etag.ts";
 import type { Exchange } from "../exchange.ts";
 import { findCompacted, planOf } from "../folds/compacted.ts";
@@ -244,7 +249,7 @@ function handleRefusal(reader: Reader, refusal: Exclude<Found, { plan: unknown }
   planRead({ ...reader, params: renewed });
 }
 
-async function readCompacted(reader: Reader, facts: StreamFacts): Promise<void> {
+async function readCompacted(reader: Reader, facts: CompactedFacts): Promise<void> {
   const { context, exchange, key, params } = reader;
   const { clock, settings } = context;
   const { request } = exchange;
@@ -263,7 +268,10 @@ async function readCompacted(reader: Reader, facts: StreamFacts): Promise<void> 
   // The response has a compacted stream's rows, and the client continues with the messages after
   // them. Those may get deleted, so caches must always revalidate the rows.
   headers[CACHE_CONTROL] = "no-cache";
-  const etag = headers[ETAG] = etagOf(plan, params).replace(":0:", ":rows:");
+  const etag = headers[ETAG] = etagOf(plan, params).replace(
+    ":0:",
+    `:rows${facts.foldVersion ?? ""}:`,
+  );
   if (params.live !== undefined && !plan.facts.closed) {
     headers[STREAM_CURSOR] = String(cursorAfter(params.cursor, clock.wallMs()));
   }

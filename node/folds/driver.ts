@@ -13,10 +13,16 @@ import {
   type GroupAccess,
   groupOf,
 } from "../../shard/mod.ts";
-import { storeAfter, type Stream, type StreamKey } from "../../stream/mod.ts";
+import {
+  foldedTo,
+  SINCE,
+  storeAfter,
+  type Stream,
+  type StreamFold,
+  type StreamKey,
+} from "../../stream/mod.ts";
 import { SnapshotGroup } from "../streams/stream_snapshots.ts";
 import {
-  beginningOf,
   type FoldedStream,
   FoldedStreams,
   type FoldedStreamsOptions,
@@ -56,6 +62,8 @@ export class FoldDriver {
   /** Monotonic time of the last search for folds that ran out of memory. */
   #retriedMs = -Infinity;
   readonly #retried = new WeakSet<Stream>();
+  /** Streams whose state has to wait for an upgrade (see `mustWait()`), with the position reached. */
+  readonly #waiting = new WeakMap<Stream, number>();
   #stored = 0;
   readonly #task: BackgroundTask;
 
@@ -89,9 +97,9 @@ export class FoldDriver {
       if (!leads || !folds.any) continue;
       found.streams += folds.ownCount;
       found.failed += folds.failed.size;
-      for (const stream of dueIn(group)) {
+      for (const stream of this.#dueIn(group)) {
         found.due++;
-        found.lagBytes += stream.tail - beginningOf(stream).position;
+        found.lagBytes += stream.tail - foldedTo(stream);
       }
       const isHome = (bucket: string) => groupOf(bucket, shard.groupCount) === id;
       found.buckets += foldedBuckets(folds, isHome).length;
@@ -158,7 +166,9 @@ export class FoldDriver {
     this.#noteDue();
     for (const group of this.#folding()) {
       if (!group.ready) continue;
-      for (const { key } of [...group.state.folds.blockingRetention.keys(), ...dueIn(group)]) {
+      for (
+        const { key } of [...group.state.folds.blockingRetention.keys(), ...this.#dueIn(group)]
+      ) {
         if (!this.#queued.has(key)) this.#due.add(ownerOf(key), { group, key });
         this.#queued.add(key);
       }
@@ -172,11 +182,16 @@ export class FoldDriver {
       .filter(({ state, leads }) => state.folds.any && leads);
   }
 
+  #dueIn(group: Group): Stream[] {
+    const mayWait = group.state.commandVersion < SINCE.unusedStreams;
+    return dueIn(group).filter((stream) => !mayWait || this.#waiting.get(stream) !== stream.tail);
+  }
+
   /** Updates `#dueSinceMs`, so that it lists the streams whose fold state has to be stored. */
   #noteDue(): void {
     const { clock } = this.#options;
     const due = new Set(
-      this.#folding().flatMap(dueIn).map(({ key }) => key),
+      this.#folding().flatMap((group) => this.#dueIn(group)).map(({ key }) => key),
     );
     for (const key of this.#dueSinceMs.keys()) if (!due.has(key)) this.#dueSinceMs.delete(key);
     for (const key of due) {
@@ -191,14 +206,18 @@ export class FoldDriver {
     const known = found && this.#streams.knownState(found);
     if (found === undefined || known === undefined) return;
     const { stream, fold } = found, { blockingRetention } = group.state.folds;
-    const to = Math.min(known.position, storableTo(group, stream));
-    const lag = to - beginningOf(stream).position;
+    const waits = mustWait(group, fold, known);
+    if (waits) this.#waiting.set(stream, known.position);
+    const limit = waits ? blockingRetention.get(stream) ?? 0 : storableTo(group, stream);
+    const to = Math.min(known.position, limit);
+    const lag = to - foldedTo(stream);
     if (lag <= 0) blockingRetention.delete(stream);
     if (lag < storeAfter(stream, fold) && !blockingRetention.has(stream)) return;
     const reached = to < known.position
       ? await this.#streams.earlierState(group, found, to)
       : known;
-    if (reached === undefined || !await this.#write(group, found, reached)) return;
+    if (reached === undefined) return;
+    if (!await this.#write(group, found, { ...reached, isUsed: known.isUsed })) return;
     // Reset the due time. Any remaining lag is only from messages that arrived meanwhile, or
     // that workers still needed.
     if (to >= tail || to < known.position) this.#dueSinceMs.delete(key);
@@ -213,6 +232,7 @@ export class FoldDriver {
     const known = found && this.#streams.knownState(found);
     if (found === undefined || known === undefined) return;
     if (known.position > storableTo(group, found.stream)) return;
+    if (mustWait(group, found.fold, known)) return;
     await this.#write(group, found, known);
   }
 
@@ -225,7 +245,7 @@ export class FoldDriver {
     const { clock, tier, access } = this.#options;
     const { key, incarnation } = stream;
     const { position } = known;
-    if (position <= beginningOf(stream).position) return false;
+    if (position <= foldedTo(stream)) return false;
     const isMarked = keepsHistory(fold) && known.history !== "lacking";
     const state = isMarked ? withMark(known.state) : known.state;
     const hash = createHash("sha256");
@@ -235,11 +255,13 @@ export class FoldDriver {
     }
     const digest = hash.digest("base64");
     const folded = { key, incarnation, fold: fold.version, origin, position, digest };
+    const isUnused = fold.settings.trims && !known.isUsed && !mustWait(group, fold, known) ||
+      undefined;
     const result = await createObject({ tier, clock }, new SnapshotGroup(group.id, access, clock), {
       length: state.length,
       bytesSource: "sender",
       bytes: () => ({ parts: () => [state] }),
-      command: (object) => ({ type: "store_state", object, ...folded }),
+      command: (object) => ({ type: "store_state", object, ...folded, isUnused }),
     });
     // A leader change is not an error. The next leader stores the state.
     if ("unavailable" in result && result.unavailable === "not_leader") return false;
@@ -248,6 +270,18 @@ export class FoldDriver {
     this.#stored++;
     return true;
   }
+}
+
+/**
+ * Whether storing a state would trim a stream of which the fold has used no message, because the
+ * group still has the old rules. Then the state is only stored as far as retention demands.
+ */
+function mustWait(
+  { state }: Group,
+  { settings }: StreamFold,
+  { isUsed }: Pick<KnownState, "isUsed">,
+): boolean {
+  return settings.trims && !isUsed && state.commandVersion < SINCE.unusedStreams;
 }
 
 /**
@@ -268,7 +302,7 @@ function dueIn(group: Group): Stream[] {
   const { state } = group;
   return [...state.folds.due].filter((stream) => {
     const fold = state.folds.of(stream);
-    const lag = storableTo(group, stream) - beginningOf(stream).position;
+    const lag = storableTo(group, stream) - foldedTo(stream);
     return fold !== undefined && lag >= storeAfter(stream, fold);
   });
 }

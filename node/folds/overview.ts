@@ -45,14 +45,15 @@ export async function listFolds(
   return { folds: folds.slice(0, limit), has_more: folds.length > limit };
 }
 
-function statusOf({ key, settings, isBucket, lag, isDue, failure }: FoldedStream): FoldStatus {
+function statusOf(stream: FoldedStream): FoldStatus {
+  const { key, settings, isBucket, lag, isDue, isUnused, failure } = stream;
   const bucket = bucketOf(key);
   return {
     bucket,
     stream: key.slice(bucket.length + 1),
     of: isBucket ? "bucket" : "stream",
     ...settingsOf(settings),
-    state: failure !== undefined ? "failed" : isDue ? "behind" : "ok",
+    state: failure !== undefined ? "failed" : isUnused ? "unused" : isDue ? "behind" : "ok",
     lag_bytes: lag,
     error: failure === undefined ? null : {
       offset: formatOffset(failure.offset),
@@ -74,5 +75,5 @@ function settingsOf(settings: FoldSettings) {
 }
 
 function rankOf({ state }: FoldStatus): number {
-  return state === "failed" ? 0 : state === "behind" ? 1 : 2;
+  return state === "failed" ? 0 : state === "behind" ? 1 : state === "unused" ? 2 : 3;
 }

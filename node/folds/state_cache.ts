@@ -12,6 +12,8 @@ export interface KnownState {
   /** The state contains all messages before this position. */
   readonly position: number;
   readonly state: Uint8Array;
+  /** Whether the fold is known to have used a message of the stream, and not skipped all. */
+  readonly isUsed?: boolean | undefined;
   /**
    * Why the next message can't be folded. The log may have a failure at a later position, from a
    * node with more memory.

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import type { FoldRequest, FoldResult } from "../../folds/mod.ts";
 import { outOfMemory } from "../../folds/memory.ts";
-import { type Command, factsOf, LETTER_RETENTION_MS } from "../../stream/mod.ts";
+import { type Command, factsOf, LETTER_RETENTION_MS, SINCE } from "../../stream/mod.ts";
 import { LossyAccess } from "../../tests/fixtures/access.ts";
 import { appendOf, createOf, openBucketOf, textOf } from "../../tests/fixtures/commands.ts";
 import { givenShard } from "../../tests/fixtures/shard.ts";
@@ -12,7 +12,10 @@ const KEY = "demo/a";
 const PLACE = { incarnation: "f.0.1", offset: 200 };
 const SUBSCRIPTION = { id: "/jobs", version: 1 } as const;
 
-/** A stream with a subscription, and a fold with `trim` whose state is all its messages. */
+/**
+ * A stream with a subscription, and a fold with `trim` whose state is all its messages. It counts
+ * those that begin with a question mark as skipped.
+ */
 async function givenTrimmed(stateBytesMax = Infinity) {
   const { clock, shard } = await givenShard();
   const group = shard.group(0);
@@ -45,7 +48,8 @@ async function givenTrimmed(stateBytesMax = Infinity) {
     }
     const failure = folded < messages.length ? { failure: outOfMemory(2 ** 20) } : {};
     const next = new TextEncoder().encode(text);
-    return Promise.resolve({ state: next, folded, skipped: 0, ...failure });
+    const skipped = messages.slice(0, folded).filter((one) => textOf(one).startsWith("?")).length;
+    return Promise.resolve({ state: next, folded, skipped, ...failure });
   };
   const access = new LossyAccess(shard, clock);
   const options = { shard, access, clock, memoryBytes: 2 ** 20, tier: undefined, log: assert.fail };
@@ -57,6 +61,8 @@ async function givenTrimmed(stateBytesMax = Infinity) {
     run,
     driver,
     stream,
+    clock,
+    group,
     calls: () => calls,
     append: (...texts: string[]) => run(...texts.map((text) => appendOf(KEY, text))),
     /** A worker gets the stream, and processes it up to an offset. */
@@ -182,4 +188,34 @@ Deno.test("a fold that runs out of memory takes no events from workers either", 
   await given.append("ab", "cd", "ef", "gh");
   assert.equal(await given.state(), "abcdef");
   assert.equal(await given.deleted(), 0);
+});
+
+for (const version of [SINCE.unusedStreams - 1, SINCE.unusedStreams]) {
+  Deno.test(`trim leaves a stream to its limit until the fold uses a message: version ${version}`, async () => {
+    using given = await givenTrimmed();
+    await given.run({ type: "close_cursors", id: SUBSCRIPTION.id, revision: 2 });
+    given.group.state.commandVersion = version;
+    given.group.versions.advance = () => undefined;
+    const earliest = async () => (await given.clock.run(3_000), factsOf(given.stream()).earliest);
+    await given.append("?a", "?b", "?c", "?d");
+    assert.equal(await earliest(), 0);
+    const calls = given.calls();
+    assert.deepEqual([await earliest(), given.calls(), given.driver.facts().due], [0, calls, 0]);
+    await given.run({ type: "retain", key: KEY, retention: { maxBytes: 8 } });
+    await given.append("?e");
+    assert.equal(await earliest(), 2);
+    await given.append("?f", "ok", "?g");
+    assert.equal(await earliest(), 16);
+  });
+}
+
+Deno.test("trim goes on with skipped messages after the fold has published a state", async () => {
+  using given = await givenTrimmed();
+  await given.run({ type: "close_cursors", id: SUBSCRIPTION.id, revision: 2 });
+  await given.append("good");
+  assert.equal(await given.deleted(), 4);
+  // The state leaves the cache.
+  await given.clock.run(61_000);
+  await given.append("?bad");
+  assert.equal(await given.deleted(), 8);
 });

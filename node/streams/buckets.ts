@@ -162,10 +162,13 @@ export class Buckets {
     const question = { bucket, whole: true };
     const found = await this.#access.ask(this.#home(bucket), "bucket_fold", question);
     if (isUnavailable(found)) return found;
-    const { settings, version = 0, module } = found;
+    const { settings, version = 0, module, discardedIn } = found;
     const body = module && { data: sliceOf(module) };
-    const command = { type: "fold_bucket", bucket, version, settings, body } as const;
+    const command = { type: "fold_bucket", bucket, version, settings, body, discardedIn } as const;
     const result = version === 0 ? undefined : await this.#submit(group, command);
+    // While an upgrade is being finished, the group can be behind the home group. Without the fold,
+    // retention would delete messages that no state has.
+    if (result !== undefined && "refused" in result) return { unavailable: "overloaded" };
     return isUnavailable(result) ? result : undefined;
   }
 

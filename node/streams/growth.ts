@@ -64,8 +64,12 @@ export function growthOf(
     }
     case "publish":
       return ofSnapshot(state, stream, command);
-    case "fold":
-      return stream.rare?.fold === undefined && bytes > 0 ? { bytes, overhead: 0 } : undefined;
+    case "fold": {
+      const own = stream.rare?.fold?.settings.fold;
+      if (own !== undefined && !command.replaces) return undefined;
+      const added = bytes - state.folds.bytesOf([own ?? ""]);
+      return added > 0 ? { bytes: added, overhead: 0 } : undefined;
+    }
   }
 }
 

@@ -26,7 +26,7 @@ import {
 import { oldestMsOf } from "../../stream/read/times.ts";
 import type { Stream } from "../../stream/stream.ts";
 import { parseInputPosition } from "../../stream/write/inputs.ts";
-import { describeStream } from "./description.ts";
+import { describeStream, spareOf } from "./description.ts";
 
 /** Limits for a page of scheduled messages. The page ends when either is reached. */
 const PAGE_MESSAGES = 2_000;
@@ -56,12 +56,13 @@ export function captureStream(
   options: CaptureOptions,
 ): CapturedStream {
   const { key, rare } = stream, { mayManage, since } = options;
-  const { description } = describeStream(state, stream), spare = rare?.spare?.fold;
+  const { description } = describeStream(state, stream), spare = spareOf(stream)?.fold;
   const based = description.base?.fold;
   return {
     ...description,
     omitted_fold: based === undefined || based === spare ? undefined : spare,
     has_pending_snapshot: rare?.pending && true,
+    fold_version: state.folds.of(stream)?.version ?? 0,
     as_of: `${state.index.toString(36)}-${state.stampMs.toString(36)}-${versionOf(state, stream)}`,
     term_ms: state.termStarts.at(-1)?.stampMs,
     created_ms: stream.createdAtMs,

@@ -8,11 +8,15 @@ import { type FoldJson, formatOffset, type StreamDescription } from "../../proto
 import { COPY_INPUT } from "../../stream/copies/commands.ts";
 import {
   COMPACTING_FOLD,
+  DISCARDED,
   factsOf,
   type FoldSettings,
   type GroupState,
+  KEYED_FOLDS,
   type ObjectName,
   offsetAt,
+  snapshotFor,
+  type SpareState,
   type Stream,
 } from "../../stream/mod.ts";
 
@@ -30,7 +34,9 @@ export function describeStream(state: GroupState, stream: Stream): DescribedStre
   const { rare } = stream, facts = factsOf(stream);
   const offsetOf = (position: number) => formatOffset(offsetAt(facts.gaps, position));
   const settings = state.folds.of(stream)?.settings;
-  const { snapshot, folded, spare } = rare ?? {};
+  const { folded } = rare ?? {};
+  // The copy's fold would start from any snapshot, so it must not get one that this fold ignores.
+  const snapshot = settings ? snapshotFor(stream, settings.fold) : rare?.snapshot;
   // A copy only needs the fold's stored state if it can't recompute that state, either from a
   // StreamSnapshot or because the stream still has all its messages.
   const stored = snapshot !== undefined || facts.earliest === 0
@@ -41,7 +47,7 @@ export function describeStream(state: GroupState, stream: Stream): DescribedStre
       position: Math.max(folded.stored.position, facts.earliest),
       fold: settings.fold,
     }
-    : spare;
+    : spareOf(stream);
   const base = snapshot
     ? { position: snapshot.offset, content_type: snapshot.contentType }
     : stored && { position: stored.position, fold: stored.fold };
@@ -73,15 +79,21 @@ export function describeStream(state: GroupState, stream: Stream): DescribedStre
   };
 }
 
+/** Returns the state of a stream's earlier fold, unless it is discarded. */
+export function spareOf({ rare }: Stream): SpareState | undefined {
+  return rare?.spare?.fold === DISCARDED ? undefined : rare?.spare;
+}
+
 /** Returns the JSON form of a fold's settings. */
 export function foldJsonOf(
   { folds }: GroupState,
-  { fold, storeEvery, trims }: FoldSettings,
+  { fold, storeEvery, trims, numericKeys = false }: FoldSettings,
 ): FoldJson {
   const which = fold === COMPACTING_FOLD
     ? { builtin: "state-protocol", compact: true as const }
     : folds.modules.has(fold)
     ? { module: fold }
     : { builtin: fold };
-  return { ...which, snapshot_every: storeEvery, trim: trims };
+  const keys = KEYED_FOLDS.includes(fold) && { numeric_keys: numericKeys };
+  return { ...which, snapshot_every: storeEvery, trim: trims, ...keys };
 }

@@ -82,6 +82,8 @@ export const foldedStream = record({
   lag: uint,
   /** Whether the lag is large enough that a new state should be stored. */
   isDue: flag,
+  /** Whether the fold doesn't trim the stream, because it has used none of its messages. */
+  isUnused: optional(flag),
   /** Where and why the fold has failed. */
   failure: optional(record({ offset: uint, reason: text, detail: text })),
 });
@@ -94,13 +96,12 @@ export function foldedBuckets({ buckets }: FoldTable, isHome: (bucket: string) =
 }
 
 /**
- * Lists the streams that have their own fold, and those whose bucket's fold has failed or is due.
- * Failed streams come first, then those whose state should be stored.
+ * Lists the streams that have their own fold, and those that are failed, due or unused under their
+ * bucket's fold. Failed streams come first, then those whose state should be stored.
  */
 export function foldedStreams({ folds, streams }: GroupState, limit: number) {
-  const listed = [...new Set([...folds.failed, ...folds.due, ...folds.own])].filter(({ key }) =>
-    !isDraft(key)
-  ).slice(0, limit);
+  const listed = [...new Set([...folds.failed, ...folds.due, ...folds.unused, ...folds.own])]
+    .filter(({ key }) => !isDraft(key)).slice(0, limit);
   const count = Math.min(limit, listed.length + folds.parkedOwn);
   for (const stream of matchingStreams(streams, hasOwnFold)) {
     if (listed.length >= count) break;
@@ -117,6 +118,7 @@ export function foldedStreams({ folds, streams }: GroupState, limit: number) {
       isBucket: rare?.fold === undefined,
       lag: tail - foldedTo(stream),
       isDue: folds.due.has(stream),
+      isUnused: settings.trims && folds.unused.has(stream),
       failure: failure && {
         offset: offsetAt(gaps, failure.position),
         reason: failure.reason,

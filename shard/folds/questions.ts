@@ -6,9 +6,10 @@ import {
   list,
   optional,
   record,
+  text,
   uint,
 } from "../../stream/codec/fields.ts";
-import { foldSettings } from "../../stream/mod.ts";
+import { findOnlyCopy, foldSettings } from "../../stream/mod.ts";
 import { groupOf } from "../assignment.ts";
 import { scanning, toLeader } from "../rpc/question.ts";
 import type { RunningShard } from "../running_shard.ts";
@@ -47,13 +48,23 @@ export const FOLD_QUESTIONS = {
       settings: optional(record(foldSettings)),
       version: optional(uint),
       module: optional(byteString),
+      discardedIn: optional(uint),
     }),
     ({ state: { folds } }, { bucket, whole = false }) => {
-      const { settings, version } = folds.buckets.get(bucket) ?? {};
+      const { settings, version, discardedIn } = folds.buckets.get(bucket) ?? {};
       if (settings === undefined || !whole) return { settings };
-      return { settings, version, module: folds.modules.get(settings.fold)?.bytes };
+      return { settings, version, discardedIn, module: folds.modules.get(settings.fold)?.bytes };
     },
   ),
+  /**
+   * Searches some of a bucket's streams for a state that its next fold would lose. Only asked after
+   * a refusal of command version 23, so every node knows it.
+   */
+  only_copy: scanning(toLeader(
+    { bucket, next: optional(record(foldSettings)), after: optional(text) },
+    record({ key: optional(text), last: optional(text) }),
+    ({ state }, { bucket, next, after }) => findOnlyCopy(state, bucket, next, after),
+  )),
   /**
    * Lists this group's folds: those of the buckets whose home group it is, those of its streams,
    * and those that have failed.

@@ -108,7 +108,13 @@ export const OUTCOMES: ReadonlyMap<unknown, Field<unknown>> = new Map(Object.ent
   letters: record({ states: list(letterState) }),
   counted: record({ messages: uint }),
   retained: record({ facts: streamFacts }),
-  folding: record({ created: flag, version: uint, settled: flag }),
+  folding: record({
+    created: flag,
+    version: uint,
+    settled: flag,
+    numericKeys: optional(flag),
+    discardedIn: optional(uint),
+  }),
 }));
 
 const refusal = record({

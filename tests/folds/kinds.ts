@@ -103,11 +103,16 @@ const latestByKey: Kind = {
     const values = new Map<string, Json>(Object.entries(JSON.parse(decoder.decode(base) || "{}")));
     for (const message of messages) {
       const { key, value } = JSON.parse(decoder.decode(message));
-      if (typeof key !== "string") continue;
-      if (value === null) values.delete(key);
-      else values.set(key, value);
+      if (key === undefined) continue;
+      if (value === null) values.delete(`${key}`);
+      else values.set(`${key}`, value);
     }
-    return JSON.stringify(Object.fromEntries(values));
+    // An object would put numeric keys first.
+    const members = Array.from(
+      values,
+      (pair) => pair.map((part) => JSON.stringify(part)).join(":"),
+    );
+    return `{${members}}`;
   },
 };
 

@@ -49,6 +49,11 @@ export function name(text: string): Bytes {
   return sized(new TextEncoder().encode(text));
 }
 
+/** Returns another build of a module: the same code, with a section that names the build. */
+export function rebuilt(module: Uint8Array, build: number): Uint8Array<ArrayBuffer> {
+  return bytesOf(module, 0, sized(name(`build ${build}`)));
+}
+
 export const I32 = 0x7f, I64 = 0x7e;
 
 /** Types of every {@linkcode moduleWith}: alloc, fold, content_type, and one without values. */

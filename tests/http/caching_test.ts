@@ -120,7 +120,7 @@ file.test("responses can only be cached if their URL has the incarnation", async
   await api.put(path, type, "[1,2,3]");
   await api.put(`${path}/fold`, type, `{"builtin":"latest-by-key"}`);
   await hasState(() => api.get(`${path}/state`));
-  await api.put(`${path}/snapshot/2`, type, "1");
+  await api.put(`${path}/snapshot/2`, type, "{}");
   await api.put("/caching/deleted", type, "[1]");
   await api.put("/caching/fork", undefined, undefined, {
     "stream-forked-from": "/caching/deleted",

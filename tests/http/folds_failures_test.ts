@@ -17,6 +17,7 @@ const api = new Api(file.use(() =>
 
 const TYPE = "application/octet-stream";
 const WASM = { "content-type": "application/wasm" };
+const LENIENT = { prefer: "handling=lenient" };
 /** Number of modules that hang at once. Each takes at least 2 s to fail. */
 const HANGING = 20;
 /** Much longer than appends take on a busy machine, and much shorter than all those modules. */
@@ -79,7 +80,7 @@ for (const [name, { reason, instructions }] of Object.entries(FAILURES)) {
       for (const message of ["one", "two", "!", "three"]) await append(path, message);
 
       // The server is already folding them.
-      const state = api.get(below(path, "state"));
+      const state = api.get(below(path, "state"), LENIENT);
       for (let at = 0; at < 10; at++) {
         await append(path, "more");
         await append(other, `${at}`);
@@ -91,6 +92,14 @@ for (const [name, { reason, instructions }] of Object.entries(FAILURES)) {
       assert.equal(headers.get("stream-next-offset"), offset(6));
       assert.equal(headers.get("stream-up-to-date"), null);
       assert.match(headers.get("stream-fold-error") ?? "", new RegExp(`^${reason}: `));
+      const refused = await api.get(below(path, "state"), {
+        "if-none-match": headers.get("etag") ?? "",
+      });
+      assert.deepEqual([refused.status, JSON.parse(refused.text).error.code], [409, "fold_failed"]);
+      for (const other of [refused, await api.head(below(path, "state"))]) {
+        assert.equal(other.headers.get("stream-fold-error"), headers.get("stream-fold-error"));
+      }
+      assertStatus(await api.head(below(path, "state")), 200);
       const fold = JSON.parse((await api.get(below(path, "fold"))).text);
       assert.deepEqual([fold.offset, fold.lag_bytes], [offset(6), 46]);
       assert.deepEqual([fold.error.offset, fold.error.reason], [offset(6), reason]);

@@ -11,10 +11,17 @@ const headers = { "content-type": "application/json" };
 const PLAIN = { builtin: "state-protocol" };
 const COMPACT = { ...PLAIN, compact: true };
 const TRIM = { ...PLAIN, trim: true };
+const LENIENT = { prefer: "handling=lenient" };
 const ROWS = 10;
 
 async function bind(path: string, fold: object): Promise<void> {
   assertStatus(await api.send("PUT", `${path}/fold`, { headers, body: JSON.stringify(fold) }), 201);
+}
+
+async function replace(path: string, fold: object): Promise<void> {
+  const body = JSON.stringify({ ...fold, snapshot_every: 4096 });
+  const replacing = { ...headers, "stream-replace": "true" };
+  assertStatus(await api.send("PUT", `${path}/fold`, { headers: replacing, body }), 201);
 }
 
 async function unbind(path: string): Promise<void> {
@@ -46,7 +53,7 @@ async function insert(path: string, from: number): Promise<void> {
 
 async function assertRows(path: string, fold: object, count: number): Promise<void> {
   const user = Object.fromEntries(Array.from({ length: count }, (_, n) => [n, { n }]));
-  assert.deepEqual(JSON.parse((await api.get(`${path}/state`)).text), { user });
+  assert.deepEqual(JSON.parse((await api.get(`${path}/state`, LENIENT)).text), { user });
   if (fold !== COMPACT) return;
   const changes: { value: object }[] = JSON.parse((await api.get(`${path}?offset=-1`)).text);
   assert.deepEqual(changes.map(({ value }) => value), Object.values(user));
@@ -77,8 +84,8 @@ for (const [name, [first, second]] of variants(Object.entries(CHANGES), 2)) {
       ...[true, false].map((isBucket) => async (all: string, path: string) => {
         await bind(isBucket ? all : path, first);
         await insert(path, 0);
-        await unbind(isBucket ? all : path);
-        await bind(isBucket ? all : path, second);
+        assertStatus(await api.delete(`${isBucket ? all : path}/fold`), 409);
+        await replace(isBucket ? all : path, second);
       }),
     ];
     await Promise.all(ways.map(async (way) => {
@@ -90,6 +97,18 @@ for (const [name, [first, second]] of variants(Object.entries(CHANGES), 2)) {
     }));
   });
 }
+
+Deno.test("readers don't get the rows that a compacting fold has discarded", async () => {
+  const { path } = await given();
+  await bind(path, COMPACT);
+  await insert(path, 0);
+  await assertRows(path, COMPACT, ROWS);
+  const etag = (await api.get(`${path}?offset=-1`)).headers.get("etag") ?? "";
+  assertStatus(await api.delete(`${path}/fold`, { "stream-discard-state": "true" }), 204);
+  await bind(path, COMPACT);
+  const { text } = await api.get(`${path}?offset=-1`, { "if-none-match": etag });
+  assert.deepEqual(JSON.parse(text).map(({ key }: { key: string }) => key), [`${ROWS - 1}`]);
+});
 
 Deno.test("a fork has all rows once it gets the fold of its source", async () => {
   const { path } = await given();
@@ -118,7 +137,7 @@ for (const fold of variants([PLAIN, TRIM])) {
     }, "the limit has come to the message that is too large");
     await assertRows(path, fold, ROWS);
 
-    const { text: body } = await api.get(`${path}/state`);
+    const { text: body } = await api.get(`${path}/state`, LENIENT);
     assertStatus(await api.send("PUT", `${path}/snapshot/${after}`, { headers, body }), 204);
     await assertRows(path, fold, ROWS + 1);
   });

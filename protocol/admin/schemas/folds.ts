@@ -38,8 +38,13 @@ export const FOLD_STATUS = named(
     snapshot_every: integer("The state is stored after this many bytes of messages."),
     trim: flag("Whether the stored state replaces its messages."),
     compact: optional(flag("Whether readers from the beginning get the current rows.")),
+    numeric_keys: optional(flag("Whether a fold by key also takes numbers as keys.")),
     state: nullable(
-      choice(["ok", "behind", "failed"], "`behind` if a new state has to be stored."),
+      choice(
+        ["ok", "behind", "failed", "unused"],
+        "`behind` if a new state has to be stored. `unused` if `trim` leaves the stream alone, " +
+          "because the fold has skipped all its messages.",
+      ),
     ),
     lag_bytes: nullable(integer("The size of the messages after the stored state.")),
     error: FOLD_FAILURE,
