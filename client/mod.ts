@@ -52,7 +52,13 @@ export type { RetryLaterOptions } from "./workers/decisions.ts";
 export { GiveUp, RetryLater } from "./workers/decisions.ts";
 export type { Appended, ClientErrorCode, ErrorCode, ErrorDetails } from "./errors.ts";
 export { hasCode, UrsulaError } from "./errors.ts";
-export type { BuiltinFold, Fold, FoldInfo, FoldOptions } from "./resources/fold.ts";
+export type {
+  BuiltinFold,
+  Fold,
+  FoldDeleteOptions,
+  FoldInfo,
+  FoldOptions,
+} from "./resources/fold.ts";
 export type {
   FollowedBatch,
   FollowedMessage,
@@ -90,7 +96,14 @@ export type { Batch } from "./reading/batch.ts";
 export type { Misspelled } from "./encoding/offsets.ts";
 export type { LastOptions, Page } from "./reading/page.ts";
 export type { State } from "./reading/snapshots.ts";
-export type { Chunk, Message, SnapshotOptions, Stream, StreamOptions } from "./resources/stream.ts";
+export type {
+  Chunk,
+  Message,
+  SnapshotOptions,
+  StateOptions,
+  Stream,
+  StreamOptions,
+} from "./resources/stream.ts";
 export type { CreateOptions, StreamInfo } from "./resources/stream_settings.ts";
 export type { Signals } from "./signals/channel.ts";
 export { type CachedToken, cacheToken, type TokenFunction } from "./token_cache.ts";

@@ -182,7 +182,7 @@ class StreamFeed<S> implements Feed<Batch> {
     const { from, maxBytes } = this.#options;
     const cursor = this.#cursor;
     const batch = from === "state"
-      ? batchWith(await readState(cursor, this.#stream))
+      ? batchWith(await readState(cursor, this.#stream, true))
       // The messages in a bootstrap have no positions.
       : await readBootstrap(cursor, this.#stream, this.#needsPositions ? 0 : maxBytes);
     const isStale = batch.offset !== BEGINNING && parseInt(batch.offset) <= parseInt(cursor.offset);

@@ -21,7 +21,7 @@ export interface State<S = unknown> {
   readonly state: S;
   /** The offset after the last message in the state. */
   readonly offset: string;
-  /** Why the next message can't be folded. */
+  /** With `lenient`: why the next message can't be folded. */
   readonly error: string | undefined;
   /** The stream's incarnation, which changes if the stream is deleted and recreated. */
   readonly incarnation: string | undefined;
@@ -30,9 +30,18 @@ export interface State<S = unknown> {
 /** Maximum size of the messages from a bootstrap. All others come from normal reads. */
 const BOOTSTRAP_BYTES_MAX = 4 * 1024 * 1024;
 
-/** Reads the state of the server's fold. */
-export function readState(cursor: StreamCursor, { paths, mode }: StreamRef): Promise<State> {
-  return cursor.get(pathBelow(paths, "state"), { headers: knownLengthHeaders() }, (reply) => {
+/**
+ * Reads the state of the server's fold.
+ *
+ * @param isLenient whether the last good state will do if the fold has failed
+ */
+export function readState(
+  cursor: StreamCursor,
+  { paths, mode }: StreamRef,
+  isLenient: boolean,
+): Promise<State> {
+  const headers = { ...knownLengthHeaders(), prefer: isLenient ? "handling=lenient" : undefined };
+  return cursor.get(pathBelow(paths, "state"), { headers }, (reply) => {
     // Parsing also shows whether an exact text is complete.
     const value = fromBytes(reply);
     return {

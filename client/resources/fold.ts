@@ -1,7 +1,7 @@
 import { CONTENT_TYPE, JSON_TYPE, toJson } from "../encoding/content.ts";
 import { ignoreErrors } from "../errors.ts";
 import type { Connection } from "../transport/connection.ts";
-import type { RequestOptions } from "../transport/request.ts";
+import type { RequestOptions, ServerRequest } from "../transport/request.ts";
 
 /** The built-in folds of the server. */
 export type BuiltinFold =
@@ -11,8 +11,20 @@ export type BuiltinFold =
   | "totals-by-key"
   | "yjs";
 
+/** Options of `Fold.delete()`. */
+export interface FoldDeleteOptions extends RequestOptions {
+  /** Discard the state, even if it is all that remains of deleted messages. @default false */
+  readonly discardState?: boolean | undefined;
+}
+
 /** Options of a fold. */
-export interface FoldOptions extends RequestOptions {
+export interface FoldOptions extends FoldDeleteOptions {
+  /**
+   * Replace a different fold. The same built-in, or a module after a module, keeps the state.
+   *
+   * @default false
+   */
+  readonly replace?: boolean | undefined;
   /** Store the state after this many bytes of messages. @default 1 MiB */
   readonly snapshotEvery?: number | undefined;
   /** Publish the state as a snapshot, which deletes the messages before it. @default false */
@@ -49,13 +61,18 @@ export interface Fold {
    *
    * @param fold a built-in fold or a WebAssembly module
    * @returns false if this fold already exists
-   * @throws {UrsulaError} `fold_exists` if a different fold is already set
+   * @throws {UrsulaError} `fold_exists` if a different fold is already set, or `fold_state_needed`
+   *   if the change needs `discardState`
    */
   set(fold: BuiltinFold | Uint8Array, options?: FoldOptions): Promise<boolean>;
   /** Returns the current fold, or undefined without one. */
   info(options?: RequestOptions): Promise<FoldInfo | undefined>;
-  /** Removes the fold. Streams and snapshots aren't changed. Returns false if there was no fold. */
-  delete(options?: RequestOptions): Promise<boolean>;
+  /**
+   * Removes the fold. Messages and snapshots stay. Returns false if there was no fold.
+   *
+   * @throws {UrsulaError} `fold_state_needed` if that needs `discardState`
+   */
+  delete(options?: FoldDeleteOptions): Promise<boolean>;
 }
 
 /** A fold as the server describes it. */
@@ -71,11 +88,15 @@ interface FoldJson {
 /** @param path returns the fold's path, or throws if it has none, so that each method rejects */
 export function foldOf(connection: Connection, path: () => string): Fold {
   return {
-    async set(fold, { snapshotEvery, trim, compact, signal } = {}) {
+    async set(fold, { snapshotEvery, trim, compact, replace, discardState, signal } = {}) {
       const isModule = typeof fold !== "string";
       return await connection.put(path(), {
         query: { snapshot_every: snapshotEvery, trim },
-        headers: { [CONTENT_TYPE]: isModule ? "application/wasm" : JSON_TYPE },
+        headers: {
+          [CONTENT_TYPE]: isModule ? "application/wasm" : JSON_TYPE,
+          "stream-replace": replace || undefined,
+          ...discarding(discardState),
+        },
         body: isModule ? new Uint8Array(fold) : toJson({ builtin: fold, compact }),
         signal,
       });
@@ -90,6 +111,11 @@ export function foldOf(connection: Connection, path: () => string): Fold {
         ...found.compact && { compact: true },
       };
     },
-    delete: async (options) => await connection.remove(path(), options),
+    delete: async (options) =>
+      await connection.remove(path(), options, discarding(options?.discardState)),
   };
+}
+
+function discarding(discardState: boolean | undefined): ServerRequest["headers"] {
+  return { "stream-discard-state": discardState || undefined };
 }

@@ -9,7 +9,7 @@ import {
 } from "../encoding/content.ts";
 import type { Misspelled } from "../encoding/offsets.ts";
 import { pathBelow } from "../encoding/path.ts";
-import { type Appended, ignoreErrors } from "../errors.ts";
+import { type Appended, ignoreErrors, UrsulaError } from "../errors.ts";
 import { StreamCursor } from "../reading/cursor.ts";
 import { type LastOptions, type Page, readLast } from "../reading/page.ts";
 import { createReader, type OpenOptions, type Reader } from "../reading/reader.ts";
@@ -90,6 +90,12 @@ export interface SnapshotOptions extends RequestOptions {
    * messages of a stream that was deleted and recreated.
    */
   readonly incarnation?: string | undefined;
+}
+
+/** Options of `Stream.state()`. */
+export interface StateOptions extends RequestOptions {
+  /** Return the last good state if the fold has failed. @default false */
+  readonly lenient?: boolean | undefined;
 }
 
 /** The connection of each stream object that this copy of the package has created. */
@@ -318,11 +324,14 @@ export class Stream<T = unknown, S = unknown> {
    * Returns the state of the stream's fold on the server. It includes all messages that were stored
    * before. To get later ones, open the stream `from` the `offset`.
    *
-   * @throws {UrsulaError} `fold_not_found` if there is no fold
+   * @throws {UrsulaError} `fold_not_found` if there is no fold, or `fold_failed` if it has stopped
    */
-  async state({ signal }: RequestOptions = {}): Promise<State<S>> {
+  async state({ lenient = false, signal }: StateOptions = {}): Promise<State<S>> {
     const { connection, paths } = this.#ref;
     const cursor = new StreamCursor(new ReadSession(connection, { signal }), paths.flat);
-    return await readState(cursor, this.#ref) as State<S>;
+    const state = await readState(cursor, this.#ref, lenient) as State<S>;
+    // The server doesn't refuse the state of a Yjs document, which providers need.
+    if (state.error === undefined || lenient) return state;
+    throw new UrsulaError("fold_failed", `the fold has stopped: ${state.error}`, { status: 409 });
   }
 }

@@ -166,8 +166,12 @@ export class Connection {
   }
 
   /** Sends a DELETE. Returns false if the resource doesn't exist. */
-  remove(path: string, { signal }: Pick<ServerRequest, "signal"> = {}): Promise<boolean> {
-    return wasDeleted(path, this.send(path, { method: "DELETE", signal }));
+  remove(
+    path: string,
+    { signal }: Pick<ServerRequest, "signal"> = {},
+    headers: ServerRequest["headers"] = {},
+  ): Promise<boolean> {
+    return wasDeleted(path, this.send(path, { method: "DELETE", headers, signal }));
   }
 
   /**

@@ -261,15 +261,19 @@ export interface FoldedState {
   readonly bytes: Uint8Array;
   /** The state includes all messages before this offset. */
   readonly offset: number;
+  /** Whether the fold has stopped at `offset`. */
+  readonly hasFailed: boolean;
 }
 
-/** Reads the state of a stream with a fold. */
+/** Reads the state of a stream with a fold, or its last good one. */
 export async function readState(name: StreamName, signal: AbortSignal): Promise<FoldedState> {
-  const response = await send(paths.pathBelow(pathsOf(name), "state"), { signal });
+  const headers = { prefer: "handling=lenient" };
+  const response = await send(paths.pathBelow(pathsOf(name), "state"), { headers, signal });
   return {
     contentType: response.headers.get("content-type") ?? "",
     bytes: new Uint8Array(await readBody(response.arrayBuffer(), signal)),
     offset: Number(response.headers.get("stream-next-offset")),
+    hasFailed: response.headers.has("stream-fold-error"),
   };
 }
 

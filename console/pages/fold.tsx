@@ -67,7 +67,7 @@ export function StateView(
   }
   return (
     <ContentView
-      title={`State at ${value.offset}`}
+      title={`${value.hasFailed ? "Last good state" : "State"} at ${value.offset}`}
       bytes={value.bytes}
       kind={kindOfType(value.contentType)}
       onClose={onClose}

@@ -237,9 +237,11 @@ async def run_on_stream(stream: AsyncStream[Any], command: Json, call: Call) -> 
         case "last":
             return (await done(stream.last(command["count"]))).messages
         case "state":
-            return (await done(stream.state())).state
+            return (await done(stream.state(lenient=command.get("lenient", False)))).state
         case "setFold":
-            await done(stream.set_fold("json-merge-patch"))
+            builtin = command.get("builtin", "json-merge-patch")
+            replace, discard = command.get("replace", False), command.get("discardState", False)
+            await done(stream.set_fold(builtin, replace=replace, discard_state=discard))
         case "publishSnapshot":
             state, offset = command["state"], command["offset"]
             incarnation = command.get("incarnation")

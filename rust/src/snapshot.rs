@@ -1,4 +1,4 @@
-//! Catches up without reading all history: snapshots, bootstraps, folds and the newest messages.
+//! Catches up without reading all history: snapshots, bootstraps and the newest messages.
 
 use bytes::Bytes;
 use reqwest::Method;
@@ -21,7 +21,7 @@ pub struct Snapshot {
     pub data: Bytes,
     /// The position from which to resume reading.
     pub position: Position,
-    /// Why a fold can't process the next message, so that its state no longer advances.
+    /// In the last good state of a fold: why it can't process the next message.
     pub fold_error: Option<String>,
 }
 
@@ -89,19 +89,6 @@ impl<F: Format> DurableStream<F> {
         position: &Position,
     ) -> Result<bool> {
         self.put_snapshot(BYTES_TYPE, state.into(), position).await
-    }
-
-    /// Enables a built-in fold (a server-side reducer), such as `json-merge-patch`.
-    pub async fn set_fold(&self, builtin: &str) -> Result<()> {
-        let body = to_json(&serde_json::json!({ "builtin": builtin }))?;
-        let request = self.remote.request_for(Method::PUT, Resource::Fold)?.body(JSON_TYPE, body);
-        self.remote.send(&request).await.map(drop)
-    }
-
-    /// Returns the state of the stream's fold, including all appends that have finished.
-    pub async fn state(&self) -> Result<Snapshot> {
-        let request = self.remote.request_for(Method::GET, Resource::State)?;
-        Snapshot::parse(self.remote.send(&request).await?)
     }
 
     async fn put_snapshot(&self, content_type: &str, data: Bytes, at: &Position) -> Result<bool> {

@@ -1,5 +1,6 @@
 /** States of folds in the console. */
 
+import { moduleWith } from "../folds/modules.ts";
 import { consoleTest, createStream, openConsole, send } from "./console.ts";
 
 consoleTest("a stream with a fold shows its state, which follows new messages", async ({ url }) => {
@@ -18,4 +19,14 @@ consoleTest("a stream with a fold shows its state, which follows new messages", 
   await page.getByRole("complementary").getByText("milk").waitFor();
   await press("Back to the messages");
   await see("Incarnation");
+});
+
+consoleTest("a failed fold shows its last good state as such", async ({ url }) => {
+  await createStream(url, "folds/stopped", "application/json", "[1]");
+  const headers = { "content-type": "application/wasm" }, unreachable = 0x00;
+  const body = moduleWith({ fold: unreachable });
+  await send(`${url}/folds/stopped/fold`, { method: "PUT", headers, body });
+  await using opened = await openConsole(url, "#/buckets/folds/stopped");
+  await opened.press("Show the state");
+  await opened.see("Last good state at 0");
 });

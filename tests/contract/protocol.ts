@@ -180,9 +180,10 @@ export type Command =
   /** Returns the messages. */
   | { op: "last"; count: number } & Target
   /** Returns the state of the fold. */
-  | { op: "state" } & Target
-  /** Sets the fold `json-merge-patch`, or removes the fold. */
-  | { op: "setFold" | "deleteFold" } & Target
+  | { op: "state"; lenient?: boolean } & Target
+  /** Sets a fold, by default `json-merge-patch`. */
+  | { op: "setFold"; builtin?: "latest-by-key"; replace?: boolean; discardState?: boolean } & Target
+  | { op: "deleteFold"; discardState?: boolean } & Target
   /** Returns whether the snapshot was stored. */
   | { op: "publishSnapshot"; state: unknown; offset: string; incarnation?: string } & Target
   /** Schedules a message for an hour later. */

@@ -12,11 +12,11 @@ document.querySelector("button")!.addEventListener("click", async () => {
   await events.append({ Orders: 1, Revenue: 10, "Orders on this page": 1 });
 });
 
-// Whenever there are new events, ask for the totals. A reader repeats this if the connection breaks.
+// Whenever there are new events, ask for the totals.
 for await (const _ of events.open({ from: "now" }).batches()) {
-  const [first] = await Array.fromAsync(events.open({ from: "state", live: false }).batches());
+  const { state } = await events.state();
   list.replaceChildren(
-    ...Object.entries(first!.snapshot!.state).map(([name, total]) => {
+    ...Object.entries(state).map(([name, total]) => {
       const card = document.createElement("div");
       const [term, value] = ["dt", "dd"].map((tag) =>
         card.appendChild(document.createElement(tag))

@@ -35,7 +35,7 @@ class Snapshot:
     offset: str
     incarnation: str | None
     error: str | None = None
-    """Why a fold can't process the next message."""
+    """In the last good state of a fold: why it can't process the next message."""
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -132,9 +132,13 @@ class Reader(Generic[T]):
                 return batch
         return None
 
-    async def state(self) -> Snapshot:
-        response = await self._get(self._paths.below("state"))
-        return self._snapshot_in(response)
+    async def state(self, *, lenient: bool) -> Snapshot:
+        headers: Fields = {"prefer": "handling=lenient" if lenient else None}
+        state = self._snapshot_in(await self._get(self._paths.below("state"), None, headers))
+        # The server doesn't refuse the state of a Yjs document, which providers need.
+        if state.error is not None and not lenient:
+            raise UrsulaError("fold_failed", f"the fold has stopped: {state.error}", status=409)
+        return state
 
     async def last(self, count: int, before: str | None, max_bytes: int | None) -> Page[T]:
         query: Fields = {"last": count, "until": before, "max_bytes": max_bytes}
@@ -160,7 +164,7 @@ class Reader(Generic[T]):
 
     async def _fetch(self) -> Batch[T]:
         if self._offset == "state":
-            return self._batch_of(await self.state())
+            return self._batch_of(await self.state(lenient=True))
         offset = self._offset
         for _ in range(IDLE_MAX):
             try:

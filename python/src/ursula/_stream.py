@@ -308,7 +308,13 @@ class AsyncStream(Generic[T]):
         return False
 
     async def set_fold(
-        self, fold: str | bytes, *, snapshot_every: int | None = None, trim: bool = False
+        self,
+        fold: str | bytes,
+        *,
+        snapshot_every: int | None = None,
+        trim: bool = False,
+        replace: bool = False,
+        discard_state: bool = False,
     ) -> bool:
         """Enables a fold, a server-side reducer. Returns False if this fold is already set.
 
@@ -316,13 +322,22 @@ class AsyncStream(Generic[T]):
             fold: The name of a built-in fold, such as `json-merge-patch`, or a WebAssembly module.
             snapshot_every: Store the state after this many bytes of messages, by default 1 MiB.
             trim: Publish the state as a snapshot, which deletes the messages before it.
+            replace: Replace a different fold. The same built-in, or a module after a module,
+                keeps the state.
+            discard_state: Discard the state, even if it is all that remains of deleted messages.
         """
         path = self._paths.below("fold")
-        return await put_fold(self._connection, path, fold, snapshot_every, trim)
+        return await put_fold(
+            self._connection, path, fold, snapshot_every, trim, replace, discard_state
+        )
 
-    async def state(self) -> Snapshot:
-        """Returns the state of the stream's fold, with all messages that were stored before."""
-        return await self._reader({}).state()
+    async def state(self, *, lenient: bool = False) -> Snapshot:
+        """Returns the state of the stream's fold, with all messages that were stored before.
+
+        Args:
+            lenient: If the fold has failed, return its last good state, not `fold_failed`.
+        """
+        return await self._reader({}).state(lenient=lenient)
 
     def _producer(self) -> Producer:
         return self._producers.get().of(self._paths)
@@ -397,14 +412,24 @@ class AsyncStream(Generic[T]):
 
 
 async def put_fold(
-    connection: Connection, path: str, fold: str | bytes, snapshot_every: int | None, trim: bool
+    connection: Connection,
+    path: str,
+    fold: str | bytes,
+    snapshot_every: int | None,
+    trim: bool,
+    replace: bool,
+    discard_state: bool,
 ) -> bool:
     """Sets the fold of a stream, or of all streams of a bucket."""
     response = await connection.send(
         "PUT",
         path,
         query={"snapshot_every": snapshot_every, "trim": "true" if trim else None},
-        headers={"content-type": JSON_TYPE if isinstance(fold, str) else "application/wasm"},
+        headers={
+            "content-type": JSON_TYPE if isinstance(fold, str) else "application/wasm",
+            "stream-replace": "true" if replace else None,
+            "stream-discard-state": "true" if discard_state else None,
+        },
         body=to_json({"builtin": fold}) if isinstance(fold, str) else fold,
     )
     return response.status_code == 201

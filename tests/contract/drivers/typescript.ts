@@ -213,11 +213,13 @@ async function runOnStream(
     case "last":
       return (await stream.last(command.count, { signal })).messages.map(toPlain);
     case "state":
-      return toPlain((await stream.state({ signal })).state);
-    case "setFold":
-      return void await stream.fold.set("json-merge-patch", { signal });
+      return toPlain((await stream.state({ lenient: command.lenient, signal })).state);
+    case "setFold": {
+      const { builtin = "json-merge-patch", replace, discardState } = command;
+      return void await stream.fold.set(builtin, { replace, discardState, signal });
+    }
     case "deleteFold":
-      return void await stream.fold.delete({ signal });
+      return void await stream.fold.delete({ discardState: command.discardState, signal });
     case "publishSnapshot": {
       const { state, offset, incarnation } = command;
       return stream.publishSnapshot(state, offset, { incarnation, signal });

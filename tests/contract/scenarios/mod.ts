@@ -11,6 +11,7 @@ import { CACHES } from "./caches.ts";
 import { CALLERS } from "./callers.ts";
 import { CRASHES } from "./crashes.ts";
 import { DEAD_LETTERS } from "./dead_letters.ts";
+import { FOLDS } from "./folds.ts";
 import { GAPS } from "./gaps.ts";
 import { LINEAGE } from "./lineage.ts";
 import { LOST_JOBS } from "./lost_jobs.ts";
@@ -54,6 +55,7 @@ const GROUPS = {
   "recreated streams": RECREATED,
   arguments: ARGUMENTS,
   buckets: BUCKETS,
+  folds: FOLDS,
 };
 
 /** Each name begins with its group, such as `gaps: `. */

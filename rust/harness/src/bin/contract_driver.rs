@@ -281,8 +281,19 @@ where
             let page = stream.last(command["count"].as_u64().unwrap() as usize).await?;
             page.messages.into_iter().map(M::into_plain).collect()
         }
+        "state" if command["lenient"] == true => stream.last_good_state().await?.json()?,
         "state" => stream.state().await?.json()?,
-        "setFold" => stream.set_fold("json-merge-patch").await?.into(),
+        "setFold" => {
+            let mut set =
+                stream.set_fold(command["builtin"].as_str().unwrap_or("json-merge-patch"));
+            if command["replace"] == true {
+                set = set.replace();
+            }
+            if command["discardState"] == true {
+                set = set.discard_state();
+            }
+            set.await?.into()
+        }
         "publishSnapshot" => {
             let parts = [&command["offset"], &command["incarnation"]].map(Value::as_str);
             let position = parts.into_iter().flatten().collect::<Vec<_>>().join("~").parse()?;
@@ -299,7 +310,7 @@ where
 {
     let start = match command["from"].as_str().unwrap_or("-1") {
         "state" => {
-            let state = stream.state().await?;
+            let state = stream.last_good_state().await?;
             call.emit_batch(&state.position, "snapshot", state.json()?);
             state.position
         }
