@@ -37,7 +37,8 @@ export async function compareCopy(
   if (isBehind && !original.has_wakes) return "the source has got more messages since the copy";
   const keepsAsMuch = (["max_age", "max_bytes"] as const)
     .every((name) => (present[name] ?? EXEMPT[name]) >= (original[name] ?? EXEMPT[name]));
-  const foldOf = ({ fold }: CopiedSettings): string => `${[fold?.builtin, fold?.trim]}`;
+  const foldOf = ({ fold }: CopiedSettings): string =>
+    `${[fold?.builtin, fold?.trim, !fold?.numeric_keys]}`;
   return keepsAsMuch && foldOf(present) === foldOf(original)
     ? undefined
     : "its retention policy or its fold differ from those in the source, for example because of " +

@@ -91,12 +91,15 @@ export interface Note {
   readonly lacksJobs?: boolean | undefined;
   /** Whether it is an output whose inputs a token couldn't access. */
   readonly lacksInputs?: boolean | undefined;
+  /** The source's `fold_version`. */
+  readonly foldVersion?: number | undefined;
 }
 
 export function formatNote(note: Note): string {
   const times = [note.writtenMs, note.deliveredMs].map((ms) => ms?.toString(36));
   const lacks = (note.lacksJobs ? "j" : "") + (note.lacksInputs ? "i" : "");
-  return [note.run, note.digest, note.asOf, ...times, lacks].join(" ").trimEnd();
+  const fold = note.foldVersion?.toString(36);
+  return [note.run, note.digest, note.asOf, ...times, lacks, fold].join(" ").trimEnd();
 }
 
 /**
@@ -104,12 +107,12 @@ export function formatNote(note: Note): string {
  * is set if the stream has no note.
  */
 export function noteOf({ note = "" }: { readonly note?: string | undefined }): Note {
-  const [run, digest, asOf, written, delivered, lacks = ""] = note.split(" ")
+  const [run, digest, asOf, written, delivered, lacks = "", fold] = note.split(" ")
     .map((field) => field || undefined);
-  const [writtenMs, deliveredMs] = [written, delivered]
-    .map((ms) => ms === undefined ? ms : parseInt(ms, 36));
+  const [writtenMs, deliveredMs, foldVersion] = [written, delivered, fold]
+    .map((text) => text === undefined ? text : parseInt(text, 36));
   const [lacksJobs, lacksInputs] = [lacks.includes("j"), lacks.includes("i")];
-  return { run, digest, asOf, writtenMs, deliveredMs, lacksJobs, lacksInputs };
+  return { run, digest, asOf, writtenMs, deliveredMs, lacksJobs, lacksInputs, foldVersion };
 }
 
 /** When a stream has last accepted a write. Deliveries of scheduled messages don't count. */

@@ -42,7 +42,8 @@ export function digestOf(
   const { incarnation, tail_offset, closed, written_ms, touched_ms, seq, work } = source;
   const facts = [incarnation, tail_offset, closed, written_ms, touched_ms, seq, work !== undefined];
   const ids = scheduled.map((message) => [idOf(message), message.held]);
-  return createHash("sha256").update(JSON.stringify([facts, ids, cursors]))
+  const fold = source.fold_version ? [source.fold_version] : [];
+  return createHash("sha256").update(JSON.stringify([facts, ids, cursors, ...fold]))
     .digest("base64url").slice(0, 12);
 }
 

@@ -123,6 +123,7 @@ export class StreamCopy {
       writtenMs: acceptedMsOf(description),
       deliveredMs: description.before_deliveries && description.written_ms,
       ...lacks,
+      foldVersion: description.fold_version,
     };
   }
 
@@ -267,10 +268,12 @@ export class StreamCopy {
     if (draft === null) return undefined;
     const isSameSnapshot = description.base?.content_type === undefined ||
       description.base.position === draft.base?.position;
+    const { foldVersion = description.fold_version } = noteOf(draft);
+    const isSameFold = foldVersion === description.fold_version;
     const isUsable = noteOf(draft).run !== EXTENSION && this.#isBehindSource(draft) &&
       (draft.progress === undefined && !draft.fold ||
         await target.hasFoldFor(name, draft, source)) &&
-      (draft.progress === undefined || isSameSnapshot) &&
+      (draft.progress === undefined || isSameSnapshot && isSameFold) &&
       draft.first_position <= description.first_position;
     if (isUsable) return draft;
     await target.discardDraft(name, draft.incarnation);

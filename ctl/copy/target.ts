@@ -4,7 +4,6 @@ import {
   bucketOf,
   type CapturedPath,
   type CapturedStream,
-  CONTENT_TYPE,
   type CopiedMessage,
   type CopiedSettings,
   type FoldJson,
@@ -18,10 +17,13 @@ import {
   streamIdOf,
   type WorkState,
 } from "../../protocol/mod.ts";
-import { type Call, type Remote, unless } from "./remote.ts";
+import { changeFold, isSameFold } from "./folds.ts";
+import type { Original } from "./plan.ts";
+import { noteOf, progressOf } from "./progress.ts";
+import { type Remote, unless } from "./remote.ts";
 import type { Limits } from "./retention.ts";
 import { FatalCopyError, type SourceBucket, type SourceStream } from "./source.ts";
-import { capturePath, scheduledOf, ursulaBucket } from "./ursula_reader.ts";
+import { capturePath, scheduledOf, ursulaBucket, ursulaStream } from "./ursula_reader.ts";
 
 /** The capacity of the cache of fold modules. */
 const MODULES_MAX = 64;
@@ -40,6 +42,10 @@ export class Target {
   /** Cached fold modules, by their digest in the source. Many streams share a module. */
   readonly #modules = new Map<string, Uint8Array>();
   readonly #buckets = new Map<string, CopiedSettings>();
+  /** The digests of the code of the target's modules, by the digests of their uploads. */
+  readonly #codeDigests = new Map<string, string>();
+  /** The buckets whose fold this command has changed. */
+  readonly #refolded = new Set<string>();
 
   constructor(remote: Remote) {
     this.remote = remote;
@@ -114,10 +120,11 @@ export class Target {
       [STREAM_FOLDER_QUOTA]: limitOf("folder_quota", "none"),
     };
     await this.remote.send(`/${id}`, { method: "PUT", headers });
+    if (isMirror && found) await this.#identify(found.fold, source.fold, found);
     const wanted = await this.foldOf(source.fold, source), path = `/${id}/streams/fold`;
     if (!wanted.is(found?.fold) && (isMirror || found?.fold === undefined)) {
-      if (found?.fold) await this.remote.send(path, { method: "DELETE" });
-      if (source.fold) await this.remote.send(...foldRequest(path, source.fold, wanted.module));
+      await changeFold((...call) => this.remote.send(...call), path, source.fold, wanted.module);
+      this.#refolded.add(id);
     }
     this.forgetBucket(id);
     await this.copyQuotas(id, source, isMirror);
@@ -167,13 +174,31 @@ export class Target {
     if (fold?.module && module) this.#modules.set(fold.module, module);
     // The source returns the module with its names stripped, and a server identifies a module by
     // the digest of the uploaded bytes. So the digest can differ in the target: accept both.
-    const digest = module && createHash("sha256").update(module).digest("hex");
+    const digest = module && digestOfCode(module);
     const uploaded = fold && { ...fold, module: digest };
+    const identified = (other: FoldJson | undefined) =>
+      other && { ...other, module: this.#codeDigests.get(other.module ?? "") ?? other.module };
     return {
       module,
       digest,
-      is: (other) => isSameFold(other, fold) || isSameFold(other, uploaded),
+      is: (other) => isSameFold(other, fold) || isSameFold(identified(other), uploaded),
     };
+  }
+
+  /**
+   * Finds out which code a module of the target has, if the source has a module with another digest.
+   * In a failback, the target has the original upload, and the source a copy of its code.
+   */
+  async #identify(
+    present: FoldJson | undefined,
+    wanted: FoldJson | undefined,
+    owner: Pick<SourceStream, "module">,
+  ): Promise<void> {
+    const digest = present?.module;
+    if (!digest || !wanted?.module || digest === wanted.module) return;
+    if (!this.#codeDigests.has(digest)) {
+      this.#codeDigests.set(digest, digestOfCode(await owner.module()));
+    }
   }
 
   /**
@@ -183,6 +208,26 @@ export class Target {
   async hasFoldFor(name: string, draft: CapturedStream, source: SourceStream): Promise<boolean> {
     const wanted = await this.foldOf(source.description.fold, source);
     return wanted.is(draft.fold) || !draft.fold && wanted.is((await this.bucketOf(name)).fold);
+  }
+
+  /** Whether the source's stream has got another fold since `present` was last copied from it. */
+  async hasOutdatedFold(
+    name: string,
+    present: CapturedStream,
+    source: SourceStream & Original,
+  ): Promise<boolean> {
+    const { fold, fold_version } = source.description;
+    if (fold === undefined) return false;
+    const wanted = await this.foldOf(fold, source);
+    if (!wanted.is(present.fold)) {
+      await this.#identify(present.fold, fold, ursulaStream(this.remote, name, present));
+    }
+    if (!wanted.is(present.fold)) return true;
+    if (fold_version === undefined) return false;
+    // The settings also match if the bucket's fold was changed first, or was changed and changed back.
+    const isOwn = progressOf(present)?.origin === source.origin;
+    const copied = isOwn ? noteOf(present).foldVersion : undefined;
+    return copied === undefined ? this.#refolded.has(bucketOf(name)) : copied !== fold_version;
   }
 
   /** Closes a stream, unless somebody has appended to it since it was described. */
@@ -209,22 +254,6 @@ export class Target {
   }
 }
 
-function isSameFold(one: FoldJson | undefined, other: FoldJson | undefined): boolean {
-  return (["builtin", "compact", "module", "snapshot_every", "trim"] as const)
-    .every((name) => one?.[name] === other?.[name]);
-}
-
-/** The request that sets a fold. */
-export function foldRequest(
-  path: string,
-  { builtin, compact, snapshot_every, trim }: FoldJson,
-  module: Uint8Array | undefined,
-): [string, Call] {
-  const headers = { [CONTENT_TYPE]: module ? "application/wasm" : "application/json" };
-  const body = module ?? JSON.stringify({ builtin, compact });
-  return [`${path}?snapshot_every=${snapshot_every}&trim=${trim}`, {
-    method: "PUT",
-    headers,
-    body,
-  }];
+function digestOfCode(module: Uint8Array): string {
+  return createHash("sha256").update(module).digest("hex");
 }

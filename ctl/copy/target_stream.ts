@@ -8,18 +8,20 @@ import {
   COPY_PROGRESS,
   COPY_START,
   type CopyStep,
+  type FoldJson,
   STREAM_INCARNATION,
   STREAM_MAX_AGE,
   STREAM_MAX_BYTES,
   STREAM_NEXT_OFFSET,
 } from "../../protocol/mod.ts";
 import { CallError } from "../client.ts";
+import { changeFold } from "./folds.ts";
 import { bodyOf, isJsonType, NO_MESSAGES, type Piece, timeRunsOf } from "./pieces.ts";
 import { formatProgress, type Progress, progressOf } from "./progress.ts";
 import { type Call, unless } from "./remote.ts";
 import type { Limits } from "./retention.ts";
 import { Changed, type SourceStream } from "./source.ts";
-import { foldRequest, type Target } from "./target.ts";
+import type { Target } from "./target.ts";
 
 type Seen =
   & Pick<
@@ -107,7 +109,7 @@ export class TargetStream {
     const wanted = await this.#target.foldOf(fold, source);
     const { fold: inherited } = await this.#target.bucketOf(this.#name);
     const isOwn = fold !== undefined && !wanted.is(inherited);
-    if (isOwn) await this.#send(...foldRequest(this.#pathOf("fold"), fold, wanted.module));
+    if (isOwn) await this.#changeFold(fold, wanted.module);
     if (first_position === 0 && base === undefined) return start;
     const module = isOwn ? wanted.digest : inherited?.module;
     const folded = base?.fold === fold?.module ? module : base?.fold;
@@ -138,10 +140,11 @@ export class TargetStream {
     }
     const { fold } = source.description, wanted = await this.#target.foldOf(fold, source);
     if (wanted.is(own.fold)) return;
-    if (own.has_own_fold) await this.#send(this.#pathOf("fold"), { method: "DELETE" });
-    if (fold !== undefined) {
-      await this.#send(...foldRequest(this.#pathOf("fold"), fold, wanted.module));
-    }
+    if (fold !== undefined || own.has_own_fold) await this.#changeFold(fold, wanted.module);
+  }
+
+  #changeFold(fold: FoldJson | undefined, module: Uint8Array | undefined): Promise<void> {
+    return changeFold((...call) => this.#send(...call), this.#pathOf("fold"), fold, module);
   }
 
   /**

@@ -8,6 +8,7 @@ import type { CapturedPath, CapturedStream } from "../../protocol/mod.ts";
 import { CallError } from "../client.ts";
 import { CliError } from "../errors.ts";
 import { compareCopy } from "./compare.ts";
+import { canCopyAnew } from "./folds.ts";
 import type { Names } from "./history.ts";
 import { Inputs } from "./inputs.ts";
 import type { CopyJob } from "./job.ts";
@@ -163,8 +164,9 @@ export class Visit {
     const { stream: present } = there;
     try {
       if (present && this.#job.rules.isLive) await this.#checkLosses(description, present);
-      const outcome = await this.#carryOut(await this.#plan(opened, there), opened, there);
-      return { ...outcome, remark: joinRemarks(outcome.remark, remark) };
+      const forFold = await this.#planForFold(await this.#plan(opened, there), opened, present);
+      const outcome = await this.#carryOut(forFold.plan, opened, there);
+      return { ...outcome, remark: joinRemarks(outcome.remark, remark ?? forFold.remark) };
     } catch (error) {
       if (!(error instanceof Conflict)) throw error;
       // Wake streams only notify a cluster's own workers of new work. So it is normal that they
@@ -218,6 +220,21 @@ export class Visit {
       throw new Conflict("it has messages that the source doesn't have");
     }
     return plan;
+  }
+
+  /** Copies a stream anew if that is the only way to get the state of its new fold; see `folds.ts`. */
+  async #planForFold(
+    plan: Plan,
+    source: Opened,
+    present: CapturedStream | null,
+  ): Promise<{ readonly plan: Plan; readonly remark?: string }> {
+    const { target, wakes } = this.#job.options, { description } = source;
+    if (plan.is !== "continue" || present === null) return { plan };
+    const hasAll = description.first_position === 0 && present.first_position === 0;
+    if (hasAll || !await target.hasOutdatedFold(this.#to, present, source)) return { plan };
+    // With `wakes`, the target's subscriptions would process a new copy again.
+    if (!wakes && canCopyAnew(present, description)) return { plan: { is: "replace" } };
+    return { plan, remark: "its fold has changed, and can have another state than in the source" };
   }
 
   /**

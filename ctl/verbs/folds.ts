@@ -26,6 +26,8 @@ function cellsOf(fold: FoldStatus): string[] {
     state ?? "-",
     lag_bytes === null ? "-" : formatSize(lag_bytes),
     error?.offset ?? "-",
-    error === null ? "-" : [error.reason, error.message].filter(Boolean).join(": "),
+    error === null
+      ? state === "unused" ? "the fold has skipped all messages, so none are trimmed" : "-"
+      : [error.reason, error.message].filter(Boolean).join(": "),
   ];
 }

@@ -296,29 +296,29 @@ Deno.test("a dry run names the forks and sources that can't be replaced, and its
 Deno.test("copy names a stream whose state of an earlier fold it leaves out", async () => {
   await using from = await startSmall(1);
   await using to = await startSmall(1);
-  const path = "/docs/a",
-    rows = JSON.stringify(Array.from({ length: 300 }, (_, n) => ({ key: `${n}`, value: n })));
-  const bind = (builtin: string) =>
-    must(from, "PUT", `${path}/fold`, JSON_TYPE, JSON.stringify({ builtin, snapshot_every: 4096 }));
-  const isStored = (fold: string) =>
+  const path = "/docs/a", fork = "/docs/fork";
+  const rows = JSON.stringify(Array.from({ length: 300 }, (_, n) => ({ key: `${n}`, value: n })));
+  const bind = (at: string, builtin: string) =>
+    must(from, "PUT", `${at}/fold`, JSON_TYPE, JSON.stringify({ builtin, snapshot_every: 4096 }));
+  const isStored = (at: string, fold: string) =>
     eventually(
       async () =>
-        JSON.parse((await must(from, "GET", `${path}/copy-state`)).text).stream.base?.fold === fold,
+        JSON.parse((await must(from, "GET", `${at}/copy-state`)).text).stream.base?.fold === fold,
       `a state of ${fold}`,
     );
   await must(from, "PUT", `/v1/stream${path}`, JSON_TYPE, rows);
-  await bind("totals-by-key");
+  await bind(path, "totals-by-key");
   await must(from, "PATCH", path, { "stream-max-bytes": "500" });
-  await isStored("totals-by-key");
-  await must(from, "PATCH", path, { "stream-max-bytes": "none" });
-  await must(from, "DELETE", `${path}/fold`);
+  await isStored(path, "totals-by-key");
+  // A fork gets the state, but not the fold.
+  await must(from, "PUT", fork, { "stream-forked-from": path });
   assert.doesNotMatch((await ctl(["copy", from.url, to.url, "--dry-run"])).stdout, /left out/);
-  await bind("latest-by-key");
-  await must(from, "POST", path, JSON_TYPE, rows);
-  await isStored("latest-by-key");
+  await bind("/docs/streams", "latest-by-key");
+  await must(from, "POST", fork, JSON_TYPE, rows);
+  await isStored(fork, "latest-by-key");
   assert.match(
     (await ctl(["copy", from.url, to.url])).stdout,
-    /docs\/a: .*totals-by-key.* left out/,
+    /docs\/fork: .*totals-by-key.* left out/,
   );
 });
 

@@ -36,9 +36,17 @@ const OF_BUCKET: FoldStatus = {
   error: null,
 };
 
+const UNUSED: FoldStatus = {
+  ...OF_BUCKET,
+  stream: "photo",
+  trim: true,
+  state: "unused",
+  lag_bytes: 0,
+};
+
 Deno.test("folds lists all folds, without control characters of clients", async () => {
   await using planes = new GivenPlanes(new GivenCluster(1));
-  const list: FoldList = { folds: [FAILED, OF_BUCKET], has_more: true };
+  const list: FoldList = { folds: [FAILED, UNUSED, OF_BUCKET], has_more: true };
   planes.intercept = (order) =>
     order.endsWith("GET /__ursula/folds") ? Response.json(list) : undefined;
   const run = (...args: string[]) =>
@@ -48,8 +56,10 @@ Deno.test("folds lists all folds, without control characters of clients", async 
     [
       "STREAMS         FOLD                 STATE       LAG  FAILED AT             REASON",
       "/demo/a\\x1b[2J  module 0123456789ab  failed  2.0 KiB  00000000000000000007  timeout",
+      "/demo/photo     yjs                  unused  0 bytes  -                     " +
+      "the fold has skipped all messages, so none are trimmed",
       "/demo/*         yjs                  -             -  -                     -",
-      "there are more than these 2",
+      "there are more than these 3",
       "",
     ].join("\n"),
   );
@@ -70,7 +80,7 @@ simCtlTest(
     await put("/demo/note", "text/plain", "message");
     const state = await fetch(`${nodes[1]?.url}/demo/note/state`);
     assert.match(state.headers.get("stream-fold-error") ?? "", /^trapped: /);
-    assert.equal(await state.text(), "");
+    assert.deepEqual([state.status, (await state.json()).error.code], [409, "fold_failed"]);
     // Each run starts with another node.
     for (let run = 0; run < 3; run++) {
       const { folds } = await ctlJson<FoldList>(["folds", "--config", config]);
