@@ -19,6 +19,8 @@ import type { FeatureUsers, FeatureWorld } from "./feature.ts";
 
 const BUCKET = "documents";
 const NAME = `${BUCKET}/team/minutes`;
+/** A stream of the same bucket that is no document, and so must never be trimmed. */
+const PICTURE = { name: `${BUCKET}/picture`, bytes: new Uint8Array(400).fill(0xff) };
 const THINK_MS_MAX = 300;
 /** After this number of steps, people slow down, so that a long run costs little more. */
 const BRISK_STEPS = 100;
@@ -53,6 +55,11 @@ export class Editors implements FeatureUsers {
     this.#trims = random.chance(0.4);
   }
 
+  /** A leader of the last release would trim it. */
+  get #hasPicture(): boolean {
+    return this.#trims && !this.#world.wasOlder;
+  }
+
   async run(): Promise<void> {
     const world = this.#world, random = this.#random, pages = this.#pages;
     // Otherwise, the first provider creates the bucket and the fold, whose state is never stored.
@@ -60,6 +67,10 @@ export class Editors implements FeatureUsers {
       const bucket = new Caller(world, "owner").ursula.bucket(BUCKET);
       await bucket.create();
       await bucket.fold.set("yjs", { trim: this.#trims, snapshotEvery: 300 });
+      if (this.#hasPicture) {
+        const request = { method: "PUT", body: PICTURE.bytes };
+        await new Caller(world, "owner").connect().send(`/${PICTURE.name}`, request);
+      }
     }
     for (let count = 2 + random.below(2); count > 0; count--) pages.push(this.#open());
     for (let step = 0; !world.draining; step++) {
@@ -82,6 +93,10 @@ export class Editors implements FeatureUsers {
     const letters = looksOf(newcomer.doc).flat().map(([letter]) => letter).sort().join("");
     const expected = [...this.#letters].sort().join("");
     if (letters !== expected) throw violation(`it has the letters ${letters}, not ${expected}`);
+    if (this.#hasPicture) {
+      const { body } = await new Caller(this.#world, "owner").connect().send(`/${PICTURE.name}`);
+      if (body.length !== PICTURE.bytes.length) throw violation("its picture was trimmed");
+    }
     for (const [version, looks] of this.#trims ? [] : this.#versions) {
       if (isDeepStrictEqual(looksOf(Y.createDocFromSnapshot(newcomer.doc, version)), looks)) {
         continue;

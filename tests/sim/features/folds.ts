@@ -6,11 +6,12 @@
  */
 
 import type { Fold } from "../../../client/mod.ts";
+import { rebuilt } from "../../folds/modules.ts";
 import { oneOf } from "../plan.ts";
 import { Violation } from "../violation.ts";
 import { unless } from "./caller.ts";
 import type { History, Settings } from "./history.ts";
-import { CHECKSUM, POISON, ROWS } from "./kinds.ts";
+import { CHECKSUM, POISON, ROWS, withNumericKeys } from "./kinds.ts";
 import { withoutLimits } from "./limits.ts";
 import { BUCKET, type Scene, type Trait } from "./scene.ts";
 import { publish } from "./snapshots.ts";
@@ -21,17 +22,23 @@ const SNAPSHOT_CHANCE = 0.3;
 const NEGLECT_CHANCE = 0.25;
 const NEGLECT_MS_MAX = 4_000;
 
-/** Every stream has a fold, which the owner binds again and moves between stream and bucket. */
+/**
+ * Every stream has a fold, which the owner replaces, binds again, and moves between stream and
+ * bucket. No state may lose a message, unless the owner discards it.
+ */
 export function folds(scene: Scene): Trait {
-  const { random } = scene;
+  const { random, world: { wasOlder = false } } = scene;
   const ofBucket = () => scene.owner.ursula.bucket(BUCKET).fold;
+  if (!wasOlder) scene.kind = withNumericKeys(scene.kind);
 
-  async function bind(target: Settings, fold: Fold): Promise<void> {
+  async function bind(target: Settings, fold: Fold, replace = rebuilds): Promise<void> {
     const { isSettled } = target.owner;
     const compact = scene.compacts && scene.kind === ROWS && random.chance(0.7) || undefined;
     const snapshotEvery = oneOf(random, [1, 100, 400, undefined]);
     const trim = scene.trims && !compact && random.chance(0.6);
-    const setting = fold.set(scene.kind.fold, { snapshotEvery, trim, compact });
+    const code = scene.kind.fold;
+    const build = rebuilds && typeof code !== "string" ? rebuilt(code, random.below(3)) : code;
+    const setting = fold.set(build, { snapshotEvery, trim, compact, replace });
     // A late request can have bound the previous one again.
     await (isSettled ? setting : unless(/fold_exists/, setting));
     target.hasFold = true;
@@ -42,15 +49,19 @@ export function folds(scene: Scene): Trait {
     throw new Violation("features", `the bucket's fold has other settings than it got: ${text}`);
   }
 
-  async function unbind(target: Settings, fold: Fold): Promise<void> {
+  /** Returns false if the fold stays, because its state has deleted messages. */
+  async function unbind(target: Settings, fold: Fold, discardState = false): Promise<boolean> {
     target.hasFold = false;
-    await fold.delete();
+    const isRefused =
+      await unless(/fold_state_needed/, fold.delete({ discardState })) === undefined;
+    target.hasFold = isRefused;
+    return !isRefused;
   }
 
   async function rebindStream(history: History): Promise<void> {
     const { fold } = history.stream;
     const hadFold = history.hasFold;
-    if (hadFold) await unbind(history, fold);
+    if (hadFold && !await unbind(history, fold)) return;
     if (hadFold && history.wasLimited && random.chance(SNAPSHOT_CHANCE)) {
       // The next fold has to begin with this snapshot, and not with the older state that was kept.
       await scene.append(history, [scene.nextMessage()]);
@@ -61,8 +72,7 @@ export function folds(scene: Scene): Trait {
   }
 
   async function rebindBucket(): Promise<void> {
-    if (scene.hasFold) await unbind(scene, ofBucket());
-    await bind(scene, ofBucket());
+    if (!scene.hasFold || await unbind(scene, ofBucket())) await bind(scene, ofBucket());
   }
 
   /** Once, a stream has no fold while a limit deletes messages. */
@@ -70,26 +80,40 @@ export function folds(scene: Scene): Trait {
     if (!mayNeglect || !history.hasFold || history.limits === undefined) return;
     mayNeglect = false;
     history.hasLost = true;
-    await unbind(history, history.stream.fold);
+    if (!await unbind(history, history.stream.fold, !wasOlder)) return;
     await scene.append(history, Array.from({ length: 8 }, () => scene.nextMessage()));
     await scene.pause(NEGLECT_MS_MAX);
     await bind(history, history.stream.fold);
   }
 
   const usesBucket = random.chance(0.5);
+  /** Whether each binding of a module is another build. */
+  const rebuilds = !wasOlder && random.chance(0.5);
+  // A fork gets the fold of its bucket, which can't read the state of another build in its source.
+  const usesOwn = !(usesBucket && rebuilds);
   let mayNeglect = !usesBucket && random.chance(NEGLECT_CHANCE);
   return {
     begin: () => usesBucket ? rebindBucket() : Promise.resolve(),
     async onStream(history) {
-      if (!scene.hasFold || random.chance(0.3)) await bind(history, history.stream.fold);
+      if (usesOwn && (!scene.hasFold || random.chance(0.3))) {
+        await bind(history, history.stream.fold);
+      }
     },
     actions: {
       "get the state": checkFold,
-      // With a fold on the bucket, the stream is never without one.
-      "bind its fold again": (history) =>
-        scene.hasFold
-          ? rebindStream(history)
-          : withoutLimits(scene, [history], () => rebindStream(history)),
+      ...usesOwn && {
+        // With a fold on the bucket, the stream is never without one.
+        "bind its fold again": (history) =>
+          scene.hasFold
+            ? rebindStream(history)
+            : withoutLimits(scene, [history], () => rebindStream(history)),
+      },
+      ...!wasOlder && {
+        "replace a fold": (history) =>
+          usesBucket && (!usesOwn || random.chance(0.5))
+            ? bind(scene, ofBucket(), true)
+            : bind(history, history.stream.fold, true),
+      },
       ...mayNeglect && { "leave it without a fold": neglect },
       ...usesBucket && {
         "bind the bucket's fold again": () => withoutLimits(scene, scene.living, rebindBucket),
@@ -155,7 +179,11 @@ export function failingFolds(scene: Scene): Trait {
 async function checkFold(history: History): Promise<number | undefined> {
   const { stored, stream } = history;
   // A late request can have deleted the fold.
-  const found = await (history.isSettled ? stream.state() : unless(/fold_not/, stream.state()));
+  const stateOf = (lenient: boolean) =>
+    history.isSettled ? stream.state({ lenient }) : unless(/fold_not/, stream.state({ lenient }));
+  const current = await unless(/fold_failed/, stateOf(false));
+  if (current?.error !== undefined) throw history.violation("a failed fold has returned a state");
+  const found = current ?? await stateOf(true);
   if (found === undefined) return undefined;
   history.checkFolded(found, stored);
   return found.error === undefined ? undefined : history.countBefore(found.offset);

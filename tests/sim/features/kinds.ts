@@ -86,6 +86,16 @@ export const ROWS: Kind = {
 /** The kinds with built-in folds. */
 export const BUILTIN_KINDS: readonly Kind[] = [MERGE_PATCH, LATEST, TOTALS, ROWS];
 
+/** Returns a kind by key in which some keys are numbers. Other kinds stay as they are. */
+export function withNumericKeys(kind: Kind): Kind {
+  if (kind !== LATEST && kind !== TOTALS) return kind;
+  const message = (number: number) => {
+    const { key, value } = kind.message(number) as Pair, id = Number(key.slice(1));
+    return { key: id % 2 === 0 ? key : id, value };
+  };
+  return { ...kind, message };
+}
+
 /** The message at which {@linkcode CHECKSUM} fails. */
 export const POISON = "poison";
 

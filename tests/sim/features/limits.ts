@@ -42,7 +42,7 @@ export function limits(scene: Scene): Trait {
   };
 }
 
-/** Runs `work` while no limit applies to these streams, as the manual advises for changing a fold. */
+/** Runs `work` while no limit applies to these streams, which lets them be without a fold. */
 export async function withoutLimits(
   scene: Scene,
   histories: readonly History[],
