@@ -1,4 +1,5 @@
 import { type ChildProcess, spawn } from "node:child_process";
+import { existsSync } from "node:fs";
 import { open, readdir, readFile, rename, stat, unlink } from "node:fs/promises";
 import { constants } from "node:os";
 import { dirname } from "node:path";
@@ -73,7 +74,7 @@ const ownFiles: Files = {
     await folder.sync();
   },
   async lock(path, root) {
-    if (root !== undefined) await makePrivateDirectory(root);
+    if (root !== undefined && !existsSync(root)) await makePrivateDirectory(root);
     await makeInnerFolder(dirname(path));
     const lock = await lockedFile(path, false);
     return lock && {
