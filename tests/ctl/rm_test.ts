@@ -63,7 +63,7 @@ Deno.test("rm deletes a single stream, and not those below it", async () => {
   assert.deepEqual(result, { place: "/single/a b", deleted: 1, left: 0 });
   const { code, stderr } = await rm("/single/a b", ["--yes"]);
   assert.equal(code, 1);
-  assert.match(stderr, /there is no stream \/single\/a b; to delete those below it, use .*b\/$/m);
+  assert.match(stderr, /there is no stream \/single\/a b; to delete those below it, use '.*b\/'$/m);
   assert.deepEqual(await namesIn("single"), ["a b/c", "a b2"]);
   assert.match(
     (await rm("/single/a b2", ["--yes"])).stdout,

@@ -80,6 +80,11 @@ Deno.test("a server refuses writes while its data directory is gone", { ignore }
     const flushed = await send(server.adminUrl + ADMIN_PATHS.flushCold("app", "old"), "POST");
     assert.equal(flushed.status, 200, flushed.text);
     await server.restart();
+    // Until its object is written, the data is also in memory.
+    await eventually(async () => {
+      const { cold } = await (await fetch(server.adminUrl + ADMIN_PATHS.metrics)).json();
+      return cold.bytes > 100_000 && cold.pinned_bytes === 0;
+    }, "the data is only in its object");
     await Deno.remove(dataDir, { recursive: true });
     await untilHealth(server, "directory_gone");
     const { code, stdout, stderr } = await ctl(["copy", server.url, target.url]);
