@@ -36,7 +36,8 @@ export interface ClusterView {
  * The end of the error message "node N is …", for a command that needs a node which the user hasn't
  * listed in `--url`.
  */
-export const NOT_IN_URLS = "not among the nodes of --url; name all nodes with --config nodes.json";
+export const NOT_IN_URLS =
+  "not among the nodes of --url; name all nodes with --config nodes.json, or each with --url";
 
 /** A group with its leader. */
 export interface LedGroup {

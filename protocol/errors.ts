@@ -411,7 +411,7 @@ const TABLE = {
   ),
   directory_gone: refusedForNow(
     503,
-    "the data directory has vanished, so the server only serves reads; put the directory back, or " +
+    "the data directory has vanished, so the server only serves reads; move the original back, or " +
       "copy the streams out before a restart",
   ),
   memory_full: refusedForNow(

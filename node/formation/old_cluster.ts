@@ -67,8 +67,9 @@ export async function listenForOldCluster(
   await plane.close();
   if (member === undefined) return;
   const reason = `node ${member.nodeId} counts this empty server as a member of its cluster; ` +
-    "mount its disk, or restart it with --join and the cluster address of another node; to begin " +
-    "a new cluster instead, stop the old nodes, and then restart it";
+    "mount its disk and restart it, or restart it with --join and the cluster address of another " +
+    "node, and then run ursulactl replace-node with a --url for each node; to begin a " +
+    "new cluster instead, stop the old nodes, and then restart it";
   log(`${config.dataDir}: ${reason} (the call came from ${member.remote})`, "error");
   return { reason };
 }
