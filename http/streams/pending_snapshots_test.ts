@@ -1,7 +1,7 @@
 /** Snapshots of streams whose messages a subscription still needs. */
 
 import assert from "node:assert/strict";
-import { COMMAND_VERSION_MIN } from "../../stream/mod.ts";
+import { COMMAND_VERSION, COMMAND_VERSION_MIN } from "../../stream/mod.ts";
 import { givenJobs, JOBS } from "../../tests/fixtures/jobs.ts";
 import { followOlderRules } from "../../tests/fixtures/shard.ts";
 
@@ -139,6 +139,19 @@ Deno.test("a pending snapshot frees nothing, so it needs room in its folder's qu
   await (await node.claim())?.end();
   await (await node.claim())?.end();
   assert.equal(await node.publish(250, state, path), 204);
+});
+
+Deno.test("a snapshot can be pending if it is the first command under the new rules", async () => {
+  let upgrade = () => {};
+  await using node = await withJobs(
+    await givenJobs({}, ({ runtime: { shard } }) => {
+      followOlderRules(shard, COMMAND_VERSION_MIN);
+      upgrade = () => followOlderRules(shard, COMMAND_VERSION);
+    }),
+  );
+  upgrade();
+  assert.equal(await node.publish(2), 202);
+  assert.equal(await node.seen(), "1 2 3 4");
 });
 
 Deno.test("until an upgrade is finished, only a snapshot that would delete jobs is refused", async () => {

@@ -9,20 +9,12 @@ import type { CommandOf, FoldConsent, FoldSettings, StoreState } from "../comman
 import type { GroupData } from "../group_data.ts";
 import type { Handlers } from "../handlers.ts";
 import type { Outcome } from "../outcomes.ts";
-import {
-  earliestOf,
-  factsOf,
-  pendingOf,
-  rareOf,
-  refuse,
-  Stream,
-  type StreamFold,
-} from "../stream.ts";
+import { earliestOf, factsOf, rareOf, refuse, Stream, type StreamFold } from "../stream.ts";
 import { countLosses } from "../subscriptions/losses.ts";
 import { copyText } from "../text.ts";
 import type { StreamKey } from "../types.ts";
 import type { Bucket } from "../write/buckets.ts";
-import { adoptObject, promote, publishSnapshot } from "../write/snapshot_commands.ts";
+import { adoptObject, publishSnapshot } from "../write/snapshot_commands.ts";
 import type { FOLD_COMMANDS } from "./commands.ts";
 import { type BucketFold, foldedTo, KEYED_FOLDS, originOf, supports } from "./folds.ts";
 import { losesOnlyCopy } from "./only_copies.ts";
@@ -237,9 +229,6 @@ function applyStoreState(state: GroupData, command: StoreState): Outcome {
   if (position > stream.tail || position <= from) {
     return { ok: "published", facts: factsOf(stream), repeated: true };
   }
-  // This state lacks a snapshot that has been pending since before the fold was bound.
-  const passed = pendingOf(stream).findLast(({ offset }) => offset <= position);
-  if (settings.trims && promote(state, stream, passed)) return refuse("fold_not_found", stream);
   if (!adoptObject(state, object)) return { ok: "condemned" };
   state.exportHook?.preserve(stream);
   if (stream.rare?.spare?.fold === DISCARDED) state.cold.setSpare(stream, undefined);

@@ -307,8 +307,8 @@ export function supports({ takes }: FoldSettings, { type }: Stream): boolean {
 /**
  * Returns the number of the StreamSnapshot that a fold starts with, or 0 without one. If a client
  * publishes another one, the fold starts again. A fold with `trims` publishes the snapshots itself
- * and continues, except after the promotion of a pending one.
+ * and continues.
  */
 export function originOf({ rare }: Stream, { settings }: StreamFold): number {
-  return (settings.trims ? rare?.pending?.[0] : rare?.snapshot)?.number ?? 0;
+  return settings.trims ? 0 : rare?.snapshot?.number ?? 0;
 }

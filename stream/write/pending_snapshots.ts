@@ -7,7 +7,7 @@
  * | a later one has to wait, too | the oldest stays, so that a busy stream is still compacted; the new one replaces the other |
  * | nobody needs the messages before one | the leader proposes to promote it |
  * | retention is about to cut the stream | one is promoted first, see {@linkcode pendingBeforeCut} |
- * | a fold with `trims` stores a state at or after one | it is promoted instead, and the fold starts again from it |
+ * | one is to be promoted, but a fold that was bound since forbids it | it is dropped |
  * | a snapshot is published at or after one | it is dropped |
  * | the stream is deleted or replaced | all are dropped |
  * | the stream is forked or copied | they stay with the source |

@@ -189,7 +189,7 @@ Deno.test("a cut beyond a pending snapshot waits until the fold has started agai
   assert.deepEqual(jobs.view, [6, undefined, [], 3]);
 });
 
-Deno.test("a fold that trims starts again from a snapshot that was pending when it was bound", () => {
+Deno.test("the state of a fold that trims supersedes a snapshot that was pending before", () => {
   const jobs = new Jobs();
   jobs.publish(4);
   jobs.bind(true);
@@ -197,13 +197,32 @@ Deno.test("a fold that trims starts again from a snapshot that was pending when 
   const early = jobs.folded;
   jobs.storeState(2, early);
   assert.deepEqual(jobs.view, [2, 2, [4], 0]);
-  for (let repeat = 0; repeat < 2; repeat++) {
-    jobs.storeState(8, early);
-    assert.deepEqual(jobs.view, [4, 4, [], 0]);
-  }
-  jobs.storeState(8);
+  jobs.storeState(8, early);
   assert.deepEqual(jobs.view, [8, 8, [], 0]);
 });
+
+for (const [trims, length] of [[true, 10], [false, 0]] as const) {
+  Deno.test(`a pending snapshot is dropped if a later fold forbids it (trim ${trims})`, () => {
+    const given = () => {
+      const jobs = new Jobs();
+      assert.equal(jobs.publish(4, length), "pending");
+      jobs.bind(trims);
+      return jobs;
+    };
+    const done = given();
+    done.finishTo(8);
+    done.apply({ type: "promote", cuts: done.due() });
+    assert.deepEqual(done.view, [0, undefined, [], 0]);
+
+    // Retention never cuts beyond the snapshot of a running fold that trims.
+    if (trims) return;
+    const cut = given();
+    cut.storeState(8);
+    cut.apply({ type: "retain", key: KEY, retention: { maxBytes: 2 } });
+    cut.apply({ type: "trim", cuts: [{ ...cut.target, to: 6 }] });
+    assert.deepEqual(cut.view.slice(0, 3), [6, undefined, []]);
+  });
+}
 
 Deno.test("the repair of a failed fold doesn't wait, and counts the jobs that it deletes", () => {
   const jobs = new Jobs();

@@ -82,25 +82,38 @@ export function planPublish(
     if (typeof whole === "object") return { ok: "unproven" };
     if (!whole) return refuse("offset_not_boundary", stream);
   }
-  // Normally, clients can't publish snapshots for a stream whose fold does so. Allow one that skips
-  // the message on which the fold has failed. The alternative, removing the fold, would let
-  // retention delete the fold's state.
-  const isRepair = version >= SINCE.skippingFoldFailures &&
-    position > (stream.rare?.folded?.failure?.position ?? Infinity);
-  const fold = state.folds.of(stream);
-  if (fold?.settings.trims && !isRepair) return refuse("fold_publishes", stream);
-  if (version < SINCE.pendingSnapshots || !byClient) return { stream, position, waits: false };
+  const isGuarded = version >= SINCE.pendingSnapshots && byClient;
   // A dry run has the object 0, whose length says nothing.
-  const isEmpty = object.length === 0 && object.number > 0;
-  if (isEmpty && fold && !(isRepair && failedWithoutState(stream, fold.settings.fold))) {
-    return refuse("empty_body", stream);
-  }
-  if (isRepair) return { stream, position, waits: false };
+  const isEmpty = !!isGuarded && object.length === 0 && object.number > 0;
+  const isRepair = version >= SINCE.skippingFoldFailures && skipsFailure(stream, position);
+  const refusal = refusalByFold(state, stream, isEmpty, isRepair);
+  if (refusal !== undefined) return refuse(refusal, stream);
+  if (!isGuarded || isRepair) return { stream, position, waits: false };
   const waits = deletesNeeded(state, stream, position, state.stampMs);
   const rival = pendingOf(stream).find(({ offset }) => offset >= position);
   return rival?.offset === position || rival && waits
     ? repeatOf(stream, rival, command)
     : { stream, position, waits };
+}
+
+/** Whether a snapshot at `position` skips the message on which the stream's fold has failed. */
+function skipsFailure(stream: Stream, position: number): boolean {
+  return position > (stream.rare?.folded?.failure?.position ?? Infinity);
+}
+
+/** Returns why the stream's fold forbids a snapshot, if it does. */
+function refusalByFold(
+  { folds }: GroupData,
+  stream: Stream,
+  isEmpty: boolean,
+  isRepair: boolean,
+): "fold_publishes" | "empty_body" | undefined {
+  const settings = folds.of(stream)?.settings;
+  if (settings === undefined) return undefined;
+  // Normally, clients can't publish snapshots for a stream whose fold does so. Allow a repair,
+  // because the alternative, removing the fold, would let retention delete the fold's state.
+  if (settings.trims && !isRepair) return "fold_publishes";
+  if (isEmpty && !(isRepair && failedWithoutState(stream, settings.fold))) return "empty_body";
 }
 
 /** Returns the outcome of a `publish` whose place the snapshot `known` has taken. */
@@ -124,12 +137,15 @@ function failedWithoutState(stream: Stream, fold: string): boolean {
 /**
  * Returns why a leader must not propose a `publish` to a group with older rules, which would
  * accept it and lose jobs or the state of a fold.
+ *
+ * @param version the command version under which it would be applied
  */
 export function refuseUnderOldRules(
   state: GroupData,
   command: PublishSnapshot,
+  version: number,
 ): Outcome | undefined {
-  if (state.commandVersion >= SINCE.pendingSnapshots) return undefined;
+  if (version >= SINCE.pendingSnapshots) return undefined;
   const plan = planPublish(state, command, SINCE.pendingSnapshots);
   if ("waits" in plan) return plan.waits ? { refused: "upgrade_unfinished" } : undefined;
   return "refused" in plan && plan.refused === "empty_body" ? plan : undefined;
@@ -167,22 +183,27 @@ export function applyPromote(state: GroupData, { cuts }: CommandOf<"promote">): 
 }
 
 /**
- * Publishes a pending snapshot, and counts the jobs before it as lost. Returns false without one.
+ * Publishes a pending snapshot, and counts the jobs before it as lost. If the stream has got a
+ * fold that forbids the snapshot, drops it instead, together with the one that it supersedes.
  */
 export function promote(
   state: GroupData,
   stream: Stream,
   snapshot: StreamSnapshot | undefined,
-): boolean {
-  if (snapshot === undefined) return false;
-  countLosses(state, stream, snapshot.offset);
-  replaceMessages(state, stream, snapshot);
-  // If retention was about to cut beyond the snapshot, it has to look again.
-  if (state.retention.isUsed) state.retention.refresh(stream, true);
-  state.folds.blockingRetention.delete(stream);
+): void {
+  if (snapshot === undefined) return;
+  const { offset, length } = snapshot;
+  if (refusalByFold(state, stream, length === 0, skipsFailure(stream, offset))) {
+    setPending(state, stream, pendingOf(stream).filter((later) => later.offset > offset));
+  } else {
+    countLosses(state, stream, offset);
+    replaceMessages(state, stream, snapshot);
+    // If retention was about to cut beyond the snapshot, it has to look again.
+    if (state.retention.isUsed) state.retention.refresh(stream, true);
+    state.folds.blockingRetention.delete(stream);
+  }
   state.noteChange(stream);
   state.recount(stream);
-  return true;
 }
 
 /** Publishes a client's snapshot. A fold starts again from it. */

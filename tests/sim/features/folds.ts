@@ -36,6 +36,7 @@ export function folds(scene: Scene): Trait {
     const compact = scene.compacts && scene.kind === ROWS && random.chance(0.7) || undefined;
     const snapshotEvery = oneOf(random, [1, 100, 400, undefined]);
     const trim = scene.trims && !compact && random.chance(0.6);
+    scene.hadTrim ||= trim;
     const code = scene.kind.fold;
     const build = rebuilds && typeof code !== "string" ? rebuilt(code, random.below(3)) : code;
     const setting = fold.set(build, { snapshotEvery, trim, compact, replace });

@@ -60,6 +60,8 @@ export class Scene implements FeatureUsers, Settings {
   compacts = false;
   /** Whether a fold may publish snapshots. */
   trims = false;
+  /** Whether such a fold was ever bound, which drops pending snapshots. */
+  hadTrim = false;
   /** Also those that have ended. */
   readonly histories: History[] = [];
   readonly #traits = new Map<TraitOf, Trait>();

@@ -23,9 +23,8 @@ export function snapshots(scene: Scene): Trait {
       const stream = state.streams.get(history.name);
       if (stream === undefined || stream.incarnation !== history.owner.incarnation) continue;
       const pending = pendingOf(stream).map(({ offset }) => offset);
-      if (
-        Math.max(earliestOf(stream), ...pending) < Number(history.offsetAfter(history.accepted))
-      ) {
+      const kept = Math.max(earliestOf(stream), ...pending);
+      if (!scene.hadTrim && kept < Number(history.offsetAfter(history.accepted))) {
         return `the snapshot after ${history.accepted} messages is lost`;
       }
       const due = pending.find((offset) => !deletesNeeded(state, stream, offset, state.stampMs));
