@@ -13,11 +13,17 @@ import {
 } from "../../folds/mod.ts";
 import type { Unavailable } from "../../group/mod.ts";
 import { type Backoff, backoffMs, pause } from "../../io/mod.ts";
-import { builtinOf, type FoldRequest, settingsOf } from "../../node/folds/folds.ts";
+import {
+  builtinOf,
+  type FoldRequest,
+  settingsOf,
+  type StateNeeded,
+} from "../../node/folds/folds.ts";
 import {
   CACHE_CONTROL,
   CONTENT_SECURITY_POLICY,
   CONTENT_TYPE,
+  ERRORS,
   ETAG,
   IF_NONE_MATCH,
   parseDecimal,
@@ -328,7 +334,11 @@ function notValid(message: string): Reply {
   return respondError("invalid_fold", {}, { message });
 }
 
-function respondRefusal(result: Failure): Reply {
+function respondRefusal(result: Failure | StateNeeded): Reply {
+  if ("neededBy" in result) {
+    const message = `/${result.neededBy}: ${ERRORS[result.refused].message}`;
+    return respondError(result.refused, {}, { message });
+  }
   if ("refused" in result && result.refused === "content_type_mismatch") {
     return notValid(`this fold can't read streams of type ${result.facts?.contentType}`);
   }

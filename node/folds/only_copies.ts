@@ -1,7 +1,7 @@
 import type { Unavailable } from "../../group/mod.ts";
 import { type Clock, pause } from "../../io/mod.ts";
 import type { GroupAccess, ResultOf } from "../../shard/mod.ts";
-import type { FoldSettings } from "../../stream/mod.ts";
+import type { FoldSettings, StreamKey } from "../../stream/mod.ts";
 import { isUnavailable } from "../routing/cluster.ts";
 import { findBucket } from "../streams/buckets.ts";
 
@@ -10,22 +10,22 @@ const SEARCH_MS_MAX = 10_000;
 
 /**
  * Whether one of a bucket's streams may lose the only copy of deleted messages if `next` became the
- * bucket's fold. That includes a bucket with too many streams to search.
+ * bucket's fold. Returns that stream's key, or true if there are too many streams to search.
  */
 export async function mayLoseOnlyCopy(
   access: Pick<GroupAccess, "groupCount" | "ask">,
   clock: Clock,
   bucket: string,
   next: FoldSettings | undefined,
-): Promise<boolean | Unavailable> {
+): Promise<StreamKey | boolean | Unavailable> {
   const untilMs = clock.monotonicMs() + SEARCH_MS_MAX;
-  const search = async (group: number): Promise<boolean | Unavailable> => {
+  const search = async (group: number): Promise<StreamKey | boolean | Unavailable> => {
     let after: string | undefined;
     while (clock.monotonicMs() < untilMs) {
       const found: ResultOf<"only_copy"> | Unavailable = await access
         .ask(group, "only_copy", { bucket, next, after });
       if (isUnavailable(found)) return found;
-      if (found.last === undefined) return found.key !== undefined;
+      if (found.last === undefined) return found.key ?? false;
       after = found.last;
       await pause(clock, 0);
     }
@@ -34,5 +34,6 @@ export async function mayLoseOnlyCopy(
   const found = await findBucket(access, bucket);
   if (isUnavailable(found)) return found;
   const results = await Promise.all(found.groups.map(search));
-  return results.find((result) => result !== false) ?? false;
+  return results.find((result) => typeof result === "string") ??
+    results.find((result) => result !== false) ?? false;
 }

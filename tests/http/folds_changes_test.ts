@@ -67,6 +67,7 @@ for (const trim of [false, true]) {
     for (const { reason } of await Promise.allSettled(changes) as PromiseRejectedResult[]) {
       assert.equal(reason?.code, "fold_state_needed");
     }
+    await assert.rejects(other(bucket.fold), { message: new RegExp(`/${name}/a\\b`) });
     if (!trim) await assert.rejects(bucket.fold.delete(), { code: "fold_state_needed" });
     assert.deepEqual((await stream("a").state()).state, {
       tea: { sum: 3, count: 2, min: 1, max: 2 },
