@@ -37,7 +37,14 @@ import { isOutage, unless } from "./remote.ts";
 import { joinRemarks, type Outcome, type Report } from "./report.ts";
 import { rewind } from "./rewind.ts";
 import { lossOfOriginal } from "./rollback.ts";
-import { Changed, Conflict, FatalCopyError, type Listed, type Source } from "./source.ts";
+import {
+  Changed,
+  Conflict,
+  FatalCopyError,
+  type Listed,
+  type Source,
+  type SourceBucket,
+} from "./source.ts";
 import { SubscriptionCopy } from "./subscriptions.ts";
 import type { Target } from "./target.ts";
 import { Visit } from "./visit.ts";
@@ -260,6 +267,20 @@ export class CopyJob {
     return before !== undefined && now !== undefined && now !== before;
   }
 
+  /** Reports the settings that a bucket hasn't got, because they would affect the target's streams. */
+  async #reportDifferences(id: string, source: SourceBucket): Promise<void> {
+    const { target, report } = this.options;
+    const remark = joinRemarks(
+      await target.lacksPolicy(id, source).catch(unless(403))
+        ? "it already has streams, so it doesn't get the source's default TTL and quotas; set them with ursulactl retain"
+        : undefined,
+      await target.hasOtherFold(id, source).catch(unless(403))
+        ? "it keeps another fold than in the source, which its new streams will use; see docs/folds.md#change-a-fold"
+        : undefined,
+    );
+    if (remark !== undefined) report.set(id, { is: "absent", remark });
+  }
+
   #prepare(id: string, before?: string): Promise<string | undefined> {
     const { source, target, renaming: { from, to }, renaming, isDry } = this.options;
     const { retention, mirrors, isPair } = this.#rules;
@@ -290,12 +311,7 @@ export class CopyJob {
       } else if (isWhole && !isDry) {
         await target.copyQuotas(there, found, true).catch(unless(403));
       }
-      if (isDry) return text;
-      if (when === "empty" && await target.lacksPolicy(there, found).catch(unless(403))) {
-        const remark =
-          "it already has streams, so it doesn't get the source's default TTL and quotas; set them with ursulactl retain";
-        this.options.report.set(there, { is: "absent", remark });
-      }
+      if (!isDry && when === "empty") await this.#reportDifferences(there, found);
       return text;
     };
     const prepared = prepare().catch((error) => {

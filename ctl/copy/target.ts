@@ -10,15 +10,17 @@ import {
   isRegularBucketId,
   STREAM_CLOSED,
   STREAM_DEFAULT_TTL,
+  STREAM_FOLD_ERROR,
   STREAM_FOLDER_QUOTA,
   STREAM_INCARNATION,
   STREAM_MAX_AGE,
   STREAM_MAX_BYTES,
+  STREAM_NEXT_OFFSET,
   streamIdOf,
   type WorkState,
 } from "../../protocol/mod.ts";
 import { changeFold, isSameFold } from "./folds.ts";
-import type { Original } from "./plan.ts";
+import { offsetAt, type Original } from "./plan.ts";
 import { noteOf, progressOf } from "./progress.ts";
 import { type Remote, unless } from "./remote.ts";
 import type { Limits } from "./retention.ts";
@@ -27,6 +29,8 @@ import { capturePath, scheduledOf, ursulaBucket, ursulaStream } from "./ursula_r
 
 /** The capacity of the cache of fold modules. */
 const MODULES_MAX = 64;
+/** For how many streams a command remembers how far their folds have run. */
+const FOLDED_MAX = 100_000;
 
 /** The fold that a stream or bucket should have in the target, to match the source. */
 export interface WantedFold {
@@ -46,6 +50,8 @@ export class Target {
   readonly #codeDigests = new Map<string, string>();
   /** The buckets whose fold this command has changed. */
   readonly #refolded = new Set<string>();
+  /** How far the folds of streams are known to get, by name, incarnation and fold version. */
+  readonly #folded = new Map<string, string>();
 
   constructor(remote: Remote) {
     this.remote = remote;
@@ -143,6 +149,15 @@ export class Target {
       wanted.some(({ folder }) => !present.has(streamIdOf(folder)));
   }
 
+  /** Whether the target's bucket has another fold than the source's, or only one of them has any. */
+  async hasOtherFold(id: string, source: SourceBucket): Promise<boolean> {
+    const found = isRegularBucketId(id) ? await ursulaBucket(this.remote, id) : undefined;
+    if (found === undefined || isSameFold(found.fold, source.fold)) return false;
+    if (!found.fold?.module || !source.fold?.module) return true;
+    await this.#identify(found.fold, source.fold, found);
+    return !(await this.foldOf(source.fold, source)).is(found.fold);
+  }
+
   /**
    * Copies the storage quotas of a bucket's folders from the source. With `mirrors`, quotas that
    * the target already has are changed or removed to match; otherwise they stay.
@@ -228,6 +243,23 @@ export class Target {
     const isOwn = progressOf(present)?.origin === source.origin;
     const copied = isOwn ? noteOf(present).foldVersion : undefined;
     return copied === undefined ? this.#refolded.has(bucketOf(name)) : copied !== fold_version;
+  }
+
+  /**
+   * Whether a stream's fold fails on a message before `position`. A fold only finds that out when it
+   * runs, so this asks for its state, unless it has got that far before.
+   */
+  async failsBefore(name: string, stream: CapturedStream, position: number): Promise<boolean> {
+    const id = `${name} ${stream.incarnation} ${stream.fold_version}`;
+    const offset = offsetAt(stream.offsets, position);
+    if (position <= stream.first_position || offset <= (this.#folded.get(id) ?? "")) return false;
+    const { headers } =
+      await this.remote.send(pathBelow(pathsOf(name), "state"), { method: "HEAD" })
+        .catch(unless(404)) ?? {};
+    const reached = headers?.get(STREAM_NEXT_OFFSET) ?? "";
+    if (this.#folded.size >= FOLDED_MAX) this.#folded.clear();
+    this.#folded.set(id, reached);
+    return !!headers?.has(STREAM_FOLD_ERROR) && reached < offset;
   }
 
   /** Closes a stream, unless somebody has appended to it since it was described. */

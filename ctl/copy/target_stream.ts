@@ -148,14 +148,16 @@ export class TargetStream {
   }
 
   /**
-   * Copies a StreamSnapshot that the source has got since the copy was created. Does nothing if
-   * either side has a fold with `trim`, which replaces old messages by itself.
+   * Copies a StreamSnapshot that the source has got since the copy was created. A fold with `trim`
+   * publishes its own, so it only gets one that skips a message on which it fails.
    */
   async adoptSnapshot(source: SourceStream, own: CapturedStream): Promise<void> {
     const { base, fold } = source.description;
-    if (base?.content_type === undefined || fold?.trim || own.fold?.trim) return;
+    if (base?.content_type === undefined) return;
     const hasIt = own.base?.content_type !== undefined && own.base.position === base.position;
     if (hasIt || base.position < own.first_position) return;
+    const trims = fold?.trim || own.fold?.trim;
+    if (trims && !await this.#target.failsBefore(this.#name, own, base.position)) return;
     const headers = {
       [COPY_START]: base.position,
       [COPY_BASE]: "snapshot",

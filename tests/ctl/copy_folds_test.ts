@@ -110,3 +110,48 @@ Deno.test("copy replaces the fold of a stream with forks in place, and says so",
   assert.match(await copy(from, to), /shop\/sales: its fold has changed/);
   assert.equal(await stateOf(to), "123");
 });
+
+for (const follows of [false, true]) {
+  Deno.test(`copy repairs a failed fold with trim as in the source (follow ${follows})`, async () => {
+    await using from = await startSmall(1);
+    await using to = await startSmall(1);
+    const stream = new Ursula(from.url).stream("shop/sales");
+    await stream.create();
+    // The copy's fold has no reason to run, and so to fail, before the repair arrives.
+    await stream.fold.set("json-merge-patch", { trim: true, snapshotEvery: 1 << 30 });
+    await stream.append({ title: "A" });
+    const { offset } = await stream.append({ photo: "x".repeat(17_000_000) });
+    await stream.append({ author: "Lee" });
+    assert.match(await stateOf(from), /fold_failed/);
+    const standby = follows ? follow(from.url, to.url) : undefined;
+    try {
+      await (standby?.caughtUp ?? copy(from, to));
+      await stream.publishSnapshot({ title: "A" }, offset);
+      if (!follows) await copy(from, to);
+      const hasSnapshot = async () => (await ask(to, "GET", `${PATH}/snapshot`)).status === 200;
+      await eventually(hasSnapshot, "the repair arrives");
+      assert.deepEqual(JSON.parse(await stateOf(to)), { title: "A", author: "Lee" });
+    } finally {
+      await standby?.stop();
+    }
+  });
+}
+
+Deno.test("copy reports that a bucket with streams keeps another fold than its source", async () => {
+  await using from = await startSmall(1);
+  await using to = await startSmall(1);
+  const [source, target] = [new Ursula(from.url).bucket("shop"), new Ursula(to.url).bucket("shop")];
+  const remark = /shop: .*keeps another fold/, module = await exampleModule("balance");
+  await source.create();
+  await source.fold.set(module);
+  await must(from, "PUT", PATH, JSON_TYPE, "1");
+  await copy(from, to);
+  assert.doesNotMatch(await copy(from, to), remark);
+  assert.doesNotMatch(await copy(to, from), remark);
+  await source.fold.set("totals-by-key", { replace: true });
+  assert.match(await copy(from, to), remark);
+  await target.fold.set("totals-by-key", { replace: true });
+  assert.doesNotMatch(await copy(from, to), remark);
+  await source.fold.delete();
+  assert.match(await copy(from, to), remark);
+});
