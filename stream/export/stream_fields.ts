@@ -79,12 +79,15 @@ const fork = {
   lifetimeInherited: flag,
   inheritedBytes: number,
 } satisfies TypesOf<Omit<ForkOrigin, "source"> & { source: string }>;
-const snapshot = {
+const pendingSnapshot = {
   offset: number,
   contentType: text,
   number,
   length: number,
   digest: text,
+} satisfies TypesOf<Omit<WithoutTerm<StreamSnapshot>, "fold">>;
+const snapshot = {
+  ...pendingSnapshot,
   fold: since(23, optional(text)),
 } satisfies TypesOf<WithoutTerm<StreamSnapshot>>;
 type FlatFold = Omit<StreamFold, "settings"> & StreamFold["settings"];
@@ -190,7 +193,7 @@ export const RARE_FIELDS: Description<RareParts, ImportedStream> = {
   hasDefaultTtl: stored(since(16, optional(flag))),
   beforeDeliveries: stored(since(16, optional(group({ ms: number, tail: number })))),
   pending: converted(
-    since(23, optional(list(group(snapshot)))),
+    since(23, optional(list(group(pendingSnapshot)))),
     (rare) => rare.pending,
     (rare, pending, { state }) => rare.pending = pending?.map((one) => withTerm(state, one)),
   ),
@@ -275,7 +278,7 @@ const REFERRING = {
   snapshot: optional(group(snapshot)),
   folded: optional(group(storedState)),
   spare: optional(group(spareState)),
-  pending: optional(list(group(snapshot))),
+  pending: optional(list(group(pendingSnapshot))),
 };
 
 /** Returns what the record of a stream refers to. @throws Error if it is damaged */
