@@ -33,7 +33,14 @@ export function snapshots(scene: Scene): Trait {
   }
 
   return {
-    actions: { publish: (history) => publish(scene, history, history.stored - random.below(4)) },
+    actions: {
+      async publish(history) {
+        const count = history.stored - random.below(4);
+        // Without any good message, the state is empty, which only a repair may publish.
+        const isEmpty = history.messages.slice(0, count).every((message) => message === POISON);
+        if (!isEmpty) await publish(scene, history, count);
+      },
+    },
     async audit() {
       const { clock } = world, untilMs = clock.monotonicMs() + ARRIVED_MS;
       for (const history of scene.living) {
