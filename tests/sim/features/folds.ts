@@ -39,9 +39,14 @@ export function folds(scene: Scene): Trait {
     scene.hadTrim ||= trim;
     const code = scene.kind.fold;
     const build = rebuilds && typeof code !== "string" ? rebuilt(code, random.below(3)) : code;
-    const setting = fold.set(build, { snapshotEvery, trim, compact, replace });
+    const set = () => fold.set(build, { snapshotEvery, trim, compact, replace });
     // A late request can have bound the previous one again.
-    await (isSettled ? setting : unless(/fold_exists/, setting));
+    const attempt = () => (isSettled ? set() : unless(/fold_exists/, set())).then(() => true);
+    // A bucket refuses while an interrupted deletion of its fold hasn't reached all groups.
+    const mayWait = target === scene && !isSettled;
+    while (!await (mayWait ? unless(/fold_state_needed/, attempt()) : attempt())) {
+      await scene.pause(1_000);
+    }
     target.hasFold = true;
     if (target !== scene || !scene.owner.isSettled) return;
     const text = (await scene.owner.connect().send(`/${BUCKET}/streams/fold`)).text();
