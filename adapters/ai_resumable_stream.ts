@@ -69,7 +69,7 @@ export function createUrsulaAdapter(ursula: Ursula): ResumableStreamAdapter {
       await stored.create(ONE_DAY);
       await generationsOf(streamId).create(ONE_DAY);
       await generationsOf(streamId).append(generationId);
-      const written = storeTexts(stored, chunks).catch(console.error);
+      const written = storeTexts(ursula, stored, chunks).catch(console.error);
       waitUntil?.(written);
     },
 
@@ -77,7 +77,7 @@ export function createUrsulaAdapter(ursula: Ursula): ResumableStreamAdapter {
       const generation = await currentOf(id);
       if (generation === undefined) return null;
       const stored = chunksOf(id.streamId, generation);
-      return (await stored.info())?.closed === false ? readableOf(stored) : null;
+      return (await stored.info())?.closed === false ? readableOf(ursula, stored) : null;
     },
 
     async requestStop(id) {

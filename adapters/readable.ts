@@ -1,20 +1,21 @@
-import { hasCode, type Stream, UrsulaError } from "@ursula/client";
+import { hasCode, type Stream, type Ursula, UrsulaError } from "@ursula/client";
 import { gapError } from "./errors.ts";
+import { FAILED, HEARTBEAT, markFailed, withHeartbeats, WriterWatch } from "./writer_heartbeats.ts";
 
-/** The last `seq` of a stream whose source has failed. */
-const FAILED = "failed";
+const BROKEN_OFF = "the answer has broken off";
 
 /** Stores texts as they come, and closes the stream. If that fails, its readers get an error, too. */
 export async function storeTexts(
+  ursula: Ursula,
   stream: Stream<string>,
   texts: ReadableStream<string>,
 ): Promise<void> {
   try {
-    await stream.append(texts);
+    await stream.append(withHeartbeats(texts, ursula.stream(stream.name)));
   } catch (error) {
-    // Somebody has stopped the answer.
+    // Somebody has stopped the answer, or has taken this writer for dead.
     if (hasCode(error, "stream_closed")) return;
-    await stream.append("", { seq: FAILED }).then(() => stream.close()).catch(() => {});
+    await markFailed(stream).catch(() => {});
     throw error;
   }
   await stream.close();
@@ -26,12 +27,17 @@ export async function storeTexts(
  * @param stored the result of {@linkcode storeTexts}, if this process writes the stream
  */
 export function readableOf(
+  ursula: Ursula,
   stream: Stream<string>,
   skipCharacters = 0,
   stored?: Promise<void>,
 ): ReadableStream<string> {
   const stop = new AbortController();
-  const texts = allTexts(stream, stop.signal);
+  const watch = new WriterWatch(
+    ursula.stream(stream.name),
+    () => stop.abort(new Error(BROKEN_OFF)),
+  );
+  const texts = allTexts(stream, watch, stop.signal);
   let skip = skipCharacters;
   return new ReadableStream({
     async pull(controller) {
@@ -40,8 +46,8 @@ export function readableOf(
         skip = Math.max(0, skip - next.value.length);
         if (text) return controller.enqueue(text);
       }
-      if (stored) await stored;
-      else if ((await stream.info())?.seq === FAILED) throw new Error("the answer has broken off");
+      await stored;
+      if ((await stream.info())?.seq === FAILED) throw new Error(BROKEN_OFF);
       controller.close();
     },
     cancel: () => stop.abort(),
@@ -51,14 +57,24 @@ export function readableOf(
 /** Yields the texts of a stream, and throws where some are missing. */
 async function* allTexts(
   stream: Stream<string>,
+  watch: WriterWatch,
   signal: AbortSignal,
 ): AsyncGenerator<string, void> {
-  for await (const batch of stream.open({ signal }).batches()) {
-    const { messages, skipped, snapshot, truncatedOffset: offset } = batch;
-    if (skipped || snapshot) throw gapError(stream.name);
-    if (offset !== undefined) {
-      throw new UrsulaError("stream_truncated", "a recovery has cut off the answer", { offset });
+  const reader = stream.open({ signal, onWait: (reason) => watch.noteOutage(reason) });
+  let first: string | undefined;
+  try {
+    for await (const batch of reader.batches()) {
+      watch.stop();
+      const { messages, skipped, snapshot, truncatedOffset: offset } = batch;
+      if (skipped || snapshot) throw gapError(stream.name);
+      if (offset !== undefined) {
+        throw new UrsulaError("stream_truncated", "a recovery has cut off the answer", { offset });
+      }
+      yield* messages;
+      first ??= messages[0];
+      if (first === HEARTBEAT) watch.start(batch.offset);
     }
-    yield* messages;
+  } finally {
+    watch.stop();
   }
 }

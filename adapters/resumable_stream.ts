@@ -90,9 +90,9 @@ export function createResumableStreamContext(
       await answer.delete().catch(() => {});
       throw error;
     }
-    const stored = storeTexts(answer, texts), logged = stored.catch(console.error);
+    const stored = storeTexts(ursula, answer, texts), logged = stored.catch(console.error);
     waitUntil?.(logged);
-    return readableOf(answer, 0, stored);
+    return readableOf(ursula, answer, 0, stored);
   }
 
   /** Returns undefined if there is already an answer with this id. */
@@ -116,7 +116,7 @@ export function createResumableStreamContext(
     },
     async resumeExistingStream(id, skipCharacters) {
       const answer = streamOf(await newestOf(id)), info = await answer.info();
-      return info && (info.closed ? null : readableOf(answer, skipCharacters));
+      return info && (info.closed ? null : readableOf(ursula, answer, skipCharacters));
     },
     async resumableStream(id, makeStream, skipCharacters) {
       return await start(id, makeStream) ??
