@@ -10,6 +10,7 @@ export { isTokenFailure } from "./error_kinds.ts";
 export { isUrsulaError } from "./errors.ts";
 export { isGatewayFailure } from "./gateways.ts";
 export { Heartbeat } from "./heartbeat.ts";
+export { MemoryStorage } from "./memory_storage.ts";
 export {
   abort,
   captureContext,
@@ -17,6 +18,7 @@ export {
   type InContext,
   isApp,
   isCloudflare,
+  isContentScript,
   isNetworkError,
   isPage,
   isPlatformLimit,

@@ -33,6 +33,8 @@ const HEADER_VALUE = /^[^\0\r\n\u0100-\uffff]*$/;
 const APP_HEADER_VALUE = /^[\t -~]*$/;
 /** Reasons that stand in for those of signals that have none. */
 const DEFAULT_REASONS = new WeakMap<AbortSignal, Error>();
+/** A content script outlives an update of its extension, but loses the extension's API then. */
+const BEGAN_AS_CONTENT_SCRIPT = extendsForeignPage();
 
 /** Whether the client runs in a React Native app, with or without Expo. */
 export function isApp(): boolean {
@@ -43,6 +45,18 @@ export function isApp(): boolean {
 export function isPage(): boolean {
   if (isApp()) return true;
   return !!globalThis.location && !Object(globalThis).process?.versions?.node;
+}
+
+/** Whether the client runs in an extension's content script, whose storage and channels are the site's. */
+export function isContentScript(): boolean {
+  return BEGAN_AS_CONTENT_SCRIPT || extendsForeignPage();
+}
+
+function extendsForeignPage(): boolean {
+  const { chrome, browser } = Object(globalThis);
+  // Sites that may send messages to an extension have a `runtime`, too, but without an id.
+  const isExtension = !!(chrome?.runtime?.id ?? browser?.runtime?.id);
+  return isExtension && !globalThis.location?.protocol.endsWith("-extension:");
 }
 
 /** Whether the client runs on Cloudflare Workers, where requests and timers end with their invocation. */

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { causeOf, wasNotSent } from "./runtime.ts";
+import { causeOf, isContentScript, wasNotSent } from "./runtime.ts";
 
 const TUNNEL = "Proxy response (407) !== 200 when HTTP Tunneling";
 
@@ -57,4 +57,29 @@ Deno.test("wasNotSent() is false if the request may have arrived", () => {
       failureWith({ message: "the second try failed" }, { message: "connect ECONNREFUSED" }),
     ]
   ) assert.equal(wasNotSent(failure), false, causeOf(failure));
+});
+
+Deno.test("isContentScript() is only true for an extension's script in somebody else's page", () => {
+  const runtime = { id: "abc" };
+  const cases = [
+    ["https://site/", { chrome: { runtime } }, true],
+    ["file:///page.html", { browser: { runtime } }, true],
+    ["https://site/", { chrome: { runtime: {} } }, false],
+    ["https://site/", {}, false],
+    ["chrome-extension://abc/", { chrome: { runtime } }, false],
+    ["moz-extension://abc/", { browser: { runtime } }, false],
+    ["safari-web-extension://abc/", { browser: { runtime } }, false],
+  ] as const;
+  for (const [url, api, expected] of cases) {
+    using stack = new DisposableStack();
+    for (const [name, value] of Object.entries({ ...api, location: new URL(url) })) {
+      const before = Object.getOwnPropertyDescriptor(globalThis, name);
+      Object.defineProperty(globalThis, name, { value, configurable: true });
+      stack.defer(() => {
+        if (before) Object.defineProperty(globalThis, name, before);
+        else Reflect.deleteProperty(globalThis, name);
+      });
+    }
+    assert.equal(isContentScript(), expected, url);
+  }
 });

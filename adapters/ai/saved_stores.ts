@@ -5,6 +5,7 @@
  * @module
  */
 
+import { platform } from "@ursula/client";
 import { generateId } from "ai";
 import type { Entry } from "./outbox.ts";
 
@@ -47,6 +48,13 @@ const TAB_KEY = "ursula-tab";
 const LASTING_PREFIX = "ursula-unsent:";
 const METHODS = ["key", "getItem", "setItem", "removeItem"] as const;
 
+const memory = new platform.MemoryStorage();
+
+/** A content script's `sessionStorage` is the site's. @throws if the page must not use storage */
+function tabStorage(): ChatStorage {
+  return platform.isContentScript() ? memory : sessionStorage;
+}
+
 /** Has one key for each chat, with a list of changes. */
 export class TabStore implements Store {
   /** Returns the store of this tab. Servers have a `sessionStorage` too, which all users would share. */
@@ -57,20 +65,20 @@ export class TabStore implements Store {
   /** Returns an id that lasts until the tab is closed or its user logs out. */
   id(): string | undefined {
     return orUndefined(() => {
-      const id = sessionStorage.getItem(TAB_KEY) ?? generateId();
-      sessionStorage.setItem(TAB_KEY, id);
+      const id = tabStorage().getItem(TAB_KEY) ?? generateId();
+      tabStorage().setItem(TAB_KEY, id);
       return id;
     });
   }
 
   /** Returns the chats that have changes. */
   streams(): string[] {
-    const keys = orUndefined(() => keysOf(sessionStorage, TAB_PREFIX)) ?? [];
+    const keys = orUndefined(() => keysOf(tabStorage(), TAB_PREFIX)) ?? [];
     return keys.map((key) => key.slice(TAB_PREFIX.length));
   }
 
   read(stream: string): Saved[] {
-    const parse = (): Saved[] => JSON.parse(sessionStorage.getItem(TAB_PREFIX + stream) ?? "[]");
+    const parse = (): Saved[] => JSON.parse(tabStorage().getItem(TAB_PREFIX + stream) ?? "[]");
     return orUndefined(() => parse().filter(({ change }) => change.id)) ?? [];
   }
 
@@ -87,13 +95,13 @@ export class TabStore implements Store {
 
   clear(): void {
     for (const stream of this.streams()) this.#write(stream, []);
-    orUndefined(() => sessionStorage.removeItem(TAB_KEY));
+    orUndefined(() => tabStorage().removeItem(TAB_KEY));
   }
 
   #write(stream: string, all: readonly Saved[]): boolean {
     return orUndefined(() => {
-      if (all.length > 0) sessionStorage.setItem(TAB_PREFIX + stream, JSON.stringify(all));
-      else sessionStorage.removeItem(TAB_PREFIX + stream);
+      if (all.length > 0) tabStorage().setItem(TAB_PREFIX + stream, JSON.stringify(all));
+      else tabStorage().removeItem(TAB_PREFIX + stream);
       return true;
     }) ?? false;
   }

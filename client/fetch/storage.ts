@@ -4,7 +4,9 @@
  * @module
  */
 
+import { MemoryStorage } from "../memory_storage.ts";
 import type { Ursula } from "../mod.ts";
+import { isContentScript } from "../runtime.ts";
 import { Turns } from "../turns.ts";
 
 /** A store, such as `sessionStorage`, that tracks unfinished responses. */
@@ -109,14 +111,9 @@ function idOf({ attempt, path }: Known): string {
 
 function ownStorage(): ResponseStorage {
   try {
-    if (globalThis.sessionStorage) return sessionStorage;
+    if (!isContentScript() && globalThis.sessionStorage) return sessionStorage;
   } catch {
     // The page must not use it.
   }
-  const values = new Map<string, string>();
-  return {
-    getItem: (key) => values.get(key) ?? null,
-    setItem: (key, value) => void values.set(key, value),
-    removeItem: (key) => void values.delete(key),
-  };
+  return new MemoryStorage();
 }

@@ -9,7 +9,7 @@
  */
 
 import type { Payload } from "../encoding/content.ts";
-import { isCloudflare, isPage } from "../runtime.ts";
+import { isCloudflare, isContentScript, isPage } from "../runtime.ts";
 import type { Connection } from "../transport/connection.ts";
 import type { OnWait } from "../transport/request.ts";
 import { PoolByToken } from "./by_token.ts";
@@ -74,7 +74,7 @@ function poolOf(connection: Connection): Pool {
 function createPool(connection: Connection): Pool {
   const { nodes, collector, options: { token, fetch } } = connection;
   if (isPage()) {
-    const isForTabs = !fetch && LOCAL.test(nodes.current) && hasWebLocks();
+    const isForTabs = !fetch && LOCAL.test(nodes.current) && hasWebLocks() && !isContentScript();
     return isForTabs ? new PoolAcrossTabs(connection) : new Multiplexer(connection);
   }
   // A program's `fetch` can depend on its caller, and on Cloudflare, a response belongs to one.
