@@ -12,8 +12,12 @@ export type ClientErrorCode =
   | "job_cancelled"
   /** A notice to `onError`: a job runs alone, because it has lost its worker repeatedly. */
   | "job_isolated"
+  /** In a 412 of the durable `fetch`: a later step of a tool loop has the key of an earlier one. */
+  | "key_reused"
   /** A worker's output has the results of another subscription for the same events. */
   | "output_in_use"
+  /** Somebody else has stopped this response of the durable `fetch`, so it is incomplete. */
+  | "response_stopped"
   /** The stream starts with a snapshot, and `open()` has no `onSnapshot`. */
   | "snapshot_ignored"
   /**

@@ -28,10 +28,9 @@ export { type ResponseStorage, storageIn } from "./fetch/storage.ts";
 export interface DurableFetchOptions extends Pick<ConnectOptions, "token" | "fetch"> {
   /**
    * Where to track unfinished responses. With `localStorage`, any tab can resume them. With
-   * {@linkcode storageIn}, any device can. In an extension's content script, `sessionStorage` is
-   * the site's, so call from the extension's service worker or its own page.
+   * {@linkcode storageIn}, any device can.
    *
-   * @default `sessionStorage`, or memory if there is none
+   * @default `sessionStorage`, or memory if there is none or in an extension's content script
    */
   readonly storage?: ResponseStorage | undefined;
 }
@@ -44,16 +43,18 @@ const REQUESTS = new WeakMap<AbortSignal, unknown>();
 
 /**
  * Returns a `fetch` that sends requests through the server. Its responses have the status and
- * headers of the upstream response. Aborting the signal also cancels the upstream request. If a
- * node fails, reading the response fails, and a retry starts from the beginning. If a network's
- * login or block page comes with a success status, the call throws `unexpected_response`.
+ * headers of the upstream response. Aborting the signal also cancels the upstream request. Its
+ * other readers then get the body so far, and the error `response_stopped`. If a node fails, reading
+ * the response fails, and a retry starts from the beginning. If a network's login or block page
+ * comes with a success status, the call throws `unexpected_response`.
  *
  * Outside of a browser or an app, a request only resumes a response that was requested with the same
  * token, headers and query parameters, apart from headers such as those for tracing. A JWT may be
  * renewed, as long as its `iss` and `sub` stay the same.
  *
  * Requests with the same name in the header `Stream-Attempt` get the same response for a day,
- * whichever process sends them.
+ * whichever process sends them. A request with more tool results than the first that this `fetch`
+ * sent with its name gets 412 instead, unless it is a run of AG-UI.
  *
  * After a reload, chats of the AI SDK and TanStack AI ask for the response to their last request,
  * and get it. Other `GET` requests, and those with `HEAD` or `OPTIONS`, are sent as usual.

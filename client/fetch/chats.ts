@@ -24,11 +24,20 @@ export function chatOf({ url, headers }: Request): string | undefined {
 
 /** The name that a chat sends with its question. */
 export function idIn(text: string): string | undefined {
+  const { runId, id } = fieldsIn(text);
+  return [runId, id].find((name) => typeof name === "string");
+}
+
+/** Whether a body starts a run of AG-UI. */
+export function isAgentRun(text: string): boolean {
+  return typeof fieldsIn(text)["runId"] === "string";
+}
+
+function fieldsIn(text: string): Record<string, unknown> {
   try {
-    const { runId, id } = JSON.parse(text);
-    return [runId, id].find((name) => typeof name === "string");
+    return Object(JSON.parse(text));
   } catch {
-    return undefined;
+    return {};
   }
 }
 

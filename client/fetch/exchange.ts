@@ -5,6 +5,7 @@
  */
 
 import { after, onAbort } from "../abort.ts";
+import { hasCode } from "../errors.ts";
 import { Heartbeat } from "../heartbeat.ts";
 import { abort, createResponse, isCloudflare, reasonOf } from "../runtime.ts";
 import { begunIn, initOf, type ProxyClient, type ResponseState } from "./proxy.ts";
@@ -126,7 +127,9 @@ export class Exchange {
 
   /** Throws an error, and leaves unless a stop takes care of that. */
   fail(reason: unknown): never {
-    if (!this.#stopped.signal.aborted) this.leave();
+    // A stopped response can be neither continued nor replaced.
+    if (hasCode(reason, "response_stopped")) this.end();
+    else if (!this.#stopped.signal.aborted) this.leave();
     throw reason;
   }
 

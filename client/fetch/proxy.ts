@@ -191,7 +191,12 @@ export class ProxyClient {
     }
   }
 
-  /** Yields the body of a response from its start. @throws {TypeError} if it was interrupted */
+  /**
+   * Yields the body of a response from its start.
+   *
+   * @throws {TypeError} at the end of an interrupted one
+   * @throws {UrsulaError} `response_stopped` at the end of a stopped one
+   */
   read({ path, signed }: Known, signal: AbortSignal): AsyncGenerator<Uint8Array, void, void> {
     const cursor = new StreamCursor(new ReadSession(this.#signed, { signal }), path, {
       query: signed,
@@ -209,6 +214,10 @@ export class ProxyClient {
         // Only a request after the end says how it was.
         const end = reply?.header("upstream-end");
         if (end === "interrupted") throw new TypeError("the response was interrupted");
+        // Not an `AbortError`, which SDKs take for a normal end.
+        if (end === "stopped") {
+          throw new UrsulaError("response_stopped", "the response was stopped");
+        }
         if (!end && wasClosed) throw alteredResponseError("Upstream-End");
         return end ? "done" : "continue";
       },

@@ -23,8 +23,11 @@ import {
   type Question,
 } from "./proxy.ts";
 import type { Known, Unfinished } from "./storage.ts";
+import { ToolLoops } from "./tool_loops.ts";
 
 const PROXY_OFF = "the server has no proxy: start it with --proxy-allow";
+const KEY_REUSED =
+  "this Stream-Attempt belongs to an earlier step: send a key for each step of a tool loop";
 const NOT_BEGUN = { path: PROXY, signed: {}, type: "" };
 
 /** What the storage has for a caller. */
@@ -47,6 +50,7 @@ interface Outcome {
 /** The requests of one durable `fetch`. */
 export class DurableRequests {
   readonly #all: Exchanges;
+  readonly #toolLoops = new ToolLoops();
 
   constructor(proxy: ProxyClient, unfinished: Unfinished) {
     this.#all = { proxy, unfinished, active: new Map() };
@@ -163,8 +167,19 @@ export class DurableRequests {
     }
     release(response);
     if (!begun) throw new TypeError(PROXY_OFF);
+    if (this.#isLaterStep(question, begun, response.status === 201)) {
+      exchange.end();
+      const refusal = new UrsulaError("key_reused", KEY_REUSED, { status: 412 });
+      return { response: await errorIn(refusal) };
+    }
     exchange.begin({ ...begun, attempt });
     return { response: exchange.read() };
+  }
+
+  /** Whether the program's own key has led to the response of an earlier step of a tool loop. */
+  #isLaterStep({ request, body }: Question, { path }: Known, isNew: boolean): boolean {
+    return request.headers.has(ATTEMPT) &&
+      this.#toolLoops.isLaterStep(path, toText(new Uint8Array(body)), isNew);
   }
 }
 

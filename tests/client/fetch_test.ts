@@ -12,6 +12,7 @@ import { createDurableFetch, type ResponseStorage } from "../../client/fetch.ts"
 import { givenUpstream, type ReceivedRequest } from "../fixtures/upstream.ts";
 import { serve, start } from "../http/client.ts";
 import { pause } from "../http/expect.ts";
+import { example, MANUAL_URL } from "../logins/login.ts";
 
 const api = serve("--proxy-allow", "http://localhost:*/*");
 const QUESTION = { role: "user", content: "Hello" } as const;
@@ -367,4 +368,92 @@ test("requests that aren't ours are really sent", async () => {
     await response.text();
     assert.equal(response.status, got, `${path} ${status} ${type}`);
   }
+});
+
+const STOPPED = { name: "UrsulaError", code: "response_stopped" };
+
+test("an answer that somebody else has stopped gives its text, and then an error", async () => {
+  await using model = await givenUpstream();
+  const kept = storage(), stop = new AbortController();
+  const begun = complete(openAi(model.url, kept), stop.signal);
+  const asked = await model.next();
+  tell(asked, token("one"));
+  assert.equal(await firstOf(await begun), "one");
+  // Duplicates of a tab have copies of its storage.
+  const copy = async () => {
+    const other = storage();
+    for (const name of kept.names()) other.setItem(name, await kept.getItem(name) ?? "");
+    return other;
+  };
+  const [forReading, forResuming] = [await copy(), await copy()];
+  const reading = await complete(openAi(model.url, forReading));
+  stop.abort();
+  await asked.over;
+  const client = openAi(model.url, forResuming);
+  for (const completion of [reading, await complete(client)]) {
+    const chunks = completion[Symbol.asyncIterator]();
+    assert.equal((await chunks.next()).value?.choices[0]?.delta.content, "one");
+    await assert.rejects(chunks.next(), STOPPED);
+  }
+  const next = complete(client);
+  const anew = await model.next();
+  tell(anew, token("two"), "[DONE]");
+  anew.response.end();
+  assert.equal(await textOf(await next), "two");
+  assert.deepEqual([forReading.names(), forResuming.names()], [[], []]);
+});
+
+test("a stopped answer is an abort for its caller, and an error for each replay of its key", async () => {
+  await using model = await givenUpstream();
+  const fetch = createDurableFetch(api.url, { storage: storage() });
+  const init = { ...POST, headers: { "stream-attempt": crypto.randomUUID() } };
+  const stop = new AbortController();
+  const begun = fetch(model.url, { ...init, signal: stop.signal });
+  const asked = await model.next();
+  tell(asked, "one");
+  const text = (await begun).text();
+  stop.abort();
+  await assert.rejects(text, { name: "AbortError" });
+  await asked.over;
+  for (const _ of [1, 2]) await assert.rejects((await fetch(model.url, init)).text(), STOPPED);
+  assert.equal(model.count, 1);
+});
+
+/** Starts OpenAI's loop with a tool. Returns its text, and the runs of the tool. */
+function refundWith(client: OpenAI, headers: Record<string, string> = {}) {
+  const runs: string[] = [];
+  const refund = { name: "refund", description: "", parameters: {}, function: () => runs.push("") };
+  const tools = [{ type: "function" as const, function: refund }];
+  const body = { model: "m", messages: [QUESTION], tools, stream: true as const };
+  return { runs, text: client.chat.completions.runTools(body, { headers }).finalContent() };
+}
+
+function answerWith(asked: ReceivedRequest, delta: object): void {
+  const choice = { index: 0, delta: { role: "assistant", ...delta }, finish_reason: "stop" };
+  tell(asked, { choices: [choice] }, "[DONE]");
+  asked.response.end();
+}
+
+const REFUND = { index: 0, id: "1", type: "function", function: { name: "refund", arguments: "" } };
+
+test("one key for all steps of a tool loop runs the tool once, and then fails", async () => {
+  await using model = await givenUpstream();
+  const kept = storage(), headers = { "stream-attempt": crypto.randomUUID() };
+  const { runs, text } = refundWith(openAi(model.url, kept), headers);
+  answerWith(await model.next(), { tool_calls: [REFUND] });
+  await assert.rejects(text, { status: 412, code: "key_reused" });
+  assert.deepEqual([runs.length, model.count, kept.names()], [1, 1, []]);
+});
+
+test("the guide's key for each step completes a tool loop, and replays it", async () => {
+  await using model = await givenUpstream();
+  const code = (await example("steps.ts", "docs/proxy.md")).replace(MANUAL_URL, api.url);
+  const { fetchFor } = await import(`data:application/typescript,${encodeURIComponent(code)}`);
+  const fetch = fetchFor(crypto.randomUUID());
+  const client = new OpenAI({ apiKey: "sk-test", baseURL: model.url, fetch });
+  const { runs, text } = refundWith(client);
+  answerWith(await model.next(), { tool_calls: [REFUND] });
+  answerWith(await model.next(), { content: "Refunded." });
+  assert.deepEqual([await text, runs.length], ["Refunded.", 1]);
+  assert.deepEqual([await refundWith(client).text, model.count], ["Refunded.", 2]);
 });

@@ -56,20 +56,32 @@ const { send, response } = await asked.promise;
 send({ type: "TEXT_MESSAGE_CHUNK", messageId: "1", delta: "A small " });
 const second = agents[1].runAgent({ runId });
 send({ type: "TEXT_MESSAGE_CHUNK", messageId: "1", delta: "bear." });
+send({ type: "TOOL_CALL_CHUNK", toolCallId: "call", toolCallName: "look", delta: "{}" });
+send({ type: "TOOL_CALL_RESULT", toolCallId: "call", messageId: "2", content: "brown" });
 send({ type: "RUN_FINISHED" });
 response.end();
 await Promise.all([first, second]);
 console.log(agents.map(({ messages }) => messages[0].content).join(" "), count);
+// This request has the run's tool result.
+await agents[0].runAgent({ runId });
 
 asked = Promise.withResolvers();
-agents[0].runAgent({ runId: crypto.randomUUID() }).catch(() => {});
-const { response: aborted } = await asked.promise;
+const next = { runId: crypto.randomUUID() }, own = agents[0].runAgent(next);
+const { send: say, response: aborted } = await asked.promise;
+const seen = Promise.withResolvers();
+const other = agents[1].runAgent(next, { onTextMessageContentEvent: () => seen.resolve() });
+say({ type: "TEXT_MESSAGE_CHUNK", messageId: "3", delta: "A large " });
+await seen.promise;
+console.error = () => {};
 agents[0].abortRun();
-await new Promise((resolve) => aborted.on("close", resolve));
-console.log("stopped");
+const outcomeOf = (run) => run.then(() => "ended", ({ code }) => code);
+const closed = new Promise((resolve) => aborted.on("close", resolve));
+console.log(...await Promise.all([own, other].map(outcomeOf)));
+await closed;
+console.log(await outcomeOf(createAgent("tea").runAgent(next)), count);
 Deno.exit();`;
   const recipe = (await readProjectFile(page)).replaceAll(":4437", ":5437");
   const markdown = recipe + block("sh", start) + block("ts run", program) +
-    block("text", "A small bear. A small bear. 1\nstopped");
+    block("text", "A small bear. A small bear. 1\nended response_stopped\nresponse_stopped 2");
   assert.equal(await runExamples(markdown, page), 3);
 });
