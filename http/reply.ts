@@ -127,9 +127,11 @@ export function respondFailure(failure: Failure, requested: RequestValues = {}):
     else Object.assign(headers, truncationHeaders(failure.facts, requested.ifMatch));
     if (failure.facts.input !== undefined) headers[STREAM_INPUT] = failure.facts.input;
   }
-  if (failure.lastStreamSeq !== undefined) {
-    headers["stream-seq"] = headerSafe(failure.lastStreamSeq);
-  }
+  // A writer that can't read learns from this whether a closed stream is its own.
+  const seq = failure.refused === "stream_closed"
+    ? failure.facts?.streamSeq
+    : failure.lastStreamSeq;
+  if (seq !== undefined) headers["stream-seq"] = headerSafe(seq);
   return respondError(failure.refused, headers, { message: refusalMessage(failure, requested) });
 }
 

@@ -101,6 +101,8 @@ export function sentError(error: ErrorCode | SentError): SentError {
 const RETRY_AFTER = header("Retry-After", integer("Seconds to wait before you retry."));
 const AUTHENTICATE = header("WWW-Authenticate", text("What kind of token is needed."));
 
+const LAST_SEQ = header("Stream-Seq", text("The last value that was accepted."));
+
 /** The response headers of each error, which help the client to recover. */
 const HEADERS: { readonly [Code in ErrorCode]?: readonly Parameter[] } = {
   unauthorized: [AUTHENTICATE],
@@ -108,7 +110,7 @@ const HEADERS: { readonly [Code in ErrorCode]?: readonly Parameter[] } = {
   method_not_allowed: [header("Allow", text("The methods of this path."))],
   stream_exists: TAIL,
   precondition_failed: TAIL,
-  stream_closed: TAIL,
+  stream_closed: [...TAIL, LAST_SEQ],
   offset_beyond_tail: TAIL,
   snapshot_beyond_tail: TAIL,
   offset_mismatch: [...TAIL, TRUNCATED_OFFSET],
@@ -119,7 +121,7 @@ const HEADERS: { readonly [Code in ErrorCode]?: readonly Parameter[] } = {
     header("Producer-Received-Seq", integer("The sequence number in the request.")),
     TRUNCATED_OFFSET,
   ],
-  stream_seq_conflict: [header("Stream-Seq", text("The last value that was accepted."))],
+  stream_seq_conflict: [LAST_SEQ],
   input_mismatch: [header("Stream-Input", text("The last position of the input."))],
   range_not_satisfiable: [header("Content-Range", text("The size of the snapshot."))],
 };

@@ -102,7 +102,10 @@ function onExisting(state: GroupData, stream: Stream, command: CreateStream): Ou
   const writer = state.commandVersion >= SINCE.replacingStreams && command.replaces
     ? command.producer
     : undefined;
-  if (writer !== undefined) return replace(state, stream, writer);
+  if (writer !== undefined) {
+    const streamSeq = state.commandVersion >= SINCE.seqOnReplace ? command.streamSeq : undefined;
+    return replace(state, stream, writer, streamSeq);
+  }
   const { reservation } = command;
   const otherLife = reservation !== undefined && stream.rare?.link?.token !== reservation.token;
   if (otherLife || !matches(stream, command)) return refuse("stream_exists", stream);
@@ -125,7 +128,12 @@ function onExisting(state: GroupData, stream: Stream, command: CreateStream): Ou
  * Replaces an open stream with an empty one that has the same settings. Of several processes that do
  * this for the same data, such as a model's answer, the producer's epoch decides which one is the newest.
  */
-function replace(state: GroupData, stream: Stream, producer: ProducerStamp): Outcome {
+function replace(
+  state: GroupData,
+  stream: Stream,
+  producer: ProducerStamp,
+  streamSeq: string | undefined,
+): Outcome {
   const { closed, bucket, type, rare, tail } = stream;
   // Never replace a fork, because its path can belong to another group. Never replace a stream that
   // has forks, because they use its data.
@@ -140,12 +148,12 @@ function replace(state: GroupData, stream: Stream, producer: ProducerStamp): Out
     // The stream was never written to, so reuse it instead of replacing it. This way, readers that
     // are waiting for data aren't interrupted.
     state.exportHook?.preserve(stream);
-    state.acceptProducer(stream, producer);
+    setWriter(state, stream, { closed, producer, streamSeq });
     return created("created", stream, producer);
   }
   state.endStream(stream);
   const { ttlSeconds, expiresAtMs, retention } = rare ?? {};
-  const settings = { contentType: type.text, ttlSeconds, expiresAtMs, retention };
+  const settings = { contentType: type.text, ttlSeconds, expiresAtMs, retention, streamSeq };
   const again = { type: "create", key: stream.key, closed: false, producer, ...settings } as const;
   const next = make(state, bucket, again, undefined);
   rareOf(next).hasDefaultTtl = rare?.hasDefaultTtl;
@@ -254,7 +262,7 @@ function make(
 function setWriter(
   state: GroupData,
   stream: Stream,
-  { closed, producer, streamSeq }: CreateStream,
+  { closed, producer, streamSeq }: Pick<CreateStream, "closed" | "producer" | "streamSeq">,
 ): void {
   if (producer !== undefined) {
     state.acceptProducer(stream, producer);

@@ -193,6 +193,27 @@ table(
 );
 
 table(
+  "applyCreate() sets the Stream-Seq of a replaced stream from command version 23",
+  `
+  use 22
+  put demo/old
+  put demo/old replace producer=p/5/0 seq=m    -> created tail=0 producer=5/0
+  post demo/old seq=a body=x                   -> appended tail=1
+  put demo/old replace producer=p/6/0 seq=m    -> created tail=0 producer=6/0
+  post demo/old seq=a body=x                   -> appended tail=1
+  use 23
+  put demo/a seq=z
+  put demo/a replace producer=p/5/0 seq=m      -> created tail=0 producer=5/0
+  post demo/a seq=a body=x                     -> refused stream_seq_conflict tail=0 last=m
+  put demo/a replace producer=p/6/0 seq=b      -> created tail=0 producer=6/0
+  post demo/a seq=a body=x                     -> refused stream_seq_conflict tail=0 last=b
+  put demo/a replace producer=p/0/1 seq=c      -> refused producer_epoch_stale tail=0 epoch=6
+  put demo/a replace producer=q/0/1 seq=c      -> refused producer_gap tail=0 expected=0
+  post demo/a seq=a body=x                     -> refused stream_seq_conflict tail=0 last=b
+  `,
+);
+
+table(
   "applyCreate() doesn't replace an empty stream without a writer, or one with forks",
   `
   use 7
