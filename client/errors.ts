@@ -57,6 +57,8 @@ export interface ErrorDetails {
   readonly offset?: string | undefined;
   /** The incarnation of the stream that rejected the request. */
   readonly incarnation?: string | undefined;
+  /** The most recent `seq` of that stream. */
+  readonly seq?: string | undefined;
   /** The result for each message of a batch. */
   readonly results?: readonly (Appended | UrsulaError)[] | undefined;
   /** Where a request without a response was sent. */
@@ -91,6 +93,8 @@ export class UrsulaError extends Error {
   declare readonly offset: string | undefined;
   /** The incarnation of the stream that `offset` belongs to, if the response contains it. */
   declare readonly incarnation: string | undefined;
+  /** For `stream_closed` and `stream_seq_conflict`, the stream's most recent `seq`. */
+  declare readonly seq: string | undefined;
   /** The results of `appendBatch()` for each message. Messages without a result were not sent. */
   declare readonly results: readonly (Appended | UrsulaError)[] | undefined;
   /**

@@ -145,7 +145,12 @@ async function readFailure(
   const reply = new Reply(response, body);
   const { status, offset, incarnation } = reply;
   if (hasLostOffset(reply)) throw alteredResponseError("Stream-Next-Offset", isWrite(request));
-  const details = { status, offset: offset || undefined, incarnation };
+  const details = {
+    status,
+    offset: offset || undefined,
+    incarnation,
+    seq: reply.header("stream-seq"),
+  };
   const found = request.method === "HEAD" && status === 401 ? UNAUTHORIZED : reply.serverError();
   if (found) {
     const maybeApplied = isWrite(request) && hasUnknownOutcome(reply);

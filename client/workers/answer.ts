@@ -6,7 +6,7 @@
 
 import { onAbort } from "../abort.ts";
 import type { Source, StartSource } from "../encoding/content.ts";
-import { hasCode, ignoreErrors, UrsulaError } from "../errors.ts";
+import { hasCode, UrsulaError } from "../errors.ts";
 import type { Stream } from "../resources/stream.ts";
 import type { StreamRef } from "../resources/stream_ref.ts";
 import { type CreateOptions, creationOf } from "../resources/stream_settings.ts";
@@ -18,6 +18,7 @@ import { ContentType } from "../writing/content_type.ts";
 import { deleting } from "../writing/known.ts";
 import { producerHeaders } from "../writing/producer.ts";
 import { WriteQueue } from "../writing/queue.ts";
+import { type Answered, checkClosed, checkReplaceable } from "./answer_target.ts";
 import type { Cancellation } from "./cancellation.ts";
 import type { HeldClaim } from "./claim.ts";
 import { destinationOf } from "./destination.ts";
@@ -51,10 +52,12 @@ export class Answers {
   refused: RefusedWrite | undefined;
   readonly #held: HeldClaim;
   readonly #job: Cancellation;
+  readonly #answered: Answered;
   /** The answers that aren't complete, by {@linkcode keyOf}. */
   readonly #unfinished = new Map<string, Unfinished>();
 
-  constructor(held: HeldClaim, job: Cancellation) {
+  constructor(held: HeldClaim, job: Cancellation, answered: Answered) {
+    this.#answered = answered;
     this.#held = held;
     this.#job = job;
   }
@@ -68,8 +71,7 @@ export class Answers {
     const stream = destinationOf(this.#held.connection, to);
     const job = this.#job;
     try {
-      // A closed answer is complete, or a reader has stopped it.
-      await ignoreErrors(["stream_closed"], this.#replace(stream, source, options));
+      await this.#replace(stream, source, options);
     } catch (reason) {
       // The source may have failed because of the same deletion.
       if (this.#unfinished.has(keyOf(stream))) await job.check(options.signal).catch(() => {});
@@ -112,13 +114,28 @@ export class Answers {
       }
       throw reason;
     };
-    const { incarnation, contentType } = await this.#create(stream, options)
-      .catch(noting(() => ({ ...options, signal: undefined })));
+    const created = await this.#create(stream, options)
+      .catch(noting(() => ({ ...options, signal: undefined })))
+      .catch((reason) => {
+        if (!hasCode(reason, "stream_closed")) throw reason;
+        checkClosed(stream, reason, this.#answered);
+      });
+    // A closed answer is complete, or a reader has stopped it.
+    if (!created) return;
+    const { incarnation, contentType } = created;
     // A deletion just before the answer existed has missed it.
     await this.#job.check(signal);
     // Without the incarnation, this could end up in the answer of another worker.
     const queue = new WriteQueue({ ...stream, incarnation }, new ContentType(stream, contentType));
-    await queue.append(source, { signal }).catch(noting(() => queue.failedBytes));
+    try {
+      await queue.append(source, { signal }).catch(noting(() => queue.failedBytes));
+    } catch (reason) {
+      // The source's own error about another stream is no stop.
+      if (hasCode(reason, "stream_closed") && (reason.incarnation ?? incarnation) === incarnation) {
+        return;
+      }
+      throw reason;
+    }
     await this.#job.check(signal);
     await queue.close(signal);
   }
@@ -127,13 +144,23 @@ export class Answers {
     stream: StreamRef,
     options: CreateOptions,
   ): Promise<{ incarnation: string; contentType: string }> {
-    const { incarnation = "", contentType } = await deleting(stream, this.#begin(stream, options));
+    const { path, request: creation } = creationOf(stream, options);
+    const headers = {
+      ...creation.headers,
+      "stream-replace": true,
+      "stream-seq": this.#answered.mark,
+    };
+    const request = { ...creation, headers };
+    await checkReplaceable(stream, request, this.#producerId(stream.connection), this.#answered);
+    const { incarnation = "", contentType } = await deleting(
+      stream,
+      this.#begin(stream, path, request),
+    );
     this.#unfinished.set(keyOf(stream), { stream, incarnation });
     return { incarnation, contentType };
   }
 
-  #begin(stream: StreamRef, options: CreateOptions): Promise<Reply> {
-    const { path, request } = creationOf(stream, options);
+  #begin(stream: StreamRef, path: string, request: ServerRequest): Promise<Reply> {
     const { signal } = request;
     throwIfAborted(signal);
     const stop = new AbortController();
@@ -148,15 +175,20 @@ export class Answers {
     return created;
   }
 
-  /** The generation of the claim is the epoch, so the server fences earlier workers. */
-  async #createAnew(connection: Connection, path: string, request: ServerRequest): Promise<Reply> {
-    const { path: ackPath, claim, connection: own } = this.#held;
-    // Generations only compare within one subscription of one cluster.
+  /** Generations only compare within one subscription of one cluster. */
+  #producerId(connection: Connection): string {
+    const { path: ackPath, connection: own } = this.#held;
     const isLocal = connection.nodes.overlaps(own.nodes);
     const id = isLocal ? ackPath : `${ackPath}@${clusterOf(this.#job.incarnation)}`;
-    const identity = { id: id.slice(-ID_LENGTH_MAX), epoch: claim.generation, sequence: 0 };
+    return id.slice(-ID_LENGTH_MAX);
+  }
+
+  /** The generation of the claim is the epoch, so the server fences earlier workers. */
+  async #createAnew(connection: Connection, path: string, request: ServerRequest): Promise<Reply> {
+    const epoch = this.#held.claim.generation;
+    const identity = { id: this.#producerId(connection), epoch, sequence: 0 };
     for (let tries = 0; tries < TRIES_MAX; tries++) {
-      const headers = { ...request.headers, "stream-replace": true, ...producerHeaders(identity) };
+      const headers = { ...request.headers, ...producerHeaders(identity) };
       const reply = await connection.send(path, { ...request, headers });
       if (reply.status === 201) return reply;
       // The response was lost, or the same handler has begun an answer before.

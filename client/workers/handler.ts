@@ -28,15 +28,16 @@ export interface Events<T = unknown, S = unknown> extends Batch<T, S> {
   readonly signal: AbortSignal;
   /**
    * Streams output, such as an LLM's answer, to a stream, and then closes that stream. If the
-   * worker crashes, the next attempt replaces the partial output. If the stream is already closed,
-   * the call does nothing. If the event fails permanently or the job is cancelled, the unfinished
+   * worker crashes, the next attempt replaces the partial output. If the output is already complete or
+   * stopped, the call does nothing. If the event fails permanently or the job is cancelled, the unfinished
    * stream is deleted, which notifies its readers.
    *
    * @param to a stream dedicated to this output, or its name. Created if necessary. A stream object
    * keeps its own client, so it can be on another server.
    * @param source the source of the output, or a function that starts it
    * @param options settings for a new stream
-   * @throws the error of the source; {@linkcode UrsulaError} `job_cancelled`
+   * @throws the error of the source; {@linkcode UrsulaError} `job_cancelled`; `GiveUp` if the
+   * stream has other messages, or the complete output of another event
    */
   write(
     to: Stream | string,

@@ -55,6 +55,13 @@ export interface Processor {
   call(slice: PageSlice, context: CallContext): unknown;
 }
 
+/** Returns the id of each event in a slice. */
+export function idsOf({ page, from, to }: Omit<PageSlice, "offset">, lineage: Lineage): string[] {
+  return page.starts.slice(from, to).map((start) =>
+    originalId(lineage, page.incarnation ?? "", start)
+  );
+}
+
 /** A class, because an object literal with a getter is slow to create for each event. */
 class SingleEvent<T> implements StreamEvent<T> {
   /** An own property, so that `{ ...event }` has it. */
@@ -129,11 +136,11 @@ export function batchProcessor<T, S>(
     takesSnapshots: true,
     call({ page, from, to, offset }, context) {
       const { stream, attempt, write, call: { signal }, skipped, lineage } = context;
-      const { snapshot, messages, starts, incarnation } = page as EventPage & Batch<T, S>;
+      const { snapshot, messages, incarnation } = page as EventPage & Batch<T, S>;
       const isLast = to === messages.length;
       return handler({
         messages: messages.slice(from, to) as T[],
-        ids: starts.slice(from, to).map((start) => originalId(lineage, incarnation ?? "", start)),
+        ids: idsOf({ page, from, to }, lineage),
         offset,
         incarnation,
         truncatedOffset: from === 0 ? page.truncatedOffset : undefined,

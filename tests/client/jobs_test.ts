@@ -254,3 +254,15 @@ Deno.test("update() and createOrUpdate() ignore no setting", async () => {
   // An empty variable of the environment means no webhook.
   await subscription.createOrUpdate({ ...settings, webhook: "", leaseMs: 9_000 });
 });
+
+Deno.test("write() fails if its source finds another stream closed", async () => {
+  const { name, output, process } = await given(["a"]);
+  const other = ursula.stream(`${name}/other`);
+  await other.create();
+  await other.close();
+  async function* source() {
+    yield "half";
+    await other.append("note");
+  }
+  await assert.rejects(process(({ write }) => write(output, source)), { code: "stream_closed" });
+});

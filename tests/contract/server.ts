@@ -82,8 +82,8 @@ export class Server {
     return headers.get("stream-next-offset") ?? "";
   }
 
-  async close(stream: string): Promise<void> {
-    await this.#send("POST", stream, { "stream-closed": "true" });
+  async close(stream: string, seq?: string): Promise<void> {
+    await this.#send("POST", stream, { "stream-closed": "true", ...seq && { "stream-seq": seq } });
   }
 
   async delete(stream: string): Promise<void> {
@@ -135,6 +135,10 @@ export class Server {
 
   async incarnation(stream: string): Promise<string | null> {
     return (await this.#send("HEAD", stream)).headers.get("stream-incarnation");
+  }
+
+  async seq(stream: string): Promise<string | null> {
+    return (await this.#send("HEAD", stream)).headers.get("stream-seq");
   }
 
   /** Returns the position that an output has stored for an input. */

@@ -5,6 +5,7 @@ from contextlib import asynccontextmanager, suppress
 from dataclasses import dataclass
 from typing import Any, TypeAlias
 
+from ._answer_target import Answered, check_closed, check_replaceable
 from ._cancellation import Cancellation
 from ._connection import Connection, Fields
 from ._errors import StreamClosedError, UrsulaError
@@ -39,7 +40,10 @@ class RefusedWrite:
 class Answers:
     """Answers that come bit by bit, each in a stream of its own."""
 
-    def __init__(self, lease: Lease, resolve: Resolve, cancellation: Cancellation) -> None:
+    def __init__(
+        self, lease: Lease, resolve: Resolve, cancellation: Cancellation, answered: Answered
+    ) -> None:
+        self._answered = answered
         self._lease = lease
         self._resolve = resolve
         self._cancellation = cancellation
@@ -115,25 +119,32 @@ class Answers:
                 await self.discard()
 
     async def _begin(self, stream: AsyncStream[Any], settings: StreamSettings) -> Response:
-        """Empties the stream, and locks out workers with earlier leases."""
+        """Empties the stream if it may, and locks out workers with earlier leases."""
         # Generations only compare within one subscription of one cluster.
         producer = self._lease.path
         if not stream._connection.shares_node_with(self._cancellation.connection):
             producer += "@" + cluster_of(self._cancellation.incarnation or "")
+        headers: Fields = {
+            "stream-replace": "true",
+            "stream-seq": self._answered.mark,
+            "producer-id": producer[-PRODUCER_ID_MAX:],
+        }
+        try:
+            await check_replaceable(stream, settings, headers, self._answered)
+            return await self._replace(stream, settings, headers)
+        except StreamClosedError as error:
+            check_closed(stream, error, self._answered)
+            return Response(409, headers={"stream-closed": "true"})
+
+    async def _replace(
+        self, stream: AsyncStream[Any], settings: StreamSettings, headers: Fields
+    ) -> Response:
         sequence = 0
         for _ in range(REPLACEMENTS_MAX):
-            headers: Fields = {
-                "stream-replace": "true",
-                "producer-id": producer[-PRODUCER_ID_MAX:],
-                "producer-epoch": self._lease.generation,
-                "producer-seq": sequence,
-            }
-            try:
-                # The answer can replace the question.
-                with stream._deleting():
-                    response = await stream._put(settings, headers)
-            except StreamClosedError:
-                return Response(409, headers={"stream-closed": "true"})
+            numbers: Fields = {"producer-epoch": self._lease.generation, "producer-seq": sequence}
+            # The answer can replace the question.
+            with stream._deleting():
+                response = await stream._put(settings, {**headers, **numbers})
             if response.status_code == 201:
                 incarnation = response.headers.get("stream-incarnation")
                 self._unfinished[_key_of(stream)] = stream, incarnation

@@ -28,6 +28,7 @@ class UrsulaError(BaseError):
         maybe_applied: bool = False,
         offset: str | None = None,
         incarnation: str | None = None,
+        seq: str | None = None,
     ) -> None:
         super().__init__(code, message)
         self.code = code
@@ -36,6 +37,8 @@ class UrsulaError(BaseError):
         self.maybe_applied = maybe_applied
         self.offset = offset
         self.incarnation = incarnation
+        self.seq = seq
+        """For `stream_closed` and `stream_seq_conflict`, the stream's most recent `seq`."""
         self._is_outage = False
         """Set if the circumstances make the error transient, whatever its code is."""
         self._lacks_token = False

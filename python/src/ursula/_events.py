@@ -67,6 +67,9 @@ class AsyncAnswering:
         closed, before or meanwhile, this stops the source and returns. If the event fails
         permanently or the job is cancelled, the unfinished stream is deleted, which notifies its
         readers.
+
+        Raises:
+            GiveUp: The stream has other messages, or the complete output of another event.
         """
         check_source(source)
         async with self.writer(to, **settings) as writer:

@@ -5,6 +5,7 @@ import time
 from asyncio import CancelledError
 from dataclasses import replace
 
+from ._answer_target import Answered
 from ._answers import Answers, RefusedWrite
 from ._cancellation import Cancellation
 from ._decisions import GiveUp, RetryLater, report_on
@@ -248,7 +249,8 @@ class Job:
 
     async def _call(self, events: EventPage) -> HandlerCall:
         """If `write()` was refused in the last call, this fails without a call until that ends."""
-        self._answers = Answers(self._lease, self._routine.resolve, self._cancellation)
+        answered = Answered(events, is_batch=not self._routine.processor.is_per_event)
+        self._answers = Answers(self._lease, self._routine.resolve, self._cancellation, answered)
         if isinstance(kept := unstored.get(self._key), RefusedWrite):
             await self._answers.check_again(kept)
             unstored.forget(self._key)

@@ -72,6 +72,7 @@ def refusal(request: Request, response: Response) -> UrsulaError:
         maybe_applied=is_unknown and request.method not in READS,
         offset=response.headers.get("stream-next-offset"),
         incarnation=response.headers.get("stream-incarnation"),
+        seq=response.headers.get("stream-seq"),
     )
 
 

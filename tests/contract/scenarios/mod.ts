@@ -5,6 +5,7 @@
  */
 
 import type { Scenario } from "../scenario.ts";
+import { ANSWERS } from "./answers.ts";
 import { ARGUMENTS } from "./arguments.ts";
 import { BUCKETS } from "./buckets.ts";
 import { CACHES } from "./caches.ts";
@@ -39,6 +40,7 @@ const GROUPS = {
   names: NAMES,
   "side effects": SIDE_EFFECTS,
   outputs: OUTPUTS,
+  answers: ANSWERS,
   "lost jobs": LOST_JOBS,
   workers: WORKERS,
   "multi-writes": MULTI_WRITES,
