@@ -210,7 +210,7 @@ export class Ursula {
    * @throws {UrsulaError} `invalid_signature` if this server didn't sign the request, or the
    * signature is too old; `wrong_subscription` if it isn't for the given `subscription`
    */
-  webhook(request: Request, options?: WebhookOptions): Promise<Wake>;
+  webhook(request: Request, options: WebhookOptions): Promise<Wake>;
   /**
    * Does the same for a framework without `Request` objects, such as Express.
    *
@@ -220,7 +220,7 @@ export class Ursula {
   webhook(
     body: string | Uint8Array | ArrayBuffer,
     headers: WebhookHeaders,
-    options?: WebhookOptions,
+    options: WebhookOptions,
   ): Promise<Wake>;
   webhook(...args: WebhookArguments): Promise<Wake> {
     return readWebhook(this.#connection, this.#keys, this.#reportedLosses, args);

@@ -16,10 +16,11 @@ const AGE_SECONDS_MAX = 300;
 /** Options of `Ursula.webhook()`. */
 export interface WebhookOptions {
   /**
-   * The id of the subscription that this worker serves. The server signs the webhooks of all
-   * subscriptions, and anyone who may create one can point it at your URL.
+   * The id of the subscription that this worker serves, a list of ids, or a function that returns
+   * whether it accepts an id. The server signs the webhooks of all subscriptions, and anyone who may
+   * create one can point it at your URL.
    */
-  readonly subscription?: string | undefined;
+  readonly subscription: string | readonly string[] | ((id: string) => boolean | Promise<boolean>);
 }
 
 /** The headers of a webhook: a `Headers` object, or a plain one as in Node. */
@@ -29,8 +30,8 @@ export type WebhookHeaders =
 
 /** The arguments of `Ursula.webhook()`. */
 export type WebhookArguments =
-  | [request: Request, options?: WebhookOptions | undefined]
-  | [body: RawBody, headers: WebhookHeaders, options?: WebhookOptions | undefined];
+  | [request: Request, options: WebhookOptions]
+  | [body: RawBody, headers: WebhookHeaders, options: WebhookOptions];
 
 type RawBody = string | Uint8Array | ArrayBuffer;
 
@@ -55,20 +56,22 @@ export async function readWebhook(
   const [raw, headers, options] = hasRequest(args)
     ? [await args[0].text(), args[0].headers, args[1]]
     : args;
-  const required = options?.subscription;
-  const body = textOf(raw);
-  if (!await isSigned(connection, keys, signatureIn(headers), body)) {
+  const body = textOf(raw), signature = signatureIn(headers), accepts = acceptorOf(options);
+  if (!await isSigned(connection, keys, signature, body)) {
     throw new UrsulaError("invalid_signature", "invalid webhook signature");
   }
   const { callback_url, callback_token, ...claim } = JSON.parse(body);
   // The creator of a subscription chooses the host, so only the path counts.
   const [path, encodedId] = CALLBACK.exec(new URL(callback_url).pathname) ?? [];
-  const id = encodedId && decodeURIComponent(encodedId);
-  if (required !== undefined && id !== required) {
-    throw new UrsulaError("wrong_subscription", `this webhook doesn't belong to ${required}`);
+  if (!path || !encodedId) {
+    const message =
+      "this webhook's subscription belongs to a bucket: create it with subscription()";
+    throw new UrsulaError("wrong_subscription", message);
   }
-  if (!path || !id) {
-    throw new TypeError("this subscription belongs to a bucket: create it with subscription()");
+  const id = decodeURIComponent(encodedId);
+  if (!await accepts(id)) {
+    const message = `this webhook belongs to another subscription, ${JSON.stringify(id)}`;
+    throw new UrsulaError("wrong_subscription", message);
   }
   const loss = lossSince(reportedLosses.get(path), claim);
   if (claim.messages_lost) reportedLosses.set(path, claim.messages_lost);
@@ -80,6 +83,18 @@ export async function readWebhook(
     claim: { ...claim as Claim, token: callback_token },
   };
   return wakeOf(held, loss);
+}
+
+function acceptorOf(
+  options: WebhookOptions | undefined,
+): (id: string) => boolean | Promise<boolean> {
+  const given = options?.subscription;
+  if (typeof given === "function") return given;
+  if (Array.isArray(given)) return (id) => given.includes(id);
+  if (typeof given === "string" && given !== "") return (id) => id === given;
+  throw new TypeError(
+    "webhook() needs the option subscription: an id, a list of ids, or a function that accepts an id",
+  );
 }
 
 /** Frameworks have request classes of their own, so `instanceof` can't tell. */

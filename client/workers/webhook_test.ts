@@ -3,6 +3,8 @@ import { Buffer } from "node:buffer";
 import { generateKeyPairSync, sign } from "node:crypto";
 import { Ursula, type WebhookOptions } from "../mod.ts";
 
+const OWN = { subscription: "s" };
+
 /** A client whose server has one key, until `keys` is emptied. */
 function given() {
   const { publicKey, privateKey } = generateKeyPairSync("ed25519");
@@ -18,7 +20,7 @@ function given() {
     const header = `t=${seconds},kid=a,ed25519=${signature.toString("base64url")}`;
     return { body, header };
   }
-  function receive(root?: string, options?: WebhookOptions) {
+  function receive(root?: string, options: WebhookOptions = OWN) {
     const { body, header } = signed(root);
     const headers = { "webhook-signature": header };
     return ursula.webhook(new Request("http://worker", { method: "POST", headers, body }), options);
@@ -62,12 +64,12 @@ Deno.test("webhook() takes a body and headers in the shapes that frameworks have
         { "Webhook-Signature": header },
         { "webhook-signature": [header] },
       ]
-    ) assert.equal((await ursula.webhook(body, headers)).subscription, "s");
+    ) assert.equal((await ursula.webhook(body, headers, OWN)).subscription, "s");
   }
   const headers = { "webhook-signature": header };
   const refused = { code: "invalid_signature" };
-  await assert.rejects(ursula.webhook(`${text} `, headers), refused);
-  await assert.rejects(ursula.webhook(text, {}), refused);
+  await assert.rejects(ursula.webhook(`${text} `, headers, OWN), refused);
+  await assert.rejects(ursula.webhook(text, {}, OWN), refused);
   await assert.rejects(ursula.webhook(text, headers, { subscription: "other" }), {
     code: "wrong_subscription",
   });
@@ -77,10 +79,32 @@ Deno.test("webhook() explains that it can't verify a body that was already parse
   const { ursula, signed } = given();
   const { body, header } = signed();
   for (const parsed of [JSON.parse(body), undefined]) {
-    await assert.rejects(ursula.webhook(parsed, { "webhook-signature": header }), {
+    await assert.rejects(ursula.webhook(parsed, { "webhook-signature": header }, OWN), {
       name: "TypeError",
       message: /raw body/,
     });
   }
-  await assert.rejects(ursula.webhook(body as never), { name: "TypeError", message: /headers/ });
+  await assert.rejects(ursula.webhook(body, undefined as never, OWN), {
+    name: "TypeError",
+    message: /headers/,
+  });
+});
+
+Deno.test("webhook() needs a subscription: a name, a list or a function", async () => {
+  const { receive, ursula, signed } = given();
+  const is = (own: string) => (id: string) => id === own;
+  const isLater = (own: string) => (id: string) => Promise.resolve(id === own);
+  for (const subscription of ["s", ["a", "s"], is("s"), isLater("s")]) {
+    assert.equal((await receive(undefined, { subscription })).subscription, "s");
+  }
+  for (const subscription of ["ss", [], ["ss"], is("a"), isLater("a")]) {
+    await assert.rejects(receive(undefined, { subscription }), { code: "wrong_subscription" });
+  }
+  const { body, header } = signed(), headers = { "webhook-signature": header };
+  for (const options of [undefined, {}, { subscription: "" }, { subscription: true }]) {
+    await assert.rejects(ursula.webhook(body, headers, options as never), {
+      name: "TypeError",
+      message: /needs the option subscription/,
+    });
+  }
 });

@@ -84,7 +84,8 @@ class Service:
 
 async def run_webhook(client: AsyncUrsula, command: dict[str, Any]) -> object:
     body, headers = command["body"].encode(), {"webhook-signature": command["signature"]}
-    wake = await done(client.webhook(body, headers, subscription=command.get("only")))
+    only: Any = command.get("only")
+    wake = await done(client.webhook(body, headers, subscription=only))
     service = Service(command)
     if command.get("batches"):
         await done(

@@ -289,7 +289,7 @@ async def test_a_webhook_is_consumed_without_asyncio(
         await ursula.subscription(bucket).create(pattern=f"{bucket}/in/*", webhook=hook)
         await ursula.stream(f"{bucket}/in/a").create()
         await ursula.stream(f"{bucket}/in/a").append(1)
-        wake = plain.webhook(*await asyncio.wait_for(requests.get(), 60))
+        wake = plain.webhook(*await asyncio.wait_for(requests.get(), 60), subscription=bucket)
     wake.consume(lambda event: event.message, output=f"{bucket}/out")
     assert await content(ursula.stream(f"{bucket}/out")) == [1]
 
@@ -322,7 +322,7 @@ async def test_webhooks_report_each_loss_once(
             "messages_lost": count,
             "last_lost_at": datetime.now(UTC).isoformat(),
         }
-        await ursula.webhook(json.dumps(body).encode(), {})
+        await ursula.webhook(json.dumps(body).encode(), {}, subscription="a")
         assert caplog.text.count("events_lost") == reports
 
 

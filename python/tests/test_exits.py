@@ -117,7 +117,7 @@ async def test_an_exit_in_a_webhook_counts(ursula: AsyncUrsula, bucket: str) -> 
         await ursula.stream(f"{bucket}/in/a").create()
         await ursula.stream(f"{bucket}/in/a").append("bad")
         for _ in range(2):
-            wake = await ursula.webhook(*await requests.get())
+            wake = await ursula.webhook(*await requests.get(), subscription=bucket)
             with pytest.raises(SystemExit):
                 await wake.consume(handle)
     assert attempts == [1, 2]

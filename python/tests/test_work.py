@@ -481,15 +481,27 @@ async def test_only_webhooks_of_the_server_are_processed(
         (body, signature.replace("t=", "t=0", 1)),
     ]:
         with pytest.raises(InvalidSignatureError):
-            await ursula.webhook(other_body, {"webhook-signature": other_signature})
+            await ursula.webhook(
+                other_body, {"webhook-signature": other_signature}, subscription=bucket
+            )
     own, other = (bucket, None) if is_in_bucket else (None, bucket)
     with pytest.raises(UrsulaError, match="wrong_subscription"):
         await ursula.webhook(body, headers, subscription=bucket, bucket=other)
     assert (await ursula.webhook(body, headers, subscription=bucket, bucket=own)).bucket == own
-    wake = await ursula.webhook(body, headers)
+    with pytest.raises(UrsulaError, match="wrong_subscription"):
+        await ursula.webhook(body, headers, subscription=lambda name: name != bucket, bucket=own)
+
+    async def refuses(_: str) -> bool:
+        return False
+
+    unusable: list[Any] = [None, "", True, refuses]
+    for given in unusable:
+        with pytest.raises(TypeError, match="subscription"):
+            await ursula.webhook(body, headers, subscription=given, bucket=own)
+    wake = await ursula.webhook(body, headers, subscription=lambda name: name == bucket, bucket=own)
     assert (wake.subscription, wake.streams) == (bucket, [f"{bucket}/in/a"])
     await wake.process(handle, output=f"{bucket}/out")
     assert await content(ursula.stream(f"{bucket}/out")) == [1]
     monkeypatch.setattr("time.time", lambda: int(signature[2:12]) + 300)
     with pytest.raises(InvalidSignatureError, match="too old"):
-        await ursula.webhook(body, headers)
+        await ursula.webhook(body, headers, subscription=bucket, bucket=own)

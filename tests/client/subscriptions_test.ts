@@ -159,7 +159,7 @@ Deno.test("webhook() only accepts requests with the server's signature", async (
     onError: () => new Response(null, { status: 500 }),
   }, async (request) => {
     requests.push(request.clone());
-    const wake = await ursula.webhook(request);
+    const wake = await ursula.webhook(request, { subscription: "printer" });
     await wake.process<Order>(({ stream, messages }) => events.add(stream, messages));
     return new Response();
   });
@@ -178,7 +178,9 @@ Deno.test("webhook() only accepts requests with the server's signature", async (
     // So that a worker knows when to extend its lease.
     assert.equal(JSON.parse(body).lease_ttl_ms, 30_000);
     const send = (body: string, headers: HeadersInit) =>
-      ursula.webhook(new Request(webhook, { method: "POST", headers, body }));
+      ursula.webhook(new Request(webhook, { method: "POST", headers, body }), {
+        subscription: "printer",
+      });
     await send(body, headers);
     const refused = { code: "invalid_signature" };
     await assert.rejects(send(body.replace("push", "pull"), headers), refused);

@@ -58,7 +58,14 @@ export function createWebhookJobs(
     const signature = request.headers.get("webhook-signature") ?? "";
     const body = await request.text();
     await created;
-    const call = context.client.start({ op: "webhook", body, signature, service, ...settings });
+    const call = context.client.start({
+      op: "webhook",
+      body,
+      signature,
+      service,
+      only: context.bucket,
+      ...settings,
+    });
     return (await call.ended()).error ? 500 : 200;
   });
   const created = createJobs(context, messages, { type, webhook });

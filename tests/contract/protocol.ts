@@ -130,9 +130,10 @@ export type JobCommand =
   | { op: "consume"; subscription: string } & HandlerSettings
   /**
    * Processes a webhook with this body and `Webhook-Signature`, and returns the name of its
-   * subscription. With `only`, the worker requires that subscription.
+   * subscription. The worker accepts those of `only`. Without it, the driver passes none.
    */
-  | { op: "webhook"; body: string; signature: string; only?: string } & HandlerSettings;
+  | { op: "webhook"; body: string; signature: string; only?: string | readonly string[] }
+    & HandlerSettings;
 
 /** What a driver is asked to do. Bytes are written as UTF-8 text. Without a note, the value is null. */
 export type Command =

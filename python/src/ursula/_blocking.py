@@ -13,7 +13,7 @@ from ._listing import ListedStream
 from ._offload import in_thread
 from ._token import AsyncToken
 from ._token_cache import AsyncCachedToken
-from ._webhook import Headers
+from ._webhook import Accepted, Headers
 
 
 class Bucket(Wrapper[AsyncBucket]):
@@ -88,7 +88,7 @@ class Ursula(Wrapper[AsyncUrsula]):
         body: bytes,
         headers: Headers,
         *,
-        subscription: str | None = None,
+        subscription: Accepted,
         bucket: str | None = None,
     ) -> Wake:
         """Verifies the signature of a webhook, and returns its events. See `AsyncUrsula`."""

@@ -16,7 +16,7 @@ from ._subscription import AsyncSubscription
 from ._tasks import PerRuntime
 from ._token import AsyncToken
 from ._transport import CustomTransport
-from ._webhook import AsyncWake, Headers, Keys
+from ._webhook import Accepted, AsyncWake, Headers, Keys, acceptor_of
 
 
 class ConnectOptions(TypedDict, total=False):
@@ -89,13 +89,14 @@ class AsyncUrsula:
         body: bytes,
         headers: Headers,
         *,
-        subscription: str | None = None,
+        subscription: Accepted,
         bucket: str | None = None,
     ) -> AsyncWake:
         """Verifies the signature of a webhook, and returns its events.
 
         Args:
-            subscription: The subscription that this worker serves. The server signs the webhooks of
+            subscription: The name of the subscription that this worker serves, a list of names, or
+                a function that returns whether it accepts a name. The server signs the webhooks of
                 all subscriptions, and anyone who may create one can point it at your URL.
             bucket: The bucket of that subscription, if it was created below `/{bucket}/__ds/`.
 
@@ -103,11 +104,10 @@ class AsyncUrsula:
             InvalidSignatureError: This server didn't sign the request, or it is too old.
             UrsulaError: `wrong_subscription` if the webhook belongs to another subscription.
         """
-        if bucket is not None and subscription is None:
-            raise TypeError("webhook() only takes a bucket together with a subscription")
+        accepts = acceptor_of(subscription)
         await self._keys.verify(body, headers)
-        required = None if subscription is None else (bucket, subscription)
-        return AsyncWake(self._connection, self._resolve, body, self._reported_losses, required)
+        losses = self._reported_losses
+        return AsyncWake(self._connection, self._resolve, body, losses, bucket, accepts)
 
     async def aclose(self) -> None:
         """Closes all connections."""

@@ -2,11 +2,12 @@
 
 import base64
 import dataclasses
+import inspect
 import json
 import re
 import time
-from collections.abc import Iterable
-from typing import Protocol, TypeVar, Unpack
+from collections.abc import Callable, Collection, Iterable
+from typing import Protocol, TypeAlias, TypeVar, Unpack
 from urllib.parse import unquote, urlsplit
 
 from ._author import writing
@@ -37,6 +38,29 @@ CALLBACK = re.compile(r"(?:/v1/stream|/([^/]+))/__ds/subscriptions/[^/]+/callbac
 AGE_MAX = 300
 """In seconds. An older request may be repeated by somebody who has recorded it."""
 
+Accepted: TypeAlias = str | Collection[str] | Callable[[str], bool]
+
+
+def acceptor_of(given: Accepted) -> Callable[[str], bool]:
+    """Returns a function that says whether a worker serves a subscription."""
+    if isinstance(given, str):
+        if given:
+            return lambda name: name == given
+    elif isinstance(given, Collection):
+        return lambda name: name in given
+    elif callable(given):
+        return lambda name: _verdict(given(name))
+    raise TypeError("webhook() needs a subscription: a name, a list, or a function for names")
+
+
+def _verdict(returned: object) -> bool:
+    """A coroutine would count as true, and accept every subscription."""
+    if inspect.iscoroutine(returned):
+        returned.close()
+    if inspect.isawaitable(returned):
+        raise TypeError("the function for subscription can't be async")
+    return bool(returned)
+
 
 class Headers(Protocol):
     """The headers of a request, in any framework."""
@@ -59,7 +83,8 @@ class AsyncWake:
         resolve: Resolve,
         body: bytes,
         reported_losses: dict[str, int],
-        required: tuple[str | None, str] | None,
+        bucket: str | None,
+        accepts: Callable[[str], bool],
     ) -> None:
         fields = json.loads(body)
         # Only the path, because this program may reach the server at other addresses.
@@ -67,8 +92,10 @@ class AsyncWake:
         assert callback, "the server has signed this URL"
         self.bucket = unquote(callback[1]) if callback[1] else None
         self.subscription: str = fields["subscription_id"]
-        if required and required != (self.bucket, self.subscription):
-            raise UrsulaError("wrong_subscription", f"this webhook doesn't belong to {required[1]}")
+        if self.bucket != bucket or not accepts(self.subscription):
+            place = f" of the bucket {self.bucket}" if self.bucket else ""
+            message = f"this webhook belongs to another subscription, {self.subscription!r}{place}"
+            raise UrsulaError("wrong_subscription", message)
         token = fields["callback_token"]
         self._lease = Lease(
             connection, (self.bucket or "", self.subscription), callback[0], token, fields, None

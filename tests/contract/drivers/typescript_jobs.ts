@@ -39,7 +39,7 @@ export async function runJobCommand(
     const { body, signature, service, batches } = command;
     const headers = { "webhook-signature": signature };
     const request = new Request(service, { method: "POST", headers, body });
-    const wake = await client.webhook(request, { subscription: command.only });
+    const wake = await client.webhook(request, { subscription: command.only as string });
     await (batches
       ? wake.process((events) => sendAll(service, events), optionsOf(command))
       : wake.consume((event) => handle(command, event), optionsOf(command)));

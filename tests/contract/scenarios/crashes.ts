@@ -128,7 +128,7 @@ const NEIGHBORS: Scenario[] = [
         const signature = request.headers.get("webhook-signature") ?? "";
         const body = await request.text(), client = await supervisor.process;
         lostLeases = Math.max(lostLeases, JSON.parse(body).streams[0].lost_leases ?? 0);
-        const call = client.start({ op: "webhook", body, signature, service });
+        const call = client.start({ op: "webhook", body, signature, service, only: bucket });
         return (await call.ended()).error ? 502 : 200;
       });
       // A short lease could expire while the server stalls, which would count the first crash.

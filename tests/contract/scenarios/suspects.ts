@@ -74,7 +74,13 @@ const WEBHOOK: Scenario = {
       }
       suspects.add(path);
       await started.promise;
-      const call = client.start({ op: "webhook", body, signature, service: mailer.url });
+      const call = client.start({
+        op: "webhook",
+        body,
+        signature,
+        service: mailer.url,
+        only: bucket,
+      });
       return (await call.ended()).error ? 500 : 200;
     });
     await subscribe({ ...context, stream: `${bucket}/*` }, { webhook, leaseMs: 5_000 });

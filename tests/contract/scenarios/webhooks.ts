@@ -18,6 +18,8 @@ const inRoot = (id: string, pattern: string) => ({
   pattern,
 });
 
+const own: Place = ({ bucket, stream }) => inRoot(bucket, stream);
+
 const OTHERS: Record<string, Place> = {
   "another subscription": ({ bucket, stream }) => inRoot(`other-${bucket}`, stream),
   "a subscription whose name ends like its own": ({ bucket, stream }) =>
@@ -29,7 +31,12 @@ const OTHERS: Record<string, Place> = {
 };
 
 /** Sends one event to a worker that requires the subscription `only`. Returns the worker's call. */
-async function deliver(context: Context, place: Place, only: string, to: Mailer): Promise<Call> {
+async function deliver(
+  context: Context,
+  place: Place,
+  only: string | readonly string[] | undefined,
+  to: Mailer,
+): Promise<Call> {
   const { client, server, stream, resources } = context;
   let call: Call | undefined;
   const url = listen(resources, async (request) => {
@@ -62,8 +69,8 @@ async function sendEvent(
   const url = listen(resources, async (request) => {
     const signature = request.headers.get("webhook-signature") ?? "";
     const body = await request.text();
-    return receive((own) =>
-      client.start({ op: "webhook", body, signature, service: to.url, ...own })
+    return receive((more) =>
+      client.start({ op: "webhook", body, signature, service: to.url, only: bucket, ...more })
     );
   });
   const { path, pattern } = inRoot(bucket, stream);
@@ -158,6 +165,26 @@ export const WEBHOOKS: Scenario[] = [
       assert.deepEqual(mailer.effects, ["event"]);
     },
   },
+  {
+    name: "a worker that names no subscription runs no job",
+    needs: ["workers"],
+    async run(context) {
+      const mailer = new Mailer(context.resources);
+      const call = await deliver(context, own, undefined, mailer);
+      await call.fails({ kind: "other" });
+      assert.deepEqual(mailer.requests, []);
+    },
+  },
+  ...forEach({ "has": true, "lacks": false }, (what, isListed) => ({
+    name: `a worker checks a list that ${what} the subscription`,
+    needs: ["workers"],
+    async run(context) {
+      const mailer = new Mailer(context.resources), { bucket } = context;
+      const call = await deliver(context, own, ["a", isListed ? bucket : `${bucket}2`], mailer);
+      await (isListed ? call.succeeds() : call.fails({ code: "wrong_subscription" }));
+      assert.deepEqual(mailer.effects, isListed ? ["event"] : []);
+    },
+  })),
   ...forEach(OTHERS, (what, place) => ({
     name: `a worker refuses the webhook of ${what}`,
     needs: ["workers"],

@@ -78,7 +78,7 @@ export function webhooks(scene: Scene): Trait {
       isRefusing = true;
       return new Response(null, { status: 503 });
     }
-    const wake = await caller.ursula.webhook(request);
+    const wake = await caller.ursula.webhook(request, { subscription: "webhook" });
     try {
       if (!world.draining && random.chance(STALL_CHANCE)) {
         await unless(/FENCED|TOKEN_/, wake.ack([], true));
