@@ -5,7 +5,7 @@
  * @module
  */
 
-import { toBytes } from "../encoding/content.ts";
+import { messagesIn, toBytes } from "../encoding/content.ts";
 import { splitJson } from "../encoding/json_array.ts";
 import { alteredResponseError, hasCode, UrsulaError } from "../errors.ts";
 import type { Batch } from "../reading/batch.ts";
@@ -42,7 +42,7 @@ export async function readEventPage(
     incarnation,
   });
   try {
-    return await readSplit(cursor, flat, maxBytes);
+    return await readSplit(cursor, stream, maxBytes);
   } catch (error) {
     if (!hasCode(error, "offset_trimmed")) throw error;
   }
@@ -53,10 +53,12 @@ export async function readEventPage(
 
 async function readSplit(
   cursor: StreamCursor,
-  path: string,
+  stream: StreamRef,
   maxBytes: number | undefined,
 ): Promise<EventPage> {
-  const segment = await cursor.next(false, maxBytes);
+  const { paths: { flat: path }, mode } = stream;
+  const span = await cursor.next(false, maxBytes);
+  const segment = mode ? { ...span, messages: messagesIn(span.payload, mode) } : span;
   const { from, to: offset, upToDate, closed, reply } = segment;
   const isSingle = maxBytes === 1;
   const events = splitLocally(segment, isSingle) ?? await splitOnServer(cursor, path, segment);
@@ -73,7 +75,7 @@ async function readSplit(
   }
   if (isSingle) throw new UrsulaError("offset_trimmed", "the event has just been deleted");
   cursor.offset = from;
-  return await readSplit(cursor, path, 1);
+  return await readSplit(cursor, stream, 1);
 }
 
 /** Returns undefined if the response doesn't show where its messages start. */

@@ -83,8 +83,13 @@ export interface ProcessOptions extends RequestOptions {
    * byte stream.
    */
   readonly batchSize?: number | undefined;
-  /** How many streams to process at the same time. @default 1 */
+  /** How many streams to process at the same time: at least 1, or `Infinity`. @default 1 */
   readonly concurrency?: number | undefined;
+  /**
+   * With `text`, JSON messages and snapshots are strings with the exact stored text, so that large
+   * numbers keep their digits. To store such texts, use a stream object with the same option.
+   */
+  readonly json?: "text" | undefined;
   /**
    * The stream that stores the handler's results, exactly once and in event order, even if workers
    * crash. It is created if necessary.

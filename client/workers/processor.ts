@@ -94,15 +94,13 @@ class SingleEvent<T> implements StreamEvent<T> {
 /** Passes one event to each call. */
 export function eventProcessor<T, S>(
   handler: EventHandler<T>,
-  { onSnapshot, concurrency = 1 }: HandlerOptions & SnapshotHandling<S>,
+  { onSnapshot, concurrency }: HandlerOptions & SnapshotHandling<S>,
 ): Processor {
   checkHandler(handler);
   if (handler.constructor.name.endsWith("GeneratorFunction")) {
     throw new TypeError("the handler is a generator, which nothing would run: pass it to write()");
   }
-  if (!(concurrency >= 1)) {
-    throw new RangeError(`concurrency must be at least 1, but is ${concurrency}`);
-  }
+  checkConcurrency(concurrency);
   return {
     isPerEvent: true,
     batchSize: 1,
@@ -120,12 +118,13 @@ export function eventProcessor<T, S>(
   };
 }
 
-/** Passes a batch to each call. @throws {RangeError} for an invalid `batchSize` */
+/** Passes a batch to each call. @throws {RangeError} for an invalid `batchSize` or `concurrency` */
 export function batchProcessor<T, S>(
   handler: Handler<T, S>,
-  { batchSize }: ProcessOptions,
+  { batchSize, concurrency }: ProcessOptions,
 ): Processor {
   checkHandler(handler);
+  checkConcurrency(concurrency);
   if (batchSize !== undefined && !(batchSize >= 1 && Math.floor(batchSize) === batchSize)) {
     throw new RangeError(`batchSize must be a whole number from 1, but is ${batchSize}`);
   }
@@ -160,4 +159,11 @@ export function batchProcessor<T, S>(
 /** Otherwise, each event would fail and become a dead letter. */
 function checkHandler(handler: unknown): void {
   if (typeof handler !== "function") throw new TypeError("the handler must be a function");
+}
+
+/** Otherwise, a worker would run nothing, or have no limit. */
+function checkConcurrency(concurrency = 1): void {
+  if (!(concurrency >= 1)) {
+    throw new RangeError(`concurrency must be at least 1, but is ${concurrency}`);
+  }
 }

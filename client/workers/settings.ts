@@ -34,6 +34,14 @@ function settingsOf(options: UpdateOptions): object {
   };
 }
 
+/** JSON has `null` for `NaN` and `Infinity`, which would mean the default. */
+function checkNumbers({ concurrency, maxAttempts, leaseMs }: UpdateOptions): void {
+  for (const [name, value] of Object.entries({ concurrency, maxAttempts, leaseMs })) {
+    if (value == null || Number.isInteger(value) && value >= 1) continue;
+    throw new RangeError(`${name} must be a whole number from 1, but is ${value}`);
+  }
+}
+
 /** Sends a subscription with these settings. Returns false if it exists with them. */
 function put(connection: Connection, path: string, options: SubscribeOptions): Promise<boolean> {
   const { webhook, pattern, streams, wakeStream, since, signal } = options;
@@ -53,7 +61,7 @@ function typeOf({ webhook }: SubscribeOptions): string {
 }
 
 function concurrencyOf({ concurrency, webhook }: SubscribeOptions): number {
-  return concurrency || (webhook ? WEBHOOKS_MAX : WORKERS_MAX);
+  return concurrency ?? (webhook ? WEBHOOKS_MAX : WORKERS_MAX);
 }
 
 /** Returns undefined if the subscription doesn't exist, or the token can't see it. */
@@ -93,6 +101,7 @@ export async function createAt(
   path: string,
   given: SubscribeOptions,
 ): Promise<boolean> {
+  checkNumbers(given);
   const options = await createStreams(connection, path, given);
   const putWith = (concurrency?: number) => put(connection, path, { ...options, concurrency });
   try {
@@ -116,6 +125,7 @@ export async function createOrUpdateAt(
   path: string,
   given: SubscribeOptions,
 ): Promise<boolean> {
+  checkNumbers(given);
   const options = await createStreams(connection, path, given);
   const { streams = [], leaseMs = LEASE_MS, signal } = options;
   const whole = { ...options, concurrency: concurrencyOf(options) };
@@ -161,6 +171,7 @@ export async function updateAt(
   path: string,
   options: UpdateOptions,
 ): Promise<void> {
+  checkNumbers(options);
   // The types let the options of `create()` through. The server says why these can't change.
   const { pattern, streams, wakeStream, since, signal } = options as SubscribeOptions;
   const body = toJson({ pattern, streams, wake_stream: wakeStream, since, ...settingsOf(options) });

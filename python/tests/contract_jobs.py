@@ -111,6 +111,7 @@ async def run_on_subscription(
                     webhook=command.get("webhook", ""),
                     dead_letter_stream=command.get("deadLetterStream"),
                     max_attempts=command.get("maxAttempts"),
+                    concurrency=command.get("concurrency"),
                     since=command.get("since"),
                 )
             )

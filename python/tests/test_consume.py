@@ -7,6 +7,7 @@ import threading
 from contextlib import suppress
 from dataclasses import dataclass
 from datetime import UTC, datetime, timedelta
+from typing import Any
 
 import httpx
 import pytest
@@ -425,3 +426,16 @@ async def test_a_result_that_a_quota_refuses_is_stored_later_without_another_cal
         async with background(subscription.consume(echo, output=output)):
             await eventually(lambda: content(output))
         assert (calls, await content(output)) == ([1], [1])
+
+
+async def test_a_concurrency_may_be_infinite_but_not_nan(ursula: AsyncUrsula, bucket: str) -> None:
+    async def handle(_: AsyncEvent[int]) -> None:
+        pass
+
+    subscription = await subscribe(ursula, bucket, {"a": [1]})
+    counts: list[Any] = [float("inf"), float("nan"), 0, 1.5]
+    for count in counts[1:]:
+        with pytest.raises(ValueError, match="concurrency"):
+            await subscription.consume(handle, concurrency=count)
+    async with background(subscription.consume(handle, concurrency=counts[0])):
+        await finished(subscription)

@@ -266,3 +266,34 @@ Deno.test("write() fails if its source finds another stream closed", async () =>
   }
   await assert.rejects(process(({ write }) => write(output, source)), { code: "stream_closed" });
 });
+
+Deno.test("json: text keeps the digits of events, results and dead letters", async () => {
+  const more = { deadLetterStream: "dead/digits" }, json = "text", text = "[1234567890123456789]";
+  const { subscription, input, output, process } = await given([], more);
+  const [from, to] = [input.name, output].map((name) => ursula.stream<string>(name, { json }));
+  await from?.append(text);
+  await process(({ messages }) => messages, { json, output: to });
+  assert.deepEqual((await to?.last(2))?.messages, [text]);
+  await from?.append(text);
+  await assert.rejects(process(() => Promise.reject(new GiveUp())), GiveUp);
+  const letters = await Array.fromAsync(subscription.failed({ json }));
+  assert.deepEqual(letters.map(({ message }) => message), [text]);
+});
+
+Deno.test("counts that would become the default are refused", async () => {
+  const { subscription, settings, process } = await given(["a"], { concurrency: 1 });
+  for (const name of ["concurrency", "maxAttempts", "leaseMs"]) {
+    for (const value of [0, NaN, Infinity]) {
+      for (const method of ["create", "createOrUpdate", "update"] as const) {
+        const refusal = { name: "RangeError", message: new RegExp(name) };
+        await assert.rejects(subscription[method]({ ...settings, [name]: value }), refusal);
+      }
+    }
+  }
+  for (const concurrency of [0, NaN]) {
+    await assert.rejects(subscription.work(() => {}, { concurrency }), RangeError);
+    await assert.rejects(subscription.consume(() => {}, { concurrency }), RangeError);
+  }
+  await process(() => {}, { concurrency: Infinity });
+  assert.equal((await subscription.info())?.waiting, 0);
+});

@@ -73,6 +73,7 @@ export interface SubscriptionSettings {
   readonly webhook?: string;
   readonly deadLetterStream?: string;
   readonly maxAttempts?: number;
+  readonly concurrency?: number;
   readonly since?: "beginning";
 }
 
@@ -88,6 +89,8 @@ export interface HandlerSettings {
   /** Uses `work()`, or `process()` of a webhook, instead of `consume()`. */
   readonly batches?: boolean;
   readonly batchSize?: number;
+  /** The handler gets messages as strings with their exact JSON. */
+  readonly jsonText?: boolean;
   readonly concurrency?: number;
   readonly output?: string;
   /** For `consume()`: the handler passes its message to `write()`, instead of returning it. */

@@ -1,5 +1,6 @@
 """The options that all ways to process events have in common."""
 
+import math
 from collections.abc import Callable
 from dataclasses import dataclass
 from datetime import timedelta
@@ -41,8 +42,9 @@ class Routine:
     is_stopping: Callable[[], bool] = lambda: False
 
     def __post_init__(self) -> None:
-        if self.concurrency < 1:
-            raise ValueError("concurrency must be 1 or more")
+        count = self.concurrency
+        if not (count == math.inf or (isinstance(count, int) and count >= 1)):
+            raise ValueError(f"concurrency must be a whole number from 1, but is {count!r}")
 
 
 def routine_of(

@@ -157,8 +157,9 @@ class AsyncSubscription:
     async def update(self, **settings: Unpack[SubscriptionSettings]) -> None:
         """Changes only the given settings. No events are lost."""
         check_names(settings, SubscriptionSettings)
+        fields = _fields_for(settings)
         await self._create_streams(settings.get("dead_letter_stream"))
-        await self._send("PATCH", _fields_for(settings))
+        await self._send("PATCH", fields)
 
     async def info(self) -> SubscriptionInfo | None:
         """Returns the subscription's backlog and failures, or None if it doesn't exist."""
@@ -313,6 +314,10 @@ class AsyncSubscription:
 
 def _fields_for(settings: SubscriptionSettings) -> dict[str, object]:
     fields: dict[str, object] = dict(settings)
+    for name in ("concurrency", "max_attempts"):
+        count = fields.get(name)
+        if count is not None and not (type(count) is int and count >= 1):
+            raise ValueError(f"{name} must be a whole number from 1, but is {count!r}")
     if url := fields.pop("webhook", None):
         fields["webhook"] = {"url": url}
     if fields.pop("lease", None) is not None:

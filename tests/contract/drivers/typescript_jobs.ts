@@ -32,8 +32,15 @@ export async function runJobCommand(
   emit: (event: CallEvent) => void,
 ): Promise<unknown> {
   const onError = (error: unknown) => error instanceof UrsulaError && emit({ report: error.code });
-  const optionsOf = ({ concurrency, output, writes, batchSize }: HandlerSettings) => (
-    { signal, onError, concurrency, batchSize, output: writes ? undefined : output }
+  const optionsOf = ({ concurrency, output, writes, batchSize, jsonText }: HandlerSettings) => (
+    {
+      signal,
+      onError,
+      concurrency,
+      batchSize,
+      output: writes ? undefined : output,
+      json: jsonText ? "text" as const : undefined,
+    }
   );
   if (command.op === "webhook") {
     const { body, signature, service, batches } = command;

@@ -2,8 +2,10 @@
 
 import assert from "node:assert/strict";
 import { pass } from "../faults.ts";
+import { startWorker } from "../jobs.ts";
 import { anyRequest } from "../network.ts";
 import type { Scenario } from "../scenario.ts";
+import { Mailer } from "../services.ts";
 
 export const ARGUMENTS: Scenario[] = [
   {
@@ -47,6 +49,30 @@ export const ARGUMENTS: Scenario[] = [
         assert.equal(await client.run({ op: "unschedule", stream, key }), true);
       }
       assert.deepEqual(await client.run({ op: "waiting", stream }), ["a"]);
+    },
+  },
+  {
+    name: "a count that isn't a positive integer is refused without a request",
+    needs: ["workers"],
+    async run(context) {
+      const { client, network, bucket: subscription, stream: pattern } = context;
+      const sent = network.inject(anyRequest, pass), mailer = new Mailer(context.resources);
+      const settings = {
+        subscription,
+        pattern,
+        leaseMs: 30_000,
+        deadLetterStream: `${subscription}/dead`,
+      };
+      for (const count of [0, -1, 1.5]) {
+        for (const wrong of [{ concurrency: count }, { maxAttempts: count }]) {
+          await client.start({ op: "subscribe", ...settings, ...wrong }).fails({ kind: "other" });
+        }
+      }
+      for (const batches of [false, true]) {
+        await startWorker(context, mailer, { concurrency: 0, batches }).fails({ kind: "other" });
+      }
+      assert.equal(sent.count, 0);
+      await client.run({ op: "subscribe", ...settings, concurrency: 1, maxAttempts: 1 });
     },
   },
   {

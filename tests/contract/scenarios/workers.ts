@@ -13,10 +13,11 @@ import {
   withToken,
 } from "../faults.ts";
 import { acknowledgements, anyRequest, claims, containing } from "../network.ts";
-import { allDone, createJobs } from "../jobs.ts";
+import { allDone, createJobs, subscribe } from "../jobs.ts";
 import { assertKeepsTrying, OUTAGE_KINDS, withFirstToken } from "../outage.ts";
 import { type Context, forEach, type Scenario, SHORT_RETRY_MS } from "../scenario.ts";
 import { OFFSET_ZERO, TOKENS } from "../server.ts";
+import { Mailer } from "../services.ts";
 
 /** Starts a worker that copies the scenario's stream, whose only event is `first`. */
 async function startWorker({ client, server, bucket, stream }: Context) {
@@ -160,6 +161,25 @@ export const WORKERS: Scenario[] = [
       await allDone(context, call);
       assert.equal(stray.count, 0, "the worker has used its own client");
       assert.deepEqual(await other.messages(output), ["first"]);
+    },
+  })),
+  ...forEach({ "consume()": false, "work()": true }, (method, batches) => ({
+    name: `${method} can pass on the exact JSON`,
+    needs: ["workers", "json text"],
+    async run(context) {
+      const { client, server, stream, bucket: subscription } = context;
+      const texts = ['{"user":1234567890123456789}', "[1.0]", '"é"'];
+      const { url: service, effects } = new Mailer(context.resources);
+      await subscribe(context);
+      await server.create(stream);
+      for (const message of texts) {
+        await client.run({ op: "append", stream, message, jsonText: true });
+      }
+      await allDone(
+        context,
+        client.start({ op: "consume", subscription, service, batches, jsonText: true }),
+      );
+      assert.deepEqual(effects, texts);
     },
   })),
   {
