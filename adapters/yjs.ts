@@ -87,8 +87,8 @@ export interface ProviderEvents {
 
 const CONTENT_TYPE = "application/octet-stream";
 
-/** The stream from which each document was last loaded, by any provider. */
-const sources = new WeakMap<Y.Doc, { readonly name: string; readonly incarnation: string }>();
+/** For each document and name: the incarnation that any provider has first loaded it from. */
+const sources = new WeakMap<Y.Doc, Map<string, string>>();
 
 /** Keeps a `Y.Doc` in sync with a document on the server. */
 export class UrsulaProvider {
@@ -230,8 +230,8 @@ export class UrsulaProvider {
   }
 
   /**
-   * Loads the document, and sends what the server lacks. This also works after `destroy()`. Without
-   * a `cache`, it sends `doc` to whichever document has the name now, and can create that again.
+   * Loads the document, and sends what the server lacks. This also works after `destroy()`. If
+   * the document that `doc` came from was deleted or replaced, it sends nothing, and emits `outdated`.
    */
   connect(): void {
     if (this.#connection !== undefined) return;
@@ -307,8 +307,9 @@ export class UrsulaProvider {
       create: this.#create,
       findIncarnation: () => this.#findIncarnation(),
       onConnected: () => this.#setStatus("connected"),
-      onIncarnation: (incarnation) => {
-        sources.set(this.doc, { name: this.#name, incarnation });
+      onIncarnation: (incarnation, isRunning) => {
+        this.#noteSource(incarnation);
+        if (!isRunning || cache?.incarnation !== undefined) return;
         cache?.keep(incarnation).then(() => this.#findKept(), this.#onError);
       },
       onSynced: () => this.#onSynced(),
@@ -322,10 +323,15 @@ export class UrsulaProvider {
 
   async #findIncarnation(): Promise<string | undefined> {
     await this.#cacheRead;
-    // Apps delete a document after closing it, which its last edits must not undo.
-    const source = this.shouldConnect ? undefined : sources.get(this.doc);
-    return this.#cache?.incarnation ??
-      (source?.name === this.#name ? source.incarnation : undefined);
+    this.#noteSource(this.#cache?.incarnation);
+    return sources.get(this.doc)?.get(this.#name);
+  }
+
+  /** Content that went to another incarnation would undo a deletion or a restore. */
+  #noteSource(incarnation: string | undefined): void {
+    const byName = sources.get(this.doc) ?? new Map<string, string>();
+    if (incarnation === undefined || byName.has(this.#name)) return;
+    sources.set(this.doc, byName.set(this.#name, incarnation));
   }
 
   #onSynced(): void {

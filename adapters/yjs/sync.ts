@@ -33,6 +33,7 @@ export class Sync {
   #deadline: ReturnType<typeof setTimeout> | undefined;
   /** Another stream with the same name is another document. */
   #incarnation: string | undefined;
+  #hasRead = false;
 
   constructor(options: SyncOptions) {
     this.#options = options;
@@ -109,9 +110,10 @@ export class Sync {
   }
 
   #noteIncarnation(incarnation: string | undefined): void {
-    if (this.#incarnation !== undefined || incarnation === undefined) return;
+    if (this.#hasRead || incarnation === undefined) return;
+    this.#hasRead = true;
     this.#incarnation = incarnation;
-    if (this.#isRunning()) this.#options.onIncarnation(incarnation);
+    this.#options.onIncarnation(incarnation, this.#isRunning());
   }
 
   #openOutbox(doc: Y.Doc, session: Session): Outbox {

@@ -9,7 +9,10 @@ import type * as Y from "yjs";
 import type { EditOwner } from "./edit_owner.ts";
 import type { DocumentStream } from "./read.ts";
 
-/** What a `Sync` needs. After `finish()`, it only calls `onStored`, `onConfirmed` and `onError`. */
+/**
+ * What a `Sync` needs. After `finish()`, it only calls `onIncarnation`, `onStored`, `onConfirmed` and
+ * `onError`.
+ */
 export interface SyncOptions {
   readonly doc: Y.Doc;
   /** The origin of the server's changes to `doc`. */
@@ -25,8 +28,8 @@ export interface SyncOptions {
   readonly findIncarnation: () => Promise<string | undefined>;
   /** The server has responded to a read. */
   readonly onConnected: () => void;
-  /** Called before `doc` gets content of this incarnation for the first time. */
-  readonly onIncarnation: (incarnation: string) => void;
+  /** Called once, before any content comes from this incarnation or goes to it. */
+  readonly onIncarnation: (incarnation: string, isRunning: boolean) => void;
   /** A session has loaded the document. */
   readonly onSynced: () => void;
   /** Says whether the server has all edits. */

@@ -84,6 +84,15 @@ function keptBy({ provider }: Editor): string[] {
   return provider.kept.map(({ doc }) => `${doc.getText()}`);
 }
 
+Deno.test("a document that was loaded without a cache gets one from its next provider", async () => {
+  const note = new Note();
+  await note.write("tea");
+  using plain = await note.open({ cache: undefined }).settled();
+  plain.provider.destroy();
+  await note.open({ doc: plain.doc }).settled();
+  await eventually(() => note.hasCached("tea"), "it is cached", SYNC_MS_MAX);
+});
+
 Deno.test("offline edits come from the cache, and merge with those of others", async () => {
   const note = await Note.cached("tea");
   {

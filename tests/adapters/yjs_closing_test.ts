@@ -132,6 +132,35 @@ for (const isSameProvider of [true, false]) {
   });
 }
 
+for (const fate of ["deleted", "replaced"]) {
+  for (const when of ["loading", "loaded"]) {
+    Deno.test(`a document that is closed while ${when} and then ${fate} doesn't come back`, async () => {
+      using first = given();
+      const name = `closing/${count}`, stream = new Ursula(node().url).stream(name);
+      await (when === "loading" ? Promise.resolve() : first.settled());
+      first.type("private");
+      first.provider.disconnect();
+      await eventually(() => first.provider.saved, "it is saved", SYNC_MS_MAX);
+      await stream.delete();
+      if (fate === "replaced") await stream.create({ yjs: true });
+      const { doc, tries } = first, other = new Editor(node().url, name, { doc, connect: false });
+      for (const editor of [first, first, other]) {
+        editor.isOutdated = false;
+        editor.provider.connect();
+        await eventually(() => editor.isOutdated, "it is outdated", SYNC_MS_MAX);
+      }
+      assert.deepEqual([first.text, first.tries, other.tries], ["private", tries, 0]);
+      assert.equal(await first.stored(), fate === "replaced" ? "" : undefined);
+
+      using copy = new Editor(node().url, name, { connect: false });
+      Y.applyUpdate(copy.doc, Y.encodeStateAsUpdate(doc));
+      copy.provider.connect();
+      await copy.settled();
+      assert.equal(await first.stored(), "private");
+    });
+  }
+}
+
 Deno.test("a closed provider gives up at a refusal", async () => {
   using editor = await given().settled();
   editor.onAppend = () => Promise.resolve(failure(403, "forbidden"));
