@@ -78,8 +78,9 @@ export interface ChatHandlerOptions<M extends UIMessage = UIMessage> {
     | ((question: Question<M> & { readonly changeId: string }) => Awaitable<Response | void>)
     | undefined;
   /**
-   * Called after an answer is stored, at most once per LLM call. It can run in the async context of
-   * another user's request, so never identify the user from that context.
+   * Called after an answer is stored, at most once per LLM call. It runs in the async context of
+   * that `answer()`, unless another process ends the answer. Then, and on Cloudflare Workers, the
+   * context can be another user's.
    */
   readonly onEnd?: ((answer: StoredAnswer<M>) => unknown) | undefined;
   /**

@@ -15,6 +15,7 @@ import { appendStep, dueIn } from "./changes.ts";
 import { INTERRUPTED } from "./chunks.ts";
 import type { Lifecycle } from "./lifecycle.ts";
 import type { Attempt, Queued, StoredConversation } from "./log.ts";
+import { remember } from "./remember.ts";
 import { Running } from "./running.ts";
 import { appendTo, readChat } from "./store.ts";
 import type { Asker, Writers } from "./writers.ts";
@@ -25,8 +26,8 @@ const HEAD_START_MS = 500;
 const HANDOVER_MS = 2_000;
 /** How long a due question blocks the queue before it is orphaned. Longer than a handover. */
 const ORPHAN_MS = 3_000;
-/** For how many chats a process keeps the requests of questions that wait for an approval or for space. */
-const PENDING_STREAMS_MAX = 1_000;
+/** For how many senders, and chats that wait for an approval or for space, a process keeps requests. */
+const KEPT_MAX = 1_000;
 
 /** The requests with which this process can run the questions of one chat. */
 interface Requests {
@@ -91,7 +92,7 @@ export class Queues {
     run.latest = asker ?? run.latest;
     // The log has the body.
     if (asker && ownId) run.own.set(ownId, { ...asker, body: {} });
-    if (asker?.sender) remember(run.bySender, asker.sender, { ...asker, body: {} });
+    if (asker?.sender) remember(run.bySender, asker.sender, { ...asker, body: {} }, KEPT_MAX);
     this.#life.keep(run.done ??= this.#drain(run));
   }
 
@@ -135,7 +136,7 @@ export class Queues {
     } catch (error) {
       if (!hasCode(error, "bucket_full")) throw error;
       // The next check of a page tries again.
-      remember(this.#full, stream, chat.offset);
+      remember(this.#full, stream, chat.offset, KEPT_MAX);
       return this.#keepRequests(run);
     }
   }
@@ -172,7 +173,7 @@ export class Queues {
   }
 
   #keepRequests({ stream, own, bySender }: Run): false {
-    if (own.size > 0) remember(this.#pendingRequests, stream, { own, bySender });
+    if (own.size > 0) remember(this.#pendingRequests, stream, { own, bySender }, KEPT_MAX);
     return false;
   }
 
@@ -234,10 +235,4 @@ export class Queues {
 /** Returns the request with which this process may run a queued question. */
 function askerFor({ own, bySender, latest }: Run, { id, sender }: Queued): Asker | undefined {
   return own.get(id) ?? (sender === undefined ? latest : bySender.get(sender));
-}
-
-/** Adds an entry, and drops the oldest if there are too many. */
-function remember<T>(map: Map<string, T>, key: string, value: T): void {
-  const [oldest = ""] = map.set(key, value).keys();
-  if (map.size > PENDING_STREAMS_MAX) map.delete(oldest);
 }

@@ -4,8 +4,8 @@
  * Frameworks keep the current user there, as `cookies()` of Next.js does. But a queue runs in the
  * context of whoever began it, and anybody can stop an answer.
  *
- * Only the code that makes an answer moves. `waitUntil`, `onEnd` and the client's callbacks need an
- * invocation that still runs, and that of a queued question may have ended.
+ * Only the code that makes an answer moves, and `onEnd`. `waitUntil` and the client's callbacks need
+ * an invocation that still runs, and that of a queued question may have ended.
  *
  * @module
  */

@@ -20,10 +20,14 @@ import {
 import { ModelCall } from "./model_call.ts";
 import type { ChatHandlerOptions, Question } from "./options.ts";
 import { promptOf, resentBy } from "./prompt.ts";
+import { remember } from "./remember.ts";
 import type { RequestContext } from "./request_context.ts";
 import { Running } from "./running.ts";
 import { appendTo, readChat } from "./store.ts";
 import { withUserTurns } from "./user_turns.ts";
+
+/** Far more than a process writes at once. Only attempts whose end it has failed to store pile up. */
+const CONTEXTS_MAX = 10_000;
 
 /** The request on whose behalf the model is asked. */
 export interface Asker extends Omit<Question, "messages"> {
@@ -46,6 +50,8 @@ export class Writers {
   readonly #beatMs: number;
   /** By the keys of the attempts. */
   readonly #stops = new Running<string, AbortController>();
+  /** The contexts for `onEnd`, by the same keys. One outlasts a writer that a quota or an outage ends. */
+  readonly #contexts = new Map<string, RequestContext>();
 
   /** @param onQueue called after an attempt of this process has ended with messages behind it */
   constructor(options: ChatHandlerOptions, life: Lifecycle, onQueue: (asker: Asker) => void) {
@@ -76,14 +82,20 @@ export class Writers {
       this.#life.keep(new AttemptStream(ursula, stream, chat.attempt).delete());
     };
     await answer.create();
+    // A page can stop the attempt before this append has returned.
+    remember(this.#contexts, key, asker.inContext, CONTEXTS_MAX);
     const isStored = await appendTo(log, chat, begun).catch(async (error) => {
       if (isRetryable(error)) this.#life.keep(this.#ifStored(stream, attempt, begin));
+      else this.#contexts.delete(key);
       // Each try would leave a stream, which counts for the quota, too.
-      else if (hasCode(error, "bucket_full")) await answer.delete();
+      if (hasCode(error, "bucket_full")) await answer.delete();
       throw error;
     });
     if (isStored) begin();
-    else await answer.delete();
+    else {
+      this.#contexts.delete(key);
+      await answer.delete();
+    }
     return isStored;
   }
 
@@ -102,12 +114,15 @@ export class Writers {
    */
   async end(stream: string, attempt: Attempt, ending: Ending | undefined): Promise<boolean> {
     const answer = new AttemptStream(this.#options.ursula, stream, attempt);
+    const inContext = this.#contexts.get(attempt.key);
     await answer.close(ending);
     if (ending) interrupt(this.#stops.get(attempt.key));
     const ended = await answer.store();
+    this.#contexts.delete(attempt.key);
     if (!ended) return false;
     const stored = { stream, message: ended.message, ending: ended.ending };
-    this.#life.keep(Promise.resolve(stored).then(this.#options.onEnd));
+    const report = () => Promise.resolve(stored).then(this.#options.onEnd);
+    this.#life.keep(inContext ? inContext(report) : report());
     return ended.hasQueue;
   }
 
@@ -116,6 +131,7 @@ export class Writers {
     const { ursula } = this.#options;
     const chat = await this.#life.persist(ursula.access, () => readChat(ursula, stream));
     if (chat.isRunning && chat.attempt?.key === key) begin();
+    else this.#contexts.delete(key);
   }
 
   async #write(chat: StoredConversation, attempt: Attempt, asker: Asker): Promise<void> {

@@ -2,12 +2,13 @@
 
 import assert from "node:assert/strict";
 import { AsyncLocalStorage } from "node:async_hooks";
+import { mock } from "node:test";
 import { jsonSchema, simulateReadableStream, streamText, type UIMessageChunk } from "ai";
 import { MockLanguageModelV3 } from "ai/test";
-import type { Answer, ChatHandlerOptions, ChatSession } from "../../adapters/ai.ts";
+import type { Answer, ChatHandler, ChatHandlerOptions, ChatSession } from "../../adapters/ai.ts";
 import { Ursula } from "../../client/mod.ts";
 import { eventually } from "../http/expect.ts";
-import { api, App, approve, clientOf, messageOf, TEA } from "./ai_app.ts";
+import { api, App, approve, clientOf, gatedClient, messageOf, question, TEA } from "./ai_app.ts";
 
 const login = new AsyncLocalStorage<string>();
 
@@ -179,7 +180,7 @@ Deno.test("a question that has waited for an approval keeps its context", async 
   assert.deepEqual(users, ["Kim", "Kim", "Lee", "Kim"]);
 });
 
-Deno.test("waitUntil, onEnd and the token function stay out of a request that has ended", async () => {
+Deno.test("waitUntil and the token function stay out of a request that has ended", async () => {
   const late = new Set<string | undefined>();
   const note = (): void => void (chat.seen.size > 0 && late.add(login.getStore()));
   let ends = 0;
@@ -187,10 +188,7 @@ Deno.test("waitUntil, onEnd and the token function stay out of a request that ha
     note();
     return "backend";
   };
-  const onEnd = (): void => {
-    note();
-    ends++;
-  };
+  const onEnd = (): void => void ends++;
   await using chat: SharedChat = new SharedChat(
     (note) => lazyStream(note, TEA),
     { ursula: new Ursula(api.url, { token }), waitUntil: note, onEnd },
@@ -198,6 +196,66 @@ Deno.test("waitUntil, onEnd and the token function stay out of a request that ha
   await chat.ask();
   await eventually(() => ends === 3, "all are answered");
   assert.deepEqual([...late], ["Kim"]);
+});
+
+/** Returns an `onEnd` that adds how each answer has ended, and the user that it sees. */
+function reportingTo(ends: string[]): ChatHandlerOptions["onEnd"] {
+  return ({ ending }) => ends.push(`${ending?.reason ?? "complete"} ${login.getStore()}`);
+}
+
+Deno.test("onEnd of a queued question runs in its context", async () => {
+  const ends: string[] = [];
+  await using chat = new SharedChat(() => ReadableStream.from(TEA), { onEnd: reportingTo(ends) });
+  await chat.ask();
+  await eventually(() => ends.length === 3, "all are answered");
+  assert.deepEqual(ends, ["complete Kim", "complete Kim", "complete Lee"]);
+});
+
+const ENDERS: Record<string, (kim: ChatSession, chat: ChatHandler, stream: string) => unknown> = {
+  "another user": (kim) => kim.stop(),
+  "setMessages()": (_, chat, stream) => login.run("Kim", () => chat.setMessages(stream, [])),
+};
+
+for (const [who, end] of Object.entries(ENDERS)) {
+  Deno.test(`onEnd runs as the asker when ${who} stores the end before its writer`, async () => {
+    const ends: string[] = [], stored = Promise.withResolvers<void>();
+    let isHeld = false;
+    const ursula = gatedClient(() =>
+      isHeld && login.getStore() === "Lee" ? stored.promise : Promise.resolve()
+    );
+    await using app = new App();
+    const chat = app.backend = app.start({ ursula, onEnd: reportingTo(ends) });
+    const [kim, lee] = [await open(app, "Kim"), await open(app, "Lee")];
+    await queue(lee, "A");
+    (await app.call(1)).say("a");
+    await app.shows("A | a | streaming", kim);
+    isHeld = true;
+    await end(kim, chat, app.stream);
+    await eventually(() => ends.length > 0, "it has ended").finally(stored.resolve);
+    assert.deepEqual(ends, ["stopped Lee"]);
+  });
+}
+
+Deno.test("onEnd runs as the asker when another user's check stores what its writer couldn't", async () => {
+  using cleanup = new DisposableStack();
+  cleanup.defer(() => mock.restoreAll());
+  const ends: string[] = [], logged = mock.method(console, "error", () => {});
+  let isRefused = false;
+  const ursula = new Ursula(api.url, {
+    fetch: (url, init) =>
+      isRefused && new URL(String(url)).pathname.endsWith(app.stream) && init?.method === "POST"
+        ? Promise.resolve(new Response(null, { status: 403 }))
+        : fetch(url, init),
+  });
+  await using app: App = new App({ ursula, onEnd: reportingTo(ends) });
+  await login.run("Lee", () => app.post(question("A")));
+  isRefused = true;
+  (await app.call(1)).say("a").end();
+  await eventually(() => logged.mock.callCount() > 0, "the writer has given up");
+  isRefused = false;
+  await login.run("Kim", () => app.post({ type: "check", id: "c", seen: "A" }));
+  await eventually(() => ends.length > 0, "it has ended");
+  assert.deepEqual(ends, ["complete Lee"]);
 });
 
 Deno.test("on Cloudflare, a queued question stays in the invocation that runs the queue", async () => {
