@@ -59,7 +59,7 @@ export function useDurableChat<M extends UIMessage = UIMessage>(
       saved.forgetAll(
         identityOf(access) === identityOf(previous.current.access) ? "unowned" : "all",
       );
-      if (!saved.isEmpty) saved.restore(access).catch(() => {});
+      if (!saved.isEmpty || saved.hasBodies) saved.restore(access).catch(() => {});
     }
     previous.current = { stream, scope, access, storage };
   });

@@ -8,6 +8,7 @@
 export { linkAbort, onAbort, onPageReturn } from "./abort.ts";
 export { isTokenFailure } from "./error_kinds.ts";
 export { isUrsulaError } from "./errors.ts";
+export { digestOf } from "./fetch/hashes.ts";
 export { isGatewayFailure } from "./gateways.ts";
 export { Heartbeat } from "./heartbeat.ts";
 export { MemoryStorage } from "./memory_storage.ts";

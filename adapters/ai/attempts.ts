@@ -11,7 +11,7 @@ import { INTERRUPTED, isData, type Item, NO_SPACE, streamOfAttempt } from "./chu
 import { endedOf, endingInChat } from "./endings.ts";
 import { isGone } from "../errors.ts";
 import { OUTAGE_MS_MAX } from "./lifecycle.ts";
-import type { Attempt, ChatEvent, Ended, Ending } from "./log.ts";
+import type { Attempt, ChatEvent, Ended, Ending, Queued } from "./log.ts";
 import type { ModelCall } from "./model_call.ts";
 import { pause } from "../pause.ts";
 import { appendTo, readChat } from "./store.ts";
@@ -25,8 +25,8 @@ const TTL_SECONDS = 3_600;
 const BYTES_MAX = 2 ** 30;
 const TOO_LARGE: Ending = { reason: "failed", text: "The answer is too large to be stored." };
 
-/** The end of an attempt in the log, and whether messages wait for it. */
-export type StoredEnd = Ended & { readonly hasQueue: boolean };
+/** The end of an attempt in the log, and the messages that wait for it. */
+export type StoredEnd = Ended & { readonly queue: readonly Queued[] };
 
 /** The stream of one attempt. */
 export class AttemptStream {
@@ -155,7 +155,7 @@ export class AttemptStream {
       const event: ChatEvent = { type: "end", ...ended, attempt };
       try {
         const isStored = await appendTo(this.#ursula.stream(this.#chat), chat, event);
-        if (isStored) return { ...ended, hasQueue: !!chat.queue?.length };
+        if (isStored) return { ...ended, queue: chat.queue ?? [] };
       } catch (error) {
         if (!hasCode(error, "payload_too_large") || isTooLarge) throw error;
         isTooLarge = true;

@@ -6,6 +6,7 @@
 
 import { hasCode, platform } from "@ursula/client";
 import type { UIMessage } from "ai";
+import { matchingBodies, queueEventOf } from "./body_hashes.ts";
 import { appendStep, type Change, dueIn, hasToWait, type Receipt, stepsOf } from "./changes.ts";
 import { INTERRUPTED, NO_SPACE, STOPPED } from "./chunks.ts";
 import { Lifecycle } from "./lifecycle.ts";
@@ -117,7 +118,7 @@ class Backend {
     this.writers = new Writers(
       options,
       this.life,
-      (asker) => this.queues.attend(asker.stream, asker),
+      (asker, queue) => this.queues.offer(asker, queue),
     );
     this.queues = new Queues(options.ursula, this.life, this.writers);
   }
@@ -155,13 +156,13 @@ class Backend {
     }
     const asker = { ...from, stream, sender, inContext: captureRequestContext() };
     return change.type === "stop" || change.type === "check"
-      ? await this.#end(change, asker)
+      ? await this.#end(change, asker, content.bodies)
       : await this.#store(content, asker, progress);
   }
 
   /** Appends a change to the log. */
   async #store(content: ChangeRequest, asker: Asker, progress: Progress): Promise<Result> {
-    const { ursula } = this.#options, { change } = content, { stream, body, sender } = asker;
+    const { ursula } = this.#options, { change } = content, { stream } = asker;
     for (let isAdmitted = false, existed = false;;) {
       const stored = await readChat(ursula, stream);
       const chat = {
@@ -172,7 +173,7 @@ class Backend {
       if (existed && chat.offset === undefined) isAdmitted = false;
       existed = chat.offset !== undefined;
       if (progress.isStored || chat.changes.includes(change.id)) {
-        if (chat.queue?.length) this.queues.attend(stream, asker);
+        await this.queues.offer(asker, chat.queue);
         return "stored";
       }
       if (hasToWait(chat, change)) return "busy";
@@ -185,10 +186,14 @@ class Backend {
         if (refused) return refused;
         isAdmitted = true;
       }
-      const event = step.event.type === "queue" ? { ...step.event, body, sender } : step.event;
+      const event = step.event.type === "queue"
+        ? await queueEventOf(step.event, asker)
+        : step.event;
       if (chat.offset === undefined) await ursula.stream(stream).create();
       else if (await this.writers.commit(chat, { ...step, event }, asker) && steps.length === 1) {
-        if (event.type === "queue") this.queues.attend(stream, asker, change.id);
+        if (event.type === "queue") {
+          await this.queues.offer(asker, chat.queue, { ownId: change.id });
+        }
         return "stored";
       }
     }
@@ -196,8 +201,12 @@ class Backend {
 
   /** Returns the refusal of a change, if any. @param chat as it would be with that change */
   async #admit(chat: Conversation, { id }: Change, asker: Asker): Promise<Response | void> {
-    // The sender's own orphaned questions are about to return to the queue.
-    const queue = chat.queue?.filter((one) => !one.isOrphaned || one.sender === asker.sender) ?? [];
+    // The orphaned questions that this request can run are about to return to the queue.
+    const matches = await matchingBodies(chat.queue?.filter((one) => one.isOrphaned) ?? [], asker);
+    const queue =
+      chat.queue?.filter((one) =>
+        !one.isOrphaned || (one.bodyHash ? matches.has(one.id) : one.sender === asker.sender)
+      ) ?? [];
     const ahead = queue.slice(0, queue.findIndex((queued) => queued.id === id) + 1);
     if (ahead.filter(({ asks }) => asks).length > QUEUE_LENGTH_MAX) {
       return refusal(429, "Too many questions are waiting for an answer.");
@@ -211,12 +220,16 @@ class Backend {
   }
 
   /** Ends an attempt for _Stop_, or if its writer has died. The queue then needs a process, too. */
-  async #end(change: Change & { readonly seen: string }, asker: Asker): Promise<Result> {
+  async #end(
+    change: Change & { readonly seen: string },
+    asker: Asker,
+    bodies: ChangeRequest["bodies"],
+  ): Promise<Result> {
     const { stream } = asker;
     const chat = await readChat(this.#options.ursula, stream);
     const { attempt, isRunning } = chat;
     const isOverdue = change.type === "check" && dueIn(chat) !== undefined;
-    if (chat.queue?.length) this.queues.attend(stream, asker);
+    await this.queues.offer(asker, chat.queue, { bodies });
     if (isOverdue && this.queues.lacksSpace(stream, chat)) return refusal(507, NO_SPACE.text);
     if (hasToWait(chat, change) || isOverdue) return "busy";
     if (!isRunning || attempt?.id !== change.seen) return "outdated";

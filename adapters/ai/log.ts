@@ -16,6 +16,7 @@
 
 import type { FinishReason, UIMessage } from "ai";
 import { hasContent } from "./chunks.ts";
+import { storedSenderOf, withPlainSender } from "./stored_sender.ts";
 
 /** Why an answer is incomplete. */
 export interface Ending {
@@ -86,14 +87,16 @@ export interface Queued<M extends UIMessage = UIMessage> {
   readonly message: M;
   /** Whether the message is a question. Otherwise, the backend added it. */
   readonly asks: boolean;
-  /** The `body` of the original request, for the process that calls the LLM. */
+  /** The `body` of the original request, if it is empty or an earlier release has stored it. */
   readonly body?: Record<string, unknown> | undefined;
+  /** A salted hash of any other `body`. Only a process with that body can run the question. */
+  readonly bodyHash?: string | undefined;
   /**
    * Identifies the user or the tab that sent the question. Only that sender's requests can run it.
    * Any request can run a question that is stored without one.
    */
   readonly sender?: string | undefined;
-  /** Whether no process has a request of the sender. Later messages then overtake this one. */
+  /** Whether no process has the body and a request of the sender. Later messages then overtake it. */
   readonly isOrphaned?: boolean | undefined;
 }
 
@@ -214,12 +217,12 @@ export function applyAll(chat: Conversation, events: readonly ChatEvent[]): Conv
       isRunning = false;
       isFailing = event.ending?.reason === "failed";
     } else if (event?.type === "queue") {
-      (queue ??= new Map()).set(event.message.id, event);
+      (queue ??= new Map()).set(event.message.id, withPlainSender(event));
       changes.push(event.id);
     } else if (event?.type === "orphan") {
       const { sender, isOrphaned } = event;
       for (const [id, queued] of queue ?? []) {
-        if (queued.sender === sender) queue?.set(id, { ...queued, isOrphaned });
+        if (storedSenderOf(queued) === sender) queue?.set(id, { ...queued, isOrphaned });
       }
     } else if (event?.type === "change") {
       splice(messages, endings, truncated, event);
@@ -253,7 +256,8 @@ export function applyAll(chat: Conversation, events: readonly ChatEvent[]): Conv
 
 function lostAfter(event: Backlog | undefined, queue: readonly Queued[] = []): QueuedId[] {
   const known = new Set(queue.map(({ id }) => id));
-  return [...event?.lost ?? [], ...event?.waiting?.filter(({ id }) => !known.has(id)) ?? []];
+  const missing = event?.waiting?.filter(({ id }) => !known.has(id)) ?? [];
+  return [...event?.lost ?? [], ...missing].map(withPlainSender);
 }
 
 function byMessageId(queue: readonly Queued[]): Map<string, Queued> {

@@ -2,8 +2,9 @@
  * Gives queued messages their turn, with or without an open page.
  *
  * The process that has queued a question waits for its turn, because only it has the request's
- * headers. If that process is gone, another takes over with a request of the same sender. If none has
- * such a request, the question is orphaned: it lets others pass until its sender is back.
+ * headers and body. If that process is gone, another takes over with a request of the same sender, and
+ * a body that matches the log's hash. If none has both, the question is orphaned: it lets others pass
+ * until its sender is back with that body.
  *
  * @module
  */
@@ -11,13 +12,16 @@
 import { hasCode, type Ursula } from "@ursula/client";
 import { isGone } from "../errors.ts";
 import { pause } from "../pause.ts";
+import { matchingBodies } from "./body_hashes.ts";
 import { appendStep, dueIn } from "./changes.ts";
 import { INTERRUPTED } from "./chunks.ts";
 import type { Lifecycle } from "./lifecycle.ts";
-import type { Attempt, Queued, StoredConversation } from "./log.ts";
+import type { Attempt, Conversation, Queued, StoredConversation } from "./log.ts";
 import { remember } from "./remember.ts";
 import { Running } from "./running.ts";
 import { appendTo, readChat } from "./store.ts";
+import { storedSenderOf } from "./stored_sender.ts";
+import type { ChangeRequest } from "./wire.ts";
 import type { Asker, Writers } from "./writers.ts";
 
 /** How long the process with a question's request gets to be first, and `setMessages()` after a stop. */
@@ -26,6 +30,8 @@ const HEAD_START_MS = 500;
 const HANDOVER_MS = 2_000;
 /** How long a due question blocks the queue before it is orphaned. Longer than a handover. */
 const ORPHAN_MS = 3_000;
+/** The same for that sender's next question. Its page has had its time, but a process may have it. */
+const NEXT_ORPHAN_MS = 2 * HEAD_START_MS;
 /** For how many senders, and chats that wait for an approval or for space, a process keeps requests. */
 const KEPT_MAX = 1_000;
 
@@ -35,6 +41,14 @@ interface Requests {
   readonly own: Map<string, Asker>;
   /** The newest request of each sender. */
   readonly bySender: Map<string, Asker>;
+  /** The bodies that later requests have brought, by the ids of the changes whose hashes they match. */
+  readonly bodies: Map<string, Asker["body"]>;
+}
+
+/** What a request brings besides itself. */
+interface Brought extends Pick<ChangeRequest, "bodies"> {
+  /** The change that it has queued. */
+  readonly ownId?: string;
 }
 
 /** The queue of one chat, while this process attends to it. */
@@ -46,6 +60,8 @@ interface Run extends Requests {
   isStale: boolean;
   /** The message that was last due, with the attempt before it, and when this process first saw that. */
   due?: { readonly turn: string; readonly sinceMs: number } | undefined;
+  /** The sender whose question this process has orphaned, with the attempt before it. */
+  absent?: string;
   /** Ends the current wait. */
   waiting?: AbortController;
   done?: Promise<void>;
@@ -73,26 +89,42 @@ export class Queues {
   }
 
   /**
+   * Gives this process a request with which it can run queued questions, and attends to them.
+   *
+   * @param queue the messages that were queued when the request read the chat
+   */
+  async offer(
+    asker: Asker,
+    queue: readonly Queued[] = [],
+    { ownId, bodies }: Brought = {},
+  ): Promise<void> {
+    if (queue.length === 0 && !ownId) return;
+    const matches = await matchingBodies(queue, { ...asker, bodies });
+    this.attend(asker.stream, (run) => {
+      const request = run.latest = { ...asker, body: {} };
+      if (asker.sender) remember(run.bySender, asker.sender, request, KEPT_MAX);
+      if (ownId) run.own.set(ownId, asker);
+      for (const [id, body] of matches) run.bodies.set(id, body);
+    });
+  }
+
+  /**
    * Attends to a chat's queue in the background, until it is empty or waits for a user.
    *
-   * @param asker without any, this process leaves questions to others
-   * @param ownId the change that this request has queued
+   * @param addRequest without any request, this process leaves questions to others
    */
-  attend(stream: string, asker?: Asker, ownId?: string): void {
+  attend(stream: string, addRequest?: (run: Run) => void): void {
     if (this.#life.lastCall.aborted) return;
     const known = this.#runs.get(stream);
     const requests = known ?? this.#pendingRequests.get(stream);
-    const { own = new Map(), bySender = new Map() } = requests ?? {};
+    const { own = new Map(), bySender = new Map(), bodies = new Map() } = requests ?? {};
     this.#pendingRequests.delete(stream);
     // This invocation takes over from one that was cut off.
     const run: Run = known && this.#runs.isAlive(stream)
       ? known
-      : { stream, own, bySender, latest: known?.latest, isStale: true };
+      : { stream, own, bySender, bodies, latest: known?.latest, isStale: true };
     run.isStale = true;
-    run.latest = asker ?? run.latest;
-    // The log has the body.
-    if (asker && ownId) run.own.set(ownId, { ...asker, body: {} });
-    if (asker?.sender) remember(run.bySender, asker.sender, { ...asker, body: {} }, KEPT_MAX);
+    addRequest?.(run);
     this.#life.keep(run.done ??= this.#drain(run));
   }
 
@@ -124,10 +156,11 @@ export class Queues {
     const { stream } = run;
     const chat = await readChat(this.#ursula, stream);
     if (!chat.queue?.length || signal.aborted) return false;
+    dropFinished(run, chat);
     try {
       const orphan = chat.queue.find((queued) => queued.isOrphaned && askerFor(run, queued));
-      const due = dueIn(chat);
-      if (orphan?.sender) await this.#setOrphaned(stream, chat, orphan.sender, false);
+      const due = dueIn(chat), returned = orphan && storedSenderOf(orphan);
+      if (returned) await this.#setOrphaned(stream, chat, returned, false);
       else if (chat.isRunning && chat.attempt) {
         await this.#watch(stream, chat, chat.attempt, signal);
       } else if (due) return await this.#dequeue(run, chat, due, signal);
@@ -149,16 +182,16 @@ export class Queues {
     signal: AbortSignal,
   ): Promise<boolean> {
     const { stream } = run, turn = `${chat.attempt?.key} ${due.id}`, asker = askerFor(run, due);
-    if (due.asks && !due.sender && !asker) return false;
+    const sender = storedSenderOf(due);
+    if (due.asks && !sender && !asker) return this.#keepRequests(run);
     if (run.due?.turn !== turn) run.due = { turn, sinceMs: performance.now() };
     const waitMs = run.due.sinceMs + this.#delayMs(run, chat, due) - performance.now();
     const step = appendStep(due);
     if (waitMs > 0) await pause(Math.min(waitMs, HEAD_START_MS), signal);
-    else if (asker) {
-      const isStored = await this.#writers.commit(chat, step, { ...asker, body: due.body ?? {} });
-      if (isStored) run.own.delete(due.id);
-    } else if (due.sender) {
-      if (await this.#setOrphaned(stream, chat, due.sender, true)) run.due = undefined;
+    else if (asker) await this.#writers.commit(chat, step, asker);
+    else if (sender) {
+      if (await this.#setOrphaned(stream, chat, sender, true)) run.due = undefined;
+      run.absent = absenceOf(chat, due);
     } else await appendTo(this.#ursula.stream(stream), chat, step.event);
     return true;
   }
@@ -172,13 +205,18 @@ export class Queues {
     return appendTo(this.#ursula.stream(stream), chat, { type: "orphan", sender, isOrphaned });
   }
 
-  #keepRequests({ stream, own, bySender }: Run): false {
-    if (own.size > 0) remember(this.#pendingRequests, stream, { own, bySender }, KEPT_MAX);
+  #keepRequests({ stream, own, bySender, bodies }: Run): false {
+    if (own.size + bodies.size > 0) {
+      remember(this.#pendingRequests, stream, { own, bySender, bodies }, KEPT_MAX);
+    }
     return false;
   }
 
-  #delayMs(run: Run, { messages, endings }: StoredConversation, due: Queued): number {
-    if (due.sender && !askerFor(run, due)) return ORPHAN_MS;
+  #delayMs(run: Run, chat: StoredConversation, due: Queued): number {
+    const { messages, endings } = chat;
+    if (storedSenderOf(due) && !askerFor(run, due)) {
+      return run.absent === absenceOf(chat, due) ? NEXT_ORPHAN_MS : ORPHAN_MS;
+    }
     if (due.asks && this.#life.closing.aborted) {
       return Math.min(HANDOVER_MS, this.#life.msToLastCall / 2);
     }
@@ -232,7 +270,22 @@ export class Queues {
   }
 }
 
-/** Returns the request with which this process may run a queued question. */
-function askerFor({ own, bySender, latest }: Run, { id, sender }: Queued): Asker | undefined {
-  return own.get(id) ?? (sender === undefined ? latest : bySender.get(sender));
+/** Returns the request with which this process may run a queued question, with that question's body. */
+function askerFor(run: Run, { id, sender, body = {}, bodyHash }: Queued): Asker | undefined {
+  const request = sender === undefined ? run.latest : run.bySender.get(sender);
+  const known = bodyHash ? run.bodies.get(id) : body;
+  return run.own.get(id) ?? (request && known && { ...request, body: known });
+}
+
+function absenceOf({ attempt }: Conversation, { sender }: Queued): string {
+  return `${attempt?.key} ${sender}`;
+}
+
+/** Drops the bodies of the questions that have left the queue. One can be newer than `chat`. */
+function dropFinished({ own, bodies }: Requests, { changes, queue = [] }: Conversation): void {
+  for (const id of [...own.keys(), ...bodies.keys()]) {
+    if (!changes.includes(id) || queue.some((queued) => queued.id === id)) continue;
+    own.delete(id);
+    bodies.delete(id);
+  }
 }

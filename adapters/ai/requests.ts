@@ -10,6 +10,8 @@ import type { Change } from "./changes.ts";
 import { type ChangeRequest, idOf, parseJson } from "./wire.ts";
 
 const ID = /^[\w-]{1,64}$/;
+/** Each is hashed for each queued question. A page sends the rest when it is their turn. */
+const BODIES_MAX = 60;
 /** The types that the fields of each change can have. */
 const FIELDS: Record<Change["type"], Record<string, RegExp>> = {
   question: { message: /object/, follows: /string|object|undefined/ },
@@ -41,15 +43,17 @@ export async function readRequest(
   }
   const text = await textOf(request, maxBytes);
   if (text === undefined) return refusal(413, `A message can have at most ${maxBytes} bytes.`);
-  const { stream, change, body, sender, lost = [] } = Object(parseJson(text));
+  const { stream, change, body, bodies = [], sender, lost = [] } = Object(parseJson(text));
   const isFromPage = typeof stream === "string" && Object.hasOwn(FIELDS, String(change?.type)) &&
     (sender === undefined || (typeof sender === "string" && ID.test(sender))) &&
-    Array.isArray(lost);
+    Array.isArray(lost) && Array.isArray(bodies);
   if (!isFromPage) return refusal(400, "This request is not from useDurableChat().");
   const problem = ID.test(idOf(stream))
     ? await problemOf(change)
     : "The id of a chat has up to 64 letters, digits, - and _.";
-  return problem ? refusal(400, problem) : { stream, change, body: Object(body), sender, lost };
+  if (problem) return refusal(400, problem);
+  const offered = bodies.slice(0, BODIES_MAX).map(Object);
+  return { stream, change, body: Object(body), bodies: offered, sender, lost };
 }
 
 async function problemOf(change: Change): Promise<string | undefined> {

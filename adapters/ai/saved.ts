@@ -21,6 +21,8 @@ import {
 
 /** How much is kept of each text if a message doesn't fit. */
 const TEXT_LENGTHS = [100_000, 1_000];
+/** Added to a chat's name for the tab's list of sent bodies. The id of a chat can't end like this. */
+const BODIES = "?bodies";
 const INCOMPLETE =
   "Your message was not sent, and was too large to keep through a reload. Add its files or long text again.";
 const UNSENT = "Your message was not sent.";
@@ -64,6 +66,8 @@ export function tabId(): string | undefined {
 /** The saved changes of one chat and user. */
 export class SavedChanges {
   readonly #stream: string;
+  /** The names under which the tab has anything of this chat. */
+  readonly #lists: readonly string[];
   readonly #tab = TabStore.current();
   readonly #storage: ChatStorage | undefined;
   readonly #lasting: LastingStore | undefined;
@@ -73,6 +77,7 @@ export class SavedChanges {
   /** @throws {TypeError} if `storage` isn't like `localStorage` */
   constructor(stream: string, storage?: ChatStorage) {
     this.#stream = stream;
+    this.#lists = [stream, stream + BODIES];
     this.#storage = storage;
     this.#lasting = storage ? new LastingStore(storage) : undefined;
   }
@@ -80,6 +85,11 @@ export class SavedChanges {
   /** Whether the tab has no changes to send again. */
   get isEmpty(): boolean {
     return !this.#tab?.read(this.#stream).length;
+  }
+
+  /** Whether the tab has the bodies of questions that may be queued. */
+  get hasBodies(): boolean {
+    return !!this.#tab?.read(this.#stream + BODIES).length;
   }
 
   /** Calls `drop` for each logout until `signal` aborts, and now if there was one before. */
@@ -141,12 +151,30 @@ export class SavedChanges {
     setAtRisk(change.id, false);
   }
 
+  /** Keeps the bodies of a question for its checks. They never go to the app's lasting storage. */
+  saveBodies(id: string, bodies: readonly string[]): void {
+    const change = { type: "check", id, seen: "" } as const;
+    this.#tab?.put(this.#stream + BODIES, { change, bodies, owner: this.#owner });
+  }
+
+  /** Returns the bodies of the user that {@linkcode restore} has found. */
+  restoreBodies(): Saved[] {
+    if (this.#owner === undefined) return [];
+    return this.#claim(this.#tab, this.#owner, this.#stream + BODIES);
+  }
+
+  forgetBodies(id: string): void {
+    this.#tab?.remove(this.#stream + BODIES, id);
+  }
+
   /** Deletes the changes that can't be told from another user's. With `all`, also the tab's others. */
   forgetAll(which: "all" | "unowned"): void {
     for (const store of [this.#tab, this.#lasting]) {
       const keepsOwned = which === "unowned" || store === this.#lasting;
-      for (const { change, owner } of store?.read(this.#stream) ?? []) {
-        if (!owner || !keepsOwned) store?.remove(this.#stream, change.id);
+      for (const list of this.#lists) {
+        for (const { change, owner } of store?.read(list) ?? []) {
+          if (!owner || !keepsOwned) store?.remove(list, change.id);
+        }
       }
     }
   }
@@ -162,7 +190,9 @@ export class SavedChanges {
   }
 
   #hasOtherOwner(owner: string): boolean {
-    const all = [this.#tab, this.#lasting].flatMap((store) => store?.read(this.#stream) ?? []);
+    const all = [this.#tab, this.#lasting].flatMap((store) =>
+      this.#lists.flatMap((list) => store?.read(list) ?? [])
+    );
     return all.some((saved) => (saved.owner ?? owner) !== owner);
   }
 
@@ -172,16 +202,16 @@ export class SavedChanges {
         if (other === owner) continue;
         // One user can have several tokens, so only a subject tells that another chat isn't theirs.
         const haveSubjects = other.startsWith(SUBJECT) && owner.startsWith(SUBJECT);
-        if (stream === this.#stream || haveSubjects) tab.remove(stream, change.id);
+        if (this.#lists.includes(stream) || haveSubjects) tab.remove(stream, change.id);
       }
     }
   }
 
   /** Returns the changes of a user, who also becomes the owner of those without one. */
-  #claim(store: Store | undefined, owner: string): Saved[] {
+  #claim(store: Store | undefined, owner: string, list = this.#stream): Saved[] {
     if (!store) return [];
-    const own = store.read(this.#stream).filter((saved) => (saved.owner ?? owner) === owner);
-    for (const saved of own) if (!saved.owner) store.put(this.#stream, { ...saved, owner });
+    const own = store.read(list).filter((saved) => (saved.owner ?? owner) === owner);
+    for (const saved of own) if (!saved.owner) store.put(list, { ...saved, owner });
     return own;
   }
 }

@@ -28,6 +28,8 @@ export interface Saved extends Pick<Entry, "change" | "body"> {
   /** Missing from what early releases have saved, and until the token function has returned. */
   readonly owner?: string | undefined;
   readonly isIncomplete?: boolean | undefined;
+  /** The bodies, as JSON, with which the question of this id was sent. */
+  readonly bodies?: readonly string[] | undefined;
   /** Orders the changes of a {@linkcode LastingStore}. */
   readonly savedAt?: number | undefined;
 }

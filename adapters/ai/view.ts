@@ -26,7 +26,7 @@ export interface ChatView<M extends UIMessage = UIMessage> {
   readonly queued: ReadonlySet<string>;
   /**
    * The ids of the queued questions whose requests the backend has lost, for example in a deploy. They
-   * wait until their sender opens the chat, or any tab passes their id to `regenerate()`.
+   * wait until their sender brings their `body` again, or any tab passes their id to `regenerate()`.
    */
   readonly orphaned: ReadonlySet<string>;
   /**

@@ -13,6 +13,8 @@ export interface ChangeRequest {
   readonly change: Change;
   /** What the app has added. */
   readonly body: Record<string, unknown>;
+  /** In a check, the bodies with which the page has sent the questions that are queued. */
+  readonly bodies?: readonly Record<string, unknown>[] | undefined;
   /** Identifies the page's user or tab; see `sender.ts`. */
   readonly sender?: string | undefined;
   /** The ids in `Conversation.lost` that the page's user has seen and may clear. */

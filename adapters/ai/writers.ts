@@ -15,6 +15,7 @@ import {
   type ChatEvent,
   type Conversation,
   type Ending,
+  type Queued,
   type StoredConversation,
 } from "./log.ts";
 import { ModelCall } from "./model_call.ts";
@@ -42,19 +43,21 @@ export function questionOf({ request, id, body, stream }: Asker, chat: Conversat
   return { request, id, body, stream, messages: promptOf(chat) };
 }
 
+type OnQueue = (asker: Asker, queue: readonly Queued[]) => Promise<void>;
+
 /** Only the process that has appended an attempt to the log asks the model. */
 export class Writers {
   readonly #options: ChatHandlerOptions;
   readonly #life: Lifecycle;
-  readonly #onQueue: (asker: Asker) => void;
+  readonly #onQueue: OnQueue;
   readonly #beatMs: number;
   /** By the keys of the attempts. */
   readonly #stops = new Running<string, AbortController>();
   /** The contexts for `onEnd`, by the same keys. One outlasts a writer that a quota or an outage ends. */
   readonly #contexts = new Map<string, RequestContext>();
 
-  /** @param onQueue called after an attempt of this process has ended with messages behind it */
-  constructor(options: ChatHandlerOptions, life: Lifecycle, onQueue: (asker: Asker) => void) {
+  /** @param onQueue called with the messages behind an attempt of this process that has ended */
+  constructor(options: ChatHandlerOptions, life: Lifecycle, onQueue: OnQueue) {
     const { silenceMs = 10_000 } = options;
     if (!(silenceMs > 0 && silenceMs < 2 ** 31)) throw new RangeError("silenceMs must be positive");
     this.#options = options;
@@ -110,20 +113,24 @@ export class Writers {
   /**
    * Ends an attempt of any process, and stores its message. The first ending counts.
    *
-   * @returns whether this has stored it, and messages are queued behind it
+   * @returns the messages that are queued behind it, if this has stored it
    */
-  async end(stream: string, attempt: Attempt, ending: Ending | undefined): Promise<boolean> {
+  async end(
+    stream: string,
+    attempt: Attempt,
+    ending: Ending | undefined,
+  ): Promise<readonly Queued[]> {
     const answer = new AttemptStream(this.#options.ursula, stream, attempt);
     const inContext = this.#contexts.get(attempt.key);
     await answer.close(ending);
     if (ending) interrupt(this.#stops.get(attempt.key));
     const ended = await answer.store();
     this.#contexts.delete(attempt.key);
-    if (!ended) return false;
+    if (!ended) return [];
     const stored = { stream, message: ended.message, ending: ended.ending };
     const report = () => Promise.resolve(stored).then(this.#options.onEnd);
     this.#life.keep(inContext ? inContext(report) : report());
-    return ended.hasQueue;
+    return ended.queue;
   }
 
   /** An outage has hidden whether the log has an attempt. If so, nobody else would write it. */
@@ -150,8 +157,8 @@ export class Writers {
       const answer = new AttemptStream(ursula, asker.stream, attempt);
       const ending = await answer.write(call, chat.incarnation, stop);
       const end = () => this.end(asker.stream, attempt, ending);
-      const hasQueue = await this.#life.persist(ursula.access, end);
-      if (hasQueue) this.#onQueue(asker);
+      const queue = await this.#life.persist(ursula.access, end);
+      await this.#onQueue(asker, queue);
     } finally {
       release();
     }

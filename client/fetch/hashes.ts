@@ -1,6 +1,6 @@
 /**
- * Hashes for the names under which the durable `fetch` remembers responses. Other releases read these
- * names, so the results must never change.
+ * Hashes for the names under which the durable `fetch` remembers responses, and for the bodies of a
+ * chat's queue. Other releases read them, so the results must never change.
  *
  * @module
  */

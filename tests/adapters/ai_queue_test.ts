@@ -25,7 +25,7 @@ Deno.test("queued questions are answered in order and once, without a page", asy
   assert.doesNotMatch((await app.call(2)).prompt, /"C"/);
 });
 
-Deno.test("a queued question keeps its body and headers, and only the body is stored", async () => {
+Deno.test("a queued question keeps its body and headers, and neither is stored", async () => {
   const asked: unknown[] = [], admitted: unknown[] = [];
   const goesOn = Promise.withResolvers<void>();
   await using app = new App({
@@ -49,7 +49,7 @@ Deno.test("a queued question keeps its body and headers, and only the body is st
   await sent;
   assert.equal(textOf(page), "A | Tea | B | Tea | ready");
   assert.deepEqual([asked, admitted], [[[undefined, null], ["big", "secret"]], [1, 2]]);
-  assert.doesNotMatch(JSON.stringify(await app.ursula.stream(app.stream).last(99)), /secret/);
+  assert.doesNotMatch(JSON.stringify(await app.ursula.stream(app.stream).last(99)), /secret|"big"/);
 });
 
 Deno.test("a queued question can be edited, and outlasts a regenerated answer", async () => {

@@ -49,6 +49,7 @@ class ScriptedChat extends SharedChat {
     const rejected = new Set<string>(), attempted = new Set<Click>();
     let chat = EMPTY, click: Click | undefined, asked = "", isResent = false;
     for await (const event of log.open({ live: false })) {
+      assert.doesNotMatch(JSON.stringify(event), /"click"/);
       chat = apply(chat, event);
       const { messages, queued, omitted } = messagesInView(chat, []);
       const shown = messages.filter(({ id, role }) => role === "user" && !queued.has(id))

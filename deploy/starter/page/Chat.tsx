@@ -76,7 +76,8 @@ export function Chat({ id, account: { user, ursula, renew }, question, begin }: 
       chat.clearError();
       return begin(text);
     }
-    chat.sendMessage({ text }, { body: { isFirst } });
+    // Without a body, any tab of the user can hand a queued question to a restarted backend.
+    chat.sendMessage({ text }, isFirst ? { body: { isFirst } } : {});
     scroller.current?.scrollTo({ top: 0 }); // its end
   }
 
