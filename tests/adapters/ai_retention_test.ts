@@ -233,3 +233,9 @@ Deno.test("a question that is deleted again after its retry is reported again", 
     await eventually(() => page.view.pending.has("B") && !!page.view.error, "the page reports it");
   }
 });
+
+Deno.test("a lost question with a hashed body stays its user's in an event of 0.11.0", () => {
+  const waiting = [{ id: "B", sender: "B:user-lee" }];
+  const { lost } = apply(EMPTY, { type: "change", id: "A", messages: [], waiting });
+  assert.deepEqual(lost, [{ id: "B", sender: "user-lee" }]);
+});
