@@ -92,7 +92,7 @@ export function createUrsulaAdapter(ursula: Ursula): ResumableStreamAdapter {
       const stop = stopOf(streamId, generationId);
       await stop.create(ONE_DAY);
       const listener = new AbortController();
-      const messages = stop.open({ signal: listener.signal })[Symbol.asyncIterator]();
+      const messages = stop.open({ signal: listener.signal, onGap() {} })[Symbol.asyncIterator]();
       messages.next().then(onStop, () => {}).finally(() => listener.abort());
       return () => listener.abort();
     },

@@ -1,5 +1,6 @@
 import type { ServerErrorCode } from "./codes.ts";
 import { initError, kindOf } from "./error_kinds.ts";
+import type { Deletion } from "./resources/bucket.ts";
 import { causeOf } from "./runtime.ts";
 
 /** Error codes of the client itself. */
@@ -14,6 +15,8 @@ export type ClientErrorCode =
   | "job_isolated"
   /** In a 412 of the durable `fetch`: a later step of a tool loop has the key of an earlier one. */
   | "key_reused"
+  /** Retention has deleted the next messages of a loop that has no `onGap`. */
+  | "messages_skipped"
   /** A worker's output has the results of another subscription for the same events. */
   | "output_in_use"
   /** Somebody else has stopped this response of the durable `fetch`, so it is incomplete. */
@@ -47,8 +50,8 @@ export interface Appended {
   readonly offset: string;
 }
 
-/** Details of an error. */
-export interface ErrorDetails {
+/** Details of an error. That of `deleteStreams()` also has the fields of its result. */
+export interface ErrorDetails extends Partial<Deletion> {
   /** The HTTP status, or 0 without a response. @default 0 */
   readonly status?: number;
   /** Whether the request may have taken effect. @default false */
@@ -102,6 +105,10 @@ export class UrsulaError extends Error {
    * token.
    */
   declare readonly url: string | undefined;
+  /** If the server has refused streams of `deleteStreams()`, how many others it has deleted. */
+  declare readonly deleted: number | undefined;
+  /** With `deleted`, the streams that still exist. Each refused one has an `error`. */
+  declare readonly left: Deletion["left"] | undefined;
 
   /** Creates an error, for example in a mock of the client. */
   constructor(code: ErrorCode, message: string, details?: ErrorDetails) {
@@ -188,6 +195,13 @@ export function truncationError(offset: string): UrsulaError {
   const message = `messages after offset ${offset} are lost: the cluster was recovered from a ` +
     "backup, or its disk was put back to an earlier state";
   return new UrsulaError("stream_truncated", message, { offset });
+}
+
+/** Creates the error of a plain loop that retention has overtaken. */
+export function skippedError(stream: string): UrsulaError {
+  const message = `retention has deleted messages of ${stream} before they were read: ` +
+    "to continue with those that are left, pass onGap";
+  return new UrsulaError("messages_skipped", message);
 }
 
 /** Creates the error for a response whose body can't be parsed. */

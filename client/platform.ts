@@ -6,6 +6,7 @@
  */
 
 export { linkAbort, onAbort, onPageReturn } from "./abort.ts";
+export { toLenientJson } from "./encoding/content.ts";
 export { isTokenFailure } from "./error_kinds.ts";
 export { isUrsulaError } from "./errors.ts";
 export { digestOf } from "./fetch/hashes.ts";

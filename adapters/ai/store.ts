@@ -4,7 +4,7 @@
  * @module
  */
 
-import { hasCode, type Stream, type Ursula } from "@ursula/client";
+import { hasCode, platform, type Stream, type Ursula } from "@ursula/client";
 import type { UIMessage } from "ai";
 import { isGone } from "../errors.ts";
 import { apply, applyAll, type ChatEvent, EMPTY, type StoredConversation } from "./log.ts";
@@ -42,8 +42,10 @@ export async function appendTo(
   chat: StoredConversation,
   event: ChatEvent,
 ): Promise<boolean> {
+  // An append would refuse the whole answer for one NaN of a model or a tool.
+  const stored: ChatEvent = JSON.parse(platform.toLenientJson(withBacklog(chat, event)));
   try {
-    await log.append(withBacklog(chat, event), { ifMatch: chat.offset });
+    await log.append(stored, { ifMatch: chat.offset });
     return true;
   } catch (error) {
     // A restore during a retry has replaced the stream, which doesn't know the producer.

@@ -5,6 +5,7 @@
  */
 
 import { splitJson } from "./json_array.ts";
+import { checkFinite } from "./non_finite.ts";
 
 export const CONTENT_TYPE = "content-type";
 /** Content type of streams with JSON messages. */
@@ -46,8 +47,8 @@ export function isJson(contentType = ""): boolean {
 /**
  * Returns the current value as JSON.
  *
- * @throws {TypeError} for a value without JSON, such as `undefined` or `NaN`, and if it contains
- * something that would be `{}`, such as a `Map` or a promise
+ * @throws {TypeError} for a value without JSON, such as `undefined`, and if it contains something
+ * that would be `null` or `{}`, such as `NaN`, a `Map` or a promise
  * @throws {SyntaxError} for a text that should be JSON according to `mode`, but isn't
  */
 export function toJson(value: unknown, mode?: JsonMode): string {
@@ -58,6 +59,13 @@ export function toJson(value: unknown, mode?: JsonMode): string {
     JSON.parse(text);
     return text;
   }
+  const json = toLenientJson(value);
+  checkFinite(value, json);
+  return json;
+}
+
+/** Like {@linkcode toJson}, but members that aren't finite become `null`. For data that no fold gets. */
+export function toLenientJson(value: unknown): string {
   const json: string | undefined = JSON.stringify(value);
   if (json === undefined || (json === "null" && typeof value === "number")) {
     throw new TypeError(`${String(value)} can't be converted to JSON`);

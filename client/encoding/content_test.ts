@@ -1,6 +1,6 @@
 import fc from "fast-check";
 import assert from "node:assert/strict";
-import { toBytes, toJson } from "./content.ts";
+import { toBytes, toJson, toLenientJson } from "./content.ts";
 import { splitJson } from "./json_array.ts";
 
 Deno.test("splitJson() returns the text of each message", () => {
@@ -42,7 +42,28 @@ Deno.test("toJson() refuses what JSON would silently replace", () => {
   }
   // Members without JSON are left out, or null, as in every program with JSON.
   assert.equal(toJson(new Secret()), "{}");
-  assert.equal(toJson({ a: undefined, b: NaN, c: () => 1 }), '{"b":null}');
+  assert.equal(toJson({ a: undefined, b: [undefined], c: () => 1 }), '{"b":[null]}');
+});
+
+Deno.test("toJson() names the field that would be null", () => {
+  const values = [NaN, Infinity, -Infinity, Object(NaN), new Date(NaN), { toJSON: () => NaN }];
+  for (const value of [...values, new Float64Array([1, NaN])]) {
+    for (const text of ["", "full", "long".repeat(500)]) {
+      const order = { text, note: null, items: [{ price: 1 }, { price: value }] };
+      assert.throws(() => toJson(order), { name: "TypeError", message: /^items\.1\.price\b/ });
+      assert.equal(toLenientJson(order), JSON.stringify(order));
+    }
+  }
+  for (const value of values) assert.throws(() => toJson(value), TypeError);
+});
+
+Deno.test("toJson() accepts a NaN that isn't in the JSON", () => {
+  const hidden = [
+    { mean: NaN, toJSON: () => ({ mean: null }) },
+    Object.create({ inherited: NaN }),
+    Object.assign([1], { extra: NaN }),
+  ];
+  assert.equal(toJson([null, ...hidden]), '[null,{"mean":null},{},[1]]');
 });
 
 Deno.test("toJson() accepts everything that has JSON", () => {

@@ -4,7 +4,7 @@
  * @module
  */
 
-import { truncationError, UrsulaError } from "../errors.ts";
+import { skippedError, truncationError, UrsulaError } from "../errors.ts";
 import type { StreamOptions } from "../resources/stream.ts";
 import type { Connection } from "../transport/connection.ts";
 import type { RequestOptions } from "../transport/request.ts";
@@ -59,6 +59,11 @@ export interface FollowOptions<S = unknown>
    * this stream with it. The next message comes after this function returns.
    */
   readonly onSnapshot?: ((state: S, stream: string) => unknown) | undefined;
+  /**
+   * Called if retention has deleted the next messages of a stream. After this function returns, the
+   * loop continues with those that are left.
+   */
+  readonly onGap?: ((stream: string) => unknown) | undefined;
 }
 
 /** A message of a stream that a pattern matches. */
@@ -101,6 +106,8 @@ export interface PatternReader<T = unknown, S = unknown> {
   /**
    * Returns one message at a time, in the order of its stream.
    *
+   * @throws {UrsulaError} `messages_skipped` if retention has deleted the next messages, and there
+   * is no `onGap`
    * @throws {UrsulaError} `snapshot_ignored` if there is a snapshot but no `onSnapshot`
    * @throws {UrsulaError} `stream_truncated` if a recovery has lost messages that were already
    * returned
@@ -108,7 +115,7 @@ export interface PatternReader<T = unknown, S = unknown> {
    * its prefix
    */
   [Symbol.asyncIterator](): AsyncGenerator<FollowedMessage<T>, void, void>;
-  /** Yields batches of messages as they arrive. Doesn't call `onSnapshot`. */
+  /** Yields batches of messages as they arrive. Doesn't call `onSnapshot` or `onGap`. */
   batches(): AsyncGenerator<FollowedBatch<T, S>, void, void>;
 }
 
@@ -118,7 +125,7 @@ export function createPatternReader<T, S>(
   pattern: string,
   options: FollowOptions<S>,
 ): PatternReader<T, S> {
-  const { onSnapshot, signal } = options;
+  const { onSnapshot, onGap, signal } = options;
   async function* batches(): AsyncGenerator<FollowedBatch<T, S>, void, void> {
     const feed = new PatternFeed(new ReadSession(connection, options), pattern, options);
     // Messages aren't checked against the program's types.
@@ -127,12 +134,15 @@ export function createPatternReader<T, S>(
   return {
     batches,
     async *[Symbol.asyncIterator]() {
-      for await (const { stream, snapshot, messages, truncatedOffset, incarnation } of batches()) {
+      for await (const batch of batches()) {
+        const { stream, snapshot, messages, truncatedOffset, incarnation, skipped } = batch;
         if (truncatedOffset) {
           const error = truncationError(truncatedOffset);
           error.message = `${stream}: ${error.message}`;
           throw error;
         }
+        if (skipped && !onGap) throw skippedError(stream);
+        if (skipped) await onGap?.(stream);
         if (snapshot && !onSnapshot) {
           throw new UrsulaError("snapshot_ignored", `${stream} needs onSnapshot`);
         }

@@ -287,3 +287,17 @@ Deno.test("follow() from the beginning has no gap in an old stream that is unava
   const batches = await take(events, 2, { from: "beginning" });
   assert.deepEqual(batches.map(({ skipped }) => skipped), [false, true]);
 });
+
+Deno.test("a plain loop of follow() names the stream of a gap, and waits for onGap", async () => {
+  const events = [{ upToDate: true }, { trimmed: true, ...news("a/1", "90~i", 1) }];
+  const { ursula } = given(() => new Response(eventsAfter(null, events), { headers: TYPE }));
+  const error = { code: "messages_skipped", message: /a\/1 .*onGap/ };
+  await assert.rejects(Array.fromAsync(ursula.follow("a/*")), error);
+  const seen: unknown[] = [];
+  const onGap = async (stream: string) => seen.push(await Promise.resolve(stream));
+  for await (const { message } of ursula.follow("a/*", { onGap })) {
+    seen.push(message);
+    break;
+  }
+  assert.deepEqual(seen, ["a/1", 1]);
+});

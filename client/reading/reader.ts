@@ -6,7 +6,13 @@
  */
 
 import { BEGINNING, offsetFor } from "../encoding/offsets.ts";
-import { alteredResponseError, hasCode, truncationError, UrsulaError } from "../errors.ts";
+import {
+  alteredResponseError,
+  hasCode,
+  skippedError,
+  truncationError,
+  UrsulaError,
+} from "../errors.ts";
 import type { StreamRef } from "../resources/stream_ref.ts";
 import { type SharedReader, sharedReaderOf } from "../sharing/pools.ts";
 import type { Batch } from "./batch.ts";
@@ -59,6 +65,11 @@ export interface OpenOptions<S = unknown> extends WaitOptions {
    * returns.
    */
   readonly onSnapshot?: ((state: S) => unknown) | undefined;
+  /**
+   * Called if retention has deleted the next messages. After this function returns, the loop
+   * continues with those that are left.
+   */
+  readonly onGap?: (() => unknown) | undefined;
 }
 
 /** The messages of a stream. Use it with `for await`. Each loop reads from the start. */
@@ -66,6 +77,8 @@ export interface Reader<T = unknown, S = unknown> {
   /**
    * Returns one message at a time.
    *
+   * @throws {UrsulaError} `messages_skipped` if retention has deleted the next messages, and there
+   * is no `onGap`
    * @throws {UrsulaError} `snapshot_ignored` if there is a snapshot but no `onSnapshot`
    * @throws {UrsulaError} `stream_truncated` if a recovery has lost messages that were already
    * returned
@@ -73,7 +86,7 @@ export interface Reader<T = unknown, S = unknown> {
   [Symbol.asyncIterator](): AsyncGenerator<T, void, void>;
   /**
    * Yields batches of messages as they arrive, with offsets to resume from. Doesn't call
-   * `onSnapshot`.
+   * `onSnapshot` or `onGap`.
    */
   batches(): AsyncGenerator<Batch<T, S>, void, void>;
 }
@@ -81,14 +94,16 @@ export interface Reader<T = unknown, S = unknown> {
 /** Creates a {@linkcode Reader} without sending a request. */
 export function createReader<T, S>(stream: StreamRef, options: OpenOptions<S>): Reader<T, S> {
   if (options.since && options.from) throw new TypeError("use either `from` or `since`");
-  const { onSnapshot } = options;
+  const { onSnapshot, onGap } = options;
   const batches = () =>
     readBatches<T, S>(new ReadSession(stream.connection, options), stream, options);
   return {
     batches,
     async *[Symbol.asyncIterator]() {
-      for await (const { snapshot, messages, truncatedOffset } of batches()) {
+      for await (const { snapshot, messages, truncatedOffset, skipped } of batches()) {
         if (truncatedOffset) throw truncationError(truncatedOffset);
+        if (skipped && !onGap) throw skippedError(stream.name);
+        if (skipped) await onGap?.();
         if (snapshot && !onSnapshot) {
           throw new UrsulaError("snapshot_ignored", "this stream needs onSnapshot");
         }

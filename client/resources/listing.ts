@@ -7,7 +7,7 @@
 import { toBytes } from "../encoding/content.ts";
 import { toOffset } from "../encoding/offsets.ts";
 import { bucketPath } from "../encoding/path.ts";
-import { alteredResponseError, hasCode, isRefusal } from "../errors.ts";
+import { alteredResponseError, hasCode, isRefusal, isUrsulaError, UrsulaError } from "../errors.ts";
 import { inParallel } from "../parallel.ts";
 import type { Connection } from "../transport/connection.ts";
 import type { ServerRequest } from "../transport/request.ts";
@@ -95,7 +95,7 @@ export async function* streamsOf(
   }
 }
 
-/** Deletes streams of a bucket until it lists no more that can be deleted. */
+/** Deletes streams of a bucket until it lists no more that can be deleted. See `Bucket`. */
 export async function deleteStreams(
   connection: Connection,
   bucket: string,
@@ -116,7 +116,7 @@ export async function deleteStreams(
 
   let left = await find();
   let deleted = 0;
-  const errors = new Map<string, Error>();
+  const errors = new Map<string, UrsulaError>();
   for (let round = 0; !dryRun && left.length > errors.size && round < ROUNDS_MAX; round++) {
     errors.clear();
     await inParallel(left, DELETIONS_MAX, async ({ name }) => {
@@ -126,7 +126,7 @@ export async function deleteStreams(
       } catch (error) {
         // A retry gets this error if the stream has forks.
         if (hasCode(error, "stream_gone")) deleted++;
-        else if (isRefusal(error)) errors.set(name, error as Error);
+        else if (isRefusal(error)) errors.set(name, error as UrsulaError);
         else throw error;
       } finally {
         onProgress?.(deleted);
@@ -138,10 +138,22 @@ export async function deleteStreams(
   const about: { erased_within_ms?: number; old_data?: string[] } = await connection
     .json(bucketPath(bucket), { signal }).catch(() => ({}));
   const { erased_within_ms: ms, old_data: oldData } = about;
-  return {
+  const deletion = {
     deleted,
     left: left.map((stream) => ({ ...stream, error: errors.get(stream.name) })),
     erasedBy: ms === undefined ? undefined : new Date(Date.now() + ms),
     ...oldData && { oldData },
   };
+  const { name, error } = deletion.left.find(({ error }) => error) ?? {};
+  if (!error) return deletion;
+  const message = `${name} wasn't deleted (${deleted} deleted, ${left.length} left): ` +
+    error.message;
+  const maybeApplied = deleted > 0 || [...errors.values()].some((one) => one.maybeApplied);
+  throw new UrsulaError(error.code, message, { ...deletion, status: error.status, maybeApplied });
+}
+
+/** Returns what `deleteStreams()` has done, although it was refused streams. Throws other errors. */
+export function partialDeletionOf(error: unknown): Deletion {
+  if (!isUrsulaError(error) || !error.left) throw error;
+  return error as UrsulaError & Deletion;
 }

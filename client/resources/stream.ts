@@ -57,10 +57,10 @@ export interface StreamOptions {
    */
   readonly json?: "text" | undefined;
   /**
-   * Whether each append must stay one message. If true, an append that exceeds the server's size
-   * limit fails with `payload_too_large`. Otherwise, large data is split into several messages.
+   * Whether data in a byte stream fails with `payload_too_large` if it exceeds the server's size
+   * limit. If false, such data and files over 4 MiB are split into several messages.
    *
-   * @default false
+   * @default true, but false for the chunks of a source
    */
   readonly whole?: boolean | undefined;
   /**
@@ -221,9 +221,7 @@ export class Stream<T = unknown, S = unknown> {
    * Messages of one `Stream` object keep the order of the calls. You don't have to wait for one
    * before you append the next: queued messages are batched into one request.
    *
-   * Large files, and data that is too large for one request, become several messages.
-   *
-   * @throws {TypeError} for a message that JSON can't hold, such as a `Map`
+   * @throws {TypeError} for a message that JSON can't hold, such as a `Map` or `NaN`
    * @throws {UrsulaError} if the append fails. If `maybeApplied` is true, the message may or may
    * not be stored. The same holds after an abort. It is never stored after your next message.
    */

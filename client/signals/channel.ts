@@ -12,7 +12,7 @@ import {
   messagesIn,
   type Payload,
   toBytes,
-  toJson,
+  toLenientJson,
 } from "../encoding/content.ts";
 import { pathBelow } from "../encoding/path.ts";
 import { hasStatus } from "../errors.ts";
@@ -74,7 +74,7 @@ async function sendSignal(
 ): Promise<void> {
   const { connection, paths } = stream;
   const isBytes = message instanceof Uint8Array;
-  const body = isBytes ? new Uint8Array(message) : toJson(message);
+  const body = isBytes ? new Uint8Array(message) : toLenientJson(message);
   const path = pathBelow(paths, "signals", channel);
   const author = authorOf(stream);
   try {

@@ -178,3 +178,9 @@ Deno.test("signals arrive again within seconds after an outage", async () => {
   await assert.rejects(ended, { name: "AbortError" });
   assert.deepEqual(got, ["back"]);
 });
+
+Deno.test("a signal can contain NaN, as null", async () => {
+  const hub = new Hub();
+  await hub.signals().send({ x: NaN, y: Infinity });
+  assert.deepEqual(hub.sent, ['{"x":null,"y":null}']);
+});

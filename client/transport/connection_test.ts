@@ -229,22 +229,10 @@ Deno.test("the error of an append in several parts says whether some of it was s
     stored(),
     failure(409, "stream_closed"),
   ]);
-  const append = ursula.stream<Uint8Array>("a/b").append("abcd");
+  const append = ursula.stream<Uint8Array>("a/b", { whole: false }).append("abcd");
   await assert.rejects(append, { code: "stream_closed", maybeApplied: true });
   const bodies = await Promise.all(requests.slice(1).map((request) => request.text()));
   assert.deepEqual(bodies, ["abcd", "ab", "cd"]);
-});
-
-Deno.test("with whole: true, large messages aren't split", async () => {
-  for (const message of ["abcd", new Blob(["a".repeat(5 << 20)])]) {
-    const { requests, ursula } = clientOf([
-      new Response(null, { headers: { ...JSON_STREAM, "content-type": "text/plain" } }),
-      failure(413, "payload_too_large"),
-    ]);
-    const appended = ursula.stream<Uint8Array>("a/b", { whole: true }).append(message);
-    await assert.rejects(appended, { code: "payload_too_large", maybeApplied: false });
-    assert.equal(requests.length, 2);
-  }
 });
 
 Deno.test("info() returns why the server rejects it", async () => {

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { eventually } from "../../tests/eventually.ts";
-import { type Stream, Ursula } from "../mod.ts";
+import { type Stream, type StreamOptions, Ursula } from "../mod.ts";
 import { endOfCharacters } from "../encoding/content.ts";
 import { createEncoder } from "./source.ts";
 
@@ -8,6 +8,7 @@ import { createEncoder } from "./source.ts";
 function streamOf(
   contentType: string,
   answer: (request: Request, body: string) => Response | Promise<Response>,
+  options?: StreamOptions,
 ): { readonly stream: Stream<unknown>; readonly requests: Request[]; readonly bodies: string[] } {
   const requests: Request[] = [];
   const bodies: string[] = [];
@@ -22,7 +23,7 @@ function streamOf(
       return answer(request, body);
     },
   });
-  return { stream: ursula.stream("a/b"), requests, bodies };
+  return { stream: ursula.stream("a/b", options), requests, bodies };
 }
 
 function stored(): Response {
@@ -152,7 +153,7 @@ Deno.test("the conditions of an append apply to all its requests", async () => {
     if (!isFirst) return stored();
     isFirst = false;
     return refusal(413, "payload_too_large");
-  });
+  }, { whole: false });
   await stream.append("abcd", { ifMatch: "7", seq: "x" });
   assert.deepEqual(bodies, ["abcd", "ab", "cd"]);
   const sent = requests.map(({ headers }) => [headers.get("if-match"), headers.get("stream-seq")]);
@@ -183,4 +184,44 @@ Deno.test("only text is delayed until its characters are complete", () => {
   const ends = [[], [65], [0xc3], [0xe2, 0x82], [0xe2, 0x82, 0xac], [0xf0, 0x9f, 0x98], [0x80]];
   const found = ends.map((bytes) => endOfCharacters(new Uint8Array(bytes)));
   assert.deepEqual(found, [0, 1, 0, 0, 3, 0, 1]);
+});
+
+/** A text stream on a server that accepts `bytesMax` bytes. */
+function limitedTo(bytesMax: number, options?: StreamOptions) {
+  const answer = (_: Request, body: string) =>
+    body.length > bytesMax ? refusal(413, "payload_too_large") : stored();
+  return streamOf("text/plain", answer, options);
+}
+
+Deno.test("a large file stays one message, unless whole is false", async () => {
+  for (const whole of [undefined, true, false]) {
+    const { stream, bodies } = limitedTo(Infinity, { whole });
+    await stream.append(new Blob(["a".repeat(4 << 20), "b".repeat(2 << 20)]));
+    assert.equal(bodies.join("").length, 6 << 20);
+    assert.equal(bodies.length > 1, whole === false);
+  }
+});
+
+Deno.test("after 413, only a source is split by default", async () => {
+  const { stream, bodies } = limitedTo(2);
+  await stream.append(ReadableStream.from(["abcd"]));
+  assert.deepEqual(bodies.splice(0), ["abcd", "ab", "cd"]);
+  for (const message of ["abcd", new TextEncoder().encode("abcd"), new Blob(["abcd"])]) {
+    const error = { code: "payload_too_large", status: 413, maybeApplied: false };
+    await assert.rejects(stream.append(message), { ...error, message: /whole: false/ });
+    assert.deepEqual(new Set(bodies.splice(0)), new Set(["abcd"]));
+  }
+  const whole = limitedTo(2, { whole: true }).stream;
+  for (const message of ["abcd", ReadableStream.from(["abcd"])]) {
+    await assert.rejects(whole.append(message), { code: "payload_too_large", message: "why" });
+  }
+});
+
+Deno.test("a file above 1 GiB is refused unread", async () => {
+  const { stream, bodies } = limitedTo(2);
+  const file = (size: number) => ({ size, arrayBuffer: () => assert.fail("it was read") });
+  const error = { code: "payload_too_large", maybeApplied: false, message: /whole: false/ };
+  await assert.rejects(stream.append(file(2 ** 30 + 1)), error);
+  await assert.rejects(stream.append(file(2 ** 30)), /it was read/);
+  assert.deepEqual(bodies, []);
 });

@@ -12,6 +12,7 @@ import {
   encode,
   isInMemory,
   isJson,
+  isSource,
   isStream,
 } from "../encoding/content.ts";
 import { pathBelow } from "../encoding/path.ts";
@@ -347,6 +348,7 @@ export class WriteQueue {
       contentType,
       author: this.#author,
       isUrgent: !hasSource && gapMs >= 0 && gapMs <= LOOP_GAP_MS,
+      isSource: hasSource && isSource(message),
       ifMatch: options.ifMatch,
       seq: options.seq,
       signal: stop?.signal,

@@ -19,10 +19,13 @@ import {
   toBytes,
   toJson,
 } from "../encoding/content.ts";
-import type { Appended } from "../errors.ts";
+import { type Appended, UrsulaError } from "../errors.ts";
 import { abort, piecesOf, readBlob, reasonOf, throwIfAborted } from "../runtime.ts";
 import { StopWatcher } from "./stop.ts";
 import type { Transfer } from "./transfer.ts";
+
+/** No server can be set up to accept a larger message. */
+const MESSAGE_BYTES_MAX = 1024 ** 3;
 
 /**
  * Stores a source or a file.
@@ -36,6 +39,10 @@ export async function sendSource(
   stop: AbortController,
 ): Promise<Appended> {
   if (isBlob(message) && (message.size <= PIECE_LENGTH_MAX || !transfer.canSplitBytes)) {
+    if (message.size > MESSAGE_BYTES_MAX) {
+      const problem = `the file has ${message.size} bytes, but a message can have at most 1 GiB`;
+      throw transfer.withSplitAdvice(new UrsulaError("payload_too_large", problem));
+    }
     return transfer.sendBytes(await readBlob(message));
   }
   const { target, contentType, author } = transfer;

@@ -282,9 +282,9 @@ export function exactStream({ bucket, stream }: StreamName): Stream<string | Uin
   return ursula.stream(`${bucket}/${stream}`, { json: "text" });
 }
 
-/** Returns the client's object for a stream. */
+/** Returns the client's object for a stream. With `whole`, no error advises an option of the client. */
 export function clientStream({ bucket, stream }: StreamName): Stream<Uint8Array> {
-  return ursula.stream<Uint8Array>(`${bucket}/${stream}`);
+  return ursula.stream<Uint8Array>(`${bucket}/${stream}`, { whole: true });
 }
 
 /**

@@ -1,5 +1,6 @@
 import { useEffect, useRef, useState } from "preact/hooks";
 import type { Deletion } from "../../client/mod.ts";
+import { partialDeletionOf } from "../../client/resources/listing.ts";
 import { formatSize } from "../../protocol/values.ts";
 import { ursula } from "../api/server.ts";
 import { goTo } from "../route.ts";
@@ -31,7 +32,8 @@ export function DeleteStreams({ bucket, onClose }: { bucket: string; onClose: ()
       throw new Error("Enter the name of the bucket to delete all its streams.");
     }
     const done = await ursula.bucket(bucket)
-      .deleteStreams({ prefix, signal: closing.signal, onProgress: setDeleted });
+      .deleteStreams({ prefix, signal: closing.signal, onProgress: setDeleted })
+      .catch(partialDeletionOf);
     const [first] = done.left;
     if (first !== undefined) {
       const why = first.error === undefined

@@ -89,6 +89,9 @@ async function print(
             `and what was printed after offset ${batch.truncatedOffset} is lost`,
         );
       }
+      if (batch.skipped === true) {
+        await screen.note(`retention has deleted messages of /${key} before they were read`);
+      }
       await write(format.encode(batch));
     }
   } finally {

@@ -1,4 +1,5 @@
 import type { Bucket, Deletion } from "../../client/mod.ts";
+import { partialDeletionOf } from "../../client/resources/listing.ts";
 import { formatSize } from "../../protocol/mod.ts";
 import type { Context } from "../context.ts";
 import { CliError, UsageError } from "../errors.ts";
@@ -75,6 +76,7 @@ export async function rm(
     dryRun: !yes,
     onProgress,
   })
+    .catch(partialDeletionOf)
     .catch((error) => {
       if (count === undefined) throw error;
       const so = `${plural(count, "stream")} deleted, but not all`;

@@ -103,7 +103,10 @@ class Driver:
         try:
             return {"value": await self.run(command, call)}
         except UrsulaError as error:
-            details = {"code": error.code, "maybeApplied": error.maybe_applied}
+            details: Json = {"code": error.code, "maybeApplied": error.maybe_applied}
+            if error.left:
+                left = [stream.name for stream in error.left]
+                details["deletion"] = {"deleted": error.deleted, "left": left}
             return {"error": {"kind": "client", "message": str(error), **details}}
         except LoginDownError as error:
             details = {"isTokenError": True, "maybeApplied": False}
@@ -230,6 +233,14 @@ async def run_on_stream(stream: AsyncStream[Any], command: Json, call: Call) -> 
                     command["message"], if_match=command.get("ifMatch"), seq=command.get("seq")
                 )
             )
+        case "storeNumber":
+            value = {"order": {"total": [1, float(command["number"])]}}
+            if "offset" in command:
+                await done(stream.publish_snapshot(value, command["offset"]))
+            else:
+                await done(stream.append(value))
+        case "loop":
+            await loop(stream, command, call)
         case "appendSource":
             await done(stream.extend(source_of(command["messages"], command.get("fails", False))))
         case "read":
@@ -255,6 +266,15 @@ async def run_on_stream(stream: AsyncStream[Any], command: Json, call: Call) -> 
         case unknown:
             raise NotImplementedError(unknown)
     return None
+
+
+async def loop(stream: AsyncStream[Any], settings: Json, call: Call) -> None:
+    def emit(messages: list[object], *, skipped: bool = False) -> None:
+        batch = {"messages": messages, "offset": "", "skipped": skipped, "snapshot": None}
+        call.write(event={"batch": batch})
+
+    on_gap = (lambda: emit([], skipped=True)) if settings.get("onGap") else None
+    emit(await collect(stream.read(start=settings.get("from"), live=False, on_gap=on_gap)))
 
 
 async def read(stream: AsyncStream[Any], settings: Json, call: Call) -> None:

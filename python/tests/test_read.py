@@ -104,6 +104,9 @@ async def test_a_reader_is_told_of_messages_that_were_too_old(
     await eventually(is_trimmed)
     batch = await anext(stream.batches(start=start))
     assert (batch.skipped, batch.messages) == (True, rows[2:])
+    with pytest.raises(UrsulaError, match=f"messages_skipped: .*{stream.name} .*on_gap"):
+        await anext(stream.read(start=start))
+    assert await anext(stream.read(since=timedelta(hours=1))) == rows[2]
 
 
 async def test_a_reader_continues_after_the_state_of_a_fold(

@@ -2,6 +2,7 @@
 
 import dataclasses
 import enum
+import math
 import threading
 from collections import defaultdict
 from datetime import UTC, datetime, timedelta
@@ -272,3 +273,27 @@ def test_an_append_runs_no_validator(stream: Stream[Any]) -> None:
 
     stream.append(Counted(userId=7))
     assert (calls, stream.last(1).messages) == ([7], [{"userId": 7}])
+
+
+class Reading(BaseModel):
+    typed: float = 0
+    untyped: Any = None
+    fields: dict[str, Any] = Field(default={}, alias="extraFields")
+
+
+@pytest.mark.parametrize("by_alias", [None, True, False])
+def test_nan_in_a_model_is_refused_with_its_field(
+    plain: Ursula, bucket: str, by_alias: bool | None
+) -> None:
+    stream = plain.stream(f"{bucket}/a", by_alias=by_alias)
+    stream.create()
+    readings = {
+        "typed is nan": Reading(typed=math.nan),
+        "untyped.1 is inf": Reading(untyped=[1, math.inf]),
+        "extraFields.mean is nan": Reading(extraFields={"mean": math.nan}),
+    }
+    for message, reading in readings.items():
+        with pytest.raises(ValueError, match=f"^value.{message}"):
+            stream.append({"value": reading})
+    stream.append(Reading())
+    assert [one["untyped"] for one in stream.read(live=False)] == [None]

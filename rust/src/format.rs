@@ -5,7 +5,7 @@ use std::{borrow::Borrow, io, marker::PhantomData};
 use bytes::Bytes;
 use serde::{Serialize, de::DeserializeOwned};
 
-use crate::{Error, Result};
+use crate::{Error, Result, finite::Finite};
 
 pub(crate) const JSON_TYPE: &str = "application/json";
 pub(crate) const BYTES_TYPE: &str = "application/octet-stream";
@@ -105,9 +105,11 @@ pub(crate) fn from_json<T: DeserializeOwned>(bytes: &[u8]) -> Result<T> {
 
 pub(crate) fn to_json<T: Serialize + ?Sized>(value: &T) -> Result<Vec<u8>> {
     let mut json = serde_json::Serializer::with_formatter(Vec::with_capacity(128), Minified);
-    match value.serialize(&mut json) {
+    match Finite(value).serialize(&mut json) {
         Ok(()) => Ok(json.into_inner()),
-        Err(cause) => Err(Error::invalid("the value has no JSON form").caused_by(cause)),
+        Err(cause) => {
+            Err(Error::invalid(format!("the value has no JSON form: {cause}")).caused_by(cause))
+        }
     }
 }
 

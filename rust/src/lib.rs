@@ -8,6 +8,7 @@ mod bucket;
 mod client;
 mod create;
 mod error;
+mod finite;
 mod fold;
 mod format;
 mod limit;

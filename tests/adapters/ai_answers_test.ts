@@ -2,7 +2,10 @@
 
 import assert from "node:assert/strict";
 import { readChat } from "../../adapters/ai.ts";
+import { EMPTY } from "../../adapters/ai/log.ts";
+import { appendTo } from "../../adapters/ai/store.ts";
 import { Ursula } from "../../client/mod.ts";
+import { clientOf, stored } from "../client/answers.ts";
 import { eventually } from "../http/expect.ts";
 import { api, App, approve, messageOf, TEA, type ToolCall } from "./ai_app.ts";
 
@@ -24,6 +27,31 @@ Deno.test("a tool in the page runs once, after the user has approved it", async 
   (await app.call(2)).say("a").end();
   await app.shows("A | tool-camera:output-available a | ready", page);
   assert.equal(runs, 1);
+});
+
+Deno.test("a tool's output can contain NaN, as null", async () => {
+  await using app = new App({
+    answer: () =>
+      ReadableStream.from(
+        [
+          { type: "start", messageMetadata: { cost: NaN } },
+          { type: "tool-input-available", toolCallId: "1", toolName: "mean", input: {} },
+          { type: "tool-output-available", toolCallId: "1", output: { mean: NaN } },
+        ] as const,
+      ),
+  });
+  const page = await app.open();
+  await page.sendMessage({ text: "A" });
+  await app.shows("A | tool-mean:output-available | ready", page);
+  assert.match(JSON.stringify(page.view.messages), /"output":\{"mean":null\}/);
+});
+
+Deno.test("an event with NaN is stored with null", async () => {
+  const { ursula, requests } = clientOf([stored()]);
+  const message = { id: "a", role: "assistant" as const, parts: [], metadata: { cost: NaN } };
+  const event = { type: "change" as const, id: "1", messages: [message] };
+  assert.ok(await appendTo(ursula.stream("a/b"), EMPTY, event));
+  assert.match(await requests[0]?.text() ?? "", /"cost":null/);
 });
 
 Deno.test("an answer that names a used id gets another one, also while it runs", async () => {

@@ -167,11 +167,18 @@ export type Command =
   | { op: "retain"; maxAgeSeconds?: Limit; maxBytes?: Limit } & Target
   /** Returns the offset after the message. */
   | { op: "append"; message: unknown; ifMatch?: string; seq?: string } & Target
+  /** Appends `{ order: { total: [1, number] } }`. With `offset`, publishes it as a snapshot. */
+  | { op: "storeNumber"; number: string; offset?: string } & Target
   /** Appends a source that yields a message every few milliseconds. With `fails`, it then throws. */
   | { op: "appendSource"; messages: readonly unknown[]; fails?: boolean } & Target
   /** Returns the offset after each message. */
   | { op: "appendBatch"; messages: readonly unknown[] } & Target
   | { op: "read" } & Target & ReadSettings
+  /**
+   * Reads single messages to the end of the stream, or of those that `pattern` matches, and emits
+   * them in batches of any offset. With `onGap`, it emits one with `skipped`, and continues.
+   */
+  | { op: "loop"; from?: string; pattern?: string; onGap?: boolean } & Target
   /** Reads from the offsets in `positions`, and other streams from the beginning or from `now`. */
   | {
     op: "follow";
@@ -232,6 +239,8 @@ export interface Failure {
   readonly maybeApplied?: boolean;
   /** Whether it is the token function's own error. In Rust, that is its `source()`. */
   readonly isTokenError?: boolean;
+  /** For `deleteStreams`: how many streams were deleted, and the names of those that are left. */
+  readonly deletion?: { readonly deleted: number; readonly left: readonly string[] };
 }
 
 /** How a call has ended. */

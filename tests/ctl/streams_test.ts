@@ -2,6 +2,8 @@
 
 import assert from "node:assert/strict";
 import { fileURLToPath } from "node:url";
+import { Ursula } from "../../client/mod.ts";
+import { eventually } from "../eventually.ts";
 import { start } from "../http/client.ts";
 import { serverFixture, SMALL } from "../server.ts";
 import { ctl, ctlJson, type CtlOptions, type CtlResult } from "./ctl.ts";
@@ -572,4 +574,19 @@ Deno.test("a name such as .. never leads to another route", async () => {
     assert.notEqual(code, 0);
     assert.match(stderr, /can't be a part of a path|has no route/);
   }
+});
+
+Deno.test("cat and tail continue after a gap, and note it", async () => {
+  const stream = new Ursula(server().url).stream("gaps/a");
+  await stream.create({ maxBytes: 2 });
+  const { offset } = await stream.append(1);
+  for (const number of [2, 3]) await stream.append(number);
+  await eventually(async () => (await stream.last(3)).messages.length === 1, "retention has run");
+  await stream.close();
+  for (const verb of ["cat", "tail"]) {
+    const { code, stdout, stderr } = await run(verb, "/gaps/a", ["--from", offset]);
+    assert.deepEqual([code, stdout], [0, "3\n"]);
+    assert.match(stderr, /retention has deleted messages of \/gaps\/a/);
+  }
+  assert.equal((await run("cat", "/gaps/a")).stderr, "");
 });

@@ -131,12 +131,17 @@ class Stream(Wrapper[AsyncStream[T]]):
         return iterate(self._inner.waiting(key=key))
 
     def read(
-        self, *, on_snapshot: Callable[[Any], object] | None = None, **options: Unpack[ReadOptions]
+        self,
+        *,
+        on_snapshot: Callable[[Any], object] | None = None,
+        on_gap: Callable[[], object] | None = None,
+        **options: Unpack[ReadOptions],
     ) -> Iterator[T]:
         """Yields each message once, and waits for new ones. See `AsyncStream`."""
         caller = Caller()
         options["on_wait"] = caller.bind(options.get("on_wait"))
-        return ReadIterator(self._inner._message_buffer(options, caller.bind(on_snapshot)), caller)
+        buffer = self._inner._message_buffer(options, caller.bind(on_snapshot), caller.bind(on_gap))
+        return ReadIterator(buffer, caller)
 
     def batches(self, **options: Unpack[ReadOptions]) -> Iterator[Batch[T]]:
         """Like `read()`, but yields batches, each with the offset to resume from."""

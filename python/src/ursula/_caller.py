@@ -11,13 +11,14 @@ from asyncio import CancelledError, Future
 from collections.abc import Callable, Coroutine
 from contextlib import suppress
 from contextvars import copy_context
-from typing import Any, Generic, TypeAlias, TypeVar
+from typing import Any, Generic, TypeAlias, TypeVar, TypeVarTuple
 
 from ._scheduler import Scheduler, find_scheduler, holders, resume
 from ._tasks import new_future, resolve, runtime
 from ._threads import TICK, Threads, new_queue
 
 T = TypeVar("T")
+Ts = TypeVarTuple("Ts")
 Inbox: TypeAlias = "queue.SimpleQueue[Callable[[], object] | None]"
 """The program's functions for a waiting thread. None only wakes it."""
 
@@ -84,11 +85,11 @@ class Caller:
         found: T = result
         return found
 
-    def bind(self, callback: Callable[[T], object] | None) -> Callable[[T], object] | None:
+    def bind(self, callback: Callable[[*Ts], object] | None) -> Callable[[*Ts], object] | None:
         """Returns an async function that runs a callback in the waiting thread."""
         if callback is None:
             return None
-        return lambda value: self.call(functools.partial(callback, value))
+        return lambda *values: self.call(lambda: callback(*values))
 
 
 class _Call(Generic[T]):

@@ -4,13 +4,13 @@ import dataclasses
 import functools
 import json
 import math
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from contextlib import suppress
 from datetime import UTC, datetime, timedelta
 from typing import Any
 
 from ._errors import UrsulaError
-from ._models import dump_model, is_model
+from ._models import dump_model, has_untyped_fields, is_model
 
 JSON_TYPE = "application/json"
 BYTES_TYPE = "application/octet-stream"
@@ -24,23 +24,57 @@ def is_json(content_type: str) -> bool:
 
 def to_json(value: object, by_alias: bool | None = None) -> bytes:
     """Returns JSON without white space, which is also how the server stores it."""
+    encoder = _encoder(by_alias)
+    try:
+        text = encoder.encode(value)
+        if by_alias is not None and "null" in text:
+            encoder = _UNTYPED_ENCODER
+            encoder.encode(value)
+    except ValueError:
+        # A circular value has the same type of error.
+        with suppress(RecursionError):
+            _check_finite(value, [], encoder.default)
+        raise
     # Half a character has no UTF-8, but this escape is valid JSON.
-    return _encoder(by_alias).encode(value).encode(errors="backslashreplace")
+    return text.encode(errors="backslashreplace")
 
 
 @functools.cache
 def _encoder(by_alias: bool | None) -> json.JSONEncoder:
-    def to_plain(value: Any) -> object:
-        if is_model(value):
-            return dump_model(value, by_alias)
-        if dataclasses.is_dataclass(type(value)):
-            return {field.name: getattr(value, field.name) for field in dataclasses.fields(value)}
-        what = type(value).__name__
-        raise TypeError(f"JSON can't hold a {what}: convert it to a plain value first")
-
     return json.JSONEncoder(
-        separators=(",", ":"), allow_nan=False, ensure_ascii=False, default=to_plain
+        separators=(",", ":"),
+        allow_nan=False,
+        ensure_ascii=False,
+        default=lambda value: _to_plain(value, by_alias),
     )
+
+
+def _to_plain(value: Any, by_alias: bool | None) -> object:
+    if is_model(value):
+        return dump_model(value, by_alias)
+    if dataclasses.is_dataclass(type(value)):
+        return {field.name: getattr(value, field.name) for field in dataclasses.fields(value)}
+    what = type(value).__name__
+    raise TypeError(f"JSON can't hold a {what}: convert it to a plain value first")
+
+
+def _untyped_to_plain(value: object) -> object:
+    return None if is_model(value) and not has_untyped_fields(value) else _to_plain(value, None)
+
+
+_UNTYPED_ENCODER = json.JSONEncoder(allow_nan=False, default=_untyped_to_plain)
+"""Refuses the NaN that a dump with `by_alias` has turned into None."""
+
+
+def _check_finite(value: object, path: list[str], to_plain: Callable[[Any], object]) -> None:
+    """Names the field, which the encoder's own error doesn't."""
+    if isinstance(value, float) and not math.isfinite(value):
+        raise ValueError(f"{'.'.join(path) or 'this'} is {value}, which JSON can't hold") from None
+    if isinstance(value, dict | list | tuple):
+        for key, member in value.items() if isinstance(value, dict) else enumerate(value):
+            _check_finite(member, [*path, str(key)], to_plain)
+    elif not isinstance(value, str | int | float | None):
+        _check_finite(to_plain(value), path, to_plain)
 
 
 def is_record(value: object) -> bool:

@@ -2,8 +2,12 @@
 
 from collections.abc import Iterator
 from contextlib import contextmanager
+from typing import TYPE_CHECKING
 
 from ._base_error import BaseError
+
+if TYPE_CHECKING:
+    from ._listing import ListedStream
 
 
 class UrsulaError(BaseError):
@@ -15,6 +19,8 @@ class UrsulaError(BaseError):
         maybe_applied: False if the request has changed nothing and never will.
         offset: The end of the stream if the response has it, or where a recovery has truncated it.
         incarnation: The incarnation of the stream that `offset` belongs to.
+        deleted: If the server has refused streams of `delete_streams()`, how many it has deleted.
+        left: With `deleted`, the refused streams.
     """
 
     _default_code = "unknown"
@@ -39,6 +45,8 @@ class UrsulaError(BaseError):
         self.incarnation = incarnation
         self.seq = seq
         """For `stream_closed` and `stream_seq_conflict`, the stream's most recent `seq`."""
+        self.deleted: int | None = None
+        self.left: list[ListedStream] | None = None
         self._is_outage = False
         """Set if the circumstances make the error transient, whatever its code is."""
         self._lacks_token = False

@@ -96,7 +96,7 @@ async def delete_streams(
     connection: Connection, stream_of: StreamOf, bucket: str, prefix: str
 ) -> Deletion:
     deleted = 0
-    refusals: list[UrsulaError] = []
+    refusals: dict[str, UrsulaError] = {}
 
     async def find() -> list[ListedStream]:
         return [stream async for stream in list_streams(connection, bucket, prefix)]
@@ -112,7 +112,7 @@ async def delete_streams(
             except UrsulaError as error:
                 if error.is_transient:
                     raise
-                refusals.append(error)
+                refusals[stream.name] = error
 
     left = await find()
     try:
@@ -122,7 +122,9 @@ async def delete_streams(
             shared = iter(left)
             await together(*(delete_each(shared) for _ in range(DELETIONS_MAX)))
             if refusals:
-                raise refusals[0]
+                first = next(iter(refusals.values()))
+                first.deleted, first.left = deleted, [one for one in left if one.name in refusals]
+                raise first
             left = await find()
     except UrsulaError as error:
         # Other deletions may have been in flight, so even a missing token keeps this error.

@@ -6,6 +6,7 @@ So this renames the keys of a dump by the core schema with which the model is va
 """
 
 import functools
+import math
 from collections.abc import Collection, Mapping
 from typing import Any, TypeAlias
 
@@ -32,14 +33,24 @@ def dump_model(model: Any, by_alias: bool | None) -> object:
     )
 
 
-@functools.lru_cache
+def has_untyped_fields(model: Any) -> bool:
+    """In those, Pydantic dumps NaN as None. Without `by_alias`, `dump_model()` undoes that."""
+    return _has_untyped_or(model.__class__)
+
+
 def _can_have_aliases(kind: type) -> bool:
     """Most models can't, and renaming takes several times as long as a dump."""
+    return _has_untyped_or(kind, "validation_alias", "serialization_alias")
+
+
+@functools.lru_cache
+def _has_untyped_or(kind: type, *keys: str) -> bool:
+    """Whether the schema of a class has an untyped part, or one of these keys."""
 
     def search(part: object) -> bool:
         if isinstance(part, Mapping):
-            has_alias = "validation_alias" in part or "serialization_alias" in part
-            return has_alias or part.get("type") in UNTYPED or search(list(part.values()))
+            has_key = any(key in part for key in keys)
+            return has_key or part.get("type") in UNTYPED or search(list(part.values()))
         return isinstance(part, list | tuple) and any(map(search, part))
 
     return search(getattr(kind, "__pydantic_core_schema__", None))
@@ -58,6 +69,10 @@ class _Renamer:
         self._definitions: dict[str, Schema] = {}
 
     def rename(self, schema: Schema, value: Any, dumped: Any, config: Schema) -> Any:
+        if dumped is None and isinstance(value, float) and not math.isfinite(value):
+            # Pydantic has dropped it, unless that was the program's own serializer.
+            schema = self._unwrapped(schema)
+            return value if schema["type"] in UNTYPED and "serialization" not in schema else None
         if not isinstance(dumped, dict | list):
             return dumped
         schema = self._unwrapped(schema)

@@ -273,10 +273,16 @@ class Reader(Generic[T]):
         return Batch(snapshot=snapshot, offset=snapshot.offset, incarnation=self._incarnation)
 
 
-def check_complete(batch: Batch[Any], *, takes_snapshots: bool) -> None:
+def check_complete(
+    batch: Batch[Any], stream: str, *, takes_snapshots: bool, takes_gaps: bool
+) -> None:
     """Fails if a program that only looks at messages would miss something."""
     if batch.truncated_offset:
         raise truncated(batch.truncated_offset)
+    if batch.skipped and not takes_gaps:
+        problem = f"retention has deleted messages of {stream} before they were read"
+        advice = "to continue with those that are left, pass on_gap"
+        raise UrsulaError("messages_skipped", f"{problem}: {advice}")
     if batch.snapshot and not takes_snapshots:
         message = "a snapshot has replaced these messages: pass on_snapshot, or use batches()"
         raise UrsulaError("snapshot_ignored", message)

@@ -246,7 +246,11 @@ class AsyncStream(Generic[T]):
         return False
 
     def read(
-        self, *, on_snapshot: Callable[[Any], object] | None = None, **options: Unpack[ReadOptions]
+        self,
+        *,
+        on_snapshot: Callable[[Any], object] | None = None,
+        on_gap: Callable[[], object] | None = None,
+        **options: Unpack[ReadOptions],
     ) -> AsyncIterator[T]:
         """Yields each message once, and waits for new ones. Reconnects after any outage.
 
@@ -255,13 +259,16 @@ class AsyncStream(Generic[T]):
 
         Args:
             on_snapshot: Called with the state if a snapshot has replaced the next messages.
+            on_gap: Called if retention has deleted the next messages. The loop then continues
+                with those that are left.
 
         Raises:
             StreamReplacedError: The stream was deleted and created again.
             StreamTruncatedError: A recovery has lost messages that you have read.
-            UrsulaError: `snapshot_ignored` if there is a snapshot, but no `on_snapshot`.
+            UrsulaError: `snapshot_ignored` if there is a snapshot, but no `on_snapshot`, and
+                `messages_skipped` if there is a gap, but no `on_gap`.
         """
-        return AsyncReadIterator(self._message_buffer(options, on_snapshot))
+        return AsyncReadIterator(self._message_buffer(options, on_snapshot, on_gap))
 
     def batches(self, **options: Unpack[ReadOptions]) -> AsyncIterator[Batch[T]]:
         """Like `read()`, but yields batches, each with the offset to resume from."""
@@ -354,10 +361,16 @@ class AsyncStream(Generic[T]):
                 producers.note_deletion(self._paths)
 
     def _message_buffer(
-        self, options: ReadOptions, on_snapshot: Callable[[Any], object] | None
+        self,
+        options: ReadOptions,
+        on_snapshot: Callable[[Any], object] | None,
+        on_gap: Callable[[], object] | None,
     ) -> ReadBuffer[T]:
         async def unpack(batch: "Batch[T]") -> list[T]:
-            check_complete(batch, takes_snapshots=on_snapshot is not None)
+            takes_snapshots, takes_gaps = on_snapshot is not None, on_gap is not None
+            check_complete(batch, self.name, takes_snapshots=takes_snapshots, takes_gaps=takes_gaps)
+            if batch.skipped and on_gap is not None:
+                await notify(on_gap)
             if batch.snapshot and on_snapshot:
                 await notify(on_snapshot, batch.snapshot.state)
             return batch.messages

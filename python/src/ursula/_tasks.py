@@ -11,12 +11,13 @@ from collections import deque
 from collections.abc import Callable, Collection, Coroutine
 from contextlib import suppress
 from contextvars import Context
-from typing import Any, Generic, TypeAlias, TypeVar
+from typing import Any, Generic, TypeAlias, TypeVar, TypeVarTuple
 
 from ._scheduler import ScheduledTask, Scheduler, holders
 from ._scheduler import Timer as ScheduledTimer
 
 T = TypeVar("T")
+Ts = TypeVarTuple("Ts")
 
 Runtime: TypeAlias = asyncio.AbstractEventLoop | Scheduler
 Task: TypeAlias = asyncio.Task[T] | ScheduledTask[T]
@@ -169,9 +170,9 @@ class Semaphore:
         self.release()
 
 
-async def notify(callback: Callable[[T], object], value: T) -> None:
+async def notify(callback: Callable[[*Ts], object], *values: *Ts) -> None:
     """Calls a function of the program, which may be async."""
-    if inspect.isawaitable(result := callback(value)):
+    if inspect.isawaitable(result := callback(*values)):
         await result
 
 

@@ -84,7 +84,9 @@ export class TypeScriptDriver {
 
   async #outcomeOf(command: Command, call: Running): Promise<Outcome> {
     try {
-      const running = "stream" in command
+      const running = command.op === "loop"
+        ? this.#loop(command, call)
+        : "stream" in command
         ? runOnStream(this.#stream(command), command, call)
         : this.#run(command, call);
       return { value: await running ?? null };
@@ -159,6 +161,21 @@ export class TypeScriptDriver {
     }
   }
 
+  async #loop(command: Extract<Command, { op: "loop" }>, { emit }: Running): Promise<void> {
+    const { stream, from, pattern } = command;
+    const emitBatch = (messages: unknown[], skipped = false) =>
+      emit({ batch: { messages, offset: "", skipped, snapshot: null } });
+    const options = { live: false, onGap: command.onGap ? () => emitBatch([], true) : undefined };
+    if (pattern) {
+      const positions = from ? { [stream]: { offset: from } } : undefined;
+      const reader = this.#client.follow(pattern, { ...options, positions });
+      for await (const { message } of reader) emitBatch([message]);
+    } else {
+      const reader = this.#stream(command).open({ ...options, from });
+      for await (const message of reader) emitBatch([message]);
+    }
+  }
+
   #connect({ urls, token, tokenFunction, cachesToken, retryMs, collect }: ClientSettings): void {
     const current = this.#token = { value: token, calls: 0 };
     const getToken = () => {
@@ -199,6 +216,10 @@ async function runOnStream(
     case "append": {
       const { message, ifMatch, seq } = command;
       return (await stream.append(message, { ifMatch, seq, signal })).offset;
+    }
+    case "storeNumber": {
+      const value = { order: { total: [1, Number(command.number)] } }, { offset } = command;
+      return void await (offset ? stream.publishSnapshot(value, offset) : stream.append(value));
     }
     case "appendSource":
       return void await stream.append(sourceOf(command.messages, command.fails), { signal });
@@ -282,7 +303,9 @@ function failureOf(error: unknown, signal: AbortSignal): Failure {
     return { kind: "client", message, isTokenError: true, maybeApplied: false };
   }
   if (error instanceof UrsulaError) {
-    return { kind: "client", message, code: error.code, maybeApplied: error.maybeApplied };
+    const { code, maybeApplied, deleted = 0, left } = error;
+    const deletion = left && { deleted, left: left.map(({ name }) => name) };
+    return { kind: "client", message, code, maybeApplied, deletion };
   }
   return { kind: signal.aborted && isReasonOf(signal, error) ? "cancelled" : "other", message };
 }

@@ -85,7 +85,8 @@ export const WITH_ANY_FETCH: Record<string, Check> = {
     await stream.append(foreignFile("d"));
     await stream.append(streamOf(bytesOf("e"), bytesOf("f")));
     await stream.append(() => streamOf(bytesOf("g")));
-    await stream.append(new Blob([large]));
+    const splitting = new Ursula(server).stream<Uint8Array>(stream.name, { whole: false });
+    await splitting.append(new Blob([large]));
     const decoder = new TextDecoder();
     const text = (await all(stream.open({ live: false }))).map((bytes) => decoder.decode(bytes));
     assert.ok(text.join("") === `ab${TEXT}cdefg${large}`, text.join("").slice(0, 30));

@@ -2,9 +2,9 @@
 
 import assert from "node:assert/strict";
 import { EXEMPT } from "../../../protocol/mod.ts";
-import { dropResponse, editBody } from "../faults.ts";
+import { dropResponse, editBody, refuse } from "../faults.ts";
 import { anyRequest, writes } from "../network.ts";
-import type { Scenario } from "../scenario.ts";
+import { numbered, type Scenario } from "../scenario.ts";
 
 const LARGE = "x".repeat(6_000);
 
@@ -54,6 +54,24 @@ export const BUCKETS: Scenario[] = [{
     await client.run({ op: "setQuota", bucket, folder, quota: 0 });
     const usage = await client.run({ op: "usage", bucket, folder });
     assert.deepEqual(usage, { bytes: 2 * `"${LARGE}",`.length, quota: 10_000 });
+  },
+}, {
+  name: "a bulk delete tries all streams, and then fails for a refused one",
+  needs: ["bulk deletes"],
+  async run({ client, network, server, bucket }) {
+    const names = numbered(`${bucket}/s`, 20), [held = ""] = names;
+    for (const name of names) await server.create(name);
+    const refusal = network.inject(
+      ({ method, path }) => method === "DELETE" && path.endsWith(held),
+      refuse(403, "forbidden"),
+    );
+    await client.start({ op: "deleteStreams", bucket })
+      .fails({ code: "forbidden", maybeApplied: true, deletion: { deleted: 19, left: [held] } });
+    await client.start({ op: "deleteStreams", bucket })
+      .fails({ code: "forbidden", maybeApplied: false, deletion: { deleted: 0, left: [held] } });
+    refusal.end();
+    await client.run({ op: "deleteStreams", bucket });
+    assert.deepEqual(await client.run({ op: "list", bucket }), []);
   },
 }, {
   name: "the usage of a whole bucket doesn't pass for that of a folder",

@@ -1,4 +1,4 @@
-/** The first batch after messages that retention has removed has `skipped`, and no other one. */
+/** The first batch after messages that retention has removed has `skipped`, and a plain loop fails. */
 
 import assert from "node:assert/strict";
 import type { Call } from "../call.ts";
@@ -80,6 +80,29 @@ export const GAPS: Scenario[] = [
         },
       })),
   ),
+  ...forEach({ "a plain loop": false, "a plain loop of follow()": true }, (who, follows) => ({
+    name: `${who} fails at a gap, unless the program handles it`,
+    needs: follows ? ["follow"] : [],
+    async run({ client, server, bucket, stream }) {
+      const [removed, oldest] = await server.create(stream, ["a", "b"]);
+      await server.expire(stream);
+      const loop = { op: "loop", stream, pattern: follows ? `${bucket}/*` : undefined } as const;
+      async function assertLoops(left: string[]) {
+        const failing = client.start({ ...loop, from: removed });
+        await failing.fails({ code: "messages_skipped" });
+        assert.deepEqual(history(failing), []);
+        const continuing = client.start({ ...loop, from: removed, onGap: true });
+        await continuing.succeeds();
+        assert.deepEqual(history(continuing), ["GAP", ...left]);
+        for (const from of [undefined, oldest]) {
+          await client.start({ ...loop, from }).completes(left);
+        }
+      }
+      await assertLoops([]);
+      await server.append(stream, "c");
+      await assertLoops(["c"]);
+    },
+  })),
   {
     name: "a slow reader that retention overtakes has a gap, and continues",
     needs: ["call control"],

@@ -18,6 +18,7 @@ import { LINEAGE } from "./lineage.ts";
 import { LOST_JOBS } from "./lost_jobs.ts";
 import { MALFORMED } from "./malformed.ts";
 import { MALFORMED_EVENTS } from "./malformed_events.ts";
+import { MESSAGES } from "./messages.ts";
 import { MULTI_WRITES } from "./multi_writes.ts";
 import { NAMES } from "./names.ts";
 import { OUTAGES } from "./outages.ts";
@@ -56,6 +57,7 @@ const GROUPS = {
   webhooks: WEBHOOKS,
   "recreated streams": RECREATED,
   arguments: ARGUMENTS,
+  messages: MESSAGES,
   buckets: BUCKETS,
   folds: FOLDS,
 };

@@ -118,6 +118,9 @@ impl Driver {
                 let client = self.client.lock().unwrap().clone().unwrap();
                 return match command["stream"].as_str() {
                     None => on_bucket(&client, command).await,
+                    Some(name) if command["op"] == "storeNumber" => {
+                        store_number(&client, name, command).await
+                    }
                     Some(name) if command["bytes"] == true => {
                         on_stream(client.bytes(name)?, command, call).await
                     }
@@ -203,6 +206,17 @@ async fn on_bucket(client: &Client, command: &Value) -> Result<Value> {
     })
 }
 
+async fn store_number(client: &Client, name: &str, command: &Value) -> Result<Value> {
+    let number: f64 = text(&command["number"]).parse().unwrap();
+    let value = HashMap::from([("order", HashMap::from([("total", [1.0, number])]))]);
+    let stream = client.json::<HashMap<&str, HashMap<&str, [f64; 2]>>>(name)?;
+    match command["offset"].as_str() {
+        Some(offset) => drop(stream.publish_snapshot(&value, &offset.parse()?).await?),
+        None => drop(stream.append(value).await?),
+    }
+    Ok(Value::Null)
+}
+
 fn limit<T>(value: &Value, of: fn(u64) -> T) -> Option<Limit<T>> {
     match value.as_str() {
         Some("inherit") => Some(Limit::Inherit),
@@ -277,6 +291,20 @@ where
             stream.try_append_all(source).await.map(drop)?.into()
         }
         "read" => read(stream, command, call).await?.into(),
+        "loop" => {
+            let start = command["from"].as_str().unwrap_or("-1").parse()?;
+            let mut reader = stream.read().start_at(start).live(false).await?;
+            while let Some(next) = reader.next().await {
+                let (field, value) = match next {
+                    Err(gap) if gap.code() == "messages_skipped" && command["onGap"] == true => {
+                        ("skipped", true.into())
+                    }
+                    next => ("messages", json!([next?.into_plain()])),
+                };
+                call.emit_batch(reader.position(), field, value);
+            }
+            Value::Null
+        }
         "last" => {
             let page = stream.last(command["count"].as_u64().unwrap() as usize).await?;
             page.messages.into_iter().map(M::into_plain).collect()

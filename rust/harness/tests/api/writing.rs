@@ -120,3 +120,33 @@ async fn a_retried_conditional_append_returns_its_own_end() -> Result<()> {
     assert_eq!(end.offset(), "00000000000000000012");
     Ok(())
 }
+
+#[tokio::test]
+async fn nan_is_refused_in_any_shape_with_its_field() {
+    #[derive(serde::Serialize)]
+    struct Price(Option<f32>);
+
+    #[derive(serde::Serialize)]
+    enum Sale {
+        Single(Price),
+        Pair(u8, (f64, f64)),
+        Order { totals: Vec<f64> },
+    }
+
+    #[derive(serde::Serialize)]
+    struct Row {
+        sale: Sale,
+    }
+
+    let stream = created::<Row>().await;
+    for (sale, field) in [
+        (Sale::Single(Price(Some(f32::NAN))), "sale: Single: NaN"),
+        (Sale::Pair(1, (0.0, f64::INFINITY)), "sale: inf"),
+        (Sale::Order { totals: vec![f64::NEG_INFINITY] }, "sale: totals: -inf"),
+    ] {
+        let error = stream.append(Row { sale }).await.unwrap_err();
+        assert_eq!((error.code(), error.maybe_applied()), ("invalid_input", false));
+        assert!(error.to_string().contains(field), "{error}");
+    }
+    stream.append(Row { sale: Sale::Single(Price(None)) }).await.unwrap();
+}

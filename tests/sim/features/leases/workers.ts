@@ -30,7 +30,7 @@ export class Workers {
   /** Two workers race for each wake. */
   async followWakes(wakeStream: string): Promise<void> {
     const scene = this.#scene, { ursula } = new Caller(scene.world, "worker");
-    for await (const _ of ursula.stream(wakeStream).open({ signal: scene.signal })) {
+    for await (const _ of ursula.stream(wakeStream).open({ signal: scene.signal, onGap() {} })) {
       for (const name of ["first", "second"]) scene.spawn(this.#claim(name));
     }
   }
