@@ -87,6 +87,14 @@ export function wasNotSent(reason: unknown): boolean {
   return CERTIFICATE_CODES.test(code) || HANDSHAKE_CODES.test(code) || TUNNEL_ERROR.test(message);
 }
 
+/**
+ * Whether Deno's `fetch` has failed to connect. If a connection that it has used before breaks, it
+ * repeats the request on a new one, and only reports that failure.
+ */
+export function mayBeSecondTry(reason: unknown): boolean {
+  return textOf(Object(reason).cause ?? reason).startsWith("client error (Connect)");
+}
+
 function isConnectError(reason: unknown): boolean {
   // Node has one error for each address of a host.
   const { errors, code } = Object(reason);

@@ -25,6 +25,8 @@ export class Attempt {
   readonly target: string;
   /** Resolves when `response` or `failure` is set. Rejects for any other error. */
   readonly settled: Promise<Attempt>;
+  /** Whether `fetch` may have had an open connection to the node. */
+  readonly mayReuseConnection: boolean;
   stage: AttemptStage = "needs-token";
   /** Undefined if it has none, or if the request has its own header. */
   token: string | undefined;
@@ -54,6 +56,7 @@ export class Attempt {
   ) {
     this.#connection = connection;
     this.node = connection.nodes.current;
+    this.mayReuseConnection = connection.nodes.connected.has(this.node);
     this.target = target;
     this.request = request;
     this.settled = this.#run(author);

@@ -10,7 +10,13 @@
 import { markTokenFailure, SetupError } from "../error_kinds.ts";
 import { type UrsulaError, withMaybeApplied } from "../errors.ts";
 import { backoffMs, isRetryable, retryAfterMs } from "../retry.ts";
-import { isNetworkError, isPage, isPlatformLimit, throwIfAborted } from "../runtime.ts";
+import {
+  isNetworkError,
+  isPage,
+  isPlatformLimit,
+  mayBeSecondTry,
+  throwIfAborted,
+} from "../runtime.ts";
 import { forgetToken, renewToken } from "../token_cache.ts";
 import { noteTokenError, unwrapTokenError } from "../token_errors.ts";
 import { Attempt } from "./attempt.ts";
@@ -52,6 +58,8 @@ export class Call<T> {
   #lastStatus = 0;
   /** Whether an attempt may have been applied, or may still be. */
   #maybeApplied = false;
+  /** Whether an attempt that failed to connect may have been sent before. */
+  #mayHaveBeenSent = false;
   /** The last error of the token function. */
   #tokenFailure: unknown;
   /** Whether a cache has forgotten a token because of this request. */
@@ -135,6 +143,11 @@ export class Call<T> {
   async #receive(attempt: Attempt): Promise<AttemptResult<T>> {
     const { nodes } = this.#connection;
     this.#open = this.#open.filter((other) => other !== attempt);
+    if (attempt.response) nodes.connected.add(attempt.node);
+    else if (mayBeSecondTry(attempt.failure)) {
+      const wasConnected = nodes.connected.delete(attempt.node) || attempt.mayReuseConnection;
+      this.#mayHaveBeenSent ||= wasConnected && isWrite(this.#request);
+    }
     if (attempt.response && isSuccess(attempt.response)) this.#dropAllBut(0);
     const startMs = Date.now();
     const experience = { isSlow: nodes.isSlow, lastStatus: this.#lastStatus };
@@ -250,7 +263,8 @@ export class Call<T> {
   /** Returns the error for the caller, whose `maybeApplied` covers all attempts. */
   #giveUp(error: UrsulaError): unknown {
     this.#dropAllBut(0);
-    withMaybeApplied(error, this.#maybeApplied);
+    // This doubt follows each restart of a node, so it neither stops a failover nor taints a refusal.
+    withMaybeApplied(error, this.#maybeApplied || (this.#mayHaveBeenSent && isRetryable(error)));
     return this.#request.keepsTokenError ? error : unwrapTokenError(error);
   }
 

@@ -13,6 +13,8 @@ export class Nodes {
   current: string;
   /** Whether the server has ever responded, which shows that its address is right. */
   hasResponded = false;
+  /** The nodes that have responded since the last failure to connect to them. */
+  readonly connected: Set<string> = new Set();
   /** Whether a body has broken off or taken too long. The progress of later ones is monitored. */
   isSlow = false;
 

@@ -204,3 +204,13 @@ Deno.test("signals end each wait, and all listeners are removed", async () => {
   await assert.rejects(stream.info({ signal }), reason);
   assert.deepEqual([requests.length, listeners, time.pending], [count, 0, 0]);
 });
+
+Deno.test("on Deno, only the first write that can't connect to a used node is in doubt", async () => {
+  const refused = () => new TypeError("client error (Connect): tcp connect error");
+  const responses = [refused(), new Response(null, { status: 201 }), refused(), refused()];
+  const bucket = clientOf(responses, { retryMs: 0, urls: ONE }).ursula.bucket("a");
+  await assert.rejects(bucket.create(), { maybeApplied: false });
+  await bucket.create();
+  await assert.rejects(bucket.create(), { maybeApplied: true });
+  await assert.rejects(bucket.create(), { maybeApplied: false });
+});

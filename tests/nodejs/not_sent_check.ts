@@ -41,14 +41,22 @@ cutting.close();
 plain.close();
 
 // If a connection that was used before breaks, Deno tries a new one, and only reports its failure.
-const dying = await listen((socket, text) => {
-  if (text.startsWith("GET")) socket.write("HTTP/1.1 200 OK\r\ncontent-length: 2\r\n\r\n{}");
-  else {
-    dying.close();
-    socket.destroy();
-  }
-});
-const url = `http://${dying.host}`;
+async function dyingServer(): Promise<string> {
+  const { host, close } = await listen((socket, text) => {
+    if (text.startsWith("GET")) socket.write("HTTP/1.1 200 OK\r\ncontent-length: 2\r\n\r\n{}");
+    else {
+      close();
+      socket.destroy();
+    }
+  });
+  return `http://${host}`;
+}
+const url = await dyingServer();
 const node = new NodeClient(1, { id: 1, httpUrl: url, adminUrl: url, host: "" }, undefined);
 await node.nodes();
 await assert.rejects(node.rotateWebhookKey(), /may have been done/);
+
+const ursula = new Ursula(await dyingServer(), { retryMs: 0 });
+await assert.rejects(ursula.bucket("demo").usage("kim"), { code: "unexpected_response" });
+const stream = ursula.stream("demo/a");
+await assert.rejects(stream.append(1), { code: "unreachable", maybeApplied: true });
