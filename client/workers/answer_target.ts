@@ -21,7 +21,7 @@ export interface Answered {
   readonly mark: string | undefined;
 }
 
-const ADVICE = "give each answer its own stream";
+const ADVICE = "give each answer its own stream, and keep it empty until write()";
 
 /**
  * Checks that a replacement would erase nothing but a partial answer or the job's own input. It needs

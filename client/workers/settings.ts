@@ -38,7 +38,8 @@ function settingsOf(options: UpdateOptions): object {
 function checkNumbers({ concurrency, maxAttempts, leaseMs }: UpdateOptions): void {
   for (const [name, value] of Object.entries({ concurrency, maxAttempts, leaseMs })) {
     if (value == null || Number.isInteger(value) && value >= 1) continue;
-    throw new RangeError(`${name} must be a whole number from 1, but is ${value}`);
+    const given = typeof value === "string" ? JSON.stringify(value) : value;
+    throw new RangeError(`${name} must be a whole number from 1, but is ${given}`);
   }
 }
 

@@ -12,7 +12,7 @@ from ._reader import RECOVERY_STEP
 from ._stream import AsyncStream, StreamSettings
 
 EVENT_ID = re.compile(r"[0-9a-f]{8}(\.[0-9a-z]+){3}")
-ADVICE = "give each answer its own stream"
+ADVICE = "give each answer its own stream, and keep it empty until write()"
 
 
 @dataclass(slots=True)
