@@ -45,10 +45,13 @@ export interface HttpSettings {
   readonly fetchBytesMax: number;
   /** Maximum total size of the writes that are queued while a shard is overloaded. */
   readonly waitingBytesMax: number;
-  /** Maximum number of live reads in a shard. Above it, requests get `overloaded`. */
+  /**
+   * Maximum number of live reads in a shard. Above it, requests get `overloaded`. Further streams of
+   * a multiplexed read count as a fraction (`STREAMS_PER_READER`).
+   */
   readonly liveReadersMax: number;
-  /** Whether the node's memory has set `liveReadersMax`, below `--max-live-readers`. */
-  readonly memoryLimitsReaders?: boolean;
+  /** The shard's part of `--max-live-readers`, which counts each stream. @default liveReadersMax */
+  readonly liveStreamsMax?: number;
   readonly webhooks: {
     /** Addresses that webhooks can reach although they aren't public. */
     readonly allow: WebhookAllowList;

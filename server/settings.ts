@@ -67,7 +67,7 @@ export function settingsOf(
     proxyAllow: config.proxyAllow,
     proxiesToLoopback: isLoopback(config.listen.hostname),
     liveReadersMax: Math.ceil(memory.liveReaders / shards),
-    memoryLimitsReaders: memory.liveReaders < config.maxLiveReaders,
+    liveStreamsMax: Math.ceil(config.maxLiveReaders / shards),
   };
 }
 

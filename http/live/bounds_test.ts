@@ -8,6 +8,7 @@ import { fanOutOf } from "../../tests/fixtures/fan_out.ts";
 import type { Reply } from "../reply.ts";
 import type { HttpContext } from "../plane_context.ts";
 import type { Exchange } from "../exchange.ts";
+import type { Usage } from "../limits/usage.ts";
 import { FileHandleMonitor } from "../transport/handle_monitor.ts";
 import { Outgoing } from "../transport/outgoing.ts";
 import { RecentReads } from "../transport/shared_body.ts";
@@ -175,11 +176,37 @@ Deno.test("LiveReaders counts why it refuses a read", () => {
   const clock = new SimClock();
   const refusalOf = (streams: number, open: number) => {
     const handles = new FileHandleMonitor(clock, () => ({ open, max: 100 }));
-    const readers = new LiveReaders(clock, fanOutOf(clock), 10, handles, () => 0.5);
-    assert.equal(readers.admits(undefined, undefined, streams), false);
-    return { all: readers.refused, ...readers.refusedFor };
+    const readers = new LiveReaders(clock, fanOutOf(clock), 100, handles, () => 5);
+    const limit = readers.limitFor(undefined, 1, streams);
+    return [limit, readers.refused, readers.refusedFor];
   };
-  assert.deepEqual(refusalOf(1, 99), { all: 1, memory: 0, handles: 1 });
-  assert.deepEqual(refusalOf(6, 0), { all: 1, memory: 1, handles: 0 });
-  assert.deepEqual(refusalOf(11, 0), { all: 1, memory: 0, handles: 0 });
+  assert.deepEqual(refusalOf(1, 99), ["handles", 1, { memory: 0, handles: 1 }]);
+  assert.deepEqual(refusalOf(33, 0), [undefined, 0, { memory: 0, handles: 0 }]);
+  assert.deepEqual(refusalOf(34, 0), ["memory", 1, { memory: 1, handles: 0 }]);
+  assert.deepEqual(refusalOf(101, 0), ["streams", 1, { memory: 0, handles: 0 }]);
+});
+
+Deno.test("short of memory, LiveReaders evicts the caller that takes most, not that with most streams", () => {
+  const clock = new SimClock();
+  const readers = new LiveReaders(clock, fanOutOf(clock), 1_000, undefined, () => 30);
+  const usageOf = () => ({ share: {}, retain() {}, release() {} }) as unknown as Usage;
+  const ended: number[] = [];
+  function add(usage: Usage, streamCount: number): void {
+    const onShutdown = () => (ended.push(streamCount), readers.remove(seat, streamCount));
+    const seat = readers.add(
+      { usage, streamCount, onTime() {}, onRoom() {}, onShutdown },
+      streamCount,
+    );
+  }
+  add(usageOf(), 73);
+  assert.deepEqual([readers.weight, readers.count, readers.max], [10, 73, 219]);
+  const crowd = usageOf();
+  for (let n = 0; n < 20; n++) add(crowd, 1);
+  assert.equal(
+    readers.limitFor(usageOf(), 1, 81),
+    "memory",
+    "it would have more than half as much",
+  );
+  assert.equal(readers.limitFor(usageOf(), 1, 9), undefined);
+  assert.deepEqual(ended, [1, 1]);
 });

@@ -1,4 +1,5 @@
 import type { Clock, Timer } from "../../io/mod.ts";
+import { STREAMS_PER_READER } from "../../node/memory_budget.ts";
 import { Audience, type FanOut, type Feed, type Seat } from "../../shard/mod.ts";
 import type { Share } from "../limits/fairness.ts";
 import type { Usage } from "../limits/usage.ts";
@@ -19,6 +20,14 @@ const RETURNS_PER_MS = 5;
 const CHECK_MS = 500;
 /** How often to poll live reads whose client hasn't consumed its queued data yet. */
 const ROOM_MS = 10;
+
+/** Why there is no room for a live read: `--max-live-readers`, memory, file handles or a shutdown. */
+export type ReaderLimit = "streams" | "memory" | "handles" | "closed";
+
+/** Returns how much of a limit these readers take, with this many streams in all. */
+type Measure = (readers: number, streams: number) => number;
+const COUNT: Measure = (_, streams) => streams;
+const WEIGHT: Measure = (readers, streams) => readers + (streams - readers) / STREAMS_PER_READER;
 
 /** A live read, as {@linkcode LiveReaders} sees it: the callbacks for timeouts and shutdown. */
 export interface LiveReader {
@@ -44,8 +53,8 @@ export interface LiveReader {
 export class LiveReaders {
   readonly #fanOut: FanOut;
   readonly #clock: Clock;
-  readonly #max: number;
-  readonly #part: () => number;
+  readonly #countMax: number;
+  readonly #weightMax: () => number;
   readonly #handles: FileHandleMonitor | undefined;
   /** All live readers. Calling `publish()` on it runs the periodic check of each reader. */
   readonly #readers: Audience<LiveReader, undefined>;
@@ -60,30 +69,31 @@ export class LiveReaders {
   #refused = 0;
   readonly #refusedFor = { memory: 0, handles: 0 };
   /**
-   * How many streams each caller follows. Only computed when the shard has reached its limit
+   * How much of a limit each caller takes. Only computed when the shard has reached its limit
    * of live reads, and then cached until the next periodic check.
    */
-  #shares: Shares | undefined;
+  readonly #shares = new Map<Measure, Shares>();
 
   /**
+   * @param countMax the limit for {@linkcode LiveReaders.count}
    * @param handles used to reject new reads while file handles are scarce
-   * @param part returns the fraction of `max` that there is memory for, from 0 to 1
+   * @param weightMax returns the {@linkcode LiveReaders.weight} that there is memory for
    */
   constructor(
     clock: Clock,
     fanOut: FanOut,
-    max: number,
+    countMax: number,
     handles?: FileHandleMonitor,
-    part = (): number => 1,
+    weightMax = (): number => Infinity,
   ) {
-    this.#part = part;
+    this.#weightMax = weightMax;
     this.#fanOut = fanOut;
     this.#readers = new Audience(fanOut, {
       serve: (reader) => reader.onTime(this.#nowMs),
       bytesOf: () => 0,
     });
     this.#clock = clock;
-    this.#max = max;
+    this.#countMax = countMax;
     this.#handles = handles;
   }
 
@@ -102,8 +112,15 @@ export class LiveReaders {
     return this.#streams;
   }
 
+  /** The memory of the readers and their streams, in readers of a single stream. */
+  get weight(): number {
+    return WEIGHT(this.#readers.size, this.#streams);
+  }
+
+  /** The `count` at which a limit is reached, if further readers are like the present ones. */
   get max(): number {
-    return Math.ceil(this.#max * this.#part());
+    const streamsPerWeight = this.count === 0 ? 1 : this.count / this.weight;
+    return Math.min(this.#countMax, Math.floor(this.#weightMax() * streamsPerWeight));
   }
 
   /**
@@ -123,7 +140,7 @@ export class LiveReaders {
     return this.#refused;
   }
 
-  /** How many of the refusals were for lack of memory or file handles, and not because of `max`. */
+  /** How many of the refusals were for lack of memory or file handles, and not for their count. */
   get refusedFor(): { readonly memory: number; readonly handles: number } {
     return this.#refusedFor;
   }
@@ -133,15 +150,42 @@ export class LiveReaders {
    * as other reads may have started meanwhile. At capacity, this evicts reads of a caller that has
    * many more. If that fails, it cancels `feed`.
    */
-  admits(usage: Usage | undefined, feed?: Feed, streams = 1): boolean {
-    const lacking = this.#streams + streams - this.max;
-    const hasRoom = lacking <= 0 && this.#handles?.scarce !== true;
-    if (!this.#closed && (hasRoom || this.#makeRoom(usage?.share, Math.max(1, lacking)))) {
-      return true;
-    }
-    if (!this.#closed) this.#countRefusal(this.#streams + streams);
+  admits(usage: Usage | undefined, feed?: Feed): boolean {
+    if (this.limitFor(usage, 1, 1) === undefined) return true;
     feed?.cancel();
     return false;
+  }
+
+  /**
+   * Like {@linkcode LiveReaders.admits}, for many streams. Returns the limit that refuses them.
+   *
+   * @param readers 0 if a registered reader adds the streams
+   */
+  limitFor(usage: Usage | undefined, readers: 0 | 1, streams: number): ReaderLimit | undefined {
+    if (this.#closed) return "closed";
+    const share = usage?.share, { count } = this;
+    const weight = WEIGHT(readers, streams);
+    let limit: ReaderLimit | undefined;
+    if (!this.#makeRoom(share, COUNT, streams, this.#countMax)) limit = "streams";
+    else if (!this.#makeRoom(share, WEIGHT, weight, this.#weightMax())) limit = "memory";
+    // While handles are scarce, a read can only replace another one.
+    else if (this.#handles?.scarce && !this.#makeRoom(share, COUNT, 1, count)) limit = "handles";
+    else return undefined;
+    this.#refused++;
+    if (limit !== "streams") this.#refusedFor[limit]++;
+    return limit;
+  }
+
+  /** Tells a client which limit has refused its streams, and what the operator can do. */
+  explain(limit: ReaderLimit): string {
+    const reasons: Record<ReaderLimit, string> = {
+      streams: `each shard follows at most ${this.#countMax}, its part of --max-live-readers`,
+      memory: `each shard has memory for ${this.#weightMax()} live readers, and ` +
+        `${STREAMS_PER_READER} streams count as one; its limit is --max-memory`,
+      handles: "it is near its limit of file descriptors (ulimit -n)",
+      closed: "it is shutting down",
+    };
+    return `the server has no room to follow these streams: ${reasons[limit]}`;
   }
 
   /** Registers a reader. @param streams the number of streams that it follows */
@@ -199,37 +243,33 @@ export class LiveReaders {
     }
   }
 
-  /** @param wanted the number of streams, including those of the refused read */
-  #countRefusal(wanted: number): void {
-    this.#refused++;
-    if (wanted <= this.max) this.#refusedFor.handles++;
-    else if (wanted <= this.#max) this.#refusedFor.memory++;
-  }
-
   /**
-   * Makes room for `streams` more streams of the caller `share`, by ending reads of the caller
-   * that follows the most. Only does so if that caller keeps at least twice as many streams.
+   * Whether the caller `share` can add `size` without exceeding `max`. If necessary, this ends reads
+   * of the caller that has the most, but only if that one keeps at least twice as much.
    */
-  #makeRoom(share: Share | undefined, streams: number): boolean {
+  #makeRoom(share: Share | undefined, measure: Measure, size: number, max: number): boolean {
+    const excess = () => measure(this.#readers.size, this.#streams) + size - max;
+    const lacking = excess();
+    if (lacking <= 0) return true;
     if (share === undefined) return false;
-    this.#shares ??= sharesOf(this.#readers.seats());
-    const { counts, largest, seats } = this.#shares;
-    const own = (counts.get(share) ?? 0) + streams;
+    const shares = this.#shares.get(measure) ?? sharesOf(this.#readers.seats(), measure);
+    this.#shares.set(measure, shares);
+    const { counts, largest, seats } = shares;
+    const own = (counts.get(share) ?? 0) + Math.max(size, lacking);
     let most = counts.get(largest) ?? 0;
-    if (most - streams < 2 * own) return false;
-    const wanted = this.#streams - streams;
-    while (this.#streams > wanted) {
+    if (most - lacking < 2 * own) return false;
+    while (excess() > 0) {
       const seat = seats.pop();
       if (seat === undefined) break;
-      most -= seat.item.reader.streamCount ?? 1;
+      most -= measure(1, seat.item.reader.streamCount ?? 1);
       if (seat.index >= 0) seat.item.reader.onShutdown("overloaded");
     }
     counts.set(largest, most).set(share, own);
-    return this.#streams <= wanted;
+    return excess() <= 0;
   }
 
   #schedule(): void {
-    this.#shares = undefined;
+    this.#shares.clear();
     this.#nowMs = this.#clock.monotonicMs();
     this.#cursor = intervalAt(this.#clock.wallMs());
     this.#timer = this.#clock.setTimer(CHECK_MS, () => {
@@ -242,21 +282,21 @@ export class LiveReaders {
 }
 
 interface Shares {
-  /** The number of streams of each caller. */
+  /** How much each caller has. */
   readonly counts: Map<Share | undefined, number>;
-  /** The caller that follows the most streams. The field `seats` lists its live reads. */
+  /** The caller that has the most. The field `seats` lists its live reads. */
   readonly largest: Share | undefined;
   readonly seats: Seat<LiveReader>[];
 }
 
-function sharesOf(all: readonly Seat<LiveReader>[]): Shares {
+function sharesOf(all: readonly Seat<LiveReader>[], measure: Measure): Shares {
   const counts = new Map<Share | undefined, number>();
   let largest: Share | undefined, most = 0;
   for (const { item } of all) {
     const { usage, streamCount = 1 } = item.reader;
     const share = usage?.share;
     if (share === undefined) continue;
-    const count = (counts.get(share) ?? 0) + streamCount;
+    const count = (counts.get(share) ?? 0) + measure(1, streamCount);
     counts.set(share, count);
     if (count > most) [largest, most] = [share, count];
   }

@@ -406,7 +406,8 @@ export const OPTIONS: { readonly [K in OptionKey]: Option<OptionValues[K]> } = {
     details:
       "Long-poll and SSE readers get 503 above this limit, or if they would need more than half " +
       "of the memory, at 68 KiB each. A reader of many streams counts once for each stream, " +
-      "pattern and channel of signals.",
+      "pattern and channel of signals, but each further one needs an eighth of that memory. " +
+      "Shards divide both limits, and all streams of a response count in one shard.",
   },
   ...LIMIT_OPTIONS,
   logLevel: {

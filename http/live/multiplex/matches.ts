@@ -39,8 +39,8 @@ export interface Search {
 
 /** The callbacks that are told about the streams that match a pattern. */
 export interface MatchesReader {
-  /** @param isNew whether the stream has just been created */
-  onMatch(key: StreamKey, isNew: boolean): void;
+  /** Called for a matching stream that has just been created. */
+  onCreated(key: StreamKey): void;
   /**
    * Called if the pattern matches more streams than the response includes.
    *
@@ -51,21 +51,28 @@ export interface MatchesReader {
   onLost(): void;
 }
 
-/**
- * Reports the existing streams that match a pattern, and then each new one. Returns a
- * function that stops the reports.
- */
+/** The result of {@linkcode findMatches}. */
+export interface Matches {
+  /** The matching streams that exist. */
+  readonly keys: readonly StreamKey[];
+  /** Whether no other stream matches. */
+  readonly isComplete: boolean;
+  /** Stops the reports of new streams. */
+  readonly leave: () => void;
+}
+
+/** Lists the existing streams that match a pattern, and reports each new one. */
 export async function findMatches(
   { clock, streams, listings }: MultiplexContext,
   pattern: Pattern,
   { credentials, places, limits: { existing } }: Search,
   reader: MatchesReader,
-): Promise<() => void> {
+): Promise<Matches> {
   const bucket = pattern.first ?? "";
   const isMatch = (key: StreamKey) => pattern.matches(nameOf(key)) && mayRead(credentials, key);
   const leave = await streams.newStreams.follow(bucket, {
     onCreated: (key) => {
-      if (isMatch(key)) reader.onMatch(key, true);
+      if (isMatch(key)) reader.onCreated(key);
     },
     onLost: () => reader.onLost(),
   });
@@ -99,10 +106,11 @@ export async function findMatches(
   );
   // End the response if the listing failed. The client retries, perhaps at another node.
   if ("unavailable" in listing) reader.onLost();
-  else for (const { streamId } of listing.items) reader.onMatch(`${bucket}/${streamId}`, false);
+  const items = "unavailable" in listing ? [] : listing.items;
   const isSure = others > othersMax;
   if (isSure || isCut) reader.onMore(pattern, isSure);
-  return leave;
+  const keys = items.map(({ streamId }) => `${bucket}/${streamId}`);
+  return { keys, isComplete: !isSure && !isCut, leave };
 }
 
 /** Returns the name under which clients see a stream key. */

@@ -21,12 +21,13 @@ async function search(thousands: number): Promise<unknown[]> {
   const found: unknown[] = [];
   const asked = { credentials: undefined, places: undefined, limits: HEADER_LIMITS };
   // The only parts that are used.
-  await findMatches(context as unknown as MultiplexContext, new Pattern("demo/*/done"), asked, {
-    onMatch: (key) => found.push(key),
+  const parts = context as unknown as MultiplexContext;
+  const { keys } = await findMatches(parts, new Pattern("demo/*/done"), asked, {
+    onCreated: (key) => found.push(key),
     onMore: ({ text }, isSure) => found.push([text, isSure]),
     onLost: () => found.push("lost"),
   });
-  return found;
+  return [...keys, ...found];
 }
 
 Deno.test("findMatches() says if there can be streams that it hasn't found", async () => {

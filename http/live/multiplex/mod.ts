@@ -25,6 +25,7 @@ import {
 } from "../../reply.ts";
 import { handleInTurn } from "../../turns.ts";
 import { isEventSource } from "../event_source.ts";
+import type { ReaderLimit } from "../live_readers.ts";
 import { eventHeaders } from "../sse_events.ts";
 import type { MultiplexContext } from "./context.ts";
 import { BODY_LIMITS, HEADER_LIMITS, ONE_ID_LIMITS } from "./matches.ts";
@@ -85,7 +86,10 @@ async function respondLive(
   const { streams, known, patterns, channels, places, hasOneId, isLasting, reportsTrimmed } =
     params;
   const count = streams.length + known.length + patterns.length + channels.length;
-  if (!context.liveReaders.admits(usage, undefined, count)) return respondError("overloaded");
+  const isPoll = params.live === "long-poll";
+  if (isPoll) exchange.operation = OPERATION.long_poll;
+  const limit = context.liveReaders.limitFor(usage, 1, count);
+  if (limit !== undefined) return respondFull(context, limit);
   const limits = !isPost ? HEADER_LIMITS : hasOneId ? ONE_ID_LIMITS : BODY_LIMITS;
   const wanted = {
     streams,
@@ -102,7 +106,6 @@ async function respondLive(
   // If there is nothing more to send, respond with 204. With other statuses, browsers would
   // reconnect forever (HTML, 9.2.3).
   if (await hasAll(context, wanted)) return respond(204, { [CACHE_CONTROL]: "no-store" });
-  const isPoll = params.live === "long-poll";
   if (isPoll && channels.length > 0) {
     return respondError("invalid_live", {}, { message: "signals only come with live=sse" });
   }
@@ -111,19 +114,31 @@ async function respondLive(
     [CACHE_CONTROL]: `no-store, ${NO_TRANSFORM}`,
   };
   if (isPoll) {
-    exchange.operation = OPERATION.long_poll;
     const waitMs = params.timeoutMs ?? context.settings.longPollTimeoutMs;
-    const { body, settled } = new EventList(context, wanted, waitMs);
+    const list = new EventList(context, wanted, waitMs);
     // Wait for the pattern search, because the `id` must list all matching streams.
-    if (patterns.length > 0 && !await settled) return respondError("no_leader");
-    return respond(200, { ...headersOfAll, [CONTENT_TYPE]: "application/json" }, body);
+    if (patterns.length > 0 && !await list.reader.settled) return await refuse(context, list);
+    return respond(200, { ...headersOfAll, [CONTENT_TYPE]: "application/json" }, list.body);
   }
   const hasIds = !isPost || patterns.length > 0;
   const options = { hasIds, hasOneId, isLasting, isEventSource: isEventSource(headers) };
-  return respond(200, {
-    ...headersOfAll,
-    ...eventHeaders(headers),
-  }, new EventStream(context, wanted, options).body);
+  const events = new EventStream(context, wanted, options);
+  // Only a status makes clients back off. Opening the streams takes too long to wait for.
+  if (patterns.length > 0 && !await events.reader.listed) return await refuse(context, events);
+  return respond(200, { ...headersOfAll, ...eventHeaders(headers) }, events.body);
+}
+
+/** Replaces a response that has ended before it was sent. */
+async function refuse(
+  context: MultiplexContext,
+  { body, reader: { limit } }: EventList | EventStream,
+): Promise<Reply> {
+  await body.cancel();
+  return limit === undefined ? respondError("no_leader") : respondFull(context, limit);
+}
+
+function respondFull({ liveReaders }: MultiplexContext, limit: ReaderLimit): Reply {
+  return respondError("overloaded", {}, { message: liveReaders.explain(limit) });
 }
 
 /** Whether all streams are closed and the client already has all their data. */

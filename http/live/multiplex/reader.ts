@@ -18,13 +18,14 @@ import { ownBytes, readMore, shortened } from "../../transport/client_bytes.ts";
 import { SHARE_BYTES_MIN } from "../../transport/outgoing.ts";
 import { CatchUp, type Found } from "../../turns.ts";
 import { ABSENT } from "../event_source.ts";
-import type { LiveReader } from "../live_readers.ts";
+import type { LiveReader, ReaderLimit } from "../live_readers.ts";
 import { LINE_BYTES } from "../sse_events.ts";
 import { listenTo, type NamedChannel } from "./channels.ts";
 import type { MultiplexContext } from "./context.ts";
 import { type Control, controlEvent, dataEvent, errorOf, LongEvent, placeText } from "./events.ts";
 import { FollowedStream, type FollowedStreams, type NamedStream } from "./followed.ts";
 import { findMatches, type MatchesReader, nameOf, type Search } from "./matches.ts";
+import { OpenQueue } from "./open_queue.ts";
 import { mayRead } from "./permissions.ts";
 import { StreamSet } from "./stream_set.ts";
 import { EventWriter, type Outlet } from "./writer.ts";
@@ -57,6 +58,7 @@ export class StreamsReader implements LiveReader, FollowedStreams, MatchesReader
   readonly #writer: EventWriter;
   readonly #streams: StreamSet;
   readonly #reads: CatchUp;
+  readonly #opens: OpenQueue;
   /** Callbacks that stop the pattern searches and the signal listeners. */
   readonly #cleanups: (() => void)[] = [];
   readonly #liveSeat: Seat<LiveReader>;
@@ -64,8 +66,13 @@ export class StreamsReader implements LiveReader, FollowedStreams, MatchesReader
   readonly #behind = new Set<FollowedStream>();
   /** Missing or unavailable streams, whose lookup is retried. */
   readonly #absent = new Set<FollowedStream>();
-  /** The number of streams, patterns and channels whose first lookup is pending. */
-  #opening: number;
+  /**
+   * Deleted streams that the client still names, until their lookup confirms it. They count for no
+   * limit: only a response tells the client to drop them, so a refusal would last for ever.
+   */
+  readonly #gone = new Set<FollowedStream>();
+  /** The streams, patterns and channels whose first lookup is pending. */
+  readonly #opening: Set<FollowedStream | Pattern | NamedChannel>;
   /**
    * Whether the patterns' existing matches have all been found. Until then, an `id` would be
    * incomplete, so no messages are sent.
@@ -74,6 +81,9 @@ export class StreamsReader implements LiveReader, FollowedStreams, MatchesReader
   readonly #onSettled: (isSettled: boolean) => void;
   /** Resolves with true once all streams have been looked up, or false if the reader ends first. */
   readonly settled: Promise<boolean>;
+  readonly #listed = Promise.withResolvers<boolean>();
+  /** The limit that has ended this reader, because its patterns match too many streams. */
+  limit: ReaderLimit | undefined;
   #isReading = false;
   #isOver = false;
 
@@ -94,6 +104,10 @@ export class StreamsReader implements LiveReader, FollowedStreams, MatchesReader
     };
     this.#writer = new EventWriter(outlet, context.liveReaders, this);
     this.#reads = new CatchUp(context, wanted.queue);
+    this.#opens = new OpenQueue(
+      context.fanOut,
+      (stream) => this.#failOnError(this.#open(stream).then(() => this.#opened(stream))),
+    );
     const named = streams.map((stream, at) => new FollowedStream(this, stream, places?.named[at]));
     const matched = known.map((stream) => new FollowedStream(this, stream, undefined));
     const hasPatterns = patterns.length > 0;
@@ -103,7 +117,7 @@ export class StreamsReader implements LiveReader, FollowedStreams, MatchesReader
       patternPlaces,
       limits.all,
     );
-    this.#opening = this.streamCount;
+    this.#opening = new Set([...this.#streams, ...patterns, ...channels]);
     this.isSettled = patterns.length === 0;
     const { promise, resolve } = Promise.withResolvers<boolean>();
     this.settled = promise;
@@ -117,6 +131,11 @@ export class StreamsReader implements LiveReader, FollowedStreams, MatchesReader
     return this.isSettled ? this.#streams.id : undefined;
   }
 
+  /** Resolves with true once the patterns' existing matches are admitted, or false if it ends first. */
+  get listed(): Promise<boolean> {
+    return this.#listed.promise;
+  }
+
   /**
    * The number of streams that this reader counts as for limits. Each pattern and each channel
    * counts too, because it needs a listener.
@@ -128,25 +147,67 @@ export class StreamsReader implements LiveReader, FollowedStreams, MatchesReader
 
   /** Starts sending. */
   begin(): void {
-    const openings = Array.from(this.#streams, (stream) => this.#open(stream));
-    const { patterns, channels, credentials } = this.#wanted;
-    const searches = patterns.map((pattern) =>
-      findMatches(this.#context, pattern, this.#wanted, this)
-    );
-    const listening = channels.map((channel) =>
-      listenTo(this.#context, channel, credentials, this.#writer)
-    );
-    const others = [...searches, ...listening].map(async (begun) => {
-      const leave = await begun;
-      if (this.#isOver) leave();
-      else this.#cleanups.push(leave);
-    });
-    for (const work of [...openings, ...others]) this.#failOnError(work.then(() => this.#opened()));
+    const { channels, credentials } = this.#wanted;
+    this.#failOnError(this.#openAll());
+    for (const channel of channels) {
+      const listening = listenTo(this.#context, channel, credentials, this.#writer);
+      this.#failOnError(listening.then((leave) => {
+        this.#onLeave(leave);
+        this.#opened(channel);
+      }));
+    }
   }
 
-  #opened(): void {
-    this.#opening--;
-    if (this.#opening === 0 && !this.#isOver) {
+  /** Opens the streams of the request and its patterns, but none unless all of them fit. */
+  async #openAll(): Promise<void> {
+    const { patterns } = this.#wanted, requested = [...this.#streams];
+    const fresh = patterns.length > 0 ? await this.#list(requested) : [];
+    if (this.#isOver || fresh === undefined) return;
+    for (const stream of requested) this.#opens.add(stream);
+    for (const key of fresh) this.#addMatch(key, false);
+    this.#listed.resolve(true);
+    for (const pattern of patterns) this.#opened(pattern);
+  }
+
+  /** Returns the patterns' matches that the reader lacks, or undefined if it has ended. */
+  async #list(requested: readonly FollowedStream[]): Promise<StreamKey[] | undefined> {
+    const found = await Promise.all(this.#wanted.patterns.map(async (pattern) => {
+      const matches = await findMatches(this.#context, pattern, this.#wanted, this);
+      this.#onLeave(matches.leave);
+      return matches;
+    }));
+    const keys = new Set(found.flatMap(({ keys }) => keys));
+    const fresh = [...keys].filter((key) => this.#streams.find(key) === undefined);
+    if (found.every(({ isComplete }) => isComplete)) {
+      for (const stream of requested) {
+        if (stream.isMatch && this.#wants(stream) && !keys.has(stream.key)) this.#gone.add(stream);
+      }
+    }
+    return this.#admit(fresh.length) ? fresh : undefined;
+  }
+
+  /** How many more matches the response can have before each replaces an older one. */
+  get #matchesLeft(): number {
+    return this.#wanted.limits.all - this.#streams.matches + this.#gone.size;
+  }
+
+  /** Whether the shard has room for more matches. If not, this ends the response. */
+  #admit(matches: number): boolean {
+    if (this.#isOver) return false;
+    const growth = Math.min(matches, this.#matchesLeft) - this.#gone.size;
+    if (growth > 0) this.limit = this.#context.liveReaders.limitFor(this.usage, 0, growth);
+    if (this.limit !== undefined) this.#end();
+    return !this.#isOver;
+  }
+
+  #onLeave(cleanup: () => void): void {
+    if (this.#isOver) cleanup();
+    else this.#cleanups.push(cleanup);
+  }
+
+  #opened(what: FollowedStream | Pattern | NamedChannel): void {
+    if (!this.#opening.delete(what)) return;
+    if (this.#opening.size === 0 && !this.#isOver) {
       this.isSettled = true;
       this.#onSettled(true);
     }
@@ -158,6 +219,8 @@ export class StreamsReader implements LiveReader, FollowedStreams, MatchesReader
     if (this.#isOver) return;
     this.#isOver = true;
     this.#onSettled(false);
+    this.#listed.resolve(false);
+    this.#opens.clear();
     this.#writer.leave();
     this.#behind.clear();
     this.#absent.clear();
@@ -206,19 +269,20 @@ export class StreamsReader implements LiveReader, FollowedStreams, MatchesReader
     this.#idle();
   }
 
-  onMatch(key: StreamKey, isNew: boolean): void {
+  onCreated(key: StreamKey): void {
     if (this.#isOver) return;
     const present = this.#streams.find(key);
     // Reopen a stream that the request names if it was closed and is now recreated. It has no
     // feed any more, so this pattern match is the only sign of the new stream.
-    if (isNew && present?.isOver && !present.isMatch) this.#failOnError(this.#open(present));
-    if (present !== undefined) {
-      present.hasNext ||= isNew;
-      return;
-    }
-    const { liveReaders } = this.#context;
-    // At capacity, end the response. The client reconnects and resumes from its position.
-    if (!liveReaders.admits(this.usage)) return this.#end();
+    if (present?.isOver && !present.isMatch) this.#opens.add(present);
+    if (present !== undefined) present.hasNext = true;
+    // At capacity, the response ends. The client reconnects, and is then told the limit.
+    else if (this.#admit(1)) this.#addMatch(key, true);
+  }
+
+  /** @param isNew whether the stream has just been created */
+  #addMatch(key: StreamKey, isNew: boolean): void {
+    if (this.#streams.find(key) !== undefined) return;
     const { places } = this.#wanted;
     // Read a stream from its start if it is new. After a reconnect, that includes any stream
     // missing from the client's `id`, unless the `id` didn't list all matches (`hasMore`).
@@ -227,16 +291,19 @@ export class StreamsReader implements LiveReader, FollowedStreams, MatchesReader
     const named = { name: nameOf(key), key, from, incarnation: undefined, isMatch: true } as const;
     const stream = new FollowedStream(this, named, this.#streams.placeOf(key));
     this.#streams.add(stream);
-    liveReaders.grow(1);
-    this.#opening++;
-    this.#failOnError(this.#open(stream).then(() => this.#opened()));
-    const { matches, oldestMatch } = this.#streams;
-    if (matches > this.#wanted.limits.all && oldestMatch) this.#leaveOut(oldestMatch);
+    this.#context.liveReaders.grow(1);
+    this.#opening.add(stream);
+    this.#opens.add(stream);
+    const { oldestMatch } = this.#streams;
+    if (this.#matchesLeft < 0 && oldestMatch) this.#leaveOut(oldestMatch);
   }
 
   #leaveOut(stream: FollowedStream): void {
     stream.leave();
     this.#behind.delete(stream);
+    this.#opens.delete(stream);
+    this.#opening.delete(stream);
+    this.#gone.delete(stream);
     this.#remove(stream);
     const [pattern] = this.#wanted.patterns;
     if (!this.#streams.hasMore && pattern !== undefined) this.onMore(pattern, true);
@@ -271,8 +338,9 @@ export class StreamsReader implements LiveReader, FollowedStreams, MatchesReader
     for (const stream of this.#absent) {
       if (stream.retryAtMs > nowMs) continue;
       this.#absent.delete(stream);
-      this.#failOnError(this.#open(stream));
+      this.#opens.add(stream);
     }
+    this.#opens.advance();
   }
 
   /** Opens a stream, and starts waiting for new data. */
@@ -286,6 +354,7 @@ export class StreamsReader implements LiveReader, FollowedStreams, MatchesReader
     const place = since === undefined ? {} : { since, omitBytes: true };
     const asked = { key, from: "now", ...place, maxBytes: 0, touch } as const;
     const result = await this.#readInTurn(stream, () => streams.read(asked));
+    this.#gone.delete(stream);
     if (!this.#wants(stream)) return;
     if (!isAllowed) {
       return stream.isMatch ? this.#forget(stream) : this.#sendError(stream, "stream_not_found");
@@ -377,7 +446,7 @@ export class StreamsReader implements LiveReader, FollowedStreams, MatchesReader
       }
     } finally {
       this.#isReading = false;
-      if (this.#opening === 0) this.#reads.endTurn();
+      if (this.#opening.size === 0) this.#reads.endTurn();
     }
     this.#idle();
   }
@@ -478,7 +547,7 @@ export class StreamsReader implements LiveReader, FollowedStreams, MatchesReader
   }
 
   #idle(): void {
-    if (!this.#isOver) this.#writer.onIdle(this.#opening === 0 && this.#behind.size === 0);
+    if (!this.#isOver) this.#writer.onIdle(this.#opening.size === 0 && this.#behind.size === 0);
   }
 
   #send(stream: FollowedStream, feed: Feed, event: Uint8Array, to: number, closed: boolean): void {
@@ -496,7 +565,7 @@ export class StreamsReader implements LiveReader, FollowedStreams, MatchesReader
       // data. In that case, open the new stream now.
       const isReplaced = stream.hasNext && stream.feed?.ended;
       stream.leave();
-      if (isReplaced) this.#failOnError(this.#open(stream));
+      if (isReplaced) this.#opens.add(stream);
     }
     if (this.#wanted.patterns.length + this.#wanted.channels.length > 0) return;
     for (const { isOver } of this.#streams) if (!isOver) return;
@@ -536,7 +605,7 @@ export class StreamsReader implements LiveReader, FollowedStreams, MatchesReader
     this.#remove(stream);
     if (stream.isKnown) this.#sendError(stream, "stream_not_found");
     // If the stream has already been recreated, add the new incarnation right away.
-    if (stream.hasNext) this.onMatch(stream.key, true);
+    if (stream.hasNext) this.onCreated(stream.key);
   }
 
   #sendError(stream: FollowedStream, code: ErrorCode, earliestOffset?: string): void {
@@ -555,8 +624,8 @@ export class StreamsReader implements LiveReader, FollowedStreams, MatchesReader
     this.#writer.end();
   }
 
-  #failOnError(work: Promise<void>): void {
-    work.catch((reason) => this.#break(reason));
+  #failOnError(work: Promise<void>): Promise<void> {
+    return work.catch((reason) => this.#break(reason));
   }
 
   #break(reason: unknown): void {

@@ -24,7 +24,7 @@ const encoder = new TextEncoder();
 abstract class LiveBody implements Outlet {
   readonly body: ReadableStream<Uint8Array<ArrayBuffer>>;
   protected readonly context: MultiplexContext;
-  protected readonly reader: StreamsReader;
+  readonly reader: StreamsReader;
   readonly #caller: Pick<Wanted, "credentials" | "usage">;
   readonly #beganMs: number;
   readonly #expiresAtMs: number;
@@ -174,11 +174,6 @@ export class EventList extends LiveBody {
     this.maxAgeMs = waitMs;
     this.send(encoder.encode('{"events":['));
     this.reader.begin();
-  }
-
-  /** Resolves with true once all streams have been looked up, or false if the reader ends first. */
-  get settled(): Promise<boolean> {
-    return this.reader.settled;
   }
 
   write(event: Uint8Array, isNew: boolean): void {
