@@ -19,8 +19,13 @@ const MiB = 2 ** 20;
 const YOUNG_BYTES_MAX = (isDeno ? 96 : 192) * MiB;
 const YOUNG_FULL_FROM = 4096 * MiB;
 
-/** Allocating a buffer this large triggers a GC. It is never written, so it uses no memory. */
+/**
+ * Allocating a buffer this large triggers a GC. It is never written, so it uses no memory. After V8
+ * 13, it only counts as growth of the heap, so a large heap needs a larger one (`collectSoon()`).
+ */
 const PRESSURE_BYTES = 256 * MiB;
+/** A buffer above half of the heap's limit can make V8 collect in one long pause. */
+const PRESSURE_PART_MAX = 0.4;
 /** The minimum interval between forced collections, which leaves time for other work. */
 const COLLECT_MS = 250;
 /**
@@ -31,6 +36,11 @@ const BUSY_CHECK_MS = 10;
 /** A collection is only forced once the heap has grown by this fraction plus `GROWTH_BYTES`. */
 const GROWTH_PART = 1 / 16;
 const GROWTH_BYTES = 8 * MiB;
+/**
+ * Even a large heap is collected once it has grown by this fraction of the memory that the process
+ * has left. The rest is for its growth during the collection, and for other threads.
+ */
+const ROOM_PART = 1 / 3;
 
 /**
  * V8 13 starts a major collection for every 64 MiB of new buffers, although a minor one would free
@@ -135,10 +145,18 @@ export class MemoryRoom {
     const nowMs = this.#clock.monotonicMs();
     if (nowMs - this.#collectedMs >= COLLECT_MS) {
       this.#collectedMs = nowMs;
-      collectSoon();
+      collectSoon(total_heap_size + external_memory);
     }
     return false;
   }
+}
+
+/** Sizes of the whole process. */
+export interface GarbageLimits {
+  /** Above this size, garbage is collected early. */
+  readonly shortBytes: number;
+  /** The size that the process must not exceed. The closer it gets, the less garbage it keeps. */
+  readonly totalBytes: number;
 }
 
 /**
@@ -150,11 +168,11 @@ export class MemoryRoom {
  */
 export function limitGarbage(
   clock: Clock,
-  isShort: () => boolean,
+  { shortBytes, totalBytes }: GarbageLimits,
   ticker: () => Pick<Clock, "setTimer"> | undefined,
 ): void {
-  /** The lowest usage since the last forced collection. */
-  let leastBytes = Infinity;
+  /** The lowest usage since `collectSoon()` was last called, and since it was last given the usage. */
+  let leastBytes = Infinity, liveBytes = Infinity;
   /** The usage when it last changed by `GROWTH_BYTES`, and the number of checks since. */
   let changed = { bytes: 0, checks: 0 };
   const check = () => {
@@ -163,9 +181,14 @@ export function limitGarbage(
     const bytes = oldBytes + bufferBytes;
     if (Math.abs(bytes - changed.bytes) >= GROWTH_BYTES) changed = { bytes, checks: 0 };
     leastBytes = Math.min(leastBytes, bytes);
-    if (bytes > leastBytes * (1 + GROWTH_PART) + GROWTH_BYTES && isShort()) {
+    liveBytes = Math.min(liveBytes, bytes);
+    const hasGrown = bytes > leastBytes * (1 + GROWTH_PART) + GROWTH_BYTES;
+    const resident = hasGrown ? residentBytes() : 0;
+    if (resident > shortBytes) {
+      const isUrgent = bytes - liveBytes > (totalBytes - resident) * ROOM_PART;
       leastBytes = bytes;
-      collectSoon();
+      if (isUrgent) liveBytes = bytes;
+      collectSoon(isUrgent ? bytes : 0);
     }
     const isBusy = changed.checks++ < COLLECT_MS / BUSY_CHECK_MS, timers = ticker();
     if (isBusy || timers === undefined) clock.setTimer(BUSY_CHECK_MS, check);
@@ -181,14 +204,21 @@ function lastingMemory(): { oldBytes: number; bufferBytes: number } {
   return { oldBytes: used_heap_size - (young?.space_used_size ?? 0), bufferBytes: external_memory };
 }
 
-/** Starts a full collection, which V8 does in small steps. */
-function collectSoon(): void {
+/**
+ * Starts a full collection, which V8 does in small steps.
+ *
+ * @param usedBytes the size of heap and buffers. With 0, V8 may skip a large heap, which is costly
+ */
+function collectSoon(usedBytes: number): void {
   // Turn V8's limit for new buffers back on, or the allocation below wouldn't trigger a
   // collection. Both flags stay reset, because saving memory now matters more than latency.
   if (HAS_BUFFER_LIMIT) v8.setFlagsFromString(`--no-${NO_BUFFER_LIMIT}`);
   setGrowth(GROWING_DEFAULT);
+  const growthBytes = usedBytes * GROWING_PERCENT / 100;
+  const bytesMax = v8.getHeapStatistics().heap_size_limit * PRESSURE_PART_MAX;
+  const bytes = Math.max(PRESSURE_BYTES, Math.min(PRESSURE_BYTES + growthBytes, bytesMax));
   try {
-    new ArrayBuffer(PRESSURE_BYTES).transfer(0);
+    new ArrayBuffer(bytes).transfer(0);
   } catch {
     // Ignore a failed allocation. V8 collects garbage before it throws, which is the goal.
   }

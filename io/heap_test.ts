@@ -27,3 +27,12 @@ Deno.test("heapLimitBytes() believes the last flag, and otherwise leaves out the
   assert.equal(heapLimitBytes(2 ** 34, flags), 128 * 2 ** 20);
   assert.equal(heapLimitBytes(2 ** 34, ""), v8.getHeapStatistics().heap_size_limit - 96 * 2 ** 20);
 });
+
+Deno.test("limitGarbage() has V8 collect a large heap, but only near the memory limit", async () => {
+  const flags =
+    "--expose-gc,--heap-growing-percent=300,--no-memory-reducer,--max-old-space-size=4096";
+  const script = new URL("../tests/fixtures/large_heap_check.ts", import.meta.url).href;
+  const args = ["run", "-A", `--v8-flags=${flags}`, script];
+  const { success, stderr } = await new Deno.Command(Deno.execPath(), { args }).output();
+  assert.ok(success, new TextDecoder().decode(stderr));
+});

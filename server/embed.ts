@@ -105,7 +105,7 @@ export async function startNode(
     // Don't fail: a supervisor would restart the node until no member happens to call in time.
     if (problem !== undefined) return new EmbeddedNode(parts, unopenedNode(problem));
     const ticker = () => isStarting ? undefined : node?.runtime?.shard.ticker ?? machine.clock;
-    machine.heap?.limitGarbage?.(parts.memory.shortBytes, ticker);
+    machine.heap?.limitGarbage?.(parts.memory, ticker);
     // The node writes to disk while it opens, so it can fail before `embedded` exists.
     let failure: Error | undefined;
     let onFatal = (reason: Error): void => void (failure ??= reason);
@@ -231,7 +231,7 @@ function openNode(
   const extra: PlaneSetup = {
     settings,
     identity,
-    shortBytes: memory.shortBytes,
+    garbageLimits: { shortBytes: memory.shortBytes, totalBytes: memory.totalBytes },
     hasStoreThreads: memory.hasStoreThreads,
     // A getter, because shards can start much later if the cluster has to form first.
     get security() {

@@ -7,14 +7,13 @@ import { SystemClock } from "../io/clock.ts";
 import { findCommit } from "../io/commit.ts";
 import { type Connections, ownConnections } from "../io/connections.ts";
 import { systemDisk } from "../io/disk.ts";
-import { heapLimitBytes, limitGarbage } from "../io/heap.ts";
+import { type GarbageLimits, heapLimitBytes, limitGarbage } from "../io/heap.ts";
 import {
   availableMemoryBytes,
   type HandleUse,
   handleUse,
   type ProcessUsage,
   processUsage,
-  residentBytes,
 } from "../io/machine.ts";
 import type { Clock, Disk, LogLine, Network, Random } from "../io/mod.ts";
 import { systemRandom } from "../io/random.ts";
@@ -63,11 +62,11 @@ export interface Machine {
   readonly heap?: {
     readonly limitBytes: () => number;
     /**
-     * Collects garbage early while the process uses more than `shortBytes` of memory. Undefined if
-     * the process belongs to another program.
+     * Collects garbage early while the process is short of memory. Undefined if the process belongs
+     * to another program.
      */
     readonly limitGarbage?: (
-      shortBytes: number,
+      limits: GarbageLimits,
       ticker: () => Pick<Clock, "setTimer"> | undefined,
     ) => void;
   };
@@ -103,8 +102,7 @@ export function systemMachine(): Machine {
     totalMemoryBytes: totalmem,
     heap: {
       limitBytes: () => heapLimitBytes(availableMemoryBytes()),
-      limitGarbage: (shortBytes, ticker) =>
-        limitGarbage(clock, () => residentBytes() > shortBytes, ticker),
+      limitGarbage: (limits, ticker) => limitGarbage(clock, limits, ticker),
     },
     bootId,
     commit: findCommit,

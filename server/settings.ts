@@ -4,6 +4,7 @@ import { shareAddress } from "../http/listen_address.ts";
 import type { NodeIdentity } from "../http/metrics/context.ts";
 import type { HttpSettings } from "../http/settings.ts";
 import { sharedBodyCount } from "../http/transport/body_budget.ts";
+import type { GarbageLimits } from "../io/heap.ts";
 import { erasedWithinMs } from "../node/cold/cold.ts";
 import { asksForTokens, type Config } from "../node/config/mod.ts";
 import type { MemoryBudget } from "../node/mod.ts";
@@ -76,8 +77,7 @@ export interface PlaneSetup {
   readonly settings: HttpSettings;
   readonly identity: NodeIdentity;
   readonly security: SecuritySetup;
-  /** The process size above which threads run garbage collection early. */
-  readonly shortBytes: number;
+  readonly garbageLimits: GarbageLimits;
   /** Whether each shard runs its S3 requests in a separate thread. */
   readonly hasStoreThreads: boolean;
 }

@@ -15,7 +15,7 @@ import { ownConnections } from "../io/connections.ts";
 import { systemDisk } from "../io/disk.ts";
 import { forwardLookups } from "../io/dns.ts";
 import { limitGarbage } from "../io/heap.ts";
-import { handleUse, processUsage, residentBytes } from "../io/machine.ts";
+import { handleUse, processUsage } from "../io/machine.ts";
 import type { LineLevel, Network } from "../io/mod.ts";
 import { systemRandom } from "../io/random.ts";
 import { tcpNetwork } from "../io/tcp.ts";
@@ -68,8 +68,8 @@ async function handleMessage(order: ToWorker | LookupsOrder): Promise<void> {
       return forwardLookups(order.port);
     case "start": {
       const extra = order.extra as PlaneSetup;
-      const { settings, identity, security, shortBytes } = extra;
-      limitGarbage(machine.clock, () => residentBytes() > shortBytes, () => runtime?.shard.ticker);
+      const { settings, identity, security, garbageLimits } = extra;
+      limitGarbage(machine.clock, garbageLimits, () => runtime?.shard.ticker);
       machine.network = networkOf(security);
       certificates = expiriesOf(security);
       const { setup, lines } = order;

@@ -36,7 +36,11 @@ async function flagsOf(act: (heap: typeof Heap) => unknown): Promise<string[]> {
 async function growTo(heap: typeof Heap, grown: typeof usage, isShort = false): Promise<void> {
   const clock = new SimClock();
   Object.assign(usage, { used_heap_size: 50 * MIB, external_memory: 0 });
-  heap.limitGarbage(clock, () => isShort, () => clock);
+  heap.limitGarbage(
+    clock,
+    { shortBytes: isShort ? 0 : Infinity, totalBytes: Infinity },
+    () => clock,
+  );
   Object.assign(usage, grown);
   await clock.until(new Promise<void>((resolve) => clock.setTimer(1_000, resolve)));
 }
