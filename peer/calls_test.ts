@@ -72,6 +72,20 @@ Deno.test("PeerInfo.wallOffsetMs follows jumps of both wall clocks, busy or idle
   }
 });
 
+Deno.test("PeerPlane.report() marks clock skew as new for its first 10 s", async () => {
+  const planes = new TestPlanes();
+  const [one] = await planes.pair();
+  const isNewAfter = async (errorMs: number, ms: number) => {
+    planes.wallErrorMs[2] = errorMs;
+    await planes.run(ms);
+    return one.plane.report()[0]?.isSkewNew;
+  };
+  assert.equal(await isNewAfter(-5_000, 9_500), true);
+  assert.equal(await isNewAfter(0, 2_000), undefined);
+  assert.equal(await isNewAfter(-5_000, 9_500), true);
+  assert.equal(await isNewAfter(-5_000, 2_000), undefined);
+});
+
 Deno.test("a connection ends after 2 s without data, on either side", async () => {
   for (const [from, to] of [[1, 2], [2, 1]] as const) {
     const planes = new TestPlanes();

@@ -129,6 +129,8 @@ export interface PeerReport {
   readonly unreachable?: UnreachableCause | undefined;
   /** How far the peer's wall clock is ahead of this node's, in ms; undefined if not connected. */
   readonly wallOffsetMs: number | undefined;
+  /** Set if that offset is too large, but so recently that a stall can be the cause. */
+  readonly isSkewNew?: true | undefined;
   /** The peer's current problem. Its text is a sentence without the subject, which is the peer. */
   readonly problem:
     | { readonly kind: string; readonly problem: string; readonly isEarly?: true }

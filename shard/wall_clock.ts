@@ -1,4 +1,5 @@
 import type { Clock, LogLine } from "../io/mod.ts";
+import { ClockSkew, WALL_OFFSET_MS_MAX } from "../peer/mod.ts";
 import { duration } from "../protocol/mod.ts";
 import type { Peers } from "./rpc/peers.ts";
 
@@ -8,8 +9,6 @@ export interface Wall {
   nowMs(voters?: number): number | undefined;
 }
 
-/** Clocks agree if they differ by at most this. */
-const WALL_OFFSET_MS_MAX = 1_000;
 /** How often the log reports a wrong clock. */
 const TELL_MS = 60_000;
 /**
@@ -31,6 +30,7 @@ export class AgreedClock implements Wall {
   readonly #others: () => readonly number[];
   readonly #log: LogLine;
   readonly #own: Wall;
+  readonly #skew = new ClockSkew();
   #toldMs = -Infinity;
   /** Since when fewer than a majority of nodes have been connected, on the monotonic clock. */
   #fewSinceMs: number | undefined;
@@ -65,9 +65,11 @@ export class AgreedClock implements Wall {
     if (offsets.length < majority) return undefined;
     if (majority === 1) return this.#own.nowMs();
     const agreeing = offsets.filter((offsetMs) => Math.abs(offsetMs) <= WALL_OFFSET_MS_MAX);
-    if (agreeing.length >= majority) return this.#clock.wallMs();
+    const agree = agreeing.length >= majority;
+    this.#skew.observe(agree, this.#clock.monotonicMs());
+    if (agree) return this.#clock.wallMs();
     const agreedMs = earliestOfMost(offsets, majority);
-    this.#tell(agreedMs);
+    if (this.#skew.hasLasted) this.#tell(agreedMs);
     return agreedMs === undefined ? undefined : this.#clock.wallMs() + agreedMs;
   }
 

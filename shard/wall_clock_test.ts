@@ -19,7 +19,14 @@ function givenAgreed(...offsets: (number | undefined)[]) {
   } as Peers;
   const others = offsets.map((_, at) => at + 2);
   const wall = new AgreedClock(clock, peers, () => others, (line) => void lines.push(line));
-  return { clock, wall, lines };
+  /** Asks for the time regularly, as a shard does. */
+  const tickFor = async (ms: number, voters?: number) => {
+    for (let passedMs = 0; passedMs < ms; passedMs += 100) {
+      await clock.run(100);
+      if (wall.nowMs() === undefined) wall.nowMs(voters);
+    }
+  };
+  return { clock, wall, lines, offsets, tickFor };
 }
 
 Deno.test("AgreedClock.nowMs() is the wall clock when a majority agrees with it", () => {
@@ -30,28 +37,52 @@ Deno.test("AgreedClock.nowMs() is the wall clock when a majority agrees with it"
   }
 });
 
-Deno.test("AgreedClock.nowMs() is what the others say when they agree, and not with this node", () => {
-  const { clock, wall, lines } = givenAgreed(-60_000, -60_900);
+Deno.test("AgreedClock.nowMs() is what the others say when they agree, and not with this node", async () => {
+  const { clock, wall, lines, tickFor } = givenAgreed(-60_000, -60_900);
   assert.equal(wall.nowMs(), clock.wallMs() - 60_900);
+  await tickFor(9_900);
+  assert.equal(lines.length, 0);
+  await tickFor(100);
   assert.equal(lines.length, 1);
   assert.match(lines[0] ?? "", /^the clock of this node is 1 m 1 s ahead of the clocks of most/);
   const five = givenAgreed(9_000, 5_300, 5_000, 4_700);
   assert.equal(five.wall.nowMs(), five.clock.wallMs() + 4_700);
+  await five.tickFor(10_000);
   assert.match(five.lines[0] ?? "", /^the clock of this node is 4\.7 s behind the clocks of most/);
 });
 
 Deno.test("AgreedClock.nowMs() is undefined, and says so once a minute, when no majority agrees", async () => {
-  const { clock, wall, lines } = givenAgreed(1_001, -5_000);
-  for (let n = 0; n < 3; n++) assert.equal(wall.nowMs(), undefined);
+  const { wall, lines, tickFor } = givenAgreed(1_001, -5_000);
+  assert.equal(wall.nowMs(), undefined);
+  await tickFor(69_900);
   assert.equal(lines.length, 1);
   assert.equal(
     lines[0],
     "the clocks of the nodes differ by more than 1 s: compared to this node, node 2 is 1.0 s ahead, " +
       "node 3 is 5.0 s behind; check the time synchronization",
   );
-  await clock.run(60_000);
+  await tickFor(100);
   assert.equal(wall.nowMs(), undefined);
   assert.equal(lines.length, 2);
+});
+
+Deno.test("AgreedClock doesn't report stalls as a wrong clock, however long or many", async () => {
+  const { clock, wall, lines, offsets, tickFor } = givenAgreed(0, 0);
+  for (let stalls = 0; stalls < 20; stalls++) {
+    offsets.fill(-30_000);
+    assert.equal(wall.nowMs(), clock.wallMs() - 30_000);
+    await clock.run(30_000);
+    await tickFor(1_000);
+    offsets.fill(0);
+    await tickFor(100);
+  }
+  assert.deepEqual(lines, []);
+});
+
+Deno.test("AgreedClock reports a wrong clock that only a leader of few nodes sees", async () => {
+  const { lines, tickFor } = givenAgreed(60_000, undefined, undefined);
+  await tickFor(16_000, 3);
+  assert.equal(lines.length, 1);
 });
 
 Deno.test("AgreedClock.nowMs() lets a leader do without nodes that stay away", async () => {

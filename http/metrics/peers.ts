@@ -1,9 +1,7 @@
-import { copyProblem, type PeerReport } from "../../peer/mod.ts";
+import { copyProblem, type PeerReport, WALL_OFFSET_MS_MAX } from "../../peer/mod.ts";
 import { duration, type NodeWarning } from "../../protocol/mod.ts";
 import type { NodeFacts } from "./context.ts";
 
-/** Clock skew above this causes a warning, because TTLs depend on the clocks. */
-const CLOCK_MS_MAX = 1_000;
 /** Kinds of connection problems that clear by themselves once the other node is back. */
 const TEMPORARY: readonly string[] = ["down", "unreachable", "dns", "slow", "stalled", "handshake"];
 /** Problems that any port scan can cause. */
@@ -79,8 +77,10 @@ export function peerWarningsOf(facts: NodeFacts): NodeWarning[] {
   if (stranger !== undefined && !peers.some(isMismatched)) {
     warnings.push({ code: "stranger", node_id: facts.nodeId, message: stranger.problem });
   }
+  // One doubtful offset can move the median, and so blame any node.
+  if (peers.some(({ isSkewNew }) => isSkewNew)) return warnings;
   for (const [node_id, aheadMs] of clocksOf(facts)) {
-    if (Math.abs(aheadMs) <= CLOCK_MS_MAX) continue;
+    if (Math.abs(aheadMs) <= WALL_OFFSET_MS_MAX) continue;
     const by = duration(Math.abs(aheadMs));
     const side = aheadMs > 0 ? "ahead of" : "behind";
     const message = `its clock is ${by} ${side} the other nodes; check the time synchronization`;

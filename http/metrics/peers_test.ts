@@ -29,6 +29,12 @@ Deno.test("peerWarningsOf() says nothing about healthy peers", () => {
   assert.deepEqual(warningsWith([]), []);
 });
 
+Deno.test("peerWarningsOf() blames no clock while a stall can explain an offset", () => {
+  const stalled = { wallOffsetMs: -1_800, isSkewNew: true } as const;
+  assert.deepEqual(warningsWith([peer(2, stalled), peer(3)]), []);
+  assert.deepEqual(warningsWith([peer(2, stalled), peer(3, stalled)]), []);
+});
+
 Deno.test("peerWarningsOf() finds the node with the wrong clock, on any node", () => {
   const hour = 3_600_000;
   assert.deepEqual(warningsWith([peer(2, { wallOffsetMs: hour }), peer(3)]), [
