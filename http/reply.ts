@@ -271,11 +271,16 @@ function existingStreamMessage(
   if (facts.closed && closed === false) return "a closed stream already exists at this path";
 }
 
-/** Creates the response if the body couldn't be read. */
+/**
+ * Creates the response if the body couldn't be read.
+ *
+ * @param flag the option that sets `bytesMax`
+ */
 export function respondBodyError(
   code: ErrorCode,
   bytesMax: number,
   what: "append" | "snapshot" | "module" | "fold" | "signal" = "append",
+  flag: string = `--max-${what}-bytes`,
 ): Reply {
   // Don't read the rest of the body.
   const headers: HeaderMap = { "connection": "close" };
@@ -288,7 +293,7 @@ export function respondBodyError(
   }
   const wayOut = what === "append" ? "send it in several appends, or raise" : "raise";
   const message = `the body is too large: one ${what} can have up to ${bytesMax} bytes; ` +
-    `${wayOut} --max-${what}-bytes on every node`;
+    `${wayOut} ${flag} on every node`;
   return respondError(code, headers, { message });
 }
 

@@ -43,6 +43,7 @@ import {
 } from "../reply.ts";
 import { storedBytes } from "../streams/append_batch.ts";
 import { incarnationOf } from "../streams/read_request.ts";
+import { readSnapshotBody } from "../streams/snapshot_body.ts";
 import { forExpectedOffset } from "../streams/write_reply.ts";
 import {
   contentTypeProblem,
@@ -173,13 +174,11 @@ export async function beginCopy(
   const bytesMax = state ? STATE_BYTES_MAX + 1024 : settings.snapshotBytesMax;
   const hash = createHash("sha256");
   let length = 0;
-  const pieces = await bodies.readBlocks(request, bytesMax, (block) => {
+  const pieces = await readSnapshotBody(context, request, bytesMax, (block) => {
     hash.update(block);
     length += block.length;
   });
-  if (typeof pieces === "string") {
-    return respondBodyError(pieces, bytesMax, "snapshot");
-  }
+  if ("status" in pieces) return pieces;
   if (kind === null && length > 0) return invalid("a body needs Stream-Copy-Base");
   const incarnation = incarnationOf(query, headers);
   const base = { pieces, length, contentType, digest: hash.digest("base64"), state };

@@ -42,7 +42,6 @@ import {
   type HeaderMap,
   type Reply,
   respond,
-  respondBodyError,
   respondError,
   respondFailure,
   tailHeaders,
@@ -52,6 +51,7 @@ import type { Outgoing } from "../transport/outgoing.ts";
 import type { SnapshotsContext } from "./context.ts";
 import { markLength } from "./json_cause.ts";
 import { incarnationOf } from "./read_request.ts";
+import { readSnapshotBody } from "./snapshot_body.ts";
 import { unexpectedResult } from "./write_reply.ts";
 import { contentTypeProblem, invalidJson, isMediaType } from "./write_request.ts";
 
@@ -225,7 +225,7 @@ export async function publishSnapshot(
   const check = JSON_TYPES.test(mediaType(contentType)) ? new JsonCheck() : undefined;
   const pieces: Uint8Array[] = [];
   let length = 0;
-  const blocks = await bodies.readBlocks(request, settings.snapshotBytesMax, (block) => {
+  const blocks = await readSnapshotBody(context, request, settings.snapshotBytesMax, (block) => {
     // As in an append, a byte order mark is dropped, because many parsers reject it.
     const piece = check && pieces.length === 0 ? block.subarray(markLength(block)) : block;
     hash.update(piece);
@@ -233,9 +233,7 @@ export async function publishSnapshot(
     pieces.push(piece);
     length += piece.length;
   });
-  if (typeof blocks === "string") {
-    return respondBodyError(blocks, settings.snapshotBytesMax, "snapshot");
-  }
+  if ("status" in blocks) return blocks;
   // An empty body has no pieces, and only trims the stream.
   const [first] = pieces, fault = check?.end();
   if (first !== undefined && fault !== undefined) {

@@ -34,6 +34,9 @@ import { completeLink, findLink, isMoved, isStreamMissing, type Moved } from "./
  */
 const NO_OBJECT: ObjectName = { number: 0, term: 0, length: 0 };
 
+/** The part of a shard's limit for hot data that a snapshot can fill. The rest is for overhead. */
+const HOT_PART = 63 / 64;
+
 const NOT_FOUND = { refused: "stream_not_found" } as const;
 const STORE_UNAVAILABLE: Unavailable = { unavailable: "cold_unavailable" };
 
@@ -64,6 +67,11 @@ type SnapshotRefusal = { readonly refused: Refusal; readonly facts?: StreamFacts
 
 /** Publishes and finds StreamSnapshots. */
 export class StreamSnapshots {
+  /**
+   * The largest snapshot that an otherwise empty shard has room for. Without a shared store, a
+   * snapshot is hot data until all of it has gone through the log.
+   */
+  readonly bytesMax: number;
   readonly #access: GroupAccess;
   readonly #clock: Clock;
   readonly #tier: ColdTier | undefined;
@@ -72,13 +80,16 @@ export class StreamSnapshots {
   /**
    * @param tier this shard's cold store; undefined if there is none
    * @param failsHere returns whether that store fails, although it works on other nodes
+   * @param hotBytesMax the configured limit for the hot data of each shard
    */
   constructor(
     access: GroupAccess,
     clock: Clock,
     tier: ColdTier | undefined,
     failsHere: () => boolean = () => false,
+    hotBytesMax: number = Infinity,
   ) {
+    this.bytesMax = tier?.store.isShared ? Infinity : Math.floor(hotBytesMax * HOT_PART);
     this.#failsHere = failsHere;
     this.#access = access;
     this.#clock = clock;
