@@ -37,6 +37,8 @@ export {
   unknownAsNoLeader,
 } from "./results.ts";
 export {
+  COLD_READ_BYTES_MAX,
+  COLD_READ_TIMEOUT_MS,
   fitsRoom,
   READ_SOURCE,
   type ReadRoom,

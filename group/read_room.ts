@@ -8,6 +8,11 @@
 /** A result up to this size always has its bytes, however little room there is. */
 export const SMALL_READ_BYTES: number = 64 * 1024;
 
+/** The most bytes that a shard reads from the cold store at a time: 16 of the largest results. */
+export const COLD_READ_BYTES_MAX: number = 64 << 20;
+/** Timeout of a cold read, including the time that it waits. Few clients wait longer. */
+export const COLD_READ_TIMEOUT_MS: number = 20_000;
+
 /** The sources of a read's bytes, apart from other nodes; see {@linkcode sourceOfNode}. */
 export const READ_SOURCE = {
   /** A replica of the same shard, which replies at once. */

@@ -90,6 +90,11 @@ export class FairQueue<Item> {
     this.#settle(owner, branches, 0);
   }
 
+  /** Returns the item that `take()` would dequeue. */
+  peek(): Item | undefined {
+    return this.#find(this.#root, 0, () => true)?.item;
+  }
+
   /** Dequeues the next item and marks it as running. Returns undefined if none is eligible. */
   take(accepts: (item: Item) => boolean = () => true): Turn<Item> | undefined {
     const found = this.#find(this.#root, 0, accepts);

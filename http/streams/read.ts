@@ -104,11 +104,18 @@ function planRead(reader: Reader): void {
   const { context, exchange, key } = reader;
   const reading = context.streams.read(firstRequestOf(reader));
   const wasImmediate = !(reading instanceof Promise);
+  const beganMs = wasImmediate ? undefined : context.clock.monotonicMs();
   const use = (found: Found): void => {
+    if (beganMs !== undefined && isFromStore(found)) context.pages.noteStoreRead(beganMs);
     const plan = planIn(reader, found);
     if (plan !== undefined) respondWithPlan(reader, plan, wasImmediate);
   };
   useInTurn(context, key, reading, use, (reason) => exchange.fail(reason));
+}
+
+function isFromStore(found: Found): boolean {
+  if ("plan" in found) return found.plan.source === READ_SOURCE.store;
+  return "unavailable" in found && found.unavailable === "cold_unavailable";
 }
 
 function respondWithPlan(reader: Reader, plan: ReadPlan, wasImmediate: boolean): void {

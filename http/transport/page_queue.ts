@@ -1,21 +1,18 @@
-import { type ReadRoom, SMALL_READ_BYTES } from "../../group/mod.ts";
+import {
+  COLD_READ_BYTES_MAX,
+  READ_SOURCE,
+  type ReadRoom,
+  SMALL_READ_BYTES,
+} from "../../group/mod.ts";
 import { FairQueue, ownerOf } from "../../io/fair_queue.ts";
 import type { Clock, Timer } from "../../io/mod.ts";
+import { FetchWindow } from "./fetch_window.ts";
 import type { Outgoing } from "./outgoing.ts";
 
 /** The usual limit for the pages of one source, as a fraction of the memory for responses. */
 const SOURCE_PART = 1 / 2;
 /** How often a source that is slower than the compressor can start pages beyond that limit. */
 const RAMP_MS = 100;
-/**
- * A fetch that takes this long is overdue: its source is busy rather than distant, so more fetches
- * would only slow each other down until all of them time out.
- */
-export const OVERDUE_MS = 15_000;
-/** After an overdue fetch, any fetch that takes this long shows that the source is still busy. */
-const BUSY_MS = 3_000;
-/** The source has recovered after this time without such a fetch. */
-export const RECOVERED_MS = 10_000;
 /** About how much is compressed in a millisecond, which is the unit of `FairQueue`. */
 const BYTES_PER_MS = 256 * 1024;
 
@@ -37,38 +34,18 @@ interface Waiter {
   readonly start: (release: Release) => void;
 }
 
-/** A page that is on its way from its source. */
-interface Fetch {
-  /** On the monotonic clock. */
-  readonly beganMs: number;
-}
-
 /** The pages whose bytes come from the same place: memory, the cold store, or one other node. */
 class Source {
   readonly waiting = new FairQueue<Waiter>();
-  fetchingBytes = 0;
+  readonly window: FetchWindow;
   compressingBytes = 0;
-  /** Oldest first. */
-  readonly fetches = new Set<Fetch>();
-  #overdueUntilMs = -Infinity;
 
-  get bytes(): number {
-    return this.fetchingBytes + this.compressingBytes;
+  constructor(window: FetchWindow) {
+    this.window = window;
   }
 
-  /**
-   * Returns whether a fetch is overdue, or the source hasn't recovered from one. Call it regularly.
-   *
-   * Overdue fetches tend to end together. If that alone ended this state, the next crowd of fetches
-   * would start at once.
-   */
-  checkOverdue(nowMs: number): boolean {
-    const [oldest] = this.fetches;
-    const limitMs = nowMs < this.#overdueUntilMs ? BUSY_MS : OVERDUE_MS;
-    if (oldest !== undefined && nowMs - oldest.beganMs >= limitMs) {
-      this.#overdueUntilMs = nowMs + RECOVERED_MS;
-    }
-    return nowMs < this.#overdueUntilMs;
+  get bytes(): number {
+    return this.window.bytes + this.compressingBytes;
   }
 }
 
@@ -84,11 +61,18 @@ export class PageQueue {
   readonly #sourceBytesMax: number;
   /** The sources with pages in progress, in round-robin order. */
   readonly #sources = new Map<string, Source>();
+  /**
+   * The store's window outlasts its pages, because clients retry after all of them have timed out.
+   * It admits no more than `ColdReads`, where pages would wait unfairly, and use up their timeout.
+   */
+  readonly #storeWindow: FetchWindow;
   #rampTimer: Timer | undefined;
 
   constructor(options: PageQueueOptions) {
     this.#options = options;
     this.#sourceBytesMax = options.outgoing.bytesMax * SOURCE_PART;
+    const storeBytesMax = Math.min(options.fetchBytesMax, COLD_READ_BYTES_MAX);
+    this.#storeWindow = new FetchWindow(options.clock, storeBytesMax);
   }
 
   /** The number of pages that wait. */
@@ -107,12 +91,22 @@ export class PageQueue {
   roomFor(bytesMin: number, bytesMax: number): ReadRoom {
     const freeBytes = Math.min(this.#options.outgoing.freeBytes, this.#sourceBytesMax);
     const bytes = Math.min(Math.max(bytesMin, freeBytes), bytesMax);
-    const queuedSources: string[] = [];
+    // A page that comes with its plan would bypass the window.
+    const queuedSources: string[] = this.#storeWindow.isNarrowed ? [READ_SOURCE.store] : [];
     for (const [name, { waiting }] of this.#sources) {
-      if (waiting.size > 0) queuedSources.push(name);
+      if (waiting.size > 0 && !queuedSources.includes(name)) queuedSources.push(name);
     }
     // Round down to a power of two, because only equal reads can share a call to another shard.
     return { bytes: 2 ** Math.floor(Math.log2(bytes)), queuedSources };
+  }
+
+  /**
+   * Call this when a read with `roomFor()` has got a result from the store, or has failed there.
+   *
+   * @param beganMs on the monotonic clock
+   */
+  noteStoreRead(beganMs: number): void {
+    this.#storeWindow.noteUncounted(beganMs);
   }
 
   /**
@@ -150,7 +144,7 @@ export class PageQueue {
     signal: AbortSignal,
   ): Promise<Release | undefined> {
     const source = this.#sourceOf(name);
-    const isNext = source.waiting.size === 0 && this.#canFetch(source);
+    const isNext = source.waiting.size === 0 && this.#canFetch(source) && source.window.fits(bytes);
     if (isNext || bytes <= SMALL_READ_BYTES) {
       return Promise.resolve(this.#startFetch(name, source, bytes));
     }
@@ -184,8 +178,13 @@ export class PageQueue {
   }
 
   #sourceOf(name: string): Source {
-    const source = this.#sources.get(name) ?? new Source();
-    this.#sources.set(name, source);
+    let source = this.#sources.get(name);
+    if (source === undefined) {
+      const { clock, fetchBytesMax } = this.#options;
+      const isStore = name === READ_SOURCE.store;
+      source = new Source(isStore ? this.#storeWindow : new FetchWindow(clock, fetchBytesMax));
+      this.#sources.set(name, source);
+    }
     return source;
   }
 
@@ -196,12 +195,9 @@ export class PageQueue {
     bytes: number,
     endTurn?: (ms: number) => void,
   ): Release {
-    const fetch: Fetch = { beganMs: this.#options.clock.monotonicMs() };
-    source.fetches.add(fetch);
-    source.fetchingBytes += bytes;
+    const endFetch = source.window.begin(bytes);
     return this.#releaseOf(name, source, () => {
-      source.fetches.delete(fetch);
-      source.fetchingBytes -= bytes;
+      endFetch();
       endTurn?.(bytes / BYTES_PER_MS);
     });
   }
@@ -224,7 +220,8 @@ export class PageQueue {
 
   #startWhile(name: string, source: Source, hasRoom: () => boolean): void {
     while (hasRoom()) {
-      const turn = source.waiting.take();
+      const next = source.waiting.peek();
+      const turn = next && source.window.fits(next.bytes) ? source.waiting.take() : undefined;
       if (turn === undefined) return;
       turn.item.start(this.#startFetch(name, source, turn.item.bytes, turn.end));
     }
@@ -240,16 +237,13 @@ export class PageQueue {
 
   /**
    * Starts further pages of each source that has nothing to compress. A slow store needs many
-   * concurrent reads, but those of a fast one would only pile up in memory, and those on a full link
-   * would time out.
+   * concurrent reads, but those of a fast one would only pile up in memory.
    */
   #ramp(): void {
-    const nowMs = this.#options.clock.monotonicMs();
     for (const [name, source] of this.#sources) {
-      if (source.checkOverdue(nowMs) || source.compressingBytes > 0) continue;
-      const wantedBytes = source.fetchingBytes + this.#sourceBytesMax;
-      const bytesMax = Math.min(wantedBytes, this.#options.fetchBytesMax);
-      this.#startWhile(name, source, () => source.fetchingBytes < bytesMax);
+      if (source.compressingBytes > 0) continue;
+      const bytesMax = source.window.bytes + this.#sourceBytesMax;
+      this.#startWhile(name, source, () => source.window.bytes < bytesMax);
     }
   }
 }

@@ -1,15 +1,17 @@
 import assert from "node:assert/strict";
+import { COLD_READ_TIMEOUT_MS } from "../../group/mod.ts";
 import { SimClock } from "../../tests/sim/clock.ts";
+import { LATE_MS } from "./fetch_window.ts";
 import { Outgoing } from "./outgoing.ts";
-import { OVERDUE_MS, PageQueue, RECOVERED_MS, type Release } from "./page_queue.ts";
+import { PageQueue, type Release } from "./page_queue.ts";
 
 const MIB = 1024 * 1024;
 
 /** A queue with 8 MiB for responses, whose pages have 1 MiB. */
-function given(waitingMax = 100) {
+function given(waitingMax = 100, fetchBytesMax = 10 * MIB) {
   const clock = new SimClock();
   const outgoing = new Outgoing(clock, 8 * MIB);
-  const pages = new PageQueue({ clock, outgoing, fetchBytesMax: 10 * MIB, waitingMax });
+  const pages = new PageQueue({ clock, outgoing, fetchBytesMax, waitingMax });
   const started: { readonly key: string; readonly release: Release }[] = [];
   const refused: string[] = [];
   const add = async (
@@ -69,35 +71,45 @@ Deno.test("PageQueue fetches more from a slow source, but not while its pages ar
   assert.equal((await finishAll()).length, 20);
 });
 
-Deno.test("PageQueue doesn't fetch more from a source while a fetch is overdue, or just after", async () => {
-  const { clock, started, add, finishAll } = given();
-  await add("store", keysIn("early", 4));
-  await clock.run(OVERDUE_MS);
-  await add("store", keysIn("cold", 20));
-  await add("node 2", keysIn("far", 20));
-  const count = (folder: string) => started.filter(({ key }) => key.startsWith(folder)).length;
-  await clock.run(1_000);
-  assert.deepEqual([count("cold"), count("far")], [0, 10]);
-  for (const { release } of started.slice(0, 4)) release();
-  await clock.run(1_000);
-  assert.equal(count("cold"), 4, "one for each that has ended");
-  await clock.run(RECOVERED_MS + 1_000);
-  assert.equal(count("cold"), 4, "those are slow, too");
-  assert.equal((await finishAll()).length, 44);
+Deno.test("PageQueue fetches less from a source after timeouts, and more once it is on time", async () => {
+  for (const source of ["store", "node 2"]) {
+    const { clock, started, add } = given(1_000);
+    let ended = 0;
+    /** Ends the fetches in progress, and returns how many follow them. */
+    const endAll = async (): Promise<number> => {
+      for (const { release } of started.slice(ended, ended = started.length)) release();
+      await clock.run(1_000);
+      return started.length - ended;
+    };
+    await add(source, keysIn("cold", 100));
+    await clock.run(LATE_MS - 100);
+    assert.equal(await endAll(), 10, "slow, but not late");
+    await clock.run(COLD_READ_TIMEOUT_MS);
+    assert.deepEqual([await endAll(), await endAll(), await endAll()], [5, 9, 10]);
+  }
 });
 
-Deno.test("PageQueue fetches more again once a source is on time", async () => {
-  const { clock, started, add } = given();
-  await add("store", keysIn("early", 4));
-  await clock.run(OVERDUE_MS);
-  await add("store", keysIn("cold", 100));
-  await clock.run(100);
-  let ended = 0;
-  for (let passedMs = 0; passedMs <= RECOVERED_MS; passedMs += 1_000) {
-    for (const { release } of started.slice(ended, ended = started.length)) release();
-    await clock.run(1_000);
+Deno.test("PageQueue lets no page bypass the queue of a store whose reads were late", async () => {
+  const { clock, pages, add } = given();
+  const beganMs = clock.monotonicMs();
+  await clock.run(LATE_MS - 1);
+  pages.noteStoreRead(beganMs);
+  assert.deepEqual(pages.roomFor(MIB, Infinity).queuedSources, []);
+  await clock.run(1);
+  pages.noteStoreRead(beganMs);
+  assert.deepEqual(pages.roomFor(MIB, Infinity).queuedSources, ["store"]);
+  await clock.run(60_000);
+  await add("store", ["cold/0"]);
+  assert.deepEqual(pages.roomFor(MIB, Infinity).queuedSources, [], "until that is long ago");
+});
+
+Deno.test("PageQueue fetches at most 64 MiB from the store, but more from a node", async () => {
+  for (const [source, pages] of [["store", 64], ["node 2", 100]] as const) {
+    const { clock, started, add } = given(100, 1024 * MIB);
+    await add(source, keysIn("cold", 100));
+    await clock.run(5_000);
+    assert.equal(started.length, pages);
   }
-  assert.equal(started.length - ended, 10);
 });
 
 Deno.test("PageQueue has places for other sources if the queue of one is full", async () => {

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import type { BootstrapStretch, Group } from "../../group/mod.ts";
+import { type BootstrapStretch, type Group, SMALL_READ_BYTES } from "../../group/mod.ts";
 import { objectKey } from "../../storage/cold/mod.ts";
 import { accessTo } from "../../tests/fixtures/access.ts";
 import { flush, SHARED_STORE } from "../../tests/fixtures/cold_reads.ts";
@@ -113,7 +113,9 @@ async function given() {
 Deno.test("a stretch waits for its turn among cold reads, and is planned anew then", async () => {
   const all = await given();
   const hold = all.store.hold("get");
-  await all.append("hot");
+  // A smaller stretch wouldn't wait.
+  const hot = "h".repeat(SMALL_READ_BYTES);
+  await all.append(hot);
   const reads = Array.from({ length: 16 }, () => all.read());
   const session = await all.begin();
   let isThere = false;
@@ -130,8 +132,8 @@ Deno.test("a stretch waits for its turn among cold reads, and is planned anew th
   for (const result of await all.clock.until(Promise.all(reads))) assert.ok("plan" in result);
   const found = await all.clock.until(next);
   assert.ok("bytes" in found);
-  assert.equal(textOf(found.bytes), "cold,hot");
-  assert.deepEqual([[...found.ends], found.isLast], [[5, 8], true]);
+  assert.equal(textOf(found.bytes), `cold,${hot}`);
+  assert.deepEqual([[...found.ends], found.isLast], [[5, 5 + hot.length], true]);
   all.open.abandon();
 });
 

@@ -4,6 +4,7 @@ import {
   ColdError,
   type ColdObject,
   type ColdReader,
+  type ColdReadOptions,
   isLoss,
   unlessAborted,
 } from "../../storage/cold/mod.ts";
@@ -29,10 +30,7 @@ export type RepairOutcome = "repaired" | "lost" | "out_of_reach";
 export type Repair = (object: ColdObject) => Promise<RepairOutcome>;
 
 /** Options of {@linkcode fillFrom}. */
-export interface FillOptions {
-  readonly signal?: AbortSignal;
-  /** Where further reads will probably end, as an offset in the object. */
-  readonly until?: number;
+export interface FillOptions extends ColdReadOptions {
   /** Awaited after each part, so that other work can run. */
   readonly rest?: () => Promise<void> | undefined;
 }

@@ -1,4 +1,6 @@
 import {
+  COLD_READ_BYTES_MAX,
+  COLD_READ_TIMEOUT_MS,
   type Completion,
   fitsRoom,
   type Group,
@@ -6,6 +8,7 @@ import {
   READ_SOURCE,
   type ReadRequest,
   type ReadResult,
+  SMALL_READ_BYTES,
   type Unavailable,
 } from "../../group/mod.ts";
 import { type Clock, inParallel, type LogLine } from "../../io/mod.ts";
@@ -46,14 +49,10 @@ import {
 } from "./ranges.ts";
 import type { ColdTier } from "./tier.ts";
 
-/**
- * Maximum bytes of cold reads in flight per shard: 16 maximum results. A larger read runs alone.
- */
-const READ_BYTES_MAX = 64 << 20;
-/** Maximum number of queued cold reads. Each needs little more memory than its request. */
+/** While the limit for all reads is reached, small ones can have this many more bytes in flight. */
+const OVERFLOW_BYTES_MAX = 8 << 20;
+/** Maximum number of reads that wait for each limit. Each needs little more than its request. */
 const READS_WAITING_MAX = 8_192;
-/** Timeout of a read, including the time that it waits. Few clients wait longer. */
-const READ_TIMEOUT_MS = 20_000;
 /**
  * Pieces of one result that are fetched at the same time. The store gets fewer requests, because
  * adjacent blocks are fetched together.
@@ -101,7 +100,9 @@ export class ColdReads {
   readonly #counters: ColdCounters;
   readonly #repair: Repair | undefined;
   readonly #failures: ReadFailures;
-  readonly #semaphore = new Semaphore(READ_BYTES_MAX, READS_WAITING_MAX);
+  readonly #semaphore = new Semaphore(COLD_READ_BYTES_MAX, READS_WAITING_MAX);
+  /** Keeps small reads from waiting behind large ones. On its own, it would throttle a crowd. */
+  readonly #overflow = new Semaphore(OVERFLOW_BYTES_MAX, READS_WAITING_MAX);
   readonly #underWay = new Set<AbortController>();
   readonly #rows = new RangeRows(ROWS_BYTES_MAX);
   #closed = false;
@@ -160,10 +161,11 @@ export class ColdReads {
     const bytes = omitBytes ? 0 : length;
     // If the limit for cold reads makes this read wait, discard the plan. A new plan is made once
     // the read is admitted.
-    const plan = this.#semaphore.tryAcquire(bytes) ? ownPlan(result, omitBytes) : undefined;
+    const acquired = this.tryAcquire(bytes);
+    const plan = acquired && ownPlan(result, omitBytes);
     return this.runLimited<ReadResult>(
       bytes,
-      plan !== undefined,
+      acquired,
       (signal) => this.#read(group, { ...request, omitBytes }, plan, signal),
     );
   };
@@ -191,7 +193,7 @@ export class ColdReads {
       if (row !== undefined) return this.#decode(group.id, piece, row);
       return await this.endsOf(group.id, piece, signal);
     };
-    return this.runLimited(rowBytes, false, read, timeoutMs);
+    return this.runLimited(rowBytes, undefined, read, timeoutMs);
   }
 
   /** Bytes of an object, for the question `fetch`. */
@@ -210,7 +212,7 @@ export class ColdReads {
         await this.#fill(object, offset, bytes, { signal, until: offset + 2 * length });
         return bytes;
       }, signal);
-    return this.runLimited(length, false, fetch);
+    return this.runLimited(length, undefined, fetch);
   }
 
   /** Bytes of an object of a group that has no replica here. */
@@ -220,7 +222,7 @@ export class ColdReads {
     offset: number,
     length: number,
   ): Promise<Uint8Array | Unavailable> {
-    return this.runLimited(length, false, async (signal) => {
+    return this.runLimited(length, undefined, async (signal) => {
       const bytes = new Uint8Array(length);
       await this.fill(group, name, offset, bytes, { signal, until: offset + 2 * length });
       return bytes;
@@ -266,32 +268,37 @@ export class ColdReads {
   /**
    * Lets a read of this many bytes start immediately if there is room. Continue with
    * {@linkcode ColdReads.runLimited}.
+   *
+   * @returns the limit that counts the read; undefined if it has to wait
    */
-  tryAcquire(bytes: number): boolean {
-    return this.#semaphore.tryAcquire(bytes);
+  tryAcquire(bytes: number): Semaphore | undefined {
+    if (this.#semaphore.tryAcquire(bytes)) return this.#semaphore;
+    return isSmall(bytes) && this.#overflow.tryAcquire(bytes) ? this.#overflow : undefined;
   }
 
   /**
    * Runs work that reads this many bytes, within the limits for all cold reads. Failures are
    * returned as results.
    *
-   * @param hasStarted whether {@linkcode ColdReads.tryAcquire} has already let it start
+   * @param acquired the result of {@linkcode ColdReads.tryAcquire}, if that was called
    */
   async runLimited<T>(
     bytes: number,
-    hasStarted: boolean,
+    acquired: Semaphore | undefined,
     work: (signal: AbortSignal) => Promise<T>,
-    timeoutMs: number = READ_TIMEOUT_MS,
+    timeoutMs: number = COLD_READ_TIMEOUT_MS,
   ): Promise<T | Unavailable> {
-    if (!hasStarted && this.#semaphore.isFull) return OVERLOADED;
+    acquired ??= this.tryAcquire(bytes);
+    const limit = acquired ?? (isSmall(bytes) ? this.#overflow : this.#semaphore);
+    let isRunning = acquired !== undefined;
+    if (!isRunning && limit.isFull) return OVERLOADED;
     const aborting = new AbortController();
     const { signal } = aborting;
     this.#underWay.add(aborting);
     if (this.#closed) aborting.abort(STOPPING);
     const timer = this.#clock.setTimer(timeoutMs, () => aborting.abort(this.#timeout(timeoutMs)));
-    let isRunning = hasStarted;
     try {
-      if (!isRunning) await this.#semaphore.acquire(bytes, signal);
+      if (!isRunning) await limit.acquire(bytes, signal);
       isRunning = true;
       signal.throwIfAborted();
       return await work(signal);
@@ -303,7 +310,7 @@ export class ColdReads {
     } finally {
       timer.cancel();
       this.#underWay.delete(aborting);
-      if (isRunning) this.#semaphore.release(bytes);
+      if (isRunning) limit.release(bytes);
     }
   }
 
@@ -389,7 +396,7 @@ export class ColdReads {
   /** Reads all bytes of a plan whose bounds are final. Whole blocks of the cache aren't copied. */
   async #slicesOf(
     group: PlanningGroup,
-    { cold, next, facts }: ReadPlan,
+    { cold, from: start, next, facts }: ReadPlan,
     signal: AbortSignal,
   ): Promise<Slice[]> {
     const pieces = cold?.pieces ?? [];
@@ -399,7 +406,8 @@ export class ColdReads {
       if ("slab" in piece) return;
       const { at, rangeFrom, rowBytes, from, to } = piece;
       const goesOn = to === next && next < (cold?.end ?? facts.tail);
-      const options = { signal, until: goesOn ? aheadOf(piece) : undefined };
+      const until = goesOn ? aheadOf(piece) : undefined;
+      const options = { signal, until, isSmall: isSmall(next - start) };
       const object = this.#tier.objectOf(group.id, piece);
       const offset = at + rowBytes + from - rangeFrom;
       for await (const part of this.#tier.reader.read(object, offset, to - from, options)) {
@@ -449,13 +457,18 @@ export class ColdReads {
     into: Uint8Array,
     options: FillOptions,
   ): Promise<void> {
-    return fillFrom(this.#tier.reader, object, offset, into, options);
+    const { reader } = this.#tier;
+    return fillFrom(reader, object, offset, into, { ...options, isSmall: isSmall(into.length) });
   }
 
   #timeout(timeoutMs: number): ColdError {
     const detail = `no response within ${timeoutMs} ms`;
     return new ColdError("unavailable", this.#tier.store.name, undefined, detail);
   }
+}
+
+function isSmall(bytes: number): boolean {
+  return bytes <= SMALL_READ_BYTES;
 }
 
 function ownPlan(result: { readonly plan: ColdPlan }, omitBytes: boolean): ColdPlan | undefined {

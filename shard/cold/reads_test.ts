@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { type Group, joinSlices, type ReadRequest } from "../../group/mod.ts";
+import { type Group, joinSlices, type ReadRequest, SMALL_READ_BYTES } from "../../group/mod.ts";
 import {
   HEADER_BYTES,
   objectKey,
@@ -175,6 +175,28 @@ Deno.test("reads beyond what may be under way wait, and are answered alike", asy
     assert.equal(joinSlices(result.plan.slices).length, WHOLE);
   }
   given.open.abandon();
+});
+
+Deno.test("small reads only use their own limit while the one for all reads is reached", async () => {
+  const { clock, shard, open } = await givenCold();
+  const reads = shard.cold?.reads, { promise, resolve } = Promise.withResolvers<void>();
+  assert.ok(reads !== undefined);
+  const ended: Promise<unknown>[] = [];
+  /** Returns how many of these reads start. */
+  const start = async (count: number, bytes: number): Promise<number> => {
+    let started = 0;
+    const work = () => (started++, promise);
+    for (let n = 0; n < count; n++) ended.push(reads.runLimited(bytes, undefined, work));
+    await clock.run(0);
+    return started;
+  };
+  assert.equal(await start(512, SMALL_READ_BYTES), 512);
+  assert.equal(await start(10, WHOLE), 8);
+  assert.equal(await start(1, SMALL_READ_BYTES + 1), 0);
+  assert.equal(await start(200, SMALL_READ_BYTES), 128);
+  resolve();
+  assert.deepEqual(new Set(await clock.until(Promise.all(ended))), new Set([undefined]));
+  open.abandon();
 });
 
 Deno.test("a damaged object is an answer that names it, and one line for the operator", async () => {

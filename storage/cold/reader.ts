@@ -9,6 +9,7 @@
  *   index, which has a separate cache.
  * - The next runs are prefetched while the reader handles the current one, up to the end of its
  *   range, or further if it passes `until`.
+ * - Small reads have their own requests and queue, so they don't wait for those of large ones.
  * - Aborting one reader doesn't affect the others. A request is aborted when no reader waits for it
  *   any more.
  * - All waiting readers get the same error. Errors aren't cached, so the next reader sends a new
@@ -58,7 +59,12 @@ export interface ColdReaderOptions {
   readonly cacheBytesMax?: number;
   /** Maximum size of a request. @default 1048576 */
   readonly runBytesMax?: number;
-  /** Maximum number of requests at the same time. Others wait in order. @default 16 */
+  /**
+   * Maximum number of requests at the same time. Small reads can have as many more. Others wait in
+   * order.
+   *
+   * @default 16
+   */
   readonly fetchesMax?: number;
   /** Number of runs (ranges of blocks) to prefetch, as far as `fetchesMax` allows. @default 2 */
   readonly runsAhead?: number;
@@ -68,6 +74,14 @@ export interface ColdReadOptions {
   readonly signal?: AbortSignal;
   /** Offset in the object where the next reads will probably end. Prefetching goes this far. */
   readonly until?: number;
+  /** Whether the caller needs only a few blocks in all, also counting its other reads. */
+  readonly isSmall?: boolean;
+}
+
+/** Runs that share a limit for concurrent requests. */
+interface FetchQueue {
+  readonly waiting: Set<BlockRun>;
+  readonly underWay: Set<BlockRun>;
 }
 
 /** Statistics of a {@linkcode ColdReader}. */
@@ -98,8 +112,9 @@ export class ColdReader {
   #kept = new Set<BlockRun>();
   /** Decompressed blocks of the runs in `#kept`. */
   readonly #decompressed: LruCache<Uint8Array>;
-  #queue: BlockRun[] = [];
-  #underWay = new Set<BlockRun>();
+  readonly #small: FetchQueue = { waiting: new Set(), underWay: new Set() };
+  /** For all other reads, and for prefetches. */
+  readonly #large: FetchQueue = { waiting: new Set(), underWay: new Set() };
   /** Size of the runs that take memory. */
   #bytes = 0;
   #fetches = 0;
@@ -135,7 +150,7 @@ export class ColdReader {
     object: ColdObject,
     offset: number,
     length: number,
-    { signal, until = 0 }: ColdReadOptions = {},
+    { signal, until = 0, isSmall = false }: ColdReadOptions = {},
   ): AsyncGenerator<Uint8Array> {
     const end = offset + length;
     if (offset < 0 || length < 0 || end > object.bytes) {
@@ -145,7 +160,7 @@ export class ColdReader {
     const last = blockAt(end - 1);
     const aheadTo = blockAt(Math.min(object.bytes, Math.max(end, until)) - 1);
     for (let block = blockAt(offset); block <= last;) {
-      const run = this.#demand(object, block, last);
+      const run = this.#demand(object, block, last, isSmall ? this.#small : this.#large);
       this.#readAhead(object, run.last + 1, aheadTo);
       const stored = await this.#wait(run, signal);
       const decompress = () => this.#payloadsOf(run, stored, block, Math.min(run.last, last));
@@ -185,21 +200,23 @@ export class ColdReader {
   close(): void {
     this.#isClosed = true;
     const reason = this.#closed();
-    for (const run of [...this.#underWay, ...this.#queue]) run.abort(reason);
-    this.#queue = [];
+    for (const { underWay, waiting } of [this.#small, this.#large]) {
+      for (const run of [...underWay, ...waiting]) run.abort(reason);
+      waiting.clear();
+    }
     this.layouts.close(reason);
     for (const run of [...this.#kept]) this.#drop(run);
   }
 
   /** Returns the run of blocks that has `block`. Creates it if it isn't cached or requested. */
-  #demand(object: ColdObject, block: number, last: number): BlockRun {
+  #demand(object: ColdObject, block: number, last: number, queue: FetchQueue): BlockRun {
     if (this.#isClosed) throw this.#closed();
     const found = this.#blocks.get(objectKey(object))?.get(block);
     if (found === undefined) {
       const run = this.#begin(object, block, last, false);
       this.#blocksMissed += run.last - run.first + 1;
-      this.#queue.push(run);
-      this.#fetchNext();
+      queue.waiting.add(run);
+      this.#fetchNext(queue);
       return run;
     }
     this.#blocksFound += Math.min(found.last, last) - block + 1;
@@ -213,9 +230,9 @@ export class ColdReader {
     for (let block = from; block <= to;) {
       let run = this.#blocks.get(key)?.get(block);
       if (run === undefined) {
-        if (this.#underWay.size >= this.#fetchesMax || this.#isClosed) return;
+        if (this.#large.underWay.size >= this.#fetchesMax || this.#isClosed) return;
         run = this.#begin(object, block, to, true);
-        void this.#fetch(run);
+        void this.#fetch(run, this.#large);
       }
       block = run.last + 1;
     }
@@ -253,21 +270,21 @@ export class ColdReader {
   /** Cancels the fetch of blocks that no reader waits for any more. A later reader starts over. */
   #giveUp(run: BlockRun): void {
     this.#drop(run);
-    const at = this.#queue.indexOf(run);
-    if (at >= 0) this.#queue.splice(at, 1);
+    this.#small.waiting.delete(run);
+    this.#large.waiting.delete(run);
     run.abort(new DOMException("the read is no longer needed", "AbortError"));
   }
 
-  #fetchNext(): void {
-    while (this.#underWay.size < this.#fetchesMax) {
-      const run = this.#queue.shift();
-      if (run === undefined) return;
-      void this.#fetch(run);
+  #fetchNext(queue: FetchQueue): void {
+    for (const run of queue.waiting) {
+      if (queue.underWay.size >= this.#fetchesMax) return;
+      queue.waiting.delete(run);
+      void this.#fetch(run, queue);
     }
   }
 
-  async #fetch(run: BlockRun): Promise<void> {
-    this.#underWay.add(run);
+  async #fetch(run: BlockRun, queue: FetchQueue): Promise<void> {
+    queue.underWay.add(run);
     this.#fetches++;
     // `forget()` may have dropped the run while it was queued.
     run.takesMemory = this.#kept.has(run);
@@ -281,9 +298,9 @@ export class ColdReader {
       this.#drop(run);
       run.reject(error);
     } finally {
-      this.#underWay.delete(run);
+      queue.underWay.delete(run);
       this.#makeRoom();
-      this.#fetchNext();
+      this.#fetchNext(queue);
     }
   }
 
