@@ -235,8 +235,14 @@ function snapshotOf(state: GroupState, key: StreamKey): PublishedSnapshot | unde
   return { offset, contentType, object: { number, term: object.term, length } };
 }
 
-/** Bytes of messages in one chunk (a "stretch") of a bootstrap. */
-const STRETCH_BYTES = 256 * 1024;
+/** Most bytes of messages in one chunk (a "stretch") of a bootstrap. */
+export const STRETCH_BYTES: number = 256 * 1024;
+/**
+ * A response holds its stretch until its client has read it. So while a shard serves more than this
+ * many bootstraps, their stretches have only `CROWD_STRETCH_BYTES`.
+ */
+export const CROWD_SESSIONS = 128;
+const CROWD_STRETCH_BYTES = 64 * 1024;
 /** Estimated memory overhead of keeping one slice of trimmed data and its append time. */
 const SLICE_OVERHEAD_BYTES = 80;
 
@@ -291,7 +297,9 @@ class BootstrapSession {
   nextStretch(state: GroupState, admits: (plan: MessagePlan) => boolean): MessagePlan | undefined {
     if (this.broken !== undefined) return undefined;
     const kept = this.#kept[0];
-    const plan = kept ?? this.#plan(state, this.#position, this.end);
+    const bytesMax = this.#all.isCrowded ? CROWD_STRETCH_BYTES : STRETCH_BYTES;
+    const to = Math.min(this.end, this.#position + bytesMax);
+    const plan = kept ?? this.#plan(state, this.#position, to);
     if (plan === undefined) return this.abort("the stream was deleted or trimmed");
     if (!admits(plan)) return plan;
     if (kept !== undefined) this.#release(this.#kept.splice(0, 1));
@@ -393,6 +401,11 @@ export class KeptBytes {
   constructor(bytesMax: number = KEPT_BYTES_MAX, log: LogLine = () => {}) {
     this.bytesMax = bytesMax;
     this.#log = log;
+  }
+
+  /** Whether the shard serves so many bootstraps that their stretches must be short. */
+  get isCrowded(): boolean {
+    return this.#sessions.size > CROWD_SESSIONS;
   }
 
   /** Registers a bootstrap, so that the limit applies to the trimmed data that it keeps. */

@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { appendOf, createOf, openBucketOf, textOf } from "../tests/fixtures/commands.ts";
 import { type GivenGroup, givenGroup } from "../tests/fixtures/group.ts";
 import { type Command, copySlices, GAP_BYTES, GroupState, newSlab } from "../stream/mod.ts";
+import { CROWD_SESSIONS } from "./bootstraps.ts";
 import type { BootstrapBounds, BootstrapResult, BootstrapStart } from "./mod.ts";
 import { KeptBytes } from "./mod.ts";
 
@@ -114,6 +115,20 @@ Deno.test("next() gives large streams in stretches, and parts of messages that a
   assert.ok("plan" in next && next.plan.to === 600_011);
   const again = begin(given());
   assert.equal(again.facts.tail, 11);
+});
+
+Deno.test("next() gives short stretches while the shard serves a crowd", () => {
+  const group = given(), { bootstraps, state } = group.group;
+  done(group, appendOf(KEY, "x".repeat(1_000_000)));
+  const [first, ...others] = Array.from({ length: CROWD_SESSIONS + 1 }, () => begin(group));
+  const nextKib = () => {
+    const next = bootstraps.next(first?.session ?? 0, state, 0);
+    assert.ok("plan" in next);
+    return (next.plan.to - next.plan.from) / 1024;
+  };
+  assert.equal(nextKib(), 64);
+  bootstraps.end(others[0]?.session ?? 0);
+  assert.equal(nextKib(), 256);
 });
 
 Deno.test("next() gives a stretch again that was not admitted, though it is trimmed meanwhile", () => {

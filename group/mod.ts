@@ -47,7 +47,7 @@ export {
 } from "./read_room.ts";
 export type { Completion } from "./completion.ts";
 export type { VersionOf, VersionUse } from "./command_versions.ts";
-export { BOOTSTRAP_AGE_MS_MAX, KEPT_BYTES_MAX, KeptBytes } from "./bootstraps.ts";
+export { BOOTSTRAP_AGE_MS_MAX, KEPT_BYTES_MAX, KeptBytes, STRETCH_BYTES } from "./bootstraps.ts";
 export type {
   BootstrapBounds,
   BootstrapBroken,
