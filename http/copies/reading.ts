@@ -30,6 +30,7 @@ import { respondParts } from "../streams/bootstrap.ts";
 import { planHeaders, replyPlanOf } from "../streams/read_reply.ts";
 import { incarnationOf, parseRead } from "../streams/read_request.ts";
 import { snapshotBytes } from "../streams/snapshots.ts";
+import { namedByContent, respondHeld } from "../transport/named_replies.ts";
 import type { CopiesContext } from "./context.ts";
 
 const BYTES = {
@@ -101,7 +102,7 @@ export async function readBase(
 
 /** `GET …/fold` with `Accept: application/wasm`: downloads the fold's WebAssembly module. */
 export async function readModule(
-  { copies }: CopiesContext,
+  { copies, outgoing }: CopiesContext,
   _exchange: Exchange,
   { key, bucket }: Route,
 ): Promise<Reply> {
@@ -109,7 +110,8 @@ export async function readModule(
   if (found !== undefined && "unavailable" in found) return respondFailure(found);
   const module = found instanceof Uint8Array ? found : found?.module;
   if (module !== undefined) {
-    return respond(200, { ...BYTES, [CONTENT_TYPE]: "application/wasm" }, module);
+    const headers = { ...BYTES, [CONTENT_TYPE]: "application/wasm" };
+    return respondHeld(outgoing, headers, outgoing.hold(namedByContent(module)));
   }
   return respondError("fold_not_found", {}, { message: "there is no fold with a module" });
 }

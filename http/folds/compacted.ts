@@ -7,9 +7,10 @@
 
 import { storedChanges } from "../../folds/mod.ts";
 import { type CompactedFacts, compactedFacts, type ReadRequest } from "../../group/mod.ts";
-import { COMPACTING_FOLD, sliceOf, type StreamFacts, type StreamKey } from "../../stream/mod.ts";
+import { COMPACTING_FOLD, type StreamFacts, type StreamKey } from "../../stream/mod.ts";
 import { type Reply, respondError } from "../reply.ts";
-import { jsonArray, type RowsPlan } from "../transport/client_bytes.ts";
+import { jsonArray } from "../transport/client_bytes.ts";
+import { type RowsPlan, storedSlices } from "../transport/rows.ts";
 import { SharedBody } from "../transport/shared_body.ts";
 import type { FoldsContext } from "./context.ts";
 import { findFold } from "./folds.ts";
@@ -22,6 +23,8 @@ export interface Compacted {
   readonly facts: StreamFacts;
   /** The position after the last message that the rows reflect. */
   readonly next: number;
+  /** The name by which readers share these rows. */
+  readonly name: string;
   /** The rows, as a JSON array of change events. */
   readonly body: Uint8Array | SharedBody;
 }
@@ -42,7 +45,7 @@ export async function findCompacted(
   const { incarnation, tail, foldVersion } = known;
   const nameAt = (position: number) => `${incarnation}:rows${foldVersion}:${position}`;
   const kept = recentReads.get(nameAt(tail));
-  if (kept !== undefined) return { facts: known, next: tail, body: kept };
+  if (kept !== undefined) return { facts: known, next: tail, name: nameAt(tail), body: kept };
   const asked = { incarnation, wantsState: true, wantsChanges: true, touch: false, waitMs };
   const found = await findFold(context, key, asked);
   // If the stream or its fold was deleted meanwhile, let the ordinary read decide the response.
@@ -51,12 +54,18 @@ export async function findCompacted(
   const hasAll = facts.earliest === 0;
   if (settings.fold !== COMPACTING_FOLD) return undefined;
   if (state === undefined) return hasAll ? undefined : respondError("fold_behind");
-  const { hasSkipped, stored } = storedChanges(state);
-  if (hasAll && (hasSkipped || failure !== undefined)) return undefined;
-  const body = recentReads.body(nameAt(next), () => jsonArray(stored), 0);
+  if (hasAll && failure !== undefined) return undefined;
+  const name = nameAt(next);
+  // All readers that waited for the fold get here at once. Only the first has to copy the state.
+  let body: Compacted["body"] | undefined = recentReads.get(name);
+  if (body === undefined) {
+    const { hasSkipped, stored } = storedChanges(state);
+    if (hasAll && hasSkipped) return undefined;
+    body = recentReads.body(name, () => jsonArray(stored), 0);
+  }
   // The fold may have processed messages that were appended after `facts` was read. If so,
   // move the tail in `facts` forward to the fold's position.
-  return { facts: next > facts.tail ? { ...facts, tail: next } : facts, next, body };
+  return { facts: next > facts.tail ? { ...facts, tail: next } : facts, next, name, body };
 }
 
 /**
@@ -76,20 +85,15 @@ export async function readBeginning(
 }
 
 /** Wraps a compacted stream's rows in a read result, so live readers send them like messages. */
-export function planOf({ facts, next, body }: Compacted): RowsPlan {
-  const array = body instanceof SharedBody ? body.bytes : body;
+export function planOf({ facts, next, name, body }: Compacted): RowsPlan {
+  const bytes = body instanceof SharedBody ? body.bytes : body;
   return {
-    isRows: true,
+    rows: { name, bytes },
     facts,
     from: 0,
     next,
     upToDate: next >= facts.tail,
     snapshot: undefined,
-    get slices() {
-      if (array.length <= "[]".length) return [];
-      const stored = array.slice(1);
-      stored[stored.length - 1] = ",".charCodeAt(0);
-      return [sliceOf(stored)];
-    },
+    slices: storedSlices(bytes),
   };
 }

@@ -72,7 +72,8 @@ import {
   tailHeaders,
 } from "../reply.ts";
 import { incarnationOf } from "../streams/read_request.ts";
-import { snapshotBytes } from "../streams/snapshots.ts";
+import { respondNamed } from "../transport/named_replies.ts";
+import type { NamedBytes } from "../transport/outgoing.ts";
 import { isTrue } from "../streams/write_request.ts";
 import type { FoldsContext } from "./context.ts";
 
@@ -206,24 +207,28 @@ export async function getState(
   headers[CONTENT_TYPE] = settings.contentType;
   headers[CONTENT_SECURITY_POLICY] = CLIENT_DATA_CSP;
   if (state === undefined) return respond(200, headers);
-  headers["content-length"] = String(state.length);
-  const part = (at: number, length: number) => Promise.resolve(state.subarray(at, at + length));
-  const body = await snapshotBytes(context.outgoing, part, 0, state.length);
-  return "unavailable" in body ? respondFailure(body) : respond(200, headers, body);
+  return respondNamed(context.outgoing, headers, namedState(found));
+}
+
+/** Returns a fold's state under the name by which its readers share it. */
+export function namedState(found: Found): NamedBytes {
+  return { name: stateTag(found), bytes: found.folded.state ?? new Uint8Array(0) };
+}
+
+function stateTag({ facts, folded: { position, version, origin } }: Found): string {
+  return `"${facts.incarnation}:f${version}:${origin}:${offsetAt(facts.gaps, position)}"`;
 }
 
 /** Returns the headers of a response with a fold's state, except for `Content-Type`. */
-export function stateHeaders(
-  { facts, folded: { position, failure, version, origin } }: Found,
-): HeaderMap {
+export function stateHeaders(found: Found): HeaderMap {
+  const { facts, folded: { position, failure } } = found;
   const headers = tailHeaders(facts);
   headers[STREAM_NEXT_OFFSET] = offsetText(facts, position);
   headers[CACHE_CONTROL] = "no-cache";
   if (position < facts.tail) delete headers[STREAM_CLOSED];
   else headers[STREAM_UP_TO_DATE] = "true";
   if (failure !== undefined) headers[STREAM_FOLD_ERROR] = failureText(failure);
-  const at = offsetAt(facts.gaps, position);
-  headers[ETAG] = `"${facts.incarnation}:f${version}:${origin}:${at}"`;
+  headers[ETAG] = stateTag(found);
   return headers;
 }
 

@@ -30,7 +30,9 @@ import {
   type ReadParams,
 } from "../streams/read_request.ts";
 import { readMore, shortened } from "../transport/client_bytes.ts";
+import { respondNotAdmitted } from "../transport/named_replies.ts";
 import { SHARE_BYTES_MIN } from "../transport/outgoing.ts";
+import { longRows, RowParts, type RowsPlan } from "../transport/rows.ts";
 import { SharedBody } from "../transport/shared_body.ts";
 import { CatchUp, type Found } from "../turns.ts";
 import type { LiveContext } from "./context.ts";
@@ -86,7 +88,7 @@ export async function serverSentEvents(
   request: HttpRequest,
   key: StreamKey,
   params: ReadParams,
-  plan: ReadPlan,
+  plan: ReadPlan | RowsPlan,
 ): Promise<Reply> {
   const { incarnation, contentType, json } = plan.facts;
   const form = dataFormOf(contentType, json);
@@ -106,6 +108,10 @@ export async function serverSentEvents(
     feed = await context.streams.watch(key, incarnation);
     if (feed === undefined) return await respondEnded(context, key, params, incarnation);
     if (!context.liveReaders.admits(params.usage, feed)) return respondError("overloaded");
+  }
+  if ("rows" in plan && !context.outgoing.admits(plan.rows)) {
+    feed?.cancel();
+    return respondNotAdmitted();
   }
   const reader = new SseReader({ context, key, params, plan, form, charset, feed });
   const headers: HeaderMap = {
@@ -135,14 +141,15 @@ export interface SseStart {
   readonly feed: Feed | undefined;
 }
 
-/** A message that is too long for one read. It is sent in parts, at the client's pace. */
+/** A message or rows that are too long for one read. They are sent in parts, at the client's pace. */
 interface LongMessage {
   readonly facts: StreamFacts;
   readonly end: number;
   readonly event: DataEvent;
   readonly text: TextReader;
   readonly offsets: EventOffsets | undefined;
-  /** Position of the next part. */
+  readonly rows: RowParts | undefined;
+  /** Position of the next part of a message. */
   at: number;
 }
 
@@ -209,7 +216,7 @@ export class SseReader implements FeedReader, LiveReader {
     this.#feedSeat = start.feed?.add(this);
     this.#opening = this.#open(plan);
     if (plan.from === 0 || start.form !== "text") this.#textEnd = WHOLE;
-    const first = this.#shortened(plan);
+    const first = shortened(plan, this.#partBytes);
     if (this.#isTooLong(plan)) {
       this.#follow();
     } else if (this.#isSimple(first)) {
@@ -258,14 +265,11 @@ export class SseReader implements FeedReader, LiveReader {
   }
 
   /**
-   * Limits how much of a read is sent at once. A fixed limit applies if offsets are added to
+   * How much of a read is sent at once. A fixed limit applies if offsets are added to
    * the messages, because then only a single message can be sent in parts.
    */
-  #shortened(plan: ReadPlan): ReadPlan {
-    return shortened(
-      plan,
-      this.#addsOffsets ? STATE_PART_BYTES : this.#context.outgoing.shareBytes,
-    );
+  get #partBytes(): number {
+    return this.#addsOffsets ? STATE_PART_BYTES : this.#context.outgoing.shareBytes;
   }
 
   #follow(): void {
@@ -429,14 +433,14 @@ export class SseReader implements FeedReader, LiveReader {
       do {
         if (this.#long !== undefined) {
           await fanOut.turn(this.#key, outgoing.shareBytes);
-          await this.#sendNextPart(this.#long);
+          if (!this.#done) await this.#sendNextPart(this.#long);
           continue;
         }
         const result = await this.#reads.read(() => this.#read());
         if (this.#done) return;
         if (!("plan" in result)) return this.#close();
         if (this.#isTooLong(result.plan)) continue;
-        const plan = this.#shortened(result.plan);
+        const plan = shortened(result.plan, this.#partBytes);
         const isSent = this.#isSimple(plan) ? this.#sendPlan(plan) : await this.#sendLater(plan);
         if (!isSent && (this.#feed?.position ?? 0) <= plan.next) return;
         this.#sendBatches();
@@ -460,7 +464,7 @@ export class SseReader implements FeedReader, LiveReader {
 
   /** Whether a read's data can be sent as it is, without reading bytes before or after it. */
   #isSimple(plan: ReadPlan): boolean {
-    if (plan.messageEnd !== undefined) return false;
+    if (plan.messageEnd !== undefined || longRows(plan, this.#partBytes)) return false;
     if (this.#textEnd !== undefined || plan.next === plan.from) return true;
     return canFollow(
       undefined,
@@ -504,7 +508,7 @@ export class SseReader implements FeedReader, LiveReader {
   #sharedEvent(plan: ReadPlan): Uint8Array | undefined {
     const { facts, from, next } = plan;
     const { recentReads } = this.#context;
-    const kind = `${"isRows" in plan ? "rows" : "messages"} ${
+    const kind = `${"rows" in plan ? "rows" : "messages"} ${
       this.#addsOffsets ? "state" : this.#form
     }`;
     const name = `${facts.incarnation}:${from}:${next}:${kind}`;
@@ -522,23 +526,30 @@ export class SseReader implements FeedReader, LiveReader {
 
   /**
    * Sends the data of a read that needs further reads: of the bytes before it, to complete a
-   * split character or line break, or of the rest of a long message.
+   * split character or line break, or of the rest of a long message or of rows.
    */
   async #sendLater(plan: ReadPlan, isFirst = false): Promise<boolean> {
     this.#textEnd ??= await this.#lookBack(plan);
     if (this.#done) return false;
-    const end = plan.messageEnd;
+    const named = longRows(plan, this.#partBytes);
+    const end = named ? plan.next : plan.messageEnd;
     if (end === undefined) return this.#sendPlan(plan, isFirst);
     const { facts } = plan;
     const event = new DataEvent(this.#form, this.#idAt(end));
     const text = new TextReader(this.#form === "text" ? this.#charset : undefined);
     const offsets = this.#addsOffsets ? eventOffsetsOf(plan) : undefined;
-    this.#long = { facts, end, event, text, offsets, at: plan.from };
-    this.#sendPart(this.#long, joinSlices(plan.slices));
+    const rows = named && new RowParts(this.#context.outgoing, named);
+    this.#long = { facts, end, event, text, offsets, rows, at: plan.from };
+    this.#sendPart(this.#long, rows ? this.#nextRows(rows) : joinSlices(plan.slices));
     return true;
   }
 
+  #nextRows(rows: RowParts): Uint8Array {
+    return rows.next(Math.min(this.#partBytes, this.#context.outgoing.shareBytes));
+  }
+
   async #sendNextPart(long: LongMessage): Promise<void> {
+    if (long.rows !== undefined) return this.#sendPart(long, this.#nextRows(long.rows));
     let bytes: Uint8Array;
     try {
       bytes = await readMore(this.#context, this.#key, long, long.at, long.end);
@@ -550,20 +561,25 @@ export class SseReader implements FeedReader, LiveReader {
   }
 
   #sendPart(long: LongMessage, bytes: Uint8Array): void {
-    const { facts, end, event, text, offsets } = long;
+    const { facts, end, event, text, offsets, rows } = long;
     long.at += bytes.length;
-    const isLast = long.at === end;
+    const isLast = rows?.isDone ?? long.at === end;
     const closed = isLast && facts.closed && end === facts.tail;
     const data = offsets?.add(bytes, end) ?? text.read(bytes, isLast);
     const part = event.write(this.#continued(data, closed), isLast);
     this.#send(part, isLast ? end : this.#position);
     if (!isLast) return;
-    this.#long = undefined;
+    this.#endLong();
     this.#send(this.#controlOf({ facts, upToDate: end === facts.tail }, end, closed), end);
     if (closed) this.#close();
     // Check here whether the response must end. The periodic check in `onTime` skips a reader
     // that is in the middle of an event, and a slow client nearly always is.
     else if (this.#isOver(this.#context.liveReaders.nowMs)) this.#retire();
+  }
+
+  #endLong(): void {
+    this.#long?.rows?.release();
+    this.#long = undefined;
   }
 
   /** Reads the bytes just before a read's start, to find an incomplete character or line break. */
@@ -643,6 +659,7 @@ export class SseReader implements FeedReader, LiveReader {
 
   #leave(): void {
     this.#done = true;
+    this.#endLong();
     if (this.#feedSeat !== undefined) this.#feed?.remove(this.#feedSeat);
     this.#context.liveReaders.remove(this.#liveSeat);
   }

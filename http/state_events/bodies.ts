@@ -8,13 +8,9 @@ import { joinSlices } from "../../group/mod.ts";
 import type { ReadPlan, StreamKey } from "../../stream/mod.ts";
 import type { SharedContext } from "../context.ts";
 import { offsetText } from "../offsets.ts";
-import {
-  jsonArray,
-  partOfArray,
-  planMore,
-  type RowsPlan,
-  shortened,
-} from "../transport/client_bytes.ts";
+import { jsonArray, partOfArray, planMore, shortened } from "../transport/client_bytes.ts";
+import type { Piece } from "../transport/outgoing.ts";
+import { longRows, RowParts, type RowsPlan } from "../transport/rows.ts";
 import { EventOffsets } from "./event_offsets.ts";
 
 /**
@@ -31,7 +27,7 @@ const COST_PER_BYTE = 16;
  */
 export function eventOffsetsOf(plan: Pick<ReadPlan, "facts" | "from"> | RowsPlan): EventOffsets {
   const { facts, from } = plan;
-  const rowsEnd = "isRows" in plan ? plan.next : undefined;
+  const rowsEnd = "rows" in plan ? plan.next : undefined;
   return new EventOffsets(from, (position) => offsetText(facts, rowsEnd ?? position));
 }
 
@@ -65,20 +61,22 @@ export function eventsBody(
   }, COST_PER_BYTE * partBytes);
 }
 
-/** Returns a compacted stream's rows with offsets. @param array the rows, as a JSON array */
+/** Returns a compacted stream's rows with offsets, as a JSON array. */
 export function rowsBody(
   { outgoing }: SharedContext,
   plan: RowsPlan,
-  array: Uint8Array,
 ): Uint8Array | ReadableStream<Uint8Array> {
-  const offsets = eventOffsetsOf(plan);
-  if (array.length <= STATE_PART_BYTES) return jsonArray(offsets.add(joinSlices(plan.slices)));
-  let at = "[".length;
-  return outgoing.stream(array.length, () => {
-    const isFirst = at === "[".length;
-    const events = offsets.add(array.subarray(at, at + STATE_PART_BYTES));
-    at += STATE_PART_BYTES;
-    const isLast = at >= array.length;
-    return { piece: partOfArray(events, isFirst, isLast), isLast };
-  }, COST_PER_BYTE * STATE_PART_BYTES);
+  const offsets = eventOffsetsOf(plan), rows = longRows(plan, STATE_PART_BYTES);
+  if (rows === undefined) return jsonArray(offsets.add(joinSlices(plan.slices)));
+  const parts = new RowParts(outgoing, rows);
+  const partBytes = Math.min(STATE_PART_BYTES, outgoing.shareBytes);
+  let isFirst = true;
+  const next = (): Piece => {
+    const events = offsets.add(parts.next(partBytes));
+    const piece = partOfArray(events, isFirst, parts.isDone);
+    isFirst = false;
+    return { piece, isLast: parts.isDone };
+  };
+  const cost = COST_PER_BYTE * partBytes;
+  return outgoing.stream(partBytes, next, cost, { onEnd: () => parts.release() });
 }

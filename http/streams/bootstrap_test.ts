@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import fc from "fast-check";
+import { STRETCH_BYTES } from "../../group/mod.ts";
 import { putObject } from "../../storage/cold/mod.ts";
 import { copySlices, sliceOf } from "../../stream/mod.ts";
 import { joined } from "../../tests/fixtures/bytes.ts";
@@ -363,6 +364,23 @@ Deno.test("bootstrap() continues for a slow client while it reads something", as
   const bytes = new Uint8Array(await new Blob(chunks).arrayBuffer());
   const boundary = response.headers.get("content-type") ?? contentType;
   assert.equal((await partsOf(boundary, bytes)).length, messages.length + 1);
+  await node.close();
+});
+
+Deno.test("bootstrap() counts its stretches, and only prefetches with ample memory", async () => {
+  const node = await given();
+  await node.make("demo/a", Array.from({ length: 16 }, () => "x".repeat(65_536)));
+  const { outgoing } = node.plane.context, others = outgoing.holding();
+  for (const [taken, stretches] of [[0, 2], [outgoing.bytesMax, 1]] as const) {
+    others.set(taken);
+    const reader = (await node.ask("GET", "/demo/a/bootstrap", undefined, {})).body?.getReader();
+    assert.ok(reader !== undefined);
+    for (let chunks = 0; chunks < 2; chunks++) await node.clock.until(reader.read());
+    await node.clock.run(10);
+    assert.equal(Math.floor((outgoing.bytes - taken) / STRETCH_BYTES), stretches);
+    await reader.cancel();
+    assert.equal(outgoing.bytes, taken);
+  }
   await node.close();
 });
 

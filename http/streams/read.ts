@@ -29,6 +29,7 @@ import type { ReadPlan, StreamKey } from "../../stream/mod.ts";
 import { matchesEtag } from "../etag.ts";
 import type { Exchange } from "../exchange.ts";
 import { findCompacted, planOf } from "../folds/compacted.ts";
+import { respondRows } from "../folds/rows_reply.ts";
 import { cursorAfter } from "../live/cursor.ts";
 import { longPoll } from "../live/long_poll.ts";
 import { serverSentEvents } from "../live/sse_reader.ts";
@@ -41,17 +42,14 @@ import {
   respondFailure,
   respondOutlasted,
 } from "../reply.ts";
-import { rowsBody } from "../state_events/mod.ts";
-import { acceptsEncoding, encodeBody, negotiate } from "../transport/compress.ts";
+import { acceptsEncoding } from "../transport/compress.ts";
 import type { Release } from "../transport/page_queue.ts";
-import { SharedBody } from "../transport/shared_body.ts";
 import { type Found, readInTurn, useInTurn } from "../turns.ts";
 import { respondParts } from "./bootstrap.ts";
 import type { ReadContext } from "./context.ts";
-import { keptBytesMax, Page, respondEncoded } from "./page.ts";
+import { keptBytesMax, Page } from "./page.ts";
 import { etagOf, isCompactable, planHeaders, replyPlanOf, wantsParts } from "./read_reply.ts";
 import {
-  addsOffsets,
   asksForMetadata,
   paramsAt,
   parseRead,
@@ -285,13 +283,5 @@ async function readCompacted(reader: Reader, facts: CompactedFacts): Promise<voi
   if (matchesEtag(request.headers.get(IF_NONE_MATCH), etag)) {
     return exchange.reply(respond(304, headers));
   }
-  const { body } = found;
-  const rows = body instanceof SharedBody ? body.bytes : body;
-  if (addsOffsets(params, facts)) {
-    return exchange.reply(respond(200, headers, rowsBody(context, plan, rows)));
-  }
-  const encoding = negotiate(request, facts.contentType, headers, body.length);
-  if (encoding === undefined) return exchange.reply(respond(200, headers, body));
-  const encoded = encodeBody(encoding, body).finally(context.outgoing.reserveShared(rows));
-  exchange.replyWith(respondEncoded(headers, encoding, encoded));
+  exchange.replyWith(respondRows(context, request, params, headers, plan, found.body));
 }

@@ -52,6 +52,7 @@ import type { SnapshotsContext } from "./context.ts";
 import { markLength } from "./json_cause.ts";
 import { incarnationOf } from "./read_request.ts";
 import { readSnapshotBody } from "./snapshot_body.ts";
+import { type FetchBytes, SnapshotPieces } from "./snapshot_pieces.ts";
 import { unexpectedResult } from "./write_reply.ts";
 import { contentTypeProblem, invalidJson, isMediaType } from "./write_request.ts";
 
@@ -317,12 +318,6 @@ function suffix(digits: string, length: number): ByteRange | "not_satisfiable" |
   return { from: Math.max(0, length - bytes), to: length };
 }
 
-/** Size of the pieces that are fetched. */
-const PIECE_BYTES = 1024 * 1024;
-
-/** Returns `length` bytes, beginning at `offset`. */
-export type FetchBytes = (offset: number, length: number) => Promise<Uint8Array | Unavailable>;
-
 /**
  * Returns the bytes from `from` to `to`. If they are more than one piece, the result is a stream,
  * which fetches each piece when the client has taken the last one. If that fails, the connection is
@@ -335,15 +330,10 @@ export async function snapshotBytes(
   to: number,
 ): Promise<Uint8Array | ReadableStream<Uint8Array> | Unavailable> {
   if (from === to) return new Uint8Array(0);
-  const first = await fetch(from, Math.min(PIECE_BYTES, to - from));
-  if ("unavailable" in first || from + first.length === to) return first;
-  let at = from;
-  let ahead: Uint8Array | undefined = first;
-  return outgoing.stream(PIECE_BYTES, async () => {
-    const piece = ahead ?? await fetch(at, Math.min(PIECE_BYTES, to - at));
-    ahead = undefined;
-    if ("unavailable" in piece) throw new Error(`cannot read the snapshot: ${piece.unavailable}`);
-    at += piece.length;
-    return { piece, isLast: at === to };
-  });
+  const pieces = new SnapshotPieces(outgoing, fetch, from, to);
+  const failure = await pieces.fetchFirst();
+  if (failure !== undefined) return failure;
+  if (pieces.isFetched) return await pieces.next().finally(() => pieces.release());
+  const next = async () => ({ piece: await pieces.next(), isLast: pieces.isDone });
+  return outgoing.stream(0, next, undefined, { onEnd: () => pieces.release() });
 }

@@ -104,6 +104,19 @@ Deno.test("snapshotBytes() fetches a piece when the client has taken the last on
   assert.ok(asked.length <= 6);
 });
 
+Deno.test("snapshotBytes() counts its piece, which is only short while memory is", async () => {
+  const { asked, fetch, outgoing } = given(16 * MIB), others = outgoing.holding();
+  const reader = (await streamOf(snapshotBytes(outgoing, fetch, 0, 16 * MIB))).getReader();
+  for (const [taken, length] of [[0, MIB], [9 * outgoing.bytesMax, MIB / 16], [0, MIB]] as const) {
+    others.set(taken);
+    assert.equal((await reader.read()).value?.length, length);
+    assert.equal(outgoing.bytes, taken + length);
+  }
+  assert.equal(asked.length, 3);
+  await reader.cancel();
+  assert.equal(outgoing.bytes, 0);
+});
+
 Deno.test("snapshotBytes() returns an error for the first piece, and ends the body later", async () => {
   const result = { unavailable: "cold_unavailable" } as const;
   const first = given(3 * MIB, { from: 0, result });

@@ -16,6 +16,7 @@ import {
 } from "../../stream/mod.ts";
 import type { SharedContext } from "../context.ts";
 import { offsetText } from "../offsets.ts";
+import type { RowsPlan } from "./rows.ts";
 
 /** Maximum attempts for a read while the stream is unavailable, `PAUSE_MS` apart. */
 const TRIES_MAX = 30;
@@ -73,18 +74,13 @@ export async function planMore(
   }
 }
 
-/** A plan with a compacted stream's rows. They aren't stored, so `readMore()` can't fetch them. */
-export interface RowsPlan extends ReadPlan {
-  readonly isRows: true;
-}
-
 /**
  * Shortens a plan to `bytesMax`, so that the rest is read with {@linkcode readMore}. A read returns
- * more than it was asked for if the first message is long.
+ * more than it was asked for if the first message is long. Rows stay whole; see `rows.ts`.
  */
 export function shortened(plan: ReadPlan | RowsPlan, bytesMax: number): ReadPlan {
   const { facts, from, next, messageEnd = next, snapshot } = plan;
-  if (next - from <= bytesMax || "isRows" in plan) return plan;
+  if (next - from <= bytesMax || "rows" in plan) return plan;
   const slices = cutSlices(plan.slices, bytesMax);
   return { facts, from, next: from + bytesMax, messageEnd, upToDate: false, snapshot, slices };
 }

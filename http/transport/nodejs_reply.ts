@@ -12,12 +12,28 @@ import type { Reply } from "../reply.ts";
 import { type DirectWrite, directWriters } from "./direct_writes.ts";
 import { written } from "./piece_pool.ts";
 import { SharedBody } from "./shared_body.ts";
-import { DRAIN_MS_MAX, STALL_MS } from "./stalled_clients.ts";
+import { type Arrival, DRAIN_MS_MAX, STALL_MS } from "./stalled_clients.ts";
 
 /** How long a client can continue to send a body that was refused. */
 const REFUSED_MS = 30_000;
 
 const CRLF = Buffer.from("\r\n");
+
+/** The client of a request on Node. */
+export class NodejsArrival implements Arrival {
+  readonly remoteAddr: Arrival["remoteAddr"];
+  readonly response: ServerResponse;
+
+  constructor(remoteAddr: Arrival["remoteAddr"], response: ServerResponse) {
+    this.remoteAddr = remoteAddr;
+    this.response = response;
+  }
+
+  get completed(): Promise<void> {
+    const to = this.response;
+    return new Promise((resolve) => isGone(to) ? resolve() : to.once("close", resolve));
+  }
+}
 
 /** Sends a reply. Never throws. */
 export function send({ status, headers, body }: Reply, to: ServerResponse): void {

@@ -13,7 +13,7 @@ import { type Backoff, backoffMs } from "../../io/mod.ts";
 import type { Handler } from "../handler.ts";
 import { HTTP2_WINDOW_BYTES } from "../request.ts";
 import { deferPipelined } from "./nodejs_pipeline.ts";
-import { send } from "./nodejs_reply.ts";
+import { NodejsArrival, send } from "./nodejs_reply.ts";
 import { NodejsRequest } from "./nodejs_request.ts";
 import type { HttpServer, ServerOptions } from "./server.ts";
 
@@ -191,7 +191,7 @@ class NodejsServer implements HttpServer {
     const request = new NodejsRequest(message, this.#scheme, to, isAwaited);
     if (message.httpVersionMajor === 1) this.#connections.set(socket, request);
     const remoteAddr = { hostname: socket.remoteAddress, port: socket.remotePort };
-    this.#handle(request, { remoteAddr, response: to }).then((reply) => {
+    this.#handle(request, new NodejsArrival(remoteAddr, to)).then((reply) => {
       if (this.#isStopping) to.shouldKeepAlive = false;
       send(reply, to);
       if (to.writableFinished) this.#release(socket, request);

@@ -2,7 +2,7 @@ import type { Clock, Timer } from "../../io/mod.ts";
 import type { MaybePromise } from "../../shard/mod.ts";
 import type { Slice } from "../../stream/mod.ts";
 import { PIECE_BYTES, PiecePool } from "./piece_pool.ts";
-import { type BodySource, StalledClients } from "./stalled_clients.ts";
+import { type BodySource, type SentBody, StalledClients } from "./stalled_clients.ts";
 
 /**
  * A response may always be this long, however little memory is left. Most of it fits into the
@@ -21,10 +21,41 @@ const POOL_PART = 1 / 8;
 const UNREAD_PART = 7 / 8;
 /** Pages of any length are buffered while unread responses need less than this fraction. */
 const BUFFERED_PART = 1 / 2;
+/** From this multiple of the memory on, responses that can't be read in pieces are refused. */
+export const REFUSED_FROM = 3;
 /** Shorter slices of a response are joined, which is cheaper than a write for each. */
 const SENDABLE_BYTES_MIN = 16 * 1024;
 /** How often to check whether the pool is still needed. */
 const POOL_CHECK_MS = 12_000;
+
+/** Bytes that exist only as a whole, such as the state of a fold. Their readers share them. */
+export interface NamedBytes {
+  /** The same for all copies of these bytes, and for no others. */
+  readonly name: string;
+  readonly bytes: Uint8Array;
+}
+
+/** One response's claim on a shared buffer. */
+export interface HeldBytes {
+  readonly bytes: Uint8Array;
+  /** Call this once. */
+  readonly release: () => void;
+}
+
+/** The memory of a response that holds more at some times than at others. */
+export interface Holding {
+  /** Counts this many bytes from now on. Does nothing after `release()`. */
+  set(bytes: number): void;
+  release(): void;
+}
+
+/** What the producer of a streamed body can ask to be told. */
+export interface BodyHooks {
+  /** Called at each check for a stall, until the runtime has taken the last part. */
+  readonly onCheck?: (() => void) | undefined;
+  /** Called once when the body is sent, or has ended early. */
+  readonly onEnd?: (() => void) | undefined;
+}
 
 /**
  * Tracks large responses that clients haven't finished reading. Limits their total size, and how
@@ -46,7 +77,8 @@ export class Outgoing {
   readonly #pool: PiecePool;
   readonly #underWay = new Set<OutgoingBody>();
   /** Reference counts of buffers. A buffer that several responses share is only counted once. */
-  readonly #refCounts = new Map<Uint8Array, number>();
+  readonly #refCounts = new Map<Uint8Array | ArrayBufferLike, number>();
+  readonly #named = new Map<string, { readonly bytes: Uint8Array; holders: number }>();
   #timer: Timer | undefined;
 
   constructor(
@@ -106,16 +138,64 @@ export class Outgoing {
    * @param ownBytes this client's own overhead, which counts even if the buffer is shared
    */
   reserveShared(bytes: Uint8Array, ownBytes = 0): () => void {
-    const refCount = this.#refCounts.get(bytes) ?? 0;
-    this.#refCounts.set(bytes, refCount + 1);
-    this.bytes += ownBytes + (refCount === 0 ? bytes.length : 0);
+    // A view keeps its whole buffer in memory.
+    const held = bytes.length > REPLY_BYTES_MIN ? bytes.buffer : bytes;
+    const refCount = this.#refCounts.get(held) ?? 0;
+    this.#refCounts.set(held, refCount + 1);
+    this.bytes += ownBytes + (refCount === 0 ? held.byteLength : 0);
     return () => {
       this.bytes -= ownBytes;
-      const left = (this.#refCounts.get(bytes) ?? 0) - 1;
-      if (left > 0) return void this.#refCounts.set(bytes, left);
-      this.#refCounts.delete(bytes);
-      this.bytes -= bytes.length;
+      const left = (this.#refCounts.get(held) ?? 0) - 1;
+      if (left > 0) return void this.#refCounts.set(held, left);
+      this.#refCounts.delete(held);
+      this.bytes -= held.byteLength;
     };
+  }
+
+  /** Whether a response holds the bytes with this name. */
+  isHeld(name: string): boolean {
+    return this.#named.has(name);
+  }
+
+  /**
+   * Whether a response may hold these bytes. If so, hold them before the next `await`, or a crowd
+   * would be admitted before any of it counts. Nothing waits instead, because only clients can
+   * free this memory.
+   */
+  admits({ name, bytes }: NamedBytes): boolean {
+    return bytes.length <= REPLY_BYTES_MIN || this.isHeld(name) ||
+      this.#unreadBytes < this.bytesMax * REFUSED_FROM;
+  }
+
+  /**
+   * Counts bytes until they are released. Send the returned ones, and drop the given ones: they are
+   * another copy if a response already holds this name.
+   */
+  hold({ name, bytes }: NamedBytes): HeldBytes {
+    const named = this.#named.get(name) ?? { bytes, holders: 0 };
+    this.#named.set(name, named);
+    named.holders++;
+    const uncount = this.reserveShared(named.bytes);
+    const release = (): void => {
+      uncount();
+      if (--named.holders === 0) this.#named.delete(name);
+    };
+    return { bytes: named.bytes, release };
+  }
+
+  /** Begins to count the memory of one response, at 0 bytes. */
+  holding(): Holding {
+    let counted = 0, isReleased = false;
+    const set = (bytes: number): void => {
+      if (isReleased) return;
+      this.bytes += bytes - counted;
+      counted = bytes;
+    };
+    const release = (): void => {
+      set(0);
+      isReleased = true;
+    };
+    return { set, release };
   }
 
   /** Counts `bytes` for a response that is being prepared, until the returned function is called. */
@@ -135,12 +215,22 @@ export class Outgoing {
 
   /** Creates a response body. Its bytes count as used memory until the client has read them. */
   body(bytes: Uint8Array): ReadableStream<Uint8Array> {
+    return this.heldBody({ bytes, release: this.reserveShared(bytes) });
+  }
+
+  /**
+   * Creates a response body from bytes that already count, and releases them when it ends.
+   *
+   * @param prefix a few bytes to send before them
+   */
+  heldBody({ bytes, release }: HeldBytes, prefix?: Uint8Array): ReadableStream<Uint8Array> {
     let at = 0;
-    return this.#stream(this.reserveShared(bytes), () => {
-      const piece = bytes.subarray(at, at + PIECE_BYTES);
-      at += piece.length;
+    return this.#stream(release, () => {
+      const piece = prefix ?? bytes.subarray(at, at + PIECE_BYTES);
+      if (prefix === undefined) at += piece.length;
+      prefix = undefined;
       return { piece, isLast: at === bytes.length };
-    });
+    }, Math.min(bytes.length, PIECE_BYTES));
   }
 
   /**
@@ -181,9 +271,14 @@ export class Outgoing {
     reservedBytes: number,
     next: () => MaybePromise<Piece>,
     cost?: number,
+    { onCheck, onEnd }: BodyHooks = {},
   ): ReadableStream<Uint8Array> {
     this.bytes += reservedBytes;
-    return this.#stream(() => this.bytes -= reservedBytes, next, cost);
+    const release = (): void => {
+      this.bytes -= reservedBytes;
+      onEnd?.();
+    };
+    return this.#stream(release, next, cost, onCheck);
   }
 
   /**
@@ -197,13 +292,13 @@ export class Outgoing {
   }
 
   /**
-   * Call this when the runtime has taken the last piece of a body. Deno keeps that piece, and the
+   * Call this when the runtime has taken the last piece of a body. It keeps that piece, and the
    * whole buffer that it is a view of, until the client makes room for it.
    *
-   * @param release called once: when Deno has sent the body, or its client has left or stalled.
+   * @param release called once: when the runtime has sent the body, or its client has left or stalled.
    * Where nothing reports that, it is called immediately
    */
-  handOver(body: ReadableStream, release: () => void): void {
+  handOver(body: SentBody, release: () => void): void {
     const stalled = this.#stalled, sent = stalled.sent(body);
     stalled.handedOver(body);
     if (sent === undefined) return release();
@@ -223,6 +318,7 @@ export class Outgoing {
     release: () => void,
     next: () => MaybePromise<Piece>,
     cost = PIECE_BYTES,
+    onCheck?: () => void,
   ): ReadableStream<Uint8Array> {
     const inTurn = () => {
       const turn = this.turn(cost);
@@ -234,7 +330,7 @@ export class Outgoing {
     };
     const body: OutgoingBody = new OutgoingBody(inTurn, this.#stalled, end, () => {
       if (this.#underWay.delete(body)) this.handOver(body.stream, release);
-    });
+    }, onCheck);
     this.#underWay.add(body);
     this.#stalled.watch(body.stream, body);
     if (this.#timer === undefined) this.#schedule();
@@ -276,6 +372,7 @@ class OutgoingBody implements BodySource {
   readonly #stalled: StalledClients;
   readonly #onEnd: () => void;
   readonly #onTaken: () => void;
+  readonly #onCheck: (() => void) | undefined;
   #controller!: ReadableStreamDefaultController<Uint8Array>;
   /** Whether the runtime has taken a part since the last check. */
   #hasMoved = true;
@@ -290,7 +387,9 @@ class OutgoingBody implements BodySource {
     stalled: StalledClients,
     onEnd: () => void,
     onTaken: () => void,
+    onCheck: (() => void) | undefined,
   ) {
+    this.#onCheck = onCheck;
     this.#onTaken = onTaken;
     this.#next = next;
     this.#stalled = stalled;
@@ -306,6 +405,7 @@ class OutgoingBody implements BodySource {
   }
 
   isBlocked(): boolean {
+    this.#onCheck?.();
     const isBlocked = !this.#hasMoved && !this.#isFetching;
     this.#hasMoved = false;
     return isBlocked;

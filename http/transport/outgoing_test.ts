@@ -54,6 +54,25 @@ Deno.test("shared bytes count once, until the last response has ended", async ()
   assert.equal(outgoing.bytes, 0);
 });
 
+Deno.test("a large view counts as the whole buffer that it keeps in memory", async () => {
+  const { outgoing } = given();
+  const bytes = new Uint8Array(4 * MIB);
+  const streams = [outgoing.body(bytes.subarray(0, MIB)), outgoing.body(bytes.subarray(3 * MIB))];
+  assert.equal(outgoing.bytes, 4 * MIB);
+  for (const stream of streams) await stream.cancel();
+  assert.equal(outgoing.bytes, 0);
+});
+
+Deno.test("admits() doesn't count responses that are still being prepared", () => {
+  const { outgoing } = given(MIB);
+  const state = { name: "a", bytes: new Uint8Array(MIB) }, others = outgoing.holding();
+  outgoing.reserve(9 * MIB);
+  others.set(3 * MIB - 1);
+  assert.ok(outgoing.admits(state));
+  others.set(3 * MIB);
+  assert.ok(!outgoing.admits(state));
+});
+
 Deno.test("pieces for many clients are sent over several turns, in order", async () => {
   const { clock, outgoing } = given();
   let taken = 0;

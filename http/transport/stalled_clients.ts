@@ -27,8 +27,8 @@ export interface Arrival {
   /** Only on Node. */
   readonly response?: NodejsResponse;
   /**
-   * Only on our own Deno listener. With HTTP/1, it settles once the kernel has the whole response,
-   * or the connection has closed. It never does if it is first read after the request has closed.
+   * Only on our own listeners. It settles once the kernel has the whole response, or the connection
+   * has closed. On Deno, that only holds for HTTP/1, and if it is read before the request has closed.
    */
   readonly completed?: Promise<void>;
 }
@@ -40,6 +40,9 @@ export interface NodejsResponse {
   once(event: "close", listener: () => void): unknown;
   destroy(): unknown;
 }
+
+/** Stands for the body of one response: its stream, or the reply if the body is in one piece. */
+export type SentBody = object;
 
 /** The producer of a response body that may have to wait for its client. */
 export interface BodySource {
@@ -54,7 +57,7 @@ interface Client {
   /** Whether the connection carries other responses at the same time, as with HTTP/2. */
   readonly isShared: boolean;
   readonly response: NodejsResponse | undefined;
-  /** Resolves when Deno has sent the response, or has given up. Undefined if nothing tells. */
+  /** Resolves when the runtime has sent the response, or has given up. Undefined if nothing tells. */
   readonly sent: Promise<void> | undefined;
 }
 
@@ -102,9 +105,9 @@ class Progress {
 export class StalledClients {
   readonly #clock: Clock;
   readonly #connections: Connections | undefined;
-  readonly #clients = new WeakMap<ReadableStream, Client>();
+  readonly #clients = new WeakMap<SentBody, Client>();
   /** By body. Once Deno has a whole body, by the name of its connection, which has one at a time. */
-  readonly #watched = new Map<ReadableStream | string, Progress>();
+  readonly #watched = new Map<SentBody | string, Progress>();
   #stalled: { readonly remote: RemoteAddress; readonly fail: () => void }[] = [];
   readonly #soon: (() => void)[] = [];
   #soonTimer: Timer | undefined;
@@ -119,13 +122,15 @@ export class StalledClients {
   }
 
   /** Records which client a response body goes to. */
-  note(body: ReadableStream, { headers }: HttpRequest, arrival: Arrival | undefined): void {
+  note(body: SentBody, { headers }: HttpRequest, arrival: Arrival | undefined): void {
     const response = arrival?.response;
     const { hostname, port } = arrival?.remoteAddr ?? {};
     if (hostname === undefined || port === undefined) return;
     // Deno doesn't tell the version, but requests of HTTP/2 have no `Host`.
     const isShared = response ? response.req.httpVersionMajor === 2 : headers.get("host") === null;
-    const sent = isShared ? undefined : arrival?.completed?.catch(() => {});
+    const sent = isShared && response === undefined
+      ? undefined
+      : arrival?.completed?.catch(() => {});
     const client = { remote: { hostname, port }, isShared, response, sent };
     this.#clients.set(body, client);
     this.#watched.delete(nameOf(client.remote));
@@ -134,7 +139,7 @@ export class StalledClients {
   }
 
   /** Monitors a body until it stalls, or is forgotten or handed over. A second call does nothing. */
-  watch(body: ReadableStream, source: BodySource): void {
+  watch(body: SentBody, source: BodySource): void {
     if (!this.#watched.has(body)) this.#add(body, new Progress(source, this.#clients.get(body)));
   }
 
@@ -149,7 +154,7 @@ export class StalledClients {
   }
 
   /** Stops monitoring a body. */
-  forget(body: ReadableStream): void {
+  forget(body: SentBody): void {
     this.#watched.delete(body);
   }
 
@@ -157,7 +162,7 @@ export class StalledClients {
    * Monitors a response whose body was completely passed to the runtime. The client may not have
    * received all of it yet, so it can still stall.
    */
-  handedOver(body: ReadableStream): void {
+  handedOver(body: SentBody): void {
     this.forget(body);
     const client = this.#clients.get(body);
     if (client?.response !== undefined) {
@@ -171,14 +176,14 @@ export class StalledClients {
 
   /**
    * Returns a promise that resolves when the runtime no longer holds a body, because it is sent or
-   * its client has left. Undefined except for HTTP/1 on our own Deno listener.
+   * its client has left. Undefined if the node is embedded, and for HTTP/2 on Deno.
    */
-  sent(body: ReadableStream): Promise<void> | undefined {
+  sent(body: SentBody): Promise<void> | undefined {
     return this.#clients.get(body)?.sent;
   }
 
   /** Disconnects the client of a body where that is possible, and calls `fail` to end the body. */
-  cutOff(body: ReadableStream, fail: () => void): void {
+  cutOff(body: SentBody, fail: () => void): void {
     this.#disconnect(this.#clients.get(body), fail);
   }
 
@@ -189,7 +194,7 @@ export class StalledClients {
     this.#checkTimer?.cancel();
   }
 
-  #add(key: ReadableStream | string, progress: Progress): void {
+  #add(key: SentBody | string, progress: Progress): void {
     this.#watched.set(key, progress);
     this.#schedule();
   }
@@ -204,7 +209,7 @@ export class StalledClients {
   }
 
   async #check(): Promise<void> {
-    const blocked: [ReadableStream | string, Progress][] = [];
+    const blocked: [SentBody | string, Progress][] = [];
     for (const [key, progress] of this.#watched) {
       if (progress.source?.isBlocked() === false) progress.reset();
       else blocked.push([key, progress]);

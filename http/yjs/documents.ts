@@ -23,7 +23,7 @@ import { CREATE, READ } from "../action.ts";
 import { missingPermission, missingWritePermission, respondForbidden } from "../auth/mod.ts";
 import { matchesEtag } from "../etag.ts";
 import type { Exchange } from "../exchange.ts";
-import { findFold, type Found, stateHeaders, STORE_EVERY } from "../folds/folds.ts";
+import { findFold, type Found, namedState, stateHeaders, STORE_EVERY } from "../folds/folds.ts";
 import { offsetText } from "../offsets.ts";
 import { CLIENT_DATA_CSP, type Reply, respond, respondError, respondFailure } from "../reply.ts";
 import { append } from "../streams/append.ts";
@@ -31,6 +31,7 @@ import { create } from "../streams/create.ts";
 import { head } from "../streams/head.ts";
 import { read } from "../streams/read.ts";
 import { incarnationOf } from "../streams/read_request.ts";
+import { respondNamed } from "../transport/named_replies.ts";
 import type { YjsContext } from "./context.ts";
 
 /** The `offset` value that asks for a redirect to the snapshot. */
@@ -159,7 +160,7 @@ export function readDocument(
   isFirst.then(async (isFirst) => {
     const found = isFirst ? await find(context, exchange, route, query, true) : undefined;
     if (found === undefined) return read(context, exchange, route, query);
-    exchange.reply("status" in found ? found : respondState(exchange, found, true));
+    exchange.reply("status" in found ? found : respondState(context, exchange, found, true));
   }).catch((reason) => exchange.fail(reason));
 }
 
@@ -198,19 +199,23 @@ async function readSnapshot(
   if ("status" in found) return found;
   const newer = found.folded.position - positionAt(found.facts.gaps, asked);
   if (newer < 0 || newer > NEWER_BYTES_MAX) return respondError("snapshot_not_found");
-  return respondState(exchange, found, false);
+  return respondState(context, exchange, found, false);
 }
 
 /** @param asUpdate whether to prefix the state with its length, like an appended update */
-function respondState({ request }: Exchange, found: Found, asUpdate: boolean): Reply {
+function respondState(
+  { outgoing }: YjsContext,
+  { request }: Exchange,
+  found: Found,
+  asUpdate: boolean,
+): Reply {
   const headers = stateHeaders(found);
   if (matchesEtag(request.headers.get(IF_NONE_MATCH), headers[ETAG] ?? "")) {
     return respond(304, headers);
   }
   headers[CONTENT_TYPE] = found.facts.contentType;
   headers[CONTENT_SECURITY_POLICY] = CLIENT_DATA_CSP;
-  const { state = new Uint8Array(0) } = found.folded;
-  return respond(200, headers, asUpdate ? withLength(state) : state);
+  return respondNamed(outgoing, headers, namedState(found), asUpdate ? lengthOf : undefined);
 }
 
 /**
@@ -237,13 +242,10 @@ async function find(
   return position === 0 ? undefined : found;
 }
 
-/** Prefixes an update with its length, as a variable-length integer of lib0. */
-function withLength(update: Uint8Array): Uint8Array {
+/** Returns the length of an update, as a variable-length integer of lib0. */
+function lengthOf(update: Uint8Array): Uint8Array {
   const length: number[] = [];
   let left = update.length;
   for (; left >= 0x80; left = Math.floor(left / 0x80)) length.push((left % 0x80) | 0x80);
-  const framed = new Uint8Array(length.length + 1 + update.length);
-  framed.set([...length, left]);
-  framed.set(update, length.length + 1);
-  return framed;
+  return Uint8Array.of(...length, left);
 }

@@ -1,7 +1,7 @@
 /** Checks of the HTTP listener that `listener_test.ts` runs on Node and Deno. */
 
 import assert from "node:assert/strict";
-import { once } from "node:events";
+import { EventEmitter, once } from "node:events";
 import { get } from "node:https";
 import { connect } from "node:net";
 import process from "node:process";
@@ -13,6 +13,8 @@ import { SystemClock } from "../../io/clock.ts";
 const CONNECTIONS = 400;
 /** Linux delays an ACK for at least this long. */
 const DELAYED_ACK_MS = 40;
+/** More than the buffers of a connection take. */
+const UNSENT_BYTES = 64 << 20;
 
 const { check, handlesMax, tls, ca } = JSON.parse(process.argv[2] ?? "");
 
@@ -40,15 +42,36 @@ async function noDelay({ port, hostname }: Listener): Promise<void> {
   }
 }
 
+/** A response is complete when its client has read it or has left, even before it began. */
+async function completion({ port, hostname }: Listener): Promise<void> {
+  for (const end of ["reads", "leaves"]) {
+    const client = connect(port, hostname), asked = once(requests, "request");
+    client.write("GET / HTTP/1.1\r\nHost: node\r\n\r\n");
+    const [arrival] = await asked, { completed } = arrival;
+    await once(client, "readable");
+    assert.equal(await Promise.race([completed, setTimeout(100, "unread")]), "unread");
+    if (end === "reads") client.resume();
+    else client.destroy();
+    await completed;
+    client.destroy();
+    await arrival.completed;
+  }
+}
+
+const requests = new EventEmitter();
 const handles = new FileHandleMonitor(new SystemClock(), () => ({ max: handlesMax, open: 0 }));
 const address = { hostname: "127.0.0.1", port: 0, shared: false };
 const listener = await listen(
-  () => {
+  (_request, arrival) => {
+    if (check === "completion") {
+      requests.emit("request", arrival);
+      return Promise.resolve({ status: 200, headers: {}, body: new Uint8Array(UNSENT_BYTES) });
+    }
     const body = check === "burst" ? null : ReadableStream.from(pieces());
     return Promise.resolve({ status: 200, headers: {}, body });
   },
   { ...address, isForClients: true, handles, tls, log: console.error },
 );
-await (check === "burst" ? burst : noDelay)(listener);
+await (check === "burst" ? burst : check === "completion" ? completion : noDelay)(listener);
 // The process only ends if this closes every socket.
 await listener.stop();

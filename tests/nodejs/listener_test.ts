@@ -30,3 +30,9 @@ Deno.test({
     await check(ON_DENO, { ...plan, handlesMax: MANY_HANDLES });
   },
 });
+
+Deno.test({
+  name: "on Node, a response only counts as sent once its client has read it or has left",
+  ignore: Deno.build.os !== "linux",
+  fn: async () => await check(await onNode(), { check: "completion", handlesMax: FEW_HANDLES }),
+});

@@ -13,6 +13,7 @@ export const SLOW_FILES: readonly string[] = [
   "http/streams/bootstrap_test.ts",
   "http/subscriptions/webhooks_test.ts",
   "http/turns_test.ts",
+  "http/unread_test.ts",
   "io/tls_test.ts",
   "node/cold/cold_test.ts",
   "node/later/driver_test.ts",

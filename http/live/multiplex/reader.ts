@@ -16,6 +16,7 @@ import { isBeyondTail, offsetText } from "../../offsets.ts";
 import type { Failure } from "../../reply.ts";
 import { ownBytes, readMore, shortened } from "../../transport/client_bytes.ts";
 import { SHARE_BYTES_MIN } from "../../transport/outgoing.ts";
+import { longRows, RowParts } from "../../transport/rows.ts";
 import { CatchUp, type Found } from "../../turns.ts";
 import { ABSENT } from "../event_source.ts";
 import type { LiveReader, ReaderLimit } from "../live_readers.ts";
@@ -466,13 +467,22 @@ export class StreamsReader implements LiveReader, FollowedStreams, MatchesReader
     );
     if (this.#isOver || stream.feed !== feed || stream.position !== position) return;
     if (!("plan" in result)) return this.#fail(stream, result);
-    const plan = shortened(result.plan, Math.max(LINE_BYTES, this.#context.outgoing.shareBytes));
+    const { outgoing } = this.#context;
+    const bytesMax = Math.max(LINE_BYTES, outgoing.shareBytes);
+    const plan = shortened(result.plan, bytesMax), rows = longRows(plan, bytesMax);
+    if (rows !== undefined) {
+      if (!outgoing.admits(rows)) return this.#fail(stream, { unavailable: "overloaded" });
+      const { facts, from, next } = plan;
+      return this.#sendRows(stream, feed, { facts, from }, new RowParts(outgoing, rows), next);
+    }
     if (plan.messageEnd !== undefined) {
       // Copy, because a plan pins whole slabs, and must not be retained while the client is slow.
       // Keep the first part short, because all readers get here before any part is counted.
       const first = ownBytes(joinSlices(cutSlices(plan.slices, SHARE_BYTES_MIN)));
       const { facts, from, messageEnd } = plan;
-      return this.#sendLong(stream, feed, { facts, from }, first, messageEnd);
+      const begin = { facts, from };
+      const partsOf = (event: LongEvent) => this.#partsOf(key, begin, first, event, messageEnd);
+      return this.#sendLong(stream, feed, begin, messageEnd, partsOf);
     }
     const { facts, next: to } = plan;
     const closed = plan.upToDate && facts.closed;
@@ -503,21 +513,48 @@ export class StreamsReader implements LiveReader, FollowedStreams, MatchesReader
     return this.#wanted.reportsTrimmed && from > position ? true : undefined;
   }
 
-  /** Sends a message in parts, because it is too long to keep it in memory for a client. */
+  /** Sends an event in parts, because it is too long to keep it in memory for a client. */
   async #sendLong(
     stream: FollowedStream,
     feed: Feed,
     plan: Pick<ReadPlan, "facts" | "from">,
-    first: Uint8Array,
     end: number,
+    partsOf: (event: LongEvent) => AsyncIterable<Uint8Array>,
   ): Promise<void> {
     const { facts } = plan;
     const closed = facts.closed && end === facts.tail;
     const trimmed = this.#trimmed(stream, plan.from);
     const event = new LongEvent({ name: stream.name, facts, to: end, closed, trimmed });
     stream.moveTo(feed, end, closed);
-    await this.#writer.writeLong(this.#partsOf(stream.key, plan, first, event, end));
+    await this.#writer.writeLong(partsOf(event));
     if (closed && !this.#isOver) this.#close(stream);
+  }
+
+  /** Sends a compacted stream's rows in parts, and then releases them. */
+  async #sendRows(
+    stream: FollowedStream,
+    feed: Feed,
+    plan: Pick<ReadPlan, "facts" | "from">,
+    rows: RowParts,
+    end: number,
+  ): Promise<void> {
+    try {
+      await this.#sendLong(stream, feed, plan, end, (event) => this.#partsOfRows(rows, event));
+    } finally {
+      rows.release();
+    }
+  }
+
+  /** Yields rows in parts, at the client's pace. Stops early if the reader ends. */
+  async *#partsOfRows(rows: RowParts, event: LongEvent): AsyncGenerator<Uint8Array, void, void> {
+    const { fanOut, outgoing } = this.#context;
+    // Keep the first part short, because all readers get here before any part is counted.
+    for (let bytes = SHARE_BYTES_MIN; !this.#isOver; bytes = outgoing.shareBytes) {
+      yield event.write(rows.next(bytes), rows.isDone);
+      if (rows.isDone) return;
+      await this.#writer.room();
+      await fanOut.turn(this.#wanted.queue, outgoing.shareBytes);
+    }
   }
 
   /** Yields a long message in parts, at the client's pace. Stops early if the reader ends. */

@@ -1,0 +1,77 @@
+/**
+ * The response with a compacted stream's rows, for a catch-up read or a long-poll.
+ *
+ * @module
+ */
+
+import type { MaybePromise } from "../../shard/mod.ts";
+import type { SharedContext } from "../context.ts";
+import { type HeaderMap, type Reply, respond } from "../reply.ts";
+import type { HttpRequest } from "../request.ts";
+import { rowsBody } from "../state_events/mod.ts";
+import { respondEncoded } from "../streams/page.ts";
+import { addsOffsets, type ReadParams } from "../streams/read_request.ts";
+import { encodeBody, negotiate } from "../transport/compress.ts";
+import type { Encoding } from "../transport/encoders.ts";
+import { respondHeld, respondNotAdmitted } from "../transport/named_replies.ts";
+import { type HeldBytes, type Outgoing, REPLY_BYTES_MIN } from "../transport/outgoing.ts";
+import type { RowsPlan } from "../transport/rows.ts";
+import { SharedBody } from "../transport/shared_body.ts";
+import type { Compacted } from "./compacted.ts";
+
+/** Responds with the rows of a plan. @param body the same rows, as they are cached */
+export function respondRows(
+  context: SharedContext,
+  request: HttpRequest,
+  params: ReadParams,
+  headers: HeaderMap,
+  plan: RowsPlan,
+  body: Compacted["body"],
+): MaybePromise<Reply> {
+  const { outgoing } = context, { facts, rows } = plan;
+  if (!outgoing.admits(rows)) return respondNotAdmitted();
+  if (addsOffsets(params, facts)) return respond(200, headers, rowsBody(context, plan));
+  const encoding = negotiate(request, facts.contentType, headers, body.length);
+  if (body.length <= REPLY_BYTES_MIN) {
+    if (encoding === undefined) return respond(200, headers, body);
+    return respondEncoded(headers, encoding, encodeBody(encoding, body));
+  }
+  const name = `${rows.name} ${encoding}`;
+  // Compressed rows are a further buffer.
+  if (encoding === undefined || (outgoing.isFullOfUnread && !outgoing.isHeld(name))) {
+    return respondHeld(outgoing, headers, outgoing.hold(rows));
+  }
+  headers["content-encoding"] = encoding;
+  return holdEncoded(outgoing, outgoing.hold(rows), name, encoding, body)
+    .then((held) => respondHeld(outgoing, headers, held));
+}
+
+/**
+ * Compresses rows, and holds the result. The rows stay held as long, so that readers who need them
+ * in another form aren't refused.
+ */
+async function holdEncoded(
+  outgoing: Outgoing,
+  rows: HeldBytes,
+  name: string,
+  encoding: Encoding,
+  body: Compacted["body"],
+): Promise<HeldBytes> {
+  try {
+    const encoded = await encodeBody(encoding, body);
+    const { bytes, release } = outgoing.hold({
+      name,
+      bytes: encoded instanceof SharedBody ? encoded.bytes : encoded,
+    });
+    return {
+      bytes,
+      release() {
+        release();
+        rows.release();
+      },
+    };
+  } catch (reason) {
+    rows.release();
+    throw reason;
+  }
+}

@@ -1,0 +1,75 @@
+import type { Unavailable } from "../../group/mod.ts";
+import { ownBytes } from "../transport/client_bytes.ts";
+import type { Holding, Outgoing } from "../transport/outgoing.ts";
+
+/** Size of the pieces that are fetched, unless memory for responses is short. */
+const PIECE_BYTES = 1024 * 1024;
+const EMPTY = new Uint8Array(0);
+
+/** Returns `length` bytes, beginning at `offset`. */
+export type FetchBytes = (offset: number, length: number) => Promise<Uint8Array | Unavailable>;
+
+/**
+ * Fetches a range of a snapshot at a client's pace. The current piece counts as memory for
+ * responses, and each is as long as the free memory allows, so no download has to be refused.
+ */
+export class SnapshotPieces {
+  readonly #outgoing: Outgoing;
+  readonly #holding: Holding;
+  readonly #fetch: FetchBytes;
+  readonly #to: number;
+  /** Where the next piece begins. */
+  #at: number;
+  /** The part of the current piece that hasn't been taken yet. */
+  #rest: Uint8Array = EMPTY;
+
+  constructor(outgoing: Outgoing, fetch: FetchBytes, from: number, to: number) {
+    this.#outgoing = outgoing;
+    this.#holding = outgoing.holding();
+    this.#fetch = fetch;
+    this.#at = from;
+    this.#to = to;
+  }
+
+  /** Whether the last piece has been fetched. */
+  get isFetched(): boolean {
+    return this.#at === this.#to;
+  }
+
+  /** Whether all bytes have been taken. */
+  get isDone(): boolean {
+    return this.isFetched && this.#rest.length === 0;
+  }
+
+  /** Call this before responding, while a failure can still have an error status. */
+  async fetchFirst(): Promise<Unavailable | undefined> {
+    return this.isFetched ? undefined : await this.#fetchPiece();
+  }
+
+  /** Returns the next bytes. @throws Error if they can't be fetched */
+  async next(bytesMax = Infinity): Promise<Uint8Array> {
+    const failure = this.#rest.length > 0 ? undefined : await this.#fetchPiece();
+    if (failure !== undefined) throw new Error(`cannot read the snapshot: ${failure.unavailable}`);
+    const rest = this.#rest;
+    // Even an empty view would keep the piece in memory.
+    this.#rest = rest.length > bytesMax ? rest.subarray(bytesMax) : EMPTY;
+    return rest.subarray(0, bytesMax);
+  }
+
+  /** Stops counting the current piece. Can be called more than once. */
+  release(): void {
+    this.#holding.release();
+  }
+
+  async #fetchPiece(): Promise<Unavailable | undefined> {
+    const outgoing = this.#outgoing;
+    // A client only asks for more when the previous piece is sent.
+    this.#holding.set(0);
+    const length = Math.min(PIECE_BYTES, outgoing.replyBytesMax, this.#to - this.#at);
+    const found = await outgoing.reserveDuring(length, this.#fetch(this.#at, length));
+    if ("unavailable" in found) return found;
+    this.#rest = ownBytes(found);
+    this.#at += found.length;
+    this.#holding.set(this.#rest.buffer.byteLength);
+  }
+}
