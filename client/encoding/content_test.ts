@@ -1,6 +1,6 @@
 import fc from "fast-check";
 import assert from "node:assert/strict";
-import { toBytes, toJson, toLenientJson } from "./content.ts";
+import { fromBase64, toBytes, toJson, toLenientJson } from "./content.ts";
 import { splitJson } from "./json_array.ts";
 
 Deno.test("splitJson() returns the text of each message", () => {
@@ -98,4 +98,10 @@ Deno.test("splitJson() throws wherever an array is cut", () => {
   for (let length = 1; length < array.length; length++) {
     assert.throws(() => splitJson(array.subarray(0, length)), SyntaxError, `${length}`);
   }
+});
+
+Deno.test("fromBase64() returns any bytes", () => {
+  fc.assert(fc.property(fc.uint8Array(), (bytes) => {
+    assert.deepEqual(fromBase64(bytes.toBase64()), bytes);
+  }));
 });
