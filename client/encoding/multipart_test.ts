@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import fc from "fast-check";
-import { type Part, readMultipart } from "./multipart.ts";
+import { chunksOf } from "../transport/body.ts";
+import { type Part, partsOf as partsByChunk, readMultipart } from "./multipart.ts";
 
 const BOUNDARY = "4f1c";
 const encoder = new TextEncoder();
@@ -103,4 +104,39 @@ Deno.test("readMultipart() returns any data unchanged, however it arrives", asyn
 Deno.test("readMultipart() fails if the response ends too early, or isn't multipart", async () => {
   await assert.rejects(partsOf("--4f1c\r\n\r\na\r\n--4f1"), TypeError);
   await assert.rejects(Array.fromAsync(readMultipart(new Response("a"))), SyntaxError);
+});
+
+Deno.test("readMultipart() returns the same wherever a chunk ends, and notices each cut", async () => {
+  const times = ["2030-01-31T14:05:00.123Z", "2030-01-31T14:05:00.123Z", "2031-01-01T00:00:00Z"];
+  const sent = [...times, undefined].map((time, index) => ({
+    contentType: "text/plain",
+    offset: `0${index}`,
+    time: time === undefined ? undefined : new Date(time),
+    body: encoder.encode(["--\r\n", "", "\r\n\r\ncontent-type: a/b", "\r"][index]),
+  }));
+  const texts = sent.map(({ offset, body }, index) =>
+    `--4f1c \r\nX-Content-Type: a/b\r\nCONTENT-TYPE:text/plain\r\nstream-first-offset: ${offset}` +
+    `${times[index] ? `\r\nStream-Appended-At: ${times[index]}` : ""}\r\n\r\n` +
+    `${decoder.decode(body)}\r\n`
+  );
+  const whole = encoder.encode(`${texts.join("")}--4f1c--\r\n`);
+  for (let at = 0; at < whole.length; at++) {
+    const parts = await Array.fromAsync(readMultipart(respond(whole, [at])));
+    assert.deepEqual(parts, sent);
+    assert.notEqual(parts[0]?.time, parts[1]?.time);
+    for (const { body } of parts) assert.equal(body.buffer.byteLength, body.length);
+    await assert.rejects(Array.fromAsync(readMultipart(respond(whole.slice(0, at)))), TypeError);
+  }
+});
+
+Deno.test("partsOf() yields the parts that a chunk completes together", async () => {
+  const part = "--4f1c\r\n\r\na\r\n";
+  const body = encoder.encode(`${part.repeat(1_000)}--4f1c--\r\n`);
+  const chunks = chunksOf(respond(body, [301 * part.length - 3]));
+  const contentType = `multipart/mixed; boundary=${BOUNDARY}`;
+  const counts = await Array.fromAsync(
+    partsByChunk({ contentType, chunks }),
+    (parts) => [...parts].length,
+  );
+  assert.deepEqual(counts, [300, 700]);
 });

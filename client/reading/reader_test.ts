@@ -81,3 +81,23 @@ Deno.test("a reader whose offset is gone doesn't continue in a stream that repla
 Deno.test("a reader that has nothing yet begins with the stream that exists by then", async () => {
   assert.deepEqual(await Array.fromAsync(replacedStream("02").open({ live: false })), [7]);
 });
+
+Deno.test("without a snapshot, a long bootstrap's messages don't turn into rows", async () => {
+  const messages = Array.from({ length: 5_000 }, (_, index) => `${index}`.padEnd(100));
+  const headers = { "stream-next-offset": "900000", "stream-up-to-date": "true" };
+  const parts = ["", ...messages.map((message) => JSON.stringify(message))]
+    .map((body) => `--x\r\ncontent-type: application/json\r\n\r\n${body}\r\n`);
+  const responses = [
+    failure(410, "offset_trimmed"),
+    new Response(`${parts.join("")}--x--\r\n`, {
+      headers: {
+        ...headers,
+        "content-type": "multipart/mixed; boundary=x",
+        "stream-snapshot-offset": "-1",
+      },
+    }),
+  ];
+  const fetch = () => Promise.resolve(responses.shift() ?? Response.json(["row"], { headers }));
+  const reader = new Ursula("http://one", { fetch }).stream("a/b").open({ live: false });
+  assert.deepEqual(await Array.fromAsync(reader), messages);
+});

@@ -4,7 +4,7 @@
  * @module
  */
 
-import { fromBytes, type JsonMode } from "../encoding/content.ts";
+import { fromBytes, isJson, type JsonMode } from "../encoding/content.ts";
 import { type Part, partsOf } from "../encoding/multipart.ts";
 import { BEGINNING } from "../encoding/offsets.ts";
 import { findPathBelow, pathBelow } from "../encoding/path.ts";
@@ -29,6 +29,9 @@ export interface State<S = unknown> {
 
 /** Maximum size of the messages from a bootstrap. All others come from normal reads. */
 const BOOTSTRAP_BYTES_MAX = 4 * 1024 * 1024;
+/** With more JSON messages or bytes than these, a normal read is worth its round trip. */
+const JSON_PARTS_MAX = 256;
+const JSON_BYTES_MAX = 256 * 1024;
 
 /**
  * Reads the state of the server's fold.
@@ -103,24 +106,32 @@ interface Bootstrap {
 }
 
 async function parseBootstrap(reply: Reply, maxBytes: number): Promise<Bootstrap> {
-  const parts = partsOf(reply);
-  const { value: first } = await parts.next();
-  if (!first) throw new SyntaxError("the bootstrap has no parts");
-  return { reply, first, messages: await messagesWithin(parts, maxBytes).catch(() => undefined) };
-}
-
-async function messagesWithin(
-  parts: AsyncIterable<Part>,
-  maxBytes: number,
-): Promise<unknown[] | undefined> {
+  // A normal read joins messages of bytes, and begins with the rows of a compacted stream. So only
+  // JSON after a snapshot can be left to it merely because that is faster.
+  const hasSnapshot = reply.header("stream-snapshot-offset") !== BEGINNING;
   const messages: unknown[] = [];
-  let bytes = 0;
-  for await (const part of parts) {
-    bytes += part.body.length + 1;
-    if (bytes > maxBytes) return undefined;
-    messages.push(fromBytes(part));
+  let first: Part | undefined, bytes = 0;
+  try {
+    for await (const parts of partsOf(reply)) {
+      for (const part of parts) {
+        if (!first) {
+          first = part;
+          continue;
+        }
+        bytes += part.body.length + 1;
+        const isLong = messages.length >= JSON_PARTS_MAX || bytes > JSON_BYTES_MAX;
+        if (bytes > maxBytes || (isLong && hasSnapshot && isJson(part.contentType))) {
+          return { reply, first, messages: undefined };
+        }
+        messages.push(fromBytes(part));
+      }
+    }
+  } catch (error) {
+    if (!first) throw error;
+    return { reply, first, messages: undefined };
   }
-  return messages;
+  if (!first) throw new SyntaxError("the bootstrap has no parts");
+  return { reply, first, messages };
 }
 
 /** The part is complete, so a retry wouldn't repair its JSON. */

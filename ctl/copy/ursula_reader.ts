@@ -6,8 +6,9 @@
 
 import { Buffer } from "node:buffer";
 import type { WaitingPage } from "../../client/writing/scheduled.ts";
-import { readMultipart } from "../../client/encoding/multipart.ts";
+import { partsOf } from "../../client/encoding/multipart.ts";
 import { bucketPath, pathBelow, pathsOf, subscriptionPath } from "../../client/encoding/path.ts";
+import { chunksOf } from "../../client/transport/body.ts";
 import {
   bucketOf,
   type CapturedPath,
@@ -174,12 +175,15 @@ async function gatherParts(
   into: Gatherer,
   isJson: boolean,
 ): Promise<void> {
-  const response = new Response(ReadableStream.from(body), { headers });
+  const contentType = headers.get("content-type") ?? "";
+  const chunks = chunksOf(new Response(ReadableStream.from(body)));
   try {
-    for await (const part of readMultipart(response)) {
-      into.add(part.body);
-      if (isJson) into.add(COMMA);
-      into.endMessageAt(part.time?.getTime() ?? 0);
+    for await (const parts of partsOf({ contentType, chunks })) {
+      for (const part of parts) {
+        into.add(part.body);
+        if (isJson) into.add(COMMA);
+        into.endMessageAt(part.time?.getTime() ?? 0);
+      }
     }
   } catch (error) {
     if (error instanceof CallError) throw error;

@@ -109,6 +109,36 @@ Deno.test("a snapshot is complete even if many messages follow it", async () => 
   assert.deepEqual(states, ["state"]);
 });
 
+Deno.test("many JSON messages after a snapshot come from a normal read, each once", async () => {
+  for (
+    const [count, length, batchCount] of [[200, 1, 1], [2_000, 1, 2], [5, 100_000, 2]] as const
+  ) {
+    const name = `shop/after-${count}`, texts = ursula.stream<string, string>(name);
+    await texts.create();
+    await texts.append("old");
+    await publish(name, `"state"`);
+    const sent = Array.from({ length: count }, (_, index) => `${index}`.padEnd(length));
+    await Promise.all(sent.map((text) => texts.append(text)));
+    const batches = await Array.fromAsync(texts.open({ live: false }).batches());
+    assert.deepEqual(batches.flatMap(({ snapshot }) => snapshot ?? []), [{ state: "state" }]);
+    assert.deepEqual(batches.flatMap(({ messages }) => messages), sent);
+    assert.equal(batches.length, batchCount);
+    assert.equal(batches.at(-1)?.offset, (await texts.info())?.offset);
+  }
+});
+
+Deno.test("many messages of bytes after a JSON snapshot aren't joined", async () => {
+  for (const contentType of ["application/octet-stream", "application/x-ndjson"]) {
+    const name = `shop/after-${contentType.slice(-6)}`, stream = ursula.stream<Uint8Array>(name);
+    await stream.create({ contentType });
+    await stream.append(Uint8Array.of(1));
+    await publish(name, `"state"`);
+    const sent = Array.from({ length: 300 }, (_, index) => new Uint8Array(1_000).fill(index));
+    await Promise.all(sent.map((bytes) => stream.append(bytes)));
+    assert.deepEqual(await Array.fromAsync(stream.open({ live: false, onSnapshot() {} })), sent);
+  }
+});
+
 Deno.test("append() with ifMatch fails if another writer was faster", async () => {
   const stream = ursula.stream<number>("shop/ifmatch");
   await stream.create();
