@@ -16,6 +16,9 @@ const HEAP_BYTES_MAX = 2_048 * MIB;
 /** A fold that ran out of memory is only retried once the heap is larger by this factor. */
 const RETRY_FACTOR = 1.1;
 
+/** The memory that is assumed for each byte of state, if a reducer can't tell its own. */
+export const BYTES_PER_STATE_BYTE = 64;
+
 /** The parts of a shard's memory for folds, in bytes. */
 export interface FoldMemory {
   /**
@@ -47,10 +50,7 @@ export interface WorkerMemory {
   readonly pages: number;
   /** Garbage is collected once discarded WebAssembly instances take up this many bytes. */
   readonly garbageBytes: number;
-  /**
-   * Capacity of the reducer cache, counted in bytes of the reducers' serialized states. A reducer's
-   * real memory can be up to 64 times the size of its state.
-   */
+  /** Capacity of the reducer cache, in units of {@linkcode BYTES_PER_STATE_BYTE} bytes. */
   readonly keptBytes: number;
   /** Capacity of the cache of compiled modules. */
   readonly modulesBytes: number;
@@ -62,7 +62,7 @@ export function workerMemoryOf(heapBytes: number = HEAP_BYTES_MAX): WorkerMemory
     inputBytes: heapBytes / 6,
     pages: Math.min(Math.floor(heapBytes / 2 / PAGE_BYTES), MEMORY_PAGES_MAX),
     garbageBytes: Math.min(heapBytes / 4, 128 * MIB),
-    keptBytes: Math.min(heapBytes / 4 / 64, 4 * MIB),
+    keptBytes: Math.min(heapBytes / 4 / BYTES_PER_STATE_BYTE, 4 * MIB),
     modulesBytes: Math.min(heapBytes / 32, 16 * MIB),
   };
 }

@@ -13,6 +13,8 @@ export interface Reducer {
   state(): Uint8Array;
   /** Whether caching the reducer pays off. A cached one gives the same results as a new one. */
   readonly isReusable: boolean;
+  /** Estimates the reducer's memory just after `state()`. Missing if the reducer can't tell. */
+  heapBytes?(): number;
 }
 
 /** An error that stops a fold. */

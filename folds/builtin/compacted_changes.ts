@@ -8,8 +8,9 @@
  * @module
  */
 
+import { copyText } from "../../stream/text.ts";
 import { FoldError, type Reducer } from "../reducer.ts";
-import { isObject, jsonText, keyText } from "./json_text.ts";
+import { CHARACTER_BYTES, isObject, jsonText, keyText } from "./json_text.ts";
 import { elementsOf, membersOf, readMessage, type RowChange } from "./state_messages.ts";
 
 /**
@@ -18,6 +19,8 @@ import { elementsOf, membersOf, readMessage, type RowChange } from "./state_mess
  */
 const TRANSACTIONS_MAX = 64;
 const BEGINNING = /^\[(true|false)[,\]]/;
+/** The memory of an entry, and of one of its earlier fields, without their characters. */
+const ENTRY_BYTES = 600, FIELD_BYTES = 250;
 
 /** Maps the field names of a row to their values. Names and values are both JSON text. */
 type Fields = Map<string, string | undefined>;
@@ -25,6 +28,8 @@ type Fields = Map<string, string | undefined>;
 /** A change that is retained in the compacted state. */
 interface Entry {
   change: RowChange;
+  /** The length of the message that `change` is cut from, and so keeps in memory. */
+  readonly messageLength: number;
   /**
    * Fields of earlier values that the last one lacks, by name. TanStack DB keeps them, while
    * `MaterializedState` replaces the value, so such a row needs two changes.
@@ -61,26 +66,29 @@ export class CompactedChanges implements Reducer {
   readonly #entries = new Set<Entry>();
   /** The entries of the rows that exist, by type and key. */
   readonly #rows = new Map<string, Entry>();
+  /** The length of the first state, which stays in memory while any entry is cut from it. */
+  readonly #firstLength: number;
   #hasSkipped = false;
 
   /** @param state a state of the `state-protocol` fold, made with or without `compact` */
   constructor(state: Uint8Array) {
     const text = state.length === 0 ? "{}" : jsonText(state) ?? "";
+    this.#firstLength = state.length;
     const compacted = compactedChanges(text);
     if (compacted !== undefined) {
-      for (const change of compacted.changes) this.#applyText(change);
+      for (const change of compacted.changes) this.#applyText(change, 0);
       this.#hasSkipped = compacted.hasSkipped;
     } else if (isObject(text, 0)) {
       for (const [type, rows = ""] of Object.entries(membersOf(text))) {
         for (const [key, value] of Object.entries(membersOf(rows))) {
-          this.#apply({ type: keyText(type), key: keyText(key), value, headers: "{}" });
+          this.#apply({ type: keyText(type), key: keyText(key), value, headers: "{}" }, 0);
         }
       }
     } else throw new FoldError("invalid_state", "the state isn't a JSON object");
   }
 
   fold(message: Uint8Array): boolean {
-    return this.#applyText(jsonText(message) ?? "");
+    return this.#applyText(jsonText(message) ?? "", message.length);
   }
 
   state(): Uint8Array {
@@ -90,22 +98,33 @@ export class CompactedChanges implements Reducer {
     return new TextEncoder().encode(`[${[this.#hasSkipped, ...texts].join()}]`);
   }
 
-  #applyText(text: string): boolean {
+  heapBytes(): number {
+    let bytes = CHARACTER_BYTES * this.#firstLength;
+    for (const { change, messageLength, earlier, text = "" } of this.#entries) {
+      // The key is also in `#rows`, and earlier fields are also in `text`.
+      let length = messageLength + change.type.length + change.key.length + text.length;
+      if (earlier !== undefined) length += text.length;
+      bytes += ENTRY_BYTES + FIELD_BYTES * (earlier?.size ?? 0) + CHARACTER_BYTES * length;
+    }
+    return bytes;
+  }
+
+  #applyText(text: string, messageLength: number): boolean {
     const message = readMessage(text);
     if (message === "reset") {
       for (const row of this.#rows.values()) this.#replace(row);
       this.#rows.clear();
-    } else if (typeof message === "object") this.#apply(message);
+    } else if (typeof message === "object") this.#apply(message, messageLength);
     this.#hasSkipped ||= message === undefined;
     return message !== undefined;
   }
 
-  #apply(change: RowChange): void {
+  #apply(change: RowChange, messageLength: number): void {
     const name = change.type + change.key;
     const old = this.#rows.get(name);
     const earlier = old && change.value !== undefined ? lacking(change.value, old) : undefined;
     if (old !== undefined) this.#replace(old);
-    const entry = { change, earlier, text: undefined };
+    const entry = { change, messageLength, earlier, text: undefined };
     if (change.value === undefined) this.#rows.delete(name);
     else this.#rows.set(name, entry);
     if (change.value !== undefined || hasTransaction(change)) this.#entries.add(entry);
@@ -128,8 +147,12 @@ function hasTransaction({ headers }: RowChange): boolean {
  */
 function lacking(value: string, { change, earlier = new Map() }: Entry): Fields | undefined {
   if (!isObject(value, 0)) return undefined;
-  for (const [name, old] of Object.entries(membersOf(change.value ?? ""))) earlier.set(name, old);
-  for (const name of Object.keys(membersOf(value))) earlier.delete(name);
+  const fields = membersOf(value);
+  for (const name of Object.keys(fields)) earlier.delete(name);
+  for (const [name, old = ""] of Object.entries(membersOf(change.value ?? ""))) {
+    // Copied, or each field could keep another whole message in memory.
+    if (fields[name] === undefined) earlier.set(name, copyText(old));
+  }
   return earlier.size === 0 ? undefined : earlier;
 }
 

@@ -15,6 +15,9 @@ const ONE_VALUE = { flatten: false, messagesMax: 1 };
 /** Maximum size of the scratch buffer that is reused between calls. */
 const KEPT_BYTES = 1024 * 1024;
 
+/** The most memory that a character of a string takes. */
+export const CHARACTER_BYTES = 2;
+
 const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
 let buffer = new Uint8Array(16 * 1024);
 

@@ -1,7 +1,7 @@
 /**
  * The built-in folds.
  *
- * Reading the state of a Yjs document is most of the work if messages come one by one.
+ * Reading a large state is most of the work if messages come one by one.
  * {@linkcode Builtins} therefore caches recent reducers. It looks them up by the bytes of their
  * states, so the cache never changes a result.
  *
@@ -10,7 +10,7 @@
 
 import { Buffer } from "node:buffer";
 import { LruCache } from "../../io/lru_cache.ts";
-import { workerMemoryOf } from "../memory.ts";
+import { BYTES_PER_STATE_BYTE, workerMemoryOf } from "../memory.ts";
 import type { Reducer } from "../reducer.ts";
 import { type BuiltinReducer, isYjs } from "../types.ts";
 import { CompactedChanges } from "./compacted_changes.ts";
@@ -40,7 +40,7 @@ let yjs: Yjs | undefined;
 export class Builtins {
   readonly #cache: LruCache<CachedReducer>;
 
-  /** @param keptBytes the cache's capacity, measured in bytes of states */
+  /** @param keptBytes the cache's capacity; see `WorkerMemory` */
   constructor(keptBytes: number = workerMemoryOf().keptBytes) {
     this.#cache = new LruCache(keptBytes);
   }
@@ -84,8 +84,14 @@ export class Builtins {
    */
   keep(fold: BuiltinReducer, state: Uint8Array, reducer: Reducer): void {
     const cached = { state: new Uint8Array(state), reducer };
-    this.#cache.set(keyOf(fold, state), cached, state.length + ENTRY_BYTES);
+    this.#cache.set(keyOf(fold, state), cached, sizeOf(state, reducer) + ENTRY_BYTES);
   }
+}
+
+/** Returns how much of the cache's capacity a reducer and the copy of its state take. */
+function sizeOf({ length }: Uint8Array, reducer: Reducer): number {
+  const bytes = reducer.heapBytes?.();
+  return bytes === undefined ? length : Math.ceil((bytes + length) / BYTES_PER_STATE_BYTE);
 }
 
 function keyOf(fold: BuiltinReducer, state: Uint8Array): string {

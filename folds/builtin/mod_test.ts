@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import * as Y from "yjs";
+import type { BuiltinReducer } from "../types.ts";
 import { Builtins } from "./mod.ts";
 
 const bytes = (text: string) => new TextEncoder().encode(text);
@@ -65,5 +66,32 @@ Deno.test("Builtins finds a kept reducer after its state was transferred to anot
     const received = structuredClone(state, { transfer: [state.buffer as ArrayBuffer] });
     assert.equal(state.length, 0);
     assert.ok(builtins.open(fold, received) === reducer, fold);
+  }
+});
+
+Deno.test("Builtins counts totals and rows by their memory, and documents by their states", async () => {
+  const capacity = 20_000, builtins = new Builtins(capacity);
+  /** Whether a reducer is found again whose state is about `times` the capacity. */
+  const isKept = (fold: BuiltinReducer, times: number, messageOf: (key: string) => unknown) => {
+    const reducer = builtins.open(fold, new Uint8Array());
+    for (let key = 0; key % 100 > 0 || reducer.state().length < times * capacity; key++) {
+      reducer.fold(bytes(JSON.stringify(messageOf(`user-${key}`))));
+    }
+    builtins.keep(fold, reducer.state(), reducer);
+    return builtins.open(fold, reducer.state()) === reducer;
+  };
+  const total = (key: string) => ({ key, value: 1 });
+  const row = (key: string) => ({ type: "t", key, value: 1, headers: { operation: "insert" } });
+  const longRow = (key: string) => ({ ...row(key), old_value: "x".repeat(2_000) });
+  assert.ok(isKept("totals-by-key", 3, total));
+  assert.ok(!isKept("totals-by-key", 16, total));
+  assert.ok(isKept("state-protocol/compact", 3, row));
+  assert.ok(!isKept("state-protocol/compact", 8, row));
+  assert.ok(!isKept("state-protocol/compact", 3, longRow), "its messages stay in memory");
+  await builtins.load("yjs");
+  for (const [length, expected] of [[capacity * 0.9, true], [capacity, false]] as const) {
+    const reducer = builtins.open("yjs", stateOf("x".repeat(length)));
+    builtins.keep("yjs", reducer.state(), reducer);
+    assert.equal(builtins.open("yjs", reducer.state()) === reducer, expected);
   }
 });

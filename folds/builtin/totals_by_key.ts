@@ -1,6 +1,9 @@
 import { FoldError, type Reducer } from "../reducer.ts";
-import { jsonText } from "./json_text.ts";
+import { CHARACTER_BYTES, jsonText } from "./json_text.ts";
 import { keyedMessageOf, type KeyOptions } from "./keyed_messages.ts";
+
+/** The memory of a key and its totals, without the key's characters. */
+const KEY_BYTES = 200;
 
 /** The aggregates of one key's values. */
 interface Totals {
@@ -57,6 +60,12 @@ export class TotalsByKey implements Reducer {
 
   state(): Uint8Array {
     return new TextEncoder().encode(JSON.stringify(Object.fromEntries(this.#totals)));
+  }
+
+  heapBytes(): number {
+    let bytes = 0;
+    for (const key of this.#totals.keys()) bytes += KEY_BYTES + CHARACTER_BYTES * key.length;
+    return bytes;
   }
 }
 
