@@ -20,6 +20,7 @@ import {
   type SubscriptionRefusal,
 } from "./changes.ts";
 import { StreamLeases } from "./leases.ts";
+import { groupsToAskAgain, shareOf, sortedStreams } from "./listing.ts";
 import { type Progress, progressOf } from "./progress.ts";
 import type { LeaseTurn } from "./tokens.ts";
 import { fitIntoWebhook } from "./webhook_size.ts";
@@ -134,19 +135,18 @@ export class Subscriptions {
     if (isUnavailable(found)) return found;
     const { subscription, links } = found;
     if (subscription === undefined) return { refused: "subscription_not_found" };
-    const results = await this.#linked(subscription, limit, prefix);
+    const groups = subscription.groups ?? allGroups(this.#access);
+    // With a prefix, the caller looks for particular streams, so a sample won't do.
+    const share = prefix ? limit : shareOf(limit, groups.length);
+    const results = await this.#linked(subscription, share, prefix);
     if (isUnavailable(results)) return results;
-    const known = new Map<StreamKey, OfferedStream>();
-    for (const { streams } of results.values()) {
-      for (const stream of streams) known.set(stream.key, stream);
+    if (share < limit) {
+      const again = groupsToAskAgain(results, share, limit);
+      const rest = await this.#linked({ id, groups: again }, limit);
+      if (isUnavailable(rest)) return rest;
+      for (const [group, result] of rest) results.set(group, result);
     }
-    for (const key of links) {
-      if (!known.has(key)) known.set(key, { key, explicit: true, acked: 0, tail: 0 });
-    }
-    const rankOf = (stream: OfferedStream) =>
-      stream.key === prefix ? 0 : stream.error ? 1 : hasEvents(stream) ? 2 : 3;
-    const streams = [...known.values()].filter(({ key }) => key.startsWith(prefix ?? ""))
-      .sort((one, other) => rankOf(one) - rankOf(other) || (one.key < other.key ? -1 : 1));
+    const streams = sortedStreams(results, links, prefix);
     const progress = progressOf(subscription, [...results.values()]);
     return {
       subscription,
@@ -406,7 +406,7 @@ export class Subscriptions {
 
   /** Asks each group that knows a subscription about its streams. */
   async #linked(
-    { id, groups }: SubscriptionView,
+    { id, groups }: Pick<SubscriptionView, "id" | "groups">,
     limit: number,
     prefix?: string,
   ): Promise<Map<number, ResultOf<"linked">> | Unavailable> {
@@ -453,8 +453,4 @@ function fitted(work: Work | Unavailable): Work | Unavailable {
   const byGroup = fitIntoWebhook(work.subscription, work.byGroup);
   const streams = [...byGroup.values()].flat();
   return { ...work, streams, byGroup, more: work.more || streams.length < work.streams.length };
-}
-
-function hasEvents({ acked, tail }: OfferedStream): boolean {
-  return acked < tail;
 }
