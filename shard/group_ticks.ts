@@ -93,7 +93,9 @@ export class GroupTicks {
         if (all) group.state.changes.limitTo(this.#changeBytesMax);
         group.core.setGrace(graceMs);
         if (group.tickDueMs <= nowMs) this.#tickGroup(group, nowMs, wallMs);
-        if (group.tickDueMs < nowMs + CHECK_MS) active.add(group);
+        // Pinned bytes are freed without an entry, and their room may be used again at once.
+        const isPinning = group.state.cold.pinnedBytes > 0;
+        if (isPinning || group.tickDueMs < nowMs + CHECK_MS) active.add(group);
         else active.delete(group);
       }
     }

@@ -22,6 +22,7 @@ import { checkRange, pinnedRange } from "./cold/object_bytes.ts";
 import { ObjectNumbers } from "./cold/object_numbers.ts";
 import { ownResult } from "./cold/ranges.ts";
 import type { Sweeper } from "./cold/sweeper.ts";
+import { hasRoomForRest } from "./cold/snapshot_room.ts";
 import type { ColdWork } from "./cold/work.ts";
 import { factsOf, type GroupFacts, type JournalFacts, type ShardOwnFacts } from "./facts.ts";
 import type { FitnessMonitor } from "./fitness/mod.ts";
@@ -305,6 +306,11 @@ export class Shard {
     if (leads && this.#mayLackRoom && addsBytes(command)) {
       const refusal = this.refusal(group, isSpared);
       if (refusal !== undefined) return done(refusal);
+    }
+    if (leads && command.type === "stage") {
+      const bytesMax = this.#hot.bytesMax - (this.cold?.takenBytes ?? 0);
+      const hasRoom = hasRoomForRest(this.#groups.values(), bytesMax, replica, command);
+      if (!hasRoom) return done({ unavailable: "overloaded" });
     }
     if (leads && this.#memoryGuard.needsCheck(replica)) {
       const admitted = this.#memoryGuard.admit(replica, command, done);

@@ -25,7 +25,7 @@ import {
   type StreamKey,
   type StreamSnapshot,
 } from "../../stream/mod.ts";
-import { retryChange, submitUntilKnown } from "../routing/retry.ts";
+import { submitUntilKnown } from "../routing/retry.ts";
 import { completeLink, findLink, isMoved, isStreamMissing, type Moved } from "./forks.ts";
 
 /**
@@ -204,19 +204,9 @@ export class SnapshotGroup implements ObjectGroup {
     return this.access.ask(this.id, "object", {});
   }
 
-  /**
-   * Submits a command, and retries after an unknown outcome. A `stage` command is also retried if
-   * the group is overloaded.
-   */
+  /** Submits a command, and retries after an unknown outcome. */
   submit(command: Command): Promise<CommandResult> {
-    const isPiece = command.type === "stage";
-    return retryChange(
-      this.clock,
-      () => this.access.submit(this.id, command),
-      (result) =>
-        isUnavailable(result, "outcome_unknown") ||
-        (isPiece && isUnavailable(result, "overloaded")),
-    );
+    return submitUntilKnown(this.access, this.clock, this.id, command);
   }
 }
 
@@ -228,8 +218,4 @@ function publishOf(publication: Publication, object: ObjectName): PublishSnapsho
 
 function isCondemned(result: CommandResult): boolean {
   return "ok" in result && result.ok === "condemned";
-}
-
-function isUnavailable(result: CommandResult, reason: Unavailable["unavailable"]): boolean {
-  return "unavailable" in result && result.unavailable === reason;
 }

@@ -10,6 +10,7 @@ import {
 import { FLUSH_FROM, type HotBytes } from "../load/hot_bytes.ts";
 import type { ColdJob } from "./jobs.ts";
 import { createObject, LedGroup } from "./new_object.ts";
+import { stagedBytes } from "./snapshot_room.ts";
 import type { ColdParts } from "./tier.ts";
 
 /** Hot data that has waited this long is flushed, even if there is little of it. */
@@ -30,6 +31,8 @@ const FINISHED_PART = 1 / 8;
  * memory. Live streams are flushed, too, once that could reach this fraction of the hot limit.
  */
 const SLAB_WASTE_PART = 1 / 8;
+/** This part of the limit always counts as left by StreamSnapshots, or flushes would be tiny. */
+const LEFT_PART_MIN = 1 / 64;
 
 /** A flush in progress. */
 interface Flush {
@@ -192,15 +195,19 @@ export class Flusher implements ColdJob {
   }
 
   /**
-   * Whether hot data is near its limit. Bytes that are already flushed, and only stay in memory
-   * until their object is stored here ("pinned"), don't count.
+   * Whether hot data is near its limit, of which StreamSnapshots take their full lengths. Bytes that
+   * are already flushed, and only stay in memory until their object is stored here ("pinned"), don't
+   * count.
    */
   #isMemoryShort(): boolean {
-    let bytes = this.#hot?.unappliedBytes ?? 0;
+    if (this.#hot === undefined) return false;
+    const { bytesMax, unappliedBytes } = this.#hot;
+    let bytes = unappliedBytes, leftBytes = bytesMax;
     for (const { state } of this.#parts.groups) {
       bytes += state.hotFootprint - state.cold.pinnedBytes;
+      if (state.cold.pinnedBytes > 0) leftBytes -= stagedBytes(state).announced;
     }
-    return this.#hot !== undefined && bytes > this.#hot.bytesMax * FLUSH_FROM;
+    return bytes > Math.max(leftBytes, bytesMax * LEFT_PART_MIN) * FLUSH_FROM;
   }
 
   #start(group: Group, options?: FlushOptions): Flush {

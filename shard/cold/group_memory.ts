@@ -3,6 +3,7 @@ import type { LogLine } from "../../io/mod.ts";
 import type { Command, GroupState, StageObject } from "../../stream/mod.ts";
 import { addsBytes } from "../load/hot_bytes.ts";
 import type { ColdCounters } from "./facts.ts";
+import { stagedBytes } from "./snapshot_room.ts";
 
 /** Maximum size of a StreamSnapshot if `--max-snapshot-bytes` has its default value. */
 const SNAPSHOT_BYTES_MAX = 128 * 1024 * 1024;
@@ -16,7 +17,7 @@ const ROOM_AGAIN = 7 / 8;
  *
  * Pieces of StreamSnapshots don't count, because publishing one must not hold up appends. They have
  * a limit of their own, which is higher by one largest snapshot. It is checked for the whole
- * snapshot before the first piece. So a snapshot is never refused halfway, and wherever appends are
+ * snapshot before the first piece. So it never stops a snapshot halfway, and wherever appends are
  * accepted there is room for one. The command that publishes it adds no bytes and is never refused.
  */
 export class GroupMemory {
@@ -90,21 +91,4 @@ export class GroupMemory {
  */
 function bytesOf(state: GroupState): number {
   return state.hotBytes + state.cold.pinnedBytes - stagedBytes(state).staged;
-}
-
-/**
- * Returns the bytes of StreamSnapshots in memory: `staged` counts the pieces that have arrived,
- * `announced` the full lengths.
- */
-function stagedBytes(
-  { cold }: GroupState,
-): { readonly staged: number; readonly announced: number } {
-  let staged = 0, announced = 0;
-  for (const number of cold.pinnedObjects()) {
-    const object = cold.objects.get(number);
-    if (object?.staged === undefined) continue;
-    staged += object.staged;
-    announced += object.length;
-  }
-  return { staged, announced };
 }
