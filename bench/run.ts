@@ -26,6 +26,7 @@ import { overload } from "./scenarios/overload.ts";
 import { parked } from "./scenarios/parked.ts";
 import type { Scenario, Settings } from "./scenarios/scenario.ts";
 import { shardBalance } from "./scenarios/shard_balance.ts";
+import { snapshots } from "./scenarios/snapshots.ts";
 import { restart, start } from "./scenarios/start.ts";
 import { startMemory } from "./scenarios/start_memory.ts";
 import { threeNodes } from "./scenarios/three_nodes.ts";
@@ -52,6 +53,7 @@ const SCENARIOS: Scenario[] = [
   startMemory,
   threeNodes,
   latency,
+  snapshots,
   failover,
   idleTraffic,
   overload,

@@ -10,7 +10,8 @@ import { freePort, peerProgram, programIsAbsent, scratchFolder, startProcess } f
 
 const PROGRAM = "ursula";
 const CRATE = "ursula --version 0.11.5 --locked";
-const BUCKET = "bench";
+/** The bucket that a started cluster has. */
+export const BUCKET = "bench";
 /** All compared clusters have this many Raft groups, because fewer groups need fewer messages. */
 export const GROUPS = 16;
 /** Groups only become available some time after their nodes respond. */
