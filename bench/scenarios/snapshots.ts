@@ -1,6 +1,7 @@
 /** Publishing snapshots on three idle nodes, and the bootstraps that follow. @module */
 
 import { randomBytes } from "node:crypto";
+import { setTimeout } from "node:timers/promises";
 import { Window } from "../load/window.ts";
 import type { RunningNodes } from "../peers/nodes.ts";
 import { ourNodes } from "../peers/our_nodes.ts";
@@ -13,6 +14,8 @@ const MEGABYTES = [0.1, 1, 10];
 /** The streams of each size that warm a cluster up, and those whose median counts. */
 const WARM_STREAMS = 2;
 const STREAMS = 5;
+/** Lets the nodes finish storing the previous snapshot, so that they are idle. */
+const SETTLE_MS = 400;
 /** What follows each snapshot. */
 const MESSAGES = JSON.stringify(
   Array.from({ length: 10_000 }, (_, n) => ({ n, text: "a small edit" })),
@@ -56,6 +59,7 @@ async function publishAndBootstrap(url: string, bytes: number) {
   const { offset } = await send("POST", url, "{}");
   // Random bytes, because only this server would compress others.
   const state = new Uint8Array(randomBytes(bytes));
+  await setTimeout(SETTLE_MS);
   const published = await send("PUT", `${url}/snapshot/${offset}`, state);
   await send("POST", url, MESSAGES);
   const bootstrap = await send("GET", `${url}/bootstrap`);
