@@ -77,8 +77,12 @@ export class FsColdStore implements ColdStore {
     const temporary = `${root}/${INCOMING}/${this.#incomingName()}`;
     try {
       await this.#makeFolder(parentOf(temporary));
+      // A node that stops doesn't wait for this, and its owner may be deleting the directory.
+      signal?.throwIfAborted();
       await this.#write(temporary, exactly(size, parts, signal));
+      signal?.throwIfAborted();
       await this.#makeFolder(parentOf(path));
+      signal?.throwIfAborted();
       await disk.rename(temporary, path);
     } catch (error) {
       // The folder may have been deleted. The next `put` creates it again.

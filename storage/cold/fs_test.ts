@@ -56,6 +56,28 @@ Deno.test("a power failure during FsColdStore.put() leaves a complete object or 
   assert.ok(swept > 20, `leftovers must happen: ${swept}`);
 });
 
+Deno.test("FsColdStore.put() creates nothing once it is aborted", async () => {
+  let aborted = 0;
+  for (let count = 0; count < 150; count++) {
+    const disk = newDisk(1), stop = new AbortController(), late: string[] = [];
+    const store = await opened(disk);
+    for (const name of ["makeDirectory", "open", "rename"] as const) {
+      const call = disk[name].bind(disk) as (...all: unknown[]) => unknown;
+      const noting = (...all: unknown[]) => {
+        if (stop.signal.aborted) late.push(name);
+        return call(...all);
+      };
+      Object.assign(disk, { [name]: noting });
+    }
+    const put = store.put(KEY, 20_000, parts(patterned(20_000)), stop.signal);
+    await steps(count);
+    stop.abort();
+    await put.catch(() => aborted++);
+    assert.deepEqual(late, [], `after ${count} steps`);
+  }
+  assert.ok(aborted > 10 && aborted < 150, `both must happen: ${aborted}`);
+});
+
 Deno.test("FsColdStore.put() is durable when it resolves, and a power failure can undo delete()", async () => {
   for (let seed = 1; seed <= 50; seed++) {
     let disk = newDisk(seed);
