@@ -1,4 +1,5 @@
 import assert from "node:assert/strict";
+import { CROWD_SESSIONS } from "../../group/bootstraps.ts";
 import { type BootstrapStretch, type Group, SMALL_READ_BYTES } from "../../group/mod.ts";
 import { objectKey } from "../../storage/cold/mod.ts";
 import { accessTo } from "../../tests/fixtures/access.ts";
@@ -141,7 +142,8 @@ Deno.test("bootstraps whose clients take nothing leave all room to reads", async
   const all = await given();
   for (let n = 0; n < 300; n++) {
     const found = await all.clock.until(all.next(await all.begin("demo/large")));
-    assert.ok("bytes" in found && found.bytes.length === MIB / 4);
+    assert.ok("bytes" in found);
+    assert.equal(found.bytes.length, n < CROWD_SESSIONS ? MIB / 4 : MIB / 16);
   }
   const beganMs = all.clock.monotonicMs();
   const reads = Array.from({ length: 16 }, () => all.read());
