@@ -276,6 +276,8 @@ Deno.test("json: text keeps the digits of events, results and dead letters", asy
   assert.deepEqual((await to?.last(2))?.messages, [text]);
   await from?.append(text);
   await assert.rejects(process(() => Promise.reject(new GiveUp())), GiveUp);
+  // The server stores the letter after it has answered the worker.
+  await eventually(async () => (await subscription.info())?.givenUp === 1, "the letter is stored");
   const letters = await Array.fromAsync(subscription.failed({ json }));
   assert.deepEqual(letters.map(({ message }) => message), [text]);
 });
