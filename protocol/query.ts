@@ -62,6 +62,8 @@ export interface Query {
   readonly awareness: string | undefined;
   /** The top-level folder whose quota a bucket request refers to. */
   readonly folder: string | undefined;
+  /** Whether to list the deleted streams that forks keep, for `parseSwitch()`. */
+  readonly deleted: string | undefined;
   /** Selects one scheduled message by its key. The parameter `id` selects one by its id. */
   readonly key: string | undefined;
   readonly id: string | undefined;
@@ -169,6 +171,7 @@ function emptyQuery(): Mutable<Query> {
     token: undefined,
     awareness: undefined,
     folder: undefined,
+    deleted: undefined,
     key: undefined,
     id: undefined,
     from: undefined,
@@ -201,6 +204,7 @@ function assign(query: Mutable<Query>, name: string, value: string): void {
     case "token":
     case "awareness":
     case "folder":
+    case "deleted":
     case "key":
     case "id":
     case "from":

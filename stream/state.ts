@@ -202,6 +202,24 @@ export class GroupState extends GroupData {
     }));
   }
 
+  /** Like {@linkcode listStreams}, but returns only the soft-deleted streams. */
+  listSoftDeleted(
+    bucket: string,
+    prefix: string,
+    after: string | undefined,
+    limit: number,
+  ): ListedStream[] {
+    const record = this.buckets.get(bucket);
+    if (!record?.softDeleted) return [];
+    // They are never parked, so no table has to be read.
+    const streams = record.inOrder(`${bucket}/${prefix}`, after && `${bucket}/${after}`)
+      .filter(({ softDeleted }) => softDeleted);
+    return Array.from(streams.take(limit), (stream) => ({
+      streamId: stream.key.slice(bucket.length + 1),
+      facts: factsOf(stream),
+    }));
+  }
+
   /** Returns how far the stream `key` has stored results for the events of the stream `input`. */
   positionIn(key: StreamKey, input: StreamKey): InputPosition | undefined {
     const stream = this.streams.get(key);

@@ -1,9 +1,11 @@
 import type { Bucket, Deletion } from "../../client/mod.ts";
+import { ignoreErrors } from "../../client/errors.ts";
 import { partialDeletionOf } from "../../client/resources/listing.ts";
 import { formatSize } from "../../protocol/mod.ts";
 import type { Context } from "../context.ts";
 import { CliError, UsageError } from "../errors.ts";
-import { plural } from "../output.ts";
+import { keptForForks } from "../kept_streams.ts";
+import { plural, type Screen } from "../output.ts";
 import { shellWord } from "../shell.ts";
 import { parseStreamName, whyFailed } from "../streams.ts";
 
@@ -83,28 +85,63 @@ export async function rm(
       throw new CliError(`${so}: ${whyFailed(error)}; to continue, run this again`);
     });
   const [first] = left;
-  if (whole !== undefined && first === undefined) await bucket.delete();
+  // Only check at the end: a source that is deleted before its fork stays until the fork is deleted.
+  let unchecked: string | undefined;
+  const kept = await keptForForks(ursula, name, which).catch((error) => {
+    unchecked = whyFailed(error);
+    return [];
+  });
+  if (whole !== undefined && first === undefined && kept.length === 0) {
+    // The server refuses this while forks keep streams of the bucket, so it is a check, too.
+    const expected = unchecked === undefined ? [] : ["bucket_not_empty" as const];
+    if (await ignoreErrors(expected, bucket.delete()) !== undefined) unchecked = undefined;
+  }
+  const mayBeKept = kept.length > 0 || unchecked !== undefined;
   await screen.result({
     place: `/${key}`,
     deleted,
     left: left.length,
-    erased_by: erasedBy,
+    kept_for_forks: kept.length > 0 ? kept.map((name) => `/${name}`) : undefined,
+    forks_unchecked: unchecked,
+    erased_by: mayBeKept ? undefined : erasedBy,
     old_data: oldData,
   });
   await screen.line(`${plural(deleted, "stream")} deleted`);
+  await showKept(screen, kept, unchecked);
   if (first !== undefined) {
     const why = first.error
       ? whyFailed(first.error)
       : "it was created meanwhile; run this again if it should be deleted, too";
     throw new CliError(`${plural(left.length, "stream")} left, such as /${first.name}: ${why}`);
   }
-  if (deleted === 0) {
+  if (deleted === 0 && kept.length === 0) {
     await screen.note("found no stream; unless you have deleted it before, check the name");
   }
-  await screen.line(`nothing is left ${isPrefix ? "below" : "of"} /${key}`);
-  if (oldData === undefined) return await screen.line(aboutCopies(erasedBy));
-  await screen.line("leftover data of the cluster can keep it indefinitely:");
-  for (const copy of oldData) await screen.line(copy, "yellow");
+  if (!mayBeKept) await screen.line(`nothing is left ${isPrefix ? "below" : "of"} /${key}`);
+  else if (whole !== undefined) {
+    await screen.note("the bucket stays while forks keep streams of it");
+  }
+  if (oldData !== undefined) {
+    await screen.line("leftover data of the cluster can keep it indefinitely:");
+    for (const copy of oldData) await screen.line(copy, "yellow");
+  } else if (!mayBeKept || erasedBy === undefined) {
+    await screen.line(aboutCopies(erasedBy));
+  }
+}
+
+/** @param unchecked why it is unknown which streams forks keep */
+async function showKept(
+  screen: Screen,
+  kept: readonly string[],
+  unchecked: string | undefined,
+): Promise<void> {
+  if (unchecked !== undefined) {
+    await screen.line(`couldn't check whether forks keep deleted data: ${unchecked}`, "yellow");
+  }
+  if (kept.length === 0) return;
+  await screen.line(`forks keep all bytes of ${plural(kept.length, "deleted stream")}:`);
+  for (const name of kept) await screen.line(`/${name}`, "yellow");
+  await screen.line("to erase them, delete the forks and their forks, then run this again");
 }
 
 async function hasStreams(bucket: Bucket, prefix: string): Promise<boolean> {

@@ -97,7 +97,13 @@ export const BUCKET_ROUTES: Routes<StreamsContext> = {
       open: "briefly",
       operation: OPERATION.stream_list,
       handle: listStreams,
-      parameters: PAGE,
+      parameters: [
+        ...PAGE,
+        inQuery(
+          "deleted",
+          flag("Lists the deleted streams that forks keep, instead of the others."),
+        ),
+      ],
       responses: {
         200: json(
           "The streams that your token covers, by name.",
@@ -105,6 +111,7 @@ export const BUCKET_ROUTES: Routes<StreamsContext> = {
             "StreamList",
             object({
               bucket_id: text("The name of the bucket."),
+              deleted: optional(flag("As in the request.")),
               stream_count: integer("How many this page has."),
               streams: list(LISTED_STREAM),
               ...PAGE_FIELDS,

@@ -206,3 +206,105 @@ Deno.test("rm doesn't confirm an erasure for a name that was mistyped", async ()
   await create("typos/*");
   assert.match((await rm("/typos/*", ["--yes"])).stdout, /^1 stream deleted/);
 });
+
+async function fork(source: string, name: string): Promise<void> {
+  const path = (key: string) => `/v1/stream/${key.split("/").map(encodeURIComponent).join("/")}`;
+  const headers = { "stream-forked-from": path(source) };
+  const response = await fetch(server().url + path(name), { method: "PUT", headers });
+  await response.body?.cancel();
+  assert.equal(response.status, 201);
+}
+
+/** What `rm` prints about the streams that forks keep. */
+function kept(...names: string[]): string {
+  return `forks keep all bytes of ${names.length} deleted stream${names.length > 1 ? "s" : ""}:\n` +
+    names.map((name) => `${name}\n`).join("") +
+    "to erase them, delete the forks and their forks, then run this again\n";
+}
+
+Deno.test("rm names the streams that forks keep, also if they were deleted before", async () => {
+  await create("runs/1/a", "runs/1/a\nb", "runs/1/plain", "runs/10/a");
+  await fork("runs/1/a", "retries/a");
+  await fork("runs/1/a\nb", "retries/b");
+  await fork("runs/10/a", "retries/c");
+  assert.deepEqual(await rm("/runs/10/a", ["--yes"]), {
+    code: 0,
+    stdout: `1 stream deleted\n${kept("/runs/10/a")}`,
+    stderr: "",
+  });
+  const both = kept("/runs/1/a", "/runs/1/a\\x0ab");
+  assert.equal((await rm("/runs/1/", ["--yes"])).stdout, `3 streams deleted\n${both}`);
+  for (const args of [["--yes"], []]) {
+    const again = await rm("/runs/1/", args);
+    assert.deepEqual(again, { code: 0, stdout: `0 streams deleted\n${both}`, stderr: "" });
+  }
+  assert.deepEqual(await ctlJson(["rm", "/runs/1/a", "--yes", "--url", server().url]), {
+    place: "/runs/1/a",
+    deleted: 0,
+    left: 0,
+    kept_for_forks: ["/runs/1/a"],
+  });
+  assert.match((await rm("/runs/1/plain", ["--yes"])).stdout, /nothing is left of/);
+  await rm("/retries", ["--yes"]);
+  assert.match((await rm("/runs/1/", ["--yes"])).stdout, /nothing is left below/);
+});
+
+Deno.test("rm follows chains of forks, and doesn't name sources whose forks it deletes", async () => {
+  await create("chains/in/m", "chains/out/a");
+  await fork("chains/in/m", "chains/in/a");
+  await fork("chains/in/m", "chains/in/z");
+  const inside = await rm("/chains/in/", ["--yes"]);
+  assert.equal(inside.stdout, "3 streams deleted\nnothing is left below /chains/in/\n");
+
+  await fork("chains/out/a", "chains/out/b");
+  await fork("chains/out/b", "elsewhere/c");
+  const { code, stdout, stderr } = await rm("/chains", ["--yes"]);
+  assert.equal(stdout, `2 streams deleted\n${kept("/chains/out/a", "/chains/out/b")}`);
+  assert.deepEqual([code, stderr], [0, "the bucket stays while forks keep streams of it\n"]);
+  await rm("/elsewhere/c", ["--yes"]);
+  assert.match((await rm("/chains", ["--yes"])).stdout, /nothing is left of \/chains\n/);
+  await assert.rejects(namesIn("chains"), { code: "bucket_not_found" });
+});
+
+Deno.test("rm reads all pages of kept streams, and promises no date for them", async () => {
+  await using front = new Front(server().url, async (request, pass) => {
+    const { pathname, search } = new URL(request.url);
+    if (pathname === "/dated") return Response.json({ erased_within_ms: 1_000 });
+    return search.includes("deleted")
+      ? await fetch(`${server().url}${pathname}${search}&limit=1`)
+      : await pass();
+  });
+  await create("dated/1/a", "dated/1/b");
+  await fork("dated/1/a", "dated/2/a");
+  await fork("dated/1/b", "dated/2/b");
+  const run = async (...args: string[]) =>
+    (await ctl(["rm", ...args, "--yes", "--url", front.url])).stdout;
+  assert.equal(await run("/dated/1/"), `2 streams deleted\n${kept("/dated/1/a", "/dated/1/b")}`);
+  assert.doesNotMatch(await run("/dated/1/", "--json"), /erased_by/);
+  assert.match(await run("/dated/2/"), /will be gone by/);
+});
+
+Deno.test("rm says if it can't check for forks, and succeeds", async () => {
+  let answer = () => refusal(403, "forbidden", "not allowed");
+  await using front = new Front(
+    server().url,
+    async (request, pass) => request.url.includes("deleted=") ? answer() : await pass(),
+  );
+  await create("blind/a", "blind/b", "sighted/a");
+  await fork("blind/a", "seeing/a");
+  const unchecked =
+    "1 stream deleted\ncouldn't check whether forks keep deleted data: not allowed\n";
+  for (const place of ["/blind/a", "/blind"]) {
+    const { code, stdout } = await rm(place, ["--yes"], front.url);
+    assert.deepEqual([code, stdout], [0, unchecked]);
+  }
+  assert.match((await rm("/sighted", ["--yes"], front.url)).stdout, /nothing is left of/);
+  // A proxy that drops the parameter.
+  answer = () => Response.json({ streams: [], next_cursor: null });
+  assert.deepEqual(await ctlJson(["rm", "/blind/a", "--yes", "--url", front.url]), {
+    place: "/blind/a",
+    deleted: 0,
+    left: 0,
+    forks_unchecked: "the server doesn't list deleted streams",
+  });
+});
