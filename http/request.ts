@@ -36,3 +36,10 @@ export function authorityOf({ headers, url }: Pick<HttpRequest, "headers" | "url
   const start = url.indexOf(SCHEME_END) + SCHEME_END.length;
   return (headers.get("host") ?? url.slice(start, url.indexOf("/", start))).toLowerCase();
 }
+
+/** The path of a URL, as the client has sent it. */
+export function pathOf(url: string): string {
+  const start = url.indexOf("/", url.indexOf(SCHEME_END) + SCHEME_END.length);
+  const end = url.indexOf("?", start);
+  return url.slice(start, end < 0 ? url.length : end);
+}

@@ -1,8 +1,9 @@
 import type { Clock } from "../io/mod.ts";
 import type { LogFields } from "../node/log.ts";
 import { Exchange, type ExchangeServices } from "./exchange.ts";
+import { namesIn, type NamingBody, withoutSecrets } from "./logged_names.ts";
 import type { Reply } from "./reply.ts";
-import type { HttpRequest } from "./request.ts";
+import { type HttpRequest, pathOf } from "./request.ts";
 import type { Arrival } from "./transport/stalled_clients.ts";
 import { whoOf } from "./who.ts";
 
@@ -15,15 +16,14 @@ export interface RequestLog {
   readonly write: LogRequest;
 }
 
-const SCHEME_LENGTH = "http://".length;
-
 /**
- * Logs the request when the whole response was sent. Leaves out queries, headers and bodies,
- * because they can contain private data.
+ * Logs the request when the whole response was sent. Of queries, headers and bodies, it only logs
+ * the names of streams, because the rest can contain private data.
  */
 export class LoggedExchange extends Exchange {
   readonly #log: RequestLog;
   readonly #where: LogFields;
+  #names: LogFields;
 
   constructor(
     services: ExchangeServices,
@@ -36,6 +36,11 @@ export class LoggedExchange extends Exchange {
     super(services, request, method, resolve, arrival);
     this.#log = log;
     this.#where = this.addressFields;
+    this.#names = namesIn(request, pathOf(request.url));
+  }
+
+  override noteBody(body: NamingBody): void {
+    this.#names = namesIn(this.request, pathOf(this.request.url), body);
   }
 
   override reply(reply: Reply): void {
@@ -60,20 +65,14 @@ export class LoggedExchange extends Exchange {
     const bytesIn = Number(headers.get("content-length") ?? NaN);
     write({
       method: this.method,
-      path: pathOf(url),
+      path: withoutSecrets(pathOf(url)),
       status,
       ms: Math.round((clock.monotonicMs() - this.startMs) * 1000) / 1000,
       ...(Number.isNaN(bytesIn) ? {} : { bytes_in: bytesIn }),
       bytes_out: bytesOut,
       ...whoOf(this.credentials),
       ...this.#where,
+      ...this.#names,
     });
   }
-}
-
-/** The path of a URL, as the client has sent it. */
-export function pathOf(url: string): string {
-  const start = url.indexOf("/", SCHEME_LENGTH + 1);
-  const end = url.indexOf("?", start);
-  return url.slice(start, end < 0 ? url.length : end);
 }

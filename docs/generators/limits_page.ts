@@ -13,6 +13,7 @@ import { LATER_BYTES_MAX } from "../../http/later/request.ts";
 import { KEY_LENGTH_MAX } from "../../http/later/waiting.ts";
 import { WAIT_MS_MAX as WRITE_WAIT_MS_MAX } from "../../http/limits/write_queue.ts";
 import * as multiplex from "../../http/live/multiplex/request.ts";
+import { NAMES_LENGTH_MAX } from "../../http/logged_names.ts";
 import { ITEMS_MAX } from "../../http/multi_write/request.ts";
 import { BODY_BYTES_MAX as MULTI_WRITE_BYTES_MAX } from "../../http/multi_write/write.ts";
 import * as proxy from "../../http/proxy/copy.ts";
@@ -128,6 +129,7 @@ const LIMITS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
     ),
     "Multiplexed read: patterns": count(multiplex.PATTERNS_MAX),
     "Multiplexed read: parameters in the URL or body": count(multiplex.PARAMETERS_MAX),
+    "Names in a line of the access log": characters(NAMES_LENGTH_MAX),
   },
   "Signals": {
     "Signal size": size(SIGNAL_BYTES_MAX),

@@ -65,6 +65,7 @@ export async function putSubscription(
   const { request, credentials } = exchange;
   const body = await readJson(context, request);
   if ("status" in body) return body;
+  exchange.noteBody(body.values);
   const { bucket, key: id } = route;
   const root = rootOf(context, request, route);
   const nowMs = context.clock.wallMs();
@@ -168,6 +169,7 @@ export async function changeSubscription(
   const { request, credentials } = exchange;
   const body = await readJson(context, request);
   if ("status" in body) return body;
+  exchange.noteBody(body.values);
   const refusal = await refusalFor(context, credentials, bucket, id);
   if (refusal !== undefined) return refusal;
   const { values } = body;
@@ -267,6 +269,7 @@ export async function linkStreams(
   const { request, credentials } = exchange;
   const body = await readJson(context, request);
   if ("status" in body) return body;
+  exchange.noteBody(body.values);
   const keys = parseStreams(bucket, body.values["streams"]);
   if (typeof keys === "string") return NOT_VALID(keys);
   const link = (): Promise<Reply> => relink(context, credentials, id, keys, true);

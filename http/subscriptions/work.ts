@@ -86,11 +86,12 @@ function claimOf(ring: KeyRing, purpose: TokenPurpose, bucket: string, work: Wor
 export function acknowledge(purpose: TokenPurpose) {
   return async (
     context: SubscriptionsContext,
-    { request }: Exchange,
+    exchange: Exchange,
     { bucket, key: id }: Route,
   ): Promise<Reply> => {
-    const found = await readWake(context, request, id, purpose);
+    const found = await readWake(context, exchange.request, id, purpose);
     if ("status" in found) return found;
+    exchange.noteBody(found.values);
     const acks = parseAcks(bucket, found.values["acks"]);
     if (typeof acks === "string") return NOT_VALID(acks);
     const isDone = found.values["done"] ?? false;

@@ -51,6 +51,7 @@ const LONG_POLL = /(?:^|[?&])live=long-poll(?:&|$)/;
 export function readLive(context: MultiplexContext, exchange: Exchange): void {
   paramsOf(context, exchange).then((text) => {
     if (typeof text !== "string") return exchange.reply(text);
+    if (exchange.method === "POST") exchange.noteBody(text);
     // Use one queue per response, so that naming more streams doesn't earn more turns. The `/`
     // separates it from the queues of plain reads, because the name isn't authorized yet.
     const queue = `/${FIRST_NAME.exec(text)?.[1]}`;
