@@ -64,6 +64,15 @@ Deno.test("if a source fails, earlier data is stored, and later appends come aft
   assert.equal(await textOf(stream), "half an answer!");
 });
 
+Deno.test("a source stores nothing after a value that the server refuses", async () => {
+  const stream = ursula.stream<unknown>("append/hole");
+  await stream.create();
+  const tooDeep = JSON.parse("[".repeat(1_100) + "]".repeat(1_100));
+  const values = [1, 2, 3, tooDeep, 4, 5];
+  await assert.rejects(stream.append(ReadableStream.from(values)), { code: "invalid_json" });
+  assert.deepEqual(await Array.fromAsync(stream.open({ live: false })), [1, 2, 3]);
+});
+
 Deno.test("a reader can stop a model by closing the stream", async () => {
   const stream = await textStream("stop");
   const { stream: tokens, control, cancelled } = source<string>();
