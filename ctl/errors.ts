@@ -11,6 +11,20 @@ export class Aborted extends CliError {
   override readonly prefix = "aborted";
 }
 
+/** The exit code that a shell reports for a program that was ended by each signal. */
+export const EXIT_CODES = { SIGINT: 130, SIGTERM: 143 };
+
+/** A signal has ended a command before its work was done. */
+export class Interrupted extends CliError {
+  override readonly exitCode: number;
+  override readonly prefix = "interrupted";
+
+  constructor(message: string, signal: keyof typeof EXIT_CODES = "SIGINT") {
+    super(message);
+    this.exitCode = EXIT_CODES[signal];
+  }
+}
+
 /** The command line or the manifest is invalid. */
 export class UsageError extends CliError {
   override readonly prefix = "usage";

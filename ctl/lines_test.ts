@@ -18,7 +18,7 @@ async function batches(stream: ReadableStream<Uint8Array>): Promise<string[][]> 
 }
 
 Deno.test("batchesOfLines() keeps line breaks, and a last line without one", async () => {
-  assert.deepEqual(await batches(source("a\n\nb", "c\r\n", "d")), [["a\n", "\n", "bc\r\n", "d"]]);
+  assert.deepEqual(await batches(source("a\n\nb", "c\r\n", "d")), [["a\n", "\n", "bc\r\n"], ["d"]]);
   assert.deepEqual(await batches(source()), []);
 });
 

@@ -6,12 +6,10 @@
  */
 
 import type { Context } from "./context.ts";
-import { CliError } from "./errors.ts";
+import { CliError, EXIT_CODES } from "./errors.ts";
 import type { Screen } from "./output.ts";
 import { type Figure, pause, ProgressDeadline } from "./time.ts";
 
-/** The exit code that a shell reports for a program that was ended by each signal. */
-const EXIT_CODES = { SIGINT: 130, SIGTERM: 143 };
 const POLL_MS = 200;
 
 /** Options of a {@linkcode LongCommand}. */

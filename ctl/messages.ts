@@ -11,6 +11,7 @@ const decoder = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
 export interface Messages {
   readonly messages: readonly (string | Uint8Array)[];
   readonly offsets?: readonly string[] | undefined;
+  readonly times?: readonly (Date | undefined)[] | undefined;
   /** Whether the read has reached the current end of the stream. */
   readonly upToDate: boolean;
 }
@@ -41,15 +42,24 @@ export class AsObjects implements Format {
   /** The bytes of an incomplete UTF-8 character. A message can end in the middle of one. */
   #rest = new Uint8Array();
   #restFrom = 0;
+  readonly #stream: string | undefined;
+  /** When the latest message was appended, if that is known. */
+  #time: Date | undefined;
 
-  encode({ messages, offsets = [], upToDate }: Messages): Uint8Array {
+  /** @param stream if given, each object has this name, and the time of its message */
+  constructor(stream?: string) {
+    this.#stream = stream;
+  }
+
+  encode({ messages, offsets = [], times = [], upToDate }: Messages): Uint8Array {
     const lines = messages.map((message, at) => {
+      this.#time = times[at];
       const from = Number(offsets[at]);
       if (typeof message !== "string") return this.#bytes(message, from, upToDate);
       // The server stores a comma after each message.
       const next = from + encoder.encode(message).length + 1;
       // Insert the message as text, because parsing it would change numbers such as 1.0.
-      return lineOf(from, next, `"value":${message}`);
+      return this.#lineOf(from, next, `"value":${message}`);
     });
     return encoder.encode(lines.join(""));
   }
@@ -57,7 +67,7 @@ export class AsObjects implements Format {
   end(): Uint8Array {
     const line = this.#rest.length === 0
       ? ""
-      : lineOf(this.#restFrom, this.#restFrom + this.#rest.length, base64(this.#rest));
+      : this.#lineOf(this.#restFrom, this.#restFrom + this.#rest.length, base64(this.#rest));
     return encoder.encode(line);
   }
 
@@ -77,14 +87,17 @@ export class AsObjects implements Format {
     this.#rest = all.slice(end);
     const next = from + bytes.length - this.#rest.length;
     this.#restFrom = end === 0 ? start : next;
-    return end === 0 ? "" : lineOf(start, next, data);
+    return end === 0 ? "" : this.#lineOf(start, next, data);
+  }
+
+  #lineOf(from: number, next: number, data: string): string {
+    const origin = this.#stream === undefined
+      ? ""
+      : `"stream":${JSON.stringify(this.#stream)},"time":${JSON.stringify(this.#time ?? null)},`;
+    return `{${origin}"offset":${from},"next_offset":${next},${data}}\n`;
   }
 }
 
 function base64(bytes: Uint8Array): string {
   return `"base64":"${Buffer.from(bytes).toString("base64")}"`;
-}
-
-function lineOf(from: number, next: number, data: string): string {
-  return `{"offset":${from},"next_offset":${next},${data}}\n`;
 }

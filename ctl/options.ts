@@ -20,6 +20,9 @@ export interface Amount {
   readonly hasUnit: boolean;
 }
 
+/** In a script, a shorter age needs a unit even without messages, because it runs before they come. */
+export const BARE_AGE_MS_MIN = 3_600_000;
+
 /**
  * Like {@linkcode parseDuration}, but also returns whether a unit was given. For options where a
  * forgotten unit can delete data.

@@ -14,6 +14,7 @@ import { makeInnerFolder, makePrivateDirectory } from "../io/folders.ts";
 import { type FileLock, lockedFile } from "../io/lock.ts";
 import { isWindows } from "../io/runtime.ts";
 import { decodeText } from "../protocol/mod.ts";
+import { AHEAD_BYTES } from "./arrivals.ts";
 import { BrokenPipe } from "./errors.ts";
 import type { Files, Machine, Output } from "./machine.ts";
 
@@ -113,7 +114,9 @@ async function unlessMissing<T, F>(result: Promise<T>, fallback: F): Promise<T |
 /** The machine that this process runs on. */
 export const ownMachine: Machine = {
   get stdin() {
-    return Readable.toWeb(process.stdin) as unknown as ReadableStream<Uint8Array>;
+    // The default strategy counts chunks instead of bytes, and so reads gigabytes ahead.
+    const strategy = { highWaterMark: AHEAD_BYTES, size: ({ length }: Uint8Array) => length };
+    return Readable.toWeb(process.stdin, { strategy }) as unknown as ReadableStream<Uint8Array>;
   },
   get isInteractive() {
     return process.stdin.isTTY === true;

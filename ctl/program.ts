@@ -388,12 +388,18 @@ export function buildProgram(
   );
   verb("append <stream>", "append standard input to a stream", [
     flag("--lines", "append each line as a separate message"),
-    flag("--batch", "with --lines: much faster, but stops if a response gets lost"),
+    flag("--batch", "has no effect").hideHelp(),
+    flag("--stream", "append the input as it arrives, in messages of up to 64 KiB")
+      .conflicts("lines"),
+    flag("--close", "close the stream at the end of the input, but not after an error"),
     flag("--create", "create the stream if it does not exist"),
     flag(
       "--content-type <type>",
-      "content type of a new stream (default: application/octet-stream)",
+      "content type of a new stream, or of one that the token can't read " +
+        "(default: application/octet-stream)",
     ),
+    flag("--expires-in <duration>", "if --create creates the stream: delete it after this time")
+      .argParser(parseAge),
     flag("--delay <duration>", "schedule the message for delivery after this delay, such as 10m")
       .argParser(parseDuration),
     flag("--at <time>", "schedule the message for this time, such as 2030-01-31T14:05:00Z"),
@@ -406,7 +412,7 @@ export function buildProgram(
     flag("--cancel", "cancel that message"),
     DRY_RUN,
   ], later);
-  verb("cat <stream>", "print a stream up to its current end", [
+  verb("cat <stream>", "print a stream up to its end, or all below a prefix such as /runs/17/", [
     FROM("beginning"),
     LAST,
     SINCE,
@@ -427,7 +433,9 @@ export function buildProgram(
       flag(
         "--max-age <s>",
         "retention by age: delete messages after this time, such as 7d; 0 keeps them at any age, " +
-          "and inherit makes a stream follow its bucket",
+          "and inherit makes a stream follow its bucket. A stream, a snapshot at its end and its " +
+          "fold's state stay after all messages have aged out. A TTL deletes them, but reads " +
+          "restart it",
       )
         .argParser(orInherit(parseAge)),
       flag(

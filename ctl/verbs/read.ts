@@ -1,9 +1,11 @@
-import type { ListedStream, Stream } from "../../client/mod.ts";
+import { isJson, toBytes } from "../../client/encoding/content.ts";
+import { STREAM_DELETED } from "../../client/errors.ts";
+import { hasCode, type ListedStream, type Stream, type Ursula } from "../../client/mod.ts";
 import { parseOffset } from "../../protocol/mod.ts";
 import type { Context } from "../context.ts";
-import { CliError, UsageError } from "../errors.ts";
+import { BrokenPipe, CliError, UsageError } from "../errors.ts";
 import { AS_STORED, AsObjects } from "../messages.ts";
-import { parseStreamName } from "../streams.ts";
+import { parseStreamName, whyFailed } from "../streams.ts";
 
 /** Where to start reading: `--from`, or `--last` or `--since` in its place. */
 interface Start {
@@ -14,25 +16,44 @@ interface Start {
 
 type Messages = Stream<string | Uint8Array>;
 
-/** Prints a stream from an offset to its tail, or with `follow` until it ends. */
+/** How {@linkcode print} reads and writes. */
+interface Printing {
+  /** If given, follows the stream until this is aborted. Otherwise, stops at the tail. */
+  readonly signal?: AbortSignal;
+  /** Whether the stream is one of several, so that JSON output says where a message is from. */
+  readonly isOneOfMany?: boolean;
+  /** Replaces the write to standard output. */
+  readonly write?: (bytes: Uint8Array) => Promise<void>;
+}
+
+const LF = 0x0a;
+
+/**
+ * Prints a stream from an offset to its tail, or with `follow` until it ends. A name that ends in
+ * `/` stands for all streams below it.
+ */
 export async function cat(
   context: Context,
   name: string,
   { follow, ...start }: Start & { readonly follow?: boolean },
 ): Promise<void> {
   if (follow === true) return await tail(context, name, start);
+  if (name.endsWith("/")) return await printAll(context, name, start);
   if (parseFrom(start.from) === "now") {
     throw new UsageError("--from now prints nothing with cat; use tail instead");
   }
-  await print(context, name, start);
+  await print(context, await streamNamed(context, name), start);
 }
 
 /** Prints new messages of a stream until it is closed or the user presses Ctrl-C. */
 export async function tail(context: Context, name: string, start: Start): Promise<void> {
+  if (name.endsWith("/")) {
+    throw new UsageError(`only one stream can be followed, not all of ${name}`);
+  }
   const stop = new AbortController();
   const unlisten = context.machine.onInterrupt(() => stop.abort());
   try {
-    await print(context, name, start, stop.signal);
+    await print(context, await streamNamed(context, name), start, { signal: stop.signal });
   } catch (error) {
     if (!stop.signal.aborted) throw error;
   } finally {
@@ -40,32 +61,78 @@ export async function tail(context: Context, name: string, start: Start): Promis
   }
 }
 
-/**
- * Prints the messages of a stream.
- *
- * @param signal if given, follows the stream until this is aborted; otherwise stops at the tail
- */
-async function print(
-  context: Context,
-  name: string,
-  { from, last, since }: Start,
-  signal?: AbortSignal,
-): Promise<void> {
-  const { machine, screen } = context;
+async function streamNamed(context: Context, name: string): Promise<Messages> {
   const { key } = parseStreamName(name);
+  return (await context.streams()).stream(key, { json: "text" });
+}
+
+/** Prints the streams below a prefix, in the order of their names. */
+async function printAll(context: Context, place: string, start: Start): Promise<void> {
+  const { machine, screen } = context;
+  if (!isBeginning(start.from)) {
+    throw new UsageError(`--from: an offset belongs to one stream; for ${place}, use --since`);
+  }
+  const ursula = await context.streams();
+  let isEmpty = true;
+  let isInLine = false;
+  for await (const { name, contentType } of streamsBelow(ursula, place)) {
+    isEmpty = false;
+    let hasPrinted = false;
+    const write = async (bytes: Uint8Array) => {
+      // Bytes are printed as they are, but a JSON message has a line of its own.
+      if (isInLine && isJson(contentType)) await machine.stdout.write(toBytes("\n"));
+      await machine.stdout.write(bytes);
+      isInLine = bytes.at(-1) !== LF;
+      hasPrinted = true;
+    };
+    try {
+      const stream: Messages = ursula.stream(name, { json: "text" });
+      await print(context, stream, start, { isOneOfMany: true, write });
+    } catch (error) {
+      if (error instanceof BrokenPipe) throw error;
+      if (!hasCode(error, ...STREAM_DELETED, "bucket_not_found")) {
+        throw new CliError(`/${name}: ${whyFailed(error)}`);
+      }
+      if (hasPrinted) await screen.note(`/${name} was deleted before all of it was printed`);
+    }
+  }
+  if (isEmpty) await screen.note(`there are no streams below ${place}`);
+}
+
+/** Lists the streams below `/demo/runs/`, `/demo/` or `/`. */
+async function* streamsBelow(ursula: Ursula, place: string): AsyncGenerator<ListedStream> {
+  const [bucket = "", ...path] = place.replace(/^\//, "").split("/");
+  for await (const name of place === "/" ? ursula.buckets() : [bucket]) {
+    yield* ursula.bucket(name).streams({ prefix: path.join("/") });
+  }
+}
+
+/** Prints the messages of a stream. */
+async function print(
+  { machine, screen }: Context,
+  stream: Messages,
+  { from, last, since }: Start,
+  { signal, isOneOfMany = false, write = (bytes) => machine.stdout.write(bytes) }: Printing = {},
+): Promise<void> {
+  const name = `/${stream.name}`;
   const offset = parseFrom(from);
-  const stream: Messages = (await context.streams()).stream(key, { json: "text" });
   // Send the stream's incarnation with the reads, so that the offset isn't applied to a stream that
   // was deleted and created again.
   const incarnation = last !== undefined || Number(offset) > 0
     ? (await stream.info({ signal }))?.incarnation
     : undefined;
   const start = last === undefined ? offset : await startOfLast(stream, last, signal);
-  const format = screen.json ? new AsObjects() : AS_STORED;
-  const write = async (bytes: Uint8Array) => {
+  const format = screen.json ? new AsObjects(isOneOfMany ? name : undefined) : AS_STORED;
+  const show = async (bytes: Uint8Array) => {
     if (bytes.length === 0) return;
     await screen.settle();
-    await machine.stdout.write(bytes);
+    await write(bytes);
+  };
+  // For a reader that has a position, a snapshot is a gap.
+  let hasPosition = !isBeginning(from) && (last ?? since) === undefined;
+  const meetSnapshot = async (end: string) => {
+    if (hasPosition) throw new CliError(`data before offset ${end} is no longer available`);
+    await screen.note(`${name} begins with a snapshot of the messages before offset ${end}`);
   };
   // Reading a compacted stream from the start returns its rows, not the appended messages.
   // Read by time instead.
@@ -77,12 +144,18 @@ async function print(
     }))?.compact;
   if (isCompacted) since = new Date(0).toISOString();
   const place = since === undefined ? { from: start, incarnation } : { since };
-  const reader = stream.open({ ...place, live: signal !== undefined, signal });
+  const times = isOneOfMany && screen.json;
+  const reader = stream.open({ ...place, times, live: signal !== undefined, signal });
+  // A read by time or by count starts after a snapshot without saying so.
+  let mayHideSnapshot = (last ?? since) !== undefined;
   try {
     for await (const batch of reader.batches()) {
-      if (batch.snapshot !== undefined) {
-        throw new CliError(`data before offset ${batch.offset} is no longer available`);
-      }
+      const first = batch.offsets?.[0] ?? batch.offset;
+      const isAfterSnapshot = mayHideSnapshot && Number(first) > 0 &&
+        (await stream.info({ signal }))?.snapshotOffset === first;
+      if (batch.snapshot !== undefined || isAfterSnapshot) await meetSnapshot(first);
+      mayHideSnapshot = false;
+      hasPosition ||= batch.messages.length > 0;
       if (batch.truncatedOffset !== undefined) {
         await screen.note(
           "the cluster was recovered from a backup, " +
@@ -90,18 +163,23 @@ async function print(
         );
       }
       if (batch.skipped === true) {
-        await screen.note(`retention has deleted messages of /${key} before they were read`);
+        await screen.note(`retention has deleted messages of ${name} before they were read`);
       }
-      await write(format.encode(batch));
+      await show(format.encode(batch));
     }
   } finally {
-    await write(format.end());
+    await show(format.end());
   }
+}
+
+/** Whether `--from` means wherever a stream begins. The offset 0 doesn't. */
+function isBeginning(text: string): boolean {
+  return text === "beginning" || text === "start" || parseOffset(text) === "start";
 }
 
 /** Parses `--from`. @throws {UsageError} */
 function parseFrom(text: string): string {
-  const offset = text === "beginning" || text === "start" ? "start" : parseOffset(text);
+  const offset = isBeginning(text) ? "start" : parseOffset(text);
   if (offset === undefined) {
     throw new UsageError(`--from: expected beginning, now or an offset, got ${text}`);
   }

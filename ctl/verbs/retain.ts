@@ -13,7 +13,7 @@ import { Remote, unless } from "../copy/remote.ts";
 import type { SourceBucket } from "../copy/source.ts";
 import { capturePath } from "../copy/ursula_reader.ts";
 import { CliError, UsageError } from "../errors.ts";
-import type { Amount, Limit } from "../options.ts";
+import { type Amount, BARE_AGE_MS_MIN, type Limit } from "../options.ts";
 import { plural } from "../output.ts";
 import {
   bucketPolicy,
@@ -28,8 +28,11 @@ import {
  * days that is misread as seconds.
  */
 const IMMINENT_MS = 15 * 60_000;
-/** In a script, a shorter age needs a unit even without messages, because it runs before they come. */
-const BARE_AGE_MS_MIN = 3_600_000;
+/** What people don't expect of a maximum age. */
+const AGE_NOTES = [
+  "after all messages have aged out, a stream stays, with a snapshot at its end and its fold's state",
+  "a TTL deletes the whole stream, but reads restart it",
+];
 
 /** Options of {@linkcode retain}. */
 export interface RetainOptions {
@@ -88,7 +91,8 @@ export async function retain(
   const remote = new Remote(urls, context.token);
   const { policy, lines } = await change({ ursula, remote, key, changes, dryRun });
   await screen.result({ place: `/${key}`, ...changes, policy, dry_run: dryRun });
-  for (const line of lines) await screen.line(line);
+  const hasAge = typeof changes.max_age === "number" && changes.max_age > 0;
+  for (const line of [...lines, ...hasAge ? AGE_NOTES : []]) await screen.line(line);
 }
 
 function changesOf({ maxAge, maxBytes, defaultTtl, folderQuota }: RetainOptions): Changes {

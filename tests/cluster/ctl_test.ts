@@ -1,7 +1,7 @@
 /** ursulactl with the nodes of a cluster. */
 
 import assert from "node:assert/strict";
-import { eventually } from "../http/expect.ts";
+import { eventually, pause } from "../http/expect.ts";
 import { ctl, ctlJson } from "../ctl/ctl.ts";
 import { simCtlTest } from "../ctl/ctl_case.ts";
 
@@ -100,6 +100,37 @@ simCtlTest("commands work with a cluster", { groups: GROUPS }, async (cluster, _
   );
   const back = await ctlJson<{ groups: number[] }>(["set-voters", ...at, "--voters", "1,2,3"]);
   assert.deepEqual(back.groups, [5]);
+});
+
+simCtlTest("a pipe is stored once while each node is killed", { groups: 1 }, async (cluster) => {
+  const at = cluster.nodes.flatMap(({ url }) => ["--url", url]);
+  const encoder = new TextEncoder();
+  let isOver = false;
+  const pipes = ["--stream", "--lines"].map(async (mode) => {
+    let text = "";
+    const stdin = new ReadableStream<Uint8Array>({
+      async pull(controller) {
+        await pause(5);
+        if (isOver) return controller.close();
+        const line = `${text.length}\n`;
+        text += line;
+        controller.enqueue(encoder.encode(line));
+      },
+    });
+    const name = `/pipes/killed${mode}`;
+    const { code, stderr } = await ctl(["append", name, mode, "--create", ...at], { stdin });
+    assert.equal(code, 0, stderr);
+    assert.equal((await ctl(["cat", name, ...at])).stdout, text);
+  });
+  const killAll = async () => {
+    for (const node of cluster.nodes) {
+      await pause(300);
+      await node.kill();
+      await node.start();
+      await cluster.ready();
+    }
+  };
+  await Promise.all([...pipes, killAll().finally(() => isOver = true)]);
 });
 
 async function code(args: readonly string[]): Promise<number> {

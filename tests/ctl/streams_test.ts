@@ -75,7 +75,7 @@ Deno.test("append --lines preserves every digit of JSON, and stores an array as 
   assert.equal(code, 1);
   assert.equal(
     stderr,
-    "ursulactl: append: failed: after 0 lines: line 2 is not valid JSON: " +
+    "ursulactl: append: failed: after 1 line: line 2 is not valid JSON: " +
       "unexpected text after the value, at byte 1\n",
   );
 });
@@ -122,7 +122,6 @@ Deno.test("append has clear errors", async () => {
       "a",
       /failed: Content-Type is a\/b, but the stream has text\/plain$/m,
     ],
-    [["/demo/lines", "--batch"], "a", /usage: --batch requires --lines/],
     [["/demo"], "a", /usage: expected a stream such as/],
   ];
   for (const [[name = "", ...args], stdin, message] of rows) {
@@ -148,16 +147,20 @@ Deno.test("append stores data once if the response is lost", async () => {
   const { code } = await ctl(["append", "/demo/once", "--lines", ...urls], { stdin: "a\nb\nc\n" });
   assert.equal(code, 0);
   assert.equal(await printed(run("cat", "/demo/once")), "firsta\nb\nc\n");
-  assert.equal(lost, 9);
+  assert.equal(lost, 3);
 });
 
-Deno.test("append --batch doesn't repeat messages that may be stored, and reports them", async () => {
+Deno.test("append --lines reports the lines that may be stored", async () => {
   await appended("/demo/unsure", "0", "--content-type", "text/plain");
+  let posts = 0;
   await using front = new Front(server().url, async (request, pass) => {
     const response = await pass();
-    return request.method === "POST" ? await brokenOff(response, 0) : response;
+    if (request.method !== "POST") return response;
+    await response.body?.cancel();
+    const [status, code] = posts++ === 0 ? [503, "outcome_unknown"] : [403, "forbidden"];
+    return Response.json({ error: { code, message: "no" } }, { status });
   });
-  const args = ["append", "/demo/unsure", "--lines", "--batch", "--url", front.url];
+  const args = ["append", "/demo/unsure", "--lines", "--url", front.url];
   const { code, stderr } = await ctl(args, { stdin: "1\n2\n" });
   assert.equal(code, 1);
   assert.match(
@@ -215,9 +218,9 @@ Deno.test("cat shows where a trimmed stream starts", async () => {
   const { status, body } = await fetch(url, { method: "PUT", body: "folded" });
   await body?.cancel();
   assert.equal(status, 204);
-  const { code, stderr } = await run("cat", "/demo/trimmed");
-  assert.equal(code, 1);
-  assert.match(stderr, /failed: data before offset 00000000000000000006 is no longer available$/m);
+  const { code, stdout, stderr } = await run("cat", "/demo/trimmed");
+  assert.deepEqual([code, stdout], [0, "ghi"]);
+  assert.match(stderr, /begins with a snapshot .* before offset 00000000000000000006$/m);
   assert.equal(await printed(run("cat", "/demo/trimmed", ["--from", "6"])), "ghi");
 });
 
@@ -459,7 +462,9 @@ Deno.test("retain changes the limits of a stream or bucket", async () => {
   assert.deepEqual(await limits(), [null, null]);
   assert.equal(
     await printed(run("retain", "/kept", ["--max-age", "7d"])),
-    "/kept keeps its newest messages for 604800 s\n",
+    "/kept keeps its newest messages for 604800 s\n" +
+      "after all messages have aged out, a stream stays, with a snapshot at its end and its " +
+      "fold's state\na TTL deletes the whole stream, but reads restart it\n",
   );
   await printed(run("retain", "/kept/a", ["--max-bytes", "1000"]));
   assert.deepEqual(await limits(), ["604800", "1000"]);
