@@ -39,6 +39,7 @@ const PAGES = [
   // Starting PostgreSQL takes as long as five other pages.
   ...isLong ? ["docs/recipes/outbox.md"] : [],
   "docs/recipes/personal-data.md",
+  "docs/recipes/run-output.md",
   "docs/recipes/tanstack-ai-runs.md",
   "docs/recipes/tests.md",
   "docs/reference/http.md",
