@@ -83,7 +83,7 @@ export class Context {
   /** Rejects `--config -`. Called by commands that read their data from standard input. */
   refuseManifestFromStdin(): void {
     if (this.#options.config !== "-") return;
-    throw new UsageError("append reads standard input, so --config must name a file");
+    throw new UsageError("this command reads standard input, so --config must name a file");
   }
 
   /** The token for all requests. */

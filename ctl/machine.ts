@@ -47,6 +47,8 @@ export interface Machine {
   readonly stdin: ReadableStream<Uint8Array>;
   /** Whether standard input is a terminal. @default false */
   readonly isInteractive?: boolean;
+  /** Asks for a text in the terminal, without showing it. */
+  readHidden?(prompt: string): Promise<string>;
   /** When the command began, by `performance.now()`. @default when it is parsed */
   readonly startedMs?: number;
   readonly stdout: Output;

@@ -4,6 +4,7 @@ import { open, readdir, readFile, rename, stat, unlink } from "node:fs/promises"
 import { constants } from "node:os";
 import { dirname } from "node:path";
 import process from "node:process";
+import { createInterface } from "node:readline";
 import { Readable } from "node:stream";
 import type { WriteStream } from "node:tty";
 import { trustAuthorities } from "../io/authorities.ts";
@@ -29,6 +30,9 @@ const PART_BYTES = 1 << 20;
  * arrives twice: directly, and from npm or `endWithNpm()`.
  */
 const SAME_INTERRUPT_MS = 500;
+
+/** Lines that follow each other within this time were pasted together. */
+const PASTE_MS = 200;
 
 /**
  * Makes `fetch` use the proxies and certificate authorities from the environment, but connect to
@@ -121,6 +125,7 @@ export const ownMachine: Machine = {
   get isInteractive() {
     return process.stdin.isTTY === true;
   },
+  readHidden,
   stdout: outputTo(process.stdout),
   stderr: outputTo(process.stderr),
   env: (name) => process.env[name],
@@ -153,6 +158,31 @@ export const ownMachine: Machine = {
   },
   exit: (code) => process.exit(code),
 };
+
+/** Reads a typed line, or all pasted ones, so that none is left for the shell. */
+function readHidden(prompt: string): Promise<string> {
+  // This turns off the terminal's echo, and without an output, it has none of its own.
+  const reader = createInterface({ input: process.stdin, terminal: true, historySize: 0 });
+  const lines: string[] = [];
+  let timer: ReturnType<typeof setTimeout> | undefined;
+  process.stderr.write(prompt);
+  reader.on("line", (line) => {
+    lines.push(line);
+    clearTimeout(timer);
+    timer = setTimeout(() => reader.line === "" && reader.close(), PASTE_MS);
+  });
+  reader.on("SIGINT", () => {
+    reader.close();
+    process.exit(128 + constants.signals.SIGINT);
+  });
+  return new Promise((resolve) =>
+    reader.once("close", () => {
+      clearTimeout(timer);
+      process.stderr.write("\n");
+      resolve(lines.join("\n"));
+    })
+  );
+}
 
 /** Starts a command in the system's shell, with all its output on standard error. */
 function spawnShell(command: string): ChildProcess {

@@ -33,6 +33,7 @@ import { addLearner, replaceNode, setVoters } from "./verbs/members.ts";
 import { nodes, removeNode, replicas } from "./verbs/nodes.ts";
 import { purge, snapshot } from "./verbs/raft_log.ts";
 import { cat, ls, tail } from "./verbs/read.ts";
+import { redact } from "./verbs/redact.ts";
 import { restart } from "./verbs/restart.ts";
 import { restore } from "./verbs/restore.ts";
 import { retain } from "./verbs/retain.ts";
@@ -468,6 +469,12 @@ export function buildProgram(
     ],
     long(rm, UNFINISHED),
   );
+  verb("redact <stream>", "replace the secret on standard input with * in a stream", [
+    flag(
+      "--yes",
+      "mask it, which makes running readers and writers fail; without this, only count",
+    ),
+  ], redact);
   return program;
 }
 

@@ -14,6 +14,7 @@ const FEATURES = {
   "/proc": isLinux,
   "several loopback addresses": isLinux,
   "shared ports": isLinux,
+  "script of util-linux": isLinux,
   "a POSIX shell": !isWindows,
   "POSIX signals": !isWindows,
   "delivery after an abrupt close": !isWindows,

@@ -8,6 +8,7 @@
 import {
   type CapturedPath,
   type CapturedStream,
+  type CopiedCursor,
   type CopiedMessage,
   type CopyPublication,
   type CopyStep,
@@ -37,7 +38,6 @@ import {
   storedBytesOf,
   without,
 } from "./state.ts";
-import type { TargetCursor } from "./subscriptions.ts";
 import type { Target } from "./target.ts";
 import { TargetStream } from "./target_stream.ts";
 
@@ -45,12 +45,12 @@ import { TargetStream } from "./target_stream.ts";
 export interface StreamCopyOptions {
   readonly source: SourceStream & Original;
   readonly scheduled: readonly CopiedMessage[];
-  readonly cursors: readonly TargetCursor[];
+  readonly cursors: readonly CopiedCursor[];
   /**
    * Returns subscription cursors from an earlier round of the copy, which are stored instead of
    * `cursors`. Returns undefined if no delay is needed. `cursor_delay.ts` explains why.
    */
-  readonly delayedCursors: () => readonly TargetCursor[] | undefined;
+  readonly delayedCursors: () => readonly CopiedCursor[] | undefined;
   readonly target: Target;
   /** The stream's name in the target. */
   readonly name: string;
@@ -64,6 +64,8 @@ export interface StreamCopyOptions {
   readonly retention: RetentionRule;
   /** Called after each write to the target, with the messages that it has stored. */
   readonly onPiece: (piece: Piece) => void;
+  /** Called just before the write that makes a draft visible. It can throw to prevent that. */
+  readonly beforePublishing?: () => Promise<void>;
 }
 
 /** The result of one attempt to copy a stream. */
@@ -341,6 +343,7 @@ export class StreamCopy {
         tail: progress.tail + length,
         closed: more.closed ?? progress.closed,
       };
+      if (isLast && ending?.publish) await this.#options.beforePublishing?.();
       await copy.step(piece, {
         progress: formatProgress(progress),
         note: formatNote(

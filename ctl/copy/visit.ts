@@ -36,6 +36,7 @@ import {
 } from "./source.ts";
 import { hasWork } from "./state.ts";
 import { type Copied, StreamCopy, type StreamCopyOptions } from "./stream_copy.ts";
+import type { TargetCursor } from "./subscriptions.ts";
 import { deleteIfUnchanged, storeState } from "./target_stream.ts";
 
 type Opened = StreamCopyOptions["source"];
@@ -481,7 +482,7 @@ export class Visit {
     plan: Plan,
     source: SourceDescription,
     present: CapturedStream | null,
-  ): Promise<Pick<StreamCopyOptions, "cursors"> & Pick<Finding, "missing"> & { rewinds: boolean }> {
+  ): Promise<Pick<Finding, "missing"> & { cursors: TargetCursor[]; rewinds: boolean }> {
     const { options: { wakes, renaming }, rules: { isLive }, subscriptions } = this.#job;
     const isCopy = !builds(plan) && present !== null && isCopyOf(present, source) &&
       !isCopyOf(source, present);

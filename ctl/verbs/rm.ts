@@ -149,7 +149,8 @@ async function hasStreams(bucket: Bucket, prefix: string): Promise<boolean> {
   return false;
 }
 
-function aboutCopies(erasedBy: Deletion["erasedBy"]): string {
+/** Says when deleted data leaves disks, cold storage and backups. */
+export function aboutCopies(erasedBy: Deletion["erasedBy"]): string {
   const places = "on disks, in cold storage and in automatic backups";
   return erasedBy === undefined
     ? `deleted data stays ${places} indefinitely; to set a deadline, start all nodes with ` +

@@ -1,0 +1,103 @@
+import { bucketPath, pathsOf } from "../../client/encoding/path.ts";
+import { type CapturedStream, formatSize } from "../../protocol/mod.ts";
+import type { Context } from "../context.ts";
+import type { Piece } from "../copy/pieces.ts";
+import type { Remote } from "../copy/remote.ts";
+import type { SourceStream } from "../copy/source.ts";
+import { describePath, ursulaStream } from "../copy/ursula_reader.ts";
+import { CliError } from "../errors.ts";
+import { LongCommand } from "../long_command.ts";
+import { plural } from "../output.ts";
+import { maskedStream } from "../redact/masked_stream.ts";
+import { captureRedactable, deadLetterStreamsOf } from "../redact/obstacles.ts";
+import { PatientRemote } from "../redact/patient_remote.ts";
+import { Secret } from "../redact/secret.ts";
+import { failUnchanged, swap } from "../redact/swap.ts";
+import { parseStreamName } from "../streams.ts";
+import { aboutCopies } from "./rm.ts";
+
+const NOT_FOUND =
+  "a secret that is split over JSON messages, or encoded in another way, isn't found";
+
+type OnPiece = (piece: Piece) => void;
+
+/** Masks the secret on standard input in a stream's messages, and in its snapshot or fold state. */
+export async function redact(
+  context: Context,
+  name: string,
+  { yes = false }: { readonly yes?: boolean },
+): Promise<void> {
+  const { machine, screen } = context, { bucket, key } = parseStreamName(name);
+  pathsOf(key); // throws for an invalid name
+  context.refuseManifestFromStdin();
+  const urls = (await context.addresses()).map(({ httpUrl }) => httpUrl);
+  const remote = new PatientRemote(urls, context.token), secret = await Secret.read(machine);
+  using _command = new LongCommand(context, {
+    nextStep: () => "all matches are masked, or none; run this again to be sure",
+  });
+  const progress = (done: string, size = 0): OnPiece => ({ bytes }) =>
+    screen.progress(`${formatSize(size += bytes.length)} ${done}`);
+
+  const found = await captureRedactable(remote, key, secret).catch(failUnchanged);
+  const matches = await check(remote, key, found.stream, secret, progress("searched"))
+    .catch(failUnchanged);
+  const result = { stream: `/${key}`, matches, masked: yes };
+  const places = plural(matches, "place");
+  if (!yes) {
+    await screen.result(result);
+    await screen.line(
+      `the secret is in ${places}; to mask it, add --yes, which makes running readers and writers fail`,
+    );
+    return await screen.line(NOT_FOUND);
+  }
+
+  await swap(remote, key, found, secret, progress("copied"));
+  // A token for some of the streams may not read the bucket.
+  const about: { erased_within_ms?: number; old_data?: string[] } = await remote
+    .json<object>(bucketPath(bucket)).catch(() => ({}));
+  const { erased_within_ms: ms, old_data: oldData } = about;
+  const erasedBy = ms === undefined ? undefined : new Date(Date.now() + ms);
+  await screen.result({ ...result, erased_by: erasedBy, old_data: oldData });
+  await screen.line(
+    `masked the secret in ${places}; running readers and writers fail, and must start again`,
+  );
+  await screen.line(NOT_FOUND);
+  await screen.line(
+    oldData === undefined
+      ? `the old messages are deleted; ${aboutCopies(erasedBy)}`
+      : `leftover data of the cluster can keep the secret indefinitely: ${oldData.join("; ")}`,
+  );
+  const { fold, has_own_fold } = found.stream;
+  if (has_own_fold && fold?.module !== undefined) {
+    await screen.note("the fold's module can have a new digest; to bind it again, replace it");
+  }
+}
+
+/** Returns the number of matches. @throws {CliError} unless masking them removes the secret */
+async function check(
+  remote: Remote,
+  name: string,
+  stream: CapturedStream,
+  secret: Secret,
+  onPiece: OnPiece,
+): Promise<number> {
+  for (const other of await deadLetterStreamsOf(remote, name, stream)) {
+    const { stream: letters } = await describePath(remote, other);
+    if (letters && await count(ursulaStream(remote, other, letters), secret, onPiece) > 0) {
+      throw new CliError(`dead letters quote the secret; redact /${other} first`);
+    }
+  }
+  const plain = ursulaStream(remote, name, stream), matches = await count(plain, secret, onPiece);
+  if (matches === 0) throw new CliError(`found no match; ${NOT_FOUND}`);
+  if (secret.hasStars && await count(maskedStream(plain, secret), secret, onPiece) > 0) {
+    throw new CliError("the masks would form the secret again; leave out the * at its ends");
+  }
+  return matches;
+}
+
+async function count(plain: SourceStream, secret: Secret, onPiece: OnPiece): Promise<number> {
+  const masked = maskedStream(plain, secret), { base, first_offset } = plain.description;
+  if (base !== undefined) await masked.base();
+  for await (const piece of masked.read(first_offset)) onPiece(piece);
+  return masked.matches.inMessages + masked.matches.inBase;
+}
