@@ -5,10 +5,13 @@ import { createHash } from "node:crypto";
 import { responseOf } from "../../http/transport/mod.ts";
 import type { ConfigInput } from "../../node/mod.ts";
 import { listBackups, readManifest, verifyBackup } from "../../storage/backups/mod.ts";
+import { ctlJson } from "../ctl/ctl.ts";
 import { contentOf } from "../fixtures/stored_object.ts";
 import { isLong } from "../long.ts";
 import { ClusterStage } from "./cluster_stage.ts";
+import { simulateGlobals } from "./globals.ts";
 import { CLIENT_PORT } from "./host.ts";
+import { SimRandom } from "./random.ts";
 import type { SimNode } from "./sim_node.ts";
 
 const MINUTE = 60_000, HOUR = 60 * MINUTE, DAY = 24 * HOUR;
@@ -77,6 +80,26 @@ class Given extends ClusterStage {
     return this.clock.monotonicMs() + (ms ?? assert.fail(`no date: ${old_data}`));
   }
 
+  /** Masks the secret with `ursulactl redact`, and returns the promised time of its erasure. */
+  async redact(): Promise<number> {
+    const { clock } = this, node = this.node(1), url = `http://${node.hostname}:${CLIENT_PORT}`;
+    const { messages: [{ id }] } = JSON.parse(await this.send(node, "GET", "/acme/ann/later"));
+    await this.send(node, "DELETE", `/acme/ann/later?id=${id}`);
+    const server = node.serverAt(CLIENT_PORT) ?? assert.fail("it doesn't run");
+    using _ = simulateGlobals({
+      clock,
+      random: new SimRandom(1),
+      fetch: async (input, init) => responseOf(await server.handle(new Request(input, init))),
+    });
+    let dateMs = 0;
+    for (const name of ["/acme/kim", "/acme/ann"]) {
+      const args = ["redact", name, "--yes", "--url", url];
+      const result = await clock.until(ctlJson<{ erased_by: string }>(args, { stdin: SECRET }));
+      dateMs = clock.monotonicMs() + Date.parse(result.erased_by) - Date.now();
+    }
+    return dateMs;
+  }
+
   /** All files and objects that have the secret. */
   holders(): string[] {
     const has = (bytes?: Uint8Array) => bytes !== undefined && contentOf(bytes).includes(SECRET);
@@ -133,6 +156,24 @@ Deno.test("after the promised date, no disk of a cluster has a deleted stream", 
   const given = await Given.with(FILES, 3);
   await given.expectGone(await given.erase());
 });
+
+for (const [place, options, nodes] of [["files", FILES, 3], ["S3", S3, 1]] as const) {
+  Deno.test(`after the promised date, nothing has a redacted secret, with ${place}`, async () => {
+    const given = await Given.with(options, nodes);
+    const isBackedUp = () => given.holders().some((name) => name.includes("backups"));
+    if (options === S3) await given.until(isBackedUp, 10 * MINUTE);
+    const dateMs = await given.redact();
+    if (options === S3) {
+      // Objects in S3 stay for a week, and time is cheap to simulate while the server is off.
+      await given.clock.run(11 * MINUTE);
+      await given.restart(S3, 7 * DAY);
+    }
+    await given.expectGone(dateMs);
+    const stars = "*".repeat(SECRET.length);
+    assert.equal(await given.text(given.node(1), "acme/kim"), stars + stars);
+    assert.equal(await given.send(given.node(1), "GET", "/acme/ann/snapshot/2"), `"${stars}"`);
+  });
+}
 
 Deno.test("there is no date while another node has old data, or doesn't erase", async () => {
   const given = await Given.with(FILES, 3);
