@@ -79,9 +79,9 @@ export class AsObjects implements Format {
     try {
       data = `"text":${JSON.stringify(decoder.decode(all.subarray(0, end)))}`;
     } catch {
-      // The data isn't text. So at the end of the stream, also print the last bytes, even if they
-      // look like the start of a UTF-8 character.
-      if (isEnd) end = all.length;
+      // The data isn't text. So at the end of the stream, or of a message with a time, also print
+      // the last bytes, even if they look like the start of a UTF-8 character.
+      if (isEnd || this.#stream !== undefined) end = all.length;
       data = base64(all.subarray(0, end));
     }
     this.#rest = all.slice(end);

@@ -32,6 +32,7 @@ export function whyFailed(error: unknown): string {
   if (!(error instanceof UrsulaError)) return messageOf(error);
   const { code, status, url, cause } = error;
   if (code === "unreachable" && url !== undefined) return noResponse(url, cause).message;
+  if (code === "content_type_mismatch") return `${messageOf(error)}; set --content-type`;
   return code === "unexpected_response" && status >= 400
     ? refusal(status).message
     : messageOf(error);

@@ -7,6 +7,8 @@ import type { Connection } from "../../client/transport/connection.ts";
 import { BATCH_ITEMS_MAX } from "../../client/writing/batch.ts";
 import { Producer } from "../../client/writing/producer.ts";
 import { type SizeLimits, Transfer } from "../../client/writing/transfer.ts";
+import { CliError } from "../errors.ts";
+import { whyFailed } from "../streams.ts";
 
 /** Why {@linkcode Writer.send} has stopped. */
 export interface Failure {
@@ -70,6 +72,11 @@ export class Writer {
   /** Closes the stream that has the messages, and not a new one with its name. Returns its end. */
   async close(): Promise<string> {
     const { incarnation } = this.#transfer;
-    return (await this.#ursula.stream(this.stream.name, { incarnation }).close()).offset;
+    try {
+      return (await this.#ursula.stream(this.stream.name, { incarnation }).close()).offset;
+    } catch (error) {
+      const stored = this.messages > 0 ? "all input was appended, but " : "";
+      throw new CliError(`${stored}closing the stream failed: ${whyFailed(error)}`);
+    }
   }
 }

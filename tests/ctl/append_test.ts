@@ -47,6 +47,16 @@ function openInput() {
   };
 }
 
+Deno.test("--close says that the input is stored if only closing fails", async () => {
+  const { stdin, write, end } = openInput();
+  const running = append("unclosed", ["--stream", "--close", ...TEXT], stdin);
+  write("a");
+  await stored("unclosed", "a");
+  await streamOf("unclosed").delete();
+  end();
+  assert.match((await running).stderr, /all input was appended, but closing the stream failed/);
+});
+
 Deno.test("--stream stores input before it ends, and only whole characters of text", async () => {
   const { stdin, write, end } = openInput();
   const running = append("live", ["--stream", "--close", ...TEXT], stdin);
@@ -249,6 +259,8 @@ Deno.test("every mode works with a token that may only write, and with small lim
       assert.equal((await streamOf(name, reader).info())?.closed, true);
     });
   }
+  await write("typed", TEXT, "a");
+  assert.match((await write("typed", [], "b")).stderr, /text\/plain; set --content-type/);
   assert.match((await write("blind", JSON_LINES, "[1]\n")).stderr, /closed/);
   assert.match(
     (await write("json", JSON_LINES, "[1]\n2\n{\n")).stderr,

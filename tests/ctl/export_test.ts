@@ -3,6 +3,7 @@
 import assert from "node:assert/strict";
 import { Buffer } from "node:buffer";
 import { Ursula } from "../../client/mod.ts";
+import { AsObjects } from "../../ctl/messages.ts";
 import { serverFixture, SMALL } from "../server.ts";
 import { ctl, type CtlOptions } from "./ctl.ts";
 import { Front } from "./front.ts";
@@ -24,6 +25,13 @@ async function given(name: string, contentType: string, ...messages: unknown[]) 
 function objectsIn(stdout: string): Record<string, unknown>[] {
   return stdout.trimEnd().split("\n").map((line) => JSON.parse(line));
 }
+
+Deno.test("an export keeps binary messages apart, even if one ends like half a character", () => {
+  const messages = [Uint8Array.of(0xff, 0xe6), Uint8Array.of(0xff)];
+  const lines = new AsObjects("/a/b").encode({ messages, offsets: ["0", "2"], upToDate: false });
+  const objects = objectsIn(Buffer.from(lines).toString());
+  assert.deepEqual(objects.map(({ base64 }) => base64), ["/+Y=", "/w=="]);
+});
 
 Deno.test("cat prints the streams below a folder, whatever their types", async () => {
   const startMs = Date.now();
