@@ -96,6 +96,11 @@ export function planPublish(
     : { stream, position, waits };
 }
 
+/** Whether a `publish` is a dry run that passes all checks, so that its outcome is `condemned`. */
+export function passesDryRun(state: GroupData, command: PublishSnapshot): boolean {
+  return command.object.number === 0 && "waits" in planPublish(state, command);
+}
+
 /** Whether a snapshot at `position` skips the message on which the stream's fold has failed. */
 function skipsFailure(stream: Stream, position: number): boolean {
   return position > (stream.rare?.folded?.failure?.position ?? Infinity);
