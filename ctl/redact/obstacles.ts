@@ -127,7 +127,9 @@ export async function deadLetterStreamsOf(
   const names = work.cursors.flatMap(({ subscription }) => {
     const found = subscriptions.find(({ id }) => id === subscription);
     if (found !== undefined) return found.dead_letter_stream ?? [];
-    throw new CliError("the token may not use all subscriptions of the stream");
+    throw new CliError(
+      "the token may not use all subscriptions of the stream; use one for all buckets",
+    );
   });
   return [...new Set(names)].filter((other) => other !== name);
 }

@@ -27,10 +27,10 @@ function objectsIn(stdout: string): Record<string, unknown>[] {
 }
 
 Deno.test("an export keeps binary messages apart, even if one ends like half a character", () => {
-  const messages = [Uint8Array.of(0xff, 0xe6), Uint8Array.of(0xff)];
+  const messages = [Uint8Array.of(0xff, 0xe6), Uint8Array.of(0xff, 0)];
   const lines = new AsObjects("/a/b").encode({ messages, offsets: ["0", "2"], upToDate: false });
   const objects = objectsIn(Buffer.from(lines).toString());
-  assert.deepEqual(objects.map(({ base64 }) => base64), ["/+Y=", "/w=="]);
+  assert.deepEqual(objects.map(({ base64 }) => base64), ["/+Y=", "/wA="]);
 });
 
 Deno.test("cat prints the streams below a folder, whatever their types", async () => {
