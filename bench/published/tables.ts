@@ -6,6 +6,7 @@ import { readResults } from "../results.ts";
 import { median } from "../samples.ts";
 import { BYSTANDER_P99, FAN_OUT_SERVERS, READER_P99, subjectOf } from "../scenarios/fan_out.ts";
 import { ACTIVITIES } from "../scenarios/neighbors.ts";
+import { MEGABYTES } from "../scenarios/snapshots.ts";
 import {
   cellOf,
   CLUSTERS,
@@ -51,6 +52,8 @@ const PERCENTILES = { "Median, ms": "p50 ms", "p99, ms": "p99 ms" };
 const TABLES: readonly Table[] = [
   latencyAt(500),
   latencyAt(2_000, { "p99 of the first 8 s, ms": "cold p99 ms" }),
+  snapshotsOf("Publishing", "publish ms"),
+  snapshotsOf("Bootstraps", "bootstrap ms"),
   {
     heading: "Background work",
     scenario: "background",
@@ -317,6 +320,13 @@ function latencyAt(rate: number, more: Table["columns"] = {}): Table {
   };
   const corner = `${format(rate)} a second`;
   return { heading: "Latency", scenario: "latency", corner, rows: CLUSTERS, columns };
+}
+
+function snapshotsOf(corner: string, figure: string): Table {
+  const columns = Object.fromEntries(
+    MEGABYTES.map((size) => [`${size} MB, ms`, `${size} MB: ${figure}`]),
+  );
+  return { heading: "Snapshots", scenario: "snapshots", corner, rows: CLUSTERS, columns };
 }
 
 function startOf(scenario: string, corner: string): Table {

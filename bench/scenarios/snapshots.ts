@@ -10,7 +10,7 @@ import { BUCKET, GROUPS, ursulaNodes } from "../peers/ursula_nodes.ts";
 import { type Figures, interleave, medians, OTHERS, type Subject } from "../samples.ts";
 import type { Scenario } from "./scenario.ts";
 
-const MEGABYTES = [0.1, 1, 10];
+export const MEGABYTES = [0.1, 1, 10];
 /** The streams of each size that warm a cluster up, and those whose median counts. */
 const WARM_STREAMS = 2;
 const STREAMS = 5;
