@@ -13,7 +13,6 @@
 
 import type { EntrySink, StoredEntry, StoredGroup } from "../types.ts";
 import { JournalDamaged } from "./damaged.ts";
-import { EntryCopier } from "./entry_copier.ts";
 import { GroupTrack } from "./group_track.ts";
 import { recordBytes, type RecordHeader } from "./record.ts";
 import { ENTRY_COPIED, entryKindOf } from "./records/entry.ts";
@@ -21,9 +20,10 @@ import { decodeVote, HARD_STATE_KIND } from "./records/hard_state.ts";
 import { SNAPSHOT_MARK_DISCARDS, SNAPSHOT_MARK_KIND } from "./records/snapshot_mark.ts";
 import type { RecordLocation, Rereader } from "./reread.ts";
 import type { Slab } from "./slab.ts";
+import { Slots } from "./slots.ts";
 
-/** A group's arrays are compacted once more than this many of their elements were consumed. */
-const FREE_SLOTS_MAX = 4096;
+/** A group's taken slots are freed once there are more than this many. */
+const TAKEN_SLOTS_MAX = 4096;
 
 /**
  * Thrown if an {@linkcode EntrySink} has taken entries that a later record replaces. Replay the
@@ -38,13 +38,7 @@ export class LogReplaced extends Error {
   }
 }
 
-/**
- * An entry, or the length of an evicted command. Undefined if the entry is missing, hasn't been
- * read yet, or was taken by the sink.
- */
-type Slot = StoredEntry | number | undefined;
-
-/** The state of one group while reading. Uses arrays because there can be millions of entries. */
+/** The state of one group while reading. */
 class GroupReplay {
   private readonly pin: EntryVisitor;
   private readonly sink: EntrySink | undefined;
@@ -52,17 +46,7 @@ class GroupReplay {
   readonly track: GroupTrack;
   /** Index of the last entry that was passed to the consumer (`sink`). */
   taken = 0;
-  /** Log index of the first element of `entries`. */
-  base = 0;
-  /** The entries found so far. */
-  entries: Slot[] = [];
-  /** For each entry, the sequence number of its segment. */
-  sequences: number[] = [];
-  /** For each entry, its position in that segment. */
-  positions: number[] = [];
-  /** Bytes of the commands in `entries`. */
-  #bytes = 0;
-  readonly #copier = new EntryCopier();
+  readonly slots = new Slots();
   /**
    * Where the log ended at the last `evict()`. The next call frees the commands below this
    * index.
@@ -76,20 +60,6 @@ class GroupReplay {
     this.track = new GroupTrack(group);
   }
 
-  truncate(index: number): void {
-    const kept = Math.max(0, index - this.base);
-    if (kept < this.entries.length) this.#keep(0, kept);
-  }
-
-  /** Removes the elements before `from` and after `to`. */
-  #keep(from: number, to: number): void {
-    this.entries = this.entries.slice(from, to);
-    this.sequences = this.sequences.slice(from, to);
-    this.positions = this.positions.slice(from, to);
-    this.base += from;
-    this.#bytes = this.entries.reduce<number>((sum, entry) => sum + commandBytes(entry), 0);
-  }
-
   /**
    * Handles the record of a RaftSnapshot at `index`, and drops the entries that it covers.
    * @param discards whether the RaftSnapshot replaces all later entries, too
@@ -99,41 +69,10 @@ class GroupReplay {
     const { track } = this;
     if (discards) {
       if (this.taken > index) throw new LogReplaced(track.group);
-      this.truncate(0);
+      this.slots.dropFrom(0);
     }
     if (index > track.markIndex) track.mark(index, term, false);
-    const gone = index + 1 - this.base;
-    if (gone > 0) this.#keep(gone, Infinity);
-  }
-
-  /** Stores an entry. Returns whether it is a command at the end of the log. */
-  put(entry: StoredEntry, sequence: number, position: number): boolean {
-    if (this.entries.length === 0) this.base = entry.index;
-    if (entry.index < this.base) this.#extendTo(entry.index);
-    const { entries, sequences, positions } = this;
-    while (this.base + entries.length < entry.index) {
-      entries.push(undefined);
-      sequences.push(0);
-      positions.push(0);
-    }
-    const at = entry.index - this.base;
-    this.#bytes += commandBytes(entry) - commandBytes(entries[at]);
-    entries[at] = this.#copier.copy(entry);
-    sequences[at] = sequence;
-    positions[at] = position;
-    return at === entries.length - 1 && entry.kind === "command";
-  }
-
-  /**
-   * Grows the arrays at the front, down to `index`. An entry that was copied out of an old segment
-   * needs this, because the journal then has it after entries with higher indexes.
-   */
-  #extendTo(index: number): void {
-    const count = this.base - index;
-    this.entries = [...new Array<undefined>(count).fill(undefined), ...this.entries];
-    this.sequences = [...new Array<number>(count).fill(0), ...this.sequences];
-    this.positions = [...new Array<number>(count).fill(0), ...this.positions];
-    this.base = index;
+    this.slots.dropBefore(index + 1);
   }
 
   /**
@@ -155,68 +94,55 @@ class GroupReplay {
   }
 
   #handOverUntilWait(hasNewCommand: boolean): Promise<void> | undefined {
-    const { entries, track, sink } = this;
-    if (sink === undefined || this.base > track.last + 1) return undefined;
-    for (let at = track.last + 1 - this.base;; at++) {
-      const entry = entries[at];
-      if (entry === undefined) break;
-      if (typeof entry === "number") return this.#reread(at);
-      const bytes = this.#bytes - commandBytes(entry);
-      const after = hasNewCommand ? entries.length - at - 1 : 0;
-      if (!sink.isFinal(entry, after, hasNewCommand ? bytes : 0, track.committed)) break;
+    const { slots, track, sink } = this;
+    if (sink === undefined) return undefined;
+    for (let index = track.last + 1;; index++) {
+      const state = slots.stateOf(index);
+      if (state === "evicted") return this.#reread(index);
+      if (state !== "loaded") break;
+      const entry = slots.entryAt(index);
+      const after = hasNewCommand ? slots.end - index - 1 : 0;
+      const bytesAfter = hasNewCommand ? slots.commandBytes - slots.commandBytesAt(index) : 0;
+      if (!sink.isFinal(entry, after, bytesAfter, track.committed)) break;
       this.settle(entry);
-      this.taken = entry.index;
-      this.#bytes = bytes;
-      entries[at] = undefined;
+      this.taken = index;
+      slots.take(index);
       const waiting = sink.accept(entry);
       if (waiting !== undefined) return waiting;
     }
-    const free = track.last + 1 - this.base;
-    if (free > FREE_SLOTS_MAX) this.#keep(free, Infinity);
+    if (track.last + 1 - slots.first > TAKEN_SLOTS_MAX) slots.dropBefore(track.last + 1);
     return undefined;
   }
 
   /** Frees the memory of the commands that were already in the log at the previous call. */
   evict(): void {
-    const { entries, base } = this;
-    for (let at = 0; at < entries.length && base + at < this.#evictsBelow; at++) {
-      const entry = entries[at];
-      if (typeof entry === "object" && entry.kind === "command") entries[at] = commandBytes(entry);
-    }
-    this.#evictsBelow = base + entries.length;
+    this.slots.evictBefore(this.#evictsBelow);
+    this.#evictsBelow = this.slots.end;
   }
 
   /** Brings all evicted entries back into memory. */
   async rereadAll(): Promise<void> {
-    for (let at = 0; at < this.entries.length; at++) {
-      if (typeof this.entries[at] === "number") await this.#reread(at);
+    for (let index = this.slots.first; index < this.slots.end; index++) {
+      if (this.slots.stateOf(index) === "evicted") await this.#reread(index);
     }
   }
 
   /** Reads an evicted entry back into memory, along with nearby ones that follow it. */
-  async #reread(at: number): Promise<void> {
-    const entries = await this.rereader.read(this.#evictedFrom(at));
-    for (const entry of entries) this.entries[at++] = this.#copier.copy(entry);
+  async #reread(index: number): Promise<void> {
+    const entries = await this.rereader.read(this.#evictedFrom(index));
+    for (const entry of entries) this.slots.reload(index++, entry);
   }
 
-  *#evictedFrom(at: number): Generator<RecordLocation, void, void> {
-    for (let length = this.entries[at]; typeof length === "number"; length = this.entries[++at]) {
-      yield { sequence: this.sequences[at] ?? 0, position: this.positions[at] ?? 0, length };
-    }
+  *#evictedFrom(index: number): Generator<RecordLocation, void, void> {
+    while (this.slots.stateOf(index) === "evicted") yield this.slots.locationOf(index++);
   }
 
   /** Adds the next entry to the group's state, and keeps its segment from being deleted. */
-  settle({ index, term, payload: { start, end } }: StoredEntry): void {
-    const at = index - this.base;
+  settle({ index, term }: StoredEntry): void {
+    const { sequence, position, length } = this.slots.locationOf(index);
     this.track.append(index, term);
-    const [sequence = 0, position = 0] = [this.sequences[at], this.positions[at]];
-    this.pin(this.track, sequence, index, recordBytes(end - start), position);
+    this.pin(this.track, sequence, index, recordBytes(length), position);
   }
-}
-
-function commandBytes(entry: Slot): number {
-  if (typeof entry === "number") return entry;
-  return entry?.kind === "command" ? entry.payload.end - entry.payload.start : 0;
 }
 
 /**
@@ -293,7 +219,7 @@ export class Replay {
     if (kind === undefined) throw new Error(`unknown record kind ${record.kind}`);
     const { index, term } = record;
     const isCopied = (record.flags & ENTRY_COPIED) !== 0;
-    if (!isCopied) group.truncate(index);
+    if (!isCopied) group.slots.dropFrom(index);
     if (index <= group.track.markIndex) return;
     if (index <= group.taken) {
       if (!isCopied) throw new LogReplaced(record.group);
@@ -301,7 +227,8 @@ export class Replay {
       return;
     }
     const payload = { slab, start, end: start + record.length };
-    this.#hasNewCommand = group.put({ index, term, kind, payload }, sequence, position);
+    group.slots.load({ index, term, kind, payload }, sequence, position);
+    this.#hasNewCommand = kind === "command" && index === group.slots.end - 1;
   }
 
   /**
@@ -368,18 +295,14 @@ export class Replay {
 }
 
 /** Returns a group's entries that weren't consumed during replay. Checks that none is missing. */
-function wholeLog(
-  { base, entries, track }: GroupReplay,
-  group: number,
-  oldest: string,
-): StoredEntry[] {
-  if (entries.length === 0) return [];
-  const next = track.last + 1;
-  const rest = entries.slice(Math.max(0, next - base));
-  const isWhole = (log: Slot[]): log is StoredEntry[] => {
-    return base <= next && log.every((entry) => typeof entry === "object");
-  };
-  if (isWhole(rest)) return rest;
-  const missing = base > next ? next : next + rest.indexOf(undefined);
-  throw new JournalDamaged(oldest, 0, `entry ${missing} of group ${group} is missing`);
+function wholeLog({ slots, track }: GroupReplay, group: number, oldest: string): StoredEntry[] {
+  const entries: StoredEntry[] = [];
+  if (slots.isEmpty) return entries;
+  for (let index = track.last + 1; index < slots.end; index++) {
+    if (slots.stateOf(index) !== "loaded") {
+      throw new JournalDamaged(oldest, 0, `entry ${index} of group ${group} is missing`);
+    }
+    entries.push(slots.entryAt(index));
+  }
+  return entries;
 }
