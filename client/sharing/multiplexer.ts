@@ -17,6 +17,7 @@ import { hasCode, malformedResponseError, noEventsError, type UrsulaError } from
 import type { Connection } from "../transport/connection.ts";
 import type { Chunks, Reply } from "../transport/reply.ts";
 import type { OnWait } from "../transport/request.ts";
+import { admissionOf } from "./admission.ts";
 import { Member } from "./member.ts";
 import type { Pool } from "./pools.ts";
 import { SharedResponse } from "./shared_response.ts";
@@ -93,20 +94,19 @@ export class Multiplexer implements Pool {
 
   /** Gives a member a response if that is worthwhile, and says how it gets its next update. */
   admit(member: Member): "wait" | "poll" {
-    // A few readers keep polling while a response is tried, so a proxy that buffers delays nothing.
-    const isFew = this.#network.state !== "proven" && !this.#isCrowded;
-    const isWary = this.#isWary;
-    const keepsPolling = !member.isForSignals && (isFew || isWary);
-    if (member.source === "alone") {
-      const isPaused = Date.now() < Math.max(this.#pausedUntilMs, member.aloneUntilMs);
-      const isQuiet = isFew && member.ownReads <= BUSY_POLLS;
-      // A proxy may pass on only the headers. Another response would take the free connection.
-      const awaitsEvents = isWary && !this.#isOpening && this.#responses.size > 0;
-      const staysAlone = isPaused || isQuiet || awaitsEvents || !member.incarnation;
-      if (!member.isForSignals && staysAlone) return "poll";
-      this.assign(member);
-    }
-    return keepsPolling ? "poll" : "wait";
+    const admission = admissionOf({
+      isForSignals: member.isForSignals,
+      isShared: member.source !== "alone",
+      hasIncarnation: Boolean(member.incarnation),
+      isBusy: member.ownReads > BUSY_POLLS,
+      isPaused: Date.now() < Math.max(this.#pausedUntilMs, member.aloneUntilMs),
+      isProven: this.#network.state === "proven",
+      isCrowded: this.#isCrowded,
+      isWary: this.#isWary,
+      hasOpenResponse: !this.#isOpening && this.#responses.size > 0,
+    });
+    if (admission === "try" || admission === "join") this.assign(member);
+    return admission === "poll" || admission === "try" ? "poll" : "wait";
   }
 
   /** Gives a member the newest response that has all it needs, or else a new one. */
