@@ -3,6 +3,7 @@ import { isShortage } from "../io/shortage.ts";
 import {
   type ErrorCode,
   ERRORS,
+  EXPECTED_OFFSET_STATUS,
   formatOffset,
   memoryWords,
   outcomeUnknownStatus,
@@ -132,7 +133,11 @@ export function respondFailure(failure: Failure, requested: RequestValues = {}):
     ? failure.facts?.streamSeq
     : failure.lastStreamSeq;
   if (seq !== undefined) headers["stream-seq"] = headerSafe(seq);
-  return respondError(failure.refused, headers, { message: refusalMessage(failure, requested) });
+  const isLostRace = failure.refused === "offset_mismatch" && requested.byExpectedOffset === true;
+  return respondError(failure.refused, headers, {
+    status: isLostRace ? EXPECTED_OFFSET_STATUS : undefined,
+    message: refusalMessage(failure, requested),
+  });
 }
 
 const APPENDS_LOST_HINT =
@@ -197,6 +202,8 @@ export interface RequestValues {
   readonly closed?: boolean;
   readonly producer?: ProducerStamp | undefined;
   readonly ifMatch?: number | undefined;
+  /** Whether only `Stream-Expected-Offset` has named the expected end. */
+  readonly byExpectedOffset?: boolean;
 }
 
 /** Details of a rejection that error messages can quote. */
@@ -237,8 +244,10 @@ export function refusalMessage(why: RefusalDetails, requested: RequestValues): s
   if (facts === undefined) return undefined;
   const tail = offsetText(facts, facts.tail);
   switch (why.refused) {
-    case "offset_mismatch":
-      return `the stream ends at offset ${tail}, which If-Match does not match`;
+    case "offset_mismatch": {
+      const header = requested.byExpectedOffset ? "Stream-Expected-Offset" : "If-Match";
+      return `the stream ends at offset ${tail}, which ${header} does not match`;
+    }
     case "offset_trimmed":
       return `data before offset ${offsetText(facts, facts.earliest)} is no longer available`;
     case "snapshot_beyond_tail":

@@ -35,6 +35,7 @@ import type { Exchange } from "../exchange.ts";
 import {
   type Reply,
   type RequestProblem,
+  type RequestValues,
   respond,
   respondBodyError,
   respondError,
@@ -44,9 +45,9 @@ import {
 import { storedBytes } from "../streams/append_batch.ts";
 import { incarnationOf } from "../streams/read_request.ts";
 import { readSnapshotBody } from "../streams/snapshot_body.ts";
-import { forExpectedOffset } from "../streams/write_reply.ts";
 import {
   contentTypeProblem,
+  hasOnlyExpectedOffset,
   headerProblem,
   isMediaType,
   isTrue,
@@ -112,8 +113,9 @@ export async function appendCopied(
       input: { input: COPY_INPUT, from: from ?? NO_POSITION, to },
       isQuiet: !isTrue(request.headers.get(COPY_WAKE) ?? undefined),
     } as const;
-    const propose = () => context.streams.append(command).then(respondTail);
-    return forExpectedOffset(await writes.run(exchange, key, bytes.length, propose), fields);
+    const requested = { byExpectedOffset: hasOnlyExpectedOffset(fields) };
+    const propose = async () => respondTail(await context.streams.append(command), requested);
+    return await writes.run(exchange, key, bytes.length, propose);
   });
 }
 
@@ -222,8 +224,8 @@ async function publishAt(
 }
 
 /** Turns the result of a copy's write into a 204 with the stream's tail, or an error. */
-export function respondTail(result: CommandResult): Reply {
-  if (!("ok" in result)) return respondFailure(result);
+export function respondTail(result: CommandResult, requested?: RequestValues): Reply {
+  if (!("ok" in result)) return respondFailure(result, requested);
   // A result has no `facts` if a fork has taken over the path since the stream's group was
   // looked up. Report the stream as missing then.
   return "facts" in result

@@ -13,10 +13,11 @@ import {
   respondError,
   respondFailure,
 } from "../reply.ts";
-import { forExpectedOffset, respondAppended, unexpectedResult } from "./write_reply.ts";
+import { respondAppended, unexpectedResult } from "./write_reply.ts";
 import {
   type AppendParams,
   contentTypeProblem,
+  hasOnlyExpectedOffset,
   headerProblem,
   isMediaType,
   needsSlices,
@@ -199,7 +200,8 @@ function submit(
 }
 
 function refuse(exchange: Exchange, failure: Failure, command: AppendStream): void {
-  exchange.reply(forExpectedOffset(respondFailure(failure, command), exchange.fields));
+  const byExpectedOffset = hasOnlyExpectedOffset(exchange.fields);
+  exchange.reply(respondFailure(failure, { ...command, byExpectedOffset }));
 }
 
 /**

@@ -6,7 +6,6 @@
 
 import type { CommandResult } from "../../group/mod.ts";
 import {
-  EXPECTED_OFFSET_STATUS,
   PRODUCER_EPOCH,
   PRODUCER_SEQ,
   STREAM_CLOSED,
@@ -18,8 +17,7 @@ import {
 import type { AppendStream } from "../../stream/mod.ts";
 import { formatId } from "../later/request.ts";
 import { offsetText } from "../offsets.ts";
-import { type HeaderMap, type Reply, respondError } from "../reply.ts";
-import type { WriteFields } from "./write_request.ts";
+import type { HeaderMap, Reply } from "../reply.ts";
 
 /** Creates the response for a successful append. */
 export function respondAppended(
@@ -44,16 +42,6 @@ export function respondAppended(
   // §5.2.1).
   const isNew = producer !== undefined && ok === "appended" && command.body !== undefined;
   return { status: isNew ? 200 : 204, headers, body: null };
-}
-
-/** Adapts an `offset_mismatch` if `Stream-Expected-Offset` was the write's only expected end. */
-export function forExpectedOffset(reply: Reply, { ifMatch, expectedOffset }: WriteFields): Reply {
-  const { errorCode, headers } = reply;
-  if (errorCode !== "offset_mismatch") return reply;
-  if (expectedOffset === undefined || ifMatch !== undefined) return reply;
-  const message = `the stream ends at offset ${headers[STREAM_NEXT_OFFSET]}, which ` +
-    "Stream-Expected-Offset does not match";
-  return respondError(errorCode, headers, { status: EXPECTED_OFFSET_STATUS, message });
 }
 
 /** The error for a command that got the result of another type of command. */

@@ -179,6 +179,11 @@ interface ExpectedEnd {
   readonly incarnation: string | undefined;
 }
 
+/** Whether a write names its expected end with `Stream-Expected-Offset`, and not with `If-Match`. */
+export function hasOnlyExpectedOffset({ ifMatch, expectedOffset }: WriteFields): boolean {
+  return expectedOffset !== undefined && ifMatch === undefined;
+}
+
 /** Parses `If-Match` and `Stream-Expected-Offset`. Undefined if the request has neither. */
 function parseExpectedEnd(
   { ifMatch, expectedOffset }: WriteFields,
