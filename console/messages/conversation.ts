@@ -5,6 +5,8 @@
  * @module
  */
 
+import { unescapeJson } from "../text/json.ts";
+import { sliceText } from "../text/visible.ts";
 import type { Message } from "./message.ts";
 
 /** What somebody has said in one go. */
@@ -118,6 +120,6 @@ function textOf(content: unknown): string {
 }
 
 function shortJson(value: unknown): string {
-  const text = JSON.stringify(value);
-  return text.length > OTHER_LENGTH_MAX ? `${text.slice(0, OTHER_LENGTH_MAX)}…` : text;
+  const text = unescapeJson(JSON.stringify(value));
+  return text.length > OTHER_LENGTH_MAX ? `${sliceText(text, 0, OTHER_LENGTH_MAX)}…` : text;
 }

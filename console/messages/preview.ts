@@ -1,6 +1,6 @@
 import { hexLine } from "../text/hex.ts";
-import { colorJson, type JsonKind } from "../text/json.ts";
-import { visibleLine } from "../text/visible.ts";
+import { colorJson, type JsonKind, unescapeJson } from "../text/json.ts";
+import { sliceText, visibleLine } from "../text/visible.ts";
 
 /** How to show messages. */
 export type ContentKind = "json" | "text" | "bytes";
@@ -14,7 +14,9 @@ export function kindOfType(contentType: string): ContentKind {
   return isText ? "text" : "bytes";
 }
 
-const PREVIEW_BYTES = 320;
+const PREVIEW_LENGTH = 320;
+/** Enough for that length even if each character is an escape, so none is shown in half. */
+const PREVIEW_BYTES = 6 * (PREVIEW_LENGTH + 2);
 const PREVIEW_HEX_BYTES = 48;
 
 /** Returns the start of a message, in parts with one color each. */
@@ -22,8 +24,16 @@ export function previewOf(bytes: Uint8Array, kind: ContentKind): [JsonKind | "pl
   if (kind === "bytes") return [["plain", hexLine(bytes, PREVIEW_HEX_BYTES)]];
   // An incomplete character at the end is left out.
   const text = new TextDecoder().decode(bytes.subarray(0, PREVIEW_BYTES), { stream: true });
-  if (kind === "text") return [["plain", visibleLine(text)]];
-  return colorJson(text).map(([kind, piece]) => [kind, visibleLine(spaced(kind, piece))]);
+  if (kind === "text") return [["plain", visibleLine(sliceText(text, 0, PREVIEW_LENGTH))]];
+  const pieces: [JsonKind, string][] = [];
+  let left = PREVIEW_LENGTH;
+  for (const [kind, piece] of colorJson(text)) {
+    if (left <= 0) break;
+    const shown = sliceText(spaced(kind, unescapeJson(piece)), 0, left);
+    pieces.push([kind, visibleLine(shown)]);
+    left -= shown.length;
+  }
+  return pieces;
 }
 
 /** Adds spaces and removes the quotes of names, which is easier to read. */

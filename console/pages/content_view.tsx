@@ -4,7 +4,7 @@ import { formatSize } from "../../protocol/values.ts";
 import { pictureType } from "../messages/picture.ts";
 import type { ContentKind } from "../messages/preview.ts";
 import { hexDump } from "../text/hex.ts";
-import { visibleLines } from "../text/visible.ts";
+import { sliceText, visibleLines } from "../text/visible.ts";
 import { AsideHeader } from "../ui/aside_header.tsx";
 import { CopyButton } from "../ui/command.tsx";
 import { JsonView } from "./json_view.tsx";
@@ -70,7 +70,7 @@ function LongText({ text }: { text: string }) {
   const [shown, setShown] = useState(SHOWN_BYTES);
   return (
     <div class="content">
-      <pre>{visibleLines(text.slice(0, shown))}</pre>
+      <pre>{visibleLines(sliceText(text, 0, shown))}</pre>
       <More left={text.length - shown} onMore={() => setShown(shown * 2)} />
     </div>
   );

@@ -1,6 +1,6 @@
-import { useEffect, useMemo, useRef, useState } from "preact/hooks";
+import { useEffect, useLayoutEffect, useMemo, useRef, useState } from "preact/hooks";
 import { formatSize } from "../../protocol/values.ts";
-import { token } from "../api/server.ts";
+import { connection, token } from "../api/server.ts";
 import { kindOfType, previewOf } from "../messages/preview.ts";
 import { goTo, hashOf, type Route } from "../route.ts";
 import {
@@ -10,61 +10,49 @@ import {
   NO_HITS,
   searchBucket,
 } from "../search/bucket_search.ts";
-import { type Filter, filterOf } from "../search/filter.ts";
+import { filterOf } from "../search/filter.ts";
 import { formatCount, formatMoment, formatTime, plural } from "../text/numbers.ts";
 import { visibleLine } from "../text/visible.ts";
 import { Heading } from "../ui/heading.tsx";
 import { explainError } from "../ui/problem.tsx";
 import { createStore, useStore } from "../ui/store.ts";
 import { ROW_HEIGHT, VirtualList } from "../ui/virtual_list.tsx";
-import { Progress } from "./search.tsx";
+import { Approval, approve, isApproved, Progress, shownOf } from "./search.tsx";
 
-/** How many characters to show before the text that was found. */
-const BEFORE_LENGTH = 24;
+type FindRoute = Route & { readonly page: "find" };
 
-/** The last search, so that the back button shows it at once. */
+/** The search whose result was opened, so that the back button shows it at once. */
 let last: { readonly hash: string; readonly state: BucketSearchState } | undefined;
 token.follow(() => last = undefined);
 
 /** Finds messages in all streams of a bucket, or below a prefix. */
-export function FindPage(route: Route & { readonly page: "find" }) {
+export function FindPage(route: FindRoute) {
   const { bucket } = route;
   const [prefix, setPrefix] = useState(route.prefix);
   const [find, setFind] = useState(route.find);
-  const store = useMemo(() => {
-    return createStore<BucketSearchState | undefined>(
-      last?.hash === hashOf(route) ? last.state : undefined,
-    );
-  }, []);
-  const state = useStore(store);
-  const running = useRef<AbortController | undefined>(undefined);
+  const hash = hashOf(route);
+  useLayoutEffect(() => {
+    setPrefix(route.prefix);
+    setFind(route.find);
+  }, [hash]);
+  const { state, restart, stop } = useBucketSearch(route);
   const input = useRef<HTMLInputElement>(null);
-  const stop = () => {
-    running.current?.abort();
-    if (store.value !== undefined) store.value = { ...store.value, isRunning: false };
-  };
-  const start = () => {
-    stop();
-    const to = { ...route, prefix, find };
-    goTo(to, true);
-    const found = createStore(NO_HITS);
-    found.follow(() => {
-      store.value = found.value;
-      last = { hash: hashOf(to), state: { ...found.value, isRunning: false } };
-    });
-    running.current = new AbortController();
-    searchBucket(bucket, prefix, filterOf(find), found, running.current.signal);
-  };
   useEffect(() => {
-    // An expression in a link only runs when somebody asks for it.
-    if (state === undefined && find !== "" && "text" in filterOf(find)) start();
-    else if (state === undefined) input.current?.focus();
-    return () => running.current?.abort();
+    if (route.find === "") input.current?.focus();
   }, []);
+  const start = (to: FindRoute) => {
+    approve(to.find);
+    goTo(to, true);
+    restart();
+  };
   const hits = state?.hits ?? [];
   const placeOf = ({ stream, offset }: Hit): Route => (
     { page: "stream", bucket, stream, from: offset, beside: offset }
   );
+  const open = (hit: Hit) => {
+    last = state?.isRunning === false ? { hash, state } : undefined;
+    goTo(placeOf(hit));
+  };
   return (
     <section class="page">
       <Heading
@@ -78,7 +66,7 @@ export function FindPage(route: Route & { readonly page: "find" }) {
         class="toolbar find"
         onSubmit={(event) => {
           event.preventDefault();
-          start();
+          start({ ...route, prefix, find });
         }}
       >
         <input
@@ -100,17 +88,16 @@ export function FindPage(route: Route & { readonly page: "find" }) {
           onInput={(event) => setPrefix(event.currentTarget.value)}
         />
         <button type="submit" class="primary">Find</button>
-        {state === undefined ? null : <Summary state={state} onStop={stop} />}
+        {!isApproved(route.find)
+          ? <Approval onRun={() => start(route)} />
+          : state === undefined || state.failure !== undefined
+          ? null
+          : <Summary state={state} onStop={stop} />}
       </form>
-      {state?.problem === undefined ? null : (
-        <p class="outdated" role="alert">
-          {state.skipped > 0 ? `${plural(state.skipped, "stream")} couldn't be searched: ` : ""}
-          {explainError(state.problem)}
-        </p>
-      )}
+      {state === undefined ? null : <Trouble state={state} />}
       <VirtualList
         label="Messages"
-        place={hashOf(route)}
+        place={hash}
         columns={["Stream", "Message", "Time"]}
         class="hits"
         rowCount={hits.length}
@@ -124,33 +111,78 @@ export function FindPage(route: Route & { readonly page: "find" }) {
                   <bdi>{visibleLine(hit.stream)}</bdi>
                 </a>
               </span>
-              <span role="gridcell">{excerptOf(hit, filterOf(route.find))}</span>
+              <span role="gridcell">{excerptOf(hit)}</span>
               <span role="gridcell" class="number minor" title={formatTime(hit.atMs)}>
                 {formatMoment(hit.atMs, Date.now())}
               </span>
             </>
           )}
-        onOpen={(index) => hits[index] && goTo(placeOf(hits[index]))}
+        onOpen={(index) => hits[index] && open(hits[index])}
       >
         <p class="empty">
           {state === undefined
             ? "Your browser reads the streams, beginning with those that were written last."
             : state.isRunning
             ? "Nothing found yet."
-            : "Nothing found."}
+            : state.isComplete && state.skipped === 0
+            ? "Nothing found."
+            : ""}
         </p>
       </VirtualList>
     </section>
   );
 }
 
+/** Searches for what the URL says, and again with a new token or when the server is back. */
+function useBucketSearch(route: FindRoute): {
+  readonly state: BucketSearchState | undefined;
+  readonly restart: () => void;
+  readonly stop: () => void;
+} {
+  const { bucket, prefix, find } = route;
+  const hash = hashOf(route);
+  const { returns } = useStore(connection);
+  const credentials = useStore(token);
+  const [restarts, setRestarts] = useState(0);
+  const { store, abort, isNew } = useMemo(() => {
+    const kept = last?.hash === hash ? last.state : undefined;
+    last = undefined;
+    const store = createStore(kept ?? NO_HITS);
+    return { store, abort: new AbortController(), isNew: kept === undefined };
+  }, [hash, returns, credentials, restarts]);
+  const state = useStore(store);
+  const mayRun = find !== "" && isApproved(find);
+  useEffect(() => {
+    if (mayRun && isNew) searchBucket(bucket, prefix, filterOf(find), store, abort.signal);
+    return () => abort.abort();
+  }, [store]);
+  return {
+    state: mayRun ? state : undefined,
+    restart: () => setRestarts((count) => count + 1),
+    stop: () => {
+      abort.abort();
+      store.value = { ...store.value, isRunning: false };
+    },
+  };
+}
+
+/** Why the search has failed, or has left out streams. */
+function Trouble({ state: { failure, skipped, problem } }: { state: BucketSearchState }) {
+  if (failure === undefined && skipped === 0) return null;
+  const text = failure !== undefined
+    ? explainError(failure)
+    : `${plural(skipped, "stream")} couldn't be searched: ${explainError(problem)}`;
+  return <p class="outdated" role="alert">{visibleLine(text)}</p>;
+}
+
 function Summary({ state, onStop }: { state: BucketSearchState; onStop: () => void }) {
-  const { hits, streams, allStreams, bytes, allBytes, isRunning } = state;
-  const text = `${formatCount(hits.length)} found in ${formatCount(streams)} of ` +
-    `${plural(allStreams, "stream")}, ${formatSize(bytes)} read`;
+  const { hits, count, hasMore, streams, allStreams, bytes, allBytes, isRunning } = state;
+  const text = `${hasMore ? "At least " : ""}${formatCount(count)} found in ` +
+    `${formatCount(streams - state.skipped)} of ${plural(allStreams, "stream")}, ` +
+    `${formatSize(bytes)} read${shownOf(hits.length, count)}`;
   if (!isRunning) {
     const why = hits.length >= HITS_MAX ? "Stopped, since that is enough" : "Stopped";
-    return <Progress>{streams < allStreams ? `${why}: ${text}` : text}</Progress>;
+    return <Progress>{state.isComplete ? text : `${why}: ${text}`}</Progress>;
   }
   return (
     <Progress action="Stop" onAction={onStop} isBusy>
@@ -161,19 +193,16 @@ function Summary({ state, onStop }: { state: BucketSearchState; onStop: () => vo
 }
 
 /** The part of a message around what was found. */
-function excerptOf({ bytes, contentType }: Hit, filter: Filter) {
-  const text = new TextDecoder().decode(bytes);
-  const at = "text" in filter ? text.toLowerCase().indexOf(filter.text.toLowerCase()) : -1;
-  if (at < 0 || !("text" in filter)) {
+function excerptOf({ bytes, contentType, excerpt }: Hit) {
+  if (excerpt === undefined) {
     return previewOf(bytes, kindOfType(contentType)).map(([, piece]) => piece).join("");
   }
-  const [start, end] = [Math.max(0, at - BEFORE_LENGTH), at + filter.text.length];
+  const [before, found, after] = excerpt.map(visibleLine);
   return (
     <>
-      {start > 0 ? "…" : ""}
-      <span class="long">{visibleLine(text.slice(start, at))}</span>
-      <mark>{visibleLine(text.slice(at, end))}</mark>
-      {visibleLine(text.slice(end, end + 200))}
+      <span class="long">{before}</span>
+      <mark>{found}</mark>
+      {after}
     </>
   );
 }

@@ -1,7 +1,14 @@
 import { useMemo, useState } from "preact/hooks";
-import { colorJson, isContainer, type JsonPart, kindOf, partsOf } from "../text/json.ts";
+import {
+  colorJson,
+  isContainer,
+  type JsonPart,
+  kindOf,
+  partsOf,
+  unescapeJson,
+} from "../text/json.ts";
 import { formatCount } from "../text/numbers.ts";
-import { visibleLine } from "../text/visible.ts";
+import { sliceText, visibleLine } from "../text/visible.ts";
 import { Icon } from "../ui/icon.tsx";
 
 /** Messages up to this length are completely expanded. */
@@ -13,7 +20,7 @@ const LINE_LENGTH = 60;
 /** How much of a string to show at first. */
 const SHOWN_LETTERS = 1000;
 
-/** Shows JSON as a tree. Values keep their exact digits and escapes. */
+/** Shows JSON as a tree. Strings are decoded, and numbers keep their exact digits. */
 export function JsonView({ text }: { text: string }) {
   return (
     <div class="content json">
@@ -33,7 +40,9 @@ function Part({ text, part, isOpen = false }: { text: string; part: JsonPart; is
       <Key part={part} />
       {isContainer(text, part)
         ? colorJson(line).map(([kind, piece], index) => (
-          <bdi key={index} class={kind}>{visibleLine(piece.replace(/^,$/, ", "))}</bdi>
+          <bdi key={index} class={kind}>
+            {visibleLine(unescapeJson(piece.replace(/^,$/, ", ")))}
+          </bdi>
         ))
         : <Value token={text.slice(part.start, part.end)} />}
     </div>
@@ -88,7 +97,7 @@ function Key({ part: { key } }: { part: JsonPart }) {
   if (key === undefined) return null;
   return (
     <>
-      <bdi class="key">{visibleLine(key.slice(1, -1))}</bdi>
+      <bdi class="key">{visibleLine(unescapeJson(key.slice(1, -1)))}</bdi>
       <span class="mark">:</span>
     </>
   );
@@ -96,13 +105,14 @@ function Key({ part: { key } }: { part: JsonPart }) {
 
 function Value({ token }: { token: string }) {
   const [shown, setShown] = useState(SHOWN_LETTERS);
+  const text = useMemo(() => unescapeJson(token), [token]);
   return (
     <>
-      <bdi class={kindOf(token)}>{visibleLine(token.slice(0, shown))}</bdi>
-      {token.length > shown
+      <bdi class={kindOf(token)}>{visibleLine(sliceText(text, 0, shown))}</bdi>
+      {text.length > shown
         ? (
           <button type="button" onClick={() => setShown(shown * 8)}>
-            Show more ({formatCount(token.length - shown)} characters left)
+            Show more ({formatCount(text.length - shown)} characters left)
           </button>
         )
         : null}

@@ -3,8 +3,9 @@ import { isJson } from "../../client/encoding/content.ts";
 import type { WaitingPage } from "../../client/writing/scheduled.ts";
 import { sendForJson } from "../api/server.ts";
 import { clientStream, resourcePath, type StreamName } from "../api/streams.ts";
+import { unescapeJson } from "../text/json.ts";
 import { formatCount, formatTime } from "../text/numbers.ts";
-import { visibleLine } from "../text/visible.ts";
+import { sliceText, visibleLine } from "../text/visible.ts";
 import { Command } from "../ui/command.tsx";
 import { Dialog } from "../ui/dialog.tsx";
 import { useLoaded } from "../ui/loaded.ts";
@@ -80,6 +81,8 @@ function WaitingList({ name, path }: { name: StreamName; path: string }) {
 function previewOf({ body }: Waiting, contentType: string): string {
   if (body === undefined) return "Binary data";
   // The body is an array of the messages.
-  const text = isJson(contentType) ? body.slice(1, -1) : body;
-  return visibleLine(text.length > PREVIEW_LENGTH ? `${text.slice(0, PREVIEW_LENGTH)}…` : text);
+  const text = isJson(contentType) ? unescapeJson(body.slice(1, -1)) : body;
+  return visibleLine(
+    text.length > PREVIEW_LENGTH ? `${sliceText(text, 0, PREVIEW_LENGTH)}…` : text,
+  );
 }

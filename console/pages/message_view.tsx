@@ -6,6 +6,7 @@ import type { ContentKind } from "../messages/preview.ts";
 import { hashOf } from "../route.ts";
 import { diffLines, jsonLines } from "../text/diff.ts";
 import { hexDump } from "../text/hex.ts";
+import { unescapeJson } from "../text/json.ts";
 import { formatMoment } from "../text/numbers.ts";
 import { visibleLine } from "../text/visible.ts";
 import { copyText } from "../ui/command.tsx";
@@ -106,7 +107,7 @@ function Comparison(
     const linesOf = ({ bytes }: Message) => {
       if (kind === "bytes") return hexDump(bytes).split("\n");
       const text = new TextDecoder().decode(bytes);
-      return kind === "json" ? jsonLines(text) : text.split("\n");
+      return kind === "json" ? jsonLines(text).map(unescapeJson) : text.split("\n");
     };
     return value?.[0] && diffLines(linesOf(value[0]), linesOf(message));
   }, [value, message]);

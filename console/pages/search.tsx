@@ -5,13 +5,26 @@ import { connection, token } from "../api/server.ts";
 import type { StreamFacts, StreamName } from "../api/streams.ts";
 import type { FeedStart } from "../messages/feed.ts";
 import { filterOf } from "../search/filter.ts";
-import { NOTHING_FOUND, Search, type SearchState, startWorker } from "../search/search.ts";
+import { Matcher } from "../search/matcher.ts";
+import { NOTHING_FOUND, Search, type SearchState } from "../search/search.ts";
 import { formatCount } from "../text/numbers.ts";
+import { visibleLine } from "../text/visible.ts";
+import { explainError } from "../ui/problem.tsx";
 import { SearchInput } from "../ui/search_input.tsx";
 import { createStore, useStore } from "../ui/store.ts";
 
 /** Expressions that were entered here. Those of a link only run when somebody asks for it. */
 const approved = new Set<string>();
+
+/** Lets an entry run from now on. */
+export function approve(find: string): void {
+  approved.add(find);
+}
+
+/** Whether an entry is a text, or an expression that may run. */
+export function isApproved(find: string): boolean {
+  return "text" in filterOf(find) || approved.has(find);
+}
 
 /** A search in a stream. */
 export interface Searching {
@@ -21,7 +34,7 @@ export interface Searching {
   readonly stop: () => void;
 }
 
-/** Looks for messages while there is something to find. */
+/** Looks through the whole stream while there is something to find. `from` only sets the order. */
 export function useSearch(
   name: StreamName,
   from: FeedStart,
@@ -34,19 +47,29 @@ export function useSearch(
   const [, render] = useState(0);
   const { returns } = useStore(connection);
   const credentials = useStore(token);
-  const filter = find === undefined ? undefined : filterOf(find);
-  const mayRun = filter !== undefined && ("text" in filter || approved.has(filter.expression));
+  const mayRun = find !== undefined && isApproved(find);
+  const isNewestFirst = from === "newest";
   useEffect(() => {
-    if (filter === undefined || facts === undefined || !mayRun) return;
-    const worker = startWorker();
-    const started = new Search(name, facts, from, filter, store, worker);
+    if (facts === undefined || !mayRun) return;
+    const abort = new AbortController();
+    const matcher = new Matcher(filterOf(find), abort.signal);
+    const started = new Search(name, facts, isNewestFirst, store, matcher);
     const stop = () => {
       started.stop();
-      worker.terminate();
+      abort.abort();
     };
     search.current = { started, stop };
     return stop;
-  }, [name.bucket, name.stream, from, find, mayRun, facts?.incarnation, returns, credentials]);
+  }, [
+    name.bucket,
+    name.stream,
+    isNewestFirst,
+    find,
+    mayRun,
+    facts?.incarnation,
+    returns,
+    credentials,
+  ]);
   useEffect(() => {
     if (search.current !== undefined && facts !== undefined) {
       search.current.started.tail = facts.tail;
@@ -54,7 +77,7 @@ export function useSearch(
   }, [facts?.tail]);
   if (find === undefined) return undefined;
   const start = () => {
-    approved.add(find);
+    approve(find);
     render((count) => count + 1);
   };
   return {
@@ -74,8 +97,7 @@ export function MessageSearch(
       placeholder='Find text, or m.user === "u7"'
       value={find ?? ""}
       onChange={(text) => {
-        const filter = filterOf(text);
-        if ("expression" in filter) approved.add(text);
+        approve(text);
         onFind(text === "" ? undefined : text);
       }}
     />
@@ -84,15 +106,9 @@ export function MessageSearch(
 
 /** How far a search is, with a button to stop it. */
 export function SearchProgress({ state, start, stop }: Searching) {
-  const { bytes, allBytes, isRunning, messages, problem } = state;
-  if (start !== undefined) {
-    return (
-      <Progress action="Run" onAction={start}>
-        This link contains an expression. Your browser only runs it if you want that.
-      </Progress>
-    );
-  }
-  const found = `${formatCount(messages.length)} found in ${formatSize(bytes)}`;
+  const { bytes, allBytes, isRunning, messages, count, problem, mistake, error } = state;
+  if (start !== undefined) return <Approval onRun={start} />;
+  const found = `${formatCount(count)} found in ${formatSize(bytes)}`;
   if (isRunning) {
     return (
       <Progress action="Stop" onAction={stop} isBusy>
@@ -101,8 +117,29 @@ export function SearchProgress({ state, start, stop }: Searching) {
       </Progress>
     );
   }
-  if (problem !== undefined) return <Progress>{problem}</Progress>;
-  return <Progress>{bytes < allBytes ? `Stopped: ${found}` : found}</Progress>;
+  const why = mistake?.message ?? problem;
+  if (why !== undefined) return <Progress>{visibleLine(why)}</Progress>;
+  // An empty list shows the error itself.
+  if (error !== undefined && count > 0) {
+    return <Progress>{`Stopped: ${found}. ${explainError(error)}`}</Progress>;
+  }
+  const text = found + shownOf(messages.length, count);
+  if (state.isUpToDate) return <Progress>{text}</Progress>;
+  return <Progress>{`Stopped: ${count > 0 ? "at least " : ""}${text}`}</Progress>;
+}
+
+/** The end of a summary, if the list doesn't have all matches. */
+export function shownOf(shown: number, count: number): string {
+  return shown < count ? `, ${formatCount(shown)} shown` : "";
+}
+
+/** Asks before an expression of a link runs. */
+export function Approval({ onRun }: { onRun: () => void }) {
+  return (
+    <Progress action="Run" onAction={onRun}>
+      This link contains an expression. Your browser only runs it if you want that.
+    </Progress>
+  );
 }
 
 /** The state of a search, with a button. */

@@ -3,7 +3,7 @@ import { UrsulaError } from "../../client/mod.ts";
 import type { StreamName } from "../api/streams.ts";
 import { findMessage } from "../messages/boundary.ts";
 import type { FeedStart } from "../messages/feed.ts";
-import { goTo } from "../route.ts";
+import { goTo, route } from "../route.ts";
 
 /**
  * Starts at another offset if no message starts at the requested one.
@@ -23,7 +23,8 @@ export function useStart(
     if (typeof from !== "number" || tail === undefined) return;
     const move = (to: FeedStart, note: string) => {
       setMoved({ to, note });
-      goTo({ page: "stream", ...name, from: to }, true);
+      const find = "find" in route.value ? route.value.find : undefined;
+      goTo({ page: "stream", ...name, from: to, find }, true);
     };
     if (from > tail) {
       return move("newest", `The stream ends at ${tail}. These are its newest messages.`);

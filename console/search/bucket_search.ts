@@ -9,13 +9,14 @@ import { isJson } from "../../client/encoding/content.ts";
 import { UrsulaError } from "../../client/mod.ts";
 import { ursula } from "../api/server.ts";
 import { readFacts, readTimes, type StreamName } from "../api/streams.ts";
-import type { Message } from "../messages/message.ts";
 import { createStore, type Store } from "../ui/store.ts";
 import type { Filter } from "./filter.ts";
-import { NOTHING_FOUND, Search, type SearchState, startWorker } from "./search.ts";
+import { ExpressionError, Matcher } from "./matcher.ts";
+import { NOTHING_FOUND, Search, type SearchState } from "./search.ts";
+import type { Match } from "./worker.ts";
 
 /** A message that was found. */
-export interface Hit extends Message {
+export interface Hit extends Match {
   readonly stream: string;
   readonly contentType: string;
   /** When it was appended; if that isn't known, the last write of its stream. */
@@ -26,6 +27,10 @@ export interface Hit extends Message {
 export interface BucketSearchState {
   /** The newest first. */
   readonly hits: readonly Hit[];
+  /** How many messages match, including those that aren't among the hits. */
+  readonly count: number;
+  /** Whether a stream had so many that its search ended early. */
+  readonly hasMore: boolean;
   /** How many streams and bytes were looked through, and how many there are. */
   readonly streams: number;
   readonly allStreams: number;
@@ -34,19 +39,27 @@ export interface BucketSearchState {
   /** Streams that couldn't be read, and why one of them couldn't. */
   readonly skipped: number;
   readonly problem: unknown;
+  /** Why the search as a whole has failed. */
+  readonly failure: unknown;
   readonly isRunning: boolean;
+  /** Whether all streams had their turn. */
+  readonly isComplete: boolean;
 }
 
 /** The state before the streams are listed. */
 export const NO_HITS: BucketSearchState = {
   hits: [],
+  count: 0,
+  hasMore: false,
   streams: 0,
   allStreams: 0,
   bytes: 0,
   allBytes: 0,
   skipped: 0,
   problem: undefined,
+  failure: undefined,
   isRunning: true,
+  isComplete: false,
 };
 
 /** Streams at the same time. Browsers have six connections to a server, and the page needs some. */
@@ -62,17 +75,19 @@ export async function searchBucket(
   prefix: string,
   filter: Filter,
   store: Store<BucketSearchState>,
-  signal: AbortSignal,
+  stopped: AbortSignal,
 ): Promise<void> {
+  const end = new AbortController();
+  const signal = AbortSignal.any([stopped, end.signal]);
   const show = (changes: Partial<BucketSearchState>) => {
     if (!signal.aborted) store.value = { ...store.value, ...changes };
   };
-  const workers = Array.from({ length: STREAMS_AT_ONCE }, startWorker);
-  // An expression may never end.
-  const terminate = () => workers.forEach((worker) => worker.terminate());
-  signal.addEventListener("abort", terminate);
+  const matchers = Array.from({ length: STREAMS_AT_ONCE }, () => new Matcher(filter, signal));
+  /** For each stream, why the expression has failed for all of its messages. */
+  const problems: (string | undefined)[] = [];
   show(NO_HITS);
   try {
+    await Promise.all(matchers.map(({ ready }) => ready));
     const streams = [];
     for await (const found of ursula.bucket(bucket).streams({ prefix, signal })) {
       if (found.bytes > 0) streams.push(found);
@@ -81,66 +96,77 @@ export async function searchBucket(
     const allBytes = streams.reduce((sum, { bytes }) => sum + bytes, 0);
     show({ allStreams: streams.length, allBytes });
     const left = streams.values();
-    await Promise.all(workers.map(async (worker) => {
+    await Promise.all(matchers.map(async (matcher) => {
       for (const { name: path, lastWriteAt } of left) {
         if (signal.aborted || store.value.hits.length >= HITS_MAX) return;
         const name = { bucket, stream: path.slice(bucket.length + 1) };
         const onRead = (more: number) => show({ bytes: store.value.bytes + more });
         try {
-          const found = await searchStream(name, { filter, worker, onRead, signal });
-          const hits = found.map((hit) => ({ ...hit, atMs: hit.atMs || lastWriteAt.getTime() }));
-          const all = [...store.value.hits, ...hits];
-          if (hits.length > 0) show({ hits: all.sort((one, other) => other.atMs - one.atMs) });
+          const found = await searchStream(name, { matcher, onRead, signal });
+          problems.push(found.problem);
+          const hits = found.hits.map((hit) => ({
+            ...hit,
+            atMs: hit.atMs || lastWriteAt.getTime(),
+          }));
+          const all = [...store.value.hits, ...hits].sort((one, other) => other.atMs - one.atMs);
+          show({
+            hits: all.slice(0, HITS_MAX),
+            count: store.value.count + found.count,
+            hasMore: store.value.hasMore || found.bytes < found.allBytes,
+          });
         } catch (problem) {
+          if (problem instanceof ExpressionError) throw problem;
           const isGone = problem instanceof UrsulaError && [404, 410].includes(problem.status);
           if (!isGone) show({ skipped: store.value.skipped + 1, problem });
         }
         show({ streams: store.value.streams + 1 });
       }
     }));
-  } catch (problem) {
-    show({ problem });
+    // Not all streams have the same fields.
+    if (problems[0] !== undefined && !problems.includes(undefined)) throw new Error(problems[0]);
+    show({ isComplete: store.value.streams === streams.length });
+  } catch (failure) {
+    show({ failure });
   }
-  terminate();
   show({ isRunning: false });
+  end.abort();
 }
 
-/** The newest messages of a stream that match. Their time is 0 if it isn't known. */
-async function searchStream(name: StreamName, { filter, worker, onRead, signal }: {
-  readonly filter: Filter;
-  readonly worker: Worker;
+/** Searches a stream. Its hits are the newest matches, whose time is 0 if it isn't known. */
+async function searchStream(name: StreamName, { matcher, onRead, signal }: {
+  readonly matcher: Matcher;
   readonly onRead: (bytes: number) => void;
   readonly signal: AbortSignal;
-}): Promise<Hit[]> {
+}): Promise<SearchState & { readonly hits: readonly Hit[] }> {
   const facts = await readFacts(name, signal);
   const store = createStore<SearchState>(NOTHING_FOUND);
-  const search = new Search(name, facts, "newest", filter, store, worker);
+  const search = new Search(name, facts, true, store, matcher);
   const ended = Promise.withResolvers<void>();
   const stop = () => search.stop();
   let read = 0;
   store.follow(() => {
-    const { bytes, isRunning, messages } = store.value;
+    const { bytes, isRunning } = store.value;
     onRead(bytes - read);
     read = bytes;
-    if (!isRunning || messages.length >= HITS_PER_STREAM_MAX) ended.resolve();
+    if (!isRunning) ended.resolve();
   });
   signal.addEventListener("abort", stop);
   await ended.promise;
   signal.removeEventListener("abort", stop);
   stop();
-  await search.ended;
-  const { messages, error, problem } = store.value;
+  const { messages, error, mistake } = store.value;
+  if (mistake !== undefined) throw mistake;
   if (error !== undefined) throw error;
-  if (problem?.startsWith("SyntaxError")) throw new Error(problem);
   const { contentType, incarnation } = facts;
   const hits: Hit[] = [];
-  for (const { offset, bytes } of messages.slice(-HITS_PER_STREAM_MAX).reverse()) {
+  for (const match of messages.slice(-HITS_PER_STREAM_MAX).reverse()) {
+    const { offset, bytes } = match;
     // The server stores a comma after each JSON message.
     const until = offset + bytes.length + Number(isJson(contentType));
     const times = await readTimes(name, { last: 1, until, incarnation, signal }).catch(() =>
       undefined
     );
-    hits.push({ offset, bytes, stream: name.stream, contentType, atMs: times?.get(offset) ?? 0 });
+    hits.push({ ...match, stream: name.stream, contentType, atMs: times?.get(offset) ?? 0 });
   }
-  return hits;
+  return { ...store.value, hits };
 }

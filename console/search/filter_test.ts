@@ -10,9 +10,11 @@ Deno.test("filterOf() recognizes expressions", () => {
     "/x/.test(m.text)",
     'm === "a"',
     "m > 7",
+    'JSON.stringify(m).includes("a")',
   ];
   for (const expression of expressions) assert.deepEqual(filterOf(expression), { expression });
-  for (const text of ["m", "hello", "team.users", "1 m", '"m.id"', "I'm here", "$m.x"]) {
+  const places = ["https://m.example.com", "C:\\m.txt", "kim@m.example", "5 m. Then", "Ström.se"];
+  for (const text of ["m", "hello", "team.users", "1 m", '"m.id"', "I'm here", "$m.x", ...places]) {
     assert.deepEqual(filterOf(text), { text });
   }
 });

@@ -5,66 +5,122 @@
  * @module
  */
 
+import { isJson } from "../../client/encoding/content.ts";
 import { splitJson } from "../../client/encoding/json_array.ts";
 import type { Message } from "../messages/message.ts";
+import { unescapeJson } from "../text/json.ts";
+import { sliceText } from "../text/visible.ts";
 import type { Filter } from "./filter.ts";
+import { patternOf } from "./pattern.ts";
 
 /** A part of a stream. */
 export interface Part {
-  readonly filter: Filter;
   /** Offsets of the first message, and after the last one. */
   readonly first: number;
   readonly next: number;
   /** A JSON array, as the server sends it, or separate messages. */
   readonly content: Uint8Array | readonly Message[];
-  readonly isJson: boolean;
+  readonly contentType: string;
+}
+
+/** A message that matches, or in which the text begins. */
+export interface Match extends Message {
+  /** The text that was found, decoded, and what is around it. Expressions have none. */
+  readonly excerpt?: readonly [before: string, found: string, after: string];
 }
 
 /** What is in a part. */
 export interface Found {
   /** Undefined if offsets have gaps, so that the messages must come separately. */
-  readonly messages: readonly Message[] | undefined;
+  readonly messages: readonly Match[] | undefined;
   /** Why the expression fails for every message. */
   readonly problem?: string | undefined;
-  /** Whether it is no expression at all. */
-  readonly isInvalid?: boolean;
 }
+
+/** What was found, or why the expression is wrong. */
+export type Answer = Found | { readonly mistake: string };
+
+/** How many characters an excerpt has around the text that was found. */
+const BEFORE_LENGTH = 24;
+const AFTER_LENGTH = 200;
 
 const decoder = new TextDecoder();
 
 /** Looks through a JSON array. It is only split into messages if there is something in it. */
-function searchArray(array: Uint8Array, { filter, first, next }: Part): Found {
+function searchArray(array: Uint8Array, filter: Filter, { first, next, contentType }: Part): Found {
   const text = decoder.decode(array);
   if ("expression" in filter) {
     const { matches, problem } = evaluate(filter.expression, JSON.parse(text));
     if (!matches.includes(true)) return { messages: [], problem };
     return { messages: split(array, first, next)?.filter((_, at) => matches[at]) };
   }
-  const part = filter.text.toLowerCase();
-  const all = text.toLowerCase();
-  if (!all.includes(part)) return { messages: [] };
+  const pattern = patternOf(filter.text, contentType);
+  if (!pattern.test(unescapeJson(text))) return { messages: [] };
   // Slices are much faster, but only the same if each character is a byte.
-  const isPlain = all.length === array.length;
+  const isPlain = text.length === array.length;
   const textAt = ({ offset, bytes }: Message) => {
     const start = offset - first + 1;
-    return isPlain ? all.slice(start, start + bytes.length) : decoder.decode(bytes).toLowerCase();
+    return isPlain ? text.slice(start, start + bytes.length) : decoder.decode(bytes);
   };
   const messages = split(array, first, next);
-  return { messages: messages?.filter((message) => textAt(message).includes(part)) };
+  return { messages: messages && findInJson(messages, pattern, textAt) };
 }
 
-function searchEach(messages: readonly Message[], { filter, isJson }: Part): Found {
-  const texts = messages.map(({ bytes }) => decoder.decode(bytes));
+function searchEach(messages: readonly Message[], filter: Filter, { contentType }: Part): Found {
+  const textOf = ({ bytes }: Message) => decoder.decode(bytes);
   if ("expression" in filter) {
-    const values = isJson ? texts.map((text) => JSON.parse(text)) : texts;
+    const texts = messages.map(textOf);
+    const values = isJson(contentType) ? texts.map((text) => JSON.parse(text)) : texts;
     const { matches, problem } = evaluate(filter.expression, values);
     return { messages: messages.filter((_, at) => matches[at]), problem };
   }
-  const part = filter.text.toLowerCase();
-  return { messages: messages.filter((_, at) => texts[at]?.toLowerCase().includes(part)) };
+  const pattern = patternOf(filter.text, contentType);
+  if (isJson(contentType)) return { messages: findInJson(messages, pattern, textOf) };
+  return { messages: findInPieces(messages, pattern) };
 }
 
-/** Returns for which values an expression is true. */
+function findInJson(
+  messages: readonly Message[],
+  pattern: RegExp,
+  textOf: (message: Message) => string,
+): Match[] {
+  const matches: Match[] = [];
+  for (const message of messages) {
+    const match = pattern.exec(unescapeJson(textOf(message)));
+    if (match !== null) matches.push({ ...message, excerpt: excerptOf(match, 0, Infinity) });
+  }
+  return matches;
+}
+
+/** Words, and even characters, can be divided among the messages of other streams. */
+function findInPieces(messages: readonly Message[], pattern: RegExp): Match[] {
+  const joiner = new TextDecoder("utf-8", { ignoreBOM: true });
+  const texts = messages.map(({ bytes }) => joiner.decode(bytes, { stream: true }));
+  const all = texts.join("");
+  const scanner = new RegExp(pattern, `${pattern.flags}g`);
+  const matches: Match[] = [];
+  let match = scanner.exec(all);
+  let end = 0;
+  for (const [at, message] of messages.entries()) {
+    const start = end;
+    end += texts[at]?.length ?? 0;
+    if (match === null || match.index >= end) continue;
+    matches.push({ ...message, excerpt: excerptOf(match, start, end) });
+    scanner.lastIndex = end;
+    match = scanner.exec(all);
+  }
+  return matches;
+}
+
+/** Cuts out a match with its surroundings, as far as they are between `start` and `end`. */
+function excerptOf({ 0: found, index, input }: RegExpExecArray, start: number, end: number) {
+  const from = Math.max(start, index - BEFORE_LENGTH);
+  const to = index + found.length;
+  const before = (from > start ? "…" : "") + sliceText(input, from, index);
+  return [before, found, sliceText(input, to, Math.min(end, to + AFTER_LENGTH))] as const;
+}
+
+/** Returns for which values an expression is true. Throws if it is wrong whatever they are. */
 function evaluate(
   expression: string,
   values: readonly unknown[],
@@ -77,6 +133,7 @@ function evaluate(
     try {
       return Boolean(isMatch(value));
     } catch (reason) {
+      if (reason instanceof ReferenceError) throw reason;
       // Not all messages have the same fields.
       problem = String(reason);
       failures++;
@@ -98,18 +155,20 @@ function split(array: Uint8Array, first: number, next: number): Message[] | unde
   return offset === next ? messages : undefined;
 }
 
-function search(part: Part): Found {
+function search(part: Part, filter: Filter): Answer {
   const { content } = part;
   try {
-    return content instanceof Uint8Array ? searchArray(content, part) : searchEach(content, part);
+    const found = content instanceof Uint8Array
+      ? searchArray(content, filter, part)
+      : searchEach(content, filter, part);
+    // Without the rest of the part.
+    const messages = found.messages?.map((match) => ({ ...match, bytes: match.bytes.slice() }));
+    return { ...found, messages };
   } catch (reason) {
-    return { messages: [], problem: String(reason), isInvalid: true };
+    return { mistake: String(reason) };
   }
 }
 
-addEventListener("message", ({ data }: MessageEvent<Part>) => {
-  const found = search(data);
-  // Without the rest of the part.
-  const messages = found.messages?.map(({ offset, bytes }) => ({ offset, bytes: bytes.slice() }));
-  postMessage({ ...found, messages } satisfies Found);
+addEventListener("message", ({ data }: MessageEvent<{ part: Part; filter: Filter }>) => {
+  postMessage(search(data.part, data.filter));
 });

@@ -67,6 +67,17 @@ function endOfValue(text: string, start: number, last: number): number {
   return last;
 }
 
+const ESCAPE = /\\(?:u[\da-fA-F]{4}|["\\/bfnrt])/g;
+
+/** Replaces the escapes in any piece of JSON with their characters. Numbers keep their digits. */
+export function unescapeJson(text: string): string {
+  return text.replace(ESCAPE, (escape) => {
+    // This is several times as fast as parsing, and some languages have an escape for each letter.
+    if (escape[1] === "u") return String.fromCharCode(parseInt(escape.slice(2), 16));
+    return JSON.parse(`"${escape}"`);
+  });
+}
+
 /** The type of a JSON token, for its color. */
 export type JsonKind = "key" | "string" | "number" | "word" | "mark";
 

@@ -2,7 +2,7 @@
  * Invisible characters, and those that change how other text is shown. Two of them are excluded
  * because they join letters and emojis.
  */
-const INVISIBLE = /(?![\u200c\u200d])[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]/gu;
+const INVISIBLE = /(?![\u200c\u200d])[\p{Cc}\p{Cf}\p{Cs}\p{Zl}\p{Zp}]/gu;
 
 /** Returns text for one line, with symbols or escapes for invisible characters. */
 export function visibleLine(text: string): string {
@@ -15,6 +15,21 @@ export function visibleLines(text: string): string {
     INVISIBLE,
     (character) => character === "\n" || character === "\t" ? character : symbolOf(character),
   );
+}
+
+/** Reverses {@linkcode visibleLine}. */
+export function withoutSymbols(text: string): string {
+  return text.replace(/[↵\u2400-\u241f\u2421]|\\u(e0[01][\da-f]{2}|[\da-f]{4})/g, (symbol, hex) => {
+    if (hex !== undefined) return String.fromCodePoint(parseInt(hex, 16));
+    if (symbol === "↵") return "\n";
+    return symbol === "\u2421" ? "\x7f" : String.fromCharCode(symbol.charCodeAt(0) - 0x2400);
+  });
+}
+
+/** Like `slice()`, but never cuts a surrogate pair, such as an emoji. */
+export function sliceText(text: string, start: number, end: number): string {
+  const whole = (at: number) => (text.codePointAt(at - 1) ?? 0) > 0xffff ? at + 1 : at;
+  return text.slice(whole(start), whole(end));
 }
 
 function symbolOf(character: string): string {
