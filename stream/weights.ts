@@ -22,6 +22,7 @@ const SUBSCRIPTION_BYTES = 1_300;
 const CURSOR_SET_BYTES = 1_600;
 const QUEUE_BYTES = 1_750;
 export const LETTER_BYTES = 230;
+const DISCARD_BYTES = 100;
 const RETRY_BYTES = 70;
 const RISK_BYTES = 160;
 const LINK_BYTES = 200;
@@ -104,9 +105,11 @@ export function weighPositions({ cursors, held, deleted, atRisk, queue }: Cursor
     queue.failedCount * ENTRY_BYTES + weighLetters(queue.letters);
 }
 
-function weighLetters({ open, adopted, openCount, retriedCount, adoptedCount }: Letters): number {
+function weighLetters(letters: Letters): number {
+  const { open, adopted, discarded, openCount, retriedCount, adoptedCount } = letters;
   return (open.size + adopted.size) * MAP_BYTES + openCount * LETTER_BYTES +
-    retriedCount * RETRY_BYTES + adoptedCount * ENTRY_BYTES;
+    retriedCount * RETRY_BYTES + adoptedCount * ENTRY_BYTES +
+    (discarded === undefined ? 0 : MAP_BYTES + discarded.size * DISCARD_BYTES);
 }
 
 function weighLoss(loss: Loss | undefined): number {

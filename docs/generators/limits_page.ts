@@ -39,6 +39,7 @@ import { WEBHOOKS_MAX } from "../../server/settings.ts";
 import { APPEND_WAIT_MS_MAX } from "../../shard/load/admission.ts";
 import { MODULE_BYTES_MAX as ALL_MODULES_BYTES_MAX } from "../../stream/folds/folds.ts";
 import { JSON_DEPTH_MAX } from "../../stream/hot/json.ts";
+import { DISCARDS_MAX } from "../../stream/subscriptions/letters.ts";
 import { PATTERN_LENGTH_MAX } from "../../stream/subscriptions/pattern.ts";
 import { LINKS_MAX, SUBSCRIPTIONS_MAX } from "../../stream/subscriptions/subscriptions.ts";
 import { INPUTS_PER_STREAM_MAX } from "../../stream/write/inputs.ts";
@@ -144,6 +145,7 @@ const LIMITS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
     "Streams added by name in one request": count(STREAMS_PER_REQUEST_MAX),
     "Streams per webhook or claim": count(STREAMS_PER_WAKE_MAX),
     "Size of the list of streams in a webhook's body": size(WEBHOOK_STREAMS_BYTES_MAX),
+    "Dead letters marked as discarded, per subscription and Raft group": count(DISCARDS_MAX),
     "Concurrent workers per subscription": count(CONCURRENCY_MAX),
     "Attempts per event (`max_attempts`)": count(ATTEMPTS_MAX),
     "Lease duration": `${time(LEASE_MS.min)} to ${time(LEASE_MS.max)}`,

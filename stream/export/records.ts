@@ -395,6 +395,8 @@ export const RECORDS = {
    * cursor set has since begun to track. See `subscriptions/letters.ts`.
    */
   adoptedLetters: record(42, { rows: rows(300, { key: text, to: number }) }),
+  /** The last discarded letters of the preceding cursor set. Since command version 23. */
+  discardedLetters: record(56, { rows: values(300, text) }),
   /**
    * Events that were deleted while a worker of the preceding cursor set may have been processing
    * them. They only count as lost if that worker doesn't acknowledge them.

@@ -216,7 +216,7 @@ export const TABLE_FIELDS: Readonly<Record<string, Readonly<Record<string, Unsto
     retries: inRecords("retries"),
     failed: inRecords("failedEvents"),
     failedCount: GETTER,
-    letters: inRecords("openLetters", "adoptedLetters"),
+    letters: inRecords("openLetters", "adoptedLetters", "discardedLetters"),
     free: derived("from the cursors, in their order"),
     claims: derived("from the cursors"),
     lost: derived("from the cursors and troubles"),
@@ -230,6 +230,7 @@ export const TABLE_FIELDS: Readonly<Record<string, Readonly<Record<string, Unsto
   Letters: {
     open: inRecords("openLetters"),
     adopted: inRecords("adoptedLetters"),
+    discarded: inRecords("discardedLetters"),
     openCount: COUNTED,
     retriedCount: COUNTED,
     adoptedCount: COUNTED,

@@ -116,6 +116,7 @@ const ROLES: { readonly [N in RecordName]: Role<RecordOf<N>> } = {
   decisions: UNNEEDED,
   openLetters: SUBSCRIPTIONS,
   adoptedLetters: SUBSCRIPTIONS,
+  discardedLetters: UNNEEDED,
   risks: UNNEEDED,
   groupLosses: UNNEEDED,
   holds: SUBSCRIPTIONS,

@@ -52,6 +52,7 @@ export function* subscriptionItems(
     yield* recordsOf("turns", {}, turnsOf(cursorSet));
     yield* recordsOf("openLetters", {}, openLettersOf(cursorSet));
     yield* recordsOf("adoptedLetters", {}, adoptedLettersOf(cursorSet));
+    yield* recordsOf("discardedLetters", {}, cursorSet.queue?.letters.discarded ?? []);
     yield* recordsOf("risks", {}, risksOf(cursorSet));
     yield* recordsOf("holds", {}, holdsOf(cursorSet));
   }
@@ -156,6 +157,7 @@ type OfCursorSet =
   | "turns"
   | "openLetters"
   | "adoptedLetters"
+  | "discardedLetters"
   | "risks"
   | "holds"
   | "closedCursorSet";
@@ -244,6 +246,12 @@ export class SubscriptionReader {
       },
       adoptedLetters: ({ rows }) => {
         for (const { key, to } of rows) this.#adopted.push([cursorSet?.queue, key, to]);
+      },
+      discardedLetters({ rows }) {
+        const letters = cursorSet?.queue?.letters;
+        if (letters !== undefined) {
+          letters.discarded = new Set([...letters.discarded ?? [], ...rows]);
+        }
       },
       risks({ rows }) {
         for (const { generation, key, ...risk } of rows) {

@@ -36,12 +36,16 @@ export function letterStates(
 ): {
   readonly states: LetterState[];
   readonly events: LetterEvent[];
+  /** For each letter, whether it was discarded. Absent if the group remembers no discard. */
+  readonly discarded?: boolean[];
 } {
   const events = named.map((event) => inCopy(state.streams.get(event.key), event));
   const cursorSet = state.cursorSets.get(id), ends: RetryEnds = new Map();
+  const letters = cursorSet?.queue?.letters;
   return {
     states: events.map((event) => cursorSet ? stateOf(state, cursorSet, event, ends) : "gone"),
     events,
+    ...letters?.discarded && { discarded: events.map((event) => letters.isDiscarded(event)) },
   };
 }
 
@@ -118,6 +122,9 @@ export function applyChangeLetters(
     const isKnown = letters.get(stream, to) !== undefined;
     if (!event.isTracked && (changes || isKnown)) letters.adopt(stream, to);
     if (!changes) return found;
+    if (state.commandVersion >= SINCE.rememberingDiscards) {
+      letters.setDiscarded(event, action === "discard");
+    }
     if (found === "open" && !isKnown) queue.uncountGivenUp(stream, to);
     if (action === "retry" || action === "replay") {
       const opened = { from, to, sinceMs: state.stampMs, place, isRetried: false };

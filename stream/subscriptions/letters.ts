@@ -8,14 +8,18 @@
  * @module
  */
 
-import type { LetterLocation } from "../commands.ts";
+import type { LetterEvent, LetterLocation } from "../commands.ts";
 import type { Stream } from "../stream.ts";
+import { copyText } from "../text.ts";
 
 /**
  * A fold that trims its stream keeps an event with an unresolved dead letter for this long, in ms
  * of group time.
  */
 export const LETTER_RETENTION_MS: number = 7 * 24 * 3_600_000;
+
+/** How many discarded letters a subscription remembers in each group. */
+export const DISCARDS_MAX = 1_000;
 
 /** An event whose dead letter is open, which means that it hasn't been resolved yet. */
 export interface OpenLetter {
@@ -38,6 +42,11 @@ export interface OpenLetter {
 export class Letters {
   readonly open = new Map<Stream, Map<number, OpenLetter>>();
   readonly adopted = new Map<Stream, Set<number>>();
+  /**
+   * The events of the last discarded letters, oldest first. They are named by text, so that their
+   * streams can be parked.
+   */
+  discarded: Set<string> | undefined = undefined;
   openCount = 0;
   retriedCount = 0;
   adoptedCount = 0;
@@ -86,6 +95,19 @@ export class Letters {
     }
   }
 
+  isDiscarded(event: LetterEvent): boolean {
+    return this.discarded?.has(nameOf(event)) ?? false;
+  }
+
+  setDiscarded(event: LetterEvent, isDiscarded: boolean): void {
+    const names = this.discarded ?? new Set();
+    if (isDiscarded) names.add(copyText(nameOf(event)));
+    else names.delete(nameOf(event));
+    const [oldest = ""] = names;
+    if (names.size > DISCARDS_MAX) names.delete(oldest);
+    this.discarded = names.size > 0 ? names : undefined;
+  }
+
   isAdopted(stream: Stream, to: number): boolean {
     return this.adopted.get(stream)?.has(to) ?? false;
   }
@@ -119,4 +141,8 @@ export class Letters {
     }
     return first;
   }
+}
+
+function nameOf({ incarnation, until }: LetterEvent): string {
+  return `${incarnation} ${until}`;
 }

@@ -1,10 +1,12 @@
 import assert from "node:assert/strict";
+import { SINCE } from "../codec/codec.ts";
 import type { Command, LetterEvent, StreamReturn } from "../commands.ts";
 import { newSlab, sliceOf } from "../hot/log.ts";
 import { GroupState } from "../state.ts";
 import type { CursorSet } from "./cursor_set.ts";
 import { type LetterAction, letterStates } from "./letter_commands.ts";
 import type { LetterState } from "./letter_states.ts";
+import { DISCARDS_MAX } from "./letters.ts";
 
 const GROUP = { group: 0, formation: "f0000000" };
 const OWN = { id: "/bot", version: 1 };
@@ -169,6 +171,19 @@ Deno.test("since command version 15, the pause of a retry ends with that retry",
       else given.run({ type: "trim", cuts: [{ ...given.stream, to: 1 }] });
       assert.equal(given.cursorSet.queue?.free.size, free);
     }
+  }
+});
+
+Deno.test("the last discards are remembered through a restart, but not by older rules", async () => {
+  for (const version of [SINCE.rememberingDiscards - 1, SINCE.rememberingDiscards]) {
+    const given = new Given(version, DISCARDS_MAX + 2);
+    for (let from = 0; from < DISCARDS_MAX + 2; from++) given.giveUp(from);
+    given.change("discard", given.letters.slice(0, DISCARDS_MAX));
+    await given.restart();
+    given.change("discard", given.letters.slice(DISCARDS_MAX, -1));
+    const { discarded } = letterStates(given.state, OWN.id, given.letters);
+    const marks = [false, ...Array(DISCARDS_MAX).fill(true), false];
+    assert.deepEqual(discarded, version < SINCE.rememberingDiscards ? undefined : marks);
   }
 });
 

@@ -10,6 +10,7 @@ import type { Command } from "../../stream/commands.ts";
 import { footprintOf, stateBytesOf } from "../../stream/footprint.ts";
 import { newSlab } from "../../stream/hot/log.ts";
 import { GroupState } from "../../stream/state.ts";
+import { DISCARDS_MAX } from "../../stream/subscriptions/letters.ts";
 import { longTest } from "../long.ts";
 
 v8.setFlagsFromString("--expose-gc");
@@ -285,6 +286,22 @@ const KINDS: Record<string, Kind> = {
       }).flat();
     },
     remove: (n) => [remove(n)],
+  },
+  "discarded letters": {
+    count: 50,
+    add(n, state) {
+      const key = keyOf(n), own = { id: `/discarding-${n}`, version: 1 };
+      const parallel = { ...PARALLEL, deadLetters: "dead/all" };
+      apply(state, create(n, { body: bodyOf("x".repeat(DISCARDS_MAX)) }));
+      apply(state, { type: "open_cursors", ...own, revision: 1, home: 0, links: [key], parallel });
+      const { incarnation } = state.streams.get(key) ?? assert.fail();
+      const events = Array.from({ length: DISCARDS_MAX }, (_, from) => (
+        { key, incarnation, from, until: from + 1, isTracked: true }
+      ));
+      const place = { incarnation, offset: 0 };
+      return (["replay", "discard"] as const)
+        .map((action) => ({ type: "change_letters", ...own, action, place, events }));
+    },
   },
   "folds": {
     add: (n) => [create(n), { type: "fold", key: keyOf(n), settings: { ...FOLD, fold: "count" } }],
