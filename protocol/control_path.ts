@@ -14,7 +14,7 @@ const CONTROL = "/__ds/";
 /** Longest id of a subscription, in characters. */
 export const ID_LENGTH_MAX = 256;
 const SUBSCRIPTION =
-  /^subscriptions\/([^/]+)(?:\/(claim|ack|release|callback|failed|retry|discard|streams)(?:\/(.+))?)?$/;
+  /^subscriptions\/([^/]+)(?:\/(claim|ack|release|callback|failed|retry|retry-one|discard|streams)(?:\/(.+))?)?$/;
 
 /**
  * Parses a path below `__ds`, the segment that the protocol reserves for its own routes. Returns

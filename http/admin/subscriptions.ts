@@ -1,6 +1,6 @@
 import { type LetterAccess, listLetters } from "../../node/subscriptions/letter_pages.ts";
 import { listSubscriptions, resumeWebhooks } from "../../node/subscriptions/overview.ts";
-import { discardEvent, type LetterRefusal, retryEvents } from "../../node/subscriptions/retry.ts";
+import { changeLetter, type LetterRefusal, retryEvents } from "../../node/subscriptions/retry.ts";
 import {
   DEAD_LETTER_LIST,
   EVENT_ID,
@@ -19,7 +19,7 @@ import type {
 import { text } from "../../protocol/schema.ts";
 import { inQuery, json, required } from "../openapi/description.ts";
 import { type Reply, respondError, respondFailure, respondJson } from "../reply.ts";
-import { LETTER_MESSAGES, parseFrom } from "../subscriptions/letters.ts";
+import { LETTER_MESSAGES, parseFrom, RETRIES_ALL } from "../subscriptions/letters.ts";
 import { REPLAY, RETRY_FROM } from "../subscriptions/schemas.ts";
 import type { AdminRequest, AdminRoute, InContext, OnNode } from "./route.ts";
 
@@ -68,16 +68,35 @@ export const SUBSCRIPTION_ROUTES: readonly AdminRoute[] = [
   {
     path: "/__ursula/subscriptions/retry",
     query: "?id=bot",
+    auditsQuery: true,
     methods: {
       POST: {
         id: "retryEvents",
         purpose: "[Retry dead letters](subscriptions.md#dead-letter-queue)",
-        handle: forLetters((context, id, from, query) =>
-          retryEvents(context, id, from, query.get("replay") === "true")
-        ),
+        handle: retryAll,
         parameters: [...OF_LETTERS, inQuery("replay", REPLAY)],
         responses: { 200: json("Workers get the events again.", EVENTS_RETRIED) },
         errors: [...LETTER_ERRORS, "offset_trimmed"],
+      },
+    },
+  },
+  {
+    path: "/__ursula/subscriptions/retry-one",
+    query: "?id=bot&event=ID",
+    auditsQuery: true,
+    methods: {
+      POST: {
+        id: "retryDeadLetter",
+        purpose: "Retry one dead letter",
+        handle: forLetter("retry"),
+        parameters: [...OF_LETTERS, required(inQuery("event", EVENT_ID))],
+        responses: {
+          200: json(
+            "Workers get the event again if its open letter is in this page.",
+            EVENTS_RETRIED,
+          ),
+        },
+        errors: LETTER_ERRORS,
       },
     },
   },
@@ -98,13 +117,12 @@ export const SUBSCRIPTION_ROUTES: readonly AdminRoute[] = [
   {
     path: "/__ursula/subscriptions/discard",
     query: "?id=bot&event=ID",
+    auditsQuery: true,
     methods: {
       POST: {
         id: "discardDeadLetter",
         purpose: "Discard a dead letter",
-        handle: forLetters((context, id, from, query) =>
-          discardEvent(context, id, from, query.get("event") ?? "")
-        ),
+        handle: forLetter("discard"),
         parameters: [...OF_LETTERS, required(inQuery("event", EVENT_ID))],
         responses: {
           200: json("The dead letter is resolved if it is in this page.", EVENTS_RETRIED),
@@ -168,6 +186,22 @@ function forLetters(
     if (!("refused" in result)) return respondJson(200, result);
     return respondError(result.refused, {}, { message: LETTER_MESSAGES[result.refused] });
   };
+}
+
+/** Creates the handler for a route that changes the dead letter that the query names. */
+function forLetter(action: "retry" | "discard"): ReturnType<typeof forLetters> {
+  return forLetters((context, id, from, query) =>
+    changeLetter(context, id, from, query.get("event") ?? "", action)
+  );
+}
+
+async function retryAll(admin: WithLetters, request: AdminRequest): Promise<Reply> {
+  const query = new URLSearchParams(request.search), isReplay = query.get("replay") === "true";
+  if (query.has("event")) return respondError("invalid_subscription", {}, { message: RETRIES_ALL });
+  return await forLetters((context, id, from) => retryEvents(context, id, from, isReplay))(
+    admin,
+    request,
+  );
 }
 
 async function rotateKey({ context: { keys } }: InContext<"keys">): Promise<Reply> {

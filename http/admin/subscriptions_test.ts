@@ -160,3 +160,15 @@ Deno.test("a retry takes the id of an event as its offset, at both addresses", a
   assert.equal(ordered.status, 200);
   await node.close();
 });
+
+Deno.test("an order to retry all letters is refused if it names an event", async () => {
+  const node = await given();
+  await node.ask("PUT", "/demo");
+  const settings = { type: "pull-wake", wake_stream: "wake", concurrency: 1 };
+  await node.subscribe("/demo", { ...settings, dead_letter_stream: "failures" });
+  for (const [action, status] of [["retry", 400], ["retry-one", 200]]) {
+    const path = `subscriptions/${action}?bucket=demo&id=s&event=a.0`;
+    assert.equal((await node.order("POST", path)).status, status);
+  }
+  await node.close();
+});

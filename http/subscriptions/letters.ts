@@ -5,7 +5,7 @@
  */
 
 import { listLetters } from "../../node/subscriptions/letter_pages.ts";
-import { discardEvent, type LetterRefusal, retryEvents } from "../../node/subscriptions/retry.ts";
+import { changeLetter, type LetterRefusal, retryEvents } from "../../node/subscriptions/retry.ts";
 import {
   type DeadLetterList,
   type EventsRetried,
@@ -22,6 +22,9 @@ import { NOT_VALID, readJson, refuse } from "./requests.ts";
 import { refusalFor } from "./permissions.ts";
 
 const INVALID_FROM = "from must be an offset in the dead_letter_stream";
+
+/** The error message for a request to retry all letters that names one. */
+export const RETRIES_ALL = "retry runs all open dead letters: for one, use retry-one";
 
 /** Error messages for dead-letter requests, by code, where the default ones would mislead. */
 export const LETTER_MESSAGES: Readonly<Record<string, string>> = {
@@ -64,24 +67,29 @@ export async function retry(
   if ("status" in body) return body;
   const from = parseFrom(body.values["from"]), { replay = false } = body.values;
   if (from === undefined) return NOT_VALID(INVALID_FROM);
+  if ("id" in body.values) return NOT_VALID(RETRIES_ALL);
   if (typeof replay !== "boolean") return NOT_VALID("replay must be true or false");
   return await refusalFor(context, credentials, bucket, id) ??
     respondResult(await retryEvents(context, id, from, replay));
 }
 
-/** POST …/discard: marks a dead letter as resolved, without delivering its event again. */
-export async function discard(
-  context: SubscriptionsContext,
-  { request, credentials }: Exchange,
-  { bucket, key: id }: Route,
-): Promise<Reply> {
-  const body = await readJson(context, request);
-  if ("status" in body) return body;
-  const from = parseFrom(body.values["from"]), { id: eventId } = body.values;
-  if (from === undefined) return NOT_VALID(INVALID_FROM);
-  if (typeof eventId !== "string") return NOT_VALID("id must be the id of an event");
-  return await refusalFor(context, credentials, bucket, id) ??
-    respondResult(await discardEvent(context, id, from, eventId));
+/**
+ * POST …/retry-one and …/discard: delivers the event of one dead letter again, or resolves the
+ * letter without that. The first isn't a field of …/retry, because a node that ignores the field
+ * would retry all letters.
+ */
+export function changeOne(
+  action: "retry" | "discard",
+): (context: SubscriptionsContext, exchange: Exchange, route: Route) => Promise<Reply> {
+  return async (context, { request, credentials }, { bucket, key: id }) => {
+    const body = await readJson(context, request);
+    if ("status" in body) return body;
+    const from = parseFrom(body.values["from"]), { id: eventId } = body.values;
+    if (from === undefined) return NOT_VALID(INVALID_FROM);
+    if (typeof eventId !== "string") return NOT_VALID("id must be the id of an event");
+    return await refusalFor(context, credentials, bucket, id) ??
+      respondResult(await changeLetter(context, id, from, eventId, action));
+  };
 }
 
 /**

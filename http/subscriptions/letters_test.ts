@@ -15,6 +15,8 @@ async function given() {
     retry: async (body: object = {}) => (await json("POST", `${JOBS}/retry`, body)).events,
     discard: async (at: number) =>
       await json("POST", `${JOBS}/discard`, { id: (await letters())[at]?.id }),
+    retryOne: async (at: number) =>
+      (await json("POST", `${JOBS}/retry-one`, { id: (await letters())[at]?.id })).events,
     /** The statuses, and then `given_up`. */
     state: async () => [
       ...(await letters()).map(({ status }) => status),
@@ -48,6 +50,60 @@ Deno.test("a discard takes a queued retry back, but not one that runs", async ()
   assert.equal(await node.claim(), undefined);
   assert.deepEqual([(await node.discard(0)).events, (await node.discard(0)).events], [1, 0]);
   assert.deepEqual(await node.state(), ["resolved", "resolved", 0]);
+});
+
+Deno.test("one letter is retried alone, once, and only while it is open", async () => {
+  await using node = await given();
+  assert.deepEqual([await node.retryOne(1), await node.retryOne(1)], [1, 0]);
+  const running = await node.claim();
+  assert.equal(await node.retryOne(1), 0);
+  await running?.end(FAILS);
+  assert.equal(await node.claim(), undefined);
+  assert.deepEqual(await node.state(), ["open", "open", 2]);
+
+  assert.equal(await node.retryOne(1), 1);
+  await (await node.claim())?.end();
+  assert.deepEqual(await node.state(), ["open", "resolved", 1]);
+  assert.deepEqual([await node.retryOne(1), await node.retryOne(0), await node.retry()], [0, 1, 0]);
+  await node.discard(0);
+  assert.equal(await node.retryOne(0), 0);
+  await node.json("DELETE", "/v1/stream/jobs/a");
+  assert.equal(await node.retryOne(0), 0);
+  assert.equal(await node.claim(), undefined);
+});
+
+Deno.test("a request that names a letter never retries all, nor does one that lacks the name", async () => {
+  await using node = await given();
+  const [{ id } = assert.fail()] = await node.letters();
+  assert.match((await node.json("POST", `${JOBS}/retry`, { id })).error.message, /use retry-one/);
+  assert.match((await node.json("POST", `${JOBS}/retry-one`, {})).error.message, /id must be/);
+  assert.equal((await node.json("POST", `${JOBS}/retry-one`, { id: "" })).events, 0);
+  assert.deepEqual(await node.state(), ["open", "open", 2]);
+});
+
+Deno.test("a discarded letter is marked until it is replayed", async () => {
+  await using node = await given();
+  const marks = async () => (await node.letters()).map(({ discarded }) => discarded);
+  await node.discard(0);
+  await node.retry();
+  await (await node.claim())?.end();
+  assert.deepEqual(await marks(), [true, undefined]);
+  await node.retry({ replay: true });
+  for (let count = 0; count < 2; count++) await (await node.claim())?.end();
+  assert.deepEqual(await node.state(), ["resolved", "resolved", 0]);
+  assert.deepEqual(await marks(), [undefined, undefined]);
+});
+
+Deno.test("each letter has the time of its failure, also among other messages", async () => {
+  await using node = await given();
+  await node.json("POST", DEAD, [1, [2, 3], "other"]);
+  await node.json("POST", "/v1/stream/jobs/a", 3);
+  await node.clock.run(60_000);
+  const beforeMs = node.clock.wallMs();
+  await (await node.claim())?.end(FAILS);
+  await node.json("DELETE", "/v1/stream/jobs/a");
+  const times = (await node.letters()).map(({ failed_at }) => Date.parse(failed_at ?? ""));
+  assert.deepEqual(times.map((ms) => Math.round((beforeMs - ms) / 10_000) || 0), [6, 6, 0]);
 });
 
 Deno.test("forged letters neither break the list nor run an event early", async () => {

@@ -40,7 +40,7 @@ import {
 import { sentError } from "../openapi/errors.ts";
 import { position } from "../openapi/terms.ts";
 import type { SubscriptionsContext } from "./context.ts";
-import { discard, failed, retry } from "./letters.ts";
+import { changeOne, failed, retry } from "./letters.ts";
 import { listSubscriptions } from "./list.ts";
 import {
   changeSubscription,
@@ -440,6 +440,26 @@ export const SUBSCRIPTION_ROUTES: Routes<SubscriptionsContext> = {
       ],
     },
   },
+  "/__ds/subscriptions/{id}/retry-one": {
+    POST: {
+      id: "retryDeadLetter",
+      purpose: "[Retry one dead letter](#subscriptions)",
+      access: WRITE_CHECKED_BY_ROUTE,
+      stores: "nothing",
+      open: "briefly",
+      operation: OPERATION.subscription,
+      handle: changeOne("retry"),
+      parameters: [ID],
+      body: jsonBody(object({ id: EVENT_ID, from: optional(RETRY_FROM) })),
+      responses: {
+        200: json(
+          "Workers get the event again if its open letter is in this page.",
+          EVENTS_RETRIED,
+        ),
+      },
+      errors: [...USUAL, ...OF_PAGES],
+    },
+  },
   "/__ds/subscriptions/{id}/discard": {
     POST: {
       id: "discardDeadLetter",
@@ -448,7 +468,7 @@ export const SUBSCRIPTION_ROUTES: Routes<SubscriptionsContext> = {
       stores: "nothing",
       open: "briefly",
       operation: OPERATION.subscription,
-      handle: discard,
+      handle: changeOne("discard"),
       parameters: [ID],
       body: jsonBody(object({ id: EVENT_ID, from: optional(RETRY_FROM) })),
       responses: {

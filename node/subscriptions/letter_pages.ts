@@ -24,6 +24,7 @@ import {
 import { isUnavailable } from "../routing/cluster.ts";
 import { retryWhile } from "../routing/retry.ts";
 import type { Streams } from "../streams/streams.ts";
+import { type LetterRange, readTimes } from "./letter_times.ts";
 import type { Subscriptions } from "./subscriptions.ts";
 
 /** How much of the dead-letter stream one request reads. */
@@ -38,14 +39,16 @@ const INCARNATION = /^[ -~]{0,256}$/;
 export interface LetterAccess {
   readonly access: GroupAccess;
   readonly clock: Clock;
-  readonly streams: Pick<Streams, "read" | "findGroup">;
+  readonly streams: Pick<Streams, "read" | "findGroup" | "bootstrap">;
   readonly subscriptions: Pick<Subscriptions, "find">;
 }
 
 /** A dead letter in two forms: `event` for the event's group, and `json` for clients. */
 export interface Letter {
   readonly event: LetterEvent;
-  readonly json: Omit<DeadLetter, "status" | "retryable">;
+  readonly json: Omit<DeadLetter, "status" | "retryable" | "discarded" | "failed_at">;
+  /** Its index among the messages of its page. */
+  readonly index: number;
 }
 
 /** One page of a subscription's dead letters, read from its dead-letter stream. */
@@ -53,6 +56,7 @@ export interface LetterPage {
   /** The subscription's version. */
   readonly version: number;
   readonly letters: readonly Letter[];
+  readonly range: LetterRange;
   readonly end: LetterLocation;
   readonly more: boolean;
 }
@@ -64,6 +68,7 @@ export interface GroupLetters {
   readonly states: readonly LetterState[];
   /** The events with their current incarnations and offsets, which a restore or copy changes. */
   readonly events: readonly LetterEvent[];
+  readonly discarded?: readonly boolean[] | undefined;
 }
 
 /**
@@ -90,21 +95,27 @@ export async function listLetters(
   if (!("letters" in page)) return page;
   const groups = await askGroups(context, id, page.letters);
   if (!Array.isArray(groups)) return groups;
+  const times = page.letters.length > 0 ? await readTimes(context.streams, page.range) : [];
   const found = new Map(
-    groups.flatMap(({ letters, states, events }) =>
-      letters.map((letter, at) => [letter, { state: states[at], event: events[at] }] as const)
+    groups.flatMap(({ letters, states, events, discarded }) =>
+      letters.map((letter, at) =>
+        [letter, { state: states[at], event: events[at], isDiscarded: discarded?.[at] }] as const
+      )
     ),
   );
   const letters = page.letters.map((letter): DeadLetter => {
-    const { state = "gone", event: { incarnation, from, until } = letter.event } =
+    const { state = "gone", event: { incarnation, from, until } = letter.event, isDiscarded } =
       found.get(letter) ?? {};
     const place = { incarnation, offset: formatOffset(from), end_offset: formatOffset(until) };
     const status = state === "resolved" || state === "gone" ? "resolved" : "open";
+    const failedMs = times[letter.index];
     return {
       ...letter.json,
       ...place,
       status,
+      ...status === "resolved" && isDiscarded && { discarded: true },
       retryable: state === "open" || state === "resolved",
+      failed_at: failedMs ? new Date(failedMs).toISOString() : null,
     };
   });
   return { letters, next_offset: formatOffset(page.end.offset), more: page.more };
@@ -134,13 +145,14 @@ export async function readPage(
     const { refused } = result;
     return { refused: refused === "offset_not_boundary" ? refused : "stream_not_found" };
   }
-  const { next, messageEnd: end = next, slices, facts } = result.plan;
+  const { from: start, next, messageEnd: end = next, slices, facts } = result.plan;
   // Dead letters are JSON and smaller than a page, so skip any message that isn't.
   const isOther = end > next || !facts.json;
   const text = isOther ? "" : new TextDecoder().decode(joinSlices(slices));
   return {
     version,
     letters: lettersIn(id, JSON.parse(`[${text.slice(0, -1)}]`)),
+    range: { key: request.key, incarnation: facts.incarnation, part: { from: start, to: end } },
     end: { incarnation: facts.incarnation, offset: offsetAt(facts.gaps, end) },
     more: end < facts.tail,
   };
@@ -185,7 +197,8 @@ async function askGroup(
   if (result.letters === undefined) {
     throw new Error("invariant: a group reports the letters asked for");
   }
-  return { group, letters, states: result.letters.states, events: result.letters.events };
+  const { states, events, discarded } = result.letters;
+  return { group, letters, states, events, discarded };
 }
 
 /**
@@ -194,7 +207,7 @@ async function askGroup(
  */
 function lettersIn(id: string, messages: readonly unknown[]): Letter[] {
   const bucket = bucketOf(id), name = id.slice(bucket.length + 1);
-  return messages.flatMap((message): Letter[] => {
+  return messages.flatMap((message, index): Letter[] => {
     const { subscription, stream, incarnation, offset, end_offset, ...rest } = Object(message);
     const hasTexts = [stream, incarnation, offset, end_offset]
       .every((value) => typeof value === "string" && value.isWellFormed());
@@ -209,6 +222,7 @@ function lettersIn(id: string, messages: readonly unknown[]): Letter[] {
       attempts: Number.isSafeInteger(rest.attempts) ? Math.max(0, rest.attempts) : 0,
       error: typeof rest.error === "string" ? rest.error : "",
     };
-    return [{ event: { key, incarnation, from, until, isTracked: rest.tracked === true }, json }];
+    const event = { key, incarnation, from, until, isTracked: rest.tracked === true };
+    return [{ event, json, index }];
   });
 }

@@ -42,17 +42,18 @@ export async function retryEvents(
   return "letters" in page ? await change(context, id, page, isReplay ? "replay" : "retry") : page;
 }
 
-/** Marks a dead letter as resolved without retrying its event, if it is in the page at `from`. */
-export async function discardEvent(
+/** Retries or discards the dead letter of one event, if it is in the page at `from`. */
+export async function changeLetter(
   context: LetterAccess,
   id: string,
   from: number | "start",
   eventId: string,
+  action: "retry" | "discard",
 ): Promise<EventsRetried | LetterRefusal> {
   const page = await readPage(context, id, from);
   if (!("letters" in page)) return page;
   const letters = page.letters.filter(({ json }) => json.id === eventId);
-  return await change(context, id, { ...page, letters }, "discard");
+  return await change(context, id, { ...page, letters }, action);
 }
 
 async function change(

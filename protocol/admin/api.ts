@@ -73,6 +73,9 @@ export const ADMIN_PATHS = {
   retryEvents: (bucket: string | null, id: string, from: string, isReplay = false): string =>
     lettersPath("retry", bucket, { id, from, ...(isReplay && { replay: "true" }) }),
   /** `POST`: `EventsRetried`. */
+  retryEvent: (bucket: string | null, id: string, from: string, event: string): string =>
+    lettersPath("retry-one", bucket, { id, from, event }),
+  /** `POST`: `EventsRetried`. */
   discardEvent: (bucket: string | null, id: string, from: string, event: string): string =>
     lettersPath("discard", bucket, { id, from, event }),
   /** `GET`: `DeadLetterList`. */

@@ -373,6 +373,7 @@ Deno.test("only its own tenant can use a subscription without streams", async ()
       await sam("DELETE", `${path}/streams/${folder}18/a`),
       await sam("POST", `${path}/claim`, { worker: "sam" }),
       await sam("POST", `${path}/retry`, {}),
+      await sam("POST", `${path}/retry-one`, { id: "a.0" }),
       await sam("POST", `${path}/discard`, { id: "a.0" }),
       await sam("GET", `${path}/failed`),
       await sam("GET", `${path}?limit=0`),

@@ -280,10 +280,12 @@ export const FILLS: Readonly<Record<string, string | Readonly<Record<string, Fil
       );
     }),
   },
-  ...Object.fromEntries(["claim", "ack", "release", "callback", "retry", "discard"].map((name) => [
-    `POST /__ds/subscriptions/{id}/${name}`,
-    "workers must get on in a full folder, so wakes and dead letters count, but are never refused",
-  ])),
+  ...Object.fromEntries(
+    ["claim", "ack", "release", "callback", "retry", "retry-one", "discard"].map((name) => [
+      `POST /__ds/subscriptions/{id}/${name}`,
+      "workers must get on in a full folder, so wakes and dead letters count, but are never refused",
+    ]),
+  ),
   "POST /v1/proxy": {
     "answers": each(DATA, async (user) => {
       user.unlisted.push(locationIn(await user.send("POST", "/v1/proxy", ASKING)));

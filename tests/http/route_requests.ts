@@ -344,6 +344,10 @@ const EXAMPLES: Readonly<Record<string, Readonly<Record<string, Example>>>> = {
   },
   "POST /__ds/subscriptions/{id}/retry": only({ before: withSubscription, ...json({}) }),
   "GET /__ds/subscriptions/{id}/failed": only({ before: withSubscription }),
+  "POST /__ds/subscriptions/{id}/retry-one": only({
+    before: withSubscription,
+    ...json({ id: "a.0" }),
+  }),
   "POST /__ds/subscriptions/{id}/discard": only({
     before: withSubscription,
     ...json({ id: "a.0" }),

@@ -44,6 +44,7 @@ export const DEAD_LETTER = named(
       ["open", "resolved"],
       "Resolved by a retry that succeeds, a discard, or the deletion of the event.",
     ),
+    discarded: optional(flag("Present if a discard has resolved it.")),
     retryable: flag("Whether a replay would run it now."),
     stream: text("The path of the event's stream."),
     incarnation: text("The incarnation of that stream."),
@@ -51,6 +52,7 @@ export const DEAD_LETTER = named(
     end_offset: about(OFFSET, "Where it ends."),
     attempts: integer("The number of attempts before it became a dead letter."),
     error: text("Why it became a dead letter."),
+    failed_at: nullable(time("When it became a dead letter, if that is known.")),
   }),
 );
 
