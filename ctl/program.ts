@@ -342,11 +342,11 @@ export function buildProgram(
       new Argument(
         "[action]",
         "resume: release what a recovery, a restore or a copy holds; failed: list the dead-letter " +
-          "queue; retry: redeliver open dead letters; discard: resolve a dead letter without " +
-          "processing it",
+          "queue; retry: redeliver one or all open dead letters; discard: resolve a dead letter " +
+          "without processing it",
       ).choices(SUBSCRIPTION_ACTIONS),
       new Argument("[subscription]", "with failed, retry and discard: the subscription's name"),
-      new Argument("[event]", "with discard: the id that failed shows"),
+      new Argument("[event]", "with retry and discard: the id that failed shows"),
       flag(
         "--bucket <bucket>",
         "with failed, retry and discard: the bucket of the subscription, if it has one; " +

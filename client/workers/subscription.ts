@@ -3,7 +3,7 @@ import type { Connection } from "../transport/connection.ts";
 import type { RequestOptions } from "../transport/request.ts";
 import { claimNext } from "./claim.ts";
 import {
-  discardEvent,
+  changeLetter,
   type FailedEvent,
   failedEvents,
   type FailedOptions,
@@ -51,6 +51,11 @@ export interface Subscription {
    * open.
    */
   retry(options?: RetryEventsOptions): Promise<Retried>;
+  /**
+   * Gives one dead letter another attempt. Returns false if no open dead letter has this id, or if
+   * its retry is already waiting or running.
+   */
+  retryOne(id: string, options?: RequestOptions): Promise<boolean>;
   /**
    * Resolves a dead letter without running its event. Returns false if no open dead letter has this
    * id.
@@ -100,7 +105,8 @@ export function subscriptionOf(connection: Connection, id: string): Subscription
     info: (options = {}) => infoOf(connection, path, options),
     failed: (options = {}) => failedEvents(connection, path, options),
     retry: (options = {}) => retryEvents(connection, path, options),
-    discard: (id, options = {}) => discardEvent(connection, path, id, options),
+    retryOne: (id, options = {}) => changeLetter(connection, `${path}/retry-one`, id, options),
+    discard: (id, options = {}) => changeLetter(connection, `${path}/discard`, id, options),
     async claim(options = {}) {
       const claim = await claimNext(connection, path, options);
       const held = { connection: connection.forWrites(), subscription: id, path: `${path}/ack` };

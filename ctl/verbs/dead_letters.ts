@@ -28,7 +28,7 @@ export async function failed(context: Context, id: string, options: LetterOption
     // API, which returns the dead letters without their messages.
     for await (const { letter } of lettersOf(context, id, options)) {
       await screen.result(letter);
-      await screen.line(`${letter.id} ${letter.status} ${letter.stream}: ${letter.error}`);
+      await screen.line(`${letter.id} ${statusOf(letter)} ${letter.stream}: ${letter.error}`);
     }
     return;
   }
@@ -37,7 +37,7 @@ export async function failed(context: Context, id: string, options: LetterOption
     const text = message instanceof Uint8Array ? new TextDecoder().decode(message) : undefined;
     await screen.result({ ...event, message: text ?? message });
     const shown = message === undefined ? "(deleted)" : text ?? JSON.stringify(message);
-    await screen.line(`${event.id} ${event.status} ${stream}: ${error}: ${shown}`);
+    await screen.line(`${event.id} ${statusOf(event)} ${stream}: ${error}: ${shown}`);
   }
 }
 
@@ -83,6 +83,21 @@ async function countRetries(context: Context, id: string, options: LetterOptions
   await context.screen.line(`${plural(ids.size, "event")} would be retried`);
 }
 
+/** Redelivers one dead letter to workers. */
+export async function retryOne(
+  context: Context,
+  id: string,
+  event: string,
+  options: LetterOptions,
+): Promise<void> {
+  const { screen } = context, { dryRun } = options;
+  const { isChanged, letter } = await change(context, "retryEvent", id, event, options);
+  await screen.result({ id: event, retried: isChanged, dry_run: dryRun });
+  if (isChanged) return await screen.line(`${event} ${dryRun ? "would be" : "is"} retried`);
+  const state = letter.status === "open" ? "waiting or running" : statusOf(letter);
+  await screen.line(`${event} is not retried, because it is already ${state}`);
+}
+
 /** Marks a failed event's dead letter as resolved, without delivering the event again. */
 export async function discard(
   context: Context,
@@ -90,24 +105,45 @@ export async function discard(
   event: string,
   options: LetterOptions,
 ): Promise<void> {
-  const { screen } = context, { bucket = null, dryRun } = options;
+  const { screen } = context, { dryRun } = options;
+  const { isChanged, letter } = await change(context, "discardEvent", id, event, options);
+  await screen.result({ id: event, discarded: isChanged, dry_run: dryRun });
+  if (isChanged) return await screen.line(`${event} ${dryRun ? "would be" : "is"} discarded`);
+  await screen.line(`${event} is already resolved${letter.discarded ? ": it was discarded" : ""}`);
+}
+
+function statusOf({ status, discarded }: Pick<DeadLetter, "status" | "discarded">): string {
+  return discarded ? "discarded" : status;
+}
+
+/**
+ * Retries or discards an event. Returns its last dead letter, as it was before.
+ *
+ * @throws {CliError} if it has none
+ */
+async function change(
+  context: Context,
+  action: "retryEvent" | "discardEvent",
+  id: string,
+  event: string,
+  options: LetterOptions,
+): Promise<{ readonly isChanged: boolean; readonly letter: DeadLetter }> {
+  const { bucket = null, dryRun } = options;
   const { nodes } = await context.cluster();
-  let isKnown = false, discarded = false;
+  let last: DeadLetter | undefined, isChanged = false;
   for await (const { letter, page } of lettersOf(context, id, options)) {
     if (letter.id !== event) continue;
-    isKnown = true;
-    if (letter.status !== "open") continue;
+    last = letter;
+    if (letter.status !== "open" || action === "retryEvent" && !letter.retryable) continue;
     const { events } = dryRun
       ? { events: 1 }
-      : await askInTurn(nodes, (node) => node.discardEvent(bucket, id, page, event));
-    discarded ||= events > 0;
+      : await askInTurn(nodes, (node) => node[action](bucket, id, page, event));
+    isChanged ||= events > 0;
+    // The event can have another letter, and its retry may already have failed.
+    if (isChanged && action === "retryEvent") break;
   }
-  if (!isKnown) {
-    throw new CliError(`${id} has no dead letter ${event}; subscriptions failed shows their ids`);
-  }
-  await screen.result({ id: event, discarded, dry_run: dryRun });
-  const done = dryRun ? "would be discarded" : "is discarded";
-  await screen.line(`${event} ${discarded ? done : "is already resolved"}`);
+  if (last !== undefined) return { isChanged, letter: last };
+  throw new CliError(`${id} has no dead letter ${event}; subscriptions failed shows their ids`);
 }
 
 /** Yields each dead letter of a subscription, with the offset of the page that lists it. */

@@ -8,7 +8,7 @@ import { CliError, messageOf, UsageError } from "../errors.ts";
 import { LongCommand } from "../long_command.ts";
 import { duration, plural, type Screen, table } from "../output.ts";
 import { askInTurn } from "../round_robin.ts";
-import { discard, failed, type LetterOptions, retry } from "./dead_letters.ts";
+import { discard, failed, type LetterOptions, retry, retryOne } from "./dead_letters.ts";
 
 /** What `subscriptions` can do besides listing. */
 export const SUBSCRIPTION_ACTIONS = ["resume", "failed", "retry", "discard"] as const;
@@ -33,11 +33,15 @@ export async function subscriptions(
   if ((action !== undefined && action !== "resume") !== (id !== undefined)) {
     throw new UsageError("only failed, retry and discard need the name of a subscription");
   }
-  if ((action === "discard") !== (event !== undefined)) {
-    throw new UsageError("discard needs the id of an event, and other actions take none");
+  if (action !== "retry" && (action === "discard") !== (event !== undefined)) {
+    throw new UsageError("discard needs the id of an event, and only retry can also take one");
   }
-  if (options.replay && action !== "retry") throw new UsageError("--replay: only for retry");
-  if (id !== undefined && event !== undefined) return await discard(context, id, event, options);
+  if (options.replay && (action !== "retry" || event !== undefined)) {
+    throw new UsageError("--replay: only for retry, without the id of an event");
+  }
+  if (id !== undefined && event !== undefined) {
+    return await (action === "retry" ? retryOne : discard)(context, id, event, options);
+  }
   if (action === "retry" && id !== undefined) return await retry(context, id, options);
   if (action === "failed" && id !== undefined) return await failed(context, id, options);
   if (action === "resume" && options.bucket !== undefined) {

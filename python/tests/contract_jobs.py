@@ -124,6 +124,10 @@ async def run_on_subscription(
             ]
         case "retry":
             return (await done(subscription.retry(replay=command.get("replay", False)))).events
+        case "retryOne":
+            return await done(subscription.retry_one(command["event"]))
+        case "discarded":
+            return [event.id for event in await collect(subscription.failed()) if event.discarded]
         case "discard":
             return await done(subscription.discard(command["event"]))
         case "lost":

@@ -125,8 +125,10 @@ export type JobCommand =
   | { op: "failed"; subscription: string }
   /** Returns how many events run again. */
   | { op: "retry"; subscription: string; replay?: boolean }
+  /** Returns the ids of the dead letters that are marked as discarded. */
+  | { op: "discarded"; subscription: string }
   /** Returns whether the event with this id had an open letter. */
-  | { op: "discard"; subscription: string; event: string }
+  | { op: "retryOne" | "discard"; subscription: string; event: string }
   /** Returns how many messages were deleted unprocessed. */
   | { op: "lost"; subscription: string }
   /** Runs a worker. It emits `report` with the code of each client error that it reports. */

@@ -104,7 +104,14 @@ Deno.test("subscriptions failed prints the events that were given up, and why", 
   const { offset } = await letters.append((await letters.last(1)).messages[0]);
   assert.match((await act("discard", "packer", id, "--dry-run")).stdout, /would be discarded/);
   assert.deepEqual([await counted(), await counted("--from", offset)], [1, 0]);
+  assert.match((await act("retry", "packer", id, "--dry-run")).stdout, /would be retried/);
+  assert.match((await act("retry", "packer", "")).stderr, /has no dead letter/);
+  assert.match((await act("retry", "packer", id, "--replay")).stderr, /without the id/);
+  assert.match((await act("retry", "packer", id)).stdout, /is retried/);
+  assert.match((await act("retry", "packer", id)).stdout, /already waiting or running/);
   assert.match((await act("discard", "packer", id)).stdout, /is discarded/);
+  assert.match((await act("retry", "packer", id)).stdout, /not retried.* already discarded/);
+  assert.match((await ctl(args)).stdout, / discarded parcels\/1: /);
   assert.match((await act("discard", "packer", id)).stdout, /is already resolved/);
   assert.match((await act("discard", "packer", "typo")).stderr, /has no dead letter typo/);
   assert.deepEqual([await counted(), await counted("--replay")], [0, 1]);

@@ -32,6 +32,7 @@ class Subscription(Wrapper[AsyncSubscription]):
     update = blocking(AsyncSubscription.update)
     info = blocking(AsyncSubscription.info)
     retry = blocking(AsyncSubscription.retry)
+    retry_one = blocking(AsyncSubscription.retry_one)
     discard = blocking(AsyncSubscription.discard)
     delete = blocking(AsyncSubscription.delete)
 

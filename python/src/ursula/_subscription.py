@@ -188,6 +188,13 @@ class AsyncSubscription:
         """
         return await self._letters.change("retry", {"replay": True} if replay else {}, start)
 
+    async def retry_one(self, id: str) -> bool:
+        """Gives one dead letter another attempt.
+
+        Returns False if it isn't open, or if its retry is already waiting or running.
+        """
+        return (await self._letters.change("retry-one", {"id": id})).events > 0
+
     async def discard(self, id: str) -> bool:
         """Resolves a dead letter without running its event. Returns False if it isn't open.
 

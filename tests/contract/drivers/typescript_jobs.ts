@@ -67,6 +67,11 @@ export async function runJobCommand(
     }
     case "retry":
       return (await subscription.retry({ replay: command.replay, signal })).events;
+    case "retryOne":
+      return subscription.retryOne(command.event, { signal });
+    case "discarded":
+      return (await Array.fromAsync(subscription.failed({ signal })))
+        .filter(({ discarded }) => discarded).map(({ id }) => id);
     case "discard":
       return subscription.discard(command.event, { signal });
     case "lost":

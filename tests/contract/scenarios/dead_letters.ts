@@ -7,7 +7,7 @@ import { Mailer, rejection } from "../services.ts";
 
 const METHODS = { "consume()": {}, "work()": { batches: true, batchSize: 1 } };
 
-export const DEAD_LETTERS: Scenario[] = forEach(METHODS, (method, handler) => ({
+const SECOND_RETRY: Scenario[] = forEach(METHODS, (method, handler) => ({
   name: `a second retry runs no resolved letter with ${method}`,
   needs: ["workers"],
   async run(context) {
@@ -42,3 +42,34 @@ export const DEAD_LETTERS: Scenario[] = forEach(METHODS, (method, handler) => ({
     await assertOutcome(["good", "last", "retried", "retried", "discarded"], "resolved");
   },
 }));
+
+const SINGLE_RETRY: Scenario = {
+  name: "one dead letter is retried alone, and a discarded one is marked",
+  needs: ["workers"],
+  async run(context) {
+    const { client, bucket: subscription } = context, jobs = ["left", "retried", "discarded"];
+    const settings = { deadLetterStream: `${subscription}/failed` };
+    const [, retried = "", discarded = ""] = await createJobs(context, [...jobs, "last"], settings);
+    const mailer = new Mailer(context.resources);
+    for (const job of jobs) mailer.inject(job, rejection);
+    const worker = startWorker(context, mailer, {});
+    const retry = (event: string) => client.run({ op: "retryOne", subscription, event });
+
+    async function assertSent(...mails: string[]): Promise<void> {
+      await worker.runsUntil(`it has sent ${mails}`, () => mailer.effects.length >= mails.length);
+      await allDone(context, worker);
+      assert.deepEqual(mailer.effects, mails);
+    }
+
+    await assertSent("last");
+    await client.run({ op: "discard", subscription, event: discarded });
+    assert.equal(await retry(retried), true);
+    await assertSent("last", "retried");
+    for (const event of [retried, discarded, "unknown"]) assert.equal(await retry(event), false);
+    assert.deepEqual(await client.run({ op: "discarded", subscription }), [discarded]);
+    assert.equal(await client.run({ op: "retry", subscription }), 1);
+    await assertSent("last", "retried", "left");
+  },
+};
+
+export const DEAD_LETTERS: Scenario[] = [...SECOND_RETRY, SINGLE_RETRY];

@@ -33,12 +33,15 @@ export function givenUpEvents(scene: Scene, id: string): Trait {
   const subscription = clerk.ursula.subscription(id);
   const letters = clerk.ursula.stream(DEAD_LETTERS.dead_letter_stream);
   const retries = random.chance(0.5);
-  const resolved = new Set<string>();
+  const resolved = new Set<string>(), mayBeDiscarded = new Set<string>();
 
   /** Returns the ids of the open letters. */
   async function list(): Promise<Set<string>> {
     const seen = new Set<string>(), open = new Set<string>(), resolvedBefore = new Set(resolved);
-    for await (const { id, status, stream, message } of subscription.failed()) {
+    for await (const { id, status, discarded, stream, message } of subscription.failed()) {
+      if (discarded && !mayBeDiscarded.has(id)) {
+        throw new Violation("features", `nobody has discarded the letter ${id} of ${stream}`);
+      }
       (status === "open" ? open : resolved).add(id);
       if (status === "open" && resolvedBefore.has(id)) {
         throw new Violation("features", `the resolved letter ${id} of ${stream} is open again`);
@@ -63,8 +66,16 @@ export function givenUpEvents(scene: Scene, id: string): Trait {
 
   async function discard(): Promise<void> {
     const [id] = await list();
-    if (id !== undefined && await unless(/ALREADY_CLAIMED/, subscription.discard(id))) {
-      resolved.add(id);
+    if (id === undefined) return;
+    mayBeDiscarded.add(id);
+    if (await unless(/ALREADY_CLAIMED/, subscription.discard(id))) resolved.add(id);
+  }
+
+  async function retryOne(): Promise<void> {
+    const id = [...await list()].at(-1), [done] = resolved;
+    if (id !== undefined) await subscription.retryOne(id);
+    if (done !== undefined && await subscription.retryOne(done)) {
+      throw new Violation("features", `the resolved letter ${done} is retried`);
     }
   }
 
@@ -95,7 +106,10 @@ export function givenUpEvents(scene: Scene, id: string): Trait {
       "list the events that are given up": list,
       "discard a dead letter": discard,
       "delete the dead-letter stream for a while": deleteForAWhile,
-      ...retries && { "retry the events that are given up": () => subscription.retry() },
+      ...retries && {
+        "retry the events that are given up": () => subscription.retry(),
+        "retry one dead letter": retryOne,
+      },
     },
     audit,
   };
