@@ -5,6 +5,7 @@
  */
 
 import * as paths from "../../client/encoding/path.ts";
+import { ignoreErrors } from "../../client/errors.ts";
 import { ADMIN_PATHS, type NodeMetrics } from "../../protocol/admin/api.ts";
 import { mergeBusy } from "../../protocol/admin/busy.ts";
 import type { BackupList } from "../../protocol/admin/schemas/backups.ts";
@@ -138,8 +139,8 @@ export function readSubscriptions(signal: AbortSignal): Promise<SubscriptionList
   return sendForJson<SubscriptionList>(ADMIN_PATHS.subscriptions, { signal });
 }
 
-/** A dead letter with the offset of its page. */
-export type PagedLetter = DeadLetter & { readonly page: string };
+/** A dead letter with the offset of its page, and a key that is unique in its list. */
+export type PagedLetter = DeadLetter & { readonly page: string; readonly key: string };
 
 /** Returns up to `count` letters: the oldest open ones, and then the newest resolved ones. */
 export async function readLetters(
@@ -151,12 +152,22 @@ export async function readLetters(
   const found: Record<DeadLetter["status"], PagedLetter[]> = { open: [], resolved: [] };
   for (let page = "-1", more = true; more && found.open.length < count;) {
     const path = ADMIN_PATHS.deadLetters(bucket, id, page);
-    const part: DeadLetterList = await sendForJson(path, { signal });
-    for (const letter of part.letters) found[letter.status].push({ ...letter, page });
+    const reading = sendForJson<DeadLetterList>(path, { signal });
+    // That error means that the subscription has no dead-letter queue.
+    const part = await ignoreErrors(["invalid_subscription"], reading);
+    if (part === undefined) break;
+    for (const [at, letter] of part.letters.entries()) {
+      found[letter.status].push({ ...letter, page, key: `${page} ${at} ${letter.id}` });
+    }
     found.resolved = found.resolved.slice(-count);
     ({ next_offset: page, more } = part);
   }
   return [...found.open, ...found.resolved.reverse()].slice(0, count);
+}
+
+/** Retries or discards one letter. Returns whether that has changed it. */
+export async function changeLetter(path: string): Promise<boolean> {
+  return (await sendForJson<EventsRetried>(path, { method: "POST" })).events > 0;
 }
 
 /** Lets workers have the events of all open dead letters again. Returns how many they get. */

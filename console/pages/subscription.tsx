@@ -2,15 +2,15 @@ import { useRef, useState } from "preact/hooks";
 import { ADMIN_PATHS } from "../../protocol/admin/api.ts";
 import type { SubscriptionStatus } from "../../protocol/admin/schemas/subscriptions.ts";
 import { formatSize } from "../../protocol/values.ts";
-import { type PagedLetter, readLinked, retryEvents, subscriptionPath } from "../api/cluster.ts";
-import { hashOf, routeOfStream } from "../route.ts";
+import { readLinked, retryEvents, subscriptionPath } from "../api/cluster.ts";
+import { hashOf } from "../route.ts";
 import { formatTime, plural } from "../text/numbers.ts";
 import { visibleLine } from "../text/visible.ts";
 import { Command } from "../ui/command.tsx";
 import { Dialog } from "../ui/dialog.tsx";
 import { useLoaded } from "../ui/loaded.ts";
 import { Placeholder } from "../ui/problem.tsx";
-import { DeadLetters, DiscardDialog } from "./dead_letters.tsx";
+import { DeadLetters, type LetterChange, LetterDialog, routeOfLinked } from "./dead_letters.tsx";
 import { bytesBehind } from "./readers.tsx";
 
 /** Maximum number of streams in the details. */
@@ -27,20 +27,13 @@ export function SubscriptionDialog({ status, onRetry, onClose }: {
   const { concurrency, workers = 0, streams_failing = 0, given_up = 0 } = status;
   const { streams_pending, oldest_event_ms, messages_waiting, messages_running } = status;
   const { failing_since, messages_lost, last_lost_at, last_lost_stream } = status;
-  const [discarded, setDiscarded] = useState<PagedLetter | undefined>(undefined);
+  const [change, setChange] = useState<LetterChange | undefined>(undefined);
   const { value, error } = useLoaded((signal) => readLinked(status, signal), [bucket, id], {
     everyMs: REFRESH_MS,
   });
-  if (discarded !== undefined) {
-    return (
-      <DiscardDialog
-        status={status}
-        letter={discarded}
-        onClose={() => setDiscarded(undefined)}
-      />
-    );
-  }
   const letters = value?.dead_letter_stream;
+  // A token for operators can list the letters, even if it can't read the settings.
+  const mayHaveLetters = letters !== undefined || (value === undefined && error !== undefined);
   const pending = value?.streams.filter(({ has_pending }) => has_pending) ?? [];
   const facts: [name: string, value: string | null][] = [
     ["Last error", last_error],
@@ -65,7 +58,7 @@ export function SubscriptionDialog({ status, onRetry, onClose }: {
     ["URL", status.url ?? null],
     ["Pattern", value?.pattern ?? null],
   ];
-  return (
+  const details = (
     <Dialog title={visibleLine(id)} onClose={onClose}>
       {value === undefined ? <Placeholder error={error} isLoading /> : null}
       <dl class="facts">
@@ -81,7 +74,7 @@ export function SubscriptionDialog({ status, onRetry, onClose }: {
           <div key={linked.path}>
             <dt>{formatSize(bytesBehind(linked))} new</dt>
             <dd>
-              <a href={hashOf(routeOf(bucket, linked.path))}>
+              <a href={hashOf(routeOfLinked(bucket, linked.path))}>
                 <bdi>{visibleLine(linked.path)}</bdi>
               </a>
               {linked.last_error === undefined
@@ -95,30 +88,39 @@ export function SubscriptionDialog({ status, onRetry, onClose }: {
         ? <p class="minor">{plural(pending.length - PENDING_MAX, "more stream")}</p>
         : null}
       {letters === undefined ? null : (
-        <>
-          <p>
-            The dead-letter queue is{" "}
-            <a href={hashOf(routeOf(bucket, letters))}>{visibleLine(letters)}</a>.
-          </p>
+        <p>
+          The dead-letter queue is{" "}
+          <a href={hashOf(routeOfLinked(bucket, letters))}>{visibleLine(letters)}</a>.
+        </p>
+      )}
+      {mayHaveLetters
+        ? (
           <DeadLetters
             status={status}
-            onDiscard={setDiscarded}
+            version={change === undefined}
+            onChange={setChange}
             onRetry={() => {
               onClose();
               onRetry();
             }}
           />
-        </>
-      )}
+        )
+        : null}
       <Command isWhole path={subscriptionPath(status)} />
     </Dialog>
   );
-}
-
-/** The page of a stream, as a subscription names it. */
-function routeOf(bucket: string | null, path: string): ReturnType<typeof routeOfStream> {
-  return routeOfStream(
-    bucket === null && path.includes("/") ? path : `${bucket ?? "_default"}/${path}`,
+  // The details stay open below the question, so that the list keeps its place.
+  return (
+    <>
+      {details}
+      {change && (
+        <LetterDialog
+          status={status}
+          change={change}
+          onClose={() => setChange(undefined)}
+        />
+      )}
+    </>
   );
 }
 

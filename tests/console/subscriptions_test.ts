@@ -64,7 +64,7 @@ consoleTest(
     await see("Resolved");
     await press("Discard event");
     await press("Discard");
-    await page.getByText("Resolved").nth(1).waitFor();
+    await see("Discarded");
   },
 );
 
