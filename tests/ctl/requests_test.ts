@@ -31,6 +31,7 @@ function refusing(code: string): () => Response {
 
 const NOT_IDEMPOTENT: Record<string, (node: NodeClient) => Promise<unknown>> = {
   "retryEvents()": (node) => node.retryEvents(null, "bot", "-1", true),
+  "retryEvent()": (node) => node.retryEvent(null, "bot", "-1", "a.0"),
   "rotateWebhookKey()": (node) => node.rotateWebhookKey(),
 };
 
