@@ -19,9 +19,13 @@ import { streamRef } from "./stream_ref.ts";
 const DELETIONS_MAX = 16;
 /** How often to look for streams that were created meanwhile. */
 const ROUNDS_MAX = 10;
+/** How long to retry the check for forks. It gets 503 for as long as an older node leads a group. */
+const FORKS_RETRY_MS = 5_000;
 
 /** A page of a listing. */
 interface ListPage {
+  /** Whether it lists deleted streams. Older servers ignore the request for them. */
+  readonly deleted?: boolean;
   readonly buckets?: readonly { readonly bucket_id: string }[];
   readonly streams?: readonly {
     readonly stream_id: string;
@@ -47,9 +51,10 @@ async function* pagesOf(
   path: string,
   items: "buckets" | "streams",
   { prefix, after, signal }: ListOptions,
+  { query, retryMs }: ServerRequest = {},
 ): AsyncGenerator<ListPage, void, void> {
   for (let cursor: string | null | undefined = after; cursor !== null;) {
-    const request: ServerRequest = { query: { prefix, after: cursor }, signal };
+    const request: ServerRequest = { query: { prefix, after: cursor, ...query }, retryMs, signal };
     const page = await connection.json<ListPage>(path, request, items, "next_cursor");
     if (page.next_cursor === cursor) throw alteredResponseError();
     for (const item of page[items] ?? []) {
@@ -95,6 +100,30 @@ export async function* streamsOf(
   }
 }
 
+/** Finds the deleted streams that forks keep, or the reason why that isn't possible. */
+async function checkForks(
+  connection: Connection,
+  bucket: string,
+  { prefix, exact, signal }: DeleteStreamsOptions,
+): Promise<Pick<Deletion, "keptForForks" | "forksUnchecked">> {
+  const path = bucketPath(bucket, "streams");
+  const retryMs = Math.min(connection.options.retryMs ?? Infinity, FORKS_RETRY_MS);
+  const request = { query: { deleted: true }, retryMs };
+  const kept: string[] = [];
+  try {
+    for await (const page of pagesOf(connection, path, "streams", { prefix, signal }, request)) {
+      if (!page.deleted) throw new Error("the server doesn't list deleted streams");
+      for (const { stream_id } of page.streams ?? []) {
+        if (!exact || stream_id === prefix) kept.push(`${bucket}/${stream_id}`);
+      }
+      if (exact) break;
+    }
+  } catch (error) {
+    return { forksUnchecked: error as Error };
+  }
+  return kept.length > 0 ? { keptForForks: kept } : {};
+}
+
 /** Deletes streams of a bucket until it lists no more that can be deleted. See `Bucket`. */
 export async function deleteStreams(
   connection: Connection,
@@ -134,6 +163,9 @@ export async function deleteStreams(
     });
     left = await find();
   }
+  // Only check at the end: a source that is deleted before its fork stays until the fork is deleted.
+  const forks = await checkForks(connection, bucket, { prefix, exact: exact ?? false, signal });
+  const mayBeKept = forks.keptForForks ?? forks.forksUnchecked;
   // A token for some of the streams may not read the bucket.
   const about: { erased_within_ms?: number; old_data?: string[] } = await connection
     .json(bucketPath(bucket), { signal }).catch(() => ({}));
@@ -141,7 +173,9 @@ export async function deleteStreams(
   const deletion = {
     deleted,
     left: left.map((stream) => ({ ...stream, error: errors.get(stream.name) })),
-    erasedBy: ms === undefined ? undefined : new Date(Date.now() + ms),
+    erasedBy: ms === undefined || mayBeKept ? undefined : new Date(Date.now() + ms),
+    ...ms !== undefined && { erasedWithinMs: ms },
+    ...forks,
     ...oldData && { oldData },
   };
   const { name, error } = deletion.left.find(({ error }) => error) ?? {};

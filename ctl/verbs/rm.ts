@@ -4,7 +4,6 @@ import { partialDeletionOf } from "../../client/resources/listing.ts";
 import { formatSize } from "../../protocol/mod.ts";
 import type { Context } from "../context.ts";
 import { CliError, UsageError } from "../errors.ts";
-import { keptForForks } from "../kept_streams.ts";
 import { plural, type Screen } from "../output.ts";
 import { shellWord } from "../shell.ts";
 import { parseStreamName, whyFailed } from "../streams.ts";
@@ -73,7 +72,7 @@ export async function rm(
     count = deleted;
     screen.progress(`${plural(deleted, "stream")} deleted`);
   };
-  const { deleted, left, erasedBy, oldData } = await bucket.deleteStreams({
+  const deletion = await bucket.deleteStreams({
     ...which,
     dryRun: !yes,
     onProgress,
@@ -84,19 +83,17 @@ export async function rm(
       const so = `${plural(count, "stream")} deleted, but not all`;
       throw new CliError(`${so}: ${whyFailed(error)}; to continue, run this again`);
     });
+  const { deleted, left, erasedWithinMs: ms, oldData, keptForForks: kept = [] } = deletion;
   const [first] = left;
-  // Only check at the end: a source that is deleted before its fork stays until the fork is deleted.
-  let unchecked: string | undefined;
-  const kept = await keptForForks(ursula, name, which).catch((error) => {
-    unchecked = whyFailed(error);
-    return [];
-  });
+  let unchecked = deletion.forksUnchecked && whyFailed(deletion.forksUnchecked);
   if (whole !== undefined && first === undefined && kept.length === 0) {
     // The server refuses this while forks keep streams of the bucket, so it is a check, too.
     const expected = unchecked === undefined ? [] : ["bucket_not_empty" as const];
     if (await ignoreErrors(expected, bucket.delete()) !== undefined) unchecked = undefined;
   }
   const mayBeKept = kept.length > 0 || unchecked !== undefined;
+  // The client's date is missing if only the deletion of the bucket has ruled out forks.
+  const erasedBy = ms === undefined ? undefined : new Date(Date.now() + ms);
   await screen.result({
     place: `/${key}`,
     deleted,

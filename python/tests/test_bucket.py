@@ -64,6 +64,33 @@ def test_a_deletion_that_fails_says_so(
     assert len(list(plain.bucket(bucket).streams())) == left
 
 
+@pytest.mark.parametrize("server", ["current", "previous", "upgrading", "forbidding"])
+def test_a_deletion_has_no_date_while_forks_may_keep_data(
+    url: str, plain: Ursula, bucket: str, server: str
+) -> None:
+    async def gateway(request: httpx.Request, forward: Forward) -> httpx.Response:
+        if request.url.path == f"/{bucket}":
+            return httpx.Response(200, json={"erased_within_ms": 1000})
+        if "deleted" not in request.url.params or server == "current":
+            return await forward(request)
+        if server == "previous":
+            request.url = request.url.copy_remove_param("deleted")
+            return await forward(request)
+        status, code = (503, "no_leader") if server == "upgrading" else (403, "forbidden")
+        return httpx.Response(status, json={"error": {"code": code, "message": "no"}})
+
+    plain.stream(source := f"{bucket}/kim/a").create()
+    headers = {"stream-forked-from": f"/v1/stream/{source}"}
+    httpx.put(f"{url}/{bucket}/fork", headers=headers, trust_env=False).raise_for_status()
+    with Ursula(url, transport=Proxy(gateway), retry_for=timedelta(hours=1)) as client:
+        deletion = client.bucket(bucket).delete_streams("kim/")
+        assert (deletion.deleted, deletion.erased_by) == (1, None)
+        assert deletion.kept_for_forks == ([source] if server == "current" else [])
+        assert (deletion.forks_unchecked is None) == (server == "current")
+        if server == "current":
+            assert client.bucket(bucket).delete_streams("").erased_by is not None
+
+
 def test_the_fold_of_a_bucket_applies_to_its_streams(plain: Ursula, bucket: str) -> None:
     stream = plain.stream(f"{bucket}/a")
     stream.create()

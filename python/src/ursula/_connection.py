@@ -65,7 +65,7 @@ class Connection:
         self.token_record = TokenRecord()
         self.depends_on_caller = callable(token) or transport is not None
         """Whether context variables can decide on the credentials of a request."""
-        self._retry_for = retry_for
+        self.retry_for = retry_for
         self._headers = {"accept-encoding": "gzip", "user-agent": USER_AGENT}
         self._headers |= {name.lower(): to_header(name, value) for name, value in headers.items()}
         self._can_collect = not any(map(ITEM_HEADER.match, self._headers))
@@ -132,7 +132,7 @@ class Connection:
             author = Author(self.token_record)
         has_forgotten_token = False
         started = time.monotonic()
-        retry_for = self._retry_for if retry_for is None else retry_for
+        retry_for = self.retry_for if retry_for is None else retry_for
         fields = {k: to_text(v) for k, v in (query or {}).items() if v is not None}
         if method == "HEAD":
             # Caches pass it on as a GET, which only has the same headers at this offset.

@@ -18,6 +18,8 @@ DELETIONS_MAX = 16
 """How many streams to delete at a time. More would delay the requests of others."""
 ROUNDS_MAX = 10
 """How often to look for streams that were created meanwhile."""
+FORKS_RETRY = 5.0
+"""Seconds to retry the check for forks. It gets 503 for as long as an older node leads a group."""
 
 StreamOf: TypeAlias = Callable[[str], AsyncStream[Any]]
 
@@ -48,18 +50,35 @@ class Deletion:
     left: list[ListedStream]
     """Streams that were created meanwhile, faster than they could be deleted."""
     erased_by: datetime | None
-    """When the data will be erased. None without `--erase-interval`, or with `old_data`."""
+    """When the data will be erased. None without `--erase-interval`, or if anything may keep it."""
     old_data: list[str]
     """Describes data that remains until an operator removes it, such as after a recovery."""
+    kept_for_forks: list[str]
+    """The full names of the matching deleted streams whose data forks keep, even earlier ones."""
+    forks_unchecked: UrsulaError | None
+    """Why the server didn't tell whether forks keep data, such as during an upgrade."""
 
 
 async def list_streams(
-    connection: Connection, bucket: str, prefix: str, after: str | None = None
+    connection: Connection,
+    bucket: str,
+    prefix: str,
+    after: str | None = None,
+    *,
+    deleted: bool = False,
 ) -> AsyncIterator[ListedStream]:
+    """With `deleted`, lists the deleted streams that forks keep."""
+    path = bucket_path(bucket, "streams")
+    retry_for = min(connection.retry_for, FORKS_RETRY) if deleted else None
     while True:
         query = {"prefix": prefix or None, "after": after or None}
-        response = await connection.send("GET", bucket_path(bucket, "streams"), query=query)
+        query["deleted"] = "true" if deleted else None
+        response = await connection.send(
+            "GET", path, query=query, retry_for=retry_for, keeps_token_error=deleted
+        )
         page = json_of(response, "streams", "next_cursor")
+        if deleted and not page.get("deleted"):
+            raise UrsulaError("unexpected_response", "the server doesn't list deleted streams")
         for stream in _streams_in(page, bucket):
             name = stream.name.removeprefix(f"{bucket}/")
             # If a proxy drops the query, other streams must not be deleted.
@@ -130,14 +149,21 @@ async def delete_streams(
         # Other deletions may have been in flight, so even a missing token keeps this error.
         error.maybe_applied |= deleted > 0 or error.is_transient
         raise
+    kept, unchecked = [], None
+    try:
+        kept = [one.name async for one in list_streams(connection, bucket, prefix, deleted=True)]
+    except UrsulaError as error:
+        unchecked = error
     about = {}
     # A token for some of the streams can't read the bucket.
     with suppress(UrsulaError):
         about = json_of(await connection.send("GET", bucket_path(bucket)))
-    delay = about.get("erased_within_ms")
+    delay = None if kept or unchecked else about.get("erased_within_ms")
     return Deletion(
         deleted=deleted,
         left=left,
         erased_by=None if delay is None else datetime.now(UTC) + timedelta(milliseconds=delay),
         old_data=about.get("old_data", []),
+        kept_for_forks=kept,
+        forks_unchecked=unchecked,
     )

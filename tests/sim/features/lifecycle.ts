@@ -67,10 +67,14 @@ export function erasures(scene: Scene): Trait {
     history.isEnded = true;
     const prefix = history.name.slice(`${BUCKET}/`.length);
     const bucket = scene.clerk.ursula.bucket(BUCKET);
-    const { left, erasedBy, oldData } = await bucket.deleteStreams({ prefix, exact: true });
+    const deletion = await bucket.deleteStreams({ prefix, exact: true });
+    const { left, erasedBy, erasedWithinMs, oldData, keptForForks, forksUnchecked } = deletion;
     if (left.length > 0) throw history.violation(`it isn't deleted: ${left[0]?.error}`);
-    if ((erasedBy === undefined) === (oldData === undefined)) {
+    if ((erasedWithinMs === undefined) === (oldData === undefined)) {
       throw history.violation("it needs either a date, or the old copies that prevent one");
+    }
+    if ((erasedBy === undefined) === ((oldData ?? keptForForks ?? forksUnchecked) === undefined)) {
+      throw history.violation("it must have a date exactly if nothing can keep its data");
     }
   }
   return { actions: { erase } };
