@@ -1,10 +1,12 @@
 import { useLayoutEffect, useRef, useState } from "preact/hooks";
 import { formatSize } from "../../protocol/values.ts";
-import { appendText, clientStream, type StreamName, streamPath } from "../api/streams.ts";
+import { type StreamName, streamPath } from "../api/streams.ts";
+import { type Draft, outboxOf } from "../messages/outbox.ts";
 import { kindOfType } from "../messages/preview.ts";
 import { Command } from "../ui/command.tsx";
 import { Icon } from "../ui/icon.tsx";
-import { explainError, Problem } from "../ui/problem.tsx";
+import { Problem } from "../ui/problem.tsx";
+import { useStore } from "../ui/store.ts";
 import { ContentTypeInput } from "./create_stream.tsx";
 
 /** A form that stays open, to append several messages. */
@@ -19,29 +21,15 @@ export function Composer(
   const [chosen, setChosen] = useState("application/json");
   const contentType = known ?? chosen;
   const kind = kindOfType(contentType);
-  const [text, setText] = useState("");
-  const [file, setFile] = useState<File | undefined>(undefined);
-  const [isBusy, setBusy] = useState(false);
-  const [error, setError] = useState("");
+  const outbox = outboxOf(name);
+  const { text, file, sending, unsent, error } = useStore(outbox.drafts);
   const area = useRef<HTMLTextAreaElement>(null);
   // Immediately, so that the next keystrokes go there.
-  useLayoutEffect(() => area.current?.focus(), []);
-  const send = async (event: Event) => {
+  useLayoutEffect(() => area.current?.focus(), [file]);
+  const send = (event: Event) => {
     event.preventDefault();
-    if (isBusy || (file === undefined && text === "")) return;
-    setBusy(true);
-    setError("");
-    try {
-      if (file === undefined) await appendText(name, contentType, text);
-      else if (kind === "json") await appendText(name, contentType, await file.text());
-      else await clientStream(name).append(file);
-      setText("");
-      setFile(undefined);
-      area.current?.focus();
-    } catch (reason) {
-      setError(explainError(reason));
-    }
-    setBusy(false);
+    outbox.submit(contentType);
+    area.current?.focus();
   };
   const onKeyDown = (event: KeyboardEvent) => {
     if (event.key === "Enter" && (event.ctrlKey || event.metaKey)) send(event);
@@ -58,8 +46,8 @@ export function Composer(
         placeholder={kind === "json" ? '{"hello": "world"}' : "Hello"}
         spellcheck={false}
         disabled={file !== undefined}
-        value={file === undefined ? text : `${file.name} (${formatSize(file.size)})`}
-        onInput={(event) => setText(event.currentTarget.value)}
+        value={labelOf(file ?? text)}
+        onInput={(event) => outbox.change({ text: event.currentTarget.value })}
       />
       <div class="actions">
         <label class="button">
@@ -67,21 +55,47 @@ export function Composer(
           <input
             type="file"
             class="hidden"
-            onChange={(event) => setFile(event.currentTarget.files?.[0])}
+            onChange={({ currentTarget: input }) => {
+              outbox.change({ file: input.files?.[0] });
+              // Otherwise, the same file couldn't be chosen again.
+              input.value = "";
+            }}
           />
         </label>
         {file === undefined
           ? null
-          : <button type="button" onClick={() => setFile(undefined)}>Remove the file</button>}
+          : (
+            <button type="button" onClick={() => outbox.change({ file: undefined })}>
+              Remove the file
+            </button>
+          )}
         {known === undefined ? <ContentTypeInput value={chosen} onChange={setChosen} /> : null}
         <Problem text={error} />
+        {sending.length > 1 ? <span role="status">Sending {sending.length} messages…</span> : null}
         <kbd>Ctrl Enter</kbd>
-        <button type="submit" class="primary" aria-busy={isBusy}>Append</button>
+        <button type="submit" class="primary" aria-busy={sending.length > 0}>Append</button>
         <button type="button" class="quiet" aria-label="Close the form" onClick={onClose}>
           <Icon name="close" />
         </button>
       </div>
+      <ul class="outbox">
+        {unsent.map((draft, at) => (
+          <li key={at}>
+            <span class="problem">Unsent</span>
+            <bdi>{labelOf(draft)}</bdi>
+            <button type="button" onClick={() => outbox.retry(at, contentType)}>Retry</button>
+            <button type="button" disabled={(file ?? text) !== ""} onClick={() => outbox.edit(at)}>
+              Edit
+            </button>
+            <button type="button" onClick={() => outbox.discard(at)}>Discard</button>
+          </li>
+        ))}
+      </ul>
       <Command path={streamPath(name)} headers={{ "Content-Type": contentType }} {...body} />
     </form>
   );
+}
+
+function labelOf(draft: Draft): string {
+  return typeof draft === "string" ? draft : `${draft.name} (${formatSize(draft.size)})`;
 }

@@ -15,6 +15,7 @@ export function ExampleButton({ bucket }: { bucket: string }) {
   const [isBusy, setBusy] = useState(false);
   const [error, setError] = useState("");
   const create = async () => {
+    if (isBusy) return;
     const name = { bucket, stream: STREAM };
     setBusy(true);
     try {

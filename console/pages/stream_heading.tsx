@@ -1,8 +1,10 @@
-import { useRef } from "preact/hooks";
+import { useEffect, useRef } from "preact/hooks";
 import type { StreamName } from "../api/streams.ts";
+import { outboxOf } from "../messages/outbox.ts";
 import { Heading } from "../ui/heading.tsx";
 import { Icon } from "../ui/icon.tsx";
 import { Menu } from "../ui/menu.tsx";
+import { useStore } from "../ui/store.ts";
 import { Composer } from "./composer.tsx";
 import type { StreamStatus } from "./stream_status.ts";
 
@@ -24,7 +26,14 @@ export function StreamHeading(
   const { bucket, stream } = name;
   const { facts, isGone, isClosed, canAppend } = status;
   const appendButton = useRef<HTMLButtonElement>(null);
+  const outbox = outboxOf(name);
+  const { error } = useStore(outbox.drafts);
+  // A message can fail after the user has closed the form or left the page.
+  useEffect(() => {
+    if (error !== "") onAppending(true);
+  }, [error]);
   const closeComposer = () => {
+    outbox.change({ error: "" });
     onAppending(false);
     appendButton.current?.focus();
   };
@@ -59,13 +68,13 @@ export function StreamHeading(
           class="primary"
           disabled={!canAppend}
           aria-expanded={isAppending}
-          onClick={() => onAppending(!isAppending)}
+          onClick={() => isAppending ? closeComposer() : onAppending(true)}
         >
           <Icon name="append" />
           Append
         </button>
       </Heading>
-      {isAppending && canAppend
+      {isAppending && (canAppend || !outbox.isEmpty)
         ? <Composer name={name} contentType={facts?.contentType} onClose={closeComposer} />
         : null}
     </>

@@ -21,6 +21,8 @@ export interface DialogProps {
 export function Dialog({ title, action, isDanger, onAction, onClose, children }: DialogProps) {
   const dialog = useRef<HTMLDialogElement>(null);
   const [isBusy, setBusy] = useState(false);
+  // A second submit can come before the next render.
+  const isRunning = useRef(false);
   const [error, setError] = useState("");
   useLayoutEffect(() => {
     const element = dialog.current;
@@ -40,20 +42,29 @@ export function Dialog({ title, action, isDanger, onAction, onClose, children }:
   };
   const submit = async (event: Event) => {
     event.preventDefault();
-    if (isBusy) return;
-    setBusy(true);
+    if (isRunning.current) return;
+    setBusy(isRunning.current = true);
     setError("");
     try {
       await onAction?.();
       dialog.current?.close();
     } catch (reason) {
       setError(explainError(reason));
-      setBusy(false);
+      setBusy(isRunning.current = false);
     }
+  };
+  // The key that has opened the dialog may still be down.
+  const ignoreHeldEnter = (event: KeyboardEvent) => {
+    const isWriting = event.target instanceof HTMLTextAreaElement;
+    if (event.key === "Enter" && event.repeat && !isWriting) event.preventDefault();
+  };
+  // The running action wouldn't get the change.
+  const refuseLateInput = (event: Event) => {
+    if (isRunning.current) event.preventDefault();
   };
   return (
     <dialog ref={dialog} aria-label={title} onClose={end}>
-      <form onSubmit={submit}>
+      <form onSubmit={submit} onKeyDown={ignoreHeldEnter} onBeforeInput={refuseLateInput}>
         <header>
           <h2>{title}</h2>
           <button

@@ -39,8 +39,8 @@ longBrowserTest("a stream's page explains why it is empty, and what to do", asyn
     await press("Append");
     await page.getByLabel("Message", { exact: true }).fill("[2]");
     await page.keyboard.press("Control+Enter");
-    await page.waitForFunction(() => document.querySelector("textarea")?.value === "");
-    assert.equal(await send(`${secured.url}/secret/a`, { headers: { authorization } }), "[1,2]");
+    const read = () => send(`${secured.url}/secret/a`, { headers: { authorization } });
+    await eventually(async () => await read() === "[1,2]", "the message is appended");
   } finally {
     await Deno.remove(folder, { recursive: true });
   }

@@ -1,0 +1,113 @@
+/**
+ * What the user has written for a stream, until the server has it. It outlasts the form and the page.
+ *
+ * @module
+ */
+
+import { appendText, clientStream, type StreamName } from "../api/streams.ts";
+import { explainError } from "../ui/problem.tsx";
+import { createStore, type Store } from "../ui/store.ts";
+import { kindOfType } from "./preview.ts";
+
+/** A message that isn't appended yet. */
+export type Draft = string | File;
+
+/** The messages of an {@linkcode Outbox}. */
+export interface Drafts {
+  /** The text in the form. */
+  readonly text: string;
+  /** The file in the form, which is sent instead of the text. */
+  readonly file: File | undefined;
+  /** The first one is in flight, and the others wait for it. */
+  readonly sending: readonly Draft[];
+  /** Messages that have failed or were behind one, and for which the form had no room. */
+  readonly unsent: readonly Draft[];
+  readonly error: string;
+}
+
+const outboxes = new Map<string, Outbox>();
+
+/** Returns the outbox of a stream. */
+export function outboxOf(name: StreamName): Outbox {
+  const key = `${name.bucket}/${name.stream}`;
+  const outbox = outboxes.get(key) ?? new Outbox(name);
+  outboxes.set(key, outbox);
+  return outbox;
+}
+
+/** Appends messages one at a time, and stops at a failure, so that they keep their order. */
+export class Outbox {
+  readonly drafts: Store<Drafts> = createStore<Drafts>(
+    { text: "", file: undefined, sending: [], unsent: [], error: "" },
+  );
+  readonly #name: StreamName;
+
+  constructor(name: StreamName) {
+    this.#name = name;
+  }
+
+  /** Whether it has no message at all. */
+  get isEmpty(): boolean {
+    const { sending, unsent } = this.drafts.value;
+    return this.#isFormEmpty && sending.length === 0 && unsent.length === 0;
+  }
+
+  get #isFormEmpty(): boolean {
+    const { text, file } = this.drafts.value;
+    return text === "" && file === undefined;
+  }
+
+  change(changes: Partial<Drafts>): void {
+    this.drafts.value = { ...this.drafts.value, ...changes };
+  }
+
+  /** Sends what is in the form, and makes room for the next message. */
+  submit(contentType: string): void {
+    if (this.#isFormEmpty) return;
+    const { text, file } = this.drafts.value;
+    this.change(file === undefined ? { text: "" } : { file: undefined });
+    this.#send(file ?? text, contentType);
+  }
+
+  /** Sends an unsent message. */
+  retry(index: number, contentType: string): void {
+    const draft = this.discard(index);
+    if (draft !== undefined) this.#send(draft, contentType);
+  }
+
+  /** Removes an unsent message, and returns it. */
+  discard(index: number): Draft | undefined {
+    const { unsent } = this.drafts.value;
+    this.change({ unsent: unsent.toSpliced(index, 1) });
+    return unsent[index];
+  }
+
+  /** Moves an unsent message into the form, which must be empty. */
+  edit(index: number): void {
+    const draft = this.discard(index);
+    this.change(typeof draft === "string" ? { text: draft } : { file: draft });
+  }
+
+  async #send(draft: Draft, contentType: string): Promise<void> {
+    const before = this.drafts.value.sending;
+    this.change({ sending: [...before, draft], error: "" });
+    if (before.length > 0) return;
+    try {
+      for (let next; (next = this.drafts.value.sending[0]) !== undefined;) {
+        await append(this.#name, contentType, next);
+        this.change({ sending: this.drafts.value.sending.slice(1) });
+      }
+    } catch (reason) {
+      const { sending, unsent } = this.drafts.value;
+      this.change({ sending: [], unsent: [...sending, ...unsent], error: explainError(reason) });
+      if (this.#isFormEmpty) this.edit(0);
+    }
+  }
+}
+
+async function append(name: StreamName, contentType: string, draft: Draft): Promise<void> {
+  if (typeof draft === "string") await appendText(name, contentType, draft);
+  else if (kindOfType(contentType) === "json") {
+    await appendText(name, contentType, await draft.text());
+  } else await clientStream(name).append(draft);
+}
