@@ -56,9 +56,14 @@ export function ClusterPage() {
         )}
       </div>
       <Command path={ADMIN_PATHS.nodes} />
-      {asked === undefined
-        ? null
-        : <DrainDialog node={asked} onDone={reload} onClose={() => setAsked(undefined)} />}
+      {asked === undefined ? null : (
+        <DrainDialog
+          node={asked}
+          nodes={nodes ?? []}
+          onDone={reload}
+          onClose={() => setAsked(undefined)}
+        />
+      )}
     </section>
   );
 }
@@ -156,16 +161,30 @@ function Warnings({ nodes }: { nodes: readonly ClusterNode[] }) {
   );
 }
 
+/** Whether the node leads a group that no other node can take over. */
+function isNeededAsLeader({ id, report }: ClusterNode, nodes: readonly ClusterNode[]): boolean {
+  const others = nodes.filter((other) =>
+    other.id !== id && other.report?.ready && !other.report.draining && !other.report.stopping
+  );
+  return (report?.raft_groups ?? []).some(({ leads, voters }) =>
+    leads && !others.some((other) => voters.includes(other.id))
+  );
+}
+
 /** Returns the state of a node and its severity. */
 function stateOf(
-  { report, problem }: ClusterNode,
+  node: ClusterNode,
+  nodes: readonly ClusterNode[],
   isOld: boolean,
 ): ["good" | "warning" | "danger", string] {
+  const { report, problem } = node;
   if (isOld) return ["warning", "Unknown"];
   if (report === undefined) return ["danger", `Down: ${problem}`];
   if (report.stopping) return ["warning", "Stopping"];
   if (!report.ready) return ["warning", `Not ready: ${report.not_ready_because}`];
-  return report.draining ? ["warning", "Drained"] : ["good", "Ready"];
+  if (!report.draining) return ["good", "Ready"];
+  if (isNeededAsLeader(node, nodes)) return ["warning", "Still leads: no other node can take over"];
+  return ["warning", report.raft_groups.some(({ leads }) => leads) ? "Draining" : "Drained"];
 }
 
 function NodesTable(
@@ -186,7 +205,7 @@ function NodesTable(
         <tbody>
           {nodes.map((node, index) => {
             const { id, report } = node;
-            const [kind, state] = stateOf(node, isOld);
+            const [kind, state] = stateOf(node, nodes, isOld);
             const groups = report?.raft_groups ?? [];
             return (
               <tr key={id}>
@@ -225,7 +244,12 @@ function NodesTable(
 }
 
 function DrainDialog(
-  { node, onDone, onClose }: { node: ClusterNode; onDone: () => void; onClose: () => void },
+  { node, nodes, onDone, onClose }: {
+    readonly node: ClusterNode;
+    readonly nodes: readonly ClusterNode[];
+    readonly onDone: () => void;
+    readonly onClose: () => void;
+  },
 ) {
   const isDrained = node.report?.draining ?? false;
   const method = isDrained ? "DELETE" : "POST";
@@ -244,8 +268,11 @@ function DrainDialog(
       <p>
         {isDrained
           ? "The node takes over its share of the groups."
+          : isNeededAsLeader(node, nodes)
+          ? "No other node can take over its groups, so it keeps leading them. First start or " +
+            "undrain another node."
           : "Other nodes take over the groups that it leads. It still serves requests, so you can " +
-            "then stop it without a pause in writes."}
+            "then stop it without a pause in writes, if the others are up."}
       </p>
       <Command isWhole method={method} path={path} />
     </Dialog>

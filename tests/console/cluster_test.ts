@@ -35,9 +35,17 @@ browserTest("operators see all nodes, drain one and move a leader", async () => 
     await page.keyboard.press("Escape");
 
     await page.getByRole("link", { name: "Cluster" }).click();
+    await row(1).getByRole("button", { name: "Drain" }).click();
+    await press("Drain node");
+    await row(1).getByText("Drained").waitFor();
+    await row(3).getByRole("button", { name: "Drain" }).click();
+    await see("No other node can take over its groups");
+    await press("Drain node");
+    await row(3).getByText("Still leads").waitFor();
     await row(2).getByRole("button", { name: "Undrain" }).click();
     await page.getByRole("dialog").getByRole("button", { name: "Undrain" }).click();
     await row(2).getByText("Ready").waitFor();
+    await row(3).getByText("Drained").waitFor();
 
     await page.getByRole("link", { name: "Storage" }).click();
     await row(3).waitFor();
@@ -45,6 +53,13 @@ browserTest("operators see all nodes, drain one and move a leader", async () => 
     await page.getByRole("link", { name: "Cluster" }).click();
     await row(3).getByText("Down").waitFor();
   });
+});
+
+consoleTest("a node isn't called drained while it leads groups", async ({ adminUrl }) => {
+  await send(`${adminUrl}/__ursula/leadership-shed/maintenance`, { method: "POST" });
+  await using opened = await openConsole(adminUrl, "#/cluster");
+  await opened.see("Still leads: no other node can take over");
+  assert.equal(await opened.page.getByText("Drained", { exact: true }).count(), 0);
 });
 
 longConsoleTest("operators see why a subscription doesn't wake its workers", async (server) => {
