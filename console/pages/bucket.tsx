@@ -20,7 +20,7 @@ import { Growth } from "../charts/growth.ts";
 /** The streams of a bucket. */
 export function BucketPage({ bucket, find }: { bucket: string; find: string }) {
   const growth = useMemo(() => new Growth(), []);
-  const { items, hasMore, isLoading, error, more } = useListing(
+  const { items, hasMore, isLoading, error, more, reload } = useListing(
     async (after, signal) => {
       const { items, next } = await listStreams(bucket, find, after, signal);
       const rows = items.map((item) => ({
@@ -30,8 +30,6 @@ export function BucketPage({ bucket, find }: { bucket: string; find: string }) {
       return { items: rows, next };
     },
     [bucket, find],
-    // Finding them takes many requests in a large bucket.
-    { isRefreshed: find === "" },
   );
   const [dialog, setDialog] = useState<"create" | "delete" | undefined>(undefined);
   const close = () => setDialog(undefined);
@@ -85,7 +83,9 @@ export function BucketPage({ bucket, find }: { bucket: string; find: string }) {
       </SortedList>
       <Command path={streamsPath(bucket, "")} />
       {dialog === "create" ? <CreateStream bucket={bucket} onClose={close} /> : null}
-      {dialog === "delete" ? <DeleteStreams bucket={bucket} onClose={close} /> : null}
+      {dialog === "delete"
+        ? <DeleteStreams bucket={bucket} onChange={reload} onClose={close} />
+        : null}
     </section>
   );
 }

@@ -33,7 +33,8 @@ export function EndDialog(
     >
       <p>
         {isDelete
-          ? "All its messages are deleted permanently."
+          ? "The stream is deleted with all its messages. If it has forks, they keep its data and " +
+            "block its name until you delete them, too."
           : "Nothing can be appended after that. The messages stay, and live readers end. " +
             "Scheduled messages are dropped."}
       </p>

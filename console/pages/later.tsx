@@ -8,28 +8,37 @@ import { formatCount, formatTime } from "../text/numbers.ts";
 import { sliceText, visibleLine } from "../text/visible.ts";
 import { Command } from "../ui/command.tsx";
 import { Dialog } from "../ui/dialog.tsx";
-import { useLoaded } from "../ui/loaded.ts";
+import { useListing } from "../ui/listing.ts";
+import { Outdated } from "../ui/problem.tsx";
 
-const WAITING_MS = 3000;
-const SHOWN_MAX = 10;
+/** How many messages are shown at first, and how many each _Show more_ adds. */
+const SHOWN_FIRST = 10;
+const SHOWN_MORE = 200;
 const PREVIEW_LENGTH = 200;
 
-type Waiting = WaitingPage["messages"][number];
+/** A message, with what its page says about the stream. */
+type Waiting = WaitingPage["messages"][number] & Pick<WaitingPage, "count" | "content_type">;
 
-/** The next messages that wait for their time. Shows nothing without any. */
+/** The messages that wait for their time. Shows nothing without any. */
 export function WaitingMessages({ name }: { name: StreamName }) {
   const path = resourcePath(name, "later");
   return path === undefined ? null : <WaitingList name={name} path={path} />;
 }
 
 function WaitingList({ name, path }: { name: StreamName; path: string }) {
-  const { value, reload } = useLoaded(
-    (signal) => sendForJson<WaitingPage>(`${path}?limit=${SHOWN_MAX}`, { signal }),
-    [name.bucket, name.stream],
-    { everyMs: WAITING_MS },
+  const { items: messages, hasMore, isLoading, error, more, reload } = useListing<Waiting>(
+    async (after, signal) => {
+      const query = after === "" ? `limit=${SHOWN_FIRST}` : `limit=${SHOWN_MORE}&after=${after}`;
+      const { messages, next, count, content_type } = await sendForJson<WaitingPage>(
+        `${path}?${query}`,
+        { signal },
+      );
+      return { items: messages.map((message) => ({ ...message, count, content_type })), next };
+    },
+    [path],
   );
   const [chosen, setChosen] = useState<Waiting | undefined>(undefined);
-  const { count = 0, messages = [], content_type: type = "" } = value ?? {};
+  const count = messages.at(-1)?.count ?? 0;
   const cancel = async ({ id }: Waiting) => {
     const isCancelled = await clientStream(name).cancel({ id });
     reload();
@@ -47,7 +56,7 @@ function WaitingList({ name, path }: { name: StreamName; path: string }) {
               <div key={message.id}>
                 <dt>{formatTime(Date.parse(message.deliver_at))}</dt>
                 <dd>
-                  <div>{previewOf(message, type)}</div>
+                  <div>{previewOf(message)}</div>
                   {message.key === null ? null : <div>{`Key: ${message.key}`}</div>}
                   {message.held
                     ? <span class="problem">Held until ursulactl subscriptions resume</span>
@@ -57,7 +66,11 @@ function WaitingList({ name, path }: { name: StreamName; path: string }) {
               </div>
             ))}
           </dl>
+          <Outdated error={error} />
           <div class="commands">
+            {hasMore
+              ? <button type="button" aria-busy={isLoading} onClick={more}>Show more</button>
+              : null}
             <Command isWhole path={path} />
           </div>
         </>
@@ -70,7 +83,7 @@ function WaitingList({ name, path }: { name: StreamName; path: string }) {
           onAction={() => cancel(chosen)}
           onClose={() => setChosen(undefined)}
         >
-          <p>{previewOf(chosen, type)}</p>
+          <p>{previewOf(chosen)}</p>
           <Command isWhole method="DELETE" path={`${path}?id=${chosen.id}`} />
         </Dialog>
       )}
@@ -78,10 +91,10 @@ function WaitingList({ name, path }: { name: StreamName; path: string }) {
   );
 }
 
-function previewOf({ body }: Waiting, contentType: string): string {
+function previewOf({ body, content_type }: Waiting): string {
   if (body === undefined) return "Binary data";
   // The body is an array of the messages.
-  const text = isJson(contentType) ? unescapeJson(body.slice(1, -1)) : body;
+  const text = isJson(content_type) ? unescapeJson(body.slice(1, -1)) : body;
   return visibleLine(
     text.length > PREVIEW_LENGTH ? `${sliceText(text, 0, PREVIEW_LENGTH)}…` : text,
   );

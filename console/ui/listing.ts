@@ -1,4 +1,5 @@
 import { useEffect, useRef, useState } from "preact/hooks";
+import { hasStatus } from "../../client/errors.ts";
 import { connection, token } from "../api/server.ts";
 import type { ListPage } from "../api/streams.ts";
 import { useStore } from "./store.ts";
@@ -11,19 +12,21 @@ export interface Listing<T> {
   readonly error: Error | undefined;
   /** Loads the next page, unless it is already loading. */
   readonly more: () => void;
-  /** Loads the list again from the start. */
+  /** Loads all loaded pages again. */
   readonly reload: () => void;
 }
 
 /** Maximum number of items in memory. To find others, look for their names. */
 const ITEMS_MAX = 200_000;
-/** Interval for reloading a short list. */
+/** Interval for reloading a list. */
 const REFRESH_MS = 5000;
-const REFRESHED_MAX = 1000;
+/** A long list is reloaded less often: the pause is at least this many times as long as a reload. */
+const PAUSE_FACTOR = 5;
 
 interface State<T> {
   readonly of: string;
   readonly items: readonly T[];
+  readonly pages: number;
   readonly next: string | null;
   readonly isLoading: boolean;
   readonly error: Error | undefined;
@@ -41,56 +44,69 @@ function remember(state: State<unknown>): void {
   if (shownBefore.size > SHOWN_BEFORE_MAX && oldest !== undefined) shownBefore.delete(oldest);
 }
 
-/** Loads a list. Reloads the first page regularly until others are loaded, unless that is slow. */
+/** Loads a list. Reloads its pages regularly, so that deleted items leave it. */
 export function useListing<T>(
   load: (after: string, signal: AbortSignal) => Promise<ListPage<T>>,
   inputs: readonly unknown[],
-  { isRefreshed = true }: { readonly isRefreshed?: boolean } = {},
 ): Listing<T> {
   const { returns } = useStore(connection);
   const credentials = useStore(token);
   const of = JSON.stringify(inputs);
-  const empty: State<T> = { of, items: [], next: null, isLoading: true, error: undefined };
+  const empty: State<T> = {
+    of,
+    items: [],
+    pages: 0,
+    next: null,
+    isLoading: true,
+    error: undefined,
+  };
   const [state, setState] = useState(shownBefore.get(of) as State<T> | undefined ?? empty);
   const [reloads, setReloads] = useState(0);
-  const latest = useRef({ load, state });
-  latest.current = { load, state };
+  const shown = state.of === of ? state : empty;
+  const latest = useRef({ load, shown });
+  latest.current = { load, shown };
   const abort = useRef<AbortController | undefined>(undefined);
-  const isReading = useRef(false);
+  /** When the next reload may start. */
+  const dueMs = useRef(0);
 
-  const read = async (after: string) => {
+  const show = (state: State<T>) => {
+    remember(state);
+    setState(state);
+  };
+  /** Adds pages to `start` until there are `wanted` of them. */
+  const read = async (start: Pick<State<T>, "items" | "pages" | "next">, wanted: number) => {
     abort.current?.abort();
     const { signal } = abort.current = new AbortController();
-    isReading.current = true;
+    const { load } = latest.current;
+    const startMs = performance.now();
+    dueMs.current = Infinity;
     try {
-      const { items, next } = await latest.current.load(after, signal);
-      if (signal.aborted) return;
-      setState((before) => {
-        const all = after === "" ? items : before.items.concat(items);
-        const isFull = all.length >= ITEMS_MAX;
-        const now = { of, items: all, next: isFull ? null : next, isLoading: false };
-        const state: State<T> = { ...now, error: undefined };
-        remember(state);
-        return state;
-      });
+      let { items, pages, next } = start;
+      for (; next !== null && pages < wanted; pages++) {
+        const page: ListPage<T> = await load(next, signal);
+        if (signal.aborted) return;
+        items = items.concat(page.items);
+        next = items.length >= ITEMS_MAX ? null : page.next;
+      }
+      show({ of, items, pages, next, isLoading: false, error: undefined });
+      dueMs.current = performance.now() + (performance.now() - startMs) * PAUSE_FACTOR;
     } catch (reason) {
       if (signal.aborted) return;
       const error = reason instanceof Error ? reason : new Error(String(reason));
-      setState((before) => ({ ...before.of === of ? before : empty, isLoading: false, error }));
-    } finally {
-      if (!signal.aborted) isReading.current = false;
+      // The whole list may be deleted, or not for this token.
+      const kept = hasStatus(error, 401, 403, 404, 410) ? empty : latest.current.shown;
+      show({ ...kept, isLoading: false, error });
+      dueMs.current = 0;
     }
   };
 
-  const isBack = useRef(state.items.length > REFRESHED_MAX);
   useEffect(() => {
-    // The first page alone would be shorter than the current scroll position.
-    if (!isBack.current) read("");
-    isBack.current = false;
+    // Fewer pages would be shorter than the current scroll position.
+    const refresh = () =>
+      read({ items: [], pages: 0, next: "" }, Math.max(1, latest.current.shown.pages));
+    refresh();
     const timer = setInterval(() => {
-      const { of: shown, items } = latest.current.state;
-      const isShort = isRefreshed && items.length <= REFRESHED_MAX;
-      if (shown === of && isShort && !isReading.current && !document.hidden) read("");
+      if (performance.now() >= dueMs.current && !document.hidden) refresh();
     }, REFRESH_MS);
     return () => {
       abort.current?.abort();
@@ -98,13 +114,11 @@ export function useListing<T>(
     };
   }, [of, returns, credentials, reloads]);
 
-  const shown = state.of === of ? state : empty;
   const more = () => {
-    const { next, isLoading } = shown;
-    if (next === null || isLoading || latest.current.state.isLoading) return;
-    setState({ ...shown, isLoading: true });
-    latest.current.state = { ...shown, isLoading: true };
-    read(next);
+    const { shown } = latest.current;
+    if (shown.next === null || shown.isLoading) return;
+    setState(latest.current.shown = { ...shown, isLoading: true });
+    read(shown, shown.pages + 1);
   };
   return {
     ...shown,

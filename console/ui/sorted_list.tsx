@@ -42,7 +42,7 @@ export function SortedList<T>(
   }, [rows, by]);
   // Lists that load their rows are in the order of their first column.
   const needsAll = (by ?? 0) > 0;
-  useEffect(() => needsAll ? onNeed?.(0, Infinity) : undefined, [needsAll, rows.length]);
+  useEffect(() => needsAll ? onNeed?.(0, Infinity) : undefined, [needsAll, rows]);
   const [first] = rows;
   const isOfTexts = first !== undefined && typeof columns[by ?? -1]?.value(first) === "string";
   return (

@@ -96,7 +96,7 @@ consoleTest("a phone shows everything without scrolling sideways", async ({ url 
   await press("More actions");
   await fits();
   await page.getByRole("menuitem", { name: "Delete stream…" }).tap();
-  await see("All its messages are deleted permanently.");
+  await see("If it has forks, they keep its data");
   await fits();
 });
 

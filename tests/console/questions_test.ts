@@ -171,6 +171,7 @@ consoleTest(
     await begin();
     await page.getByLabel("Only names that start with").fill("kim/");
     await see("This deletes 2 streams with 4 bytes");
+    await page.getByLabel("Number of streams").fill("2");
     await press("Delete streams");
     await see("--erase-interval");
     await press("Done");
