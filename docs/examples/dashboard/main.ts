@@ -7,10 +7,11 @@ import { servePage, startUrsula } from "../app.ts";
 const server = await startUrsula("dashboard");
 const ursula = new Ursula(server, { retryMs: Infinity });
 
-// The server adds up all events with a WebAssembly module, and then deletes them.
+// The server adds up the numbers in all events with a WebAssembly module. It keeps the events,
+// because they can have more than this fold counts. A new build of the module replaces the old one.
 const events = ursula.stream<Record<string, number>>("shop/events");
 await events.create();
-await events.fold.set(await readFile(new URL("totals.wasm", import.meta.url)), { trim: true });
+await events.fold.set(await readFile(new URL("totals.wasm", import.meta.url)), { replace: true });
 await events.append({ Orders: 0, Revenue: 0 });
 
 /** A shop that sells something every few seconds. Replace it with what you want to count. */

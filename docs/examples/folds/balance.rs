@@ -1,4 +1,5 @@
 //! The balance of an account. Each message of the stream is an amount in cents, such as `250` or `-30`.
+//! Other numbers, such as `2.5`, and an overflow stop the fold, because the balance would be wrong.
 
 #![no_std]
 
@@ -35,8 +36,16 @@ pub unsafe extern "C" fn fold(
     len: usize,
 ) -> u64 {
     let balance = integer(slice::from_raw_parts(state, state_len)).unwrap_or(0); // at first, it is empty
-    let amount = integer(slice::from_raw_parts(message, len));
-    text_of(balance.wrapping_add(amount.unwrap_or(0))) // ignores messages that are no integers
+    let message = slice::from_raw_parts(message, len).trim_ascii();
+    let amount = match (integer(message), message) {
+        (Some(amount), _) => amount,
+        (None, [b'-' | b'0'..=b'9', ..]) => wasm32::unreachable(),
+        (None, _) => 0, // ignores messages that are no numbers
+    };
+    match balance.checked_add(amount) {
+        Some(balance) => text_of(balance),
+        None => wasm32::unreachable(),
+    }
 }
 
 /// The state's content type; without this function, it is application/octet-stream.

@@ -1,7 +1,9 @@
 // Keeps the last 100 messages of a stream, one per line. Written in AssemblyScript.
+// A line break within a message becomes a space. JSON streams have none.
 
 const MESSAGES: i32 = 100;
 const NEWLINE: u8 = 0x0a;
+const SPACE: u8 = 0x20;
 const CONTENT_TYPE = String.UTF8.encode("application/x-ndjson");
 
 /** The server writes the state and each message to memory that it gets here. */
@@ -17,14 +19,17 @@ export function fold(state: usize, stateLength: usize, message: usize, messageLe
     if (load<u8>(at) == NEWLINE) lines++;
   }
   let start = state;
-  if (lines >= MESSAGES) {
+  for (; lines >= MESSAGES; lines--) {
     while (load<u8>(start++) != NEWLINE) {}
   }
   const kept = end - start;
   const length = kept + messageLength + 1;
   const result = heap.alloc(length);
   memory.copy(result, start, kept);
-  memory.copy(result + kept, message, messageLength);
+  for (let at: usize = 0; at < messageLength; at++) {
+    const byte = load<u8>(message + at);
+    store<u8>(result + kept + at, byte == NEWLINE ? SPACE : byte);
+  }
   store<u8>(result + length - 1, NEWLINE);
   return ((result as u64) << 32) | (length as u64);
 }
