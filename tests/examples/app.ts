@@ -1,3 +1,4 @@
+/// <reference lib="dom" />
 /**
  * Runs the apps of `docs/examples/` and of recipes as separate processes, with pages in a real
  * browser.
@@ -8,7 +9,7 @@
 import assert from "node:assert/strict";
 import { cp } from "node:fs/promises";
 import { fileURLToPath } from "node:url";
-import type { BrowserContextOptions, Page } from "playwright-core";
+import type { BrowserContextOptions, Locator, Page } from "playwright-core";
 import { freePorts } from "../cluster/ports.ts";
 import { sharedBrowser } from "../console/browser.ts";
 import { writeDenoConfig } from "../docs/deno_config.ts";
@@ -18,6 +19,23 @@ const WAIT_MS_MAX = 30_000;
 const ROOT = fileURLToPath(new URL("../../", import.meta.url));
 /** A code block with a file name after its language. */
 const FILE = /^```\w+ (\w+\.\w+)\n([^]*?)^```$/gm;
+
+/** Its words are in the wrong order if it is laid out from left to right. */
+export const ARABIC = "اشتريت iPhone 15 أمس";
+
+/** Returns the direction in which an element's text is laid out. */
+export function directionOf(element: Locator): Promise<string> {
+  return element.evaluate((element) => getComputedStyle(element).direction);
+}
+
+/** Answers all of a page's requests except reads with 403, until its routes are removed. */
+export async function refuseWrites(page: Page): Promise<void> {
+  await page.route(
+    "**/*",
+    (route) =>
+      route.request().method() === "GET" ? route.continue() : route.fulfill({ status: 403 }),
+  );
+}
 
 /** A running app. */
 export class App implements AsyncDisposable {

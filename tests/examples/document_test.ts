@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import type { Page } from "playwright-core";
 import { browserTest, longBrowserTest } from "../console/browser.ts";
-import { App } from "./app.ts";
+import { App, ARABIC, directionOf } from "./app.ts";
 
 const shows = (page: Page, text: string) =>
   page.waitForFunction(
@@ -49,11 +49,13 @@ browserTest("two people can edit a text, also after a reload and a restart", asy
   await shows(anna, "Monday\nAgenda");
 
   await app.kill();
+  await ben.getByText("Saved", { exact: true }).waitFor({ state: "detached" });
   await anna.keyboard.press("Control+End");
   await type(anna, ", changed offline");
   await anna.getByText("Saving…").waitFor();
   await app.startAgain();
   await shows(ben, "Monday\nAgenda, changed offline");
+  for (const page of [anna, ben]) await saved(page);
   await shows(await app.open(), "Monday\nAgenda, changed offline");
   await shows(await app.open("/#other"), "");
 });
@@ -96,4 +98,30 @@ longBrowserTest("what others type doesn't interrupt an input method", async () =
   await compose("かん");
   await keyboard.send("Input.insertText", { text: "漢" });
   for (const page of [anna, ben]) await shows(page, "1. 漢");
+});
+
+browserTest("the editor shows right-to-left lines, and its cursors in dark mode", async () => {
+  await using app = await App.start("document");
+  const anna = await app.open("/", { colorScheme: "dark" });
+  await shows(anna, "");
+  await type(anna, `${ARABIC}\nTea`);
+  const ben = await app.open();
+  await shows(ben, `${ARABIC}\nTea`);
+  // Ben's name is then the first text in the Arabic line.
+  await ben.keyboard.press("Control+End");
+  await ben.keyboard.press("Control+Shift+Home");
+  const lines = anna.locator(".cm-line");
+  await lines.first().locator(".cm-ySelectionCaret").waitFor({ state: "attached" });
+  assert.deepEqual(await Promise.all((await lines.all()).map(directionOf)), ["rtl", "ltr"]);
+
+  await anna.keyboard.press("Shift+Home");
+  const colorOf = async (selector: string, property: string) => {
+    const color = await anna.locator(selector).first()
+      .evaluate((element, name) => getComputedStyle(element).getPropertyValue(name), property);
+    return color.match(/[\d.]+/g)?.map(Number) ?? [];
+  };
+  assert.deepEqual(await colorOf(".cm-cursor", "border-left-color"), [255, 255, 255]);
+  const [red = 255, green = 255] = await colorOf(".cm-selectionBackground", "background-color");
+  assert.ok(red < 128 && green < 128, "white text can be read on the selection");
+  assert.equal((await colorOf(".cm-ySelection", "background-color"))[3], 0.4);
 });

@@ -6,14 +6,17 @@ type Numbers = Record<string, number>;
 const events = new Ursula("/", { retryMs: Infinity }).stream<Numbers, Numbers>("shop/events");
 const list = document.querySelector("dl")!;
 const status = document.querySelector("output")!;
-addEventListener("unhandledrejection", ({ reason }) => status.textContent = reason.message);
+addEventListener("error", ({ error }) => status.textContent = error.message);
 
 document.querySelector("button")!.addEventListener("click", async () => {
-  await events.append({ Orders: 1, Revenue: 10, "Orders on this page": 1 });
+  status.textContent = "";
+  await events.append({ Orders: 1, Revenue: 10, "Orders on this page": 1 })
+    .catch((error) => status.textContent = error.message);
 });
 
 // Whenever there are new events, ask for the totals.
-for await (const _ of events.open({ from: "now" }).batches()) {
+const onWait = (reason?: Error) => status.textContent = reason ? "Reconnecting…" : "";
+for await (const _ of events.open({ from: "now", onWait }).batches()) {
   const { state } = await events.state();
   list.replaceChildren(
     ...Object.entries(state).map(([name, total]) => {
@@ -21,6 +24,7 @@ for await (const _ of events.open({ from: "now" }).batches()) {
       const [term, value] = ["dt", "dd"].map((tag) =>
         card.appendChild(document.createElement(tag))
       );
+      term!.dir = "auto";
       term!.textContent = name;
       value!.textContent = total.toLocaleString();
       return card;

@@ -1,73 +1,116 @@
 /// <reference lib="dom" />
-import { Ursula, type UrsulaError } from "@ursula/client";
+import { hasCode, Ursula } from "@ursula/client";
+import { send, unsent } from "./outbox.ts";
 import { answerTo, type Question } from "./question.ts";
 
 const ursula = new Ursula("/", { retryMs: Infinity });
-const cards = document.querySelector("main")!;
+const header = document.querySelector("header")!;
 const status = document.querySelector("output")!;
 addEventListener("unhandledrejection", ({ reason }) => status.textContent = reason.message);
 
-/** Calls `ask` when the form is sent. A refused question returns to the form, for another try. */
-function onAsk(form: HTMLFormElement, ask: (text: string) => Promise<void>): void {
-  form.addEventListener("submit", async (event) => {
+/** The chats that the server is known to have. */
+const followed = new Set<string>();
+/** Later ids sort after earlier ones. */
+const newId = () => `${Date.now()}-${Math.random().toString(36).slice(2)}`;
+
+/** Sends what is typed in the header or in a card, and keeps the draft for a reload. */
+function connectForm(place: HTMLElement, chatOf: () => string): void {
+  const input = place.querySelector("input")!;
+  input.value = sessionStorage.getItem(`draft/${place.id}`) ?? "";
+  input.addEventListener("input", () => setDraft(place, input.value));
+  place.addEventListener("submit", (event) => {
     event.preventDefault();
-    const input = form.querySelector("input")!, text = input.value;
-    form.reset();
-    status.textContent = "";
-    try {
-      await ask(text);
-    } catch (error) {
-      input.value = `${text} ${input.value}`.trim();
-      status.textContent = `Please send your question again. ${(error as Error).message}`;
-    }
+    const text = input.value;
+    setDraft(place, "");
+    ask(chatOf(), { id: newId(), text });
   });
 }
 
-/** Shows an answer while it is written. */
-async function showAnswer(name: string, line: HTMLElement): Promise<void> {
-  line.textContent = "";
-  try {
-    for await (const words of ursula.stream<string>(name).open()) line.append(words);
-  } catch (error) {
-    // Another agent begins again if the first one has died.
-    if ((error as UrsulaError).code === "incarnation_mismatch") return showAnswer(name, line);
-    line.textContent = "Nobody could answer this. Please call us.";
-  }
+function setDraft(place: HTMLElement, text: string): void {
+  const input = place.querySelector("input")!;
+  if (input.value !== text) input.value = text;
+  sessionStorage.setItem(`draft/${place.id}`, text);
 }
 
-async function ask(chat: string, text: string): Promise<void> {
-  const question = { id: Math.random().toString(36).slice(2), text };
-  await ursula.stream(answerTo(chat, question)).create();
-  await ursula.stream<Question>(chat).append(question);
+/** Returns the card of a chat, and adds it to the page if it is missing. */
+function cardOf(chat: string): HTMLElement {
+  const shown = document.getElementById(chat);
+  if (shown) return shown;
+  const card = document.importNode(document.querySelector("template")!.content, true)
+    .querySelector("section")!;
+  card.id = chat;
+  connectForm(card, () => chat);
+  document.querySelector("main")!.prepend(card);
+  return card;
+}
+
+function lineOf(text: string, className = ""): HTMLElement {
+  return Object.assign(document.createElement("p"), { textContent: text, className, dir: "auto" });
+}
+
+/** Changes a log, and scrolls to its end unless the reader has scrolled up. */
+function update(log: Element, change: () => void): void {
+  const isAtEnd = log.scrollHeight - log.scrollTop - log.clientHeight < 10;
+  change();
+  if (isAtEnd) log.scrollTop = log.scrollHeight;
+}
+
+/** Shows a question at once, and sends it. A refused one returns to a form, for another try. */
+async function ask(chat: string, question: Question): Promise<void> {
+  const card = cardOf(chat), log = card.querySelector("div")!;
+  const line = log.appendChild(lineOf(question.text, "customer unsent"));
+  line.id = answerTo(chat, question);
+  log.scrollTop = log.scrollHeight;
+  status.textContent = "";
+  try {
+    await send(ursula, chat, question);
+    follow(chat);
+  } catch (error) {
+    line.remove();
+    if (!followed.has(chat) && !log.firstChild && !card.querySelector("input")!.value) {
+      card.remove();
+    }
+    status.textContent = `Please send your question again. ${(error as Error).message}`;
+    const place = followed.has(chat) ? card : header;
+    setDraft(place, `${question.text} ${place.querySelector("input")!.value}`.trim());
+  }
 }
 
 /** Shows a chat from its beginning, and then live. */
-async function show(chat: string): Promise<void> {
-  const card = document.querySelector("template")!.content.firstElementChild!.cloneNode(true);
-  cards.prepend(card);
-  const [log, form] = (card as Element).children;
-  onAsk(form as HTMLFormElement, (text) => ask(chat, text));
+async function follow(chat: string): Promise<void> {
+  if (followed.has(chat)) return;
+  followed.add(chat);
+  const log = cardOf(chat).querySelector("div")!;
   for await (const question of ursula.stream<Question>(chat).open()) {
-    const lines = [question.text, "…"].map((text) => {
-      const line = document.createElement("p");
-      line.textContent = text;
-      return line;
+    const name = answerTo(chat, question), answer = lineOf("");
+    update(log, () => {
+      log.insertBefore(answer, log.querySelector(".unsent"));
+      answer.before(lineOf(question.text, "customer"));
+      document.getElementById(name)?.remove(); // the line from before it was sent
     });
-    log!.append(...lines);
-    lines[0]!.className = "customer";
-    showAnswer(answerTo(chat, question), lines[1]!);
+    showAnswer(name, log, answer);
   }
 }
 
-async function begin(text: string): Promise<void> {
-  const chat = `chats/${Math.random().toString(36).slice(2)}`;
-  await ursula.stream(chat).create();
-  await ask(chat, text);
-  show(chat);
+/** Shows an answer while it is written. */
+async function showAnswer(name: string, log: Element, line: Element): Promise<void> {
+  line.textContent = "";
+  try {
+    for await (const words of ursula.stream<string>(name).open()) {
+      update(log, () => line.append(words));
+    }
+  } catch (error) {
+    // Another agent begins again if the first one has died.
+    if (hasCode(error, "incarnation_mismatch")) return showAnswer(name, log, line);
+    update(log, () => line.textContent = "Nobody could answer this. Please call us.");
+  }
 }
 
-onAsk(document.querySelector("header form")!, begin);
+connectForm(header, () => `chats/${newId()}`);
 document.querySelector("button[type=button]")!.addEventListener("click", () => {
-  for (let order = 1; order <= 12; order++) begin(`Where is my order ${order}?`);
+  for (let order = 1; order <= 12; order++) {
+    ask(`chats/${newId()}`, { id: newId(), text: `Where is my order ${order}?` });
+  }
 });
-for await (const { name } of ursula.bucket("chats").streams()) show(name);
+for (const { chat, question } of unsent()) ask(chat, question);
+for await (const { name } of ursula.bucket("chats").streams()) follow(name);
