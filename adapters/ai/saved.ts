@@ -138,7 +138,8 @@ export class SavedChanges {
     const { id, role, parts } = change.message;
     const typed = parts.map((part) => part.type === "text" ? part.text : "").join("");
     for (const length of TEXT_LENGTHS) {
-      const text = typed.slice(0, length);
+      // Half an emoji would be invalid text. React Native has no `Intl.Segmenter`.
+      const text = typed.slice(0, length).replace(/[\ud800-\udbff]$/, "");
       const message = { id, role, parts: [{ type: "text" as const, text }] };
       const shortened = { change: { ...change, message }, owner, isIncomplete: true };
       if (store.put(this.#stream, shortened)) return;

@@ -22,6 +22,8 @@ export interface ChatView<M extends UIMessage = UIMessage> {
    * or are left in `storage`.
    */
   readonly pending: ReadonlySet<string>;
+  /** The questions and edits that `retry()` would send again, and `clearError()` would discard. */
+  readonly rejected?: readonly M[] | undefined;
   /** The ids of the last messages, which wait for an answer or an approval before them. */
   readonly queued: ReadonlySet<string>;
   /**
@@ -99,7 +101,7 @@ export function predict(
 export function messagesInView<M extends UIMessage>(
   chat: Conversation,
   entries: readonly Entry[],
-): Pick<ChatView<M>, "messages" | "pending" | "queued" | "orphaned" | "omitted"> {
+): Pick<ChatView<M>, "messages" | "pending" | "rejected" | "queued" | "orphaned" | "omitted"> {
   const queued = chat.queue?.map(({ message }) => message) ?? [];
   const messages = [...shownMessages(chat), ...queued];
   const pending = new Set<string>();
@@ -113,6 +115,9 @@ export function messagesInView<M extends UIMessage>(
     // Stored messages aren't checked against the app's type.
     messages: messages as M[],
     pending,
+    rejected: entries.flatMap(({ change, error }) =>
+      error && "message" in change ? [change.message as M] : []
+    ),
     queued: new Set(queued.map(({ id }) => id)),
     orphaned: new Set(chat.queue?.filter((one) => one.isOrphaned).map(({ message }) => message.id)),
     omitted: omittedIn(chat),

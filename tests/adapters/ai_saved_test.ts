@@ -93,6 +93,14 @@ Deno.test("a message that overflows the storage warns before a reload, and keeps
   assert.equal(mayLeave(), true);
 });
 
+Deno.test("a text that overflows the storage isn't cut within an emoji", async () => {
+  using _tab = inTab();
+  const start = "x".repeat(99_999);
+  (await load("chat", "kim"))[0].save(entryOf({ ...TEXT, text: start + "😀".repeat(3_000_000) }));
+  const [, [restored]] = await load("chat", "kim");
+  assert.deepEqual(restored?.change, entryOf({ ...TEXT, text: start }).change);
+});
+
 Deno.test("a tab stays the same sender after a reload, but not with another user", async () => {
   using _tab = inTab();
   const sender = (token?: string) => senderOf({ urls: [], token }, crypto.randomUUID());

@@ -207,6 +207,7 @@ Deno.test("a storage that is full, damaged or failing keeps no question from bei
   const page = await chat.open({ storage });
   assert.deepEqual(textsOf(page), ["One"]);
   assert.match(`${page.view.error}`, /too large/);
+  assert.deepEqual(page.view.rejected, page.view.messages);
 
   const fail = () => assert.fail("the storage is forbidden");
   const failing = { length: 1, key: fail, getItem: fail, setItem: fail, removeItem: fail };
