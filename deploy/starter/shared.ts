@@ -53,8 +53,13 @@ export function chatsOf(events: readonly ListEvent[]): ListedChat[] {
 /** The first question. Retention can leave an answer before it. */
 export function titleOf(messages: readonly UIMessage[]): string {
   const question = messages.find(({ role }) => role === "user");
-  const text = question?.parts.find((part) => part.type === "text")?.text ?? "Chat";
-  return text.slice(0, TITLE_LENGTH_MAX);
+  return shorten(question?.parts.find((part) => part.type === "text")?.text ?? "");
+}
+
+/** Makes a title of a text. The cut never splits an emoji, or a letter from its accents. */
+export function shorten(text: string): string {
+  const cut = new Intl.Segmenter().segment(text).containing(TITLE_LENGTH_MAX);
+  return text.slice(0, cut?.index) || "Chat";
 }
 
 /** The ID of the user with this name, in which `ü` is `.fc_`. It is safe in names of streams. */

@@ -169,6 +169,11 @@ export async function typeAtOnce(stage: Stage): Promise<void> {
       return document.querySelector("textarea")?.value;
     }, selector);
     assert.equal(text, "typed", `after a click on ${selector}`);
+    // The next new chat would show this draft.
+    await a.page.evaluate(() => {
+      document.execCommand("selectAll");
+      document.execCommand("delete");
+    });
   }
   await shows(a, [], []);
 }
@@ -228,8 +233,8 @@ export async function logOutWithUnsent(stage: Stage): Promise<void> {
   const saved = ({ page }: Tab) => page.evaluate(() => JSON.stringify(sessionStorage));
   await using stack = new AsyncDisposableStack();
   for (const tab of tabs.slice(1)) stack.defer(() => tab.close());
+  for (const tab of tabs) await shows(tab, [], []);
   for (const tab of tabs) {
-    await shows(tab, [], []);
     await tab.page.route("**/api/chat", (route) => route.abort());
     stack.defer(() => tab.page.unrouteAll());
     await tab.enter("Question", "Secret");
@@ -243,6 +248,7 @@ export async function logOutWithUnsent(stage: Stage): Promise<void> {
     const isOut = () => tab.page.locator(".login").count().then(Boolean, () => false);
     await eventually(isOut, "the tab shows the login");
     assert.doesNotMatch(await saved(tab), /Secret/);
+    assert.doesNotMatch(await tab.page.evaluate(() => JSON.stringify(localStorage)), /Secret/);
   }
 }
 

@@ -308,6 +308,14 @@ export class Story {
       } else this.#plan(chat, last, { kept: result("denied") });
       return this.#pressInAll(tab, chat, isApproved ? "Approve" : "Deny");
     };
+    /** The page must ask before later turns or results go, and not for a plain last answer. */
+    const { confirmations } = tab;
+    const mustAsk = chosen !== last || last.answer.includes("[output-available]");
+    const mayAsk = mustAsk || last.answer.includes("[output-") || last.reminders.length > 0;
+    const checkAsked = () => {
+      const hasAsked = tab.confirmations > confirmations;
+      assert.ok(hasAsked ? mayAsk : !mustAsk, `the page has ${hasAsked ? "" : "not "}asked`);
+    };
     return [
       [isRunning ? 0 : 5, "ask", ask],
       [isRunning ? 9 : 0, "queue a question", () => this.#queue(tab, chat, last)],
@@ -317,11 +325,13 @@ export class Story {
         this.#plan(chat, turn);
         await tab.press("Edit", await tab.indexOf(chosen.question));
         await tab.enter("Edited question", turn.question);
+        checkAsked();
       }],
       [canRegenerate ? 2 : 0, "regenerate", async () => {
         expected.replace(at, chosen);
         this.#plan(chat, chosen);
         await this.#pressInAll(tab, chat, "Regenerate", await tab.indexOf(chosen.question) + 1);
+        checkAsked();
       }],
       [hasEnding ? 4 : 0, "try again", () => {
         this.#plan(chat, last, { kept: last.answer.slice(0, last.answer.lastIndexOf("]") + 1) });

@@ -29,6 +29,8 @@ export class Tab {
   readonly page: Page;
   /** The id of the open chat. */
   chat: string;
+  /** How often the page has asked for a confirmation, which it always gets. */
+  confirmations = 0;
 
   private constructor(device: BrowserContext, page: Page, chat: string) {
     this.device = device;
@@ -41,8 +43,14 @@ export class Tab {
     const page = spare.get(device)?.pop() ?? await device.newPage();
     page.removeAllListeners("pageerror");
     page.on("pageerror", (error) => errors.push(error.stack ?? String(error)));
+    const tab = new Tab(device, page, chat);
+    page.removeAllListeners("dialog");
+    page.on("dialog", (dialog) => {
+      tab.confirmations++;
+      return dialog.accept();
+    });
     await page.goto(`${url}/#${chat}`);
-    return new Tab(device, page, chat);
+    return tab;
   }
 
   /** Leaves the app, and forgets all that the tab has stored. */

@@ -5,6 +5,8 @@ import assert from "node:assert/strict";
 import { Stage } from "../chat/stage.ts";
 import { browserOptions, launchBrowser } from "../http/browser.ts";
 import { Claude } from "./claude.ts";
+import { STORIES } from "./stories.ts";
+import { visit } from "./visit.ts";
 
 Deno.test("the starter's page shows", browserOptions, async (test) => {
   await using claude = new Claude();
@@ -169,4 +171,11 @@ Deno.test("the starter's page shows", browserOptions, async (test) => {
       "The model is busy at the moment.",
     );
   });
+
+  for (const [name, story] of Object.entries(STORIES)) {
+    await test.step(name, async () => {
+      await using user = await visit(stage, browser, claude);
+      await story(user);
+    });
+  }
 });

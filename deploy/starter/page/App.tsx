@@ -1,20 +1,38 @@
-import { type MouseEvent, useState } from "react";
+import { type MouseEvent, useEffect, useRef, useState } from "react";
 import { nameOf } from "../shared.ts";
 import { type Account, changeAccount } from "./account.ts";
 import { newChat, useOpenChat } from "./address.ts";
 import { Chat } from "./Chat.tsx";
-import { useChatList } from "./list.ts";
+import { deleteDrafts } from "./drafts.ts";
+import { useChatList, useUnsentChats } from "./list.ts";
 
 export function App({ account }: { account: Account }) {
   const { id, question, goTo, begin } = useOpenChat();
   const [isListOpen, setListOpen] = useState(false);
+  const menu = useRef<HTMLButtonElement>(null);
+  const list = useRef<HTMLElement>(null);
 
   const chats = useChatList(account, id);
+  const unsent = useUnsentChats(chats);
   const open = chats.find((chat) => chat.id === id);
+  const title = (open ?? unsent.find((chat) => chat.id === id))?.title ?? "New chat";
   const unread = chats.reduce(
     (sum, chat) => sum + (chat === open ? 0 : chat.answers - chat.read),
     0,
   );
+
+  // On a narrow screen, the list is a drawer.
+  function closeList() {
+    setListOpen(false);
+    menu.current?.focus();
+  }
+  useEffect(() => {
+    if (!isListOpen) return;
+    list.current?.querySelector("button")?.focus();
+    const onKeyDown = (event: KeyboardEvent) => event.key === "Escape" && closeList();
+    addEventListener("keydown", onKeyDown);
+    return () => removeEventListener("keydown", onKeyDown);
+  }, [isListOpen]);
 
   function follow(event: MouseEvent, id: string) {
     // With these keys, the browser opens another tab.
@@ -26,8 +44,9 @@ export function App({ account }: { account: Account }) {
     goTo(newChat());
     const response = await fetch(`/api/chats/${id}`, { method: "DELETE" })
       .catch(() => undefined);
-    if (!response?.ok) alert("The chat couldn't be deleted. Please try again.");
-    else if (response.status !== 204) alert(await response.text());
+    if (!response?.ok) return alert("The chat couldn't be deleted. Please try again.");
+    deleteDrafts(id);
+    if (response.status !== 204) alert(await response.text());
   }
 
   async function logOut() {
@@ -37,11 +56,23 @@ export function App({ account }: { account: Account }) {
 
   return (
     <div className={isListOpen ? "app list-open" : "app"}>
-      <nav aria-label="Chats" onClick={() => setListOpen(false)}>
+      <nav aria-label="Chats" ref={list} onClick={closeList}>
         <button type="button" onClick={() => goTo(newChat())}>
           New chat
         </button>
         <ul>
+          {unsent.map((chat) => (
+            <li key={chat.id}>
+              <a
+                href={`#${chat.id}`}
+                onClick={(event) => follow(event, chat.id)}
+                aria-current={chat.id === id ? "page" : undefined}
+              >
+                <span className="title" dir="auto">{chat.title}</span>
+                <small>Not sent yet</small>
+              </a>
+            </li>
+          ))}
           {chats.map((chat) => (
             <li key={chat.id}>
               <a
@@ -49,38 +80,39 @@ export function App({ account }: { account: Account }) {
                 onClick={(event) => follow(event, chat.id)}
                 aria-current={chat === open ? "page" : undefined}
               >
-                <span className="title">{chat.title}</span>
+                <span className="title" dir="auto">{chat.title}</span>
                 {chat !== open && <Unread count={chat.answers - chat.read} />}
               </a>
             </li>
           ))}
         </ul>
         <footer>
-          <span className="title">{nameOf(account.user)}</span>
+          <span className="title" dir="auto">{nameOf(account.user)}</span>
           <button type="button" className="quiet" onClick={logOut}>
             Log out
           </button>
         </footer>
       </nav>
-      <div className="backdrop" onClick={() => setListOpen(false)} />
+      <div className="backdrop" onClick={closeList} />
       <main>
         <header>
           <button
             type="button"
             className="menu"
+            ref={menu}
             aria-expanded={isListOpen}
             onClick={() => setListOpen(true)}
           >
             Chats <Unread count={unread} />
           </button>
-          <h1 className="title">{open?.title ?? "New chat"}</h1>
+          <h1 className="title" dir="auto">{title}</h1>
           {open && (
             <button type="button" className="quiet" onClick={remove}>
               Delete
             </button>
           )}
         </header>
-        <Chat key={id} {...{ id, account, question, begin }} />
+        <Chat key={id} {...{ id, account, question, goTo, begin }} />
       </main>
     </div>
   );

@@ -3,10 +3,13 @@ import { useEffect, useRef } from "react";
 import type { Message } from "../server/assistant.ts";
 import { chatOf } from "../shared.ts";
 import type { Account } from "./account.ts";
-import { isNewChat } from "./address.ts";
+import { isNewChat, newChat } from "./address.ts";
 import { Composer } from "./Composer.tsx";
+import { addToDraft, getDraft, setDraft, useDraftNames } from "./drafts.ts";
+import { focusQuestion, passFocus } from "./focus.ts";
 import { Answer, Question } from "./Messages.tsx";
 import { isSilent } from "./parts.ts";
+import { takeBack, tryAgain, useRejectedEdits } from "./rejected.ts";
 
 const SUGGESTIONS = [
   "How do I brew green tea?",
@@ -21,11 +24,12 @@ interface Props {
   account: Account;
   /** The first question, if it has yet to be sent. */
   question?: string;
-  /** Opens another chat with this question. */
-  begin: (question: string) => void;
+  goTo: (id: string) => void;
+  /** Opens another chat with this question, and returns its id. */
+  begin: (question: string) => string;
 }
 
-export function Chat({ id, account: { user, ursula, renew }, question, begin }: Props) {
+export function Chat({ id, account: { user, ursula, renew }, question, goTo, begin }: Props) {
   const chat: DurableChat<Message> = useDurableChat<Message>({
     ursula,
     stream: chatOf(user, id),
@@ -66,19 +70,40 @@ export function Chat({ id, account: { user, ursula, renew }, question, begin }: 
     unsent.current = undefined;
   }, []);
 
+  const exists = chat.messages.some(({ id, role }) => role === "user" && !chat.pending.has(id));
+  useEffect(() => {
+    if (exists) setDraft(`${id}/first`, undefined);
+  }, [exists, id]);
+
+  const draft = `${isNewChat(id) ? "new" : id}/next`;
+  useRejectedEdits(chat);
+  // A first question from another tab, and edits of questions that the chat has lost.
+  const strays = useDraftNames().filter((name) => {
+    if (chat.isLoading) return false;
+    if (name === `${id}/first`) return chat.messages.length === 0;
+    return name.startsWith(`${id}/edit/`) &&
+      !chat.messages.some((message) => name === `${id}/edit/${message.id}`);
+  });
+
   const scroller = useRef<HTMLDivElement>(null);
   function ask(text: string) {
     const isEmpty = !isBusy && !chat.isLoading &&
       !messages.some(({ role }) => role === "assistant");
     // If the first question was refused, it stays, and this one creates the chat instead.
     const isFirst = isEmpty && chat.pending.has(id);
-    if (isNewChat(id) || (isEmpty && !isFirst)) {
-      chat.clearError();
-      return begin(text);
-    }
+    if (isNewChat(id) || (isEmpty && !isFirst)) return takeBack(chat, `${begin(text)}/next`);
     // Without a body, any tab of the user can hand a queued question to a restarted backend.
     chat.sendMessage({ text }, isFirst ? { body: { isFirst } } : {});
     scroller.current?.scrollTo({ top: 0 }); // its end
+  }
+
+  function dismiss() {
+    takeBack(chat, draft);
+    if (exists || isBusy || chat.pending.size === 0) return;
+    // This chat isn't in the list, so the user wouldn't find its draft again.
+    addToDraft("new/next", getDraft(draft) ?? "");
+    setDraft(draft, undefined);
+    goTo(newChat());
   }
 
   function show(message: Message) {
@@ -98,7 +123,17 @@ export function Chat({ id, account: { user, ursula, renew }, question, begin }: 
             isThinking && <p key="thinking" className="thinking">Thinking…</p>,
             ...queue.map(show),
           ]}
-          {chat.messages.length === 0 && !chat.isLoading && (
+          {strays.map((name) => (
+            <Composer
+              key={name}
+              label="Unsent question"
+              action="Send"
+              draft={name}
+              onSubmit={ask}
+              onCancel={focusQuestion}
+            />
+          ))}
+          {chat.messages.length + strays.length === 0 && !chat.isLoading && (
             <section className="welcome">
               <h2>How can I help?</h2>
               {SUGGESTIONS.map((text) => (
@@ -119,18 +154,20 @@ export function Chat({ id, account: { user, ursula, renew }, question, begin }: 
         {error && !isShown && (
           <div role="alert" className="notice problem">
             <span>{error.message}</span>
-            <div>
-              <button type="button" onClick={() => chat.retry()}>Try again</button>
-              <button type="button" onClick={chat.clearError}>Dismiss</button>
+            <div ref={passFocus}>
+              <button type="button" onClick={() => tryAgain(chat)}>Try again</button>
+              <button type="button" onClick={dismiss}>Dismiss</button>
             </div>
           </div>
         )}
         <Composer
           label="Question"
           action="Send"
+          draft={draft}
+          autoFocus
           onSubmit={ask}
         >
-          {isBusy && <button type="button" onClick={chat.stop}>Stop</button>}
+          {isBusy && <button type="button" ref={passFocus} onClick={chat.stop}>Stop</button>}
         </Composer>
       </footer>
     </>

@@ -20,6 +20,7 @@ export function Login() {
         Name
         <input
           name="user"
+          dir="auto"
           autoComplete="username"
           autoCapitalize="none"
           required

@@ -1,21 +1,28 @@
 import hljs from "highlight.js/lib/common";
 import { compiler, type MarkdownToJSX, RuleType } from "markdown-to-jsx/react";
-import { memo, useState } from "react";
+import { Children, cloneElement, isValidElement, memo, useState } from "react";
 
 /** A model can be talked into writing anything, so its HTML and its images aren't loaded. */
 const OPTIONS: MarkdownToJSX.Options = {
   disableParsingRawHTML: true,
   forceBlock: true,
   wrapper: null,
-  overrides: { img: () => null },
+  overrides: { img: () => null, code: { props: { dir: "ltr" } } },
   renderRule: (next, node, _, { key }) =>
     node.type === RuleType.codeBlock
       ? <Code key={key} text={node.text} language={node.lang} />
       : next(),
 };
 
+/** Only the outer blocks get `dir`, because `auto` ignores the text of children that have it, too. */
 export const Markdown = memo(({ text }: { text: string }) => (
-  <div className="text">{compiler(text, OPTIONS)}</div>
+  <div className="text">
+    {Children.map(
+      compiler(text, OPTIONS),
+      (block) =>
+        isValidElement<{ dir: string }>(block) ? cloneElement(block, { dir: "auto" }) : block,
+    )}
+  </div>
 ));
 
 const Code = memo(({ text, language = "" }: { text: string; language?: string }) => {
@@ -37,7 +44,7 @@ const Code = memo(({ text, language = "" }: { text: string; language?: string })
   }
 
   return (
-    <figure className="code">
+    <figure className="code" dir="ltr">
       <figcaption>
         <span className="title">{language}</span>
         <button type="button" className="quiet" onClick={copy}>

@@ -3,8 +3,12 @@ import { isToolUIPart } from "ai";
 import { useState } from "react";
 import type { Message } from "../server/assistant.ts";
 import { Composer } from "./Composer.tsx";
+import { setDraft, useDraft } from "./drafts.ts";
+import { passFocus } from "./focus.ts";
 import { Markdown } from "./Markdown.tsx";
-import { type Part, visibleParts } from "./parts.ts";
+import { type Part, textOf, visibleParts } from "./parts.ts";
+import { tryAgain } from "./rejected.ts";
+import { confirmRemoval } from "./removal.ts";
 import { Tool } from "./Tool.tsx";
 
 interface Props {
@@ -13,11 +17,19 @@ interface Props {
 }
 
 export function Question({ chat, message }: Props) {
-  const [isEditing, setEditing] = useState(false);
-  const text = message.parts.map((part) => part.type === "text" ? part.text : "").join("");
+  const text = textOf(message);
+  const draft = `${chat.id}/edit/${message.id}`;
+  const isEditing = useDraft(draft) !== undefined;
+  // The focus moves between the button and the field, but not when a reload brings an edit back.
+  const [autoFocus, setAutoFocus] = useState(false);
+
+  function edit() {
+    setAutoFocus(true);
+    setDraft(draft, text);
+  }
 
   function save(text: string) {
-    setEditing(false);
+    setAutoFocus(false);
     chat.sendMessage({ text, messageId: message.id });
   }
 
@@ -26,16 +38,17 @@ export function Question({ chat, message }: Props) {
       <Composer
         label="Edited question"
         action="Save"
-        initial={text}
+        draft={draft}
+        autoFocus={autoFocus}
+        confirm={() => confirmRemoval(chat, message)}
         onSubmit={save}
-      >
-        <button type="button" onClick={() => setEditing(false)}>Cancel</button>
-      </Composer>
+        onCancel={() => setAutoFocus(true)}
+      />
     );
   }
   return (
     <article className="question" data-queued={chat.queued.has(message.id)}>
-      <p className="text">{text}</p>
+      <p className="text" dir="auto">{text}</p>
       {chat.pending.has(message.id)
         ? <small data-mark="pending">Not sent yet</small>
         : chat.queued.has(message.id) && <small data-mark="queued">Queued</small>}
@@ -43,12 +56,13 @@ export function Question({ chat, message }: Props) {
       {chat.orphaned.has(message.id) && (
         <button
           type="button"
+          ref={passFocus}
           onClick={() => chat.regenerate({ messageId: message.id })}
         >
           Send again
         </button>
       )}
-      <button type="button" className="quiet" onClick={() => setEditing(true)}>
+      <button type="button" className="quiet" autoFocus={autoFocus} onClick={edit}>
         Edit
       </button>
     </article>
@@ -64,8 +78,11 @@ export function Answer(
   const ending = chat.endings.get(message.id);
   // The backend has added it during an answer.
   const isQueued = chat.queued.has(message.id);
-  const regenerate = () => chat.regenerate({ messageId: message.id });
   const parts = visibleParts(message);
+
+  function regenerate() {
+    if (confirmRemoval(chat, message)) chat.regenerate({ messageId: message.id });
+  }
 
   function show(part: Part, index: number) {
     if (part.type === "text") return <Markdown key={index} text={part.text} />;
@@ -78,7 +95,11 @@ export function Answer(
       );
     }
     if (part.type === "file") {
-      return <a key={index} href={part.url} download>Download {part.filename ?? part.mediaType}</a>;
+      return (
+        <a key={index} href={part.url} download>
+          Download <bdi>{part.filename ?? part.mediaType}</bdi>
+        </a>
+      );
     }
     return isToolUIPart(part) && (
       <Tool key={index} chat={chat} part={part} isRunning={isLast && isBusy} />
@@ -98,7 +119,7 @@ export function Answer(
         >
           <span data-ending={ending.reason}>{ending.text}</span>
           {isLast && (
-            <button type="button" onClick={() => chat.retry()}>
+            <button type="button" ref={passFocus} onClick={() => tryAgain(chat)}>
               Try again
             </button>
           )}
@@ -111,7 +132,7 @@ export function Answer(
       )}
       {isQueued && <small data-mark="queued">Queued</small>}
       {!isQueued && !(isLast && (isBusy || ending)) && (
-        <button type="button" className="quiet" onClick={regenerate}>
+        <button type="button" className="quiet" ref={passFocus} onClick={regenerate}>
           Regenerate
         </button>
       )}
@@ -136,7 +157,7 @@ function Sources({ parts }: { parts: Part[] }) {
           sources,
           ([key, { title, url }]) => (
             <li key={key}>
-              {url ? <a href={url} target="_blank" rel="noreferrer">{title}</a> : title}
+              <bdi>{url ? <a href={url} target="_blank" rel="noreferrer">{title}</a> : title}</bdi>
             </li>
           ),
         )}

@@ -1,6 +1,7 @@
 import type { DurableChat } from "@ursula/adapters/ai-react";
 import { getToolName } from "ai";
 import type { Message } from "../server/assistant.ts";
+import { passFocus } from "./focus.ts";
 import type { Part } from "./parts.ts";
 
 type ToolPart = Extract<Part, { toolCallId: string }>;
@@ -15,6 +16,7 @@ interface Props {
 /** A call of any tool: the app's, the provider's, or an MCP server's. */
 export function Tool({ chat, part, isRunning }: Props) {
   const { state, approval, input, output, errorText } = part;
+  const [action, subject] = titleOf(part);
   const needsApproval = state === "approval-requested";
   const respond = (approved: boolean) =>
     approval && chat.addToolApprovalResponse({ id: approval.id, approved });
@@ -23,14 +25,17 @@ export function Tool({ chat, part, isRunning }: Props) {
       {/* Users must see what they approve. */}
       <details open={needsApproval}>
         <summary>
-          {titleOf(part)} <small>{statusOf(part, isRunning)}</small>
+          <bdi>
+            {action} <bdi>{subject}</bdi>
+          </bdi>{" "}
+          <small>{statusOf(part, isRunning)}</small>
         </summary>
         <Value label="Input" value={input} />
         <Value label="Result" value={output} />
       </details>
-      {errorText && <p>{errorText}</p>}
+      {errorText && <p dir="auto">{errorText}</p>}
       {needsApproval && (
-        <div>
+        <div ref={passFocus}>
           <button type="button" onClick={() => respond(false)}>Deny</button>
           <button type="button" className="primary" onClick={() => respond(true)}>Approve</button>
         </div>
@@ -43,15 +48,21 @@ function Value({ label, value }: { label: string; value: unknown }) {
   return value !== undefined && (
     <figure>
       <figcaption>{label}</figcaption>
-      <pre>{typeof value === "string" ? value : JSON.stringify(value, null, 2)}</pre>
+      {typeof value === "string" ? <pre dir="auto">{value}</pre> : <Json value={value} />}
     </figure>
   );
 }
 
-function titleOf(part: ToolPart): string {
-  if (part.type === "tool-refund") return `Refund order ${part.input?.order ?? ""}`;
-  if (part.type === "tool-localTime") return "Read your clock";
-  return part.title ?? getToolName(part);
+/** JSON runs from left to right, but each string in it has its own direction. */
+function Json({ value }: { value: unknown }) {
+  const pieces = JSON.stringify(value, null, 2).split(/("[^"\\]*(?:\\.[^"\\]*)*")/);
+  return <pre>{pieces.map((text, at) => at % 2 ? <bdi key={at}>{text}</bdi> : text)}</pre>;
+}
+
+export function titleOf(part: ToolPart): [action: string, subject?: string] {
+  if (part.type === "tool-refund") return ["Refund order", `${part.input?.order ?? ""}`];
+  if (part.type === "tool-localTime") return ["Read your clock"];
+  return [part.title ?? getToolName(part)];
 }
 
 function statusOf(part: ToolPart, isRunning: boolean): string {

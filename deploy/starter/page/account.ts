@@ -1,6 +1,8 @@
 import { clearUnsentMessages } from "@ursula/adapters/ai-react";
 import { cacheToken, Ursula } from "@ursula/client";
 import type { Session } from "../shared.ts";
+import { deleteDrafts, openDrafts } from "./drafts.ts";
+import { read, write } from "./storage.ts";
 
 /** Who is logged in, and a client with their token. */
 export interface Account {
@@ -25,11 +27,12 @@ export async function loadAccount(): Promise<Account | undefined> {
     return loadAccount();
   }
   if (!first) {
-    if (localStorage.getItem(LOGGED_OUT)) clearUnsentMessages();
+    if (read(LOGGED_OUT)) forgetTexts();
     return;
   }
 
   const { user, ursulaUrls } = first;
+  openDrafts(user);
   async function renew(): Promise<string | undefined> {
     const session = await getSession();
     if (session?.user === user && session.ursulaUrls.join() === ursulaUrls.join()) {
@@ -49,21 +52,27 @@ export async function changeAccount(
   form = {},
 ): Promise<string> {
   const request = { method: "POST", body: new URLSearchParams(form) };
-  if (action === "logout") localStorage.setItem(LOGGED_OUT, "true");
+  if (action === "logout") write(LOGGED_OUT, "true");
   const response = await fetch(`/api/${action}`, request).catch(() => undefined);
   if (!response?.ok) {
+    if (action === "logout") write(LOGGED_OUT, undefined);
     return await response?.text() ?? "The server can't be reached.";
   }
-  if (action === "login") localStorage.removeItem(LOGGED_OUT);
+  if (action === "login") write(LOGGED_OUT, undefined);
   tabs.postMessage(action);
   reloadAfter(action);
   return "";
 }
 
 function reloadAfter(action: "login" | "logout"): void {
-  // Each tab has its own, and the next user of this browser must not find them.
-  if (action === "logout") clearUnsentMessages();
+  if (action === "logout") forgetTexts();
   location.reload();
+}
+
+/** The next user of this browser must not find them. Each tab has its own unsent messages. */
+function forgetTexts(): void {
+  clearUnsentMessages();
+  deleteDrafts();
 }
 
 async function getSession(): Promise<Session | undefined> {

@@ -1,6 +1,7 @@
 import { generateId } from "ai";
 import { useEffect, useState } from "react";
 import { isChatId } from "../shared.ts";
+import { setDraft } from "./drafts.ts";
 
 /** What stands for a chat until its first question. No stream ever has this id. */
 export function newChat(): string {
@@ -28,11 +29,13 @@ export function useOpenChat() {
     setOpen({ id });
   }
 
-  /** Opens a chat with its first question. Its id is always new, so it never blocks a restore. */
-  function begin(question: string) {
+  /** Opens a chat with its first question. Returns a new id, which never blocks a restore. */
+  function begin(question: string): string {
     const id = generateId();
+    setDraft(`${id}/first`, question);
     history.replaceState(null, "", `#${id}`);
     setOpen({ id, question });
+    return id;
   }
   return { ...open, goTo, begin };
 }

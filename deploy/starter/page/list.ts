@@ -1,7 +1,8 @@
 import { useStream } from "@ursula/adapters/react";
 import { useEffect, useMemo, useSyncExternalStore } from "react";
-import { chatsOf, type ListedChat, type ListEvent, listOf } from "../shared.ts";
+import { chatsOf, type ListedChat, type ListEvent, listOf, shorten } from "../shared.ts";
 import type { Account } from "./account.ts";
+import { deleteDrafts, getDraft, setDraft, useDraftNames } from "./drafts.ts";
 import { repairList } from "./repair.ts";
 
 /** Returns the user's chats, the newest first, and marks the open one as read while it is visible. */
@@ -21,6 +22,12 @@ export function useChatList(
     repairList(account).catch(console.error);
   }, [account]);
 
+  // Another device may have deleted a chat. The user can still be typing in the open one.
+  useEffect(() => {
+    const kept = new Set([openId, ...chats.map(({ id }) => id)]);
+    for (const { type, id } of messages) if (type === "deleted" && !kept.has(id)) deleteDrafts(id);
+  }, [messages, chats, openId]);
+
   const isVisible = useSyncExternalStore(
     onVisibilityChange,
     () => !document.hidden,
@@ -31,6 +38,17 @@ export function useChatList(
     list.append({ type: "read", id: openId, answers }).catch(console.error);
   }, [list, openId, isVisible, answers, read]);
   return chats;
+}
+
+/** Returns the chats that aren't listed, because their first question hasn't reached the backend. */
+export function useUnsentChats(listed: ListedChat[]): { id: string; title: string }[] {
+  const ids = useDraftNames().flatMap((name) => /^([^/]+)\/first$/.exec(name)?.[1] ?? []);
+  const isListed = (id: string) => listed.some((chat) => chat.id === id);
+  useEffect(() => {
+    for (const id of ids.filter(isListed)) setDraft(`${id}/first`, undefined);
+  });
+  return ids.filter((id) => !isListed(id))
+    .map((id) => ({ id, title: shorten(getDraft(`${id}/first`) ?? "") }));
 }
 
 function onVisibilityChange(listener: () => void): () => void {

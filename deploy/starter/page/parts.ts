@@ -3,6 +3,10 @@ import type { Message } from "../server/assistant.ts";
 
 export type Part = Message["parts"][number];
 
+export function textOf({ parts }: Message): string {
+  return parts.map((part) => part.type === "text" ? part.text : "").join("");
+}
+
 /** Returns the parts that make up the body of an answer. Its sources are listed below them. */
 export function visibleParts({ parts }: Message): Part[] {
   const joined: Part[] = [];

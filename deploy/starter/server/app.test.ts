@@ -10,7 +10,15 @@ import { setTimeout } from "node:timers/promises";
 import { ChatSession, readChat } from "@ursula/adapters/ai";
 import { Ursula } from "@ursula/client";
 import { isToolUIPart } from "ai";
-import { chatOf, idOf, listOf, nameOf, QUESTION_LENGTH_MAX, type Session } from "../shared.ts";
+import {
+  chatOf,
+  idOf,
+  listOf,
+  nameOf,
+  QUESTION_LENGTH_MAX,
+  type Session,
+  shorten,
+} from "../shared.ts";
 import { startApp } from "./app.ts";
 
 // The tests use the demo model.
@@ -237,6 +245,15 @@ test("the backend lists an existing chat again, whatever the list contains", asy
   assert.equal(await put("first", "x".repeat(2_000)), 413);
   assert.equal(await put("missing", "Restored"), 404);
   assert.match(JSON.stringify(await list.last(2)), /"first","title":"Restored"/);
+});
+
+test("a title is cut between graphemes", () => {
+  for (const last of ["😀", "👨‍👩‍👧‍👦", "🇳🇴", "e\u0301"]) {
+    const fits = "a".repeat(80 - last.length) + last;
+    assert.equal(shorten(`${fits}more`), fits);
+    assert.equal(shorten(`a${fits}`), "a".repeat(81 - last.length));
+  }
+  assert.equal(shorten("e" + "\u0301".repeat(1_000)), "Chat");
 });
 
 test("a user only has a few requests in progress", { timeout: 30_000 }, async (context) => {
