@@ -375,6 +375,7 @@ export function buildProgram(
     new Argument("[name]", "name of the new token, or path of the auth file"),
     new Argument("[token]", "the token to check; by default, that of --token or URSULA_TOKEN"),
     flag("--unused", "show only tokens that nobody has used for 30 days"),
+    flag("--shell", "with new: print the variables TOKEN and HASH, for eval in a script"),
   ], tokens);
   verb("rotate-webhook-key", "rotate the key that signs webhooks", [DRY_RUN], rotateWebhookKey);
   verb(

@@ -9,8 +9,9 @@ import { askInTurn } from "../round_robin.ts";
 /** What `tokens` can do besides listing. */
 export const TOKEN_ACTIONS = ["new", "check"] as const;
 
-interface ListOptions {
+interface TokenOptions {
   readonly unused?: boolean;
+  readonly shell?: boolean;
 }
 
 const HEAD = ["NAME", "HASH", "SINCE", "LAST USED"];
@@ -27,11 +28,14 @@ export async function tokens(
   action: typeof TOKEN_ACTIONS[number] | undefined,
   name: string | undefined,
   token: string | undefined,
-  { unused }: ListOptions,
+  { unused, shell = false }: TokenOptions,
 ): Promise<void> {
   const { screen } = context;
   if (action === "new" && token !== undefined) throw new UsageError("tokens new takes one name");
-  if (action === "new") return await make(screen, name);
+  if (shell && (action !== "new" || screen.json)) {
+    throw new UsageError("--shell only works with tokens new, and not with --json");
+  }
+  if (action === "new") return await make(screen, name, shell);
   if (action === "check") return await check(context, name, token ?? context.token);
   const { nodes } = await context.cluster();
   const list = await askInTurn(nodes, (node) => node.nodes());
@@ -74,11 +78,13 @@ function cellsOf({ name, type, id, since, last_used }: TokenStatus): string[] {
   return [name, type === "token" ? id : `issuer ${id}`, since, last_used ?? "never"];
 }
 
-async function make(screen: Screen, name: string | undefined): Promise<void> {
+async function make(screen: Screen, name: string | undefined, shell: boolean): Promise<void> {
   if (name === undefined) throw new UsageError("tokens new needs a name");
   const bytes = crypto.getRandomValues(new Uint8Array(TOKEN_BYTES));
   const token = Buffer.from(bytes).toString("base64url");
   const sha256 = createHash("sha256").update(token).digest("hex");
+  // Neither value has a character that is special to a shell.
+  if (shell) return await screen.line(`TOKEN=${token} HASH=${sha256}`);
   const entry = { name, sha256, scopes: ["read"], buckets: ["*"] };
   await screen.result({ token, entry });
   await screen.line(`token: ${token}`);

@@ -66,6 +66,18 @@ Deno.test("tokens new has a note that also holds if a script writes other scopes
   assert.match(stderr, /a backend needs the scopes "read" and "write"/);
 });
 
+Deno.test("tokens new --shell prints only the variables for a token and its hash", async () => {
+  const { stdout, stderr } = await ctl(["tokens", "new", "$(name)", "--shell"], {});
+  const [, token = "", hash] = /^TOKEN=([\w-]{43}) HASH=(\w+)\n$/.exec(stdout) ?? [];
+  assert.equal(hash, createHash("sha256").update(token).digest("hex"));
+  assert.equal(stderr, "");
+  for (const args of [["--shell"], ["new", "me", "--shell", "--json"]]) {
+    const refused = await ctl(["tokens", ...args], {});
+    assert.notEqual(refused.code, 0);
+    assert.match(refused.stdout + refused.stderr, /--shell only works with tokens new/);
+  }
+});
+
 Deno.test("tokens new creates a token that works, and tokens shows its use", async () => {
   const made = JSON.parse((await ctl(["tokens", "new", "me", "--json"], {})).stdout);
   assert.equal(made.entry.sha256, createHash("sha256").update(made.token).digest("hex"));

@@ -7,9 +7,18 @@ import { type Block, blocksOf, isAsSaid } from "./page.ts";
 
 export const DEPLOY_PAGE = "docs/deploy.md";
 
-/** Returns the shell commands of one of the two setups, with their lines on the whole page. */
-export async function deployBlocks(heading: "One server" | "Three nodes"): Promise<Block[]> {
-  const page = await readProjectFile(DEPLOY_PAGE);
+/**
+ * Returns the shell commands of one of the two setups, with their lines on the whole page.
+ *
+ * @param release the folder of another release, whose page to read instead
+ */
+export async function deployBlocks(
+  heading: "One server" | "Three nodes",
+  release?: string,
+): Promise<Block[]> {
+  const page = release === undefined
+    ? await readProjectFile(DEPLOY_PAGE)
+    : await Deno.readTextFile(`${release}/${DEPLOY_PAGE}`);
   const lines = page.split("\n");
   const headingAbove = ({ line }: Block) =>
     lines.slice(0, line).findLast((text) => text.startsWith("## "));

@@ -43,7 +43,7 @@ async function upgradeAndRollBack(old: string): Promise<void> {
   };
   const append = (text: string) => run(`echo ${text} | { ${AS_BACKEND} append /demo/a --create; }`);
   const read = () => run(`${AS_BACKEND} cat /demo/a`);
-  const [setUp, , nightly] = await deployBlocks("One server");
+  const [setUp, , nightly] = await deployBlocks("One server", old);
   const [backUp, upgrade, rollBack] = blocksOf(await readProjectFile(PAGE))
     .filter(({ language }) => language === "sh");
   assert.ok(setUp && nightly && backUp && upgrade && rollBack);
