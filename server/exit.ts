@@ -9,7 +9,7 @@ import process from "node:process";
 import { Worker as NodeWorker } from "node:worker_threads";
 import { isDeno } from "../io/runtime.ts";
 
-/** Exit code of a node whose disk has failed. It must not start again before a reboot. */
+/** Exit code of a node whose disk has failed. An operator should check the disk first. */
 export const EXIT_FATAL = 70;
 
 /** Timeout for the final telemetry export. */

@@ -154,7 +154,10 @@ const SUBSCRIPTION = named(
     messages_waiting: optional(integer("The backlog: messages that no worker has started.")),
     messages_running: optional(integer("Messages that workers have now.")),
     workers: optional(integer("Workers with a lease. Only absent with `limit=0`.")),
-    streams_failing: optional(integer("Streams whose next event fails. They are listed first.")),
+    streams_failing: optional(integer(
+      "Streams whose next event fails, regardless of `prefix`. " +
+        "Only a stream whose path equals `prefix` is listed before them.",
+    )),
     given_up: optional(integer("Events that were moved to the dead-letter queue.")),
     last_error: optional(nullable(text("Why the last wake or event has failed."))),
     failing_since: optional(nullable(time("Since when wakes or events have been failing."))),

@@ -253,9 +253,9 @@ export const COLD_OPTIONS: { readonly [K in ColdKey]: Option<OptionValues[K]> } 
     group: "Cold storage",
     kind: kinds.duration(100, 7 * 24 * HOUR_MS),
     fallback: HOUR_MS,
-    help: "Timeout for bootstrap responses",
+    help: "How long cold storage keeps deleted data",
     details:
-      "Deleted data stays in cold storage for this long, because a response that has begun may still need it.",
+      "Bootstrap responses and backups to S3 may still need this data, so this is also their timeout. A backup never gets more than an hour. A clone of the cluster must start within this time.",
   },
   eraseIntervalMs: {
     flag: "erase-interval",
