@@ -25,6 +25,7 @@ export async function pollHealth(): Promise<void> {
   connection.follow(ask);
   token.follow(() => {
     isAllowed = true;
+    health.value = undefined;
     ask();
   });
   while (true) {
@@ -36,10 +37,12 @@ export async function pollHealth(): Promise<void> {
 async function ask(): Promise<void> {
   if (!connection.value.isUp) return;
   const signal = AbortSignal.timeout(RESPONSE_MS_MAX);
+  const sent = token.value;
   try {
     if (isAllowed) health.value = await sendForJson<Health>(ADMIN_PATHS.health, { signal });
     else if (!await isServerUp()) markUnavailable();
   } catch (reason) {
+    if (sent !== token.value) return;
     health.value = undefined;
     const { status } = reason as Partial<UrsulaError>;
     if (status === 401 || status === 403) isAllowed = false;

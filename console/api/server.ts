@@ -88,6 +88,8 @@ export async function send(path: string, init: RequestInit = {}): Promise<Respon
   }
   if (response.ok) return response;
   const { status } = response;
+  // Only a body says what the token lacks.
+  if (status === 403 && init.method === "HEAD") return await send(path, { ...init, method: "GET" });
   if (isGatewayFailure(status)) {
     markUnavailable();
     throw unreachable(status, init.method);
@@ -121,7 +123,8 @@ export async function readBody<T>(body: Promise<T>, signal?: AbortSignal | null)
 /** Calls `fetch()` with the token. Detects if the server is unavailable or rejects the token. */
 async function monitoredFetch(input: RequestInfo | URL, init: RequestInit = {}): Promise<Response> {
   const headers = new Headers(init.headers);
-  if (token.value !== "") headers.set("authorization", `Bearer ${token.value}`);
+  const sent = token.value;
+  if (sent !== "") headers.set("authorization", `Bearer ${sent}`);
   const silence = new AbortController();
   const signal = AbortSignal.any([
     silence.signal,
@@ -133,7 +136,7 @@ async function monitoredFetch(input: RequestInfo | URL, init: RequestInit = {}):
   const timer = isUpload ? undefined : setTimeout(() => silence.abort(), SILENCE_MS_MAX);
   try {
     const response = await fetch(input, { cache: "no-store", ...init, headers, signal });
-    if (response.status === 401) needsToken.value = true;
+    if (response.status === 401 && sent === token.value) needsToken.value = true;
     return response;
   } catch (reason) {
     if (!init.signal?.aborted) markUnavailable();

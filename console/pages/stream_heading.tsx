@@ -74,7 +74,8 @@ export function StreamHeading(
           Append
         </button>
       </Heading>
-      {isAppending && (canAppend || !outbox.isEmpty)
+      {/* A draft stays while the user changes the token. */}
+      {isAppending && (!isGone && !isClosed || !outbox.isEmpty)
         ? <Composer name={name} contentType={facts?.contentType} onClose={closeComposer} />
         : null}
     </>

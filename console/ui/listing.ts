@@ -51,7 +51,7 @@ export function useListing<T>(
 ): Listing<T> {
   const { returns } = useStore(connection);
   const credentials = useStore(token);
-  const of = JSON.stringify(inputs);
+  const of = JSON.stringify([credentials, inputs]);
   const empty: State<T> = {
     of,
     items: [],
@@ -112,7 +112,7 @@ export function useListing<T>(
       abort.current?.abort();
       clearInterval(timer);
     };
-  }, [of, returns, credentials, reloads]);
+  }, [of, returns, reloads]);
 
   const more = () => {
     const { shown } = latest.current;

@@ -31,8 +31,8 @@ token.follow(() => kept.clear());
 /**
  * Loads data for a component.
  *
- * @param inputs identifies the data; after a change, the value is undefined until the new data is
- * loaded
+ * @param inputs identifies the data; after a change, and with another token, the value is undefined
+ * until the new data is loaded
  */
 export function useLoaded<T>(
   load: (signal: AbortSignal) => Promise<T>,
@@ -42,7 +42,7 @@ export function useLoaded<T>(
   const { returns } = useStore(connection);
   const credentials = useStore(token);
   const [reloads, setReloads] = useState(0);
-  const of = JSON.stringify(inputs);
+  const of = JSON.stringify([credentials, inputs]);
   const [loaded, setLoaded] = useState<{ of: string; value?: T; error?: Error }>(() => {
     const value = kept.get(`${keep} ${of}`) as T | undefined;
     return value === undefined ? { of } : { of, value };
@@ -54,27 +54,29 @@ export function useLoaded<T>(
     let timer: ReturnType<typeof setTimeout> | undefined;
     const run = async () => {
       let againMs = everyMs;
-      if (!document.hidden) {
-        try {
-          const value = await latest.current(abort.signal);
-          if (abort.signal.aborted) return;
-          setLoaded({ of, value });
-          if (keep !== undefined) kept.set(`${keep} ${of}`, value);
-        } catch (reason) {
-          if (abort.signal.aborted) return;
-          const error = reason instanceof Error ? reason : new Error(String(reason));
-          setLoaded((before) => before.of === of ? { ...before, error } : { of, error });
-          if (isTransient(error)) againMs ??= RETRY_MS;
-        }
+      try {
+        const value = await latest.current(abort.signal);
+        if (abort.signal.aborted) return;
+        setLoaded({ of, value });
+        if (keep !== undefined) kept.set(`${keep} ${of}`, value);
+      } catch (reason) {
+        if (abort.signal.aborted) return;
+        const error = reason instanceof Error ? reason : new Error(String(reason));
+        setLoaded((before) => before.of === of ? { ...before, error } : { of, error });
+        if (isTransient(error)) againMs ??= RETRY_MS;
       }
-      if (againMs !== undefined && !abort.signal.aborted) timer = setTimeout(run, againMs);
+      if (againMs !== undefined) timer = setTimeout(runWhenVisible, againMs);
+    };
+    const runWhenVisible = () => {
+      if (!document.hidden) run();
+      else document.addEventListener("visibilitychange", run, { once: true, signal: abort.signal });
     };
     run();
     return () => {
       abort.abort();
       clearTimeout(timer);
     };
-  }, [of, returns, credentials, reloads, everyMs, version]);
+  }, [of, returns, reloads, everyMs, version]);
   const { value, error } = loaded.of === of ? loaded : {};
   return { value, error, reload: () => setReloads((count) => count + 1) };
 }

@@ -44,6 +44,9 @@ export function explainError(reason: unknown): string {
   if (isUnreachable(reason) && reason.maybeApplied) {
     return "The server doesn't respond. Check whether the change was applied before you retry.";
   }
+  if (code === "forbidden") {
+    return `${FORBIDDEN} ${sentence(message.replace(/^the access token /, "it "))}`;
+  }
   // Responses to HEAD only have a status.
   return PLAIN[code === "unexpected_response" ? status : code] ?? sentence(message);
 }
@@ -59,8 +62,7 @@ function isUnreachable(error: Error): boolean {
 
 /** The server's own messages are for developers. */
 const UNAUTHORIZED = "Enter an access token to see this.";
-const FORBIDDEN =
-  "Your access token doesn't allow this. Enter one with more scopes, or for this bucket.";
+const FORBIDDEN = "Your access token doesn't allow this.";
 const PLAIN: Readonly<Record<string | number, string>> = {
   401: UNAUTHORIZED,
   403: FORBIDDEN,
@@ -68,7 +70,6 @@ const PLAIN: Readonly<Record<string | number, string>> = {
   503: "The server can't do this at the moment.",
   unreachable: "The server doesn't respond.",
   unauthorized: UNAUTHORIZED,
-  forbidden: FORBIDDEN,
   no_leader: "This doesn't work at the moment, because too few nodes are up.",
   bucket_not_found: "There is no bucket with this name.",
   stream_not_found: "There is no stream with this name.",

@@ -1,5 +1,6 @@
 import { useState } from "preact/hooks";
 import { needsToken, token } from "../api/server.ts";
+import { tokenIn } from "../text/token.ts";
 import { Dialog, Field } from "./dialog.tsx";
 import { Icon } from "./icon.tsx";
 import { createStore, useStore } from "./store.ts";
@@ -30,9 +31,9 @@ export function Token() {
 function TokenDialog({ onClose }: { onClose: () => void }) {
   const [text, setText] = useState(token.value);
   const use = () => {
+    token.value = tokenIn(text);
     // The current page stays open until the server rejects the new token too.
     needsToken.value = false;
-    token.value = text.trim();
     return Promise.resolve();
   };
   return (
