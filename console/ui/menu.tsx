@@ -1,6 +1,9 @@
 import { useLayoutEffect, useRef, useState } from "preact/hooks";
 import { Icon } from "./icon.tsx";
 
+/** The least distance of a menu from the left edge of the screen, in pixels. */
+const MARGIN = 8;
+
 /** An item of a menu. */
 export interface MenuItem {
   readonly text: string;
@@ -18,7 +21,11 @@ export function Menu({ label, items }: { label: string; items: readonly MenuItem
   const choices = () =>
     Array.from(place.current?.querySelectorAll<HTMLElement>("[role=menuitem]:enabled") ?? []);
   useLayoutEffect(() => {
-    if (isOpen) choices()[0]?.focus();
+    const menu = place.current?.querySelector<HTMLElement>("[role=menu]");
+    if (!menu) return;
+    // It extends to the left of its button, which can be anywhere on a phone.
+    menu.style.right = `${Math.min(0, menu.getBoundingClientRect().left - MARGIN)}px`;
+    choices()[0]?.focus();
   }, [isOpen]);
   const close = () => {
     // Focus the button first, so that a dialog returns the focus to it.
