@@ -6,7 +6,7 @@
  */
 
 import { type Batch, type Stream, UrsulaError } from "../../client/mod.ts";
-import { connection, needsToken, token } from "../api/server.ts";
+import { connection, needsToken } from "../api/server.ts";
 import {
   exactStream,
   messagesOf,
@@ -26,7 +26,7 @@ export type FeedStart = "newest" | "oldest" | number;
 export interface FeedState {
   /** In the order of the stream. */
   readonly messages: readonly Message[];
-  /** Number of the first message. Each message keeps its number. */
+  /** Number of the first message. Each message keeps its number, and the one at the start has 0. */
   readonly firstNumber: number;
   /** Offsets of the first message and after the last one. */
   readonly first: number;
@@ -95,7 +95,7 @@ export class Feed {
     this.#state = state;
     state.value = EMPTY_FEED;
     const wake = () => this.#wake();
-    const unfollow = [connection, token, needsToken].map((store) => store.follow(wake));
+    const unfollow = [connection, needsToken].map((store) => store.follow(wake));
     document.addEventListener("visibilitychange", wake);
     this.#abort.signal.addEventListener("abort", () => {
       for (const end of unfollow) end();
@@ -175,6 +175,7 @@ export class Feed {
         if (signal.aborted) return;
         if (!(reason instanceof UrsulaError) || !RESTARTS.has(reason.code)) {
           await this.#recover(reason);
+          await this.#sleep(RETRY_MS);
           continue;
         }
         hasBegun = false;
@@ -308,21 +309,18 @@ export class Feed {
     return this.#isAtEnd || (isUpToDate && !this.#window.isFull);
   }
 
-  /** Waits until an error may be fixed. A permanent error is shown. */
+  /** Shows an error, and waits until it may be fixed. */
   async #recover(reason: unknown): Promise<void> {
-    if (reason instanceof UrsulaError && reason.code === "unreachable") {
-      while (!connection.value.isUp && !this.#abort.signal.aborted) await this.#change();
-      return;
-    }
+    const { signal } = this.#abort;
     const error = reason instanceof Error ? reason : new Error(String(reason));
-    this.#state.value = { ...this.#state.value, error, isLoading: false };
-    if (reason instanceof UrsulaError && reason.status === 401) {
-      while (needsToken.value && !this.#abort.signal.aborted) await this.#change();
-      return;
-    }
+    // Otherwise, there is a message above all pages.
+    if (connection.value.isUp) this.#show({ error, isLoading: false });
+    const status = reason instanceof UrsulaError ? reason.status : undefined;
     // The same request would fail again.
-    if (reason instanceof UrsulaError && reason.status === 400) return await this.#change();
-    await this.#sleep(RETRY_MS);
+    if (status === 400) await this.#change();
+    while (!signal.aborted && (!connection.value.isUp || status === 401 && needsToken.value)) {
+      await this.#change();
+    }
   }
 
   #change(): Promise<void> {

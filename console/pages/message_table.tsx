@@ -55,6 +55,7 @@ export function MessageTable(
       rowHeight={DENSE_ROW_HEIGHT}
       firstNumber={isNewestFirst ? -last : firstNumber}
       isNewestFirst={isNewestFirst}
+      start={isNewestFirst || isSearch ? undefined : rowOf(0)}
       renderKey={`${kind} ${times.size}`}
       item={(row) => messages[messageAt(row) - firstNumber]}
       cells={(message) =>
@@ -70,6 +71,10 @@ export function MessageTable(
         <p class="empty">
           {isSearch
             ? state.isUpToDate ? "No matching messages." : ""
+            : state.hasOlder
+            ? "There are no later messages."
+            : state.first > 0
+            ? "All messages were deleted."
             : state.isClosed
             ? "The stream was closed without a message."
             : "No messages yet."}

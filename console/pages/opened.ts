@@ -1,9 +1,12 @@
 import { useRef } from "preact/hooks";
+import { UrsulaError } from "../../client/mod.ts";
 import { readBetween, readFrom, type StreamName } from "../api/streams.ts";
 import type { FeedState } from "../messages/feed.ts";
 import type { Message } from "../messages/message.ts";
 import type { SidePanel } from "../route.ts";
 import { useLoaded } from "../ui/loaded.ts";
+
+const NO_MESSAGE = "The stream has no message at this offset";
 
 /** The message next to the list. */
 export interface Opened {
@@ -12,16 +15,19 @@ export interface Opened {
   readonly error: Error | undefined;
   /** Its number in the list, if it is there. */
   readonly number: number | undefined;
+  /** Whether it exists, but has never been in the list, as after a link to an old message. */
+  readonly isElsewhere: boolean;
 }
 
 /** Returns the message at the offset in the URL, or undefined without an offset. */
 export function useOpened(
   name: StreamName,
   beside: SidePanel | undefined,
-  { messages, firstNumber }: FeedState,
+  { messages, firstNumber, isLoading }: FeedState,
 ): Opened | undefined {
   // It stays open even if it was removed from the list.
   const last = useRef<Message | undefined>(undefined);
+  const listed = useRef<number | undefined>(undefined);
   const offset = typeof beside === "number" ? beside : undefined;
   const index = offset === undefined ? undefined : indexOf(messages, offset);
   const isKnown = index !== undefined || last.current?.offset === offset;
@@ -33,7 +39,10 @@ export function useOpened(
   if (index !== undefined) last.current = messages[index];
   else if (value?.offset === offset) last.current = value;
   const message = last.current?.offset === offset ? last.current : undefined;
-  return { message, error, number: index === undefined ? undefined : firstNumber + index };
+  if (index !== undefined) listed.current = offset;
+  const number = index === undefined ? undefined : firstNumber + index;
+  const isElsewhere = message !== undefined && !isLoading && listed.current !== offset;
+  return { message, error, number, isElsewhere };
 }
 
 /** Returns the index of the message at an offset in a sorted list. */
@@ -53,8 +62,13 @@ async function readAt(
   offset: number,
   signal: AbortSignal,
 ): Promise<Message> {
-  const { isSplit, messages, next } = await readFrom(name, { offset, max_bytes: 1 }, signal);
+  const { isSplit, messages, next } = await readFrom(name, { offset, max_bytes: 1 }, signal)
+    .catch((reason) => {
+      // A link can have any offset, so this doesn't show that the server has lost messages.
+      const isBeyond = reason instanceof UrsulaError && reason.code === "offset_beyond_tail";
+      throw isBeyond ? new Error(NO_MESSAGE) : reason;
+    });
   const found = isSplit ? messages : await readBetween(name, offset, next, {}, signal);
-  if (found[0] === undefined) throw new Error("The stream has no message at this offset yet");
+  if (found[0] === undefined) throw new Error(NO_MESSAGE);
   return found[0];
 }

@@ -1,42 +1,61 @@
 import { useEffect, useState } from "preact/hooks";
 import { UrsulaError } from "../../client/mod.ts";
-import type { StreamName } from "../api/streams.ts";
+import { readFacts, type StreamFacts, type StreamName } from "../api/streams.ts";
 import { findMessage } from "../messages/boundary.ts";
 import type { FeedStart } from "../messages/feed.ts";
 import { goTo, route } from "../route.ts";
 
+/** Another start than the requested one, and why. */
+interface Move {
+  readonly to: FeedStart;
+  readonly note: string;
+}
+
 /**
  * Starts at another offset if no message starts at the requested one.
  *
- * @param tail the end of the stream, when it is known
  * @returns a sentence for the user
  */
 export function useStart(
   name: StreamName,
   from: FeedStart,
-  tail: number | undefined,
+  facts: StreamFacts | undefined,
   error: Error | undefined,
 ): string | undefined {
-  const [moved, setMoved] = useState<{ readonly to: FeedStart; readonly note: string }>();
+  const [moved, setMoved] = useState<Move>();
   const isWithin = error instanceof UrsulaError && error.code === "offset_not_boundary";
   useEffect(() => {
-    if (typeof from !== "number" || tail === undefined) return;
-    const move = (to: FeedStart, note: string) => {
-      setMoved({ to, note });
-      const find = "find" in route.value ? route.value.find : undefined;
-      goTo({ page: "stream", ...name, from: to, find }, true);
-    };
-    if (from > tail) {
-      return move("newest", `The stream ends at ${tail}. These are its newest messages.`);
-    }
-    if (!isWithin) return;
+    if (moved?.to !== from) setMoved(undefined);
+    if (typeof from !== "number" || facts === undefined) return;
+    if (from < facts.tail && !isWithin) return;
     const abort = new AbortController();
-    findMessage(name, from, tail, abort.signal).then((first) => {
-      if (first !== undefined) move(first, `${from} is in the middle of the message at ${first}.`);
+    findMove(name, from, isWithin, abort.signal).then((move) => {
+      if (move === undefined || abort.signal.aborted || route.value.page !== "stream") return;
+      setMoved(move);
+      goTo({ ...route.value, from: move.to }, true);
     }).catch(() => {
       // The list shows the error.
     });
     return () => abort.abort();
-  }, [from, tail === undefined, isWithin]);
-  return moved?.to === from ? moved.note : undefined;
+  }, [from, facts === undefined, isWithin]);
+  if (moved?.to === from) return moved.note;
+  const earliest = facts?.earliest ?? 0;
+  const isDeleted = typeof from === "number" && earliest > 0 && from <= earliest;
+  return isDeleted ? `The messages before ${earliest} were deleted.` : undefined;
+}
+
+async function findMove(
+  name: StreamName,
+  from: number,
+  isWithin: boolean,
+  signal: AbortSignal,
+): Promise<Move | undefined> {
+  // The stream may have grown since the page last asked.
+  const { earliest, tail } = await readFacts(name, signal);
+  if (from >= tail) {
+    const shown = tail > earliest ? " These are its newest messages." : "";
+    return { to: "newest", note: `The stream ends at ${tail}.${shown}` };
+  }
+  const to = isWithin ? await findMessage(name, from, tail, signal) : undefined;
+  if (to !== undefined) return { to, note: `${from} is in the middle of the message at ${to}.` };
 }

@@ -1,5 +1,6 @@
 import type { ComponentChildren } from "preact";
-import { useEffect, useMemo, useRef, useState } from "preact/hooks";
+import { useEffect, useLayoutEffect, useMemo, useRef, useState } from "preact/hooks";
+import { token } from "../api/server.ts";
 import { resourcePath, type StreamName, streamPath } from "../api/streams.ts";
 import { EMPTY_FEED, Feed, type FeedStart, type FeedState } from "../messages/feed.ts";
 import { kindOfType } from "../messages/preview.ts";
@@ -33,10 +34,12 @@ export function StreamPage(
   const status = useStreamStatus(name);
   const { facts } = status;
   const kind = kindOfType(facts?.contentType ?? "");
-  const { state, feed, isPaused, pause } = useFeed(name, from);
+  // Asking for the same start again returns there.
+  const [starts, setStarts] = useState(0);
+  const { state, feed, isPaused, pause } = useFeed(name, from, starts);
   const searching = useSearch(name, from, find, facts);
   const shown = searching?.state ?? state;
-  const moved = useStart(name, from, facts?.tail, state.error);
+  const moved = useStart(name, from, facts, state.error);
   const opened = useOpened(name, beside, shown);
   const { times, want } = useTimes(name, facts?.incarnation, kind === "json");
   const openedMessage = opened?.message;
@@ -52,18 +55,24 @@ export function StreamPage(
     const found = shown.messages[number - shown.firstNumber];
     if (found !== undefined) show(found.offset);
   };
-  const page = useRef<HTMLElement>(null);
+  useEffect(() => {
+    if (opened?.isElsewhere && find === undefined && typeof beside === "number") {
+      goTo({ ...list, from: beside, beside }, true);
+    }
+  }, [opened?.isElsewhere, beside]);
   const close = () => {
-    if (beside === undefined) return;
-    returnTo(list);
-    page.current?.querySelector<HTMLElement>(".split .list")?.focus();
+    if (beside !== undefined) returnTo(list);
+  };
+  const start = (to: FeedStart) => {
+    if (to === from) setStarts(starts + 1);
+    goTo({ ...list, from: to }, true);
   };
 
   const isConversation = isText && kind !== "bytes" && searching === undefined;
   const messages = isConversation
     ? (
       <Conversation
-        key={from}
+        key={`${from} ${starts}`}
         state={state}
         feed={feed}
         isJson={kind === "json"}
@@ -73,7 +82,7 @@ export function StreamPage(
     )
     : (
       <MessageTable
-        key={`${from} ${find}`}
+        key={`${from} ${starts} ${find}`}
         state={facts === undefined ? { ...EMPTY_FEED, error: state.error ?? status.error } : shown}
         kind={kind}
         isNewestFirst={from === "newest"}
@@ -98,7 +107,7 @@ export function StreamPage(
     />
   );
   return (
-    <section ref={page} class="page">
+    <section class="page">
       <StreamHeading
         name={name}
         status={status}
@@ -114,13 +123,13 @@ export function StreamPage(
         isText={kind === "bytes" ? undefined : isText}
         searching={searching}
         state={state}
-        facts={facts}
-        isGone={status.isGone && facts !== undefined}
+        status={status}
         isPaused={isPaused}
+        onStart={start}
         onPause={pause}
       />
       <Notes status={status} moved={moved} feedError={state.error} />
-      <Split beside={beside} panel={panel} onEscape={close}>{messages}</Split>
+      <Split from={from} beside={beside} panel={panel} onEscape={close}>{messages}</Split>
       <ReadCommand name={name} from={from} beside={beside} isLive={!isPaused && !status.isClosed} />
       {ending && (
         <EndDialog
@@ -134,27 +143,30 @@ export function StreamPage(
   );
 }
 
-/** Follows a stream's messages. A new start ends a pause. */
-function useFeed(name: StreamName, from: FeedStart): {
+/** Follows a stream's messages. A new start or token drops them, and ends a pause. */
+function useFeed(name: StreamName, from: FeedStart, starts: number): {
   readonly state: FeedState;
   readonly feed: Feed | undefined;
   readonly isPaused: boolean;
   readonly pause: (isPaused: boolean) => void;
 } {
-  const store = useMemo(() => createStore<FeedState>(EMPTY_FEED), []);
+  const store = useMemo(
+    () => createStore<FeedState>(EMPTY_FEED),
+    [name.bucket, name.stream, from, starts, useStore(token)],
+  );
   const [feed, setFeed] = useState<Feed | undefined>(undefined);
   useEffect(() => {
     const feed = new Feed(name, from, store);
     setFeed(feed);
     return () => feed.close();
-  }, [name.bucket, name.stream, from]);
+  }, [store]);
   const state = useStore(store);
   const [isPaused, setPaused] = useState(false);
   const pause = (isPaused: boolean) => {
     setPaused(isPaused);
     if (feed !== undefined) feed.isPaused = isPaused;
   };
-  useEffect(() => pause(false), [from]);
+  useEffect(() => setPaused(false), [store]);
   return { state, feed, isPaused, pause };
 }
 
@@ -179,7 +191,9 @@ function Notes(
 
 /** Puts a panel next to the messages. It has one width for the details, and one for the rest. */
 function Split(
-  { beside, panel, onEscape, children }: {
+  { from, beside, panel, onEscape, children }: {
+    /** Each start has a new list. */
+    readonly from: FeedStart;
     readonly beside: SidePanel | undefined;
     /** Undefined if the messages are alone. */
     readonly panel: ComponentChildren;
@@ -190,9 +204,23 @@ function Split(
   const details = useSplitter("details", 300);
   const message = useSplitter("message", 420);
   const { width, splitter } = beside === undefined || beside === "details" ? details : message;
+  const split = useRef<HTMLDivElement>(null);
+  const isOpen = beside !== undefined && panel !== undefined;
+  const wasOpen = useRef(false);
+  useLayoutEffect(() => {
+    if (!isOpen && !wasOpen.current) return;
+    wasOpen.current = isOpen;
+    // Somebody who types elsewhere keeps the focus.
+    if (document.activeElement?.matches("input, textarea")) return;
+    // The list doesn't take the focus while the panel covers it.
+    for (const part of ["aside", ".list"]) {
+      split.current?.querySelector<HTMLElement>(part)?.focus({ preventScroll: true });
+    }
+  }, [isOpen, from]);
   return (
     <div
-      class={`split${beside === undefined ? "" : " open"}${panel === undefined ? " alone" : ""}`}
+      ref={split}
+      class={`split${isOpen ? " open" : ""}${panel === undefined ? " alone" : ""}`}
       style={{ "--aside": `${width}px` }}
       onKeyDown={(event) => event.key === "Escape" ? onEscape() : undefined}
     >
@@ -200,7 +228,7 @@ function Split(
       {panel === undefined ? null : (
         <>
           {splitter}
-          <aside aria-label="Details">{panel}</aside>
+          <aside aria-label="Details" tabIndex={-1}>{panel}</aside>
         </>
       )}
     </div>

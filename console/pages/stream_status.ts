@@ -1,4 +1,4 @@
-import { useRef } from "preact/hooks";
+import { useRef, useState } from "preact/hooks";
 import { UrsulaError } from "../../client/mod.ts";
 import { readFacts, type StreamFacts, type StreamName } from "../api/streams.ts";
 import { useLoaded } from "../ui/loaded.ts";
@@ -6,6 +6,8 @@ import { useLoaded } from "../ui/loaded.ts";
 const FACTS_MS = 2000;
 /** A deleted stream can be created again. */
 const GONE_MS = 10_000;
+/** A server that takes longer hangs, or waits for a quorum. */
+const LATE_MS = 2000;
 
 /** What is known about a stream, and what the user can do with it. */
 export interface StreamStatus {
@@ -13,6 +15,8 @@ export interface StreamStatus {
   readonly facts: StreamFacts | undefined;
   readonly error: Error | undefined;
   readonly reload: () => void;
+  /** Whether the server answers for the stream in time. Only a leader with a quorum does. */
+  readonly isAvailable: boolean;
   /** Whether the stream doesn't exist, or no longer does. */
   readonly isGone: boolean;
   /** Whether the access token may not read the stream. */
@@ -24,8 +28,14 @@ export interface StreamStatus {
 /** Keeps the status of a stream up to date. */
 export function useStreamStatus(name: StreamName): StreamStatus {
   const wasGone = useRef(false);
+  const [isLate, setLate] = useState(false);
   const { value: facts, error, reload } = useLoaded(
-    (signal) => readFacts(name, signal),
+    async (signal) => {
+      const timer = setTimeout(() => setLate(true), LATE_MS);
+      const facts = await readFacts(name, signal).finally(() => clearTimeout(timer));
+      setLate(false);
+      return facts;
+    },
     [name.bucket, name.stream],
     { everyMs: wasGone.current ? GONE_MS : FACTS_MS },
   );
@@ -36,5 +46,6 @@ export function useStreamStatus(name: StreamName): StreamStatus {
   const isClosed = facts?.isClosed ?? false;
   // A token can allow appends without reads.
   const canAppend = !isGone && !isClosed && (facts !== undefined || isDenied);
-  return { facts, error, reload, isGone, isDenied, isClosed, canAppend };
+  const isAvailable = error === undefined && !isLate;
+  return { facts, error, reload, isAvailable, isGone, isDenied, isClosed, canAppend };
 }

@@ -1,8 +1,9 @@
 import { useRef, useState } from "preact/hooks";
 import { formatSize } from "../../protocol/values.ts";
+import { health } from "../api/health.ts";
 import { bytesBetween } from "../api/offsets.ts";
 import { connection } from "../api/server.ts";
-import { readSince, type StreamFacts, type StreamName } from "../api/streams.ts";
+import { readSince, type StreamName } from "../api/streams.ts";
 import type { FeedStart, FeedState } from "../messages/feed.ts";
 import { goTo } from "../route.ts";
 import { sinceOf } from "../text/moment.ts";
@@ -10,10 +11,14 @@ import { Icon } from "../ui/icon.tsx";
 import { explainError } from "../ui/problem.tsx";
 import { useStore } from "../ui/store.ts";
 import { MessageSearch, type Searching, SearchProgress } from "./search.tsx";
+import type { StreamStatus } from "./stream_status.ts";
+
+/** The states of a cluster in which no new messages can arrive. */
+const STOPPED: ReadonlySet<string> = new Set(["majority_down", "majority_lost", "no_leader"]);
 
 /** Selects where to read, finds messages, and pauses the list. */
 export function Toolbar(
-  { name, from, find, isText, searching, state, facts, isGone, isPaused, onPause }: {
+  { name, from, find, isText, searching, state, status, isPaused, onStart, onPause }: {
     readonly name: StreamName;
     readonly from: FeedStart;
     readonly find: string | undefined;
@@ -21,13 +26,12 @@ export function Toolbar(
     readonly isText: boolean | undefined;
     readonly searching: Searching | undefined;
     readonly state: FeedState;
-    readonly facts: StreamFacts | undefined;
-    readonly isGone: boolean;
+    readonly status: StreamStatus;
     readonly isPaused: boolean;
+    readonly onStart: (from: FeedStart) => void;
     readonly onPause: (isPaused: boolean) => void;
   },
 ) {
-  const start = (from: FeedStart) => goTo({ page: "stream", ...name, from, find, isText }, true);
   const starts = [["newest", "Newest"], ["oldest", "Oldest"]] as const;
   return (
     <div class="toolbar">
@@ -37,7 +41,7 @@ export function Toolbar(
             key={value}
             type="button"
             aria-pressed={from === value}
-            onClick={() => start(value)}
+            onClick={() => onStart(value)}
           >
             {label}
           </button>
@@ -57,16 +61,18 @@ export function Toolbar(
           ))}
         </div>
       )}
-      <PlaceInput name={name} from={from} onStart={start} />
+      <PlaceInput name={name} from={from} onStart={onStart} />
       <MessageSearch
         find={find}
         onFind={(find) => goTo({ page: "stream", ...name, from, find, isText }, true)}
       />
-      {isGone
+      {status.facts === undefined
+        ? null
+        : status.isGone
         ? <p class="live" role="status">The stream was deleted</p>
         : searching !== undefined
         ? <SearchProgress {...searching} />
-        : <LiveState state={state} facts={facts} isPaused={isPaused} onPause={onPause} />}
+        : <LiveState state={state} status={status} isPaused={isPaused} onPause={onPause} />}
     </div>
   );
 }
@@ -87,9 +93,10 @@ function PlaceInput(
       input.current?.setCustomValidity(why);
       input.current?.reportValidity();
     };
-    if (text === "") return;
-    if (/^\d{1,20}$/.test(text)) return onStart(Number(text));
-    const since = sinceOf(text, new Date());
+    const place = text.trim();
+    if (place === "") return;
+    if (/^\d{1,20}$/.test(place)) return onStart(Number(place));
+    const since = sinceOf(place, new Date());
     if (since === undefined) return complain("Enter an offset, or a time such as 14:05");
     try {
       onStart(await readSince(name, since));
@@ -116,14 +123,15 @@ function PlaceInput(
 }
 
 function LiveState(
-  { state, facts, isPaused, onPause }: {
+  { state, status: { facts, isAvailable }, isPaused, onPause }: {
     state: FeedState;
-    facts: StreamFacts | undefined;
+    status: StreamStatus;
     isPaused: boolean;
     onPause: (isPaused: boolean) => void;
   },
 ) {
   const { isUp } = useStore(connection);
+  const isStopped = STOPPED.has(useStore(health)?.code ?? "");
   const { isUpToDate, isClosed, next, error } = state;
   if (facts === undefined) return null;
   const { tail, bytes } = facts;
@@ -131,7 +139,7 @@ function LiveState(
   const behind = formatSize(bytesBetween(next, tail, bytes));
   const text = isPaused
     ? tail > next ? `Paused, ${behind} new` : "Paused"
-    : !isUp || error !== undefined
+    : !isUp || isStopped || !isAvailable || error !== undefined
     ? "Waiting"
     : isUpToDate
     ? "Live"

@@ -7,6 +7,9 @@ export const ROW_HEIGHT = isTouch ? 44 : 36;
 /** Height of a row with a single line of text. */
 export const DENSE_ROW_HEIGHT = isTouch ? 40 : 30;
 
+/** Height of the titles of the columns, as in the style sheet. */
+const HEADER_HEIGHT = 32;
+
 /** Scroll positions of lists, so that the back button returns to the same row. */
 const places = new Map<string, { readonly top: number; readonly current: number | undefined }>();
 
@@ -38,6 +41,8 @@ export interface VirtualListProps<T> {
   readonly firstNumber?: number;
   /** Whether new rows appear at the top. At the top of the list, they push the others down. */
   readonly isNewestFirst?: boolean;
+  /** The row that somebody has asked for. The list and the keys begin there. */
+  readonly start?: number | undefined;
   /** If this changes, all rows are rendered again. */
   readonly renderKey?: string;
   /** Name of the list, to restore its scroll position. */
@@ -94,6 +99,11 @@ export function VirtualList<T>(props: VirtualListProps<T>) {
     return () => places.set(place, { top: element.scrollTop, current: reached.current });
   }, [place, isEmpty]);
 
+  const { start = 0 } = props;
+  useLayoutEffect(() => {
+    if (start > 0) scroller.current?.scrollTo(0, start * rowHeight);
+  }, []);
+
   const before = useRef(firstNumber);
   useLayoutEffect(() => {
     const element = scroller.current;
@@ -122,29 +132,40 @@ export function VirtualList<T>(props: VirtualListProps<T>) {
     firstNumber,
   ]);
 
-  const moveTo = (index: number) => {
-    const to = Math.max(0, Math.min(rowCount - 1, index));
-    reach(to + firstNumber);
-    props.onMove?.(to);
+  const reveal = (index: number) => {
+    reach(index + firstNumber);
     const element = scroller.current;
     if (element === null) return;
-    const header = rowHeight;
-    const top = to * rowHeight;
-    const bottom = top + rowHeight + header;
+    const top = index * rowHeight;
+    const bottom = top + rowHeight + HEADER_HEIGHT;
     if (top < element.scrollTop) element.scrollTop = top;
     else if (bottom > element.scrollTop + element.clientHeight) {
       element.scrollTop = bottom - element.clientHeight;
     }
   };
 
+  // A link or the back button can select a row, too.
+  useLayoutEffect(() => {
+    if (selected !== undefined) reveal(selected);
+  }, [selected === undefined ? undefined : selected + firstNumber]);
+
+  const moveTo = (index: number) => {
+    const to = Math.max(0, Math.min(rowCount - 1, index));
+    reveal(to);
+    props.onMove?.(to);
+  };
+
   const onKeyDown = (event: KeyboardEvent) => {
     if (event.ctrlKey || event.metaKey || event.altKey || rowCount === 0) return;
     if (event.key === "Enter" && event.target instanceof HTMLButtonElement) return;
-    const from = shownActive ?? -1;
+    // The first key reaches a visible row.
+    const top = Math.round((scroller.current?.scrollTop ?? 0) / rowHeight);
+    const from = shownActive ?? (start > top && start < view.last ? start : top);
+    const step = shownActive === undefined ? 0 : 1;
     const page = Math.max(1, view.last - view.first - 2);
     const to: Record<string, number> = {
-      ArrowDown: from + 1,
-      ArrowUp: from - 1,
+      ArrowDown: from + step,
+      ArrowUp: from - step,
       PageDown: from + page,
       PageUp: from - page,
       Home: 0,
@@ -152,7 +173,7 @@ export function VirtualList<T>(props: VirtualListProps<T>) {
     };
     const target = to[event.key];
     if (target !== undefined) moveTo(target);
-    else if (event.key === "Enter" && shownActive !== undefined) props.onOpen(shownActive);
+    else if (event.key === "Enter") props.onOpen(from);
     else return;
     event.preventDefault();
   };
