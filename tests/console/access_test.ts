@@ -6,7 +6,7 @@ import { certify, makeAuthority, writeCertified } from "../fixtures/certificates
 import { authFileOf, tokenOf } from "../fixtures/tokens.ts";
 import { start } from "../http/client.ts";
 import { browserTest } from "./browser.ts";
-import { type Console, consoleTest, createStream, openConsole, PHONE, send } from "./console.ts";
+import { consoleTest, createStream, enterToken, openConsole, PHONE, send } from "./console.ts";
 
 /** Presses keys one after another. */
 async function type(page: Page, ...keys: string[]): Promise<void> {
@@ -109,12 +109,6 @@ consoleTest("the page uses the system's dark mode", async ({ url }) => {
   }
   assert.ok(lightness[0] === 255 && (lightness[1] ?? 255) < 40, String(lightness));
 });
-
-async function enterToken({ page, press }: Console, token: string): Promise<void> {
-  await press("Enter a token");
-  await page.getByLabel("Token", { exact: true }).fill(token);
-  await press("Use this token");
-}
 
 browserTest("the page asks for a token, also with TLS, and doesn't store it", async () => {
   const folder = await Deno.makeTempDir({ prefix: "ursula-console-" });

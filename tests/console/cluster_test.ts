@@ -3,8 +3,15 @@
 import assert from "node:assert/strict";
 import { withCluster } from "../cluster/cluster_case.ts";
 import { openPage } from "../http/browser.ts";
-import { browserTest } from "./browser.ts";
-import { consoleTest, createStream, longConsoleTest, openConsole, send } from "./console.ts";
+import { browserTest, longBrowserTest } from "./browser.ts";
+import {
+  assertInSight,
+  consoleTest,
+  createStream,
+  longConsoleTest,
+  openConsole,
+  send,
+} from "./console.ts";
 
 browserTest("operators see all nodes, drain one and move a leader", async () => {
   await withCluster({ groups: 4, memory: true }, async (cluster) => {
@@ -52,6 +59,22 @@ browserTest("operators see all nodes, drain one and move a leader", async () => 
     await three.kill();
     await page.getByRole("link", { name: "Cluster" }).click();
     await row(3).getByText("Down").waitFor();
+
+    await page.setViewportSize({ width: 390, height: 780 });
+    await assertInSight(row(1).getByRole("button", { name: "Drain" }));
+  });
+});
+
+longBrowserTest("a stream isn't live without a quorum", async () => {
+  await withCluster({ groups: 1 }, async (cluster) => {
+    const { url } = cluster.node(1);
+    await createStream(url, "quorum/a", "application/json", "[1]");
+    await using opened = await openConsole(url, "#/buckets/quorum/a");
+    await opened.page.getByText("Live", { exact: true }).waitFor();
+    for (const id of [2, 3]) await cluster.node(id).kill();
+    await opened.page.getByText("Waiting", { exact: true }).waitFor();
+    await cluster.startAll();
+    await opened.page.getByText("Live", { exact: true }).waitFor();
   });
 });
 

@@ -7,7 +7,7 @@
 /// <reference lib="dom" />
 
 import assert from "node:assert/strict";
-import type { BrowserContextOptions, Page } from "playwright-core";
+import type { BrowserContextOptions, Locator, Page } from "playwright-core";
 import { type Server, start } from "../http/client.ts";
 import { browserTest, longBrowserTest, sharedBrowser } from "./browser.ts";
 
@@ -62,6 +62,24 @@ export async function openConsole(
       assert.deepEqual(errors, []);
     },
   };
+}
+
+/** Checks that an element is within the width of the screen, without scrolling. */
+export async function assertInSight(element: Locator): Promise<void> {
+  const { x = 0, width = 0 } = await element.boundingBox() ?? {};
+  const screen = element.page().viewportSize()?.width ?? 0;
+  assert.ok(width > 0 && x >= 0 && x + width <= screen, `${element}: ${x} to ${x + width}`);
+}
+
+/** Enters a token. @param button `Token` to replace one that the server accepts */
+export async function enterToken(
+  { page, press }: Console,
+  token: string,
+  button = "Enter a token",
+): Promise<void> {
+  await press(button);
+  await page.getByLabel("Token", { exact: true }).fill(token);
+  await press("Use this token");
 }
 
 /** Adds a test that needs a browser and an empty server. */

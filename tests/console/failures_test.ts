@@ -6,7 +6,7 @@ import { start } from "../http/client.ts";
 import { eventually } from "../http/expect.ts";
 import { SMALL, startServer } from "../server.ts";
 import { browserTest, longBrowserTest } from "./browser.ts";
-import { createStream, openConsole, send } from "./console.ts";
+import { consoleTest, createStream, openConsole, send } from "./console.ts";
 
 browserTest("the page shows that the server is away, and continues when it is back", async () => {
   const [port, adminPort] = freePorts(2);
@@ -116,3 +116,31 @@ longBrowserTest(
     assert.equal(await page.getByText("old", { exact: true }).count(), 0);
   },
 );
+
+consoleTest("a stream isn't live while it gets no answers, and retries slowly", async ({ url }) => {
+  await createStream(url, "silent/a", "application/json", '["here"]');
+  await using opened = await openConsole(url, "#/buckets/silent/a");
+  const { page, press } = opened;
+  const seeState = (text: string) => page.getByText(text, { exact: true }).waitFor();
+  await seeState("Live");
+  const { promise: answered, resolve: answer } = Promise.withResolvers<void>();
+  await page.route(/silent\/a\?offset=now/, (route) => answered.then(() => route.continue()));
+  await seeState("Waiting");
+  answer();
+  await seeState("Live");
+
+  // Only the bodies of reads break, so the server counts as available.
+  await page.evaluate(() => {
+    Response.prototype.arrayBuffer = () => Promise.reject(new TypeError("terminated"));
+  });
+  await press("Newest");
+  await page.getByText("The console retries automatically.").waitFor();
+  const startsMs = await page.waitForFunction(() => {
+    const reads = performance.getEntriesByType("resource").filter(({ name }) =>
+      /last=500/.test(name)
+    );
+    return reads.length >= 3 && reads.slice(-2).map(({ startTime }) => startTime);
+  });
+  const [first = 0, second = 0] = await startsMs.jsonValue() || [];
+  assert.ok(second - first > 900, `${second - first} ms between two reads`);
+});

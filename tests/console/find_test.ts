@@ -72,7 +72,7 @@ longConsoleTest("a list can begin at a time", async ({ url }) => {
     await place.press("Enter");
   };
   await goTo("2999-12-31 14:05");
-  await see("No messages yet.");
+  await see("The stream ends at 15. These are its newest messages.");
   await goTo("10m");
   await page.getByRole("row").nth(1).getByText("early").waitFor();
   await goTo("soon");

@@ -98,7 +98,7 @@ consoleTest("a search covers the whole stream after a seek, and counts all", asy
   await summary(opened, /^3,000 found/);
   await page.getByLabel("Read from an offset or a time").fill("2999-12-31 14:05");
   await page.keyboard.press("Enter");
-  await page.waitForURL(/from=\d{5}/);
+  await see("The stream ends at");
   await page.getByLabel("Find messages").fill("m.id < 7");
   await summary(opened, /^7 found/);
   await page.goto(`${url}/#/buckets/counts/many?find=hit`);
