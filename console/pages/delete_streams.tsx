@@ -42,7 +42,7 @@ export function DeleteStreams(
     setDeleted(undefined);
   };
   const confirm = async () => {
-    if (found === undefined) throw new Error("Wait until the streams are counted.");
+    if (found === undefined) throw new Error("Nothing was deleted. Check the count first.");
     if (count === 0 && !isWhole) throw new Error("There is nothing to delete.");
     if (count > 0 && isWhole && confirmation !== bucket) {
       throw new Error("Enter the name of the bucket to delete all its streams.");
