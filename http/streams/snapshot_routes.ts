@@ -104,7 +104,7 @@ export const SNAPSHOT_ROUTES: Routes<StreamsContext> = {
         ...NO_STREAM,
         ...["invalid_offset", "invalid_content_type", "offset_not_boundary"] as const,
         ...["offset_trimmed", "snapshot_beyond_tail", "snapshot_conflict"] as const,
-        ...["fold_publishes", "invalid_json", "empty_body"] as const,
+        ...["fold_publishes", "invalid_json", "empty_body", "bad_request"] as const,
       ],
     },
     DELETE: {

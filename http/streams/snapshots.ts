@@ -17,6 +17,7 @@ import {
   parseOffset,
   type Query,
   RANGE,
+  renderError,
   type Route,
   STREAM_CLOSED,
   STREAM_INCARNATION,
@@ -207,6 +208,16 @@ function bytesIn(etag: string): string {
   return etag.replace(/:[cpu]"$/, '"');
 }
 
+/**
+ * The digests of the errors that `curl -o` saves instead of a fold's state. As a snapshot, one would
+ * replace that state and its messages for good.
+ */
+const STATE_ERRORS: ReadonlySet<string> = new Set(
+  (["fold_failed", "fold_behind"] as const).map((code) =>
+    createHash("sha256").update(renderError(code)).digest("base64")
+  ),
+);
+
 /** `PUT …/snapshot/{offset}`: publishes a StreamSnapshot. */
 export async function publishSnapshot(
   context: SnapshotsContext,
@@ -241,6 +252,8 @@ export async function publishSnapshot(
     const problem = invalidJson("snapshot", first, fault);
     return respondError(problem.error, {}, problem);
   }
+  const digest = hash.digest("base64");
+  if (STATE_ERRORS.has(digest)) return respondSnapshotError("bad_request");
   return await bodies.budget.hold(length, async () => {
     const result = await context.snapshots.publish({
       key: route.key,
@@ -252,7 +265,7 @@ export async function publishSnapshot(
       contentType,
       pieces,
       length,
-      digest: hash.digest("base64"),
+      digest,
     });
     if ("ok" in result) {
       if (result.ok !== "published") throw unexpectedResult(result.ok);
@@ -277,6 +290,8 @@ const MESSAGES: Partial<Record<ErrorCode, string>> = {
   invalid_offset:
     "the offset in the path is not valid: use a value from a Stream-Next-Offset header",
   empty_body: "the snapshot is empty, which would reset the stream's fold: send the state",
+  bad_request: "the snapshot is an error response, not a state: for the last good state of a " +
+    "fold, repeat GET …/state with Prefer: handling=lenient",
 };
 
 /** Creates an error response, with a message that is worded for snapshot requests. */

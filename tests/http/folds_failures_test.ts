@@ -104,6 +104,14 @@ for (const [name, { reason, instructions }] of Object.entries(FAILURES)) {
       assert.deepEqual([fold.offset, fold.lag_bytes], [offset(6), 46]);
       assert.deepEqual([fold.error.offset, fold.error.reason], [offset(6), reason]);
 
+      // A script that has saved this error instead of the state can't replace the state with it.
+      const skip = await api.send("PUT", below(path, `snapshot/${offset(7)}`), {
+        headers: { "content-type": TYPE },
+        body: refused.text,
+      });
+      assert.deepEqual([skip.status, /is an error response/.test(skip.text)], [400, true]);
+      assert.equal((await api.get(below(path, "state"), LENIENT)).text, "two");
+
       // The message that has failed and all later ones are still there.
       assert.equal(
         (await api.get(`${path}?offset=${offset(6)}`)).text,
