@@ -7,9 +7,10 @@ import { shellWord } from "../../ctl/shell.ts";
 import { authFileOf, bearer, tokenOf } from "../fixtures/tokens.ts";
 import { exampleModule } from "../folds/modules.ts";
 import { eventually, pause } from "../http/expect.ts";
-import { nodeFixture, NodeWithin } from "../http/node.ts";
+import { NodeWithin } from "../http/node.ts";
 import { ON_DENO } from "../nodejs/program.ts";
 import { needing } from "../platform.ts";
+import { serverFixture, SMALL } from "../server.ts";
 import { JobApp, jobsOf } from "./copied_jobs.ts";
 import {
   ask,
@@ -26,7 +27,10 @@ import {
 } from "./copies.ts";
 import { ctl, type CtlResult } from "./ctl.ts";
 
-const node = nodeFixture([]);
+Deno.test.sanitizer({ ops: false, resources: false });
+
+// A node in this process would disturb the leak checks of the files that are loaded with this one.
+const node = serverFixture({ env: SMALL, memory: true });
 
 const SECRET = "sk-live-4711", STARS = "*".repeat(SECRET.length);
 const WASM = { "content-type": "application/wasm" };
