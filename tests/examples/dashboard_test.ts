@@ -62,6 +62,9 @@ browserTest("a dashboard with an earlier module keeps its totals, and counts on"
 
   await events.append({ Refunds: 1, city: "Oslo", Refunded: 40, [ARABIC]: 1 });
   await total("Refunded").getByText("42").waitFor();
+  await events.append({ Fees: 0.0004, Weight: 123.456 });
+  await total("Fees").getByText("0.0004", { exact: true }).waitFor();
+  await total("Weight").getByText("123.456", { exact: true }).waitFor();
   // The cards are replaced whenever something is sold.
   await eventually(async () => await directionOf(page.getByText(ARABIC)) === "rtl", "it is RTL");
   assert.equal((await (await fetch(`${app.url}/shop/events/fold`)).json()).trim, false);

@@ -63,6 +63,8 @@ browserTest("drafts and unsent questions survive a reload, and are stored once",
     await input.fill(text);
     await input.press("Enter");
   };
+  await send("  ", question);
+  assert.equal(await customer.count(), 0);
   await question.fill(ARABIC);
   await page.reload();
   assert.deepEqual([await question.inputValue(), await directionOf(question)], [ARABIC, "rtl"]);
@@ -70,6 +72,7 @@ browserTest("drafts and unsent questions survive a reload, and are stored once",
   await app.kill();
   await question.press("Enter");
   await send("Second");
+  await send("  ");
   await send("Second");
   await reply.fill(`${ARABIC}!`);
   const texts = [ARABIC, "Second", "Second"];

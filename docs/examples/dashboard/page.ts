@@ -4,6 +4,11 @@ import { Ursula } from "@ursula/client";
 type Numbers = Record<string, number>;
 
 const events = new Ursula("/", { retryMs: Infinity }).stream<Numbers, Numbers>("shop/events");
+// Three decimals, or more if a small total needs them.
+const format = new Intl.NumberFormat(undefined, {
+  maximumSignificantDigits: 3,
+  roundingPriority: "morePrecision",
+});
 const list = document.querySelector("dl")!;
 const status = document.querySelector("output")!;
 addEventListener("error", ({ error }) => status.textContent = error.message);
@@ -26,7 +31,7 @@ for await (const _ of events.open({ from: "now", onWait }).batches()) {
       );
       term!.dir = "auto";
       term!.textContent = name;
-      value!.textContent = total.toLocaleString();
+      value!.textContent = format.format(total);
       return card;
     }),
   );
