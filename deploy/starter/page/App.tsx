@@ -22,16 +22,21 @@ export function App({ account }: { account: Account }) {
   );
 
   // On a narrow screen, the list is a drawer.
-  function closeList() {
-    setListOpen(false);
-    menu.current?.focus();
-  }
+  const closeList = () => setListOpen(false);
   useEffect(() => {
     if (!isListOpen) return;
     list.current?.querySelector("button")?.focus();
     const onKeyDown = (event: KeyboardEvent) => event.key === "Escape" && closeList();
+    // A wide screen has no menu button, and no backdrop to click.
+    const onResize = () => menu.current?.offsetParent || closeList();
     addEventListener("keydown", onKeyDown);
-    return () => removeEventListener("keydown", onKeyDown);
+    addEventListener("resize", onResize);
+    return () => {
+      removeEventListener("keydown", onKeyDown);
+      removeEventListener("resize", onResize);
+      // A chat that has just opened keeps the focus.
+      if (!document.activeElement?.closest("main")) menu.current?.focus();
+    };
   }, [isListOpen]);
 
   function follow(event: MouseEvent, id: string) {
@@ -94,7 +99,7 @@ export function App({ account }: { account: Account }) {
         </footer>
       </nav>
       <div className="backdrop" onClick={closeList} />
-      <main>
+      <main inert={isListOpen}>
         <header>
           <button
             type="button"
