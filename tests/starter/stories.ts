@@ -142,6 +142,104 @@ export const STORIES: Record<string, (user: Visit) => Promise<void>> = {
     assert.doesNotMatch(await user.stored(), /Uno/);
   },
 
+  async "a rejected edit that only Save sends again"(user) {
+    const { page, field, button } = user;
+    const edit = field("Edited question"), notice = page.getByText("Too fast.");
+    const texts = () => page.locator(".text").allTextContents();
+    async function saveInVain(text: string): Promise<void> {
+      await edit.fill(text);
+      await button("Save").click();
+      await holds(edit, text);
+      await notice.waitFor();
+    }
+    await user.talk("One", "First.");
+    let accept = await user.reject();
+    await user.ask("Two");
+    await notice.waitFor();
+    await button("Edit").first().click();
+    await saveInVain("Uno");
+    await holds(field(), "Two");
+    await button("Cancel").click();
+    await notice.waitFor({ state: "detached" });
+    assert.doesNotMatch(await user.stored(), /Uno/);
+    await accept();
+    await page.reload();
+    await page.getByText("First.").waitFor();
+    await field().press("Enter");
+    await user.answer("Second.");
+    assert.deepEqual(await texts(), ["One", "First.", "Two", "Second."]);
+
+    accept = await user.reject();
+    await button("Edit").first().click();
+    await saveInVain("Uno");
+    await saveInVain("Eins");
+    await accept();
+    await page.reload();
+    await holds(edit, "Eins");
+    await user.talk("Three", "Third.");
+    assert.deepEqual(await texts(), ["First.", "Two", "Second.", "Three", "Third."]);
+    await edit.press("Escape");
+    assert.doesNotMatch(await user.stored(), /Uno|Eins/);
+  },
+
+  async "a first question once, if another tab sends or cancels it"(user) {
+    const { page, field, button } = user;
+    const other = await user.device.newPage();
+    const unsent = field("Unsent question", other);
+    const accept = await user.reject();
+    await user.ask("Typo");
+    await button("Dismiss").waitFor();
+    await button("Edit").click();
+    await field("Edited question").fill("Once");
+    await button("Save").click();
+    await button("Dismiss").waitFor();
+    await other.goto(page.url());
+    await holds(unsent, "Once");
+    await unsent.press("Enter");
+    await user.answer("Only once.");
+    await page.getByText("Not sent yet").first().waitFor({ state: "detached" });
+    assert.doesNotMatch(await user.stored(), /Once/);
+
+    async function cancel(text: string): Promise<void> {
+      await other.goto(page.url());
+      await holds(unsent, text);
+      await unsent.press("Escape");
+      await page.getByText("How can I help?").waitFor();
+      assert.doesNotMatch(await user.stored(), new RegExp(text));
+    }
+    await user.choose("New chat");
+    await user.ask("Rejected");
+    await button("Dismiss").waitFor();
+    await user.ask("Keep this");
+    await eventually(async () =>
+      await page.locator(".text").first().innerText() === "Rejected" &&
+      await page.locator(".question").count() === 2, "both are rejected");
+    await cancel("Rejected");
+    await holds(field(), "Keep this");
+    await accept();
+
+    await page.route("**/api/chat", (route) => route.abort());
+    await user.ask("Offline");
+    await page.getByText("Reconnecting…").waitFor();
+    await cancel("Offline");
+    assert.deepEqual(await page.locator("nav a").allTextContents(), ["Once"]);
+  },
+
+  async "a drawer that keeps the focus while it covers the chat"({ page, field, button }) {
+    await page.locator(".menu").press("Enter");
+    await isFocused(button("New chat"));
+    for (let presses = 0; presses < 4; presses++) {
+      await page.keyboard.press("Tab");
+      assert.equal(await page.locator("main :focus").count(), 0);
+    }
+    await button("New chat").press("Enter");
+    await isFocused(field());
+    await page.locator(".menu").click();
+    await page.setViewportSize({ width: 1200, height: 900 });
+    await field().click();
+    await isFocused(field());
+  },
+
   async "an unsent first question in the list"(user) {
     const { page, field, choose } = user;
     await page.route("**/api/chat", (route) => route.abort());

@@ -1,15 +1,15 @@
 import { type DurableChat, useDurableChat } from "@ursula/adapters/ai-react";
-import { useEffect, useRef } from "react";
+import { useEffect, useLayoutEffect, useRef } from "react";
 import type { Message } from "../server/assistant.ts";
 import { chatOf } from "../shared.ts";
 import type { Account } from "./account.ts";
 import { isNewChat, newChat } from "./address.ts";
 import { Composer } from "./Composer.tsx";
-import { addToDraft, getDraft, setDraft, useDraftNames } from "./drafts.ts";
+import { addToDraft, getDraft, setDraft, useDraft, useDraftNames } from "./drafts.ts";
 import { focusQuestion, passFocus } from "./focus.ts";
 import { Answer, Question } from "./Messages.tsx";
 import { isSilent } from "./parts.ts";
-import { takeBack, tryAgain, useRejectedEdits } from "./rejected.ts";
+import { type Problem, takeBack, useRejectedEdit } from "./rejected.ts";
 
 const SUGGESTIONS = [
   "How do I brew green tea?",
@@ -18,6 +18,8 @@ const SUGGESTIONS = [
   "What time is it here?",
   "Show me an answer that fails",
 ];
+
+const CANCELLED = "This chat has been cancelled. Please ask in a new one.";
 
 interface Props {
   id: string;
@@ -34,6 +36,11 @@ export function Chat({ id, account: { user, ursula, renew }, question, goTo, beg
     ursula,
     stream: chatOf(user, id),
     throttle: 30,
+    // Each tab has its own unsent messages, and sends them again after an outage or a reload.
+    fetch: (url, request) =>
+      getDraft(`${id}/cancelled`)
+        ? Promise.resolve(new Response(CANCELLED, { status: 410 }))
+        : fetch(url, request),
     onToolCall({ toolCall: { toolName, toolCallId } }) {
       if (toolName !== "localTime") return;
       chat.addToolOutput({
@@ -63,20 +70,36 @@ export function Chat({ id, account: { user, ursula, renew }, question, goTo, beg
     return () => clearInterval(timer);
   }, [isWaiting, renew]);
 
-  // The backend recognizes the first question by its id, which is that of the chat.
+  // The first question has the id of the chat, so it is stored once, whichever tabs send it.
+  function askFirst(text: string) {
+    setDraft(`${id}/first`, text);
+    chat.sendMessage({ id, parts: [{ type: "text", text }] });
+  }
   const unsent = useRef(question);
   useEffect(() => {
-    if (unsent.current) chat.sendMessage({ id, parts: [{ type: "text", text: unsent.current }] });
+    if (unsent.current) askFirst(unsent.current);
     unsent.current = undefined;
   }, []);
 
   const exists = chat.messages.some(({ id, role }) => role === "user" && !chat.pending.has(id));
+  const isCancelled = useDraft(`${id}/cancelled`) !== undefined;
   useEffect(() => {
-    if (exists) setDraft(`${id}/first`, undefined);
-  }, [exists, id]);
+    if (!exists) return;
+    setDraft(`${id}/first`, undefined);
+    setDraft(`${id}/cancelled`, undefined);
+  }, [exists, isCancelled, id]);
 
   const draft = `${isNewChat(id) ? "new" : id}/next`;
-  useRejectedEdits(chat);
+  const rejectedEdit = useRejectedEdit(chat, draft);
+
+  // Another tab can send or cancel the first question after it was rejected in this one.
+  useLayoutEffect(() => {
+    if (!chat.rejected?.some((message) => message.id === id) || !chat.pending.has(id)) return;
+    const isStored = messages[0]?.id === id && (isBusy || messages[1]?.role === "assistant");
+    if (isStored || isCancelled) takeBack(chat, draft, id);
+    if (isCancelled && !isStored) leave();
+  }, [chat.rejected, isCancelled]);
+
   // A first question from another tab, and edits of questions that the chat has lost.
   const strays = useDraftNames().filter((name) => {
     if (chat.isLoading) return false;
@@ -87,6 +110,7 @@ export function Chat({ id, account: { user, ursula, renew }, question, goTo, beg
 
   const scroller = useRef<HTMLDivElement>(null);
   function ask(text: string) {
+    rejectedEdit?.dismiss();
     const isEmpty = !isBusy && !chat.isLoading &&
       !messages.some(({ role }) => role === "assistant");
     // If the first question was refused, it stays, and this one creates the chat instead.
@@ -100,11 +124,25 @@ export function Chat({ id, account: { user, ursula, renew }, question, goTo, beg
   function dismiss() {
     takeBack(chat, draft);
     if (exists || isBusy || chat.pending.size === 0) return;
-    // This chat isn't in the list, so the user wouldn't find its draft again.
+    if (chat.pending.has(id)) cancelFirst();
+    leave();
+  }
+
+  function cancelFirst() {
+    setDraft(`${id}/cancelled`, "true");
+    focusQuestion();
+  }
+
+  /** This chat isn't in the list, so the user wouldn't find its draft again. */
+  function leave() {
     addToDraft("new/next", getDraft(draft) ?? "");
     setDraft(draft, undefined);
     goTo(newChat());
   }
+
+  const problem: Problem | undefined = error && !isShown
+    ? { error, retry: () => chat.retry(), dismiss }
+    : rejectedEdit;
 
   function show(message: Message) {
     const isLast = message === last || message === messages.at(-1);
@@ -129,8 +167,8 @@ export function Chat({ id, account: { user, ursula, renew }, question, goTo, beg
               label="Unsent question"
               action="Send"
               draft={name}
-              onSubmit={ask}
-              onCancel={focusQuestion}
+              onSubmit={name === `${id}/first` ? askFirst : ask}
+              onCancel={name === `${id}/first` ? cancelFirst : focusQuestion}
             />
           ))}
           {chat.messages.length + strays.length === 0 && !chat.isLoading && (
@@ -151,12 +189,12 @@ export function Chat({ id, account: { user, ursula, renew }, question, goTo, beg
       </div>
       <footer>
         {chat.isReconnecting && <p role="status" className="notice">Reconnecting…</p>}
-        {error && !isShown && (
+        {problem && (
           <div role="alert" className="notice problem">
-            <span>{error.message}</span>
+            <span>{problem.error.message}</span>
             <div ref={passFocus}>
-              <button type="button" onClick={() => tryAgain(chat)}>Try again</button>
-              <button type="button" onClick={dismiss}>Dismiss</button>
+              <button type="button" onClick={problem.retry}>Try again</button>
+              <button type="button" onClick={problem.dismiss}>Dismiss</button>
             </div>
           </div>
         )}

@@ -3,11 +3,10 @@ import { isToolUIPart } from "ai";
 import { useState } from "react";
 import type { Message } from "../server/assistant.ts";
 import { Composer } from "./Composer.tsx";
-import { setDraft, useDraft } from "./drafts.ts";
+import { getDraft, setDraft, useDraft } from "./drafts.ts";
 import { passFocus } from "./focus.ts";
 import { Markdown } from "./Markdown.tsx";
 import { type Part, textOf, visibleParts } from "./parts.ts";
-import { tryAgain } from "./rejected.ts";
 import { confirmRemoval } from "./removal.ts";
 import { Tool } from "./Tool.tsx";
 
@@ -30,6 +29,9 @@ export function Question({ chat, message }: Props) {
 
   function save(text: string) {
     setAutoFocus(false);
+    // Other tabs offer to send an unsent first question, and need its new text.
+    const first = `${chat.id}/first`;
+    if (message.id === chat.id && getDraft(first) !== undefined) setDraft(first, text);
     chat.sendMessage({ text, messageId: message.id });
   }
 
@@ -119,7 +121,7 @@ export function Answer(
         >
           <span data-ending={ending.reason}>{ending.text}</span>
           {isLast && (
-            <button type="button" ref={passFocus} onClick={() => tryAgain(chat)}>
+            <button type="button" ref={passFocus} onClick={() => chat.retry()}>
               Try again
             </button>
           )}

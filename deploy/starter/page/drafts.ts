@@ -1,8 +1,9 @@
 // What the user has typed and not sent. All tabs share these drafts:
 //
-//   CHAT/next      the next question
-//   CHAT/first     the first question, until the backend has it
-//   CHAT/edit/ID   an unfinished edit of a question
+//   CHAT/next        the next question
+//   CHAT/first       the first question, until the backend has it
+//   CHAT/cancelled   marks a first question that no tab may send any more
+//   CHAT/edit/ID     an unfinished edit of a question
 //
 // CHAT is the id of a chat, or `new` for the one that has yet to begin.
 
