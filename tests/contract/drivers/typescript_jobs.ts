@@ -69,9 +69,13 @@ export async function runJobCommand(
       return (await subscription.retry({ replay: command.replay, signal })).events;
     case "retryOne":
       return subscription.retryOne(command.event, { signal });
-    case "discarded":
-      return (await Array.fromAsync(subscription.failed({ signal })))
-        .filter(({ discarded }) => discarded).map(({ id }) => id);
+    case "discarded": {
+      const ids = [];
+      for await (const { id, discarded } of subscription.failed({ signal })) {
+        if (discarded) ids.push(id);
+      }
+      return ids;
+    }
     case "discard":
       return subscription.discard(command.event, { signal });
     case "lost":
