@@ -1,14 +1,11 @@
 #!/bin/sh
-# Builds the modules of docs/examples/. Needs Node, and Rust with the target:
+# Builds the modules of docs/examples/folds/ for the tests. Needs Node, and Rust with the target:
 #   rustup target add wasm32-unknown-unknown
 set -eu
 cd "$(dirname "$0")/../.."
 
 npx --yes --package=assemblyscript@0.28.20 asc docs/examples/folds/last_messages.ts \
   -O3 --runtime stub --use abort= -o tests/folds/last_messages.wasm
-
-(cd docs/examples/dashboard &&
-  npx --yes --package=assemblyscript@0.28.20 asc totals.ts -o totals.wasm -O3 --runtime stub --use abort=)
 
 rustc --edition 2021 --target wasm32-unknown-unknown --crate-type cdylib \
   -C opt-level=s -C lto -C panic=abort -C strip=symbols \
