@@ -253,7 +253,7 @@ export const COLD_OPTIONS: { readonly [K in ColdKey]: Option<OptionValues[K]> } 
     group: "Cold storage",
     kind: kinds.duration(100, 7 * 24 * HOUR_MS),
     fallback: HOUR_MS,
-    help: "How long cold storage keeps deleted data",
+    help: "How long deleted cold data stays",
     details:
       "Bootstrap responses and backups to S3 may still need this data, so this is also their timeout. A backup never gets more than an hour. A clone of the cluster must start within this time.",
   },
