@@ -66,12 +66,3 @@ Deno.test("npm installs the same versions of the server's packages, from any reg
   assert.equal(Object.keys(dependencies).length, Object.keys(imports).length);
   assert.doesNotMatch(text, /"resolved": "\w+:/, "see .npmrc");
 });
-
-// Otherwise, Deno rewrites them during a test run.
-Deno.test("the tests' lock files name the current version of our own packages", async () => {
-  const { version } = JSON.parse(await readProjectFile("deno.json"));
-  for (const path of ["tests/deno.lock", "tests/adapters/differential/ai7.lock"]) {
-    const { links } = JSON.parse(await readProjectFile(path)).workspace;
-    for (const name of Object.keys(links)) assert.equal(name.split("@").at(-1), version, path);
-  }
-});

@@ -10,6 +10,8 @@ import { readProjectFile } from "./source.ts";
 
 const OF_PACKAGE = /(?<="name": "@ursula\/\w+",\s+"version": ")[^"]+/g;
 const OF_IMAGE = /(?<=\bursula:)\d+\.\d+\.\d+[\w.-]*/g;
+/** Deno would rewrite a lock file with another version during a test run. */
+const OF_LINK = /(?<="jsr:@ursula\/\w+@)[^"]+/g;
 
 /** The files with a copy, and where it is. */
 export const COPIES: Readonly<Record<string, RegExp>> = {
@@ -26,6 +28,8 @@ export const COPIES: Readonly<Record<string, RegExp>> = {
   "deploy/Dockerfile": OF_IMAGE,
   "deploy/compose.yaml": OF_IMAGE,
   "deploy/kubernetes/statefulset.yaml": OF_IMAGE,
+  "tests/deno.lock": OF_LINK,
+  "tests/adapters/differential/ai7.lock": OF_LINK,
 };
 
 if (import.meta.main) {
