@@ -22,7 +22,7 @@ export const PATIENCE_MS = 600_000;
 
 /** Runs each line of its input as a script in Base64, and prints the exit code after the output. */
 const SHELL = `
-  modprobe virtio_net
+  modprobe -a virtio_net virtio_blk
   ip address add 10.0.2.15/24 dev eth0
   ip link set eth0 up
   stty raw -echo
