@@ -15,6 +15,7 @@ import { failover } from "./scenarios/failover.ts";
 import { longPollFanOut, reconnectStorm, sseFanOut } from "./scenarios/fan_out.ts";
 import { latency } from "./scenarios/latency.ts";
 import { fsyncAppend } from "./scenarios/fsync_append.ts";
+import { garbageCollection } from "./scenarios/garbage_collection.ts";
 import { greedy } from "./scenarios/greedy.ts";
 import { coldSize, history } from "./scenarios/history.ts";
 import { idleTraffic } from "./scenarios/idle_traffic.ts";
@@ -45,6 +46,7 @@ const SCENARIOS: Scenario[] = [
   reconnectStorm,
   liveSpread,
   liveSaturated,
+  garbageCollection,
   history,
   coldSize,
   parked,

@@ -23,15 +23,20 @@ export function receiveInto(fd: number, connection: Connection | undefined): voi
   if (length > 0) connection?.take(buffer, length);
 }
 
-/** An SSE reader. Its response never ends, so it only scans for stamps. */
+/** The last chunk of a response. An event's chunk ends with two line feeds instead. */
+const LAST_CHUNK = new TextEncoder().encode("0\r\n\r\n");
+
+/** An SSE reader, which only scans for stamps. When its response ends, it repeats the request. */
 export class SseReader implements Connection {
   hasBegun = false;
   readonly #scanner = new StampScanner();
   readonly #latencies: Latencies;
+  readonly #ask: () => void;
 
   constructor(fd: number, request: string, latencies: Latencies) {
     this.#latencies = latencies;
-    sendText(fd, request);
+    this.#ask = () => sendText(fd, request);
+    this.#ask();
   }
 
   take(bytes: Uint8Array, length: number): void {
@@ -39,6 +44,9 @@ export class SseReader implements Connection {
       const status = new TextDecoder().decode(bytes.subarray(9, 12));
       if (status !== "200") throw new Error(`SSE was answered with ${status}`);
       this.hasBegun = true;
+    } else if (LAST_CHUNK.every((byte, at) => bytes[length - LAST_CHUNK.length + at] === byte)) {
+      this.hasBegun = false;
+      this.#ask();
     }
     this.#scanner.scan(bytes, 0, length, this.#latencies);
   }

@@ -43,6 +43,8 @@ export interface ServerProcess {
   readyText?: string;
   /** How long it may take to get ready. @default 30_000 */
   patienceMs?: number;
+  /** Gets what it prints, piece by piece. */
+  onOutput?: ((text: string) => void) | undefined;
 }
 
 /** Starts a server. @throws {Error} with its output, if it exits or doesn't get ready in time */
@@ -50,15 +52,23 @@ export async function startProcess(server: ServerProcess): Promise<Running> {
   // A shell raises the limit of open files to the hard limit, and then execs the server.
   const script = 'ulimit -n "$(ulimit -Hn)"; exec taskset -c "$0" "$@"';
   const cores = server.cores ?? [SERVER_CORE];
+  // C's stdio, with which V8 prints, would hold back what goes to a pipe.
+  const byLine = server.onOutput === undefined ? [] : ["stdbuf", "-oL"];
   const child = new Deno.Command("sh", {
-    args: ["-c", script, cores.join(), server.command, ...server.args],
+    args: ["-c", script, cores.join(), ...byLine, server.command, ...server.args],
     cwd: server.cwd,
     env: { NO_COLOR: "1", ...server.env },
     stdout: "piped",
     stderr: "piped",
   }).spawn();
   const said = { text: "" };
-  const quiet = Promise.all([collect(child.stdout, said), collect(child.stderr, said)]);
+  const quiet = Promise.all([child.stdout, child.stderr].map(async (output) => {
+    for await (const piece of output.pipeThrough(new TextDecoderStream())) {
+      // The end is enough for an error message.
+      said.text = (said.text + piece).slice(-4000);
+      server.onOutput?.(piece);
+    }
+  }));
   const ended = { value: false };
   const status = child.status.then(() => {
     ended.value = true;
@@ -85,13 +95,6 @@ export async function startProcess(server: ServerProcess): Promise<Running> {
     await new Promise((resolve) => setTimeout(resolve, isStarted ? 2 : 50));
   }
   return started;
-}
-
-/** Keeps the end of a server's output, for the error message. */
-async function collect(from: ReadableStream<Uint8Array>, into: { text: string }): Promise<void> {
-  for await (const piece of from.pipeThrough(new TextDecoderStream() as never)) {
-    into.text = (into.text + piece).slice(-4000);
-  }
 }
 
 async function answers(port: number): Promise<boolean> {
