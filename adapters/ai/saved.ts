@@ -5,24 +5,25 @@
  * A tab sends its own changes again by itself. The app's `storage` outlasts the tab and is shared with
  * others, so its messages may be old or on their way. They are only shown.
  *
+ * Offline, a token function can't tell who writes a message. In the app's storage, it then belongs to
+ * the tab's last user, or else to the storage's only user. Without either, only its tab can claim it.
+ *
  * @module
  */
 
 import type { Access } from "@ursula/client";
 import { formerOwnerOf, ownerOf, SUBJECT } from "../identity.ts";
 import type { Entry } from "./outbox.ts";
-import {
-  type ChatStorage,
-  LastingStore,
-  type Saved,
-  type Store,
-  TabStore,
-} from "./saved_stores.ts";
+import { type ChatStorage, LastingStore, type Saved, TabStore } from "./saved_stores.ts";
 
 /** How much is kept of each text if a message doesn't fit. */
 const TEXT_LENGTHS = [100_000, 1_000];
 /** Added to a chat's name for the tab's list of sent bodies. The id of a chat can't end like this. */
 const BODIES = "?bodies";
+/** The same for the ids of the tab's messages in the app's storage whose author is unknown. */
+const UNCLAIMED = "?unclaimed";
+/** The owner of a message whose author is unknown, and the user of a storage that has had several. */
+const NOBODY = "nobody";
 const INCOMPLETE =
   "Your message was not sent, and was too large to keep through a reload. Add its files or long text again.";
 const UNSENT = "Your message was not sent.";
@@ -72,12 +73,14 @@ export class SavedChanges {
   readonly #storage: ChatStorage | undefined;
   readonly #lasting: LastingStore | undefined;
   #owner: string | undefined;
+  /** The ids of the messages that this chat has saved before it knew its user. */
+  readonly #early = new Set<string>();
   #seenLogouts = logouts;
 
   /** @throws {TypeError} if `storage` isn't like `localStorage` */
   constructor(stream: string, storage?: ChatStorage) {
     this.#stream = stream;
-    this.#lists = [stream, stream + BODIES];
+    this.#lists = [stream, stream + BODIES, stream + UNCLAIMED];
     this.#storage = storage;
     this.#lasting = storage ? new LastingStore(storage) : undefined;
   }
@@ -118,19 +121,21 @@ export class SavedChanges {
       throw new Error("the token function has returned no token");
     }
     this.#owner = owner;
+    if (current) this.#noteUser(owner);
     // Other users' messages stay in the app's storage, because their tabs can still be open.
     if (this.#tab) this.#dropOthers(this.#tab, owner);
     return [
-      ...this.#claim(this.#lasting, owner).map(unsentEntryOf),
-      ...this.#claim(this.#tab, owner).map(entryOf),
+      ...this.#claimLasting(owner, token === undefined).map(unsentEntryOf),
+      ...this.#claim(owner).map(entryOf),
     ];
   }
 
   /** If a message doesn't fit, this keeps its text, and the browser asks before it leaves the page. */
   save({ change, body }: Entry): void {
-    const owner = this.#owner;
     // A stop or a response to a tool can't be shown as unsent.
     const store = "message" in change ? this.#lasting ?? this.#tab : this.#tab;
+    const owner = this.#owner ??
+      (store && store === this.#lasting ? this.#provisionalOwner(change.id) : undefined);
     if (!store || store.put(this.#stream, { change, body, owner })) return;
     if (!("message" in change)) return;
     setAtRisk(change.id, true);
@@ -148,7 +153,10 @@ export class SavedChanges {
 
   forget({ change }: Entry): void {
     this.#tab?.remove(this.#stream, change.id);
-    if ("message" in change) this.#lasting?.remove(this.#stream, change.id);
+    if ("message" in change && this.#lasting) {
+      this.#lasting.remove(this.#stream, change.id);
+      this.#tab?.remove(this.#stream + UNCLAIMED, change.id);
+    }
     setAtRisk(change.id, false);
   }
 
@@ -161,7 +169,7 @@ export class SavedChanges {
   /** Returns the bodies of the user that {@linkcode restore} has found. */
   restoreBodies(): Saved[] {
     if (this.#owner === undefined) return [];
-    return this.#claim(this.#tab, this.#owner, this.#stream + BODIES);
+    return this.#claim(this.#owner, this.#stream + BODIES);
   }
 
   forgetBodies(id: string): void {
@@ -174,7 +182,7 @@ export class SavedChanges {
       const keepsOwned = which === "unowned" || store === this.#lasting;
       for (const list of this.#lists) {
         for (const { change, owner } of store?.read(list) ?? []) {
-          if (!owner || !keepsOwned) store?.remove(list, change.id);
+          if (!owner || owner === NOBODY || !keepsOwned) store?.remove(list, change.id);
         }
       }
     }
@@ -194,7 +202,43 @@ export class SavedChanges {
     const all = [this.#tab, this.#lasting].flatMap((store) =>
       this.#lists.flatMap((list) => store?.read(list) ?? [])
     );
-    return all.some((saved) => (saved.owner ?? owner) !== owner);
+    return all.some(({ owner: other = NOBODY }) => other !== NOBODY && other !== owner);
+  }
+
+  #noteUser(owner: string): void {
+    if (!this.#lasting) return;
+    this.#tab?.setUser(owner);
+    const known = this.#lasting.user();
+    const user = (known ?? owner) === owner ? owner : NOBODY;
+    if (user !== known) this.#lasting.setUser(user);
+  }
+
+  /** Returns the owner of a message for the app's storage while the user is unknown. */
+  #provisionalOwner(id: string): string {
+    const owner = this.#tab?.user() ?? this.#lasting?.user() ?? NOBODY;
+    this.#early.add(id);
+    // Without a subject, the same user may come back with another token.
+    if (!owner.startsWith(SUBJECT)) {
+      this.#tab?.put(this.#stream + UNCLAIMED, { change: { type: "check", id, seen: "" } });
+    }
+    return owner;
+  }
+
+  /** Returns a user's messages in the app's storage, with the unclaimed ones of this chat or tab. */
+  #claimLasting(owner: string, hasNoTokens: boolean): Saved[] {
+    const list = this.#stream + UNCLAIMED, ids = new Set(this.#early);
+    this.#early.clear();
+    for (const { change: { id } } of this.#tab?.read(list) ?? []) {
+      ids.add(id);
+      this.#tab?.remove(list, id);
+    }
+    const own = (this.#lasting?.read(this.#stream) ?? []).filter((saved) =>
+      saved.owner === owner || ids.has(saved.change.id) || (!saved.owner && hasNoTokens)
+    );
+    for (const saved of own) {
+      if (saved.owner !== owner) this.#lasting?.put(this.#stream, { ...saved, owner });
+    }
+    return own;
   }
 
   #dropOthers(tab: TabStore, owner: string): void {
@@ -208,8 +252,9 @@ export class SavedChanges {
     }
   }
 
-  /** Returns the changes of a user, who also becomes the owner of those without one. */
-  #claim(store: Store | undefined, owner: string, list = this.#stream): Saved[] {
+  /** Returns the tab's changes of a user, who also becomes the owner of those without one. */
+  #claim(owner: string, list = this.#stream): Saved[] {
+    const store = this.#tab;
     if (!store) return [];
     const own = store.read(list).filter((saved) => (saved.owner ?? owner) === owner);
     for (const saved of own) if (!saved.owner) store.put(list, { ...saved, owner });

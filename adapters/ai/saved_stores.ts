@@ -25,7 +25,10 @@ export interface ChatStorage {
 
 /** A change as it is stored. */
 export interface Saved extends Pick<Entry, "change" | "body"> {
-  /** Missing from what early releases have saved, and until the token function has returned. */
+  /**
+   * Missing from what early releases have saved. Until the token function has returned, it is missing
+   * in a tab, and provisional in a {@linkcode LastingStore}.
+   */
   readonly owner?: string | undefined;
   readonly isIncomplete?: boolean | undefined;
   /** The bodies, as JSON, with which the question of this id was sent. */
@@ -42,12 +45,17 @@ export interface Store {
   put(stream: string, saved: Saved): boolean;
   /** Removes one change only, because a view that was left can still be sending others. */
   remove(stream: string, id: string): void;
+  /** Returns the owner that {@linkcode setUser} has stored since the last `clear()`. */
+  user(): string | undefined;
+  setUser(owner: string): void;
   clear(): void;
 }
 
 const TAB_PREFIX = "ursula-chat:";
 const TAB_KEY = "ursula-tab";
+const TAB_USER_KEY = "ursula-user";
 const LASTING_PREFIX = "ursula-unsent:";
+const LASTING_USER_KEY = `${LASTING_PREFIX}user`;
 const METHODS = ["key", "getItem", "setItem", "removeItem"] as const;
 
 const memory = new platform.MemoryStorage();
@@ -95,9 +103,18 @@ export class TabStore implements Store {
     this.#write(stream, this.read(stream).filter(({ change }) => change.id !== id));
   }
 
+  user(): string | undefined {
+    return orUndefined(() => tabStorage().getItem(TAB_USER_KEY) ?? undefined);
+  }
+
+  setUser(owner: string): void {
+    orUndefined(() => tabStorage().removeItem(TAB_USER_KEY));
+    orUndefined(() => tabStorage().setItem(TAB_USER_KEY, owner));
+  }
+
   clear(): void {
     for (const stream of this.streams()) this.#write(stream, []);
-    orUndefined(() => tabStorage().removeItem(TAB_KEY));
+    for (const key of [TAB_KEY, TAB_USER_KEY]) orUndefined(() => tabStorage().removeItem(key));
   }
 
   #write(stream: string, all: readonly Saved[]): boolean {
@@ -149,6 +166,16 @@ export class LastingStore implements Store {
 
   remove(stream: string, id: string): void {
     orUndefined(() => this.#storage.removeItem(keyOf(stream, id)));
+  }
+
+  user(): string | undefined {
+    return orUndefined(() => this.#storage.getItem(LASTING_USER_KEY) ?? undefined);
+  }
+
+  setUser(owner: string): void {
+    // A full storage must not keep the previous user.
+    orUndefined(() => this.#storage.removeItem(LASTING_USER_KEY));
+    orUndefined(() => this.#storage.setItem(LASTING_USER_KEY, owner));
   }
 
   clear(): void {

@@ -2,6 +2,7 @@
 
 import assert from "node:assert/strict";
 import { ChatSession, type ChatStorage, clearUnsentMessages } from "../../adapters/ai.ts";
+import { ownerOf } from "../../adapters/identity.ts";
 import { SimulatedChat } from "./ai_simulated.ts";
 
 class MemoryStorage implements ChatStorage {
@@ -123,7 +124,88 @@ Deno.test("another user neither sees nor removes an unsent question", async () =
   const kim = await openAs("kim");
   assert.deepEqual(textsOf(kim), ["One"]);
   kim.clearError();
-  assert.equal(storage.length, 0);
+  assert.deepEqual([...storage.items.keys()], ["ursula-unsent:user"]);
+});
+
+/** Runs of an app that share a storage. */
+function appOf(chat: SimulatedChat) {
+  const storage = new MemoryStorage();
+  const open = (token: () => string | Promise<string>) =>
+    chat.open({ storage, ursula: chat.client(token), ...OFFLINE });
+  return {
+    storage,
+    open,
+    shownTo: async (user: string) => textsOf(await open(tokenOf(user))),
+    /** Sends a question while the token function fails. */
+    async writeOffline(text: string): Promise<void> {
+      (await open(OFFLINE.fetch)).sendMessage({ text });
+    },
+  };
+}
+
+Deno.test("a question that was written without a token belongs to the storage's only user", async () => {
+  await using chat = new SimulatedChat();
+  const app = appOf(chat);
+  await app.shownTo("kim");
+  await app.writeOffline("One");
+  assert.deepEqual([await app.shownTo("sam"), await app.shownTo("kim")], [[], ["One"]]);
+});
+
+Deno.test("a question that may be anybody's is shown to nobody", async () => {
+  await using chat = new SimulatedChat();
+  for (const before of [[], ["kim", "sam"], ["kim", "logout"]]) {
+    const app = appOf(chat);
+    for (const user of before) {
+      if (user === "logout") clearUnsentMessages(app.storage);
+      else await app.shownTo(user);
+    }
+    await app.writeOffline("One");
+    const visitor = await chat.open({ storage: app.storage });
+    const shown = [textsOf(visitor), await app.shownTo("sam"), await app.shownTo("kim")];
+    assert.deepEqual(shown, [[], [], []], `${before}`);
+  }
+});
+
+Deno.test("a token that comes late names the author of a question", async () => {
+  await using chat = new SimulatedChat();
+  const app = appOf(chat);
+  await app.shownTo("kim");
+  const token = Promise.withResolvers<string>();
+  (await app.open(() => token.promise)).sendMessage({ text: "One" });
+  token.resolve(tokenOf("sam")());
+  await chat.pass(10);
+  assert.deepEqual([await app.shownTo("kim"), await app.shownTo("sam")], [[], ["One"]]);
+});
+
+Deno.test("a tab keeps a question that was written without a token for its own user", async () => {
+  Object.assign(globalThis, { document: {} });
+  using _tab = { [Symbol.dispose]: () => Reflect.deleteProperty(globalThis, "document") };
+  await using chat = new SimulatedChat();
+  const app = appOf(chat);
+  await app.writeOffline("One");
+  assert.deepEqual([await app.shownTo("kim"), await app.shownTo("sam")], [["One"], []]);
+  await app.writeOffline("Two");
+  assert.deepEqual([await app.shownTo("kim"), await app.shownTo("sam")], [["One"], ["Two"]]);
+
+  // A token without a subject may have been renewed.
+  clearUnsentMessages();
+  await app.open(() => "first");
+  await app.writeOffline("Three");
+  assert.deepEqual(textsOf(await app.open(() => "second")), ["Three"]);
+  clearUnsentMessages();
+  assert.deepEqual([app.storage.length, sessionStorage.length], [0, 0]);
+});
+
+Deno.test("a question of 0.11.0 opens for its owner, and without one only if there are no tokens", async () => {
+  await using chat = new SimulatedChat();
+  const app = appOf(chat);
+  for (const [id, owner] of [["One", ownerOf(tokenOf("kim")())], ["Two", undefined]]) {
+    const message = { id, role: "user", parts: [{ type: "text", text: id }] };
+    const saved = { savedAt: 1, change: { type: "question", id, message }, owner };
+    app.storage.setItem(`ursula-unsent:"chats/one":${id}`, JSON.stringify(saved));
+  }
+  assert.deepEqual([await app.shownTo("sam"), await app.shownTo("kim")], [[], ["One"]]);
+  assert.deepEqual(textsOf(await chat.open({ storage: app.storage })), ["Two"]);
 });
 
 Deno.test("a logout removes the unsent questions of all chats, and nothing else", async () => {
