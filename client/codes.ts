@@ -32,6 +32,7 @@ export type ServerErrorCode =
   | "cold_unavailable"
   | "connection_limit"
   | "content_type_mismatch"
+  | "dead_letters_open"
   | "directory_gone"
   | "disk_full"
   | "empty_body"

@@ -181,6 +181,10 @@ const TABLE = {
   subscription_fenced: refused(409, "another worker has the subscription, or the lease has ended"),
   subscription_claimed: refused(409, "another worker has the subscription"),
   subscription_idle: refused(409, "the subscription has no new events"),
+  dead_letters_open: refused(
+    409,
+    "this change would lose open dead letters; retry or discard them first, or delete the subscription",
+  ),
   upgrade_unfinished: refused(
     409,
     "this needs data formats that older nodes can't read; run ursulactl upgrade --finish first",

@@ -34,10 +34,15 @@ export interface Subscription {
    *
    * @returns false if it already existed
    * @throws {UrsulaError} `SUBSCRIPTION_ALREADY_EXISTS` if it has a different `pattern` or
-   * `wakeStream`
+   * `wakeStream`, or `dead_letters_open` as for `update()`
    */
   createOrUpdate(options: SubscribeOptions): Promise<boolean>;
-  /** Changes only the given settings. No events are lost. */
+  /**
+   * Changes only the given settings. No events are lost.
+   *
+   * @throws {UrsulaError} `dead_letters_open` if it gets another `deadLetterStream`, or no
+   * `concurrency`, while dead letters are open
+   */
   update(options: UpdateOptions): Promise<void>;
   /** Returns the subscription's backlog and failures, or undefined if it doesn't exist. */
   info(options?: RequestOptions): Promise<SubscriptionInfo | undefined>;

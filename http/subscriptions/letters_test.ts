@@ -150,3 +150,37 @@ Deno.test("only a replay runs the letters of an earlier subscription with the sa
   assert.deepEqual(await node.state(), ["resolved", "resolved", 0]);
   assert.deepEqual([await node.retry(), await node.retry({ replay: true })], [0, 2]);
 });
+
+Deno.test("a change that would lose open letters is refused until they are resolved", async () => {
+  await using node = await given();
+  const change = (body: object) => node.json("PATCH", JOBS, body);
+  const other = { dead_letter_stream: "dead/other" };
+  for (const body of [other, { concurrency: null, dead_letter_stream: null }]) {
+    const { error } = await change(body);
+    assert.equal(error?.code, "dead_letters_open");
+    assert.match(error.message, /retry or discard/);
+  }
+  assert.equal((await node.json("GET", "/v1/stream/dead/other")).error?.code, "stream_not_found");
+  assert.equal((await change({ concurrency: 3, dead_letter_stream: "/dead/all" })).concurrency, 3);
+  assert.deepEqual(await node.state(), ["open", "open", 2]);
+  await node.discard(0);
+  await node.retry();
+  await (await node.claim())?.end();
+  assert.equal((await change(other)).dead_letter_stream, "dead/other");
+});
+
+Deno.test("open letters outlast a deploy that omits the dead-letter stream", async () => {
+  await using node = await given();
+  for (const dead_letter_stream of [null, "dead/all"]) {
+    assert.equal((await node.json("PATCH", JOBS, { dead_letter_stream })).error, undefined);
+  }
+  assert.deepEqual(await node.state(), ["open", "open", 2]);
+});
+
+Deno.test("the letters of a deleted dead-letter stream don't prevent a switch", async () => {
+  await using node = await given();
+  await node.json("DELETE", DEAD);
+  await node.clock.run(120_000);
+  const changed = await node.json("PATCH", JOBS, { dead_letter_stream: "dead/other" });
+  assert.equal(changed.dead_letter_stream, "dead/other");
+});

@@ -292,7 +292,7 @@ export const SUBSCRIPTION_ROUTES: Routes<SubscriptionsContext> = {
         ),
       ),
       responses: { 200: json("The subscription after the change.", SUBSCRIPTION) },
-      errors: [...USUAL, ...OF_SETTINGS],
+      errors: [...USUAL, ...OF_SETTINGS, ...errors("dead_letters_open")],
     },
     GET: {
       id: "getSubscription",
