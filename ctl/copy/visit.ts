@@ -280,7 +280,7 @@ export class Visit {
     const what = `was deleted in the target${doubt}`;
     if (isUnasked && !this.#overwrites && !mayHaveExpired) {
       const advice = !hadIt
-        ? "to copy it, copy only this stream, with --overwrite"
+        ? "to copy it, copy only this stream, without --follow"
         : doubt
         ? "to bring it back, copy only this stream, without --follow"
         : "to bring it back, copy only this stream, without --follow; if it was meant to be erased, delete it in the source, too";

@@ -180,7 +180,7 @@ Deno.test("copies in both directions repair a rollback, and splice no stream", a
   await using standby = await startSmall(1);
   for (const name of ["both", "behind", "reminded", "deleted"]) await put(primary, name, "1");
   await using stale = await cloneOf(primary);
-  await put(primary, "lost", "1");
+  for (const name of ["lost", "twice"]) await put(primary, name, "1");
   for (const body of ["2", "3", "4"]) await must(primary, "POST", "/live/both", JSON_TYPE, body);
   await must(primary, "POST", "/live/behind", JSON_TYPE, "2");
   const later = { ...JSON_TYPE, "stream-deliver-at": "2098-01-01T00:00:00Z" };
@@ -194,12 +194,15 @@ Deno.test("copies in both directions repair a rollback, and splice no stream", a
   await must(stale, "POST", "/live/both", JSON_TYPE, "7");
   await must(stale, "PUT", "/v1/stream/live/busy", JSON_TYPE);
   await regrow(stale, "/live/busy");
+  await put(stale, "twice", "7");
   await must(stale, "DELETE", "/live/deleted");
   await follow(stale.url, standby.url).stop();
   assert.equal(await textAt(standby, "/live/deleted"), 404, "a proven deletion is still repeated");
   const back = await ctl(["copy", standby.url, stale.url]);
   assert.match(back.stdout, /both: both sides have got messages/);
   assert.match(back.stdout, /reminded: .*their scheduled messages differ/);
+  assert.match(back.stdout, /twice: /);
+  assert.doesNotMatch(back.stdout + back.stderr, /--overwrite/);
   const texts = (server: WithUrl) =>
     Promise.all(["both", "behind", "lost"].map((name) => textAt(server, `/live/${name}`)));
   assert.deepEqual(await texts(stale), ["[1,7]", "[1,2]", "[1]"]);
