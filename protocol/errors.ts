@@ -183,7 +183,7 @@ const TABLE = {
   subscription_idle: refused(409, "the subscription has no new events"),
   dead_letters_open: refused(
     409,
-    "this change would lose open dead letters; retry or discard them first, or delete the subscription",
+    "another dead_letter_stream, or no concurrency, would lose open dead letters; discard them, or retry them and wait until they are resolved",
   ),
   upgrade_unfinished: refused(
     409,

@@ -31,7 +31,11 @@ export async function subscriptions(
   const { screen } = context;
   const { dryRun } = options;
   if ((action !== undefined && action !== "resume") !== (id !== undefined)) {
-    throw new UsageError("only failed, retry and discard need the name of a subscription");
+    throw new UsageError(
+      id === undefined
+        ? `${action} needs the name of a subscription`
+        : "only failed, retry and discard take the name of a subscription",
+    );
   }
   if (action !== "retry" && (action === "discard") !== (event !== undefined)) {
     throw new UsageError("discard needs the id of an event, and only retry can also take one");

@@ -41,7 +41,7 @@ export const ADVICE: { readonly [Code in ErrorCode]?: string } = {
   subscription_fenced: "Stop working on these events, because another worker gets them.",
   subscription_claimed: "Wait for the next wake. For several workers, set `concurrency`.",
   subscription_idle: "Wait for the next wake.",
-  dead_letters_open: "List them with `ursulactl subscriptions failed`.",
+  dead_letters_open: "List them with `ursulactl subscriptions failed NAME`.",
   invalid_delivery: "Leave them out. For scheduled messages, the message names what is wrong.",
   stream_expires_first: "Choose an earlier time, or a stream that lasts longer.",
   message_not_found: "Read the stream to see whether the message was delivered.",

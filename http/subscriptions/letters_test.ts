@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { givenJobs, JOBS } from "../../tests/fixtures/jobs.ts";
 
 const DEAD = "/v1/stream/dead/all";
+const OFF = { concurrency: null, dead_letter_stream: null };
 const FAILS = { acks: [], failed: { give_up: true } };
 
 /** A subscription that has given up two events. */
@@ -155,16 +156,19 @@ Deno.test("a change that would lose open letters is refused until they are resol
   await using node = await given();
   const change = (body: object) => node.json("PATCH", JOBS, body);
   const other = { dead_letter_stream: "dead/other" };
-  for (const body of [other, { concurrency: null, dead_letter_stream: null }]) {
+  for (const body of [other, OFF]) {
     const { error } = await change(body);
     assert.equal(error?.code, "dead_letters_open");
-    assert.match(error.message, /retry or discard/);
+    assert.match(error.message, /discard them, or retry them/);
   }
   assert.equal((await node.json("GET", "/v1/stream/dead/other")).error?.code, "stream_not_found");
   assert.equal((await change({ concurrency: 3, dead_letter_stream: "/dead/all" })).concurrency, 3);
   assert.deepEqual(await node.state(), ["open", "open", 2]);
   await node.discard(0);
   await node.retry();
+  for (const body of [other, OFF]) {
+    assert.equal((await change(body)).error?.code, "dead_letters_open", "a retry is still open");
+  }
   await (await node.claim())?.end();
   assert.equal((await change(other)).dead_letter_stream, "dead/other");
 });
@@ -180,7 +184,21 @@ Deno.test("open letters outlast a deploy that omits the dead-letter stream", asy
 Deno.test("the letters of a deleted dead-letter stream don't prevent a switch", async () => {
   await using node = await given();
   await node.json("DELETE", DEAD);
-  await node.clock.run(120_000);
   const changed = await node.json("PATCH", JOBS, { dead_letter_stream: "dead/other" });
   assert.equal(changed.dead_letter_stream, "dead/other");
+});
+
+Deno.test("letters without their stream keep concurrency on, and are found again", async () => {
+  await using node = await given();
+  const change = (body: object) => node.json("PATCH", JOBS, body);
+  await change({ dead_letter_stream: null });
+  const { error } = await change(OFF);
+  assert.equal(error?.code, "dead_letters_open");
+  assert.match(error.message, /set their dead_letter_stream again/);
+  for (const dead_letter_stream of ["dead/mistyped", "dead/all"]) {
+    assert.equal((await change({ dead_letter_stream })).error, undefined);
+  }
+  await node.discard(0);
+  await node.discard(1);
+  assert.equal((await change(OFF)).error, undefined);
 });

@@ -22,7 +22,6 @@ import {
   DELIVERIES,
   isJson,
   LINKS_MAX,
-  SINCE,
   sizeOfSettings,
   sizeOfTexts,
   type StreamKey,
@@ -36,6 +35,7 @@ import { locationOf } from "../location.ts";
 import { type Reply, respond, respondFailure, respondJson } from "../reply.ts";
 import type { HttpRequest } from "../request.ts";
 import type { SubscriptionsContext } from "./context.ts";
+import { refuseLosingLetters } from "./open_letters.ts";
 import {
   NOT_VALID,
   parallelOf,
@@ -209,28 +209,6 @@ export async function changeSubscription(
     if (!("created" in result)) return respondRefusal(result);
     return afterChange(await describe(context, bucket, id, 200, { sent: values }));
   });
-}
-
-/**
- * Refuses another dead-letter stream, or the end of `concurrency`, while dead letters are open. They
- * are in the groups of their events, so the home group can't check this when it applies the change.
- */
-async function refuseLosingLetters(
-  { subscriptions, access }: SubscriptionsContext,
-  { id, settings }: SubscriptionView,
-  next: SubscriptionView["settings"]["parallel"],
-): Promise<Reply | undefined> {
-  const current = settings.parallel?.deadLetters;
-  // Only removing the stream keeps its letters open, so an app can start without that setting.
-  const keepsLetters = next !== undefined && (next.deadLetters ?? current) === current;
-  if (current === undefined || keepsLetters) return undefined;
-  const found = await subscriptions.get(id, STREAMS_PER_WAKE_MAX);
-  if (!("streams" in found)) return respondRefusal(found);
-  if (found.givenUp === 0) return undefined;
-  const question = { version: SINCE.keepingOpenLetters, begins: false };
-  const use = await access.ask(subscriptions.homeOf(id), "command_version", question);
-  if ("unavailable" in use) return respondFailure(use);
-  return use.outdated.length > 0 ? undefined : refuse("dead_letters_open");
 }
 
 /** Keeps an outage that only affects the response from saying that nothing was changed. */

@@ -10,6 +10,8 @@ export interface Progress {
   /** With `concurrency`: the number of streams whose next event has failed. */
   readonly failing: number;
   readonly givenUp: number;
+  /** Unresolved dead letters, also those that are being retried. Only counted for one subscription. */
+  readonly openLetters: number;
   /** The error of one of the failing streams, or why workers can't be reached. */
   readonly error: string | undefined;
   /** Wall time in ms since which the subscription has been failing, if known. */
@@ -37,6 +39,7 @@ export function progressOf(
     messages: isKnown ? { waiting: sum(({ messages }) => messages) - running, running } : undefined,
     failing: sum(({ failing }) => failing),
     givenUp: sum(({ givenUp }) => givenUp),
+    openLetters: sum(({ openLetters }) => openLetters),
     error: problem || groups.find(({ error }) => error)?.error,
     failingMs: sinceMs === Infinity ? undefined : sinceMs,
   };

@@ -32,6 +32,8 @@ export interface LinkedStreams {
   readonly messages?: number | undefined;
   readonly claimed?: number | undefined;
   readonly failingMs?: number | undefined;
+  /** Number of unresolved dead letters, also those that are being retried or lack their stream. */
+  readonly openLetters?: number | undefined;
 }
 
 /** Maximum number of streams that a listing tests against the subscription's pattern. */
@@ -87,7 +89,12 @@ export function linkedStreams(
     : undefined;
   // Skip the counts if `limit` is 1. That limit is used to notify workers, and a notification only
   // needs the name of one stream.
-  const more = limit > 1 && { ...countMessages(state, cursorSet), ...failuresIn(cursorSet.queue) };
+  const more = limit > 1 &&
+    {
+      ...countMessages(state, cursorSet),
+      ...failuresIn(cursorSet.queue),
+      openLetters: cursorSet.queue?.letters.openCount,
+    };
   return { open: cursorSet.open, streams: [...found.values()], run: backlog, ...more };
 }
 
