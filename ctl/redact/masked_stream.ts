@@ -41,7 +41,8 @@ class Masker {
     for (let at = 0; at < bytes.length; at += PIECE_BYTES) {
       const slice = bytes.subarray(at, at + PIECE_BYTES), from = this.settledTo;
       const searched = joinBytes([this.#recent, slice]);
-      const found = this.#secret.findIn(searched);
+      // Earlier matches are masked already, and would be misread if an escape was cut before them.
+      const found = this.#secret.findIn(searched).filter(([, end]) => end > this.#recent.length);
       this.#recent = searched.slice(-this.#secret.reach);
       this.length += slice.length;
       for (const [start, end] of found) this.#mask(from + start, from + end);

@@ -86,6 +86,7 @@ Deno.test("maskedStream() gives the same result however bytes are cut into pages
       assert.deepEqual(await maskPages("ü/a", "text/plain", pages), whole);
       assert.doesNotMatch(whole.text, /(ü|u00fc)\\?\/a/i);
     }),
+    { examples: [[["\\", "\\\\u00FC/a", "x".repeat(300)], [1]]] },
   );
 });
 
