@@ -37,6 +37,8 @@ export interface GroupReport {
 interface NodesOptions {
   /** @default "Deno" */
   readonly runtime?: "Deno" | "Node";
+  /** How many there are. @default 3 */
+  readonly nodes?: number;
   /** Raft groups; left out for the server's default. */
   readonly groups?: number | undefined;
   /** Shards of each node. With several, nodes start on all cores. @default 1 */
@@ -63,7 +65,7 @@ export class OurNodes implements RunningNodes {
 
   private constructor(
     scratch: string,
-    { groups, runtime, flags = [], env, shards = 1 }: NodesOptions,
+    { nodes = NODES, groups, runtime, flags = [], env, shards = 1 }: NodesOptions,
   ) {
     this.#scratch = scratch;
     this.#groups = groups;
@@ -71,8 +73,8 @@ export class OurNodes implements RunningNodes {
     this.#runtime = runtime;
     this.#flags = flags;
     this.#env = env;
-    this.#ports = Array.from({ length: NODES }, freePort);
-    this.#peerPorts = Array.from({ length: NODES }, freePort);
+    this.#ports = Array.from({ length: nodes }, freePort);
+    this.#peerPorts = Array.from({ length: nodes }, freePort);
   }
 
   /** Starts one, and waits until every node leads its share of the groups. */
@@ -172,8 +174,9 @@ export class OurNodes implements RunningNodes {
    */
   async #isSpread(): Promise<boolean> {
     const reports = await Promise.all(this.#ports.map((_, at) => this.groups(at)));
+    const voters = this.#ports.length;
     const led = reports.map((groups, at) =>
-      groups?.filter((group) => group.leader_id === at + 1 && group.voters.length === NODES)
+      groups?.filter((group) => group.leader_id === at + 1 && group.voters.length === voters)
         .length ?? -1
     );
     const count = led.reduce((sum, groups) => sum + groups);
