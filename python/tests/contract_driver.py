@@ -7,7 +7,7 @@ import sys
 import threading
 from dataclasses import asdict, dataclass, field
 from datetime import timedelta
-from typing import Any, TypeAlias
+from typing import Any
 
 from contract_clients import (
     IS_ASYNC,
@@ -34,7 +34,7 @@ from ursula import (
     UrsulaError,
 )
 
-Json: TypeAlias = dict[str, Any]
+type Json = dict[str, Any]
 
 FEATURES = [
     "bulk deletes",
@@ -294,7 +294,7 @@ async def read(stream: AsyncStream[Any], settings: Json, call: Call) -> None:
                     batch = await anext(batches)
             else:
                 batch = next(batches)
-        except (StopIteration, StopAsyncIteration):
+        except StopIteration, StopAsyncIteration:
             return
         except TimeoutError:
             call.write(event={"timeout": True})

@@ -5,14 +5,14 @@ import inspect
 import random
 from collections.abc import AsyncIterator, Awaitable, Callable
 from contextlib import asynccontextmanager
-from typing import Any, TypeAlias
+from typing import Any
 
 import httpx
 
 from ursula import AsyncStream
 
-Forward: TypeAlias = Callable[[httpx.Request], Awaitable[httpx.Response]]
-Behavior: TypeAlias = Callable[[httpx.Request, Forward], Awaitable[httpx.Response]]
+type Forward = Callable[[httpx.Request], Awaitable[httpx.Response]]
+type Behavior = Callable[[httpx.Request, Forward], Awaitable[httpx.Response]]
 
 
 async def _pass_on(request: httpx.Request, forward: Forward) -> httpx.Response:

@@ -80,7 +80,7 @@ async def test_items_keep_their_own_tokens(guarded_url: str, bucket: str, source
             user.set(token)
             return await ursula.stream(f"{bucket}/{n}").create()
 
-        calls = map(create, range(6), ["owner", "stranger", "appender"] * 2)
+        calls = map(create, range(6), ["owner", "stranger", "appender"] * 2, strict=True)
         results = await asyncio.gather(*calls, return_exceptions=True)
         assert [getattr(result, "status", 201) for result in results] == [201, 401, 403] * 2
 

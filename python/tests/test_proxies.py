@@ -9,7 +9,7 @@ import sys
 import threading
 from collections.abc import Callable, Iterator
 from datetime import timedelta
-from typing import Any, TypeAlias
+from typing import Any
 
 import httpx
 import pytest
@@ -17,7 +17,7 @@ import pytest
 from ursula import AsyncUrsula, UnreachableError, Ursula
 from ursula._transport.proxies import proxy_for
 
-State: TypeAlias = Callable[[str], Any]
+type State = Callable[[str], Any]
 
 
 class Mock(socketserver.ThreadingTCPServer):

@@ -102,7 +102,7 @@ class Counter:
 class Mixed(BaseModel):
     either: list[ByName | TwoAliases]
     unset: int = Field(default=cast(int, None), alias="Unset")
-    next_one: "Mixed | None" = Field(alias="nextOne")
+    next_one: Mixed | None = Field(alias="nextOne")
 
 
 class Reshaped(BaseModel, alias_generator=to_camel):

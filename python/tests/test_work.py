@@ -34,12 +34,13 @@ async def test_settings(ursula: AsyncUrsula, bucket: str) -> None:
     assert not await subscription.create(**settings, lease=SHORT)
     with pytest.raises(UrsulaError, match="ALREADY_EXISTS"):
         await subscription.create(**settings)
+    other: dict[str, Any] = settings | {"pattern": "other/*"}
     with pytest.raises(UrsulaError, match=r"pattern.* its jobs are done"):
-        await subscription.create_or_update(**settings | {"pattern": "other/*"})
+        await subscription.create_or_update(**other)
     with pytest.raises(UrsulaError, match="can't get a webhook"):
         await subscription.update(webhook="https://example.com/")
     for more in [{"dead_letter_stream": f"{bucket}/failed", "concurrency": 2}, {}]:
-        whole = settings | more
+        whole: dict[str, Any] = settings | more
         assert not await subscription.create_or_update(**whole)
         whole.setdefault("concurrency", 1000)
         assert not await subscription.create(**whole)

@@ -57,7 +57,7 @@ const RECIPES = [
   { heading: "Go", skipped: missing("Go 1.23"), more: FORGED + TOTAL },
   {
     heading: "The official Python client",
-    skipped: missing("Python 3.11 with venv"),
+    skipped: missing("Python 3.15 with venv"),
     more: WORKER,
   },
 ];

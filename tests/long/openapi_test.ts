@@ -44,7 +44,7 @@ async function pythonPackages(): Promise<string> {
   return `${folder}/packages`;
 }
 
-const skipped = missing("Python 3.11 with venv");
+const skipped = missing("Python 3.15 with venv");
 
 for (const address of ["url", "adminUrl"] as const) {
   const api = address === "url" ? "API for clients" : "admin API";

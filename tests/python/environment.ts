@@ -27,7 +27,7 @@ const NEEDED = [
   "pytest",
   "ruff",
 ];
-const MISSING = missing("Python 3.11 with venv");
+const MISSING = missing("Python 3.15 with venv");
 
 /** Programs import the package from this checkout, and leave no files in it. */
 export const ENV: Readonly<Record<string, string>> = {

@@ -3,7 +3,7 @@
 from collections.abc import AsyncIterator, Mapping
 from contextlib import asynccontextmanager, suppress
 from dataclasses import dataclass
-from typing import Any, TypeAlias
+from typing import Any
 
 from ._answer_target import Answered, check_closed, check_replaceable
 from ._cancellation import Cancellation
@@ -22,8 +22,8 @@ REPLACEMENTS_MAX = 5
 REFUSALS = ("bucket_full", "memory_full", "forbidden")
 """The errors of a write that lacks room or a permission. Another call wouldn't help."""
 
-_Key: TypeAlias = tuple[Connection, str]
-_Unfinished: TypeAlias = tuple[AsyncStream[Any], str | None]
+type _Key = tuple[Connection, str]
+type _Unfinished = tuple[AsyncStream[Any], str | None]
 
 
 @dataclass(frozen=True)

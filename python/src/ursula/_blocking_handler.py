@@ -6,7 +6,7 @@ from asyncio import CancelledError
 from collections.abc import Awaitable, Callable, Coroutine, Iterable, Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass, field
-from typing import Any, TypeAlias, TypeVar, Unpack
+from typing import Any, Unpack
 
 from ._blocking_log import flush_log
 from ._blocking_stream import Writer
@@ -22,9 +22,6 @@ from ._stream import StreamSettings
 from ._tasks import new_future, race
 from ._threads import Threads
 from ._writer import check_source
-
-T = TypeVar("T")
-E = TypeVar("E", bound="Answering")
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -57,17 +54,17 @@ class Answering:
 
 
 @dataclass(frozen=True, kw_only=True)
-class Event(Answering, NewEvent[T]):
+class Event[T](Answering, NewEvent[T]):
     """One event of a stream."""
 
 
 @dataclass(frozen=True, kw_only=True)
-class Events(Answering, NewEvents[T]):
+class Events[T](Answering, NewEvents[T]):
     """A batch of events of one stream."""
 
 
-EventHandler: TypeAlias = Callable[[Event[T]], object]
-Handler: TypeAlias = Callable[[Events[T]], object]
+type EventHandler[T] = Callable[[Event[T]], object]
+type Handler[T] = Callable[[Events[T]], object]
 
 
 class HandlerRunner:
@@ -87,7 +84,7 @@ class HandlerRunner:
             find: Callable[[str], Any] = output
             self.options = options | {"output": lambda name: self._call(lambda: find(name))}
 
-    def handler(
+    def handler[E: Answering](
         self, handler: Callable[[E], object], kind: type[E]
     ) -> Callable[[AsyncAnswering], Awaitable[object]]:
         """Returns an async handler that passes its argument on as a `kind`."""
@@ -128,7 +125,7 @@ class HandlerRunner:
         finally:
             flush_log()
 
-    async def _call(self, function: Callable[[], T]) -> T:
+    async def _call[T](self, function: Callable[[], T]) -> T:
         if self.is_interrupted:
             # Nobody would wait for its result. The cancellation follows.
             await new_future()

@@ -3,7 +3,7 @@
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import contextmanager, suppress
 from datetime import datetime, timedelta
-from typing import Any, TypeVar, Unpack
+from typing import Any, Unpack
 
 from ._bridge import Wrapper, blocking, enter, iterate, wait_for
 from ._caller import Caller
@@ -15,10 +15,8 @@ from ._scheduler import find_scheduler
 from ._stream import AsyncStream, ReadOptions
 from ._writer import AsyncWriter, check_source
 
-T = TypeVar("T")
 
-
-class Writer(Wrapper[AsyncWriter[T]]):
+class Writer[T](Wrapper[AsyncWriter[T]]):
     """Stores messages in the background: exactly once, in order, and without a gap."""
 
     def __init__(self, inner: AsyncWriter[T], check: Callable[[], None] = lambda: None) -> None:
@@ -61,7 +59,7 @@ class Writer(Wrapper[AsyncWriter[T]]):
         wait_for(self._inner.flush(), self._scheduler)
 
 
-class Stream(Wrapper[AsyncStream[T]]):
+class Stream[T](Wrapper[AsyncStream[T]]):
     """A stream of JSON messages `T`, or of bytes. `Ursula.stream()` returns one."""
 
     @property

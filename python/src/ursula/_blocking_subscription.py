@@ -3,7 +3,7 @@
 import threading
 from collections.abc import Iterator
 from datetime import timedelta
-from typing import TypeVar, Unpack
+from typing import Unpack
 
 from ._blocking_handler import Event, EventHandler, Events, Handler, HandlerRunner
 from ._bridge import Wrapper, blocking, iterate
@@ -15,8 +15,6 @@ from ._subscription import GRACE, AsyncSubscription
 from ._tasks import sleep
 from ._threads import TICK
 from ._webhook import AsyncWake
-
-T = TypeVar("T")
 
 
 class Subscription(Wrapper[AsyncSubscription]):
@@ -40,7 +38,7 @@ class Subscription(Wrapper[AsyncSubscription]):
         """Yields the dead-letter queue, oldest first, including resolved dead letters."""
         return iterate(self._inner.failed(start=start))
 
-    def consume(
+    def consume[T](
         self,
         handler: EventHandler[T],
         *,
@@ -67,7 +65,7 @@ class Subscription(Wrapper[AsyncSubscription]):
         )
         runner.run(work, seconds)
 
-    def work(
+    def work[T](
         self,
         handler: Handler[T],
         *,
@@ -124,7 +122,7 @@ class Wake(Wrapper[AsyncWake]):
         """The names of the streams with new events."""
         return self._inner.streams
 
-    def consume(
+    def consume[T](
         self,
         handler: EventHandler[T],
         *,
@@ -137,7 +135,7 @@ class Wake(Wrapper[AsyncWake]):
         work = self._inner.consume(call, on_snapshot=on_snapshot, **runner.options)
         runner.run(work, to_seconds(GRACE))
 
-    def process(
+    def process[T](
         self,
         handler: Handler[T],
         *,

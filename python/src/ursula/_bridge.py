@@ -3,28 +3,24 @@
 import functools
 from collections.abc import AsyncIterator, Awaitable, Callable, Coroutine, Iterator
 from contextlib import AbstractAsyncContextManager, contextmanager
-from typing import Any, Concatenate, Generic, ParamSpec, TypeVar
+from typing import Any, Concatenate
 
 from ._caller import Caller
 from ._scheduler import Scheduler, find_scheduler
 
-T = TypeVar("T")
-A = TypeVar("A")
-P = ParamSpec("P")
 
-
-def wait_for(coroutine: Coroutine[Any, Any, T], scheduler: Scheduler | None = None) -> T:
+def wait_for[T](coroutine: Coroutine[Any, Any, T], scheduler: Scheduler | None = None) -> T:
     return Caller().run(coroutine, scheduler=scheduler)
 
 
-def iterate(items: AsyncIterator[T]) -> Iterator[T]:
+def iterate[T](items: AsyncIterator[T]) -> Iterator[T]:
     """Only for iterators that need no cleaning up."""
     while found := wait_for(_next_of(items)):
         yield found[0]
 
 
 @contextmanager
-def enter(manager: AbstractAsyncContextManager[T]) -> Iterator[T]:
+def enter[T](manager: AbstractAsyncContextManager[T]) -> Iterator[T]:
     scheduler = find_scheduler()
     value = wait_for(_awaited(manager.__aenter__()), scheduler)
     try:
@@ -37,24 +33,24 @@ def enter(manager: AbstractAsyncContextManager[T]) -> Iterator[T]:
         wait_for(_awaited(manager.__aexit__(None, None, None)), scheduler)
 
 
-async def _next_of(items: AsyncIterator[T]) -> list[T]:
+async def _next_of[T](items: AsyncIterator[T]) -> list[T]:
     async for item in items:
         return [item]
     return []
 
 
-async def _awaited(awaitable: Awaitable[T]) -> T:
+async def _awaited[T](awaitable: Awaitable[T]) -> T:
     return await awaitable
 
 
-class Wrapper(Generic[A]):
+class Wrapper[A]:
     """Passes calls on to an object with async methods."""
 
     def __init__(self, inner: A) -> None:
         self._inner = inner
 
 
-def blocking(
+def blocking[A, **P, T](
     method: Callable[Concatenate[A, P], Coroutine[Any, Any, T]],
 ) -> Callable[Concatenate[Wrapper[A], P], T]:
     """Returns a method with the same arguments and documentation, which waits for the result."""

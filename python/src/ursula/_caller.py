@@ -11,15 +11,13 @@ from asyncio import CancelledError, Future
 from collections.abc import Callable, Coroutine
 from contextlib import suppress
 from contextvars import copy_context
-from typing import Any, Generic, TypeAlias, TypeVar, TypeVarTuple
+from typing import Any
 
 from ._scheduler import Scheduler, find_scheduler, holders, resume
 from ._tasks import new_future, resolve, runtime
 from ._threads import TICK, Threads, new_queue
 
-T = TypeVar("T")
-Ts = TypeVarTuple("Ts")
-Inbox: TypeAlias = "queue.SimpleQueue[Callable[[], object] | None]"
+type Inbox = queue.SimpleQueue[Callable[[], object] | None]
 """The program's functions for a waiting thread. None only wakes it."""
 
 END = 7.0
@@ -32,7 +30,7 @@ class Caller:
     def __init__(self) -> None:
         self._inbox: Inbox = new_queue()
 
-    def run(
+    def run[T](
         self,
         coroutine: Coroutine[Any, Any, T],
         *,
@@ -59,7 +57,7 @@ class Caller:
                     call.cancel()
             raise
 
-    async def call(self, function: Callable[[], T], threads: Threads | None = None) -> T:
+    async def call[T](self, function: Callable[[], T], threads: Threads | None = None) -> T:
         """Runs a function of the program in the waiting thread, or in one of `threads`."""
         post, context = runtime().call_soon_threadsafe, copy_context()
         outcome: Future[tuple[Any, Exception | None]] = new_future()
@@ -85,14 +83,14 @@ class Caller:
         found: T = result
         return found
 
-    def bind(self, callback: Callable[[*Ts], object] | None) -> Callable[[*Ts], object] | None:
+    def bind[*Ts](self, callback: Callable[[*Ts], object] | None) -> Callable[[*Ts], object] | None:
         """Returns an async function that runs a callback in the waiting thread."""
         if callback is None:
             return None
         return lambda *values: self.call(lambda: callback(*values))
 
 
-class _Call(Generic[T]):
+class _Call[T]:
     """Alternates between a step of a coroutine, with the lock, and a wait or I/O without it."""
 
     def __init__(

@@ -12,7 +12,7 @@ from ._tasks import Flag, sleep
 INTERVAL = 1.0
 """In seconds. Shorter jobs cost no request."""
 
-current: ContextVar["Cancellation | None"] = ContextVar("ursula_job", default=None)
+current: ContextVar[Cancellation | None] = ContextVar("ursula_job", default=None)
 """Tells a handler's own requests from others of the same program, such as those of a web route."""
 
 

@@ -79,7 +79,7 @@ class Collector:
         """Aborts the multi-writes whose items were all cancelled."""
         await cancel_all([task for lane in self._lanes.values() for task in lane.abandoned()])
 
-    def _lane_for(self, request: Request) -> "Lane":
+    def _lane_for(self, request: Request) -> Lane:
         context = copy_context() if self._is_custom else Context()
         key = request.node, request.headers.get("authorization"), identity_of(context)
         if key not in self._lanes:

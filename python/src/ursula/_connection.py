@@ -8,7 +8,7 @@ import time
 from asyncio import Future
 from collections.abc import Awaitable, Callable, Mapping, Sequence
 from contextvars import ContextVar
-from typing import Any, TypeAlias
+from typing import Any
 from urllib.parse import urlencode, urlsplit
 
 import httpcore
@@ -26,7 +26,7 @@ from ._token import AsyncToken, NoTokenError, TokenCalls
 from ._token_cache import AsyncCachedToken
 from ._transport import CustomTransport, transports
 
-Fields: TypeAlias = Mapping[str, str | int | None]
+type Fields = Mapping[str, str | int | None]
 """Headers or parameters. Those that are None are left out."""
 
 # All times are in seconds.
@@ -77,7 +77,7 @@ class Connection:
         self._has_responded = False
         self.is_closed = False
 
-    def shares_node_with(self, other: "Connection") -> bool:
+    def shares_node_with(self, other: Connection) -> bool:
         return not set(self._urls).isdisjoint(other._urls)
 
     async def close(self) -> None:

@@ -113,7 +113,7 @@ class Message:
         self.needs_json = self._raw is None
 
     @staticmethod
-    def of(value: object, by_alias: bool | None) -> "Message":
+    def of(value: object, by_alias: bool | None) -> Message:
         return value if isinstance(value, Message) else Message(value, by_alias)
 
     def encode(self, content_type: str) -> bytes:

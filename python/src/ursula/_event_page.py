@@ -37,7 +37,7 @@ class EventPage:
     def has_bytes(self) -> bool:
         return bool(self.messages) and isinstance(self.messages[0], bytes)
 
-    def slice(self, first: int, count: int) -> "EventPage":
+    def slice(self, first: int, count: int) -> EventPage:
         end = first + count
         return EventPage(
             messages=self.messages[first:end],
@@ -116,6 +116,6 @@ def _starts_in(page: EventPage, body: bytes, start: int, *, is_single: bool) -> 
         while position < size:
             starts.append(start + position)
             position = decoder.raw_decode(text, position)[1] + 1
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         return None
     return starts

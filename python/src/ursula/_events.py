@@ -3,7 +3,7 @@
 from collections.abc import AsyncIterable, AsyncIterator, Iterable
 from contextlib import asynccontextmanager
 from dataclasses import dataclass, field
-from typing import Any, Generic, TypeVar, Unpack
+from typing import Any, Unpack
 
 from ._answers import Answers
 from ._output import Named
@@ -11,11 +11,9 @@ from ._reader import Snapshot
 from ._stream import StreamSettings
 from ._writer import AsyncWriter, check_source
 
-T = TypeVar("T")
-
 
 @dataclass(frozen=True, kw_only=True)
-class NewEvent(Generic[T]):
+class NewEvent[T]:
     """One event of a stream."""
 
     id: str
@@ -29,7 +27,7 @@ class NewEvent(Generic[T]):
 
 
 @dataclass(frozen=True, kw_only=True)
-class NewEvents(Generic[T]):
+class NewEvents[T]:
     """A batch of events from one stream. A retry may batch the events differently."""
 
     stream: str
@@ -85,10 +83,10 @@ class AsyncAnswering:
 
 
 @dataclass(frozen=True, kw_only=True)
-class AsyncEvent(AsyncAnswering, NewEvent[T]):
+class AsyncEvent[T](AsyncAnswering, NewEvent[T]):
     """One event of a stream. The handler is cancelled if it has to stop."""
 
 
 @dataclass(frozen=True, kw_only=True)
-class AsyncEvents(AsyncAnswering, NewEvents[T]):
+class AsyncEvents[T](AsyncAnswering, NewEvents[T]):
     """A batch of events of one stream. The handler is cancelled if it has to stop."""

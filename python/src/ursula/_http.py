@@ -6,7 +6,7 @@ Those of httpx take more CPU time to create than all the rest of an append in a 
 import json
 from collections.abc import Callable
 from dataclasses import dataclass
-from typing import Any, Protocol, TypeAlias
+from typing import Any, Protocol
 
 CONNECT_TIMEOUT_MAX = 6.0
 
@@ -28,7 +28,7 @@ class Response:
         return json.loads(self.content)
 
 
-OnData: TypeAlias = Callable[[Response, bytes], object]
+type OnData = Callable[[Response, bytes], object]
 """Gets each part of a body as it arrives, with the status and headers."""
 
 

@@ -8,16 +8,14 @@ import time
 from collections import deque
 from collections.abc import AsyncGenerator, Awaitable, Callable, Generator, Iterable
 from datetime import timedelta
-from typing import Any, Generic, TypeAlias, TypeVar
+from typing import Any
 
 from ._caller import Caller
 from ._content import to_seconds
 from ._reader import Batch, Reader
 from ._tasks import Task, Timer, can_block, cancel_all, runtime, spawn_quietly, wait_any
 
-T = TypeVar("T")
-
-Fetch: TypeAlias = Task[tuple[Batch[Any] | None, Reader[Any]]]
+type Fetch = Task[tuple[Batch[Any] | None, Reader[Any]]]
 
 LINGER = 1.0
 """How many seconds a reader's request continues after its wait has timed out or was cancelled.
@@ -29,7 +27,7 @@ POLLING_LINGER = 60.0
 """The same for a reader that has come back after a longer pause. It exceeds a long-poll."""
 
 
-class ReadBuffer(Generic[T]):
+class ReadBuffer[T]:
     """What a reader has fetched, until the program takes it.
 
     Args:
@@ -117,12 +115,12 @@ class ReadBuffer(Generic[T]):
         return fetch
 
 
-async def _advanced(reader: Reader[T]) -> tuple[Batch[T] | None, Reader[T]]:
+async def _advanced[T](reader: Reader[T]) -> tuple[Batch[T] | None, Reader[T]]:
     """Gets a copy of the reader, so that a task whose result nobody takes skips no batch."""
     return await reader.next(), reader
 
 
-class AsyncReadIterator(AsyncGenerator[T, None]):
+class AsyncReadIterator[T](AsyncGenerator[T]):
     """For asyncio. It has the methods of a generator, such as `aclose()`."""
 
     def __init__(self, buffer: ReadBuffer[T]) -> None:
@@ -139,7 +137,7 @@ class AsyncReadIterator(AsyncGenerator[T, None]):
         raise value or error
 
 
-class ReadIterator(Generator[T, None, None]):
+class ReadIterator[T](Generator[T]):
     """For plain code. It has the methods of a generator, such as `close()`."""
 
     def __init__(self, buffer: ReadBuffer[T], caller: Caller) -> None:

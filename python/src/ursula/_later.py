@@ -4,14 +4,12 @@ import base64
 from collections.abc import Iterator
 from dataclasses import dataclass
 from datetime import datetime, timedelta
-from typing import Any, Generic, TypeVar
+from typing import Any
 
 from ._connection import Fields
 from ._content import from_bytes, is_json, milliseconds, to_time
 from ._errors import altered
 from ._http import Response
-
-T = TypeVar("T")
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -27,7 +25,7 @@ class Scheduled:
 
 
 @dataclass(frozen=True, kw_only=True)
-class Waiting(Generic[T]):
+class Waiting[T]:
     """A scheduled message that hasn't been delivered yet."""
 
     id: str

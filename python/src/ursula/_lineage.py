@@ -7,7 +7,7 @@ can only be compared within one stream.
 
 import string
 from collections.abc import Sequence
-from typing import NamedTuple, TypeAlias, TypedDict
+from typing import NamedTuple, TypedDict
 
 from ._content import to_offset
 from ._reader import RECOVERY_STEP
@@ -26,7 +26,7 @@ class LineageEntry(TypedDict):
     """Turns a present offset into one of `incarnation`. Can be negative."""
 
 
-Lineage: TypeAlias = Sequence[LineageEntry]
+type Lineage = Sequence[LineageEntry]
 """In the order of the stream. Empty if all events were first appended to this incarnation."""
 
 

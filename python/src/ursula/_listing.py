@@ -4,7 +4,7 @@ from collections.abc import AsyncIterator, Callable, Iterator
 from contextlib import suppress
 from dataclasses import dataclass
 from datetime import UTC, datetime, timedelta
-from typing import Any, TypeAlias
+from typing import Any
 
 from ._connection import Connection
 from ._content import to_offset
@@ -21,7 +21,7 @@ ROUNDS_MAX = 10
 FORKS_RETRY = 5.0
 """Seconds to retry the check for forks. It gets 503 for as long as an older node leads a group."""
 
-StreamOf: TypeAlias = Callable[[str], AsyncStream[Any]]
+type StreamOf = Callable[[str], AsyncStream[Any]]
 
 
 @dataclass(frozen=True, kw_only=True)

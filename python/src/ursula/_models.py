@@ -8,10 +8,10 @@ So this renames the keys of a dump by the core schema with which the model is va
 import functools
 import math
 from collections.abc import Collection, Mapping
-from typing import Any, TypeAlias
+from typing import Any
 
-Schema: TypeAlias = Mapping[str, Any]
-Path: TypeAlias = list[Any]
+type Schema = Mapping[str, Any]
+type Path = list[Any]
 """Keys of objects, and indexes of arrays."""
 
 ANY: Schema = {"type": "any"}

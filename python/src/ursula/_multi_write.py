@@ -106,7 +106,7 @@ class MultiWrite:
                 content = result.get("body", "").encode()
                 response = Response(int(result["status"]), {**result["headers"]}, content)
                 resolve(self._unanswered.pop(result["item"]).response, response)
-        except (ValueError, LookupError, TypeError, AttributeError):
+        except ValueError, LookupError, TypeError, AttributeError:
             # Items without a valid result are retried.
             return
         self._on_results()

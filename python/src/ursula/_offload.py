@@ -4,17 +4,14 @@ import types
 from collections.abc import Callable, Generator
 from contextlib import suppress
 from contextvars import copy_context
-from typing import TypeVar
 
 from ._tasks import PerRuntime, can_block, new_future, reject, resolve, runtime
 from ._threads import NoThreadError, Threads
 
-T = TypeVar("T")
-
 _threads = PerRuntime(lambda: Threads("ursula I/O"))
 
 
-async def in_thread(function: Callable[[], T], *, is_long: bool = False) -> T:
+async def in_thread[T](function: Callable[[], T], *, is_long: bool = False) -> T:
     """Like `asyncio.to_thread()`, with the client's own threads.
 
     At interpreter shutdown there may be none. The function then blocks the runtime.
@@ -47,7 +44,7 @@ async def in_thread(function: Callable[[], T], *, is_long: bool = False) -> T:
     return result
 
 
-async def blocking_io(function: Callable[[], T], *, is_long: bool) -> T:
+async def blocking_io[T](function: Callable[[], T], *, is_long: bool) -> T:
     """Runs a function in the caller's thread, or in another one for a background task.
 
     In the caller's thread, any exception counts as an interruption, like Ctrl-C. So the function
@@ -61,6 +58,6 @@ async def blocking_io(function: Callable[[], T], *, is_long: bool) -> T:
 
 
 @types.coroutine
-def _in_caller(call: Callable[[], None]) -> Generator[Callable[[], None], None, None]:
+def _in_caller(call: Callable[[], None]) -> Generator[Callable[[], None]]:
     """`Caller` runs what is yielded here, without the scheduler's lock."""
     yield call

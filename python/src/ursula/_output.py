@@ -2,7 +2,7 @@
 
 from collections.abc import Awaitable, Callable, Sequence
 from dataclasses import dataclass
-from typing import Any, Protocol, TypeAlias
+from typing import Any, Protocol
 
 from ._cancellation import Cancellation
 from ._connection import Fields
@@ -27,9 +27,9 @@ class Named(Protocol):
     def content_type(self) -> str | None: ...
 
 
-Output: TypeAlias = Named | str | Callable[[str], Named | str | Awaitable[Named | str]]
+type Output = Named | str | Callable[[str], Named | str | Awaitable[Named | str]]
 """A stream for answers or its name, or a function that returns it for the name of each input."""
-Resolve: TypeAlias = Callable[[Named | str], AsyncStream[Any]]
+type Resolve = Callable[[Named | str], AsyncStream[Any]]
 
 
 class Results:
@@ -83,7 +83,7 @@ class Target:
         job: Cancellation,
         incarnations: Sequence[str | None] = (),
         suffix: str = "",
-    ) -> "Target":
+    ) -> Target:
         """Finds an output and its position, and creates it if necessary.
 
         Args:

@@ -17,7 +17,7 @@ class Owner(NamedTuple):
     """The offset in the input where the results begin. Empty for its start, or if it is unknown."""
 
     @staticmethod
-    def parse(header: str) -> "Owner":
+    def parse(header: str) -> Owner:
         return Owner(*map(unquote, header.split("/")))
 
     def format(self) -> str:

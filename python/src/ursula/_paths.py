@@ -22,7 +22,7 @@ class Paths:
     """`demo/a%2Fb`. It is the same for the two names of a stream in the default bucket."""
 
     @staticmethod
-    def of(name: str) -> "Paths":
+    def of(name: str) -> Paths:
         segments = [_segment(segment, name) for segment in name.split("/")]
         bucket, *rest = segments if len(segments) > 1 else ["_default", *segments]
         if bucket == "__ds":

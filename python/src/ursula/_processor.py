@@ -2,17 +2,16 @@
 
 from collections.abc import Awaitable, Callable
 from dataclasses import dataclass
-from typing import Any, Protocol, TypeAlias, TypeVar
+from typing import Any, Protocol
 
 from ._answers import Answers
 from ._event_page import EventPage
 from ._events import AsyncEvent, AsyncEvents
 from ._handler_call import result_of
 
-T = TypeVar("T")
-AsyncHandler: TypeAlias = Callable[[AsyncEvents[T]], Awaitable[object]]
-AsyncEventHandler: TypeAlias = Callable[[AsyncEvent[T]], Awaitable[object]]
-OnSnapshot: TypeAlias = Callable[[Any, str], object]
+type AsyncHandler[T] = Callable[[AsyncEvents[T]], Awaitable[object]]
+type AsyncEventHandler[T] = Callable[[AsyncEvent[T]], Awaitable[object]]
+type OnSnapshot = Callable[[Any, str], object]
 """Gets the state and the name of its stream."""
 
 READ_AHEAD_BYTES = 64 * 1024

@@ -5,7 +5,7 @@ import time
 from collections.abc import Callable
 from dataclasses import dataclass, field
 from datetime import datetime
-from typing import Any, Generic, TypeVar
+from typing import Any
 
 from ._connection import Connection, Fields
 from ._content import from_bytes, is_json
@@ -14,8 +14,6 @@ from ._http import Response
 from ._paths import Paths
 from ._responses import offset_of
 from ._tasks import notify
-
-T = TypeVar("T")
 
 POLL = 20.0
 PROBE = 0.001
@@ -39,7 +37,7 @@ class Snapshot:
 
 
 @dataclass(frozen=True, kw_only=True)
-class Batch(Generic[T]):
+class Batch[T]:
     """Messages that arrived together."""
 
     messages: list[T] = field(default_factory=list)
@@ -60,7 +58,7 @@ class Batch(Generic[T]):
 
 
 @dataclass(frozen=True, kw_only=True)
-class Page(Generic[T]):
+class Page[T]:
     """Consecutive messages, oldest first."""
 
     messages: list[T]
@@ -90,7 +88,7 @@ class WaitReports:
             await notify(self.on_wait, reason)
 
 
-class Reader(Generic[T]):
+class Reader[T]:
     """A position in one incarnation of a stream. It holds no connection between two batches."""
 
     def __init__(

@@ -60,7 +60,7 @@ def refusal(request: Request, response: Response) -> UrsulaError:
         code, message = str(found["code"]), str(found["message"])
         # The server refuses with 503 and 507. A gateway can use the same JSON for its own errors.
         is_unknown = code == "outcome_unknown" or (status >= 500 and status not in (503, 507))
-    except (ValueError, LookupError, TypeError):
+    except ValueError, LookupError, TypeError:
         code = (request.method == "HEAD" and CODES_OF_HEAD.get(status)) or "unexpected_response"
         message = f"{request.method} {request.url}: status {status}"
         # A proxy may have replaced the response of the server with a page of its own.

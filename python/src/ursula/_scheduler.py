@@ -17,14 +17,12 @@ from collections.abc import Callable, Coroutine
 from contextlib import suppress
 from contextvars import Context, copy_context
 from dataclasses import dataclass, field
-from typing import Any, TypeVar, cast
+from typing import Any, cast
 
 from ._reports import log
 from ._threads import IDLE, NoThreadError, are_greenlets, new_queue, start_thread, with_lock
 
-T = TypeVar("T")
-
-holders: dict[int, "Scheduler"] = {}
+holders: dict[int, Scheduler] = {}
 """By thread, the scheduler whose lock it holds."""
 if hasattr(os, "register_at_fork"):
     os.register_at_fork(after_in_child=holders.clear)
@@ -61,7 +59,7 @@ class Scheduler:
         self._has_thread = False
         self._is_asleep = False
 
-    def locked(self, function: Callable[..., T], *args: object) -> T:
+    def locked[T](self, function: Callable[..., T], *args: object) -> T:
         """Calls a function with the lock, from any thread."""
         thread = threading.get_ident()
         outer = holders.get(thread)
@@ -81,9 +79,9 @@ class Scheduler:
     def create_future(self) -> Future[Any]:
         return Future(loop=cast(AbstractEventLoop, self))
 
-    def create_task(
+    def create_task[T](
         self, coroutine: Coroutine[Any, Any, T], *, context: Context | None = None
-    ) -> "ScheduledTask[T]":
+    ) -> ScheduledTask[T]:
         return ScheduledTask(self, coroutine, copy_context() if context is None else context)
 
     def call_soon(
@@ -166,7 +164,7 @@ class Scheduler:
             log.exception("a background step of the client has failed")
 
 
-class ScheduledTask(Future[T]):
+class ScheduledTask[T](Future[T]):
     """Behaves like `asyncio.Task`, which only works in a running event loop."""
 
     def __init__(

@@ -4,7 +4,7 @@ from collections.abc import AsyncIterable, AsyncIterator, Callable, Iterable, It
 from contextlib import AbstractAsyncContextManager, asynccontextmanager, contextmanager
 from dataclasses import dataclass
 from datetime import datetime, timedelta
-from typing import Any, Generic, TypedDict, TypeVar, Unpack
+from typing import Any, TypedDict, Unpack
 
 from ._cancellation import deleting
 from ._connection import Connection, Fields
@@ -20,8 +20,6 @@ from ._responses import json_of, offset_of
 from ._retention import MaxAge, MaxBytes, retention_headers
 from ._tasks import PerRuntime, notify
 from ._writer import AsyncWriter, running
-
-T = TypeVar("T")
 
 
 class StreamSettings(TypedDict, total=False):
@@ -73,7 +71,7 @@ class StreamInfo:
     max_bytes: int | None
 
 
-class AsyncStream(Generic[T]):
+class AsyncStream[T]:
     """A stream of JSON messages `T`, or of bytes. `AsyncUrsula.stream()` returns one."""
 
     def __init__(
@@ -366,7 +364,7 @@ class AsyncStream(Generic[T]):
         on_snapshot: Callable[[Any], object] | None,
         on_gap: Callable[[], object] | None,
     ) -> ReadBuffer[T]:
-        async def unpack(batch: "Batch[T]") -> list[T]:
+        async def unpack(batch: Batch[T]) -> list[T]:
             takes_snapshots, takes_gaps = on_snapshot is not None, on_gap is not None
             check_complete(batch, self.name, takes_snapshots=takes_snapshots, takes_gaps=takes_gaps)
             if batch.skipped and on_gap is not None:
@@ -378,7 +376,7 @@ class AsyncStream(Generic[T]):
         return ReadBuffer(self._reader(options), unpack, options.get("timeout"))
 
     def _batch_buffer(self, options: ReadOptions) -> ReadBuffer[Batch[T]]:
-        async def whole(batch: "Batch[T]") -> "list[Batch[T]]":
+        async def whole(batch: Batch[T]) -> list[Batch[T]]:
             return [batch]
 
         return ReadBuffer(self._reader(options), whole, options.get("timeout"))
@@ -468,7 +466,7 @@ def _headers_for(settings: StreamSettings) -> Fields:
 def _info_in(response: Response) -> StreamInfo:
     headers = response.headers
 
-    def parsed(name: str, parse: Callable[[str], T]) -> T | None:
+    def parsed[T](name: str, parse: Callable[[str], T]) -> T | None:
         return parse(headers[name]) if name in headers else None
 
     return StreamInfo(

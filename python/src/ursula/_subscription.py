@@ -5,7 +5,7 @@ import socket
 from collections.abc import AsyncIterator, Sequence
 from dataclasses import dataclass
 from datetime import datetime, timedelta
-from typing import Any, Literal, TypedDict, TypeVar, Unpack
+from typing import Any, Literal, TypedDict, Unpack
 
 from ._author import writing
 from ._connection import Connection
@@ -30,8 +30,6 @@ from ._tasks import Flag
 from ._wake_stream import create_wake_stream, is_picked, pick_wake_stream
 from ._watch import read_settings
 from ._worker import Stop, Worker
-
-T = TypeVar("T")
 
 WEBHOOKS_DEFAULT = 10
 WORKERS_DEFAULT = 1000
@@ -211,7 +209,7 @@ class AsyncSubscription:
             with ignoring("forbidden"):
                 await self._resolve(wake_stream).delete()
 
-    async def consume(
+    async def consume[T](
         self,
         handler: AsyncEventHandler[T],
         *,
@@ -238,7 +236,7 @@ class AsyncSubscription:
         """
         await self._run(EventProcessor(handler, on_snapshot), stop, grace, name, options)
 
-    async def work(
+    async def work[T](
         self,
         handler: AsyncHandler[T],
         *,

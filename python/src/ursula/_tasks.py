@@ -11,17 +11,14 @@ from collections import deque
 from collections.abc import Callable, Collection, Coroutine
 from contextlib import suppress
 from contextvars import Context
-from typing import Any, Generic, TypeAlias, TypeVar, TypeVarTuple
+from typing import Any
 
 from ._scheduler import ScheduledTask, Scheduler, holders
 from ._scheduler import Timer as ScheduledTimer
 
-T = TypeVar("T")
-Ts = TypeVarTuple("Ts")
-
-Runtime: TypeAlias = asyncio.AbstractEventLoop | Scheduler
-Task: TypeAlias = asyncio.Task[T] | ScheduledTask[T]
-Timer: TypeAlias = asyncio.TimerHandle | ScheduledTimer
+type Runtime = asyncio.AbstractEventLoop | Scheduler
+type Task[T] = asyncio.Task[T] | ScheduledTask[T]
+type Timer = asyncio.TimerHandle | ScheduledTimer
 
 
 def runtime() -> Runtime:
@@ -35,7 +32,7 @@ def can_block() -> bool:
     return scheduler is not None and scheduler.is_in_caller
 
 
-class PerRuntime(Generic[T]):
+class PerRuntime[T]:
     """A value for each runtime.
 
     Connections and tasks only work where they were created, but a program can use one client in
@@ -69,7 +66,7 @@ def new_future() -> Future[Any]:
     return runtime().create_future()
 
 
-def resolve(future: Future[T], value: T) -> None:
+def resolve[T](future: Future[T], value: T) -> None:
     """Sets a result, unless the future has one or was cancelled."""
     if not future.done():
         future.set_result(value)
@@ -82,11 +79,11 @@ def reject(future: Future[Any], error: BaseException) -> None:
         future.exception()
 
 
-def spawn(coroutine: Coroutine[Any, Any, T], context: Context | None = None) -> Task[T]:
+def spawn[T](coroutine: Coroutine[Any, Any, T], context: Context | None = None) -> Task[T]:
     return runtime().create_task(coroutine, context=context)
 
 
-def spawn_quietly(coroutine: Coroutine[Any, Any, T], context: Context | None = None) -> Task[T]:
+def spawn_quietly[T](coroutine: Coroutine[Any, Any, T], context: Context | None = None) -> Task[T]:
     """Starts a task whose error isn't logged if nobody asks for its result."""
     task = spawn(coroutine, context)
     task.add_done_callback(lambda _: task.cancelled() or task.exception())
@@ -170,7 +167,7 @@ class Semaphore:
         self.release()
 
 
-async def notify(callback: Callable[[*Ts], object], *values: *Ts) -> None:
+async def notify[*Ts](callback: Callable[[*Ts], object], *values: *Ts) -> None:
     """Calls a function of the program, which may be async."""
     if inspect.isawaitable(result := callback(*values)):
         await result

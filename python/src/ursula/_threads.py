@@ -3,13 +3,10 @@
 # These modules are used by attribute, because gevent may patch them after this import.
 import _queue
 import queue
-import sys
 import threading
 import time
 from collections.abc import Callable
-from typing import Any, TypeVar
-
-T = TypeVar("T")
+from typing import Any
 
 IDLE = 2.0
 """A thread ends after this many seconds without work."""
@@ -26,13 +23,13 @@ def are_greenlets() -> bool:
     return threading.get_ident.__module__ != "_thread"
 
 
-def new_queue() -> "queue.SimpleQueue[Any]":
+def new_queue() -> queue.SimpleQueue[Any]:
     """gevent patches `queue` even if it leaves threads alone, which can't share its queues."""
     return queue.SimpleQueue() if are_greenlets() else _queue.SimpleQueue()
 
 
-def with_lock(lock: "threading.RLock", function: Callable[..., T], *args: object) -> T:
-    """In Python 3.14, a signal at the start of `with lock` would leave it locked."""
+def with_lock[T](lock: threading.RLock, function: Callable[..., T], *args: object) -> T:
+    """A signal at the start of `with lock` would leave it locked."""
     try:
         lock.acquire()
         return function(*args)
@@ -47,9 +44,6 @@ def with_lock(lock: "threading.RLock", function: Callable[..., T], *args: object
 def start_thread(name: str, run: Callable[[], object]) -> None:
     """Starts a thread that doesn't keep the process alive."""
     try:
-        if sys.is_finalizing():
-            # Before Python 3.12, start() would hang.
-            raise RuntimeError("the interpreter is shutting down")
         threading.Thread(target=run, name=name, daemon=True).start()
     except RuntimeError as cause:
         raise NoThreadError(f"this call needs a thread: {cause}") from cause

@@ -2,13 +2,12 @@
 
 import inspect
 from collections.abc import Awaitable, Callable
-from typing import TypeAlias
 
 from ._content import to_header
 from ._tasks import Task, runtime, spawn_quietly, wait_any
 
-TokenFunction: TypeAlias = Callable[[], str | Awaitable[str | None] | None]
-AsyncToken: TypeAlias = str | TokenFunction
+type TokenFunction = Callable[[], str | Awaitable[str | None] | None]
+type AsyncToken = str | TokenFunction
 
 CALL_MAX = 120.0
 """After so many seconds, a call of the function is cancelled."""

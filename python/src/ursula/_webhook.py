@@ -7,7 +7,7 @@ import json
 import re
 import time
 from collections.abc import Callable, Collection, Iterable
-from typing import Protocol, TypeAlias, TypeVar, Unpack
+from typing import Protocol, Unpack
 from urllib.parse import unquote, urlsplit
 
 from ._author import writing
@@ -31,14 +31,12 @@ from ._reports import report_loss
 from ._responses import json_of
 from ._routine import ProcessOptions, routine_of
 
-T = TypeVar("T")
-
 SIGNATURE = re.compile(r"t=(\d{1,12}),kid=([^,]+),ed25519=([\w-]{86})", re.ASCII)
 CALLBACK = re.compile(r"(?:/v1/stream|/([^/]+))/__ds/subscriptions/[^/]+/callback$")
 AGE_MAX = 300
 """In seconds. An older request may be repeated by somebody who has recorded it."""
 
-Accepted: TypeAlias = str | Collection[str] | Callable[[str], bool]
+type Accepted = str | Collection[str] | Callable[[str], bool]
 
 
 def acceptor_of(given: Accepted) -> Callable[[str], bool]:
@@ -107,7 +105,7 @@ class AsyncWake:
             report_loss(self.subscription, fields, reported_losses.get(callback[0], 0))
             reported_losses[callback[0]] = count
 
-    async def consume(
+    async def consume[T](
         self,
         handler: AsyncEventHandler[T],
         *,
@@ -125,7 +123,7 @@ class AsyncWake:
         """
         await self._run(EventProcessor(handler, on_snapshot), options, takes_turns=True)
 
-    async def process(
+    async def process[T](
         self,
         handler: AsyncHandler[T],
         *,

@@ -6,7 +6,6 @@ import math
 from asyncio import Future
 from collections.abc import AsyncIterable, AsyncIterator, Callable, Iterable
 from contextlib import asynccontextmanager, suppress
-from typing import Generic, TypeVar
 
 from ._connection import Connection
 from ._content import Message, is_record
@@ -22,8 +21,6 @@ from ._paths import Paths
 from ._producer import Append, Producer, Series, Stored
 from ._tasks import cancel_all, sleep, spawn, wait_any
 
-T = TypeVar("T")
-
 BYTES_MAX = 4 * 1024 * 1024
 MESSAGES_MAX = 4096
 """With so many waiting, a source that is faster than the connection has to wait."""
@@ -34,7 +31,7 @@ BEYOND_END = 2**53 - 1
 """A long-poll at this offset gets no messages, but ends when the stream does."""
 
 
-class AsyncWriter(Generic[T]):
+class AsyncWriter[T]:
     """Stores messages in the background: exactly once, in order, and without a gap.
 
     Attributes:
@@ -178,7 +175,7 @@ class AsyncWriter(Generic[T]):
 
 
 @asynccontextmanager
-async def running(
+async def running[T](
     writer: AsyncWriter[T], connection: Connection, paths: Paths
 ) -> AsyncIterator[AsyncWriter[T]]:
     """Stores what a block has written, even if it fails, but not if it is cancelled."""

@@ -71,7 +71,7 @@ class BlockingChannel:
                 # An idle socket is only readable if the server has closed it.
                 sock.settimeout(0)
                 sock.recv(1)
-            except (BlockingIOError, ssl.SSLWantReadError):
+            except BlockingIOError, ssl.SSLWantReadError:
                 return sock
             except OSError as error:
                 if raised_by_signal(error):

@@ -3,7 +3,7 @@
 import asyncio
 from collections.abc import Coroutine
 from contextlib import aclosing, closing
-from typing import Any, TypeVar
+from typing import Any
 
 import httpx
 
@@ -11,8 +11,6 @@ from .._http import OnData, Request, Response
 from .._tasks import PerRuntime, new_future, resolve, runtime
 from .._threads import start_thread
 from .convert import Arriving, async_exchange, blocking_exchange, from_any_thread
-
-T = TypeVar("T")
 
 
 class AsyncCustom:
@@ -72,7 +70,7 @@ class LoopThread:
     async def close(self) -> None:
         await self._run(self._inner.close())
 
-    async def _run(self, coroutine: Coroutine[Any, Any, T]) -> T:
+    async def _run[T](self, coroutine: Coroutine[Any, Any, T]) -> T:
         post, ended = runtime().call_soon_threadsafe, new_future()
         outcome = asyncio.run_coroutine_threadsafe(coroutine, self._loops.get())
         outcome.add_done_callback(lambda _: post(resolve, ended, None))

@@ -36,7 +36,7 @@ def proxy_for(url: httpx.URL) -> httpx.Proxy | None:
     advice = "change the proxy, or add the server to NO_PROXY"
     try:
         proxy = httpx.Proxy(address if "://" in address else f"http://{address}")
-    except (ValueError, httpx.InvalidURL):
+    except ValueError, httpx.InvalidURL:
         # The message doesn't repeat the address, which may contain a password.
         raise NetworkError(f"the proxy's URL isn't supported: {advice}", was_sent=False) from None
     if proxy.url.scheme.startswith("socks") and not importlib.util.find_spec("socksio"):
