@@ -72,7 +72,8 @@ fn listed(row: StreamRow, bucket: &str, prefix: &str) -> Result<ListedStream> {
     if !row.stream_id.starts_with(prefix) {
         return Err(Error::unexpected("ignores the prefix"));
     }
-    let time = |ms| Timestamp::from_millisecond(ms).map(Into::into).map_err(Error::malformed);
+    let time =
+        |ms| Timestamp::from_millisecond(ms).and_then(TryInto::try_into).map_err(Error::malformed);
     Ok(ListedStream {
         name: format!("{bucket}/{}", row.stream_id),
         content_type: row.content_type,

@@ -11,7 +11,7 @@ use jiff::Timestamp;
 use reqwest::Method;
 
 use crate::{
-    Client, Format, Json, Limit, Position, Raw, Result,
+    Client, Error, Format, Json, Limit, Position, Raw, Result,
     format::{JSON_TYPE, check_format},
     transport::{Paths, Request, Resource, Response, Transport},
     write::Producer,
@@ -88,7 +88,10 @@ impl<F: Format> DurableStream<F> {
             closed: head.has("stream-closed"),
             seq: head.optional("stream-seq")?,
             ttl: head.optional("stream-ttl")?.map(Duration::from_secs),
-            expires_at: expires_at.map(|time| time.max(Timestamp::UNIX_EPOCH).into()),
+            expires_at: expires_at
+                .map(|time| time.max(Timestamp::UNIX_EPOCH).try_into())
+                .transpose()
+                .map_err(Error::malformed)?,
             max_age: head.optional("stream-max-age")?.map(Duration::from_secs),
             max_bytes: head.optional("stream-max-bytes")?,
         }))

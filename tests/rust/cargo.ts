@@ -19,7 +19,7 @@ const TARGET = Deno.env.get("CARGO_TARGET_DIR") ?? await cached("rust-target", (
 
 /** Adds a test that is skipped if the machine has no Rust. */
 export function rustTest(name: string, fn: (test: Deno.TestContext) => Promise<void>): void {
-  const skipped = missing("Rust 1.88");
+  const skipped = missing("Rust 1.100");
   Deno.test({ name: name + skipped, ignore: skipped !== "", fn });
 }
 

@@ -8,8 +8,8 @@ runs:
     - shell: bash
       run: |
         curl --proto '=https' --tlsv1.2 --retry 3 -sSf https://sh.rustup.rs |
-          sh -s -- -y --no-modify-path --profile minimal --default-toolchain 1.95.0 \
+          sh -s -- -y --no-modify-path --profile minimal --default-toolchain 1.100.1 \
             --component clippy,rustfmt
         echo "$HOME/.cargo/bin" >> "$GITHUB_PATH"
     - shell: bash
-      run: npx --yes deno@2.9.6 run -A tests/runner/require_stage.ts rust
+      run: npx --yes deno@2.9.10 run -A tests/runner/require_stage.ts rust
