@@ -70,7 +70,7 @@ export function onPageReturn(call: () => void): () => void {
 
 /**
  * Aborts a controller when a signal is aborted, or now if it already is. Returns how to unlink them.
- * In Node 20, each `AbortSignal.any()` would keep memory for as long as the signal exists.
+ * Expo and older browsers lack `AbortSignal.any()`.
  */
 export function linkAbort(signal: AbortSignal | undefined, control: AbortController): () => void {
   const forward = () => abort(control, reasonOf(signal));

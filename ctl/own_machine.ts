@@ -9,7 +9,7 @@ import { Readable } from "node:stream";
 import type { WriteStream } from "node:tty";
 import { trustAuthorities } from "../io/authorities.ts";
 import { noProxyOf } from "../io/egress/proxies.ts";
-import { fetchWithProxy, proxyWarning } from "../io/fetch.ts";
+import { fetchWithProxy } from "../io/fetch.ts";
 import { retryWhileInUse } from "../io/file_in_use.ts";
 import { makeInnerFolder, makePrivateDirectory } from "../io/folders.ts";
 import { type FileLock, lockedFile } from "../io/lock.ts";
@@ -43,9 +43,8 @@ export function configureFetch(): void {
   if (noProxy !== undefined) process.env.NO_PROXY = noProxy;
   const direct = fetch;
   globalThis.fetch = (input, init) => fetchWithProxy(input, init, direct);
-  for (const warning of [trustAuthorities(), proxyWarning(process.env)]) {
-    if (warning !== undefined) console.error(`ursulactl: ${warning}`);
-  }
+  const warning = trustAuthorities();
+  if (warning !== undefined) console.error(`ursulactl: ${warning}`);
 }
 
 const ownFiles: Files = {

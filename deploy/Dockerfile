@@ -5,7 +5,7 @@
 #
 # Pass options (docs/configuration.md) after the image's name, or as environment variables.
 # The node listens on all addresses of the container, so only publish the port where clients may use it.
-FROM node:24-slim
+FROM node:26-slim
 
 # [::] stands for IPv4 and IPv6, and also works on machines without IPv6.
 ENV URSULA_LISTEN=[::]:4437 \

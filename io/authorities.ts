@@ -8,10 +8,7 @@
 import { readFileSync } from "node:fs";
 import process from "node:process";
 import tls from "node:tls";
-import { isDeno, isNodeBefore } from "./runtime.ts";
-
-/** The first Node version in which a program can add certificate authorities. */
-const NODE_WITH_AUTHORITIES = "24.5.0";
+import { isDeno } from "./runtime.ts";
 
 /** The message for errors that match {@linkcode isUnknownAuthority}. */
 export const UNKNOWN_AUTHORITY: string = "its certificate is signed by an unknown authority; " +
@@ -31,7 +28,6 @@ export function isUnknownAuthority({ code = "", message }: NodeJS.ErrnoException
 export function trustAuthorities(): string | undefined {
   const path = isDeno ? undefined : process.env.DENO_CERT;
   if (!path) return undefined;
-  if (isNodeBefore(NODE_WITH_AUTHORITIES)) return "ignored DENO_CERT; set NODE_EXTRA_CA_CERTS";
   try {
     // Deno's types don't have this function of Node.
     const { setDefaultCACertificates } = tls as unknown as {

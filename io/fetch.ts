@@ -10,11 +10,9 @@ import * as https from "node:https";
 import process from "node:process";
 import type { Readable } from "node:stream";
 import { socketLookup } from "./dns.ts";
-import { type Environment, noProxyOf, proxyFor } from "./egress/proxies.ts";
-import { isDeno, isNodeBefore } from "./runtime.ts";
+import { proxyFor } from "./egress/proxies.ts";
+import { isDeno } from "./runtime.ts";
 
-/** The first version whose HTTP agents can use a proxy. */
-const NODE_WITH_PROXIES = "24.5.0";
 const REDIRECTS_MAX = 20;
 const WITHOUT_BODY = [204, 205, 304];
 
@@ -35,12 +33,6 @@ export function fetchWithProxy(
  */
 export function fetchFromShard(url: string, init: RequestInit): Promise<Response> {
   return isDeno ? fetch(url, init) : follow(url, init, proxyFor(url, process.env));
-}
-
-/** Returns a warning if the environment names a proxy that this Node version would bypass. */
-export function proxyWarning(env: Environment): string | undefined {
-  if (!isNodeBefore(NODE_WITH_PROXIES) || noProxyOf(env) === undefined) return undefined;
-  return `HTTP_PROXY and HTTPS_PROXY need Node ${NODE_WITH_PROXIES} or later`;
 }
 
 /**

@@ -1,7 +1,7 @@
 // @ts-check
 /**
  * Running under `npx` or `npm run`. This is JavaScript because `deploy/npm/deno.js` also needs it,
- * in Node 20.
+ * and Node starts faster without TypeScript.
  *
  * @module
  */

@@ -12,7 +12,7 @@ import { isEmbedded } from "./embedded.ts";
 
 /** The oldest supported versions, as in `engines` of `package.json`. */
 const OLDEST_DENO = "2.9.0";
-const OLDEST_NODE = "24.2.0";
+const OLDEST_NODE = "26.0.0";
 
 /** The runtime's versions. Deno reports both a Deno and a Node version, Node only its own. */
 interface Versions {
@@ -39,11 +39,6 @@ export const isWindows: boolean = process.platform === "win32";
 
 /** Whether this is an executable from `deno compile`. */
 export const isCompiled: boolean = isDeno && Deno.build.standalone;
-
-/** Whether the runtime is Node, and older than `version`. */
-export function isNodeBefore(version: string): boolean {
-  return !isDeno && rankOf(process.versions.node) < rankOf(version);
-}
 
 /**
  * Writes to standard error. If it is a pipe whose reader hangs, only this promise waits. On Deno,
@@ -72,7 +67,7 @@ function problemWith({ deno, node = "" }: Versions): string | undefined {
     : ["Deno", deno, OLDEST_DENO];
   if (rankOf(version) >= rankOf(oldest)) return undefined;
   const way = name === "Node"
-    ? '. "npm pkg set allowScripts.node=true --json && npm install node@24" installs Node 24 for this folder'
+    ? '. "npm pkg set allowScripts.node=true --json && npm install node@26" installs Node 26 for this folder'
     : '. "deno upgrade" installs the latest Deno';
   return `Ursula needs Node ${OLDEST_NODE} or Deno ${OLDEST_DENO}, or a later version of either, ` +
     `and this is ${name} ${version}${way}`;

@@ -6,7 +6,7 @@ Deno.test("requireRuntime() refuses versions older than package.json asks for", 
   const { node } = JSON.parse(manifest).engines;
   const oldest = node.replace(">=", "");
   requireRuntime();
-  for (const version of [oldest, "24.10.0", "26.0.0"]) requireRuntime({ node: version });
+  for (const version of [oldest, "26.10.0", "28.0.0"]) requireRuntime({ node: version });
   for (const deno of ["2.9.0", "2.10.0", "3.0.0"]) requireRuntime({ deno, node: "24.0.0" });
   const refused = (found: string, way: string) => ({
     message: `Ursula needs Node ${oldest} or Deno 2.9.0, or a later version of either, ` +
@@ -17,10 +17,10 @@ Deno.test("requireRuntime() refuses versions older than package.json asks for", 
     refused("Deno 2.8.9", '"deno upgrade" installs the latest Deno'),
   );
   assert.throws(
-    () => requireRuntime({ node: "22.20.0" }),
+    () => requireRuntime({ node: "24.24.0" }),
     refused(
-      "Node 22.20.0",
-      '"npm pkg set allowScripts.node=true --json && npm install node@24" installs Node 24 for this folder',
+      "Node 24.24.0",
+      '"npm pkg set allowScripts.node=true --json && npm install node@26" installs Node 26 for this folder',
     ),
   );
 });

@@ -5,9 +5,7 @@
  * @module
  */
 
-import process from "node:process";
 import { trustAuthorities } from "../io/authorities.ts";
-import { proxyWarning } from "../io/fetch.ts";
 import { heapLimitBytes, tuneGarbageCollector } from "../io/heap.ts";
 import { availableCores, availableMemoryBytes, availableResources } from "../io/machine.ts";
 import {
@@ -34,8 +32,7 @@ export async function createNode(input: ConfigInput = {}): Promise<UrsulaNode> {
     (line) => console.error(line.trimEnd()),
     Date.now,
   );
-  const ofRuntime = [trustAuthorities(), proxyWarning(process.env)];
-  for (const warning of [...narrowPatternWarnings(config), ...ofRuntime]) {
+  for (const warning of [...narrowPatternWarnings(config), trustAuthorities()]) {
     if (warning !== undefined) log("warn", warning);
   }
   const { startNode, machine, threads } = await load(config);

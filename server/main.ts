@@ -10,7 +10,6 @@ import process from "node:process";
 import manifest from "../deno.json" with { type: "json" };
 import { trustAuthorities } from "../io/authorities.ts";
 import { ignoreDebugSignal } from "../io/debug_signal.ts";
-import { proxyWarning } from "../io/fetch.ts";
 import { availableResources } from "../io/machine.ts";
 import { messageOf, noProxyOf } from "../io/mod.ts";
 import { endWithNpm } from "../io/npm.js";
@@ -89,7 +88,7 @@ export async function main(): Promise<void> {
     exit(code);
   };
   endOnErrors();
-  for (const warning of [...warnings, trustAuthorities(), proxyWarning(env), telemetryWarning()]) {
+  for (const warning of [...warnings, trustAuthorities(), telemetryWarning()]) {
     if (warning !== undefined) log("warn", warning);
   }
   let node: ProgramNode;

@@ -17,10 +17,10 @@ jobs:
       - uses: actions/checkout@v5
       - uses: actions/setup-node@v5
         with:
-          node-version: 24
+          node-version: 26
       # A seed that fails prints the command that repeats it.
-      - run: npx --yes deno@2.9.6 task sim --jobs 4 --marks
-      - run: npx --yes deno@2.9.6 task sim --jobs 4 --copies --seeds 1000
+      - run: npx --yes deno@2.9.10 task sim --jobs 4 --marks
+      - run: npx --yes deno@2.9.10 task sim --jobs 4 --copies --seeds 1000
 
   long:
     name: Long tests (${{ matrix.stages }})
@@ -39,7 +39,7 @@ jobs:
           - long soak
     runs-on: ubuntu-latest
     container:
-      image: node:24-bookworm
+      image: node:26-bookworm
       # Without --privileged, the network tests can't create namespaces, and are skipped.
       options: --init --privileged
     timeout-minutes: 350
@@ -56,7 +56,7 @@ jobs:
     name: The image, the systemd unit, power cuts and a memory limit
     runs-on: ubuntu-latest
     container:
-      image: node:24-bookworm
+      image: node:26-bookworm
       # The tests create mount, process and network namespaces.
       options: --init --privileged
     timeout-minutes: 180

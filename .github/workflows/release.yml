@@ -17,7 +17,7 @@ jobs:
       - uses: actions/checkout@v5
       - uses: actions/setup-node@v5
         with:
-          node-version: 24
+          node-version: 26
       - name: Check that the tag is the version
         run: test "$GITHUB_REF_NAME" = "v$(jq -r .version deno.json)"
       - name: Build the npm packages and llms-full.txt
@@ -35,7 +35,7 @@ jobs:
         platform: [linux-x64, linux-arm64, macos-arm64]
         include:
           - { runtime: node, build: npm run binary }
-          - { runtime: deno, build: npx --yes deno@2.9.6 task compile, suffix: -deno }
+          - { runtime: deno, build: npx --yes deno@2.9.10 task compile, suffix: -deno }
           - { runner: ubuntu-latest, platform: linux-x64 }
           - { runner: ubuntu-24.04-arm, platform: linux-arm64 }
           - { runner: macos-latest, platform: macos-arm64 }
@@ -46,9 +46,9 @@ jobs:
       - uses: actions/checkout@v5
       - uses: actions/setup-node@v5
         with:
-          node-version: 24
+          node-version: 26
       - run: ${{ matrix.build }}
-      - run: npx --yes deno@2.9.6 test -A --no-check --config tests/deno.json tests/binary
+      - run: npx --yes deno@2.9.10 test -A --no-check --config tests/deno.json tests/binary
         env:
           URSULA_TEST_BINARIES: dist
       - run: cp ../LICENSE . && tar -czf "../$NAME.tar.gz" ursula ursulactl LICENSE*
@@ -70,12 +70,12 @@ jobs:
       - uses: actions/checkout@v5
       - uses: actions/setup-node@v5
         with:
-          node-version: 24
+          node-version: 26
       - name: Build, test and push the image
         run: |
           image="ghcr.io/${GITHUB_REPOSITORY,,}:${GITHUB_REF_NAME#v}"
           docker build -f deploy/Dockerfile -t "$image" .
-          npx --yes deno@2.9.6 task smoke --data-dir /data \
+          npx --yes deno@2.9.10 task smoke --data-dir /data \
             docker run --rm --network host --volume smoke:/data "$image"
           echo "$GH_TOKEN" | docker login ghcr.io -u "$GITHUB_ACTOR" --password-stdin
           docker push "$image"

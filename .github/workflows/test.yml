@@ -14,7 +14,7 @@ jobs:
     runs-on: ubuntu-latest
     # .ci/run installs Debian's Chromium and nginx, and needs to be root for that.
     container:
-      image: node:24-bookworm
+      image: node:26-bookworm
       # Without --privileged, the network tests can't create namespaces, and are skipped.
       options: --init --privileged
     timeout-minutes: 90
@@ -39,6 +39,6 @@ jobs:
       - uses: actions/setup-node@v5
         with:
           # The oldest version that the README allows.
-          node-version: 20
-      - run: npx --yes deno@2.9.6 task first-steps
+          node-version: 26
+      - run: npx --yes deno@2.9.10 task first-steps
       - run: npm test -- quick unit-slow http-slow

@@ -4,7 +4,7 @@
  * @module
  */
 
-import { node24 } from "../../tests/nodejs/install.ts";
+import { nodePath } from "../../tests/nodejs/path.ts";
 import { LOAD_CORE } from "../peers/cores.ts";
 import { cpuMs, Window } from "./window.ts";
 
@@ -171,7 +171,7 @@ export async function runLoad<T>(
 ): Promise<T> {
   const script = new URL(program, import.meta.url).pathname;
   const resolution = modules === undefined ? [] : ["--no-config", "--node-modules-dir=manual"];
-  const start = runtime === "Node" ? [await node24()] : ["deno", "run", "-A", ...resolution];
+  const start = runtime === "Node" ? [nodePath()] : ["deno", "run", "-A", ...resolution];
   const pinned = ["taskset", "-c", String(LOAD_CORE), ...runtime === "native" ? [] : start, script];
   const output = await new Deno.Command("nice", {
     args: ["-n", String(niceness), ...pinned, JSON.stringify(plan)],

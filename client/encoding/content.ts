@@ -175,7 +175,7 @@ export function toText(bytes: Uint8Array): string {
 
 /** Decodes Base64. */
 export function fromBase64(text: string): Uint8Array<ArrayBuffer> {
-  // Node 24 and older browsers lack `Uint8Array.fromBase64()`, and `from()` calls back for each byte.
+  // Expo and older browsers lack `Uint8Array.fromBase64()`, and `from()` calls back for each byte.
   const binary = atob(text), bytes = new Uint8Array(binary.length);
   for (let at = 0; at < bytes.length; at++) bytes[at] = binary.charCodeAt(at);
   return bytes;

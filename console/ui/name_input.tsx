@@ -3,7 +3,7 @@ import type { JSX } from "preact";
 /** An input for a name, which browsers and phones must leave as it is typed. */
 export function NameInput(
   { onChange, ...attributes }:
-    & Omit<JSX.IntrinsicElements["input"], "onChange">
+    & Pick<JSX.IntrinsicElements["input"], "value" | "required" | "pattern" | "placeholder">
     & { readonly onChange: (value: string) => void },
 ) {
   return (

@@ -2,7 +2,7 @@
 /**
  * Writes `ursula` and `ursulactl` as single executable applications of Node for this platform, and
  * their licenses. This is `npm run binary [FOLDER]`; the default folder is `dist`.
- * See https://nodejs.org/docs/latest-v24.x/api/single-executable-applications.html
+ * See https://nodejs.org/docs/latest-v26.x/api/single-executable-applications.html
  *
  * @module
  */
@@ -12,6 +12,7 @@ import { cp, mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import process from "node:process";
+import { findCommit } from "../../io/commit.ts";
 import { THREADS } from "../npm/bundle.js";
 import { readJson, ROOT, write, writeJson } from "../npm/convert.js";
 import { licenses } from "./licenses.js";
@@ -90,7 +91,7 @@ async function prepareBlob(program) {
   const to = join(work, program.name);
   const packages = join(server, "node_modules");
   const { main, assets } = await writeScripts(program, { packages, to, node });
-  await write(join(to, "commit"), commit());
+  await write(join(to, "commit"), findCommit() ?? "");
   await writeJson(join(to, "sea.json"), {
     main,
     assets: { ...assets, [embeddedUrl("dist/commit")]: "commit" },
@@ -99,12 +100,6 @@ async function prepareBlob(program) {
   });
   execFileSync(node, ["--experimental-sea-config", "sea.json"], { cwd: to, stdio: "pipe" });
   return join(to, "sea.blob");
-}
-
-/** The checkout's commit, or an empty string. The Node of this script may not run TypeScript. */
-function commit() {
-  const script = 'require("./io/commit.ts").findCommit() ?? ""';
-  return execFileSync(node, ["--print", script], { cwd: ROOT, encoding: "utf8" }).trim();
 }
 
 /**

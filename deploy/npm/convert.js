@@ -1,8 +1,7 @@
 // @ts-check
 /**
  * Converts the source for npm packages: to JavaScript, because Node runs no TypeScript from
- * `node_modules`, and to type declarations. The scripts in this folder are JavaScript because they
- * also have to run in Node 20.
+ * `node_modules`, and to type declarations.
  *
  * @module
  */

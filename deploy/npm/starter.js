@@ -10,6 +10,7 @@ import { existsSync } from "node:fs";
 import { cp, readdir, readFile, rename } from "node:fs/promises";
 import { join, resolve } from "node:path";
 import process from "node:process";
+import { quotedFor } from "../../protocol/shell.ts";
 import { ROOT, write } from "./convert.js";
 
 const [, , name] = process.argv;
@@ -34,9 +35,7 @@ for (const file of await readdir(join(ROOT, "dist/packages"))) {
 await write(join(project, "package.json"), `${JSON.stringify(manifest, null, 2)}\n`);
 await write(join(project, ".gitignore"), "node_modules/\ndist/\ndata/\nbackup/\n.env\n");
 execSync("npm install --no-audit --no-fund", { cwd: project, stdio: "inherit" });
-// This script runs on Node 20, which can't import `protocol/shell.ts`.
-const word = process.platform === "win32" ? `"${name}"` : `'${name.replaceAll("'", "'\\''")}'`;
-const folder = /^[\w./-]+$/.test(name) ? name : word;
+const folder = quotedFor(process.platform === "win32", name);
 console.log(`\nYour chat is ready:\n\n  cd ${folder}\n  npm test\n  npm start`);
 
 /**

@@ -73,8 +73,7 @@ export function configurationPage(): string {
     "",
     "The server reaches S3, JWKS endpoints, webhooks and the URLs of `/v1/proxy` through the proxy " +
     "in `HTTP_PROXY` or `HTTPS_PROXY`, except for the domains, addresses and networks in `NO_PROXY`. " +
-    "Connections between nodes never use it, but `ursulactl` does, so add your nodes to `NO_PROXY`. " +
-    "On Node, this needs version 24.5.",
+    "Connections between nodes never use it, but `ursulactl` does, so add your nodes to `NO_PROXY`.",
     "",
     "If the proxy or a server has a certificate from a private CA, put the CA's file " +
     "into `NODE_EXTRA_CA_CERTS`. This works on Deno, too. See also the " +

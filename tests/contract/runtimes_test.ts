@@ -2,6 +2,7 @@
 
 import { bundle } from "../client/bundle.ts";
 import { browserOptions, launchBrowser } from "../http/browser.ts";
+import { nodePath } from "../nodejs/path.ts";
 import { inChromium } from "./launchers/chromium.ts";
 import { installed } from "./launchers/install.ts";
 import { inProcess } from "./launchers/process.ts";
@@ -14,13 +15,13 @@ const CONCURRENCY = 4;
 
 const bundled = (name: string) => bundle(new URL(`./drivers/${name}`, import.meta.url));
 
-for (const [title, runtime] of [["Node 20", "node"], ["Bun", "bun"]] as const) {
+for (const [title, runtime] of [["Node", nodePath], ["Bun", () => installed("bun")]] as const) {
   Deno.test(`the TypeScript client keeps the contract on ${title}`, async (test) => {
     await using resources = new AsyncDisposableStack();
     const file = await Deno.makeTempFile({ suffix: ".mjs" });
     resources.defer(() => Deno.remove(file));
     await Deno.writeTextFile(file, await bundled("stdio_main.ts"));
-    await runScenarios(test, inProcess([await installed(runtime), file]), SHORT_SET, CONCURRENCY);
+    await runScenarios(test, inProcess([await runtime(), file]), SHORT_SET, CONCURRENCY);
   });
 }
 

@@ -11,9 +11,9 @@ const CHECKS = {
   garage: "command -v garage",
   promtool: "command -v promtool",
   nginx: "command -v nginx",
-  "Python 3.11 with venv":
-    "python3 -c 'import ensurepip, sys; sys.exit(sys.version_info < (3, 11))'",
-  "Rust 1.88": "cargo --version | grep -E ' 1\\.(8[89]|9[0-9]|[0-9]{3})\\.'",
+  "Python 3.15 with venv":
+    "python3 -c 'import ensurepip, sys; sys.exit(sys.version_info < (3, 15))'",
+  "Rust 1.100": "cargo --version | grep -E ' 1\\.[0-9]{3}\\.'",
   "Go 1.23": "go version | grep -E 'go1\\.(2[3-9]|[3-9][0-9])'",
   // Tries what `tests/network/` does, because a kernel or a container can forbid each step.
   "network namespace with iproute2 and nftables": `setpriv --pdeathsig KILL \

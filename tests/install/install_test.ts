@@ -7,15 +7,13 @@
 
 import assert from "node:assert/strict";
 import { longTest } from "../long.ts";
-import { withNode24 } from "../nodejs/install.ts";
 import { OFFLINE, ROOT, run } from "./commands.ts";
 import { useCommonJs } from "./commonjs.ts";
 import { smokeTest } from "./smoke.ts";
 
 const folder = await Deno.makeTempDir({ prefix: "ursula-install-" });
-const NODE_24 = await withNode24();
 /** Also uses an empty cache, because the npm package must work by itself. */
-const ALONE = { ...OFFLINE, ...NODE_24, npm_config_cache: `${folder}/npm` };
+const ALONE = { ...OFFLINE, npm_config_cache: `${folder}/npm` };
 
 Deno.test.afterAll(() => Deno.remove(folder, { recursive: true }));
 
@@ -37,7 +35,7 @@ longTest(
   async (test) => {
     const checkout = `${folder}/checkout`;
     await run(folder, ["git", "clone", "--quiet", ROOT, checkout]);
-    await run(checkout, ["npm", "install", "--no-audit"], NODE_24);
+    await run(checkout, ["npm", "install", "--no-audit"]);
     assert.equal(
       await run(checkout, ["git", "status", "--short", "--ignored"]),
       "!! node_modules/\n",

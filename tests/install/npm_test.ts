@@ -6,7 +6,6 @@
 import assert from "node:assert/strict";
 import { cached } from "../cached.ts";
 import { isLong, variants } from "../long.ts";
-import { withNode24 } from "../nodejs/install.ts";
 import { documentedCommands, OFFLINE, ROOT, run } from "./commands.ts";
 import { smokeTest } from "./smoke.ts";
 
@@ -15,15 +14,14 @@ const DRY_RUN = "npm publish --dry-run --force";
 
 /** Returns environment variables with this major version of npm. */
 async function withNpm(major: number): Promise<{ readonly PATH: string }> {
-  const node = await withNode24();
   const folder = await cached(`npm-${major}`, async (building) => {
     await Deno.writeTextFile(`${building}/package.json`, "{}");
-    await run(building, ["npm", "install", "--no-audit", `npm@${major}`], node);
+    await run(building, ["npm", "install", "--no-audit", `npm@${major}`]);
   });
-  return { PATH: `${folder}/node_modules/.bin:${node.PATH}` };
+  return { PATH: `${folder}/node_modules/.bin:${Deno.env.get("PATH")}` };
 }
 
-for (const major of variants([12, 11, 10])) {
+for (const major of variants([12, 11])) {
   Deno.test(`with npm ${major}`, async (test) => {
     const folder = await Deno.makeTempDir({ prefix: "ursula-npm-" });
     await using cleanUp = new AsyncDisposableStack();
@@ -42,11 +40,10 @@ for (const major of variants([12, 11, 10])) {
       assert.match(await shell(`cd clone; ${DRY_RUN}`), /\+ @ursula\/server@/);
     });
 
-    await test.step("the installation brings its own Node 24", async () => {
-      const versions = "node_modules/.bin/node --version; ursula --version";
+    await test.step("the installation has the server's command", async () => {
       assert.match(
-        await shell(`mkdir app; cd app; ${installation}${versions}`),
-        /^v24\..*\nursula/m,
+        await shell(`mkdir app; cd app; ${installation}ursula --version`),
+        /^ursula \d/m,
       );
     });
 
@@ -69,11 +66,11 @@ for (const major of variants([12, 11, 10])) {
     });
 
     await test.step({
-      name: "the starter brings its own Node 24, and passes its tests",
+      name: "the starter passes its tests",
       ignore: !isLong,
       async fn() {
-        const printed = await shell(`${starter}cd my-chat; node_modules/.bin/node -v; npm test`);
-        assert.match(printed, /^v24\.[^]*\bpass [1-9]/m);
+        const printed = await shell(`${starter}cd my-chat; npm test`);
+        assert.match(printed, /\bpass [1-9]/);
       },
     });
   });

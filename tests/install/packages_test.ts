@@ -7,6 +7,7 @@ import assert from "node:assert/strict";
 import { cp } from "node:fs/promises";
 import { clientExamples } from "../client/examples.ts";
 import { freePorts } from "../cluster/ports.ts";
+import { installed } from "../contract/launchers/install.ts";
 import { runExamples } from "../docs/examples.ts";
 import { INSTALLED, installsOf } from "../docs/visible.ts";
 import { readProjectFile } from "../conventions/source.ts";
@@ -187,13 +188,13 @@ Deno.test("the example of @ursula/server/raft keeps every acknowledged write", a
 });
 
 Deno.test("an older Node says in one line what to do", async () => {
-  if (parseInt(await run(folder, ["node", "-p", "process.versions.node"], BEFORE)) >= 24) return;
+  const node = await installed("node");
   for (const program of ["ursula", "ursulactl"]) {
     const path = `${project}/node_modules/.bin/${program}`;
-    const { code, stderr } = await new Deno.Command(path, { args: ["--help"], env: BEFORE })
+    const { code, stderr } = await new Deno.Command(node, { args: [path, "--help"] })
       .output();
     assert.equal(code, 1);
-    assert.match(new TextDecoder().decode(stderr), /^ursula: .* needs Node 24.*node@24.*\n$/);
+    assert.match(new TextDecoder().decode(stderr), /^ursula: .* needs Node 26.*node@26.*\n$/);
   }
 });
 

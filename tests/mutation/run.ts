@@ -16,7 +16,7 @@ import { existsSync } from "node:fs";
 import { dirname, relative, resolve } from "node:path";
 import { fileURLToPath } from "node:url";
 import { cached } from "../cached.ts";
-import { node24 } from "../nodejs/install.ts";
+import { nodePath } from "../nodejs/path.ts";
 
 const ROOT = fileURLToPath(new URL("../../", import.meta.url));
 const STRYKER_VERSION = "9.0.1";
@@ -69,7 +69,7 @@ async function mutate(file: string, tests: readonly string[]): Promise<number> {
     await Deno.writeTextFile(`${folder}/config.json`, JSON.stringify(config));
     const args = [await stryker(), "run", `${folder}/config.json`];
     const env = { AWS_EC2_METADATA_DISABLED: "true" };
-    return (await new Deno.Command(await node24(), { args, cwd: ROOT, env }).spawn().status).code;
+    return (await new Deno.Command(nodePath(), { args, cwd: ROOT, env }).spawn().status).code;
   } finally {
     await Deno.remove(folder, { recursive: true });
   }

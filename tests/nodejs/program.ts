@@ -9,7 +9,7 @@ import { createHash } from "node:crypto";
 import { fileURLToPath } from "node:url";
 import { cached } from "../cached.ts";
 import { run } from "../install/commands.ts";
-import { node24 } from "./install.ts";
+import { nodePath } from "./path.ts";
 
 const ROOT = fileURLToPath(new URL("../../", import.meta.url));
 const PACKAGES = ["deno.json", "deno.lock", "package.json"];
@@ -27,16 +27,15 @@ export async function onNode(): Promise<readonly string[]> {
   const folder = await installPackages();
   // Starts of the server take half the time with it.
   Deno.env.set("NODE_COMPILE_CACHE", `${folder}/compiled`);
-  return [await node24(), ...KEEP_LINKS, `${folder}/source/mod.ts`];
+  return [nodePath(), ...KEEP_LINKS, `${folder}/source/mod.ts`];
 }
 
 let built: Promise<unknown> | undefined;
 
 /** Like {@linkcode onNode}, for the npm package. The first call builds it in `dist/npm`. */
 export async function fromNpmPackage(): Promise<readonly string[]> {
-  const node = await node24();
   await (built ??= run(ROOT, ["node", "deploy/npm/build.js"]));
-  return [node, ...KEEP_LINKS, `${await installPackages()}/source/dist/npm/mod.js`];
+  return [nodePath(), ...KEEP_LINKS, `${await installPackages()}/source/dist/npm/mod.js`];
 }
 
 /**

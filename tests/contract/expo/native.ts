@@ -50,7 +50,6 @@ async function send(
   const message = await new Promise<IncomingMessage>((resolve, reject) => {
     const sent = request(url, { method, headers: Object.fromEntries(headers) }, resolve);
     sent.on("error", reject).end(body);
-    // With the option `signal`, Node 20 crashes for an abort just after the end of the response.
     signal.addEventListener("abort", () => sent.destroy());
   });
   if (![301, 302, 303].includes(message.statusCode ?? 0)) return { message, url };

@@ -7,7 +7,8 @@
 import { spawnSync } from "node:child_process";
 import { cached } from "../../cached.ts";
 
-const VERSIONS = { node: "20.20.2", bun: "1.4.5", workerd: "1.20261116.1" };
+/** This Node is too old for the server, which has to say so. */
+const VERSIONS = { node: "24.24.0", bun: "1.4.5", workerd: "1.20261207.1" };
 
 /** Returns the path of a runtime's program. */
 export async function installed(name: keyof typeof VERSIONS): Promise<string> {

@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
 import { cached } from "../../cached.ts";
 import { ROOT } from "../../install/commands.ts";
-import { node24 } from "../../nodejs/install.ts";
+import { nodePath } from "../../nodejs/path.ts";
 
 type Variables = Readonly<Record<string, string>>;
 
@@ -42,7 +42,7 @@ export async function isolated(cwd: string, script: string, env?: Variables): Pr
 }
 
 /**
- * Returns a cached folder with a minimal Debian, these packages, Node 24 and npm. It has the host's
+ * Returns a cached folder with a minimal Debian, these packages, Node and npm. It has the host's
  * release, mirrors and certificate authorities.
  */
 export async function debian(packages: readonly string[]): Promise<string> {
@@ -64,7 +64,7 @@ export async function debian(packages: readonly string[]): Promise<string> {
     echo cafile=/etc/ssl/certs/ca-certificates.crt >> etc/npmrc`;
   const hash = createHash("sha256").update(script).digest("hex").slice(0, 12);
   const folder = await cached(`debian-${hash}`, async (building) => {
-    await isolated(building, script, { NODE: await node24() });
+    await isolated(building, script, { NODE: nodePath() });
   });
   return `${folder}/root`;
 }
