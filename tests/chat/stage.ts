@@ -20,12 +20,13 @@ import { freePorts } from "../cluster/ports.ts";
 import { launchBrowser } from "../http/browser.ts";
 import { eventually } from "../http/expect.ts";
 import { ROOT, run } from "../install/commands.ts";
+import { nodePath } from "../nodejs/path.ts";
 import { type ServerProcess, startServer } from "../server.ts";
 import { Operator } from "./operator.ts";
 import { Provider } from "./provider.ts";
 
 const STARTER = `${ROOT}deploy/starter`;
-const NODE = "node_modules/.bin/node";
+const NODE = nodePath();
 /** Pages and backends end before optimized code has paid for its compilation. */
 const V8_FLAGS = ["--max-optimized-bytecode-size=0", "--no-maglev", "--single-threaded-gc"];
 /** Node only saves what it has compiled when it exits, which a crash doesn't allow. */
@@ -146,7 +147,7 @@ export class Stage implements AsyncDisposable {
     if (serverUrl) this.#env.URSULA_URL = serverUrl;
     const options = { cwd: this.folder, env: this.#env };
     const child = this.#backend = spawn(
-      `${this.folder}/${NODE}`,
+      NODE,
       [...NODE_FLAGS, "main.ts"],
       options,
     );
@@ -161,7 +162,7 @@ export class Stage implements AsyncDisposable {
 
   /** Runs another backend until it reports a problem. Returns that, and whether it has started. */
   async problemWith(env: Record<string, string>): Promise<{ text: string; hasStarted: boolean }> {
-    const child = spawn(`${this.folder}/${NODE}`, [...V8_FLAGS, "main.ts"], {
+    const child = spawn(NODE, [...V8_FLAGS, "main.ts"], {
       cwd: this.folder,
       env: { ...this.#env, PORT: "0", ...env },
       timeout: 20_000,
@@ -245,5 +246,5 @@ async function build(folder: string): Promise<void> {
     await writeFile(`${folder}/${part}/package.json`, JSON.stringify({ type: "module", exports }));
     await symlink(`${folder}/${part}`, `${folder}/node_modules/${name}`);
   }
-  await run(folder, [`${folder}/${NODE}`, "node_modules/vite/bin/vite.js", "build"]);
+  await run(folder, [NODE, "node_modules/vite/bin/vite.js", "build"]);
 }

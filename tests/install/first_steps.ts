@@ -8,6 +8,7 @@
 import assert from "node:assert/strict";
 import { join, resolve } from "node:path";
 import { isWindows } from "../../io/runtime.ts";
+import { nodePath } from "../nodejs/path.ts";
 import { documentedCommands, ROOT, run } from "./commands.ts";
 import { killTest } from "./kill.ts";
 import { smokeTest } from "./smoke.ts";
@@ -36,7 +37,7 @@ Deno.test("the packages install", async (test) => {
   await using cleanUp = new AsyncDisposableStack();
   cleanUp.defer(() => Deno.remove(cwd, { recursive: true }));
   assert.match(await install(cwd, "ursula --version"), /^ursula \d/m);
-  const node = join(cwd, "node_modules/node/bin", isWindows ? "node.exe" : "node");
+  const node = nodePath();
   const installed = join(cwd, "node_modules/@ursula/server/dist/npm");
   const command = [node, `${installed}/mod.js`], ctl = [node, `${installed}/ctl/mod.js`];
 

@@ -300,8 +300,8 @@ Deno.test({ ...browserOptions, ignore: !isLong, name: "the starter works" }, asy
 /** Starts the starter, logs in, asks a question, and reloads the page. */
 async function chatIn(cwd: string): Promise<void> {
   const [port = 0] = freePorts(1);
-  await run(cwd, ["node_modules/.bin/node", "node_modules/vite/bin/vite.js", "build"]);
-  await using app = new Deno.Command(`${cwd}/node_modules/.bin/node`, {
+  await run(cwd, ["node", "node_modules/vite/bin/vite.js", "build"]);
+  await using app = new Deno.Command("node", {
     args: ["main.ts"],
     cwd,
     env: { PORT: String(port) },

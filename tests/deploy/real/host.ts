@@ -52,6 +52,7 @@ export async function debian(packages: readonly string[]): Promise<string> {
     [ -s sources ] || { echo "apt knows no Debian mirror: run apt-get update"; exit 1; }
     mmdebstrap --variant=minbase --include=${[
     "apt",
+    "libatomic1",
     ...packages,
   ]} "$VERSION_CODENAME" root - < sources
     install -D -m 644 {,root}/etc/ssl/certs/ca-certificates.crt
