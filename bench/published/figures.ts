@@ -88,10 +88,10 @@ export function machineOf(scenario: string): string {
   throw new Error(`results.json has no ${scenario}: run \`deno task bench --save ${scenario}\``);
 }
 
-/** The first two words of a machine's CPU model, such as "Intel Xeon". */
+/** The first two words of a machine's CPU model and its Node, such as "Intel Xeon, Node 24". */
 export function shortName(machine: Result["machine"]): string {
   const [, model = machine] = /cores of ([^,]+)/.exec(machine.replace(/\((?:R|TM)\)/g, "")) ?? [];
-  return model.split(/\s+/, 2).join(" ");
+  return model.split(/\s+/, 2).join(" ") + (/, Node \d+/.exec(machine)?.[0] ?? "");
 }
 
 /** Two significant digits by default, because rounds don't agree on more. */

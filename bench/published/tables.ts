@@ -5,6 +5,7 @@ import { RUNTIMES } from "../peers/ours.ts";
 import { readResults } from "../results.ts";
 import { median } from "../samples.ts";
 import { BYSTANDER_P99, FAN_OUT_SERVERS, READER_P99, subjectOf } from "../scenarios/fan_out.ts";
+import { GROWTHS } from "../scenarios/garbage_collection.ts";
 import { ACTIVITIES } from "../scenarios/neighbors.ts";
 import { MEGABYTES } from "../scenarios/snapshots.ts";
 import {
@@ -181,6 +182,19 @@ const TABLES: readonly Table[] = [
   ),
   spreadOf("sse", "SSE readers", { "p99.9, ms": "p99.9 ms" }),
   spreadOf("long-poll", "Long-polls"),
+  {
+    heading: "Garbage collection",
+    scenario: "garbage-collection",
+    corner: "Heap growth",
+    rows: asNamed(...Object.keys(GROWTHS)),
+    columns: {
+      "Full collections": "full collections",
+      "p99, ms": "p99 ms",
+      "p99.9, ms": "p99.9 ms",
+      "Mean memory, MiB": "mean MiB",
+      "Peak memory, MiB": "peak MiB",
+    },
+  },
   {
     heading: "Jobs",
     scenario: "jobs",

@@ -1,7 +1,7 @@
 /**
  * Replaces the first table below a heading of a page that has other text, too.
  *
- * @param heading text of a heading with `##`
+ * @param heading text of a heading with `##` or `###`
  * @param head titles of the columns, which find the table
  * @param caption one line for below the table, in italics. It replaces the caption that is there.
  * @throws Error if there is no such table
@@ -14,7 +14,7 @@ export function withTable(
   caption?: string,
 ): string {
   const table = new RegExp(
-    `(?<=^## ${heading}\\n(?:(?!#|\\| ${head[0]} ).*\\n)*)\\| ${
+    `(?<=^###? ${heading}\\n(?:(?!#|\\| ${head[0]} ).*\\n)*)\\| ${
       head.join(" +\\| ")
     } +\\|\\n(?:\\|.*\\n)+(?:\\n_.*_\\n)?`,
     "m",
