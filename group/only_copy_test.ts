@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { type Command, COMMAND_VERSION_MIN, type FoldSettings } from "../stream/mod.ts";
+import { type Command, type FoldSettings } from "../stream/mod.ts";
 import { appendOf, createOf, openBucketOf } from "../tests/fixtures/commands.ts";
 import { followOlderRules, givenShard } from "../tests/fixtures/shard.ts";
 
@@ -43,7 +43,7 @@ for (const isOwn of [false, true]) {
     if (isOwn) assert.equal(await submit(bind(SETTINGS)), "ok", "nothing changes");
 
     assert.equal(state.commandVersion, 9);
-    followOlderRules(shard, COMMAND_VERSION_MIN);
+    followOlderRules(shard, 22);
     assert.equal(await submit(bind(isOwn ? undefined : SETTINGS)), "ok");
     assert.equal(stream.rare?.folded?.stored?.number, 1);
   });

@@ -193,14 +193,9 @@ export interface CapturedPath {
   /** Set if the stream was deleted, but its path stays taken because it still has forks. */
   readonly is_gone?: boolean | undefined;
   readonly has_draft: boolean;
-  /**
-   * Whether the server can collect new messages for an existing stream in a draft, and then append
-   * them at once. See {@linkcode CopyStep.extends}.
-   */
+  /** Always true. `ursulactl` of 0.12.0 only uses {@linkcode CopyStep.extends} if it finds this. */
   readonly can_extend?: boolean | undefined;
-  /**
-   * Whether the server also supports {@linkcode CopyStep.extends} if the existing stream is a fork.
-   */
+  /** The same for forks. */
   readonly can_extend_fork?: boolean | undefined;
 }
 

@@ -31,6 +31,7 @@ export const RELEASES: readonly Release[] = [
   { commit: "0337166", commandVersion: 22 },
   { commit: "e6b1557", commandVersion: 22 },
   { commit: "2a97ac36", commandVersion: 22 },
+  { commit: "585d0ac3", commandVersion: 23 },
 ];
 /** The only release with which a rolling upgrade and a rollback must work. */
 export const PREVIOUS = RELEASES.at(-1) as Release; // the list isn't empty

@@ -19,12 +19,12 @@ import { streamRef } from "./stream_ref.ts";
 const DELETIONS_MAX = 16;
 /** How often to look for streams that were created meanwhile. */
 const ROUNDS_MAX = 10;
-/** How long to retry the check for forks. It gets 503 for as long as an older node leads a group. */
+/** How long to retry the check for forks. The streams are deleted by then, so it may fail. */
 const FORKS_RETRY_MS = 5_000;
 
 /** A page of a listing. */
 interface ListPage {
-  /** Whether it lists deleted streams. Older servers ignore the request for them. */
+  /** Whether it lists deleted streams. A proxy may have dropped the request for them. */
   readonly deleted?: boolean;
   readonly buckets?: readonly { readonly bucket_id: string }[];
   readonly streams?: readonly {

@@ -12,7 +12,7 @@ import type { ClusterView } from "../view.ts";
 const UNFINISHED = "upgrade";
 const ALREADY = "the upgrade was finished already";
 /** The first release that can read each command version. */
-const FIRST_RELEASE_WITH: Readonly<Record<number, string>> = { 22: "0.8.0", 23: "0.12.0" };
+const FIRST_RELEASE_WITH: Readonly<Record<number, string>> = { 23: "0.12.0", 24: "0.13.0" };
 
 /** Shows the version of each node, or has the cluster use the formats of the newest one. */
 export async function upgrade(

@@ -127,7 +127,7 @@ export const SUBSCRIPTION_ROUTES: readonly AdminRoute[] = [
         responses: {
           200: json("The dead letter is resolved if it is in this page.", EVENTS_RETRIED),
         },
-        errors: [...LETTER_ERRORS, "subscription_claimed", "upgrade_unfinished"],
+        errors: [...LETTER_ERRORS, "subscription_claimed"],
       },
     },
   },
@@ -157,7 +157,6 @@ async function resume(
 ): Promise<Reply> {
   const resumed = await resumeWebhooks(node.access, context.clock, node.otherLife);
   if ("unavailable" in resumed) return respondFailure(resumed);
-  if ("refused" in resumed) return respondError(resumed.refused);
   return respondJson(200, resumed satisfies WebhooksResumed);
 }
 
@@ -207,6 +206,5 @@ async function retryAll(admin: WithLetters, request: AdminRequest): Promise<Repl
 async function rotateKey({ context: { keys } }: InContext<"keys">): Promise<Reply> {
   const ring = await keys.rotate();
   if ("unavailable" in ring) return respondFailure(ring);
-  if ("refused" in ring) return respondError(ring.refused);
   return respondJson(200, { kid: ring.kid } satisfies WebhookKeyRotated);
 }

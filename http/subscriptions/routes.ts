@@ -480,7 +480,7 @@ export const SUBSCRIPTION_ROUTES: Routes<SubscriptionsContext> = {
       errors: [
         ...USUAL,
         ...OF_PAGES,
-        ...errors("subscription_claimed", "upgrade_unfinished"),
+        ...errors("subscription_claimed"),
       ],
     },
   },

@@ -190,24 +190,20 @@ Deno.test("a fold that runs out of memory takes no events from workers either", 
   assert.equal(await given.deleted(), 0);
 });
 
-for (const version of [SINCE.unusedStreams - 1, SINCE.unusedStreams]) {
-  Deno.test(`trim leaves a stream to its limit until the fold uses a message: version ${version}`, async () => {
-    using given = await givenTrimmed();
-    await given.run({ type: "close_cursors", id: SUBSCRIPTION.id, revision: 2 });
-    given.group.state.commandVersion = version;
-    given.group.versions.advance = () => undefined;
-    const earliest = async () => (await given.clock.run(3_000), factsOf(given.stream()).earliest);
-    await given.append("?a", "?b", "?c", "?d");
-    assert.equal(await earliest(), 0);
-    const calls = given.calls();
-    assert.deepEqual([await earliest(), given.calls(), given.driver.facts().due], [0, calls, 0]);
-    await given.run({ type: "retain", key: KEY, retention: { maxBytes: 8 } });
-    await given.append("?e");
-    assert.equal(await earliest(), 2);
-    await given.append("?f", "ok", "?g");
-    assert.equal(await earliest(), 16);
-  });
-}
+Deno.test("trim leaves a stream to its limit until the fold uses a message", async () => {
+  using given = await givenTrimmed();
+  await given.run({ type: "close_cursors", id: SUBSCRIPTION.id, revision: 2 });
+  const earliest = async () => (await given.clock.run(3_000), factsOf(given.stream()).earliest);
+  await given.append("?a", "?b", "?c", "?d");
+  assert.equal(await earliest(), 0);
+  const calls = given.calls();
+  assert.deepEqual([await earliest(), given.calls(), given.driver.facts().due], [0, calls, 0]);
+  await given.run({ type: "retain", key: KEY, retention: { maxBytes: 8 } });
+  await given.append("?e");
+  assert.equal(await earliest(), 2);
+  await given.append("?f", "ok", "?g");
+  assert.equal(await earliest(), 16);
+});
 
 Deno.test("trim goes on with skipped messages after the fold has published a state", async () => {
   using given = await givenTrimmed();

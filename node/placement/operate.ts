@@ -14,7 +14,7 @@ import {
 import type { GroupAccess, ResultOf } from "../../shard/mod.ts";
 import { nodeOf } from "../../storage/member.ts";
 import { askAll, isUnavailable } from "../routing/cluster.ts";
-import type { PlacementRefused, Placements } from "./placements.ts";
+import type { Placements } from "./placements.ts";
 import { resizeGroups } from "./sizes.ts";
 import { hasReplicas, lastIdOf, type PlacedNode, type PlacementTable } from "./table.ts";
 
@@ -24,7 +24,7 @@ export interface PlacementFailed {
 }
 
 /** The result of a change. */
-export type PlacementChanged = PlacementFailed | PlacementRefused | Unavailable | undefined;
+export type PlacementChanged = PlacementFailed | Unavailable | undefined;
 
 /** Time after which a blocked move is reported. Shorter delays are normal, as in a restart. */
 const STUCK_MS = 20_000;
@@ -248,6 +248,6 @@ async function decided(
     return "refused" in next ? undefined : { ...next, larger: undefined };
   });
   if (failure !== undefined) return failure;
-  if (changed === undefined || "refused" in changed || isUnavailable(changed)) return changed;
+  if (changed === undefined || isUnavailable(changed)) return changed;
   return await resizeGroups(access, changed, groups);
 }

@@ -10,11 +10,6 @@ export const PLACEMENT_GROUP = 0;
 /** Maximum attempts of a compare-and-set that loses to concurrent changes. */
 const ATTEMPTS_MAX = 20;
 
-/** The error if a placement table can't be created, because an upgrade is unfinished. */
-export interface PlacementRefused {
-  readonly refused: "upgrade_unfinished";
-}
-
 /**
  * The first table of a cluster, or why this node can't make it: a group has no leader, or has members
  * on `unlisted` nodes, whose addresses this node doesn't know.
@@ -60,7 +55,7 @@ export class Placements {
   async change(
     change: (table: PlacementTable | undefined) => PlacementTable | undefined,
     plan: (table: PlacementTable) => PlacementTable = planned,
-  ): Promise<PlacementTable | undefined | PlacementRefused | Unavailable> {
+  ): Promise<PlacementTable | undefined | Unavailable> {
     for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt++) {
       const before = await this.read();
       if (isUnavailable(before)) return before;
@@ -71,7 +66,6 @@ export class Placements {
       const command = { type: "place", version, table } as const;
       const result = await submitUntilKnown(this.#access, this.#clock, PLACEMENT_GROUP, command);
       if (isUnavailable(result)) return result;
-      if ("refused" in result) return { refused: "upgrade_unfinished" };
       const after = await this.read();
       if (isUnavailable(after)) return UNKNOWN;
       if (this.#version === version + 1 && JSON.stringify(after) === table) return after;

@@ -44,7 +44,7 @@ export type MissingBucket = "refuse" | "make";
  * that was created again in the meantime. If its outcome is unknown, the client is told so.
  *
  * Before command version 6, a create is an intent, too, and subscriptions outlive their bucket. Stored
- * data can have both, and a leader of 0.11.0 follows these rules until an upgrade is finished.
+ * data can have both.
  */
 export class Buckets {
   readonly #access: GroupAccess;

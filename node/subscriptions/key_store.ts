@@ -10,11 +10,6 @@ const GROUP = 0;
 /** How long keys are cached before they are read again, in case they were rotated. */
 const FRESH_MS = 10_000;
 
-/** The error if signing keys can't be created, because an upgrade is unfinished. */
-export interface KeysRefused {
-  readonly refused: "upgrade_unfinished";
-}
-
 /** The cluster's signing keys, which are created on first use. */
 export class KeyStore {
   readonly #access: GroupAccess;
@@ -41,12 +36,11 @@ export class KeyStore {
     // Fall back to the cached keys, which stay valid for a day after a rotation.
     if (isUnavailable(found)) return this.#ring ?? found;
     if (found.keys !== "") return this.#use(JSON.parse(found.keys));
-    const made = await this.#replace(0, []);
-    return "refused" in made ? { unavailable: "no_leader" } : unknownAsNoLeader(made);
+    return unknownAsNoLeader(await this.#replace(0, []));
   }
 
   /** Makes new keys. Old ones stay valid for a day. */
-  async rotate(): Promise<KeyRing | KeysRefused | Unavailable> {
+  async rotate(): Promise<KeyRing | Unavailable> {
     const found = await this.#access.ask(GROUP, "keys", {});
     if (isUnavailable(found)) return found;
     return await this.#replace(found.version, found.keys === "" ? [] : JSON.parse(found.keys));
@@ -55,7 +49,7 @@ export class KeyStore {
   async #replace(
     version: number,
     old: readonly SigningKey[],
-  ): Promise<KeyRing | KeysRefused | Unavailable> {
+  ): Promise<KeyRing | Unavailable> {
     const next = createSigningKey(this.#random);
     const keys = JSON.stringify(replaceSigningKey(old, next, this.#clock.wallMs()));
     const result = await submitUntilKnown(this.#access, this.#clock, GROUP, {
@@ -64,7 +58,6 @@ export class KeyStore {
       keys,
     });
     if (isUnavailable(result)) return result;
-    if ("refused" in result) return { refused: "upgrade_unfinished" };
     // Read the keys back, because another node may have won the race to replace them.
     const found = await this.#access.ask(GROUP, "keys", {});
     if (isUnavailable(found) || found.keys === "") return UNKNOWN;

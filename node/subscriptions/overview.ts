@@ -66,7 +66,7 @@ export async function resumeWebhooks(
   access: GroupAccess,
   clock: Clock,
   otherLife: string | undefined,
-): Promise<WebhooksResumed | Unavailable | { readonly refused: "upgrade_unfinished" }> {
+): Promise<WebhooksResumed | Unavailable> {
   const homes = await askAll(access, "subscriptions", { beside: otherLife });
   if (!Array.isArray(homes)) return homes;
   const command = { type: "resume", beside: otherLife ?? "" } as const;
@@ -76,7 +76,6 @@ export async function resumeWebhooks(
   );
   const results = await submitToGroups(access, clock, holding.map((group) => [group, command]));
   if (!Array.isArray(results)) return results;
-  if (results.some((result) => "refused" in result)) return { refused: "upgrade_unfinished" };
   await discardDrafts(access, clock);
   return {
     subscriptions: homes.reduce((sum, home) => sum + heldSubscriptions(home), 0),

@@ -23,7 +23,7 @@ import {
  */
 export type LetterRefusal =
   | PageRefusal
-  | { readonly refused: "upgrade_unfinished" | "subscription_claimed" };
+  | { readonly refused: "subscription_claimed" };
 
 /**
  * Lets workers process the events of open letters once more.
@@ -74,9 +74,6 @@ async function change(
     const command = { type: "change_letters", id, version, action, place, events } as const;
     const outcome = await submitUntilKnown(context.access, context.clock, group, command);
     if (isUnavailable(outcome)) return changed > 0 ? UNKNOWN : outcome;
-    if ("refused" in outcome && outcome.refused === "upgrade_unfinished") {
-      return { refused: outcome.refused };
-    }
     for (const state of "ok" in outcome && outcome.ok === "letters" ? outcome.states : []) {
       if (CHANGED_STATES[action].includes(state)) changed++;
       else if (state === "resolved") resolved++;

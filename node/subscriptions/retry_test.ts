@@ -61,15 +61,6 @@ Deno.test("events that were given up are processed once more, if they are still 
   driver.stop();
 });
 
-Deno.test("a retry that the group's command version lacks is refused, not counted as gone", async () => {
-  const all = await given(), { clock, access, driver, fail } = all;
-  await fail("demo/a");
-  driver.stop();
-  const refusal = { refused: "upgrade_unfinished" } as const;
-  access.submit = () => Promise.resolve(refusal);
-  assert.deepEqual(await clock.until(retryEvents(all, ID, "start")), refusal);
-});
-
 Deno.test("other messages in the stream for failures don't matter, however long they are", async () => {
   const { driver, fail, note, retryAll } = await given();
   await note("x".repeat(300_000));

@@ -2,7 +2,6 @@
 
 import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
-import { pathToFileURL } from "node:url";
 import {
   type ChatHandler,
   type ChatHandlerOptions,
@@ -13,11 +12,7 @@ import {
   readChat,
 } from "../../adapters/ai.ts";
 import { eventually, pause } from "../http/expect.ts";
-import { hasRelease, withRelease } from "../releases.ts";
 import { App, clientOf, messageOf, question, TEA } from "./ai_app.ts";
-
-/** 0.11.0, the last release that stores bodies. */
-const STORING_RELEASE = "2a97ac36";
 
 /** Lee's chat, in which the answer to A runs in a process of its own until `endAnswer()`. */
 class Chat implements AsyncDisposable {
@@ -42,10 +37,9 @@ class Chat implements AsyncDisposable {
   /** Replaces the process that gets requests. */
   async deploy(
     options: Partial<ChatHandlerOptions> = {},
-    create = createChatHandler,
   ): Promise<void> {
     await this.#backend?.close();
-    this.app.backend = this.#backend = create({
+    this.app.backend = this.#backend = createChatHandler({
       ursula: this.app.ursula,
       streamOf: () => this.app.stream,
       answer: ({ messages, body }) => {
@@ -283,35 +277,4 @@ Deno.test("questions are taken over in each stored form", async () => {
   chat.endAnswer();
   await eventually(() => chat.calls.length === 3, "all are answered");
   assert.deepEqual(chat.calls, [["mB", { key: "stored" }], ["mC", {}], ["mD", { key: "hashed" }]]);
-});
-
-Deno.test({
-  name: "a backend of 0.11.0 orphans a question without its body, and a new one brings it back",
-  ignore: !await hasRelease(STORING_RELEASE),
-  async fn() {
-    const load = (folder: string) => import(pathToFileURL(`${folder}/adapters/ai.ts`).href);
-    const old = await withRelease(STORING_RELEASE, load, "adapters");
-    await using chat = await Chat.begin();
-    const page = await chat.open();
-    await chat.queue(page, "B", { key: "secret" });
-    await chat.queue(page, "C", { key: "again" });
-    await chat.post({ change: question("X"), body: { key: "secret without a sender" } });
-    await chat.queue(page, "D");
-    await chat.deploy({}, old.createChatHandler);
-    await chat.queue(page, "E", { key: "stored" });
-    chat.endAnswer();
-    await chat.app.shows("A | Tea | D | Tea | E | Tea | B | C | X | ready", page);
-    assert.deepEqual([[...page.view.orphaned], page.view.error], [["B", "C", "mX"], undefined]);
-    await page.regenerate({ messageId: "C" });
-
-    await chat.deploy();
-    await chat.app.shows("A | Tea | D | Tea | E | Tea | C | Tea | B | Tea | X | ready", page);
-    assert.deepEqual(chat.calls, [
-      ["D", {}],
-      ["E", { key: "stored" }],
-      ["C", { key: "again" }],
-      ["B", { key: "secret" }],
-    ]);
-    assert.doesNotMatch(await chat.log(), /secret/);
-  },
 });

@@ -1,10 +1,9 @@
-/** Retrying one dead letter in a cluster with nodes of the last release, and after the upgrade. */
+/** Dead letters in a cluster with nodes of the last release, and after the upgrade. */
 
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { GiveUp, Ursula } from "../../client/mod.ts";
 import { ADMIN_PATHS } from "../../protocol/mod.ts";
-import { SINCE } from "../../stream/mod.ts";
 import { assertStatus, eventually } from "../http/expect.ts";
 import { isLong } from "../long.ts";
 import { hasRelease, PREVIOUS, withRelease } from "../releases.ts";
@@ -43,13 +42,10 @@ async function checkUpgrade(cluster: Cluster): Promise<void> {
     await eventually(async () => {
       return (await orderLeader(cluster, ADMIN_PATHS.transfer(0, leader.id))).status === 200;
     }, `node ${leader.id} leads`);
-    const id = ids[at] ?? "", path = ADMIN_PATHS.retryEvent(null, "packer", "-1", id);
-    await assert.rejects(jobsAt(older).retryOne(id), { status: 404 });
-    assertStatus(await send(older.adminUrl + path, "POST"), 404);
-    assertStatus(await send(newer.adminUrl + ADMIN_PATHS.onNode(older.id, path), "POST"), 404);
-    await givesUp(4 - at);
-    // The command names its events, so any release applies it to this one alone.
-    assert.equal(await jobs.retryOne(id), true);
+    for (const node of [older, newer]) {
+      assert.deepEqual(await Array.fromAsync(jobsAt(node).failed(), ({ id }) => id), ids);
+    }
+    assert.equal(await jobs.retryOne(ids[at] ?? ""), true);
     await givesUp(3 - at);
   }
   assert.equal(await jobsAt(older).discard(ids[2] ?? ""), true);
@@ -60,14 +56,13 @@ async function checkUpgrade(cluster: Cluster): Promise<void> {
   for (const node of cluster.nodes) {
     const letters = await Array.fromAsync(jobsAt(node).failed());
     const states = letters.map(({ status, discarded }) => discarded ? "discarded" : status);
-    assert.deepEqual(states, ["open", "open", "resolved", "discarded"]);
+    assert.deepEqual(states, ["open", "open", "discarded", "discarded"]);
   }
 }
 
 Deno.test({
-  name: "nodes of the last release never take the retry of one dead letter for that of all",
-  ignore: !(isLong && PREVIOUS.commandVersion < SINCE.rememberingDiscards &&
-    await hasRelease(PREVIOUS.commit)),
+  name: "nodes of the last release list, retry and discard dead letters",
+  ignore: !(isLong && await hasRelease(PREVIOUS.commit)),
   fn: () =>
     withRelease(PREVIOUS.commit, async (folder) => {
       const old = [Deno.execPath(), "run", "-A", "--unstable-net", join(folder, "mod.ts")];

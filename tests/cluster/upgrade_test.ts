@@ -12,7 +12,7 @@ import { findCommit } from "../../io/commit.ts";
 import { COMMAND_VERSION, COMMAND_VERSION_MIN } from "../../stream/mod.ts";
 import { ctl, ctlJson } from "../ctl/ctl.ts";
 import { Supervisor } from "../ctl/supervisor.ts";
-import { assertError, assertStatus, eventually } from "../http/expect.ts";
+import { assertStatus, eventually } from "../http/expect.ts";
 import { isLong } from "../long.ts";
 import { hasRelease, PREVIOUS, type Release, RELEASES, withRelease } from "../releases.ts";
 import { Cluster, type ClusterOptions } from "./cluster.ts";
@@ -73,7 +73,7 @@ await releaseTest(
     withOldCluster(commandOf(folder), {}, async ({ cluster }) => {
       await Load.during(cluster, { streams: 12, readers: 0 }, async (load) => {
         const node = cluster.node(3),
-          advice = /stop all nodes.* first upgrade them all to 0\.11/;
+          advice = /stop all nodes.* first upgrade them all to 0\.12/;
         await node.stop();
         node.command = undefined;
         await node.launch();
@@ -200,7 +200,7 @@ async function upgradeNodeByNode(operated: Operated): Promise<void> {
     for (const name of ["jobs", "plain"]) {
       assertStatus(await put(`/v1/stream/upgrade/${name}`, 1), 201);
     }
-    assertError(await put("/upgrade/jobs/snapshot/2", "one"), "upgrade_unfinished");
+    assertStatus(await put("/upgrade/jobs/snapshot/2", "one"), 202);
     // Node 2 gets this entry from the log when it has the old release again.
     await cluster.node(2).stop();
     assertStatus(await put("/upgrade/plain/snapshot/2", "one"), 204);

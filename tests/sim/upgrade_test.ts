@@ -25,10 +25,7 @@ async function oldCluster(memory = false, version = OLD): Promise<ClusterStage> 
   return stage;
 }
 
-/**
- * Creates a stream with an open job, and publishes a snapshot after it. The new rules make that
- * pending, and under the old ones it is refused. Returns whether the new rules applied.
- */
+/** Publishes a snapshot that an open job makes pending. Returns whether the newest rules applied. */
 async function hasNewRules(stage: ClusterStage, at: SimNode, key: string): Promise<boolean> {
   await stage.create(at, key);
   const set = { id: `/${key}`, version: 1, revision: 1, home: 0, links: [key] };
@@ -39,9 +36,8 @@ async function hasNewRules(stage: ClusterStage, at: SimNode, key: string): Promi
   const publication = { key, incarnation: undefined, offset: 1, ...state };
   const result = await stage.do(at, ({ snapshots }) => snapshots.publish(publication));
   assert.equal(await stage.text(at, key), "x");
-  if ("isPending" in result) return true;
-  assert.deepEqual(result, { refused: "upgrade_unfinished" });
-  return false;
+  assert.ok("isPending" in result);
+  return stage.group(stage.leader() ?? assert.fail()).state.commandVersion === COMMAND_VERSION;
 }
 
 async function restart(stage: ClusterStage, node: SimNode, commandVersion?: number) {
@@ -128,18 +124,6 @@ Deno.test("nodes can be upgraded and downgraded one by one, until an operator fi
   assert.deepEqual(await finish(stage, stage.node(1)), { ...FINISHED, groups: 0 });
   const text = Array.from({ length: seq }, (_, i) => `${i};`).join("");
   for (const node of stage.nodes) assert.equal(await stage.text(node, KEY), text);
-});
-
-Deno.test("a command of the new version is refused until the upgrade is finished", async () => {
-  const stage = await oldCluster();
-  for (const node of stage.nodes) await restart(stage, node);
-  const promote = (node: SimNode) =>
-    stage.do(node, ({ access }) => access.submit(0, { type: "promote", cuts: [] }));
-  for (const node of stage.nodes) {
-    assert.deepEqual(await promote(node), { refused: "upgrade_unfinished" });
-  }
-  assert.deepEqual(await finish(stage, stage.node(1)), FINISHED);
-  for (const node of stage.nodes) assert.deepEqual(await promote(node), { ok: "done" });
 });
 
 Deno.test("a new leader promotes a snapshot that became pending under an earlier one", async () => {

@@ -19,7 +19,7 @@ DELETIONS_MAX = 16
 ROUNDS_MAX = 10
 """How often to look for streams that were created meanwhile."""
 FORKS_RETRY = 5.0
-"""Seconds to retry the check for forks. It gets 503 for as long as an older node leads a group."""
+"""Seconds to retry the check for forks. The streams are deleted by then, so it may fail."""
 
 type StreamOf = Callable[[str], AsyncStream[Any]]
 
@@ -56,7 +56,7 @@ class Deletion:
     kept_for_forks: list[str]
     """The full names of the matching deleted streams whose data forks keep, even earlier ones."""
     forks_unchecked: UrsulaError | None
-    """Why the server didn't tell whether forks keep data, such as during an upgrade."""
+    """Why the server didn't tell whether forks keep data, such as during an outage."""
 
 
 async def list_streams(

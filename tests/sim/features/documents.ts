@@ -55,11 +55,6 @@ export class Editors implements FeatureUsers {
     this.#trims = random.chance(0.4);
   }
 
-  /** A leader of the last release would trim it. */
-  get #hasPicture(): boolean {
-    return this.#trims && !this.#world.wasOlder;
-  }
-
   async run(): Promise<void> {
     const world = this.#world, random = this.#random, pages = this.#pages;
     // Otherwise, the first provider creates the bucket and the fold, whose state is never stored.
@@ -67,7 +62,7 @@ export class Editors implements FeatureUsers {
       const bucket = new Caller(world, "owner").ursula.bucket(BUCKET);
       await bucket.create();
       await bucket.fold.set("yjs", { trim: this.#trims, snapshotEvery: 300 });
-      if (this.#hasPicture) {
+      if (this.#trims) {
         const request = { method: "PUT", body: PICTURE.bytes };
         await new Caller(world, "owner").connect().send(`/${PICTURE.name}`, request);
       }
@@ -93,7 +88,7 @@ export class Editors implements FeatureUsers {
     const letters = looksOf(newcomer.doc).flat().map(([letter]) => letter).sort().join("");
     const expected = [...this.#letters].sort().join("");
     if (letters !== expected) throw violation(`it has the letters ${letters}, not ${expected}`);
-    if (this.#hasPicture) {
+    if (this.#trims) {
       const { body } = await new Caller(this.#world, "owner").connect().send(`/${PICTURE.name}`);
       if (body.length !== PICTURE.bytes.length) throw violation("its picture was trimmed");
     }

@@ -27,9 +27,9 @@ const NEGLECT_MS_MAX = 4_000;
  * bucket. No state may lose a message, unless the owner discards it.
  */
 export function folds(scene: Scene): Trait {
-  const { random, world: { wasOlder = false } } = scene;
+  const { random } = scene;
   const ofBucket = () => scene.owner.ursula.bucket(BUCKET).fold;
-  if (!wasOlder) scene.kind = withNumericKeys(scene.kind);
+  scene.kind = withNumericKeys(scene.kind);
 
   async function bind(target: Settings, fold: Fold, replace = rebuilds): Promise<void> {
     const { isSettled } = target.owner;
@@ -72,7 +72,7 @@ export function folds(scene: Scene): Trait {
       // The next fold has to begin with this snapshot, and not with the older state that was kept.
       await scene.append(history, [scene.nextMessage()]);
       await history.appending;
-      await publish(scene, history, history.stored);
+      await publish(history, history.stored);
     }
     if (!hadFold || !scene.hasFold) await bind(history, fold);
   }
@@ -86,7 +86,7 @@ export function folds(scene: Scene): Trait {
     if (!mayNeglect || !history.hasFold || history.limits === undefined) return;
     mayNeglect = false;
     history.hasLost = true;
-    if (!await unbind(history, history.stream.fold, !wasOlder)) return;
+    if (!await unbind(history, history.stream.fold, true)) return;
     await scene.append(history, Array.from({ length: 8 }, () => scene.nextMessage()));
     await scene.pause(NEGLECT_MS_MAX);
     await bind(history, history.stream.fold);
@@ -94,7 +94,7 @@ export function folds(scene: Scene): Trait {
 
   const usesBucket = random.chance(0.5);
   /** Whether each binding of a module is another build. */
-  const rebuilds = !wasOlder && random.chance(0.5);
+  const rebuilds = random.chance(0.5);
   // A fork gets the fold of its bucket, which can't read the state of another build in its source.
   const usesOwn = !(usesBucket && rebuilds);
   let mayNeglect = !usesBucket && random.chance(NEGLECT_CHANCE);
@@ -114,12 +114,10 @@ export function folds(scene: Scene): Trait {
             ? rebindStream(history)
             : withoutLimits(scene, [history], () => rebindStream(history)),
       },
-      ...!wasOlder && {
-        "replace a fold": (history) =>
-          usesBucket && (!usesOwn || random.chance(0.5))
-            ? bind(scene, ofBucket(), true)
-            : bind(history, history.stream.fold, true),
-      },
+      "replace a fold": (history) =>
+        usesBucket && (!usesOwn || random.chance(0.5))
+          ? bind(scene, ofBucket(), true)
+          : bind(history, history.stream.fold, true),
       ...mayNeglect && { "leave it without a fold": neglect },
       ...usesBucket && {
         "bind the bucket's fold again": () => withoutLimits(scene, scene.living, rebindBucket),
@@ -164,7 +162,7 @@ export function failingFolds(scene: Scene): Trait {
   /** Skips the message at which the fold has failed. Returns false if there is none. */
   async function repair(history: History): Promise<boolean> {
     const failed = await checkFold(history);
-    if (failed !== undefined) await publish(scene, history, failed + 1);
+    if (failed !== undefined) await publish(history, failed + 1);
     return failed !== undefined;
   }
 

@@ -7,7 +7,7 @@
 
 import type { Stream } from "../../../client/mod.ts";
 import { oneOf } from "../plan.ts";
-import { Caller, unless } from "./caller.ts";
+import { Caller } from "./caller.ts";
 import type { History } from "./history.ts";
 import type { Scene, Trait } from "./scene.ts";
 
@@ -36,8 +36,6 @@ export function messagesForLater(scene: Scene): Trait {
   async function appendLater(history: History): Promise<void> {
     await history.appending;
     const stream = streamOf(history), key = `${keys++}`;
-    // Until an upgrade is finished, nothing can wait.
-    if (await unless(/upgrade_unfinished/, stream.cancel("none")) === undefined) return;
     const fate = oneOf(random, ["alone", "replaces", "cancels", "leaves"]);
     if (fate !== "alone") await stream.append(`never ${key}`, { deliverAt: NEVER, key });
     if (fate === "cancels") return void await stream.cancel(key);

@@ -15,7 +15,6 @@ const USERS_MAX = 4;
 
 /** The settings must reach every group, also one that joins the bucket later, and outlast all faults. */
 export function bucketPolicy({ world, clerk: { ursula } }: Scene): Trait {
-  if (world.wasOlder) return {};
   const bucket = ursula.bucket("plans"), quotas: number[] = [];
 
   /** Every second user has a larger quota. */

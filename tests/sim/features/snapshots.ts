@@ -38,7 +38,7 @@ export function snapshots(scene: Scene): Trait {
         const count = history.stored - random.below(4);
         // Without any good message, the state is empty, which only a repair may publish.
         const isEmpty = history.messages.slice(0, count).every((message) => message === POISON);
-        if (!isEmpty) await publish(scene, history, count);
+        if (!isEmpty) await publish(history, count);
       },
     },
     async audit() {
@@ -53,15 +53,13 @@ export function snapshots(scene: Scene): Trait {
 }
 
 /** Publishes the state after this number of messages, unless a fold with `trim` forbids it. */
-export async function publish({ world }: Scene, history: History, count: number): Promise<void> {
+export async function publish(history: History, count: number): Promise<void> {
   if (count <= 0) return;
   const { stream, messages } = history;
   history.published = Math.max(history.published, count);
-  // Under the old rules, a leader can't see a job that is reopened while it proposes the snapshot.
-  if (world.wasOlder || messages.slice(0, count).includes(POISON)) {
+  if (messages.slice(0, count).includes(POISON)) {
     history.forced = Math.max(history.forced, count);
   }
   const request = stream.publishSnapshot(history.stateAfter(count), history.offsetAfter(count));
-  const refusals = world.wasOlder ? /fold_publishes|upgrade_unfinished/ : /fold_publishes/;
-  if (await unless(refusals, request)) history.accepted = Math.max(history.accepted, count);
+  if (await unless(/fold_publishes/, request)) history.accepted = Math.max(history.accepted, count);
 }

@@ -48,8 +48,6 @@ export function parallelWorkers(scene: Scene): Trait {
 /** Workers put events off, and give some up. The others must still arrive, in order. */
 export function decidingWorkers(scene: Scene): Trait {
   const { random, world } = scene;
-  // Until an upgrade is finished, an event that is given up comes again for ever.
-  if (world.wasOlder) return pulled(scene, "deciding", 3);
   const decide = (handle: Handle): Handle => async (events) => {
     if (!world.draining && random.chance(RETRY_CHANCE)) {
       throw new RetryLater(random.below(RETRY_MS_MAX), { counts: random.chance(0.5) });

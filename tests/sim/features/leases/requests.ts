@@ -2,7 +2,7 @@ import { oneOf } from "../../plan.ts";
 import type { Scene } from "../scene.ts";
 
 const RETRY_MS_MAX = 200;
-const TEMPORARY = /^(424|429|503) |subscription_busy|upgrade_unfinished/;
+const TEMPORARY = /^(424|429|503) |subscription_busy/;
 
 /** A request with JSON. */
 export interface JsonRequest {
