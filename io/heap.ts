@@ -13,15 +13,15 @@ import { isDeno, isGranted } from "./runtime.ts";
 const MiB = 2 ** 20;
 
 /**
- * Size of V8's young generation on machines with at least `YOUNG_FULL_FROM` bytes of memory.
- * With less memory, it is proportionally smaller.
+ * V8's young generation has three spaces. Each gets this part of the machine's memory, rounded up to a
+ * power of two, and at most `YOUNG_SPACE_BYTES_MAX`.
  */
-const YOUNG_BYTES_MAX = (isDeno ? 96 : 192) * MiB;
-const YOUNG_FULL_FROM = 4096 * MiB;
+const YOUNG_SPACE_PART = 1 / 128;
+const YOUNG_SPACE_BYTES_MAX = 32 * MiB;
 
 /**
- * Allocating a buffer this large triggers a GC. It is never written, so it uses no memory. After V8
- * 13, it only counts as growth of the heap, so a large heap needs a larger one (`collectSoon()`).
+ * Allocating a buffer this large triggers a GC. It is never written, so it uses no memory. From V8
+ * 15, it only counts as growth of the heap, so a large heap needs a larger one (`collectSoon()`).
  */
 const PRESSURE_BYTES = 256 * MiB;
 /** A buffer above half of the heap's limit can make V8 collect in one long pause. */
@@ -43,10 +43,11 @@ const GROWTH_BYTES = 8 * MiB;
 const ROOM_PART = 1 / 3;
 
 /**
- * V8 13 starts a major collection for every 64 MiB of new buffers, although a minor one would free
- * them. The flag lifts this limit, as later versions do, and lets a few hundred MiB pile up instead.
+ * Before version 15, V8 starts a major collection for every 64 MiB of new buffers, although a minor one
+ * would free them. The flag lifts this limit, and lets a few hundred MiB pile up instead. Later versions
+ * reject it. `tests/nodejs/heap_check.ts` counts the collections.
  */
-const HAS_BUFFER_LIMIT = !isDeno && process.versions.v8.startsWith("13.");
+const HAS_BUFFER_LIMIT = !isDeno && parseInt(process.versions.v8) < 15;
 const NO_BUFFER_LIMIT = "external-memory-accounted-in-global-limit";
 /**
  * How much a heap may grow before the next major collection. V8 allows this much under a heavy load,
@@ -77,8 +78,8 @@ export function heapLimitBytes(machineBytes: number, flags: string = visibleFlag
   const limit = v8.getHeapStatistics().heap_size_limit;
   const given = [...flags.matchAll(/max[-_]old[-_]space[-_]size=([1-9]\d*)/g)].at(-1)?.[1];
   if (given !== undefined) return Math.min(limit, Number(given) * MiB);
-  const young = YOUNG_BYTES_MAX * Math.min(1, machineBytes / YOUNG_FULL_FROM);
-  return Math.max(limit - young, limit / 8);
+  const spaceBytes = 2 ** Math.ceil(Math.log2(machineBytes * YOUNG_SPACE_PART));
+  return Math.max(limit - 3 * Math.min(spaceBytes, YOUNG_SPACE_BYTES_MAX), limit / 8);
 }
 
 /**

@@ -26,6 +26,9 @@ Deno.test("heapLimitBytes() believes the last flag, and otherwise leaves out the
   const flags = "--max-old-space-size=64 --max-semi-space-size=2 --max_old_space_size=128";
   assert.equal(heapLimitBytes(2 ** 34, flags), 128 * 2 ** 20);
   assert.equal(heapLimitBytes(2 ** 34, ""), v8.getHeapStatistics().heap_size_limit - 96 * 2 ** 20);
+  const youngOf = (machineMib: number) =>
+    (v8.getHeapStatistics().heap_size_limit - heapLimitBytes(machineMib * 2 ** 20, "")) / 2 ** 20;
+  assert.deepEqual([512, 2048, 3072].map(youngOf), [12, 48, 96]);
 });
 
 Deno.test("limitGarbage() has V8 collect a large heap, but only near the memory limit", async () => {

@@ -4,7 +4,7 @@ import { isDeno } from "../io/runtime.ts";
 import { startThread } from "../io/thread.ts";
 import type { MemoryBudget } from "../node/memory_budget.ts";
 
-/** Limit for V8's young generation in a thread for S3 requests. The default is up to 192 MiB. */
+/** Limit for V8's young generation in a thread for S3 requests. The default is up to 96 MiB. */
 const STORE_YOUNG_MIB = 12;
 
 /**

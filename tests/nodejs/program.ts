@@ -61,5 +61,7 @@ export async function assertPassesOnNode(script: string, flags: readonly string[
   const [program = "", ...start] = await onNode();
   const args = [...flags, ...start.map((arg) => arg.replace(/mod\.ts$/, `tests/nodejs/${script}`))];
   const { success, stdout, stderr } = await new Deno.Command(program, { args }).output();
-  assert.ok(success, [stdout, stderr].map((bytes) => new TextDecoder().decode(bytes)).join(""));
+  const output = [stdout, stderr].map((bytes) => new TextDecoder().decode(bytes)).join("");
+  assert.ok(success, output);
+  assert.doesNotMatch(output, /unrecognized flag/, "V8 knows each flag that the script has set");
 }
