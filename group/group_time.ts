@@ -1,6 +1,7 @@
 import type { Clock } from "../io/mod.ts";
 import {
   type Command,
+  type DueTimes,
   type GroupState,
   KEYS_PER_COMMAND_MAX,
   type RetentionClock,
@@ -19,6 +20,13 @@ const JUMP_MS = 1_500;
  * skipped.
  */
 const SETTLE_MS = 5 * 60_000;
+/**
+ * After the clock jumps forward, scheduled messages in this last part of the skipped interval
+ * don't wait until it is trusted, because a restart looks like a jump, too.
+ */
+const RESTART_MS = 60_000;
+/** A clock jump longer than this is more likely a wrong clock than a node that was off or idle. */
+const IDLE_MS_MAX = 31 * 24 * 3_600_000;
 /**
  * If no other clock agrees, wait for this fraction of the jump if that exceeds `SETTLE_MS`, so that
  * an operator can notice a wrong clock. After real downtime, streams expire late by this much.
@@ -118,6 +126,24 @@ export class GroupTime {
    */
   jumpedTo(): number | undefined {
     return this.#doubtedMs === undefined ? undefined : this.#wallOffset + this.#doubtedMs;
+  }
+
+  /**
+   * Returns which scheduled messages are due. After a large clock jump, those in the skipped
+   * interval wait until the clock is trusted. Later ones don't, or every start after an idle hour
+   * would delay them.
+   *
+   * @param trustedIndex the last log entry from before the jump
+   * @param aheadMs also includes the messages that are due within this time
+   */
+  dueTimes(monotonicMs: number, trustedIndex: number, aheadMs: number): DueTimes {
+    const whole = (ms: number): number => Math.max(0, Math.floor(ms));
+    const wallMs = this.wallDate(monotonicMs), jumpedMs = this.jumpedTo();
+    const dateMs = whole(Math.min(this.date(monotonicMs), wallMs)) + aheadMs;
+    if (jumpedMs === undefined) return { dateMs };
+    const afterMs = Math.max(dateMs, whole(jumpedMs - RESTART_MS));
+    const afterIndex = wallMs - dateMs > IDLE_MS_MAX ? trustedIndex : 0;
+    return { dateMs, jump: { afterMs, toMs: whole(wallMs) + aheadMs, afterIndex } };
   }
 
   /**

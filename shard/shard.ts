@@ -28,6 +28,7 @@ import { factsOf, type GroupFacts, type JournalFacts, type ShardOwnFacts } from 
 import type { FitnessMonitor } from "./fitness/mod.ts";
 import { GroupTicks } from "./group_ticks.ts";
 import type { CoreContention, Lane } from "./lane.ts";
+import { deliverAndClose, isDeliveringClose } from "./later/closes.ts";
 import { Admission } from "./load/admission.ts";
 import type { DiskPace, DiskRoom } from "./load/disk.ts";
 import { Durations } from "./load/durations.ts";
@@ -284,9 +285,28 @@ export class Shard {
     const damaged = leads ? replica.prefetch(command) : undefined;
     if (damaged !== undefined) return done(damaged);
     if (!state.mayHaveQuotas || !leads || !quotas) {
-      return this.#propose(group, command, done, sharedBody);
+      return this.#submit(replica, command, done, sharedBody);
     }
-    quotas.admit(state, command, done, (done) => this.#propose(group, command, done, sharedBody));
+    quotas.admit(state, command, done, (done) => this.#submit(replica, command, done, sharedBody));
+  }
+
+  /** Proposes a command, and before a close, the deliveries that it needs. */
+  #submit(
+    replica: Group,
+    command: Command,
+    done: (result: CommandResult) => void,
+    sharedBody?: SharedBody,
+  ): void {
+    if (!isDeliveringClose(command) || !replica.leads) {
+      return this.#propose(replica.id, command, done, sharedBody);
+    }
+    deliverAndClose(replica, this.#clock, command, (next, done) => {
+      if (next.type !== "append") return this.#propose(replica.id, next, done);
+      // The log takes over the memory of a shared body, so a second attempt has to copy it.
+      const body = sharedBody;
+      sharedBody = undefined;
+      this.#propose(replica.id, next, done, body);
+    }, done);
   }
 
   #propose(

@@ -186,7 +186,8 @@ export type Outcome =
   | { readonly ok: "condemned" }
   /**
    * Nothing has changed, because an offset lies in cold data and can't be checked. Read that data
-   * to prove that the offset is a message boundary, and propose again with the proof.
+   * to prove that the offset is a message boundary, and propose again with the proof. For a close:
+   * too many scheduled messages are due. Deliver them, and propose it again.
    */
   | { readonly ok: "unproven" }
   | {

@@ -170,6 +170,7 @@ export const TABLE_FIELDS: Readonly<Record<string, Readonly<Record<string, Unsto
     byStream: INDEX,
     byKey: INDEX,
     bytes: derived("counted while the messages are read"),
+    delivered: notReplicated("only for this replica's metrics"),
   } satisfies Rest<WaitingTable>,
   WaitingMessage: {} satisfies Rest<WaitingMessage, RowOf<"waiting">>,
 

@@ -14,7 +14,15 @@ import type { Outcome } from "../outcomes.ts";
 import { markWritten, rareOf, refuse, Stream } from "../stream.ts";
 import { copyText } from "../text.ts";
 import type { Body } from "../types.ts";
-import type { Delivery, LATER_COMMANDS, MessageId, Sender } from "./commands.ts";
+import type {
+  Delivery,
+  DueMessage,
+  DueTimes,
+  LATER_COMMANDS,
+  MessageId,
+  Sender,
+} from "./commands.ts";
+import { dueBatchOf } from "./due.ts";
 import { packBody, unpackBody, type WaitingMessage } from "./message.ts";
 
 /** Handlers of the commands for scheduled messages. */
@@ -90,8 +98,24 @@ function applyCancel(state: GroupData, command: CommandOf<"cancel_message">): Ou
 }
 
 function applyDeliver(state: GroupData, command: CommandOf<"deliver">): Outcome {
+  deliver(state, command.messages);
+  return { ok: "done" };
+}
+
+/**
+ * Delivers the due messages of a stream that is about to be closed. Returns false, and changes
+ * nothing, if they are too many for one command.
+ */
+export function deliverBeforeClose(state: GroupData, stream: Stream, due: DueTimes): boolean {
+  if (state.commandVersion < SINCE.deliveringCloses) return true;
+  const { messages, hasMore } = dueBatchOf(state.waiting, stream, due);
+  if (!hasMore && messages.length > 0) deliver(state, messages);
+  return !hasMore;
+}
+
+function deliver(state: GroupData, ids: readonly DueMessage[]): void {
   const due: WaitingMessage[] = [];
-  for (const id of command.messages) {
+  for (const id of ids) {
     const message = state.waiting.get(id);
     if (message === undefined) continue;
     take(state, message);
@@ -113,7 +137,7 @@ function applyDeliver(state: GroupData, command: CommandOf<"deliver">): Outcome 
     }
     stream.lastWriteAtMs = state.stampMs;
   }
-  return { ok: "done" };
+  state.waiting.delivered += due.length;
 }
 
 /** Removes a scheduled message, and restarts the stream's TTL, which such messages suspend. */

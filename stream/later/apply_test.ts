@@ -111,3 +111,13 @@ Deno.test("a message of any size keeps all its bytes through an export", async (
   const plan = script.state.read("demo/a", 0, Infinity);
   assert.deepEqual("slices" in plan && copySlices(plan.slices), bytes);
 });
+
+Deno.test("a close only delivers the due messages from command version 24", () => {
+  for (const [version, expected] of [[23, "end"], [24, "dueend"]] as const) {
+    const { script, send, read } = given(`use ${version}\nput demo/a`);
+    send("due");
+    send("later", { ms: 5_001 });
+    script.apply(appendOf("demo/a", "end", { closed: true, due: { dateMs: 5_000 } }));
+    assert.deepEqual([read(), script.state.waiting.bytes], [expected, 0]);
+  }
+});

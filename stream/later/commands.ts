@@ -18,6 +18,18 @@ export const messageId = { atMs: uint, index: uint };
 export type DueMessage = ObjectOf<typeof due>;
 const due = { ...messageId, stream: optional(uint) };
 
+/** Which messages are due at some moment, by their delivery times. The leader decides this. */
+export type DueTimes = ObjectOf<typeof dueTimes>;
+export const dueTimes = {
+  /** All messages up to this time are due. */
+  dateMs: uint,
+  /**
+   * While a jump of the clock is in doubt: the messages in this interval are due, too, unless they
+   * were scheduled up to the log index `afterIndex`.
+   */
+  jump: optional(record({ afterMs: uint, toMs: uint, afterIndex: uint })),
+};
+
 /** The caller that replaces or cancels a message. */
 export type Sender = ObjectOf<typeof sender>;
 const sender = {

@@ -31,6 +31,8 @@ export class WaitingTable {
   );
   /** Total memory of all messages, in bytes. */
   bytes = 0;
+  /** Number of messages that were delivered since the table was loaded. Not replicated. */
+  delivered = 0;
 
   /** Adds a message. No other message of its stream may have the same key. */
   add(message: WaitingMessage, isHeld: boolean): void {
@@ -97,6 +99,13 @@ export class WaitingTable {
       if (message.stream !== first.stream || message.atMs > dateMs) return;
       yield message;
     }
+  }
+
+  /** Yields a stream's messages that aren't held, in delivery order, up to the time `toMs`. */
+  *scheduledOf(stream: Stream, toMs: number): Generator<WaitingMessage, void, void> {
+    if (stream.waitingBytes === 0) return;
+    const first = this.firstDue(stream.key, `${stream.key}\0`, toMs);
+    if (first !== undefined) yield* this.dueFrom(first, toMs);
   }
 
   /** Returns a message, unless it is held. */

@@ -161,6 +161,16 @@ const LATER: Maker[] = [
     ) => ({ atMs, index, stream: stream.index })),
   }),
   () => ({ type: "resume", beside: "" }),
+  ({ stampMs }, one) => ({
+    type: "append",
+    key: one(...KEYS),
+    closed: true,
+    ifMatch: one(undefined, 0),
+    due: {
+      dateMs: stampMs,
+      jump: one(undefined, { afterMs: 0, toMs: stampMs + 9, afterIndex: 0 }),
+    },
+  }),
 ];
 
 const TABLES: Maker[] = [

@@ -41,6 +41,7 @@ export const MAY_DIFFER: Readonly<Record<string, readonly string[]>> = {
     "onReset",
     "changed",
   ],
+  WaitingTable: ["delivered"],
   ColdState: ["pinsFlushed", "hot", "fragmented", "oldestHotMs"],
   StreamMap: ["isChanging", "writing", "settingsChanges"],
   Objects: ["added"],

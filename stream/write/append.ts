@@ -10,7 +10,7 @@ import type { AppendId, AppendStream, ProducerStamp } from "../commands.ts";
 import { offsetAt } from "../gaps.ts";
 import type { GroupData } from "../group_data.ts";
 import { messageEnds } from "../hot/message_ends.ts";
-import { refuseDelivery, schedule } from "../later/apply.ts";
+import { deliverBeforeClose, refuseDelivery, schedule } from "../later/apply.ts";
 import type { Outcome } from "../outcomes.ts";
 import { factsOf, markWritten, rareOf, refuse, sameMediaType, type Stream } from "../stream.ts";
 import { compareUtf8, copyText } from "../text.ts";
@@ -18,7 +18,10 @@ import type { Body } from "../types.ts";
 import { formatInputPosition, isInputProcessed, refuseInput } from "./inputs.ts";
 import { Producers } from "./producers.ts";
 
-/** Checks an append, and changes the stream only if there is no error. */
+/**
+ * Checks an append, and stores it only if there is no error. A close delivers the due messages even
+ * if `If-Match` then fails, so that the refusal has the tail to try next.
+ */
 export function applyAppend(state: GroupData, command: AppendStream): Outcome {
   const stream = state.streams.get(command.key);
   if (stream === undefined) return state.absentOutcome(command.key);
@@ -36,6 +39,9 @@ export function applyAppend(state: GroupData, command: AppendStream): Outcome {
   }
   if (body !== undefined && !sameMediaType(stream.type, command.contentType ?? "")) {
     return refuse("content_type_mismatch", stream);
+  }
+  if (command.due !== undefined && !deliverBeforeClose(state, stream, command.due)) {
+    return { ok: "unproven" };
   }
   if (command.ifMatch !== undefined && command.ifMatch !== offsetAt(stream.gaps, stream.tail)) {
     return refuse("offset_mismatch", stream);

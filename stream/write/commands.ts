@@ -24,7 +24,7 @@ import {
   uint,
 } from "../codec/fields.ts";
 import { objectName } from "../cold/commands.ts";
-import { delivery } from "../later/commands.ts";
+import { delivery, dueTimes } from "../later/commands.ts";
 
 /** Maximum number of keys in a `touch` or `expire`, so that the header isn't too large. */
 export const KEYS_PER_COMMAND_MAX = 60;
@@ -193,6 +193,11 @@ export const WRITE_COMMANDS = {
     inputOwner: optional(text),
     /** It is ignored before command version 22. */
     inputRecovery,
+    /**
+     * For a close, set by the leader: the scheduled messages to deliver first. It is ignored before
+     * command version 24.
+     */
+    due: optional(record(dueTimes)),
   }),
 
   /** DELETE (protocol §5.4). */

@@ -1,16 +1,20 @@
 /**
  * Scheduled messages, in the streams that all features share. Readers, workers and folds check that each
- * appears once, like any other message, and that none appears that was replaced or cancelled.
+ * appears once, like any other message, and that none appears that was replaced or cancelled. A
+ * close must not drop one that is due.
  *
  * @module
  */
 
 import type { Stream } from "../../../client/mod.ts";
 import { oneOf } from "../plan.ts";
+import { Violation } from "../violation.ts";
 import { Caller } from "./caller.ts";
 import type { History } from "./history.ts";
 import type { Scene, Trait } from "./scene.ts";
 
+/** The bucket of the streams that are closed. */
+const DECISIONS = "decisions";
 const DELAY_MS_MAX = 2_500;
 const LOOK_MS_MAX = 400;
 /** Leaders' clocks differ by up to this, so a delay can end earlier than it should. */
@@ -69,6 +73,19 @@ export function messagesForLater(scene: Scene): Trait {
     history.stored = count;
   }
 
+  /** Closes a stream of its own, right after a message that is due on any clock. */
+  async function decideAndClose(): Promise<void> {
+    const stream = scene.clerk.ursula.stream<string>(`${DECISIONS}/${keys++}`);
+    await stream.create();
+    await stream.append("expired", { deliverAt: NEVER });
+    await stream.append("approved", { deliverAt: new Date(0) });
+    await stream.close();
+    const found = await Array.fromAsync(stream.open({ live: false }));
+    if (`${found}` !== "approved") {
+      throw new Violation("features", `${stream.name} was closed with [${found}]`);
+    }
+  }
+
   async function audit(): Promise<void> {
     for (const history of scene.living) {
       const found = (await Array.fromAsync(history.stream.waiting())).map(({ key }) => key);
@@ -76,5 +93,12 @@ export function messagesForLater(scene: Scene): Trait {
       if (`${found}` !== `${expected}`) throw history.violation(`${found} wait, not ${expected}`);
     }
   }
-  return { actions: { "append for later": appendLater }, audit };
+  return {
+    begin: () => scene.clerk.ursula.bucket(DECISIONS).create(),
+    actions: {
+      "append for later": appendLater,
+      ...!world.wasOlder && { "decide and close": decideAndClose },
+    },
+    audit,
+  };
 }
